@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Installs what the tests of real clients need, by package name and only what is missing:
-# Debian packages, and in tests/ a Python environment, kafkajs, franz-go and Kafka's own tools.
+# Debian packages, and in tests/ a Python environment, kafkajs, franz-go, and Kafka's own tools and programs.
 # install.sh python: only the Python environment.
 set -euo pipefail
 cd "$(dirname "$0")"
@@ -29,7 +29,7 @@ debian_packages() {
     have dpkg-shlibdeps dpkg-dev
     have fish fish
     have ip iproute2
-    have java openjdk-17-jre-headless
+    have javac openjdk-17-jdk-headless
     have kcat kcat
     have logrotate logrotate
     have mvn maven
@@ -73,9 +73,13 @@ franz_go() {
     (cd clients/go && GOTOOLCHAIN=local CGO_ENABLED=0 "$go" build -o ../../.deps/franz-go .)
 }
 
-java_tools() {
-    rm -rf .deps/kafka
-    mvn --quiet --batch-mode -Dstyle.color=never --file clients/java/pom.xml dependency:copy-dependencies "-DoutputDirectory=$PWD/.deps/kafka"
+java_packages() { # POM TARGET
+    once "$2" "$1" -- copy_java_packages "$1" "$2"
+}
+
+copy_java_packages() {
+    rm -rf "$2"
+    mvn --quiet --batch-mode -Dstyle.color=never --file "$1" dependency:copy-dependencies "-DoutputDirectory=$PWD/$2"
 }
 
 kafkajs() {
@@ -91,4 +95,6 @@ debian_packages
 once .venv clients/requirements.txt -- python_environment
 once clients/js/node_modules clients/js/package.json clients/js/package-lock.json -- kafkajs
 once .deps/franz-go clients/go/main.go clients/go/go.mod clients/go/go.sum -- franz_go
-once .deps/kafka clients/java/pom.xml -- java_tools
+java_packages clients/java/pom.xml .deps/kafka
+java_packages clients/java/connect/pom.xml .deps/connect
+java_packages clients/java/flink/pom.xml .deps/flink

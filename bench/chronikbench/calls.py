@@ -18,10 +18,12 @@ TOPIC_ALREADY_EXISTS = 36
 UNANSWERED = (OSError, wire.KafkaError, ValueError, struct.error)
 
 
-def try_create_topic(address, topic, partitions, replicas=3, timeout_ms=60_000):
-    """Asks one node to create a topic with min.insync.replicas=2; the error code and its message."""
+def try_create_topic(address, topic, partitions, replicas=3, timeout_ms=60_000, settings=None):
+    """Asks one node to create a topic, with min.insync.replicas=2 unless told otherwise; the error code and its message."""
+    settings = settings or {"min.insync.replicas": 2}
     body = struct.pack(">i", 1) + wire.string(topic) + struct.pack(">ihi", partitions, replicas, 0)
-    body += struct.pack(">i", 1) + wire.string("min.insync.replicas") + wire.string("2")
+    body += struct.pack(">i", len(settings))
+    body += b"".join(wire.string(name) + wire.string(str(value)) for name, value in settings.items())
     with wire.Connection(address, timeout=timeout_ms / 1000 + 5) as connection:
         answer = connection.call(CREATE_TOPICS, 4, body + struct.pack(">ib", timeout_ms, 0))
         answer.i32()
@@ -29,7 +31,7 @@ def try_create_topic(address, topic, partitions, replicas=3, timeout_ms=60_000):
     return (0 if code == TOPIC_ALREADY_EXISTS else code), message
 
 
-def create_topic(cluster, topic, partitions, seconds=120):
+def create_topic(cluster, topic, partitions, seconds=120, settings=None):
     """Creates a topic; on return every node sees every partition led and in sync."""
     said = "nobody answered"
 
@@ -37,7 +39,7 @@ def create_topic(cluster, topic, partitions, seconds=120):
         nonlocal said
         cluster.must_run()
         try:
-            code, message = try_create_topic(cluster.nodes[0].address, topic, partitions)
+            code, message = try_create_topic(cluster.nodes[0].address, topic, partitions, settings=settings)
         except UNANSWERED as error:
             said = repr(error)
             return False

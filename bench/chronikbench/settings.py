@@ -31,6 +31,8 @@ class Settings:
     catch_up_bytes: int
     catch_up_limit: float
 
+    compacted_bytes: int  # of which one in a hundred counts
+
     idle_partitions: int
     idle_settle_seconds: float
     idle_seconds: float
@@ -60,6 +62,7 @@ SHORT = Settings(
     tail_seconds=5,
     catch_up_bytes=200 * MIB,
     catch_up_limit=120,
+    compacted_bytes=1000 * MIB,
     idle_partitions=100,
     idle_settle_seconds=3,
     idle_seconds=5,
@@ -87,6 +90,7 @@ FULL = Settings(
     tail_seconds=20,
     catch_up_bytes=2048 * MIB,
     catch_up_limit=1200,
+    compacted_bytes=10_000 * MIB,
     idle_partitions=1000,
     idle_settle_seconds=10,
     idle_seconds=30,

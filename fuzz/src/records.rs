@@ -102,10 +102,10 @@ fn look(state: &PartitionState) {
         let _ = (times.find(target, end), times.find_from(start, target, end));
         for (ms, bytes) in [(Some(1), None), (None, Some(1)), (Some(u64::MAX), Some(u64::MAX))] {
             let retention = Retention { ms, bytes };
-            if let Some(offset) = retention.log_start(times, start..end, target) {
+            if let Some(offset) = retention.log_start(&times, start..end, target) {
                 assert!((start..=end).contains(&offset), "{offset} is not in {start}..={end}");
             }
-            let _ = retention.expires(times, end, start);
+            let _ = retention.expires(&times, end, start);
         }
     }
     let _ = (times.newest(), times.unsure(end), times.bytes());

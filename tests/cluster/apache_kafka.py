@@ -52,6 +52,10 @@ class ApacheKafka(Server):
         self.secured, self.login = self.at("secured"), self.at("login")
         self.certificate, self.config = directory / "certificate.pem", directory / "server.properties"
 
+    @property
+    def bootstrap(self):
+        return self.address
+
     def command(self):
         return [RUN, "kafka.Kafka", self.config]
 

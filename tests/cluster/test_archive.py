@@ -9,7 +9,7 @@ import cluster as clusters
 import pytest
 import s3
 from cluster import until
-from confluent_kafka import Consumer, TopicPartition
+from confluent_kafka import Consumer, KafkaException, TopicPartition
 from sessions import keep, literals, prompt, session
 
 QUICK = clusters.merged(clusters.UNHURRIED, {"retention_check_interval_ms": 500})
@@ -128,3 +128,40 @@ def test_a_topic_comes_back_beside_the_living_one_as_it_was_at_a_time(store, tmp
         assert checker.verify(load) == 700
         load.topic, load.acknowledged = "then", [load.acknowledged[0][:500]]
         assert checker.verify(load) == 500
+
+
+def ends(cluster, topic, partitions):
+    """Where each partition ends, as consumers see it; -1 while there is none."""
+    consumer = Consumer({"bootstrap.servers": cluster.bootstrap, "group.id": "ends"})
+    try:
+        return [consumer.get_watermark_offsets(TopicPartition(topic, partition), 10)[1] for partition in range(partitions)]
+    except KafkaException:
+        return [-1]
+    finally:
+        consumer.close()
+
+
+@session("promote")
+def test_a_standby_goes_on_when_the_other_region_is_lost(store, topic, tmp_path):
+    with archived_in(store) as lost, archived_in(store) as standby:
+        node = standby.nodes[0]
+        checker.create(lost, topic, 3)
+        with checker.Load(lost, topic, 3) as load:
+            load.wait_for_more(1000)
+            until(lambda: node.ctl("restore", "--all", "--follow", "--yes").returncode == 0, "the standby follows", 60)
+            load.wait_for_more(1000)
+        offsets = committed(lost, "billing", topic, 3, [700, 5, 0])
+        wait_archived(lost, load, 1)
+        last = ends(lost, topic, 3)
+        until(lambda: ends(standby, topic, 3) == last, lambda: f"the standby has what is at {last}, and not {ends(standby, topic, 3)}", 60)
+        for one in lost.nodes:
+            one.kill()
+        assert "standby of cluster" in node.ctl("backup", "status").stdout
+        with prompt(standby, tmp_path) as terminal:
+            known = {**literals(standby, tmp_path), lost.nodes[0].identity()["cluster_id"]: "<id>"}
+            keep("promote", [terminal.run(f"chronikctl promote{yes}") for yes in (" --yes", " --yes")], known)
+        load.cluster = standby
+        print(f"{checker.verify(load)} records are where they were")
+        assert committed(standby, "billing", topic, 3) == offsets
+        with checker.Load(standby, topic, 3) as load:
+            load.wait_for_more(100)

@@ -32,7 +32,7 @@ TOPICS = {
     "profiles": {"cleanup.policy": "compact"},
     "readings": {"message.timestamp.type": "LogAppendTime", "segment.ms": "3600000"},
 }
-VERDICTS = {"orders": "works", "payments": "works", "profiles": "not_yet", "readings": "change"}
+VERDICTS = {"orders": "works", "payments": "works", "profiles": "works", "readings": "works"}
 
 
 @pytest.fixture(scope="module")
@@ -97,7 +97,7 @@ def test_programs_get_a_verdict_for_each_topic_and_nothing_is_changed(old):
     told = json.loads(done.stdout)
     assert told["kind"] == "Assessment"
     assert {topic["name"]: topic["verdict"] for topic in told["topics"]} == VERDICTS
-    assert assess(old.address, "-o", "name").stdout.split() == ["orders", "payments"]
+    assert assess(old.address, "-o", "name").stdout.split() == list(TOPICS)
     listed = AdminClient({"bootstrap.servers": old.address}).list_topics(timeout=SECONDS).topics
     assert {name for name in listed if not name.startswith("__")} == set(TOPICS)
 
@@ -111,7 +111,7 @@ def test_a_secured_kafka_is_assessed_by_whom_it_lets_in(old):
     for mechanism in ("scram-sha-512", "plain"):
         login = [*tls, "--user", USER, "--sasl", mechanism]
         done = assess(old.secured, *login, "-o", "name", CHRONIK_KAFKA_PASSWORD=PASSWORD)
-        assert done.stdout.split() == ["orders", "payments"], done.stderr
+        assert done.stdout.split() == list(TOPICS), done.stderr
 
 
 def test_all_of_a_chronik_would_work_on_chronik(cluster, topic):

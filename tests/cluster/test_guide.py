@@ -32,6 +32,7 @@ NOT_RUN = {
     ("guarantees.md", "sh"): "whole clusters are simulated for minutes; tests/simulate.sh does that",
     ("deployment.md", "sh"): "users, firewalls, services and Prometheus of a real host: they want root",
     ("troubleshooting.md", "sh"): "the journal and the log file of a real host",
+    ("backup.md", "sh"): "a standby takes a second cluster; test_archive.py has both",
 }
 # The help of every command, with its examples.
 GENERATED = "chronikctl.md"

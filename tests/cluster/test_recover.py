@@ -5,6 +5,7 @@ import json
 import checker
 import cluster as clusters
 import pytest
+import s3
 from cluster import until
 from confluent_kafka.admin import AdminClient, NewTopic
 from sessions import keep, literals, prompt, session
@@ -110,3 +111,24 @@ def test_of_three_nodes_the_one_that_is_left_goes_on(topic):
         assert two.ended() == 3, two.log_tail()
         cluster.add_node()
         cluster.wait_settled()
+
+
+def test_what_the_last_disk_lacks_comes_from_the_archive(topic):
+    with s3.Store() as store, clusters.Cluster(3, settings=store.settings) as cluster:
+        checker.create(cluster, topic)
+        one, two, three = cluster.nodes
+        with checker.Load(cluster, topic, 1) as load:
+            load.wait_for_more(RECORDS)
+            one.kill()
+            load.wait_for_more(5 * RECORDS)
+        archived = lambda: two.admin("/admin/v1/backup")["nodes"][1:]
+        until(lambda: all(node["behind_ms"] == 0 for node in archived()), "all is archived")
+        lose(cluster, two, three)
+        assert recover_metadata(one, "--lost", "2,3", "--accept-loss").returncode == 0
+        one.start()
+        until(lambda: one.health() is not None, "it serves operators")
+        found = {f"{p['topic']}-{p['partition']}": p for p in recover(one)["partitions"]}[f"{topic}-0"]
+        assert int(found["logs"][0]["end_offset"]) < len(load.acknowledged[0]) <= found["archived_end"]
+        recover(one, "--accept-loss", "--yes")
+        cluster.wait_ready(one)
+        print(f"{checker.verify(load)} records, of which node 1 had {found['logs'][0]['end_offset']}")

@@ -181,7 +181,8 @@ def test_a_node_is_drained_while_somebody_watches(shop, tmp_path):
 @session("group list", "group describe", "group reset-offsets", "group delete")
 def test_a_group_reads_again_and_is_deleted_when_it_is_confirmed(shop, tmp_path):
     known = literals(shop, tmp_path)
-    with prompt(shop, tmp_path) as terminal:
+    # Wide enough for a group that has been waiting for minutes.
+    with prompt(shop, tmp_path, 100) as terminal:
         keep_soon("group list", lambda: [ask(terminal, "group list")], known)
         keep_soon("group describe", lambda: [ask(terminal, "group describe billing")], known)
         planned = ask(terminal, "group reset-offsets billing --to-latest --dry-run")

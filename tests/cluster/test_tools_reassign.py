@@ -267,7 +267,7 @@ def test_settings_of_a_topic_are_altered_and_reset(four, topic):
     until(lambda: described(four, topic) == {"retention.bytes": "1000000"}, "one setting is left")
 
 
-@pytest.mark.parametrize("bad", ["retention.ms=-2", "retention.minutes=1", "leader.replication.throttled.replicas=*"])
+@pytest.mark.parametrize("bad", ["retention.ms=-2", "retention.minutes=1", "unclean.leader.election.enable=true"])
 def test_settings_that_make_no_sense_are_refused(four, topic, bad):
     checker.create(four, topic)
     assert "InvalidConfigurationException" in alter(four, "--topic", topic, "--add-config", bad, expect=refused)

@@ -3,6 +3,8 @@
 import clients
 import pytest
 from cluster import until
+from confluent_kafka import TopicPartition
+from confluent_kafka.admin import AdminClient
 from test_chronikctl import create, ctl, ctl_json
 from test_clients import pairs
 
@@ -55,3 +57,19 @@ def test_what_is_deleted_for_good_is_gone(cluster, topic):
     ctl(node, f"topic delete {topic} --for-good --yes")
     assert topic not in deleted(node)
     assert f"there is no deleted topic '{topic}'" in node.ctl("topic", "undelete", topic).stderr
+
+
+def test_records_that_were_deleted_by_mistake_come_back_to_a_topic_that_goes_on(fresh_cluster, topic):
+    cluster = fresh_cluster
+    create(cluster, topic)
+    clients.CONFLUENT.produce(cluster, topic, RECORDS)
+    admin, where = AdminClient({"bootstrap.servers": cluster.bootstrap}), TopicPartition(topic, 0, len(RECORDS) - 1)
+    assert admin.delete_records([where], request_timeout=30)[where].result(60).low_watermark == len(RECORDS) - 1
+    assert pairs(clients.CONFLUENT.consume(cluster, topic, 1)) == RECORDS[-1:]
+    clients.CONFLUENT.produce(cluster, topic, RECORDS[:1])
+    cluster.leader(topic).kill()
+    others = [node for node in cluster.nodes if node.is_running()]
+    back = lambda: others[0].ctl("topic", "undelete", topic, "--records")
+    until(lambda: "99 records undeleted" in back().stdout, "they come back, whoever leads", 60)
+    assert pairs(clients.CONFLUENT.consume(cluster, topic, len(RECORDS) + 1)) == RECORDS + RECORDS[:1]
+    assert "no deleted records" in back().stderr

@@ -25,8 +25,8 @@ pub struct Coverage(pub Vec<(usize, Range<i64>)>);
 
 impl Coverage {
     /// Chooses among parts, which are numbered in the order in which they are given.
-    pub fn of(parts: &[Part]) -> Self {
-        let mut order: Vec<(usize, Part)> = parts.iter().copied().enumerate().collect();
+    pub fn of(parts: impl IntoIterator<Item = Part>) -> Self {
+        let mut order: Vec<(usize, Part)> = parts.into_iter().enumerate().collect();
         order.sort_by_key(|(_, part)| (part.term, part.first, std::cmp::Reverse(part.end)));
         let mut chosen: Vec<(usize, Range<i64>, u64)> = Vec::new();
         for (number, part) in order {
@@ -88,7 +88,7 @@ mod tests {
     #[test]
     fn parts_that_say_the_same_are_read_once() {
         let parts = [part(1, 0, 100), part(1, 80, 120), part(1, 90, 110), part(2, 120, 150)];
-        let coverage = Coverage::of(&parts);
+        let coverage = Coverage::of(parts);
         assert_eq!(coverage.0, [(0, 0..100), (1, 100..120), (3, 120..150)]);
         assert_eq!((coverage.bounds(), coverage.lacks(&(0..150))), (Some(0..150), 0));
         assert_eq!(coverage.from(119), Some(&(1, 100..120)));
@@ -97,20 +97,20 @@ mod tests {
 
     #[test]
     fn after_a_recovery_with_losses_the_later_records_count() {
-        let coverage = Coverage::of(&[part(3, 0, 100), part(3, 100, 200), part(9, 90, 95), part(9, 95, 130)]);
+        let coverage = Coverage::of([part(3, 0, 100), part(3, 100, 200), part(9, 90, 95), part(9, 95, 130)]);
         assert_eq!(coverage.0, [(0, 0..90), (2, 90..95), (3, 95..130)]);
     }
 
     #[test]
     fn what_is_missing_is_counted() {
-        let coverage = Coverage::of(&[part(1, 10, 20), part(1, 25, 30), part(1, 31, 40)]);
+        let coverage = Coverage::of([part(1, 10, 20), part(1, 25, 30), part(1, 31, 40)]);
         assert_eq!(
             (coverage.bounds(), coverage.lacks(&(10..40)), coverage.lacks(&(0..22))),
             (Some(10..40), 6, 12)
         );
         assert_eq!([5, 10, 19, 20, 27, 40].map(|at| coverage.reaches(at)), [5, 20, 20, 20, 30, 40]);
         assert_eq!(coverage.from(20), Some(&(1, 25..30)));
-        assert_eq!((Coverage::of(&[]).bounds(), Coverage::default().reaches(7)), (None, 7));
+        assert_eq!((Coverage::of([]).bounds(), Coverage::default().reaches(7)), (None, 7));
     }
 
     proptest! {
@@ -119,7 +119,7 @@ mod tests {
             parts in proptest::collection::vec((1u64..4, 0i64..50, 1i64..20), 0..12),
         ) {
             let parts: Vec<Part> = parts.into_iter().map(|(term, first, count)| part(term, first, first + count)).collect();
-            let coverage = Coverage::of(&parts);
+            let coverage = Coverage::of(parts.iter().copied());
             let mut end = 0;
             for (number, offsets) in &coverage.0 {
                 prop_assert!(end <= offsets.start && !offsets.is_empty());

@@ -4,6 +4,7 @@
 //! - [`names`]: where each object is;
 //! - [`coverage`]: which objects together are the log of a partition, and where it ended at a time;
 //! - [`moments`]: when a log had which end;
+//! - [`stretches`]: what the store has of one partition for good;
 //! - [`store`]: the object store itself, which alone does I/O.
 //!
 //! Records are archived only once they are committed, and objects never change. So whoever writes the same records a second time,
@@ -16,8 +17,10 @@ pub mod moments;
 pub mod names;
 pub mod object;
 pub mod store;
+pub mod stretches;
 
 pub use coverage::{Coverage, Part};
 pub use moments::{Moment, Moments};
 pub use object::{ObjectBuilder, Run};
 pub use store::{Object, Store, StoreError};
+pub use stretches::Stretch;

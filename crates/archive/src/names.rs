@@ -3,8 +3,9 @@
 //! | Name | What it holds |
 //! |---|---|
 //! | `CLUSTER/log/TOPIC/PARTITION/FIRST-END-TERM` | a stretch of one partition's log, for good |
-//! | `CLUSTER/tail/TIME-NODE` | what one node's partitions got within a few seconds, until their stretches are there |
+//! | `CLUSTER/tail/TIME-NODE` | what one node's partitions got within a few seconds, until their stretches are there; and which stretches are new |
 //! | `CLUSTER/settings/TIME` | topics, users, access control lists and quotas from then on |
+//! | `CLUSTER/starts/TIME-NODE` | where the partitions began that a node led then: what is older was deleted |
 //!
 //! Offsets and times are padded with zeros, so that the order of the names is that of the log.
 //!
@@ -56,6 +57,16 @@ pub fn settings_folder(cluster: &str) -> String {
 /// The name of the settings that hold from `now_ms` on.
 pub fn settings(cluster: &str, now_ms: i64) -> String {
     format!("{}/{now_ms:015}", settings_folder(cluster))
+}
+
+/// The folder of notes that say where partitions began.
+pub fn starts_folder(cluster: &str) -> String {
+    format!("{cluster}/starts")
+}
+
+/// The name of the note that a node makes at `now_ms` of where its partitions begin.
+pub fn starts(cluster: &str, now_ms: i64, node: i32) -> String {
+    format!("{}/{now_ms:015}-{node}", starts_folder(cluster))
 }
 
 /// Reads the time at the beginning of a name's last piece, in milliseconds since 1970.

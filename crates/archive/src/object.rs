@@ -51,6 +51,16 @@ impl Run {
         self.at..self.at.saturating_add(self.bytes)
     }
 
+    /// Where the log ended at `at_ms`, as far as this run knows; `None` if its records were written later.
+    pub fn end_at(&self, at_ms: i64) -> Option<i64> {
+        self.moments.iter().filter(|moment| moment.0 <= at_ms).map(|moment| moment.1).max()
+    }
+
+    /// Whether this run has no records, and only says that they have become a stretch.
+    pub fn is_note(&self) -> bool {
+        self.bytes == 0
+    }
+
     /// Whether these are the bytes that were archived.
     pub fn is_intact(&self, records: &[u8]) -> bool {
         records.len() as u64 == self.bytes && crc32c::crc32c(records) == self.crc

@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use chronik_common::config::{ObjectStoreConfig, Secret, StoreKind};
+use futures::stream::BoxStream;
 use futures::{StreamExt, TryStreamExt};
 use object_store::aws::AmazonS3Builder;
 use object_store::azure::MicrosoftAzureBuilder;
@@ -103,6 +104,8 @@ impl Store {
             secret_key,
             path_style,
             prefix,
+            cache_bytes: _,
+            keep_deleted: _,
         } = config;
         let plain = endpoint.as_ref().is_some_and(|endpoint| endpoint.starts_with("http://"));
         let options = ClientOptions::new()
@@ -221,12 +224,26 @@ impl Store {
     /// # Errors
     /// The store does not answer.
     pub async fn list(&self, folder: &str) -> Result<Vec<Object>, StoreError> {
+        self.sorted(self.inner.list(Some(&self.path(folder)))).await
+    }
+
+    /// Like [`Self::list`], without the objects whose name is `after` or before it.
+    ///
+    /// # Errors
+    /// The store does not answer.
+    pub async fn list_after(&self, folder: &str, after: &str) -> Result<Vec<Object>, StoreError> {
+        self.sorted(self.inner.list_with_offset(Some(&self.path(folder)), &self.path(after))).await
+    }
+
+    async fn sorted(
+        &self,
+        listed: BoxStream<'static, object_store::Result<ObjectMeta>>,
+    ) -> Result<Vec<Object>, StoreError> {
         let object = |meta: ObjectMeta| {
             let name = self.name_of(&meta.location)?;
             Some(Object { name, size: meta.size, written_ms: meta.last_modified.timestamp_millis() })
         };
-        let found: Vec<ObjectMeta> =
-            self.inner.list(Some(&self.path(folder))).try_collect().await.map_err(refused)?;
+        let found: Vec<ObjectMeta> = listed.try_collect().await.map_err(refused)?;
         let mut objects: Vec<Object> = found.into_iter().filter_map(object).collect();
         objects.sort_by(|a, b| a.name.cmp(&b.name));
         Ok(objects)
@@ -300,14 +317,8 @@ mod tests {
     fn directory(dir: &std::path::Path, prefix: Option<&str>) -> Store {
         std::fs::create_dir_all(dir.join("archive")).unwrap();
         let config = ObjectStoreConfig {
-            backend: StoreKind::Local,
-            bucket: dir.join("archive").display().to_string(),
-            region: String::new(),
-            endpoint: None,
-            access_key: None,
-            secret_key: None,
-            path_style: false,
             prefix: prefix.map(ToOwned::to_owned),
+            ..ObjectStoreConfig::directory(&dir.join("archive"))
         };
         Store::open(&config).unwrap()
     }

@@ -1,9 +1,9 @@
-//! `backup …` and `restore`: what of the cluster is in an object store, and topics that come back from there.
+//! `backup …`: what of the cluster is in an object store.
 
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::units::{bytes, duration, grouped};
 use chronik_common::admin::v1::{
-    ArchivedCluster, ArchivedClusters, BackupStatus, RestoreAnswer, RestoreRequest, VerifiedLog,
+    ArchivedCluster, ArchivedClusters, BackupStatus, Following, RestoreProgress, VerifiedLog,
 };
 use chronik_common::screen::{hanging, line};
 use clap::{Args, Subcommand};
@@ -11,12 +11,11 @@ use serde::Serialize;
 
 use crate::call::{Call, answer, help_end};
 use crate::complete;
-use crate::guard::{ChangeArgs, Risk};
-use crate::table::{Column, known, number, prose, render, text};
+use crate::table::{Column, known, number, render, text};
 use crate::time;
 
 /// The exit code if a topic cannot be restored, or is damaged in the archive.
-const BLOCKED: u8 = 10;
+pub(crate) const BLOCKED: u8 = 10;
 
 /// `backup …`.
 #[derive(Debug, Clone, Subcommand)]
@@ -159,6 +158,35 @@ fn render_verified(topics: &[VerifiedTopic], width: Option<u16>) -> String {
 const NODES: [Column; 3] = [number("NODE", 0), text("STORE", 0), text("BEHIND", 0)];
 
 fn render_status(status: &BackupStatus, width: Option<u16>) -> String {
+    let mut out = render_archive(status, width);
+    if let Some(RestoreProgress { partitions, records, restored }) = status.restoring {
+        let number = |records: i64| grouped(records.unsigned_abs());
+        let which = if partitions == 1 {
+            "1 partition is".into()
+        } else {
+            format!("{} partitions are", grouped(partitions))
+        };
+        let told =
+            format!("{which} being restored: {} of {} records are there.", number(restored), number(records));
+        hanging(&mut out, "", &told, width);
+    }
+    if let Some(Following { cluster, behind_ms, trouble }) = &status.following {
+        let until = match behind_ms {
+            Some(ms) => format!(
+                "it has all that was archived there {} ago",
+                duration(ms.unsigned_abs().div_ceil(1000))
+            ),
+            None => "not all nodes know yet how far they are".to_owned(),
+        };
+        hanging(&mut out, "", &format!("This is the standby of cluster {cluster}: {until}."), width);
+        for trouble in trouble {
+            hanging(&mut out, "Does not follow: ", trouble, width);
+        }
+    }
+    out
+}
+
+fn render_archive(status: &BackupStatus, width: Option<u16>) -> String {
     if status.nodes.iter().all(|node| node.store.is_none()) {
         return "The cluster is not archived: no object store is configured.\n".to_owned();
     }
@@ -193,125 +221,11 @@ fn render_status(status: &BackupStatus, width: Option<u16>) -> String {
     out
 }
 
-/// The arguments of `restore`.
-#[derive(Debug, Clone, Args)]
-#[command(after_help = help_end(&[
-    "restore orders --as orders-at-noon --at 2026-11-28T12:00:00Z",
-    "restore --all --dry-run",
-    "restore --all --cluster 28ec53d931a948c58c8cff9c2c402d97",
-]))]
-pub struct RestoreArgs {
-    /// The topic
-    #[arg(required_unless_present = "all", conflicts_with = "all", add = complete::topics())]
-    pub topic: Option<String>,
-
-    /// All topics of another cluster, with users, access control lists and quotas
-    #[arg(long)]
-    pub all: bool,
-
-    /// Name that the topic gets [default: the one that it had]
-    #[arg(long = "as", value_name = "NAME", conflicts_with = "all")]
-    pub new_name: Option<String>,
-
-    /// As it was at a time, such as 2026-11-28T08:00:00Z, or 2h for two hours ago [default: as it was last]
-    #[arg(long, value_name = "TIME", value_parser = time::since)]
-    pub at: Option<i64>,
-
-    /// Id of the cluster that archived it [default: this one for a topic, the only other one for --all]
-    #[arg(long, value_name = "ID")]
-    pub cluster: Option<String>,
-
-    /// How careful to be.
-    #[command(flatten)]
-    pub change: ChangeArgs,
-
-    /// Whom to ask and how to show the answer.
-    #[command(flatten)]
-    pub common: CommonArgs,
-}
-
-impl RestoreArgs {
-    pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let client = call.client(&self.common)?;
-        let what =
-            self.topic.as_ref().map_or_else(|| "all topics".to_owned(), |topic| format!("topic {topic}"));
-        call.pass(&self.change, &format!("restore {what}"), Risk::Harmless)?;
-        let request = RestoreRequest {
-            cluster: self.cluster,
-            topic: self.topic,
-            new_name: self.new_name,
-            at_ms: self.at,
-            dry_run: self.change.dry_run,
-            reason: self.change.intent.reason,
-        };
-        let restored = client.restore(&request).await?;
-        let shown = |width| render_restored(&restored, request.dry_run, width);
-        let names = || {
-            let topics = restored.topics.iter().filter(|topic| topic.obstacle.is_none());
-            topics.map(|topic| topic.topic.clone()).collect()
-        };
-        let report = answer(&self.common, "Restored", &restored, shown, names)?;
-        let is_blocked = restored.topics.iter().any(|topic| topic.obstacle.is_some());
-        Ok(Report { exit_code: if is_blocked { BLOCKED } else { 0 }, ..report })
-    }
-}
-
-const TOPICS: [Column; 5] = [
-    text("TOPIC", 0),
-    number("PARTITIONS", 1),
-    number("RECORDS", 0),
-    number("MISSING", 0),
-    prose("NOT RESTORED", 1),
-];
-
-fn render_restored(restored: &RestoreAnswer, dry_run: bool, width: Option<u16>) -> String {
-    let number = |records: i64| grouped(records.unsigned_abs());
-    let rows: Vec<_> = restored
-        .topics
-        .iter()
-        .map(|topic| {
-            vec![
-                topic.topic.clone(),
-                topic.partitions.to_string(),
-                number(topic.records),
-                number(topic.missing),
-                topic.obstacle.clone().unwrap_or_default(),
-            ]
-        })
-        .collect();
-    let mut out = render(&TOPICS, &rows, width);
-    out.push('\n');
-    if restored.topics.iter().all(|topic| topic.obstacle.is_some()) {
-        line(&mut out, format_args!("No topic is restored."));
-        return out;
-    }
-    let RestoreAnswer { cluster, groups, users, acls, quotas, .. } = restored;
-    let with = [
-        (*groups, "the offsets of", "consumer group", "consumer groups"),
-        (*users, "", "user", "users"),
-        (*acls, "", "access control entry", "access control entries"),
-        (*quotas, "", "client with quotas", "clients with quotas"),
-    ];
-    let told = with.iter().filter(|(number, ..)| *number > 0).map(|(number, of, one, many)| {
-        format!("{of} {} {}", grouped(*number), if *number == 1 { one } else { many }).trim_start().to_owned()
-    });
-    let told = told.collect::<Vec<_>>().join(", ");
-    let with = if told.is_empty() { told } else { format!(", with {told}") };
-    let what = if dry_run { "would come" } else { "come" };
-    hanging(&mut out, "", &format!("They {what} from cluster {cluster}{with}."), width);
-    if !dry_run {
-        let waiting = "Clients of a partition wait until all its records are there: see chronikctl health.";
-        hanging(&mut out, "", waiting, width);
-    }
-    out
-}
-
 #[cfg(test)]
 mod tests {
-    use chronik_common::admin::v1::{NodeBackup, RestoredTopic};
+    use chronik_common::admin::v1::NodeBackup;
 
     use super::*;
-    use crate::table::at_each_width;
 
     fn node(node_id: i32, behind_ms: Option<i64>, trouble: Option<&str>) -> NodeBackup {
         let store = behind_ms.map(|_| "s3 chronik-prod-backups".to_owned());
@@ -323,13 +237,26 @@ mod tests {
         let status = |behind_ms, third| BackupStatus {
             behind_ms,
             nodes: vec![node(1, Some(0), None), node(2, Some(4200), None), third],
+            restoring: None,
+            following: None,
         };
+        let following = Following {
+            cluster: "28ec53d931a948c58c8cff9c2c402d97".into(),
+            behind_ms: Some(6_300),
+            trouble: vec!["node 2: topic 'later' already exists".into()],
+        };
+        let restoring = RestoreProgress { partitions: 12, records: 4_000_000, restored: 1_250_000 };
         let trouble = "the object store: 403 Forbidden: the bucket belongs to somebody else";
         let shown = [
             BackupStatus::default(),
             status(Some(4200), node(3, Some(0), None)),
             status(Some(7_300_000), node(3, Some(7_300_000), Some(trouble))),
             status(None, node(3, None, None)),
+            BackupStatus {
+                restoring: Some(restoring),
+                following: Some(following),
+                ..status(Some(0), node(3, Some(0), None))
+            },
         ];
         insta::assert_snapshot!(
             "backup_status",
@@ -361,28 +288,5 @@ mod tests {
             render_verified(&[verified("orders", vec![]), verified("payments", damaged)], Some(80)),
         ];
         insta::assert_snapshot!("archived", shown.join("\n"));
-    }
-
-    #[test]
-    fn restored_topics_are_listed_with_what_is_missing() {
-        let topic = |topic: &str, records, missing, obstacle: Option<&str>| RestoredTopic {
-            topic: topic.into(),
-            partitions: 12,
-            records,
-            missing,
-            obstacle: obstacle.map(ToOwned::to_owned),
-        };
-        let restored = RestoreAnswer {
-            cluster: "28ec53d931a948c58c8cff9c2c402d97".into(),
-            topics: vec![
-                topic("orders", 6_060_051, 0, None),
-                topic("payments", 51, 3, Some("topic 'payments' exists already")),
-            ],
-            groups: 3,
-            users: 1,
-            acls: 7,
-            quotas: 0,
-        };
-        insta::assert_snapshot!("restored", at_each_width(|width| render_restored(&restored, false, width)));
     }
 }

@@ -14,7 +14,7 @@ use clap::{ArgMatches, CommandFactory, FromArgMatches, Parser, Subcommand};
 use crate::acl::AclCommand;
 use crate::assess::AssessArgs;
 use crate::audit::AuditArgs;
-use crate::backup::{BackupCommand, RestoreArgs};
+use crate::backup::BackupCommand;
 use crate::bundle::DebugCommand;
 use crate::call::Call;
 use crate::cert::CertCommand;
@@ -35,6 +35,7 @@ use crate::quota::QuotaCommand;
 use crate::raft::RaftCommand;
 use crate::recover::RecoverArgs;
 use crate::restart_plan::RestartPlanArgs;
+use crate::restore::{PromoteArgs, RestoreArgs};
 use crate::top::TopArgs;
 use crate::topic::{self, TopicCommand};
 use crate::user::UserCommand;
@@ -89,6 +90,8 @@ pub enum Command {
     Backup(BackupCommand),
     /// Restore topics from the archive: one beside the living ones, or all of a lost cluster
     Restore(RestoreArgs),
+    /// Let a standby cluster go on by itself: it then takes records
+    Promote(PromoteArgs),
     /// Show what happened in the cluster
     Events(EventsArgs),
     /// Show who asked for which change, and what came of it
@@ -227,6 +230,7 @@ impl Command {
             Self::Recover(args) => args.run(call).await,
             Self::Backup(command) => command.run(call).await,
             Self::Restore(args) => args.run(call).await,
+            Self::Promote(args) => args.run(call).await,
             Self::Events(args) => args.run(call).await,
             Self::Audit(args) => args.run(call).await,
             Self::Why(args) => args.run(call).await,

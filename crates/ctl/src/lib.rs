@@ -32,6 +32,7 @@ mod quota;
 mod raft;
 mod recover;
 mod restart_plan;
+mod restore;
 mod table;
 mod time;
 mod top;

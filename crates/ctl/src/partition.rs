@@ -378,6 +378,9 @@ fn describe(p: &PartitionView, width: Option<u16>) -> String {
             }),
         ),
     ]);
+    if let Some(uncompacted) = p.uncompacted_bytes {
+        lines.push(("Compacted", format!("all but {}", bytes(uncompacted))));
+    }
     lines.push(("Scrubbed", known(p.scrubbed_at_ms, time::moment)));
     if let Some(difference) = &p.difference {
         let Difference { from_offset, end_offset, is_decided, .. } = *difference;

@@ -78,13 +78,14 @@ fn effect(lost: &[i32], found: &RecoveryAnswer) -> String {
     format!("remove node(s) {} from the cluster for good, and {partitions}", ids(lost))
 }
 
-const TABLE: [Column; 7] = [
+const TABLE: [Column; 8] = [
     text("PARTITION", 0),
     text("REPLICAS", 1),
     number("RECOVER FROM", 0),
     number("START", 3),
     number("ACKNOWLEDGED", 2),
     number("END", 1),
+    number("ARCHIVED TO", 1),
     text("NEW REPLICAS", 1),
 ];
 
@@ -108,7 +109,19 @@ fn render_answer(
         }
     }
     if found.partitions.iter().any(|p| p.from.is_some()) {
-        say_what_is_lost(&mut out, lost, done, &next);
+        if let Some(trouble) = &found.archive_trouble {
+            paragraph(
+                &mut out,
+                format_args!("The archive may have more, and cannot be read now: {trouble}."),
+            );
+        }
+        say_what_is_lost(
+            &mut out,
+            lost,
+            done,
+            found.partitions.iter().any(|p| p.archived_end.is_some()),
+            &next,
+        );
     }
     if !found.down.is_empty() {
         paragraph(&mut out, format_args!("Nodes that are down: {}. Start them.", ids(&found.down)));
@@ -132,15 +145,23 @@ fn table(partitions: &[PartitionRecovery], width: Option<u16>) -> String {
             offset(|log| log.log_start_offset),
             offset(|log| log.high_watermark),
             offset(|log| log.end_offset),
+            known(p.archived_end, |end| end.to_string()),
             ids(&p.to),
         ]
     };
     render(&TABLE, &partitions.iter().map(row).collect::<Vec<_>>(), width)
 }
 
-fn say_what_is_lost(out: &mut String, lost: &[i32], done: bool, next: impl Fn(&str, &str) -> String) {
+fn say_what_is_lost(
+    out: &mut String,
+    lost: &[i32],
+    done: bool,
+    is_archived: bool,
+    next: impl Fn(&str, &str) -> String,
+) {
+    let end = if is_archived { "END, and beyond the archive," } else { "END" };
     if done {
-        paragraph(out, format_args!("Recovered. Records that were acknowledged beyond END are lost."));
+        paragraph(out, format_args!("Recovered. Records that were acknowledged beyond {end} are lost."));
         *out += &next("To check that all partitions are served again", "health");
         return;
     }
@@ -148,7 +169,7 @@ fn say_what_is_lost(out: &mut String, lost: &[i32], done: bool, next: impl Fn(&s
     paragraph(
         out,
         format_args!(
-            "Nothing was changed. Records that were acknowledged beyond END are only on lost disks."
+            "Nothing was changed. Records that were acknowledged beyond {end} are only on lost disks."
         ),
     );
     *out += &next("To accept their loss and recover", &format!("recover {lost}--accept-loss"));
@@ -164,6 +185,7 @@ mod tests {
             "partitions": [
                 {
                     "topic": "orders", "partition": 0, "replicas": [2, 3, 1], "from": 1, "to": [1, 4, 5],
+                    "archived_end": 1250,
                     "logs": [{
                         "node_id": 1, "condition": "whole", "log_start_offset": "5", "high_watermark": "1180",
                         "end_offset": "1204"

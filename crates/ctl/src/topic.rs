@@ -357,7 +357,7 @@ fn list(topics: &Topics, width: Option<u16>) -> String {
 
 fn describe(topic: &TopicDetail, width: Option<u16>) -> String {
     let summary = &topic.summary;
-    let head = facts(&[
+    let mut head = vec![
         ("Topic", summary.topic.clone()),
         ("Id", summary.topic_id.clone()),
         ("State", summary.state.in_words().to_owned()),
@@ -372,16 +372,28 @@ fn describe(topic: &TopicDetail, width: Option<u16>) -> String {
             ),
         ),
         ("Bytes", format!("{} ({}/s)", bytes(summary.bytes), bytes(whole(summary.bytes_per_second)))),
-    ]);
+    ];
+    let uncompacted: Vec<u64> =
+        topic.partition_views.iter().filter_map(|one| one.uncompacted_bytes).collect();
+    if !uncompacted.is_empty() {
+        head.push(("Compacted", format!("all but {}", bytes(uncompacted.iter().sum()))));
+    }
+    let head = facts(&head);
     let settings: Vec<_> = topic
         .config
         .iter()
+        .filter(|entry| !is_about_tiers(&entry.name) || entry.origin != "default")
         .map(|entry| vec![entry.name.clone(), entry.value.clone(), entry.origin.clone()])
         .collect();
     let settings = render(&[text("SETTING", 0), text("VALUE", 0), text("ORIGIN", 0)], &settings, width);
     let mut partitions = topic.partition_views.clone();
     partition::worst_first(&mut partitions);
     format!("{head}\n{settings}\n{}", partition::list(&partitions, width))
+}
+
+/// Most topics have all their records on the disks, and what concerns others would only take up the screen.
+fn is_about_tiers(setting: &str) -> bool {
+    setting.starts_with("remote.") || setting.starts_with("local.")
 }
 
 #[cfg(test)]

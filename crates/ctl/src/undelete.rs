@@ -1,4 +1,4 @@
-//! `topic undelete` and `topic list --deleted`: brings deleted topics back, as long as their records are kept.
+//! `topic undelete` and `topic list --deleted`: brings deleted topics back, and deleted records, as long as they are kept.
 
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::v1::{DeletedTopics, UndeleteTopicRequest};
@@ -12,7 +12,11 @@ use crate::{effect, time};
 
 /// The arguments of `topic undelete`.
 #[derive(Debug, Clone, Args)]
-#[command(after_help = help_end(&["topic undelete orders", "topic undelete orders --as orders-as-they-were"]))]
+#[command(after_help = help_end(&[
+    "topic undelete orders",
+    "topic undelete orders --as orders-as-they-were",
+    "topic undelete orders --records",
+]))]
 pub struct UndeleteArgs {
     /// Name that the topic had, or its id; of several with the name the last one comes back
     #[arg(add = complete::deleted_topics())]
@@ -21,6 +25,10 @@ pub struct UndeleteArgs {
     /// Name that it gets [default: the one that it had]
     #[arg(long = "as", value_name = "NAME")]
     pub new_name: Option<String>,
+
+    /// Of a topic that exists, the records that were deleted last: on request, or by a shorter retention
+    #[arg(long, conflicts_with = "new_name")]
+    pub records: bool,
 
     /// How careful to be.
     #[command(flatten)]
@@ -34,9 +42,11 @@ pub struct UndeleteArgs {
 impl UndeleteArgs {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let client = call.client(&self.common)?;
-        call.pass(&self.change, &format!("undelete topic {}", self.topic), Risk::Harmless)?;
+        let what = if self.records { "records of topic" } else { "topic" };
+        call.pass(&self.change, &format!("undelete {what} {}", self.topic), Risk::Harmless)?;
         let request = UndeleteTopicRequest {
             new_name: self.new_name,
+            records: self.records,
             dry_run: self.change.dry_run,
             reason: self.change.intent.reason,
         };

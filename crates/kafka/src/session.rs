@@ -104,7 +104,7 @@ impl<B: Backend> Session<B> {
     /// asking the broker to which it has last sent something. So after a few such requests the connection ends
     /// as at a shutdown, with every request answered, and the client asks another broker.
     pub(crate) fn asks_any_broker(&self) {
-        if !self.node.cluster(&self.listener).is_cut_off {
+        if !self.node.is_cut_off() {
             self.asked_while_cut_off.store(0, Ordering::Relaxed);
         } else if self.asked_while_cut_off.fetch_add(1, Ordering::Relaxed) + 1 >= PATIENCE {
             self.shutdown.cancel();

@@ -26,7 +26,7 @@ pub const MAGIC: u8 = 2;
 
 const MAGIC_AT: usize = 16;
 const CODEC_MASK: i16 = 0x07;
-const LOG_APPEND_TIME: i16 = 0x08;
+pub(super) const LOG_APPEND_TIME: i16 = 0x08;
 const TRANSACTIONAL: i16 = 0x10;
 const CONTROL: i16 = 0x20;
 

@@ -1,8 +1,8 @@
 //! Decompresses the records of a batch, for the few callers that must read them: `ListOffsets` by timestamp, the
-//! loading of `__consumer_offsets`, and the key check of compacted topics.
+//! loading of `__consumer_offsets`, and topics that ask for it.
 //!
-//! Records stay compressed from the producer to the consumer: nothing here runs on the path of an ordinary Produce or
-//! Fetch. The output is always bounded, since a few bytes of input can claim gigabytes.
+//! Records usually stay compressed from the producer to the consumer: nothing here runs on the path of an ordinary Produce
+//! or Fetch. The output is always bounded, since a few bytes of input can claim gigabytes.
 
 use std::borrow::Cow;
 use std::fmt;
@@ -31,6 +31,13 @@ impl Codec {
         [Self::None, Self::Gzip, Self::Snappy, Self::Lz4, Self::Zstd]
             .into_iter()
             .find(|codec| *codec as u8 == id)
+    }
+
+    /// Returns the codec that has this name in `compression.type`.
+    pub fn from_name(name: &str) -> Option<Self> {
+        [Self::None, Self::Gzip, Self::Snappy, Self::Lz4, Self::Zstd]
+            .into_iter()
+            .find(|codec| codec.to_string() == name)
     }
 }
 
@@ -76,7 +83,7 @@ fn read_all(codec: Codec, decoder: impl Read, max: usize) -> Result<Vec<u8>, Bat
 
 /// snappy-java's stream header: its magic, then two 4-byte versions, then blocks of (4-byte length, raw
 /// Snappy).
-const XERIAL_MAGIC: &[u8] = b"\x82SNAPPY\0";
+pub(super) const XERIAL_MAGIC: &[u8] = b"\x82SNAPPY\0";
 const XERIAL_VERSIONS: usize = 8;
 
 fn expand_snappy(payload: &[u8], max: usize) -> Result<Vec<u8>, BatchError> {

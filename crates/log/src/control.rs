@@ -13,6 +13,11 @@ use thiserror::Error;
 
 const LOG_START: u8 = 1;
 const FORGET_PRODUCERS: u8 = 2;
+const LOCAL_LOG_START: u8 = 3;
+const SET_ASIDE: u8 = 4;
+const UNDELETE: u8 = 5;
+const FORGET_DELETED: u8 = 6;
+const CLEAN: u8 = 7;
 
 /// What a control entry says.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -22,6 +27,29 @@ pub enum Control {
     /// Nothing is known of idempotent producers any more: the records so far are from another log. Written only where every
     /// broker knows it, since restored topics need a feature level of the cluster.
     ForgetProducers,
+    /// The records below this offset are in the archive, and the replicas need not keep them on their disks (KIP-405). This and all that
+    /// follows is written only where every broker knows it: it needs a feature level of the cluster.
+    LocalLogStart(i64),
+    /// The records below this offset are deleted, and can be undeleted for a while.
+    SetAside {
+        /// The offset.
+        below: i64,
+        /// When, in ms since the epoch, by the leader's clock.
+        at_ms: i64,
+    },
+    /// The records that were set aside are back.
+    Undelete,
+    /// The records that were set aside are deleted for good.
+    ForgetDeleted,
+    /// The replicas clean a part of the log, each when it has time. See [`Cleaning`](super::cleaning::Cleaning).
+    Clean {
+        /// Where the part ends.
+        below: i64,
+        /// Tombstones before this offset go, too.
+        tombstones: i64,
+        /// When this was asked for, in ms since the epoch, by the leader's clock.
+        at_ms: i64,
+    },
 }
 
 /// Why a body is not a control entry that this version understands.
@@ -43,13 +71,30 @@ pub enum ControlError {
 impl Control {
     /// Returns the body of the entry.
     pub fn encode(self) -> Bytes {
-        let mut out = BytesMut::with_capacity(9);
+        let mut out = BytesMut::with_capacity(25);
         match self {
             Self::LogStart(offset) => {
                 out.put_u8(LOG_START);
                 out.put_i64(offset);
             }
+            Self::LocalLogStart(offset) => {
+                out.put_u8(LOCAL_LOG_START);
+                out.put_i64(offset);
+            }
+            Self::SetAside { below, at_ms } => {
+                out.put_u8(SET_ASIDE);
+                out.put_i64(below);
+                out.put_i64(at_ms);
+            }
             Self::ForgetProducers => out.put_u8(FORGET_PRODUCERS),
+            Self::Undelete => out.put_u8(UNDELETE),
+            Self::ForgetDeleted => out.put_u8(FORGET_DELETED),
+            Self::Clean { below, tombstones, at_ms } => {
+                out.put_u8(CLEAN);
+                for value in [below, tombstones, at_ms] {
+                    out.put_i64(value);
+                }
+            }
         }
         out.freeze()
     }
@@ -61,15 +106,29 @@ impl Control {
     pub fn decode(body: &[u8]) -> Result<Self, ControlError> {
         let length = body.len();
         match body.split_first() {
-            Some((&LOG_START, mut rest)) if rest.len() == 8 => {
-                let offset = rest.get_i64();
-                (offset >= 0)
-                    .then_some(Self::LogStart(offset))
-                    .ok_or(ControlError::Malformed { kind: LOG_START, length })
+            Some((&kind @ (LOG_START | LOCAL_LOG_START), mut rest)) => {
+                let offset = (rest.len() == 8).then(|| rest.get_i64()).filter(|offset| *offset >= 0);
+                let control = if kind == LOG_START { Self::LogStart } else { Self::LocalLogStart };
+                offset.map(control).ok_or(ControlError::Malformed { kind, length })
+            }
+            Some((&kind @ SET_ASIDE, mut rest)) => {
+                let values = (rest.len() == 16).then(|| (rest.get_i64(), rest.get_i64()));
+                let values = values.filter(|(below, _)| *below >= 0);
+                let control = |(below, at_ms)| Self::SetAside { below, at_ms };
+                values.map(control).ok_or(ControlError::Malformed { kind, length })
+            }
+            Some((&kind @ CLEAN, mut rest)) => {
+                let values = (rest.len() == 24).then(|| (rest.get_i64(), rest.get_i64(), rest.get_i64()));
+                let values = values.filter(|(below, tombstones, _)| 0 <= *tombstones && tombstones <= below);
+                let control = |(below, tombstones, at_ms)| Self::Clean { below, tombstones, at_ms };
+                values.map(control).ok_or(ControlError::Malformed { kind, length })
             }
             Some((&FORGET_PRODUCERS, [])) => Ok(Self::ForgetProducers),
-            Some((&FORGET_PRODUCERS, _)) => Err(ControlError::Malformed { kind: FORGET_PRODUCERS, length }),
-            Some((&LOG_START, _)) => Err(ControlError::Malformed { kind: LOG_START, length }),
+            Some((&UNDELETE, [])) => Ok(Self::Undelete),
+            Some((&FORGET_DELETED, [])) => Ok(Self::ForgetDeleted),
+            Some((&kind @ (FORGET_PRODUCERS | UNDELETE | FORGET_DELETED), _)) => {
+                Err(ControlError::Malformed { kind, length })
+            }
             Some((&kind, _)) => Err(ControlError::Unknown(kind)),
             None => Err(ControlError::Malformed { kind: 0, length }),
         }
@@ -85,12 +144,22 @@ mod tests {
     #[test]
     fn the_encoding_is_a_tag_and_its_value() {
         assert_eq!(&Control::LogStart(258).encode()[..], [1, 0, 0, 0, 0, 0, 0, 1, 2]);
-        assert_eq!(Control::decode(&Control::ForgetProducers.encode()), Ok(Control::ForgetProducers));
+        let others = [
+            Control::ForgetProducers,
+            Control::LocalLogStart(7),
+            Control::SetAside { below: 7, at_ms: -1 },
+            Control::Undelete,
+            Control::ForgetDeleted,
+            Control::Clean { below: 9, tombstones: 5, at_ms: 1 },
+        ];
+        for control in others {
+            assert_eq!(Control::decode(&control.encode()), Ok(control));
+        }
     }
 
     #[test]
     fn what_a_newer_version_wrote_is_named_and_not_guessed_at() {
-        assert_eq!(Control::decode(&[3, 0]), Err(ControlError::Unknown(3)));
+        assert_eq!(Control::decode(&[8, 0]), Err(ControlError::Unknown(8)));
         assert_eq!(Control::decode(&[]), Err(ControlError::Malformed { kind: 0, length: 0 }));
         let negative = Control::LogStart(-1).encode();
         assert_eq!(Control::decode(&negative), Err(ControlError::Malformed { kind: 1, length: 9 }));

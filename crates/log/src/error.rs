@@ -100,6 +100,26 @@ pub enum BatchError {
         /// Its place in the batch, from 0.
         index: i32,
     },
+    /// A record larger than the topic allows.
+    #[error(
+        "record {index} has {size} bytes after decompression, more than max.decompressed.message.bytes = {max}"
+    )]
+    RecordTooLarge {
+        /// Its place in the batch, from 0.
+        index: i32,
+        /// Its bytes.
+        size: usize,
+        /// The limit.
+        max: usize,
+    },
+    /// The records cannot be compressed.
+    #[error("the records of the batch cannot be compressed with {codec}: {what}")]
+    Compress {
+        /// The codec that the topic asks for.
+        codec: Codec,
+        /// What the encoder said.
+        what: String,
+    },
     /// The compressed records cannot be expanded.
     #[error("the {codec} records of the batch cannot be decompressed: {what}")]
     Decompress {
@@ -119,6 +139,16 @@ pub enum BatchError {
 }
 
 impl BatchError {
+    /// Returns the place in the batch of the record that is at fault, from 0, if it is a single one.
+    pub fn record(&self) -> Option<i32> {
+        match self {
+            Self::Record { index, .. } | Self::MissingKey { index } | Self::RecordTooLarge { index, .. } => {
+                Some(*index)
+            }
+            _ => None,
+        }
+    }
+
     /// Returns the error code for the Produce response.
     pub fn kafka_code(&self) -> i16 {
         const CORRUPT_MESSAGE: i16 = 2;
@@ -141,6 +171,8 @@ impl BatchError {
             | Self::Producer { .. }
             | Self::Record { .. }
             | Self::MissingKey { .. }
+            | Self::RecordTooLarge { .. }
+            | Self::Compress { .. }
             | Self::Decompress { .. } => INVALID_RECORD,
         }
     }

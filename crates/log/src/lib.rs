@@ -10,24 +10,29 @@
 //! | [`batch`] | what does the header of a stored batch say; which 16 bytes does Fetch patch |
 //! | [`error`] | what is wrong with a batch, and what does the client hear |
 //! | [`validate`] | may this batch of a Produce request enter the log |
+//! | [`incoming`], [`compressing`] | what does the topic make of it before |
 //! | [`compression`], [`records`] | which records are in a batch |
 //! | [`builder`] | a batch from a few records that the broker itself writes |
 //! | [`producers`], [`tail`] | is this batch new, a duplicate, or out of order (KIP-98) |
 //! | [`epochs`] | where did a leader epoch end (KIP-101, KIP-320) |
 //! | [`times`] | where to look for a timestamp |
 //! | [`retention`] | which records are old, or too many, and may go |
+//! | [`cleaning`] | which records of a compacted topic may go, and what is left of their batches |
 //! | [`control`] | what is in the log beside records |
 //! | [`state`] | all of it together: apply, snapshot, log start |
 //!
-//! This core must never do I/O, read a clock, or rewrite the bytes of a record; and no input, however
+//! This core must never do I/O, read a clock, or change a record; and no input, however
 //! hostile, may make it panic or grow without bound.
 
 pub mod batch;
 pub mod builder;
+pub mod cleaning;
+pub mod compressing;
 pub mod compression;
 pub mod control;
 pub mod epochs;
 pub mod error;
+pub mod incoming;
 #[cfg(test)]
 mod interop;
 pub mod producers;
@@ -41,14 +46,17 @@ mod wire;
 
 pub use batch::{BatchHeader, batches, patched_prefix};
 pub use builder::{BatchBuilder, gap};
+pub use cleaning::{Cleaned, Cleaning, LastOffsets, Sieve};
+pub use compressing::Compression;
 pub use compression::Codec;
 pub use control::{Control, ControlError};
 pub use epochs::EpochTable;
 pub use error::BatchError;
+pub use incoming::{Rules, prepare};
 pub use producers::{Producers, Sequenced, Verdict};
 pub use records::{Record, RecordSet};
 pub use retention::Retention;
-pub use state::{AppliedEntry, ApplyError, PartitionState, Position};
+pub use state::{AppliedEntry, ApplyError, Deleted, PartitionState, Position};
 pub use tail::Tail;
 pub use times::TimeIndex;
 pub use validate::{BatchSummary, Limits, validate_produce};

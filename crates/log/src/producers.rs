@@ -212,6 +212,11 @@ impl Producers {
         matches!(verdict, Verdict::Accept | Verdict::UnknownProducer)
     }
 
+    /// The base offsets of the batches that may be sent again.
+    pub fn remembered(&self) -> impl Iterator<Item = i64> {
+        self.known.values().flat_map(|producer| producer.batches().iter().map(|batch| batch.base_offset))
+    }
+
     /// Number of producers remembered.
     pub fn len(&self) -> usize {
         self.known.len()

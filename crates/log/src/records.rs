@@ -51,6 +51,16 @@ impl<'a> RecordSet<'a> {
         Records { header: self.header, rest: &self.payload, next: 0 }
     }
 
+    /// The records in order, each with its bytes in the batch.
+    pub fn with_bytes(&self) -> impl Iterator<Item = Result<(Record<'_>, &[u8]), BatchError>> {
+        let mut records = self.iter();
+        std::iter::from_fn(move || {
+            let before = records.rest;
+            let record = records.next()?;
+            Some(record.map(|record| (record, &before[..before.len() - records.rest.len()])))
+        })
+    }
+
     /// Returns the offset delta and timestamp of the first record that is not older than `target` (`ListOffsets` by
     /// timestamp). Records with an offset delta below `from` are skipped, since they may be deleted.
     ///
@@ -101,6 +111,13 @@ pub struct Records<'a> {
     header: BatchHeader,
     rest: &'a [u8],
     next: i32,
+}
+
+impl Records<'_> {
+    /// The bytes of the records that are still to come.
+    pub(super) fn remaining(&self) -> usize {
+        self.rest.len()
+    }
 }
 
 impl<'a> Iterator for Records<'a> {

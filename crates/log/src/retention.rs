@@ -64,6 +64,13 @@ impl Retention {
         None
     }
 
+    /// Whether this deletes records that `other` would keep.
+    pub fn is_shorter_than(&self, other: &Self) -> bool {
+        let is_less =
+            |this: Option<u64>, other: Option<u64>| this.unwrap_or(u64::MAX) < other.unwrap_or(u64::MAX);
+        is_less(self.ms, other.ms) || is_less(self.bytes, other.bytes)
+    }
+
     fn is_old(&self, age_ms: i64) -> bool {
         self.ms.is_some_and(|ms| age_ms > i64::try_from(ms).unwrap_or(i64::MAX))
     }

@@ -5,10 +5,13 @@
 //! that applied the same entries must have the same state, so nothing here may depend on a clock, on
 //! randomness or on the order of a hash map.
 
+use std::borrow::Cow;
+
 use bytes::{BufMut, Bytes, BytesMut};
 use thiserror::Error;
 
 use super::batch::batches;
+use super::cleaning::Cleaning;
 use super::control::{Control, ControlError};
 use super::epochs::{EpochTable, leader_epoch};
 use super::error::BatchError;
@@ -18,6 +21,11 @@ use super::wire::{DecodeError, Reader, put_i64, put_u64};
 
 /// Version 1 has no sizes for the stretches of the time index.
 const VERSION: u8 = 2;
+/// Version 3 also says what the disks have that consumers do not get, or the other way round. It is written only if there is such a
+/// difference, so that an older build can read the state of any partition that it can have.
+const WITH_DIFFERENCE: u8 = 3;
+/// Version 4 also says what is to be cleaned. It is written only if something is.
+const WITH_CLEANING: u8 = 4;
 
 /// The position of an entry in the Raft log. Only the term has a meaning here: it is the leader epoch.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -95,15 +103,31 @@ pub enum ApplyError {
     },
 }
 
+/// Records that were deleted and can be undeleted for a while.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Deleted {
+    /// Offset of the first of them.
+    pub from: i64,
+    /// Where the log began afterwards. Retention may have deleted more since: that comes back too.
+    pub until: i64,
+    /// When they were deleted, in ms since the epoch.
+    pub at_ms: i64,
+}
+
 /// The state of one partition on one replica.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct PartitionState {
     applied: Position,
     log_start: i64,
+    deleted: Option<Deleted>,
+    /// Never before the first record that is there or can come back.
+    local_log_start: i64,
     end: i64,
     out_of_sequence: u64,
+    cleaning: Option<Cleaning>,
     epochs: EpochTable,
     producers: Producers,
+    /// Begins with the first record that is there or can come back.
     times: TimeIndex,
 }
 
@@ -123,6 +147,17 @@ impl PartitionState {
         self.log_start
     }
 
+    /// The records that can be undeleted.
+    pub fn deleted(&self) -> Option<Deleted> {
+        self.deleted
+    }
+
+    /// Offset of the first record that the replicas keep on their disks. If it is behind the log start offset, the records before it
+    /// are in the archive alone (KIP-405); if it is before that, deleted records are kept for a while.
+    pub fn local_log_start_offset(&self) -> i64 {
+        self.local_log_start
+    }
+
     /// Offset behind the newest committed record: consumers read up to here.
     pub fn high_watermark(&self) -> i64 {
         self.end
@@ -131,6 +166,17 @@ impl PartitionState {
     /// The number of batches in the log that no leader should have accepted; see [`PartitionState::apply`].
     pub fn out_of_sequence(&self) -> u64 {
         self.out_of_sequence
+    }
+
+    /// What is to be cleaned; `None` if nothing ever was.
+    pub fn cleaning(&self) -> Option<Cleaning> {
+        self.cleaning
+    }
+
+    /// Takes note that the records before `below` have only this many bytes left on this replica. This is the one part of the state that is
+    /// not the same on all replicas.
+    pub fn note_cleaned(&mut self, below: i64, bytes: u64) {
+        self.times.shrink(below, self.end, bytes);
     }
 
     /// The leader epochs.
@@ -144,8 +190,22 @@ impl PartitionState {
     }
 
     /// The time index.
-    pub fn times(&self) -> &TimeIndex {
+    pub fn times(&self) -> Cow<'_, TimeIndex> {
+        let mut times = Cow::Borrowed(&self.times);
+        if self.deleted.is_some() {
+            times.to_mut().truncate_prefix(self.log_start, self.end);
+        }
+        times
+    }
+
+    /// The time index with the records that can be undeleted.
+    pub fn all_times(&self) -> &TimeIndex {
         &self.times
+    }
+
+    /// Offset of the first record that is there or can come back.
+    pub fn first_kept(&self) -> i64 {
+        self.deleted.map_or(self.log_start, |deleted| deleted.from)
     }
 
     /// Applies an entry without records: a leader's first entry of its term, or a change of membership.
@@ -159,21 +219,38 @@ impl PartitionState {
         Ok(())
     }
 
-    /// Applies a control entry, and returns the log start offset.
+    /// Applies a control entry.
     ///
     /// # Errors
     /// [`ApplyError::NotNext`] and [`ApplyError::Control`]; the state has not changed then.
-    pub fn control(&mut self, position: Position, body: &[u8]) -> Result<i64, ApplyError> {
+    pub fn control(&mut self, position: Position, body: &[u8]) -> Result<(), ApplyError> {
         let index = position.index;
         let control = Control::decode(body).map_err(|source| ApplyError::Control { index, source })?;
         self.advance(position)?;
         match control {
-            Control::LogStart(offset) => Ok(self.advance_log_start(offset)),
-            Control::ForgetProducers => {
-                self.producers = Producers::default();
-                Ok(self.log_start)
+            Control::LogStart(offset) => drop(self.advance_log_start(offset)),
+            Control::LocalLogStart(offset) => {
+                self.local_log_start = self.local_log_start.max(offset.min(self.end));
+            }
+            Control::SetAside { below, at_ms } if below.min(self.end) > self.log_start => {
+                self.forget_deleted();
+                let (from, until) = (self.log_start, below.min(self.end));
+                self.deleted = Some(Deleted { from, until, at_ms });
+                self.advance_log_start(until);
+            }
+            Control::SetAside { .. } => {}
+            Control::Undelete => {
+                self.log_start = self.first_kept();
+                self.deleted = None;
+            }
+            Control::ForgetDeleted => self.forget_deleted(),
+            Control::ForgetProducers => self.producers = Producers::default(),
+            Control::Clean { below, tombstones, at_ms } => {
+                let before = self.cleaning.unwrap_or_default();
+                self.cleaning = Some(before.extend(below.min(self.end), tombstones, at_ms));
             }
         }
+        Ok(())
     }
 
     /// Applies an entry with records, and returns how many of its batches were out of sequence.
@@ -234,26 +311,57 @@ impl PartitionState {
     }
 
     /// Deletes the records below `offset` (retention, `DeleteRecords`) and returns the new log start offset, which
-    /// never exceeds the high watermark and never goes back. Producers are kept, as in Kafka.
+    /// never exceeds the high watermark and never goes back. Producers are kept, as in Kafka. If records before them can come back, so
+    /// can these.
     pub fn advance_log_start(&mut self, offset: i64) -> i64 {
         let offset = offset.min(self.end);
         if offset > self.log_start {
             self.log_start = offset;
+            // Epochs that are forgotten are missed by nobody if the records come back: see `EpochTable`.
             self.epochs.truncate_prefix(offset);
-            self.times.truncate_prefix(offset, self.end);
+            self.drop_deleted();
         }
         self.log_start
+    }
+
+    fn forget_deleted(&mut self) {
+        self.deleted = None;
+        self.drop_deleted();
+    }
+
+    /// Forgets the records that can neither be read nor come back.
+    fn drop_deleted(&mut self) {
+        let first = self.first_kept();
+        self.local_log_start = self.local_log_start.max(first);
+        self.times.truncate_prefix(first, self.end);
     }
 
     /// Encodes the state for a Raft snapshot or a WAL checkpoint. Equal states give equal bytes. There is no checksum,
     /// since both have their own.
     pub fn encode(&self) -> Bytes {
         let mut out = BytesMut::new();
-        out.put_u8(VERSION);
+        let differs = self.local_log_start != self.log_start || self.deleted.is_some();
+        let differs = differs || self.cleaning.is_some();
+        out.put_u8(match self.cleaning {
+            Some(_) => WITH_CLEANING,
+            None if differs => WITH_DIFFERENCE,
+            None => VERSION,
+        });
         put_u64(&mut out, self.applied.term);
         put_u64(&mut out, self.applied.leader);
         put_u64(&mut out, self.applied.index);
         put_i64(&mut out, self.log_start);
+        if differs {
+            put_i64(&mut out, self.local_log_start);
+            let nothing = Deleted { from: self.log_start, until: self.log_start, at_ms: 0 };
+            let Deleted { from, until, at_ms } = self.deleted.unwrap_or(nothing);
+            for value in [from, until, at_ms] {
+                put_i64(&mut out, value);
+            }
+        }
+        if let Some(cleaning) = self.cleaning {
+            cleaning.encode(&mut out);
+        }
         put_i64(&mut out, self.end);
         put_u64(&mut out, self.out_of_sequence);
         self.epochs.encode(&mut out);
@@ -271,23 +379,37 @@ impl PartitionState {
         let version = reader.u8()?;
         let times = match version {
             1 => TimeIndex::decode_v1,
-            VERSION => TimeIndex::decode,
+            VERSION | WITH_DIFFERENCE | WITH_CLEANING => TimeIndex::decode,
             _ => return Err(DecodeError::Version(version)),
         };
         let applied = Position { term: reader.u64()?, leader: reader.u64()?, index: reader.u64()? };
-        let (log_start, end) = (reader.i64()?, reader.i64()?);
-        reader.ensure((0..=end).contains(&log_start))?;
+        let log_start = reader.i64()?;
+        let (mut local_log_start, mut deleted) = (log_start, None);
+        if version >= WITH_DIFFERENCE {
+            local_log_start = reader.i64()?;
+            let kept = Deleted { from: reader.i64()?, until: reader.i64()?, at_ms: reader.i64()? };
+            deleted = Some(kept).filter(|kept| kept.from != log_start);
+        }
+        let is_cleaned = version == WITH_CLEANING;
+        let cleaning = is_cleaned.then(|| Cleaning::decode(&mut reader)).transpose()?;
+        let first = deleted.map_or(log_start, |deleted| deleted.from);
+        let end = reader.i64()?;
+        reader.ensure(0 <= first && first <= log_start && log_start <= end)?;
+        reader.ensure((first..=end).contains(&local_log_start))?;
         let state = Self {
             applied,
             log_start,
+            deleted,
+            local_log_start,
             end,
             out_of_sequence: reader.u64()?,
+            cleaning,
             epochs: EpochTable::decode(&mut reader)?,
             producers: Producers::decode(&mut reader)?,
             times: times(&mut reader)?,
         };
         // Lookups by timestamp and by epoch, and retention, rely on this.
-        reader.ensure(state.times.starts().is_none_or(|(first, last)| first >= log_start && last < end))?;
+        reader.ensure(state.times.starts().is_none_or(|(earliest, last)| earliest >= first && last < end))?;
         reader.ensure(state.epochs.latest().is_none_or(|latest| latest.offset <= end))?;
         reader.finish()?;
         Ok(state)

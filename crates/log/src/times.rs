@@ -94,6 +94,27 @@ impl TimeIndex {
         self.stretches.iter().fold(0, |sum, stretch| sum.saturating_add(stretch.bytes))
     }
 
+    /// Bytes of the batches from `offset` on: an estimate if that lies within a stretch. `end_offset` is the end of the log.
+    pub fn bytes_from(&self, offset: i64, end_offset: i64) -> u64 {
+        let sizes = (0..self.stretches.len()).filter_map(|at| {
+            let (range, bytes) = (self.range(at, end_offset)?, self.stretches.get(at)?.bytes);
+            let rest = range.end.saturating_sub(offset.max(range.start)).max(0);
+            Some(share(bytes, rest.unsigned_abs(), range.end.abs_diff(range.start)))
+        });
+        sizes.fold(0, u64::saturating_add)
+    }
+
+    /// Takes note that the batches before `offset` have only this many bytes left. `end_offset` is the end of the log.
+    pub fn shrink(&mut self, offset: i64, end_offset: i64, bytes: u64) {
+        let is_before = |at: &usize| self.range(*at, end_offset).is_some_and(|stretch| stretch.end <= offset);
+        let before = (0..self.stretches.len()).take_while(is_before).count();
+        let stretches = &mut self.stretches[..before];
+        let all = stretches.iter().fold(0, |sum: u64, stretch| sum.saturating_add(stretch.bytes));
+        for stretch in stretches {
+            stretch.bytes = share(bytes.min(all), stretch.bytes, all);
+        }
+    }
+
     /// The stretches in order, where `end_offset` is the end of the log.
     pub fn spans(&self, end_offset: i64) -> impl Iterator<Item = Span> {
         let ends = self.stretches.iter().skip(1).map(|next| next.start).chain([end_offset]);

@@ -25,8 +25,19 @@ pub struct Limits {
     /// Allowed timestamps in ms since the epoch: the broker's clock less `message.timestamp.before.max.ms` to
     /// the clock plus `message.timestamp.after.max.ms` (1 h by default).
     pub timestamps: RangeInclusive<i64>,
-    /// Whether records need a key (`cleanup.policy=compact`). Only then are compressed batches decompressed.
+    /// Whether records need a key (`cleanup.policy=compact`).
     pub require_keys: bool,
+    /// `max.decompressed.message.bytes`: the largest record of a compressed batch, in bytes; `None`: no limit.
+    pub max_record_bytes: Option<usize>,
+    /// Whether to check compressed records as well, since they are to be stored otherwise.
+    pub check_compressed: bool,
+}
+
+impl Limits {
+    /// Whether compressed batches must be decompressed for the check.
+    pub(super) fn look_inside(&self) -> bool {
+        self.require_keys || self.max_record_bytes.is_some() || self.check_compressed
+    }
 }
 
 impl Default for Limits {
@@ -36,6 +47,8 @@ impl Default for Limits {
             max_expanded_bytes: 64 << 20,
             timestamps: i64::MIN..=i64::MAX,
             require_keys: false,
+            max_record_bytes: None,
+            check_compressed: false,
         }
     }
 }
@@ -80,7 +93,7 @@ impl BatchSummary {
 /// Judges the record set that a Produce request (version 3 or newer) carries for one partition.
 ///
 /// The cheap checks come first, and the CRC is checked before any record is read. The records of an uncompressed batch
-/// are always checked, as in Kafka; those of a compressed one only if keys are required.
+/// are always checked, as in Kafka; those of a compressed one only if the topic asks for something that needs it.
 ///
 /// # Errors
 /// The first violation found; [`BatchError::kafka_code`] is the answer to the client.
@@ -110,7 +123,7 @@ pub fn validate_produce(bytes: &[u8], limits: &Limits) -> Result<BatchSummary, B
         return Err(BatchError::LogAppendTime);
     }
     check_timestamp(header.max_timestamp, limits)?;
-    if codec == Codec::None || limits.require_keys {
+    if codec == Codec::None || limits.look_inside() {
         check_records(bytes, limits)?;
     }
     Ok(BatchSummary {
@@ -147,8 +160,17 @@ fn check_timestamp(timestamp: i64, limits: &Limits) -> Result<(), BatchError> {
 
 fn check_records(batch: &[u8], limits: &Limits) -> Result<(), BatchError> {
     let set = RecordSet::open(batch, limits.max_expanded_bytes)?;
-    for (index, record) in (0..).zip(&set) {
+    // As in Kafka, uncompressed records are limited by the size of their batch alone.
+    let max = limits.max_record_bytes.filter(|_| set.header().codec() != Ok(Codec::None));
+    let mut records = set.iter();
+    for index in 0.. {
+        let before = records.remaining();
+        let Some(record) = records.next() else { break };
         let record = record?;
+        let size = before - records.remaining();
+        if let Some(max) = max.filter(|max| size > *max) {
+            return Err(BatchError::RecordTooLarge { index, size, max });
+        }
         if record.offset_delta != index {
             return Err(BatchError::Record { index, what: "its offset delta is not its place in the batch" });
         }
@@ -165,8 +187,8 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::BatchBuilder;
     use crate::batch::CRC_START;
+    use crate::{BatchBuilder, Compression, Rules, prepare};
 
     fn valid() -> Vec<u8> {
         let mut builder = BatchBuilder::new();
@@ -263,6 +285,16 @@ mod tests {
     fn compacted_topics_need_keys() {
         let limits = Limits { require_keys: true, ..Limits::default() };
         assert_eq!(validate_produce(&valid(), &limits), Err(BatchError::MissingKey { index: 1 }));
+    }
+
+    #[test]
+    fn records_of_compressed_batches_can_have_a_limit() {
+        let compression = Some(Compression { codec: Codec::Gzip, level: 6 });
+        let (batch, _) = prepare(valid().into(), &Rules { compression, ..Rules::default() }).unwrap();
+        let limits = |bytes| Limits { max_record_bytes: Some(bytes), ..Limits::default() };
+        assert_eq!(code(&batch, &limits(20)), 0);
+        assert_eq!(validate_produce(&batch, &limits(10)).unwrap_err().record(), Some(0));
+        assert_eq!(code(&valid(), &limits(10)), 0, "not compressed");
     }
 
     #[test]

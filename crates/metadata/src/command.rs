@@ -249,11 +249,15 @@ pub enum Command {
         /// Brokers that the proposer believes to be down. They are chosen last.
         unavailable: BTreeSet<BrokerId>,
     },
-    /// Records that a partition has all its records from the archive, or that it goes on without the rest. Proposed by the
-    /// partition's leader.
+    /// Records that a partition has all its records from the archive. Proposed by the partition's leader.
     FinishRestore {
         /// The partition. No effect if it was deleted.
         group: GroupId,
+    },
+    /// Lets the cluster follow another one as its standby, or ends that.
+    Follow {
+        /// The id of the other cluster, from whose archive this one gets everything; `None`: it goes on by itself.
+        cluster: Option<String>,
     },
     /// Reserves a range of producer ids for one broker to assign.
     AllocateProducerIds {
@@ -336,6 +340,9 @@ pub struct RecoverRequest {
     /// The brokers whose logs are damaged, and given up like lost ones.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub damaged: Vec<BrokerId>,
+    /// What the archive has behind the end of that log: the partition gets it before it serves anybody.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub restoring: Option<Restoring>,
 }
 
 impl MoveRequest {
@@ -421,6 +428,8 @@ pub enum Outcome {
     TopicsForgotten,
     /// The partition takes records from producers (again).
     PartitionRestored,
+    /// Whom the cluster follows is changed.
+    FollowingChanged,
     /// The topic is back; its groups are to be started.
     TopicUndeleted(Topic),
     /// The topic has this many partitions now.

@@ -109,6 +109,7 @@ pub struct MetadataImage {
     pub(super) next_operation: u64,
     pub(super) next_producer_id: i64,
     pub(super) recovered_from: Option<(BrokerId, i64)>,
+    pub(super) following: Option<String>,
     pub(super) deleted: Arc<BTreeMap<Uuid, Arc<DeletedTopic>>>,
     pub(super) kept_groups: Arc<BTreeSet<GroupId>>,
     topics: RedBlackTreeMapSync<Uuid, Arc<Topic>>,
@@ -134,6 +135,11 @@ impl MetadataImage {
     /// The cluster's id, once it has one.
     pub fn cluster_id(&self) -> Option<&str> {
         self.cluster_id.as_deref()
+    }
+
+    /// The id of the cluster whose standby this one is. What that one archives is taken over here.
+    pub fn following(&self) -> Option<&str> {
+        self.following.as_deref()
     }
 
     /// The feature level in force. Every registered broker knows it.

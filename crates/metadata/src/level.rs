@@ -10,7 +10,10 @@ use chronik_common::VersionRange;
 use chronik_sasl::UserChange;
 
 use super::command::Command;
-use super::topic_config::MAX_TIMESTAMP_AHEAD;
+use super::topic_config::{
+    CLEANUP_POLICY, COMPRESSION_TYPE, CREATE_TIME, LOCAL_RETENTION_BYTES, LOCAL_RETENTION_MS,
+    MAX_TIMESTAMP_AHEAD, PRODUCER, REMOTE_STORAGE_ENABLE, RETENTION_BYTES, TIMESTAMP_TYPE, is_compacted,
+};
 use super::topic_name::CLUSTER_HISTORY;
 
 /// A feature level.
@@ -30,7 +33,10 @@ pub const FIRST_LEVEL: Level = 1;
 /// 6: a cancelled operation says how far it came ([`Command::NoteProgress`]).
 /// 7: deleted topics can be brought back ([`Command::UndeleteTopic`]).
 /// 8: topics can be restored from an archive ([`Command::RestoreTopic`]).
-pub const LEVELS: VersionRange = VersionRange { oldest: FIRST_LEVEL, newest: 8 };
+/// 9: old records of a topic can be in the object store alone (`remote.storage.enable`); deleted records can be brought back; a
+/// cluster can follow another one ([`Command::Follow`]); partitions are recovered with what the archive has.
+/// 10: topics can be compacted (`cleanup.policy`), and have every setting that Kafka knows.
+pub const LEVELS: VersionRange = VersionRange { oldest: FIRST_LEVEL, newest: 10 };
 
 /// The level that brought [`Command::Recover`].
 pub(super) const RECOVERY_LEVEL: Level = 2;
@@ -47,7 +53,19 @@ pub const PROGRESS_LEVEL: Level = 6;
 /// The level that brought deleted topics that can be brought back.
 pub const UNDELETE_LEVEL: Level = 7;
 /// The level that brought topics that are restored from an archive.
-pub const RESTORE_LEVEL: Level = 8;
+pub(super) const RESTORE_LEVEL: Level = 8;
+/// The level that brought tiered topics.
+pub(super) const TIERING_LEVEL: Level = 9;
+/// The level that brought deleted records that can be brought back.
+pub const UNDELETE_RECORDS_LEVEL: Level = 9;
+/// The level that brought recoveries with what the archive has.
+pub const RECOVER_FROM_ARCHIVE_LEVEL: Level = 9;
+/// The level that brought compacted topics.
+pub const COMPACTION_LEVEL: Level = 10;
+/// The level that brought all of Kafka's topic settings.
+const SETTINGS_LEVEL: Level = 10;
+/// The level that brought standby clusters.
+pub(super) const STANDBY_LEVEL: Level = 9;
 
 /// The levels of a broker that registered without naming any.
 pub(super) fn first_level_only() -> VersionRange {
@@ -68,13 +86,17 @@ pub fn level_of(command: &Command) -> Level {
         // Builds before this level take it for an ordinary topic.
         Command::CreateTopic { name, .. } if name == CLUSTER_HISTORY => HISTORY_LEVEL,
         Command::CreateTopic { config, name: _, id: _, assignment: _, unavailable: _ } => {
-            level_of_settings(config.keys())
+            level_of_settings(config.iter().map(|(name, value)| (name, value.as_str())))
         }
         Command::AlterTopicConfig { changes, topic: _ }
         | Command::AlterTopic { changes, topic: _, total: _, unavailable: _ } => {
-            level_of_settings(changes.keys())
+            // Every build takes settings away that it does not know.
+            level_of_settings(changes.iter().filter_map(|(name, value)| Some((name, value.as_deref()?))))
         }
-        Command::Recover { lost: _, partitions: _, metadata_from: _, now_ms: _ } => RECOVERY_LEVEL,
+        Command::Recover { partitions, lost: _, metadata_from: _, now_ms: _ } => {
+            let is_restored = partitions.iter().any(|request| request.restoring.is_some());
+            if is_restored { RECOVER_FROM_ARCHIVE_LEVEL } else { RECOVERY_LEVEL }
+        }
         Command::AlterUsers { changes, hiding_key: _ } => {
             changes.iter().map(level_of_user_change).max().unwrap_or(ACCESS_LEVEL)
         }
@@ -87,14 +109,22 @@ pub fn level_of(command: &Command) -> Level {
         | Command::ForgetTopics { topics: _ }
         | Command::UndeleteTopic { id: _, name: _ } => UNDELETE_LEVEL,
         Command::RestoreTopic {
+            config,
+            partitions,
             name: _,
             id: _,
             replication_factor: _,
-            config: _,
-            partitions: _,
             unavailable: _,
+        } => {
+            let follows = partitions.iter().any(|from| from.follows);
+            level_of_settings(config.iter().map(|(name, value)| (name, value.as_str()))).max(if follows {
+                STANDBY_LEVEL
+            } else {
+                RESTORE_LEVEL
+            })
         }
-        | Command::FinishRestore { group: _ } => RESTORE_LEVEL,
+        Command::Follow { cluster: _ } => STANDBY_LEVEL,
+        Command::FinishRestore { group: _ } => RESTORE_LEVEL,
         Command::SetClusterId { cluster_id: _, level: _ }
         | Command::RaiseLevel { level: _ }
         | Command::RegisterBroker {
@@ -134,11 +164,34 @@ fn level_of_user_change(change: &UserChange) -> Level {
     }
 }
 
-/// Returns the level that brought the newest of these topic settings. Older builds refuse the setting.
-fn level_of_settings<'a>(names: impl Iterator<Item = &'a String>) -> Level {
-    let level = |name: &String| match name.as_str() {
+/// The topic settings that [`SETTINGS_LEVEL`] brought.
+const NEW_SETTINGS: [&str; 12] = [
+    "compression.gzip.level",
+    "compression.lz4.level",
+    "compression.zstd.level",
+    "errors.deadletterqueue.group.enable",
+    "follower.replication.throttled.replicas",
+    "leader.replication.throttled.replicas",
+    "max.decompressed.message.bytes",
+    "message.timestamp.before.max.ms",
+    "remote.copy.lag.bytes",
+    "remote.copy.lag.ms",
+    "remote.log.copy.disable",
+    "remote.log.delete.on.disable",
+];
+
+/// Returns the level that brought the newest of these topic settings, or of their values. Older builds refuse them.
+fn level_of_settings<'a>(settings: impl Iterator<Item = (&'a String, &'a str)>) -> Level {
+    let level = |(name, value): (&String, &str)| match name.as_str() {
+        CLEANUP_POLICY if is_compacted(value) => COMPACTION_LEVEL,
+        CLEANUP_POLICY if value.is_empty() => SETTINGS_LEVEL,
+        COMPRESSION_TYPE if value != PRODUCER => SETTINGS_LEVEL,
+        TIMESTAMP_TYPE if value != CREATE_TIME => SETTINGS_LEVEL,
+        RETENTION_BYTES if value.parse::<i64>().is_ok_and(|bytes| bytes < -1) => SETTINGS_LEVEL,
         MAX_TIMESTAMP_AHEAD => 2,
+        REMOTE_STORAGE_ENABLE | LOCAL_RETENTION_MS | LOCAL_RETENTION_BYTES => TIERING_LEVEL,
+        name if NEW_SETTINGS.contains(&name) => SETTINGS_LEVEL,
         _ => FIRST_LEVEL,
     };
-    names.map(level).max().unwrap_or(FIRST_LEVEL)
+    settings.map(level).max().unwrap_or(FIRST_LEVEL)
 }

@@ -64,6 +64,9 @@ pub struct Restoring {
     /// How many of the offsets between have no record in the archive.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub missing: i64,
+    /// The cluster is a standby: the partition also gets what is archived later, until the cluster goes on by itself.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub follows: bool,
 }
 
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes references")]

@@ -46,6 +46,8 @@ struct Written<'a> {
     operations: Vec<&'a Operation>,
     #[serde(skip_serializing_if = "Option::is_none")]
     recovered_from: Option<(BrokerId, i64)>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    following: Option<&'a str>,
     topics: Vec<&'a Topic>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     deleted: Vec<&'a DeletedTopic>,
@@ -84,6 +86,8 @@ struct Read {
     operations: Vec<Operation>,
     #[serde(default)]
     recovered_from: Option<(BrokerId, i64)>,
+    #[serde(default)]
+    following: Option<String>,
     topics: Vec<Topic>,
     #[serde(default)]
     deleted: Vec<DeletedTopic>,
@@ -131,6 +135,7 @@ impl Serialize for MetadataImage {
             retired: &self.retired,
             operations: self.operations().collect(),
             recovered_from: self.recovered_from,
+            following: self.following(),
             topics: self.topics().map(AsRef::as_ref).collect(),
             deleted: self.deleted.values().map(AsRef::as_ref).collect(),
         }
@@ -163,6 +168,7 @@ impl TryFrom<Read> for MetadataImage {
         image.next_operation = read.next_operation;
         image.next_producer_id = read.next_producer_id;
         image.recovered_from = read.recovered_from;
+        image.following = read.following;
         image.brokers = Arc::new(read.brokers.into_iter().map(|b| (b.id, b)).collect());
         image.invited = Arc::new(read.invited);
         image.retired = Arc::new(read.retired);

@@ -59,16 +59,21 @@ impl LivePartition {
     pub fn expired(&self, retention: Retention, now_ms: i64) -> Option<i64> {
         let state = self.state.lock();
         let log = state.log_start_offset()..state.high_watermark();
-        retention.log_start(state.times(), log, now_ms)
+        retention.log_start(&state.times(), log, now_ms)
     }
 
-    /// The size in bytes of the batches below `offset`, as far as this replica knows. [`LivePartition::log_bytes`]
-    /// shrinks by this much when the log starts at `offset`.
-    pub fn bytes_below(&self, offset: i64) -> u64 {
+    /// The offset below which the replicas need not keep the records on their disks; `None` if that is so already. `retention` is
+    /// the local one.
+    pub fn expired_locally(&self, retention: Retention, now_ms: i64) -> Option<i64> {
         let state = self.state.lock();
-        let mut rest = state.times().clone();
-        rest.truncate_prefix(offset, state.high_watermark());
-        state.times().bytes().saturating_sub(rest.bytes())
+        let log = state.local_log_start_offset()..state.high_watermark();
+        retention.log_start(&state.times(), log, now_ms)
+    }
+
+    /// The size in bytes of the batches from `offset` on, as far as this replica knows.
+    pub fn bytes_from(&self, offset: i64) -> u64 {
+        let state = self.state.lock();
+        state.all_times().bytes_from(offset, state.high_watermark())
     }
 
     /// The records from `offset` on that will have exceeded the retention time by `until_ms` (ms since the epoch);
@@ -77,16 +82,25 @@ impl LivePartition {
         let state = self.state.lock();
         let log = state.log_start_offset()..state.high_watermark();
         let by_age = Retention { bytes: None, ..retention };
-        let (offset, end) = (offset.max(log.start), log.end);
-        let records = by_age.log_start(state.times(), log, until_ms)? - offset;
-        let at_ms = by_age.expires(state.times(), end, offset)?;
+        let (times, offset, end) = (state.times(), offset.max(log.start), log.end);
+        let records = by_age.log_start(&times, log, until_ms)? - offset;
+        let at_ms = by_age.expires(&times, end, offset)?;
         (records > 0).then_some(Expiring { records, at_ms })
     }
 
     /// Deletes the records below `offset`, where −1 stands for the high watermark. Returns the log start offset once a
     /// quorum has it. An offset below the log start deletes nothing and is no error, as in Kafka.
     pub async fn propose_log_start(&self, offset: i64) -> Result<i64, DeleteError> {
-        let (group, term) = self.ready().await?;
+        self.delete(offset, Control::LogStart).await
+    }
+
+    /// Deletes the records below `offset` by the control entry that `control` makes of it.
+    pub(super) async fn delete(
+        &self,
+        offset: i64,
+        control: impl FnOnce(i64) -> Control,
+    ) -> Result<i64, DeleteError> {
+        let (_, term) = self.ready().await?;
         let (log_start_offset, high_watermark) = self.bounds();
         let wanted = if offset == -1 { high_watermark } else { offset };
         if !(0..=high_watermark).contains(&wanted) {
@@ -95,11 +109,31 @@ impl LivePartition {
         if wanted <= log_start_offset {
             return Ok(log_start_offset);
         }
-        let body = Control::LogStart(wanted).encode().into();
-        match group.propose(term, Command { count: 0, base: 0, body }).await {
-            _ if self.broken().is_some() => Err(DeleteError::Unavailable),
-            Ok(_) => Ok(self.bounds().0),
-            Err(ProposeError::NotLeader { .. } | ProposeError::Stopped { .. }) => Err(DeleteError::NotLeader),
+        self.propose(term, control(wanted)).await?;
+        Ok(self.bounds().0)
+    }
+
+    /// Lets the replicas drop the records below `offset` from their disks. All of them must be in the archive for good. Returns the
+    /// local log start offset once a quorum has it.
+    pub async fn propose_local_log_start(&self, offset: i64) -> Result<i64, DeleteError> {
+        let (_, term) = self.ready().await?;
+        self.propose(term, Control::LocalLogStart(offset.min(self.bounds().1))).await?;
+        Ok(self.local_log_start_offset())
+    }
+
+    /// Sends a control entry to all replicas. On return, a quorum has it, and this one has applied it; after an error it may still come to
+    /// that.
+    pub(super) async fn propose(&self, term: u64, control: Control) -> Result<(), AppendError> {
+        let group = self.group().ok_or(AppendError::NotLeader)?;
+        let command = Command { count: 0, base: 0, body: control.encode().into() };
+        let result = tokio::select! {
+            result = group.propose(term, command) => result,
+            () = group.steps_aside(term) => return Err(AppendError::NotLeader),
+        };
+        match result {
+            _ if self.broken().is_some() => Err(AppendError::Unavailable),
+            Ok(_) => Ok(()),
+            Err(ProposeError::NotLeader { .. } | ProposeError::Stopped { .. }) => Err(AppendError::NotLeader),
         }
     }
 }

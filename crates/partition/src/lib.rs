@@ -9,22 +9,26 @@
 //! 5. Only then is the producer answered, whether it asked for `acks=all` or `acks=1`.
 //!
 //! Old records are deleted through the log, too: the leader proposes a new log start offset ([`deletion`]), and every
-//! replica adopts it when it applies that entry.
+//! replica adopts it when it applies that entry. So it is with the local log start offset, before which records are in the archive
+//! alone ([`older`]); and so the replicas of a compacted topic hear what they are to clean ([`cleaning`]).
 //!
 //! Must never: answer a producer before step 4, show a consumer anything above the high watermark, or copy record
 //! bytes on the way.
 
 mod accumulator;
+mod cleaning;
 mod deletion;
 mod machine;
 mod offsets;
+mod older;
 mod reader;
 mod restoring;
 #[cfg(test)]
 mod tests;
+mod undeletion;
 mod waiters;
 
-use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use arc_swap::ArcSwapOption;
@@ -38,9 +42,11 @@ use chronik_log::PartitionState;
 use chronik_raft::{Group, GroupId};
 
 pub use accumulator::{AppendError, AppendedAt, NewBatch};
+pub use cleaning::{Cleanable, CleanedLog};
 pub use deletion::{DeleteError, Expiring};
 pub use machine::PartitionMachine;
 pub use offsets::Found;
+pub use older::OlderRecords;
 pub use reader::{ReadError, Slice};
 pub use waiters::{Waiter, Waiting};
 
@@ -62,11 +68,12 @@ pub struct LivePartition {
     applied: tokio::sync::Notify,
     /// Bytes received from producers and sent to consumers while this node led, since the last [`LivePartition::take_traffic`].
     traffic: AtomicU64,
+    /// See [`LivePartition::archived_below`]; −1 if that is not known.
+    archived_below: AtomicI64,
     node: Arc<NodeWide>,
 }
 
 /// What all partitions of a node share.
-#[derive(Debug)]
 pub struct NodeWide {
     /// How long the rounds of all partitions took from proposal to answer, while this node led them.
     pub commits: LatencyHistogram,
@@ -74,6 +81,8 @@ pub struct NodeWide {
     pub appended: AtomicU64,
     /// Bytes of batches that wait for a round, over all partitions.
     queued: AtomicUsize,
+    /// Where the records are that are in the archive alone.
+    older: older::Older,
     /// Limits how many batches are decompressed at a time to look at their timestamps.
     expanding: Arc<Semaphore>,
 }
@@ -84,8 +93,16 @@ impl Default for NodeWide {
             commits: LatencyHistogram::default(),
             appended: AtomicU64::new(0),
             queued: AtomicUsize::default(),
+            older: older::Older::new(),
             expanding: Arc::new(Semaphore::new(offsets::EXPANDED_AT_ONCE)),
         }
+    }
+}
+
+impl NodeWide {
+    /// Says where the records are that the disks no longer have. Only the first call counts.
+    pub fn set_older(&self, older: Arc<dyn OlderRecords>) {
+        drop(self.older.set(older));
     }
 }
 
@@ -105,6 +122,7 @@ impl LivePartition {
             waiters: waiters::Waiters::default(),
             applied: tokio::sync::Notify::new(),
             traffic: AtomicU64::new(0),
+            archived_below: AtomicI64::new(-1),
             node,
         })
     }
@@ -145,9 +163,9 @@ impl LivePartition {
         (state.log_start_offset(), state.high_watermark())
     }
 
-    /// The size in bytes of all batches from the log start offset on, as far as this replica knows.
+    /// The size in bytes of all batches on the disk of a replica, without deleted ones.
     pub fn log_bytes(&self) -> u64 {
-        self.state.lock().times().bytes()
+        self.bytes_from(self.local_log_start_offset().max(self.bounds().0))
     }
 
     /// Counts bytes that were received from producers or sent to consumers, if this node leads the partition. What a

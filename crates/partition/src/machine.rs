@@ -23,7 +23,7 @@ impl PartitionMachine {
         };
         if command.count == 0 && !command.body.is_empty() {
             let applied = state.control(position, &command.body.to_bytes());
-            return applied.map(|_| Reply::None).map_err(|e| e.to_string());
+            return applied.map(|()| Reply::None).map_err(|e| e.to_string());
         }
         let applied = AppliedEntry {
             position,
@@ -37,7 +37,8 @@ impl PartitionMachine {
                 group = self.0.id,
                 index = entry.index,
                 batches,
-                "producer batches out of sequence reached the log: please report this"
+                "producer batches out of sequence reached the log; unless the topic is compacted, and what came between was cleaned, please \
+                 report this"
             ),
             Err(e) => return Err(e.to_string()),
         }

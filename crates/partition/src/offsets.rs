@@ -12,7 +12,6 @@ use bytes::Bytes;
 use super::LivePartition;
 use super::reader::ReadError;
 use chronik_common::blocking;
-use chronik_log::epochs::leader_epoch;
 use chronik_log::{RecordSet, batches};
 
 /// An offset and the record there.
@@ -30,7 +29,7 @@ pub struct Found {
 const MAX_EXPANDED: usize = 64 * 1024 * 1024;
 /// The number of batches that a node decompresses at a time.
 pub(super) const EXPANDED_AT_ONCE: usize = 2;
-/// The bytes of log entries that a search reads in one step.
+/// The bytes of the log that a search reads in one step.
 const STEP: usize = 1024 * 1024;
 
 /// What a search looks for in a stretch of the log.
@@ -73,11 +72,19 @@ impl LivePartition {
     }
 
     /// When the record at `offset` was written, at the latest, in ms since the epoch: the greatest timestamp of its
-    /// batch, which needs no decompression. `None` if the batch has no timestamp.
+    /// batch, which needs no decompression. `None` if the batch has no timestamp. Of records that are in the archive alone, the time
+    /// index knows it well enough.
     pub async fn written_ms(&self, offset: i64) -> Result<Option<i64>, ReadError> {
-        for entry in self.entries(offset..offset + 1, 1).await? {
-            let mut next = entry.base as i64;
-            for chunk in entry.body.chunks() {
+        {
+            let state = self.state.lock();
+            if offset < state.local_log_start_offset() {
+                let mut spans = state.all_times().spans(state.high_watermark());
+                return Ok(spans.find(|span| span.end > offset).and_then(|span| span.newest));
+            }
+        }
+        for piece in self.pieces(offset..offset + 1, 1).await? {
+            let mut next = piece.first;
+            for chunk in piece.body.chunks() {
                 for (header, _) in batches(chunk).flatten() {
                     next += header.offsets().map_or(0, i64::from);
                     if next > offset {
@@ -95,10 +102,16 @@ impl LivePartition {
             let end = state.high_watermark();
             (state.times().newest(), state.times().unsure(end))
         };
-        let sure = match newest {
+        let mut sure = match newest {
             Some((_, batch)) => self.search(batch..batch + 1, Want::Newest).await?,
             None => None,
         };
+        if let Some((timestamp, _)) = newest
+            && sure.is_none_or(|found| found.timestamp < timestamp)
+        {
+            // That record is gone: the topic is compacted.
+            sure = self.newest_left().await?;
+        }
         let unsure = match unsure {
             Some(stretch) => self.search(stretch, Want::Newest).await?,
             None => None,
@@ -106,17 +119,43 @@ impl LivePartition {
         Ok([unsure, sure].into_iter().flatten().reduce(|a, b| if b.timestamp > a.timestamp { b } else { a }))
     }
 
+    /// The first record with the greatest timestamp, where the time index may have newer ones that are gone.
+    async fn newest_left(&self) -> Result<Option<Found>, ReadError> {
+        let mut spans = {
+            let state = self.state.lock();
+            let mut start = state.log_start_offset();
+            let times = state.times();
+            let spans = times.spans(state.high_watermark());
+            spans
+                .map(|span| (span.newest, std::mem::replace(&mut start, span.end)..span.end))
+                .collect::<Vec<_>>()
+        };
+        // The newest first, and of equal ones the first.
+        spans.sort_by_key(|(newest, offsets)| (std::cmp::Reverse(*newest), offsets.start));
+        let mut best: Option<Found> = None;
+        for (newest, offsets) in spans {
+            if best.is_some_and(|best| Some(best.timestamp) > newest) {
+                break;
+            }
+            let found = self.search(offsets, Want::Newest).await?;
+            let is_better = |found: &Found| {
+                best.is_none_or(|best| (found.timestamp, -found.offset) > (best.timestamp, -best.offset))
+            };
+            best = found.filter(is_better).or(best);
+        }
+        Ok(best)
+    }
+
     /// Searches the batches that have a record in the stretch, leaving out records before its start.
     async fn search(&self, stretch: Range<i64>, want: Want) -> Result<Option<Found>, ReadError> {
         let mut best: Option<Found> = None;
         let mut at = stretch.start;
         while at < stretch.end {
-            let entries = self.entries(at..stretch.end, STEP).await?;
-            let Some(last) = entries.last() else { break };
-            let next = (last.base + u64::from(last.count)) as i64;
-            for entry in &entries {
-                let mut base = entry.base as i64;
-                for chunk in entry.body.chunks() {
+            let pieces = self.pieces(at..stretch.end, STEP).await?;
+            let Some(next) = pieces.last().map(|last| last.end) else { break };
+            for piece in &pieces {
+                let mut base = piece.first;
+                for chunk in piece.body.chunks() {
                     for (header, range) in batches(chunk).flatten() {
                         let next = base + header.offsets().map_or(0, i64::from);
                         let may_have_it = match want {
@@ -125,7 +164,8 @@ impl LivePartition {
                         };
                         let inside = base < stretch.end && next > stretch.start;
                         let found = if inside && may_have_it {
-                            let batch = Batch { bytes: chunk.slice(range), base, term: entry.id.term };
+                            let batch =
+                                Batch { bytes: chunk.slice(range), base, leader_epoch: piece.leader_epoch };
                             self.look(batch, stretch.start, want).await
                         } else {
                             None
@@ -153,7 +193,7 @@ impl LivePartition {
 
     /// Searches the records of one batch from the offset `from` on. Nothing is found in a batch that cannot be read.
     async fn look(&self, batch: Batch, from: i64, want: Want) -> Option<Found> {
-        let Batch { bytes, base, term } = batch;
+        let Batch { bytes, base, leader_epoch } = batch;
         let from = i32::try_from(from.saturating_sub(base)).unwrap_or(i32::MAX);
         let expanding = Arc::clone(&self.node.expanding).acquire_owned().await.ok()?;
         let search = move || {
@@ -168,7 +208,7 @@ impl LivePartition {
         };
         let (found, _) = blocking::compute(search).await?;
         let (delta, timestamp) = found?;
-        Some(Found { offset: base + i64::from(delta), timestamp, leader_epoch: leader_epoch(term) })
+        Some(Found { offset: base + i64::from(delta), timestamp, leader_epoch })
     }
 }
 
@@ -176,5 +216,5 @@ impl LivePartition {
 struct Batch {
     bytes: Bytes,
     base: i64,
-    term: u64,
+    leader_epoch: i32,
 }

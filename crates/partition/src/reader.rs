@@ -12,9 +12,10 @@ use bytes::Bytes;
 use chronik_common::blocking;
 
 use super::LivePartition;
+use chronik_log::batch::PREFIX_LEN;
 use chronik_log::epochs::leader_epoch;
 use chronik_log::{batches, patched_prefix};
-use chronik_wal::{Entry, GroupLog, WalError};
+use chronik_wal::{Body, Entry, GroupLog, WalError};
 
 /// Batches read from a partition.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -27,8 +28,27 @@ pub struct Slice {
     pub pieces: Vec<Bytes>,
     /// Bytes in the pieces.
     pub size: usize,
-    /// The offsets of all records in the pieces; empty if there are none.
+    /// The offsets that were read, from the first batch to the last one; empty if there is none.
     pub offsets: Range<i64>,
+}
+
+/// Where the number of records stands in a batch, behind its patched prefix.
+const COUNT: Range<usize> = 57 - PREFIX_LEN..61 - PREFIX_LEN;
+
+impl Slice {
+    /// Leaves out the batches without records. Returns false if all are such: then the last one stays.
+    fn leave_out_empty(&mut self) -> bool {
+        let is_empty = |batch: &[Bytes]| batch[1].get(COUNT) == Some(&[0; 4][..]);
+        if !self.pieces.chunks_exact(2).any(is_empty) {
+            return true;
+        }
+        let full: Vec<Bytes> =
+            self.pieces.chunks_exact(2).filter(|batch| !is_empty(batch)).flatten().cloned().collect();
+        let has_records = !full.is_empty();
+        self.pieces = if has_records { full } else { self.pieces.split_off(self.pieces.len() - 2) };
+        self.size = self.pieces.iter().map(Bytes::len).sum();
+        has_records
+    }
 }
 
 /// Why nothing could be read.
@@ -50,6 +70,27 @@ pub enum ReadError {
     /// The log cannot be read.
     #[error(transparent)]
     Wal(#[from] WalError),
+    /// The records are in the archive, which cannot be read now.
+    #[error("the records are in the archive alone, and cannot be had from there now: {0}")]
+    Older(String),
+}
+
+/// Successive batches of the log, written in one leader epoch.
+#[derive(Debug)]
+pub(super) struct Piece {
+    /// The offset of the first record.
+    pub(super) first: i64,
+    /// The offset behind the last record.
+    pub(super) end: i64,
+    pub(super) leader_epoch: i32,
+    pub(super) body: Body,
+}
+
+impl From<Entry> for Piece {
+    fn from(entry: Entry) -> Self {
+        let (first, end) = (entry.base as i64, (entry.base + u64::from(entry.count)) as i64);
+        Self { first, end, leader_epoch: leader_epoch(entry.id.term), body: entry.body }
+    }
 }
 
 /// The most bytes of log entries that are read at a time. A fetch asks again for more.
@@ -75,28 +116,68 @@ impl LivePartition {
         if offset == high_watermark || (max_bytes == 0 && !at_least_one) {
             return Ok(empty);
         }
-        let entries = self.entries(offset..high_watermark, max_bytes).await?;
-        Ok(slice(entries, offset, max_bytes, at_least_one, empty))
+        let pieces = self.pieces(offset..high_watermark, max_bytes).await?;
+        Ok(slice(pieces, offset, max_bytes, at_least_one, empty))
     }
 
-    /// Returns the log entries that contain these offsets: about `max_bytes` of them, from the first on. Entries
-    /// without records are left out, because their bytes are not batches but might look like some.
+    /// Reads records for a consumer. What cleaning leaves behind of batches without records is left out, unless nothing else follows:
+    /// then the consumer gets the last of them, so that he knows how far he has read.
+    pub async fn read_records(
+        self: &Arc<Self>,
+        offset: i64,
+        max_bytes: usize,
+        at_least_one: bool,
+    ) -> Result<Slice, ReadError> {
+        let mut from = offset;
+        loop {
+            let mut slice = self.read(from, max_bytes, at_least_one).await?;
+            if slice.leave_out_empty()
+                || slice.offsets.is_empty()
+                || slice.offsets.end >= slice.high_watermark
+            {
+                return Ok(slice);
+            }
+            from = slice.offsets.end;
+        }
+    }
+
+    /// Returns the pieces of the log that contain these offsets: about `max_bytes` of them, from the first on.
     ///
     /// If the first records were deleted during the read, the result is [`ReadError::OutOfRange`], whatever the log has returned.
-    pub(super) async fn entries(
+    pub(super) async fn pieces(
         &self,
         offsets: Range<i64>,
         max_bytes: usize,
-    ) -> Result<Vec<Entry>, ReadError> {
-        let group = self.group().ok_or_else(|| ReadError::Unavailable("it is starting".into()))?;
-        let read = read_entries(group.log(), offsets.start as u64, offsets.end as u64, max_bytes).await;
-        let (log_start_offset, high_watermark) = self.bounds();
-        if offsets.start < log_start_offset {
-            return Err(ReadError::OutOfRange { offset: offsets.start, log_start_offset, high_watermark });
+    ) -> Result<Vec<Piece>, ReadError> {
+        loop {
+            let local_start = self.local_log_start_offset();
+            let is_older = offsets.start < local_start;
+            let read = if is_older {
+                self.older(offsets.start..offsets.end.min(local_start), max_bytes).await
+            } else {
+                self.local(&offsets, max_bytes).await
+            };
+            let (log_start_offset, high_watermark) = self.bounds();
+            if offsets.start < log_start_offset {
+                return Err(ReadError::OutOfRange {
+                    offset: offsets.start,
+                    log_start_offset,
+                    high_watermark,
+                });
+            }
+            // The disk may have let go of the records during the read. They are in the archive then.
+            if is_older || offsets.start >= self.local_log_start_offset() {
+                return read;
+            }
         }
-        let mut entries = read?;
-        entries.retain(|entry| entry.count > 0);
-        Ok(entries)
+    }
+
+    /// Reads this replica's own log. Entries without records are left out, because their bytes are not batches but might look like
+    /// some.
+    async fn local(&self, offsets: &Range<i64>, max_bytes: usize) -> Result<Vec<Piece>, ReadError> {
+        let group = self.group().ok_or_else(|| ReadError::Unavailable("it is starting".into()))?;
+        let entries = read_entries(group.log(), offsets.start as u64, offsets.end as u64, max_bytes).await?;
+        Ok(entries.into_iter().filter(|entry| entry.count > 0).map(Piece::from).collect())
     }
 }
 
@@ -119,10 +200,10 @@ async fn read_entries(
     blocking::run(read).await.unwrap_or(Ok(Vec::new()))
 }
 
-fn slice(entries: Vec<Entry>, offset: i64, max_bytes: usize, at_least_one: bool, mut out: Slice) -> Slice {
-    for entry in entries {
-        let mut base = entry.base as i64;
-        for chunk in entry.body.chunks() {
+fn slice(pieces: Vec<Piece>, offset: i64, max_bytes: usize, at_least_one: bool, mut out: Slice) -> Slice {
+    for piece in pieces {
+        let mut base = piece.first;
+        for chunk in piece.body.chunks() {
             for (header, range) in batches(chunk).flatten() {
                 let next = base + header.offsets().map_or(0, i64::from);
                 if next > offset {
@@ -131,7 +212,7 @@ fn slice(entries: Vec<Entry>, offset: i64, max_bytes: usize, at_least_one: bool,
                         return out;
                     }
                     let batch = chunk.slice(range);
-                    let Ok(prefix) = patched_prefix(&batch, base, leader_epoch(entry.id.term)) else {
+                    let Ok(prefix) = patched_prefix(&batch, base, piece.leader_epoch) else {
                         return out;
                     };
                     out.size += batch.len();

@@ -3,7 +3,11 @@
 //! The batches go through Raft like those of producers, each entry to the disks of a quorum before the next one is proposed. They are
 //! taken as they are: their producers were judged when they were written first.
 //!
-//! Must never: give a record another offset. So nobody else may append meanwhile, and the caller sees to that.
+//! Must never: give a record another offset. So nobody else may append meanwhile, and the caller sees to that for the term that it names:
+//! another leader may know better.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
 
@@ -21,18 +25,23 @@ impl LivePartition {
     /// records. Returns the end of the log once a quorum has it.
     ///
     /// Nothing is appended where the log has these offsets already.
-    pub async fn restore(&self, first: i64, records: Vec<Bytes>) -> Result<i64, AppendError> {
-        self.skip_to(first).await?;
+    pub async fn restore(
+        self: &Arc<Self>,
+        term: u64,
+        first: i64,
+        records: Vec<Bytes>,
+    ) -> Result<i64, AppendError> {
+        self.skip_to(term, first).await?;
         let headers = records.iter().flat_map(|batch| batches(batch)).flatten();
         let count = headers.filter_map(|(header, _)| header.offsets().ok()).sum::<u32>();
         if count == 0 || self.bounds().1 != first {
             return Ok(self.bounds().1);
         }
-        self.propose_as_is(first, count, Body::Many(records.into())).await
+        self.propose_as_is(term, first, count, Body::Many(records.into())).await
     }
 
     /// Lets the log end at `offset`, if it ends before that.
-    pub async fn skip_to(&self, offset: i64) -> Result<i64, AppendError> {
+    pub async fn skip_to(self: &Arc<Self>, term: u64, offset: i64) -> Result<i64, AppendError> {
         loop {
             self.ready().await?;
             let end = self.bounds().1;
@@ -40,26 +49,46 @@ impl LivePartition {
                 return Ok(end);
             }
             let wide = (offset - end).min(WIDEST_GAP) as u32;
-            self.propose_as_is(end, wide, Body::One(gap(wide))).await?;
+            self.propose_as_is(term, end, wide, Body::One(gap(wide))).await?;
         }
     }
 
     /// Forgets the idempotent producers: those of the restored records wrote to another log. A producer that has the id of one of them
     /// begins here like any other.
     pub async fn forget_producers(&self) -> Result<(), AppendError> {
-        let (group, term) = self.ready().await?;
-        let body = Control::ForgetProducers.encode().into();
-        match group.propose(term, Command { count: 0, base: 0, body }).await {
-            _ if self.broken().is_some() => Err(AppendError::Unavailable),
-            Ok(_) => Ok(()),
-            Err(ProposeError::NotLeader { .. } | ProposeError::Stopped { .. }) => Err(AppendError::NotLeader),
-        }
+        let (_, term) = self.ready().await?;
+        self.propose(term, Control::ForgetProducers).await
     }
 
-    async fn propose_as_is(&self, first: i64, count: u32, body: Body) -> Result<i64, AppendError> {
+    async fn propose_as_is(
+        self: &Arc<Self>,
+        term: u64,
+        first: i64,
+        count: u32,
+        body: Body,
+    ) -> Result<i64, AppendError> {
         wait_for_disk(self).await;
-        let (group, term) = self.ready().await?;
-        match group.propose(term, Command { count, base: 0, body }).await {
+        let (group, now) = self.ready().await?;
+        if now != term {
+            return Err(AppendError::NotLeader);
+        }
+        let proposer = group.clone();
+        let command = Command { count, base: 0, body };
+        let mut proposal = tokio::spawn(async move { proposer.propose(term, command).await });
+        let result = tokio::select! {
+            result = &mut proposal => result,
+            () = group.steps_aside(term) => {
+                // As with the records of producers: the entry may still be committed, and nobody may append before that is known.
+                self.unsettled.store(true, Ordering::Release);
+                let partition = self.clone();
+                tokio::spawn(async move {
+                    drop(proposal.await);
+                    partition.unsettled.store(false, Ordering::Release);
+                });
+                return Err(AppendError::NotLeader);
+            }
+        };
+        match result.unwrap_or(Err(ProposeError::NotLeader { group: self.id, term })) {
             Ok(Reply::BaseOffset(base)) if base as i64 == first => Ok(self.bounds().1),
             Ok(_) => Err(AppendError::Unavailable),
             Err(_) if self.broken().is_some() => Err(AppendError::Unavailable),

@@ -128,6 +128,12 @@ impl ScramCredential {
         Ok(Self { keys, previous, ..self.clone() })
     }
 
+    /// Returns the credential of the previous password alone, valid or not; `None` if there is no previous one.
+    pub fn before(&self) -> Option<Self> {
+        let keys = self.previous.as_ref()?.keys.clone();
+        Some(Self { keys, previous: None, ..self.clone() })
+    }
+
     /// Creates a credential with which nobody can log in.
     ///
     /// Its stored key is zero, and nobody knows a client key with this hash.

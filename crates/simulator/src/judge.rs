@@ -1,12 +1,17 @@
 //! The replicas at the end of a run, as they are on the disks. The checker compares them with each other.
+//!
+//! Each replica of a compacted topic cleans its own log, when it has time. Where it may have done so, not the entries are compared, but what
+//! somebody finds in the log who reads it from the beginning: the last value of each key.
 
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use bytes::Bytes;
 use chronik_checker::history::{Action, Operation, Outcome};
-use chronik_wal::{GroupLog, Options, Threads, Wal};
+use chronik_log::{Control, RecordSet, batches};
+use chronik_wal::{Entry, GroupLog, Options, Threads, Wal};
 
 use crate::cluster::Cluster;
 use crate::machine::Machine;
@@ -19,6 +24,28 @@ struct Log {
     entries: BTreeMap<u64, u64>,
     /// The term of the last entry.
     term: u64,
+    /// Offset below which the log may have been cleaned.
+    cleaned_below: i64,
+    /// The offset of the records behind the log.
+    end: i64,
+    /// Offset, key and checksum of the value of each record, if the log may have been cleaned. Tombstones have no value.
+    records: Vec<(i64, Bytes, Option<u32>)>,
+}
+
+/// The last value of each key.
+type Table<'a> = BTreeMap<&'a Bytes, u32>;
+
+impl Log {
+    fn table(&self, end: i64) -> Table<'_> {
+        let mut table = Table::new();
+        for (_, key, value) in self.records.iter().take_while(|(offset, ..)| *offset < end) {
+            match value {
+                Some(value) => drop(table.insert(key, *value)),
+                None => drop(table.remove(key)),
+            }
+        }
+        table
+    }
 }
 
 /// The logs of each group.
@@ -62,10 +89,29 @@ impl Replicas {
         result
     }
 
+    /// Compares the last values of each key in compacted topics. Returns, in whole sentences, where replicas differ.
+    pub fn differing_tables(&self) -> Vec<String> {
+        let mut findings = Vec::new();
+        for (group, logs) in &self.groups {
+            let (below, term) = (cleaned_below(logs), logs.values().map(|log| log.term).max());
+            // Whoever has cleaned knew all records before that offset. A replica that does not know them yet may have other last values.
+            let logs: Vec<_> =
+                logs.iter().filter(|(_, log)| Some(log.term) == term && log.end >= below.max(1)).collect();
+            let Some(end) = logs.iter().map(|(_, log)| log.end).min().filter(|_| below > 0) else { continue };
+            for pair in logs.windows(2) {
+                let [(one, log), (other, its)] = pair else { continue };
+                if log.table(end) != its.table(end) {
+                    findings.push(format!("Nodes {one} and {other} have other values in group {group}."));
+                }
+            }
+        }
+        findings
+    }
+
     /// What the replicas hold, as operations that the checker compares.
     pub fn readings(&self, now: Duration) -> Vec<Operation> {
         let mut readings = Vec::new();
-        for (group, logs) in &self.groups {
+        for (group, logs) in self.groups.iter().filter(|(_, logs)| cleaned_below(logs) == 0) {
             // Where a topic was deleted while a replica was behind, the replica may hold entries that it would have had to give up:
             // those of an older leader. Logs that end in the same term hold the same (section 5.3 of the Raft paper).
             let term = logs.values().map(|log| log.term).max().unwrap_or(0);
@@ -96,6 +142,32 @@ impl Replicas {
     }
 }
 
+/// Offset below which one of the replicas may have cleaned its log; 0 if none has.
+fn cleaned_below(logs: &BTreeMap<MachineId, Log>) -> i64 {
+    logs.values().map(|log| log.cleaned_below).max().unwrap_or(0)
+}
+
+fn read_records(entry: &Entry, log: &mut Log) {
+    let mut base = entry.base as i64;
+    let body = entry.body.to_bytes();
+    if entry.count == 0 {
+        if let Ok(Control::Clean { below, .. }) = Control::decode(&body) {
+            log.cleaned_below = log.cleaned_below.max(below);
+        }
+        return;
+    }
+    for (header, range) in batches(&body).flatten() {
+        let Ok(records) = RecordSet::open(&body[range], usize::MAX) else { continue };
+        for record in records.iter().flatten() {
+            let Some(key) = record.key else { continue };
+            let offset = base + i64::from(record.offset_delta);
+            log.records.push((offset, Bytes::copy_from_slice(key), record.value.map(crc32c::crc32c)));
+        }
+        base += header.offsets().map_or(0, i64::from);
+    }
+    log.end = base;
+}
+
 /// Reads a log as far as that is possible.
 fn read_log(log: &GroupLog, read: &mut Log) -> Result<(), String> {
     let state = log.state();
@@ -112,6 +184,7 @@ fn read_log(log: &GroupLog, read: &mut Log) -> Result<(), String> {
                 crc = crc32c::crc32c_append(crc, chunk);
             }
             read.entries.insert(entry.id.index, u64::from(crc));
+            read_records(&entry, read);
             next = entry.id.index + 1;
         }
     }

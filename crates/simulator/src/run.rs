@@ -89,6 +89,8 @@ pub fn run(plan: Plan, trace: &Trace) -> Outcome {
     let unserved = wait_for(finale, &mut clients, &mut cluster);
     if !plan.beyond {
         findings.extend(unserved);
+        let audit = clients.audit(load, &cluster.doors, trace, HEALS_WITHIN);
+        findings.extend(wait_for(audit, &mut clients, &mut cluster));
         let health = clients.wait_for_health(load, &cluster.doors, trace, HEALS_WITHIN);
         findings.extend(wait_for(health, &mut clients, &mut cluster));
     }
@@ -97,6 +99,7 @@ pub fn run(plan: Plan, trace: &Trace) -> Outcome {
     let mut history = std::mem::take(&mut *clients.history.lock());
     history.extend(replicas.readings(cluster.now));
     let report = chronik_checker::check(&history);
+    findings.extend(replicas.differing_tables());
     findings.extend(cluster.findings.drain(..).chain(replicas.findings));
     let time = [cluster.now, processor_time().saturating_sub(began)];
     let caused = nemesis.map(|nemesis| nemesis.caused().clone()).unwrap_or_default();

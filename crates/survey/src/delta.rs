@@ -90,6 +90,7 @@ mod tests {
             recovered: None,
             scrubbed_at_ms: None,
             difference: None,
+            uncompacted_bytes: None,
             raft: None,
         })
     }

@@ -124,6 +124,12 @@ pub struct ArchiveSurvey {
     /// What went wrong last; empty if nothing did.
     #[prost(string, tag = "3")]
     pub trouble: String,
+    /// Of a standby: all that the followed cluster had archived by then is here, as far as the node leads; in milliseconds since 1970.
+    #[prost(int64, optional, tag = "4")]
+    pub followed_ms: Option<i64>,
+    /// Of a standby: what keeps it from following; empty if nothing does.
+    #[prost(string, tag = "5")]
+    pub follow_trouble: String,
 }
 
 /// Records of a topic that a consumer group has not read and that retention will delete soon, reported by the group's
@@ -190,6 +196,9 @@ pub struct GroupSurvey {
     /// How the replicas differ; absent if no difference is known.
     #[prost(message, optional, tag = "14")]
     pub difference: Option<DifferenceSurvey>,
+    /// Bytes of the record batches that were never compacted; absent if the topic is not.
+    #[prost(uint64, optional, tag = "15")]
+    pub uncompacted_bytes: Option<u64>,
 }
 
 /// Replicas of a group that differ although their checksums are right.

@@ -85,6 +85,7 @@ fn known(node: BrokerId, leads: &[GroupId]) -> Known {
         followers: NODES.into_iter().filter(|id| *id != node).map(follower).collect(),
         scrubbed_at_ms: Some(400_000),
         difference: None,
+        uncompacted_bytes: None,
     };
     let told = NodeSurvey {
         node,

@@ -189,7 +189,7 @@ mod tests {
                 (told.damaged, told.refuses_records) = (1, true);
                 let trouble = "no such bucket".to_owned();
                 told.archive =
-                    Some(ArchiveSurvey { store: "s3 backups".into(), behind_since_ms: None, trouble });
+                    Some(ArchiveSurvey { store: "s3 backups".into(), trouble, ..ArchiveSurvey::default() });
                 told.disk_free = Some(if node == 1 { 1 << 30 } else { 10 << 30 });
                 told.open_ports = vec!["Kafka at 0.0.0.0:9092".into()];
                 told.certificate_expires_ms = Some(if node == 1 { 0 } else { 2_000_000 });

@@ -7,7 +7,7 @@ use super::footer;
 use super::frame::FrameType;
 use super::group::located;
 use super::index::LogIndex;
-use super::scan::{Found, Scanner, read_footer};
+use super::scan::{Found, Scanner, read_footer, read_trailer};
 use super::stretch::Stretch;
 use super::{GroupId, WalError};
 
@@ -21,6 +21,8 @@ pub struct Contents {
     pub stretches: Vec<(GroupId, Stretch)>,
     /// What is wrong with the file, and where.
     pub damage: Vec<Flaw>,
+    /// Of a segment that is intact: [`Segment::origin`](super::segment::Segment::origin).
+    pub origin: u64,
 }
 
 /// What is wrong with a file, and where.
@@ -30,13 +32,14 @@ impl Contents {
     /// Reads the contents of `file`.
     pub fn of(file: &WalFile) -> Result<Self, WalError> {
         if let Some(stretches) = in_footer(file)? {
-            return Ok(Self { stretches, damage: vec![] });
+            let trailer = read_trailer(file).map_err(WalError::io("read", &file.path))?;
+            return Ok(Self { stretches, damage: vec![], origin: trailer.map_or(0, |trailer| trailer.base) });
         }
         let (groups, damage) = scan(file)?;
         let stretches = groups.into_iter().flat_map(|(group, index)| {
             index.into_stretches().into_iter().map(move |stretch| (group, stretch))
         });
-        Ok(Self { stretches: stretches.collect(), damage })
+        Ok(Self { stretches: stretches.collect(), damage, origin: 0 })
     }
 }
 

@@ -58,7 +58,7 @@ pub enum FrameType {
     CheckpointTail = 10,
     /// The index of a sealed file.
     Footer = 11,
-    /// The last frame of a sealed file: `index` is the footer's offset.
+    /// The last frame of a sealed file: `index` is the footer's offset. In a segment, `base` is its origin.
     Trailer = 12,
     /// A mark: everything before this frame is durable. A mark is the first frame of a flush. It may begin on the page
     /// after the place where the flush began; nothing was ever written in the gap. `mark.rs` has the body; it lists the

@@ -127,6 +127,38 @@ impl LogIndex {
         true
     }
 
+    /// Uses the entries of `segment` in place of the same ones in the WAL file `origin` and in older ones, from which they were copied:
+    /// they may have smaller bodies there. Entries before `first` are purged.
+    ///
+    /// Stretches count as a whole, as they did when the segment was written, but for what was truncated since. A stretch has the same
+    /// entries if its last one has the same id: so it is in Raft's logs.
+    pub fn prefer(&mut self, mut segment: Self, origin: u64, first: u64) {
+        let (Some(range), Some(file)) = (segment.range(), segment.stretches.back().map(|last| last.file))
+        else {
+            return;
+        };
+        let Some(start) = self.stretches.iter().position(|one| one.next() > range.start) else { return };
+        let mut next = self.stretches[start].first;
+        if next != range.start && range.start > first {
+            return;
+        }
+        let is_same = |one: &&Stretch| {
+            let last = one.next() - 1;
+            let follows = one.first == std::mem::replace(&mut next, one.next());
+            let is_older = one.file == file || one.file <= origin;
+            follows && is_older && segment.at(last).is_some_and(|same| same.id(last) == one.id(last))
+        };
+        let same: Vec<&Stretch> = self.stretches.range(start..).take_while(is_same).collect();
+        let Some(next) = same.last().map(|last| last.next()) else { return };
+        if same.iter().any(|one| one.file != file) {
+            let rest = self.stretches.split_off(start + same.len());
+            self.stretches.truncate(start);
+            segment.truncate(next);
+            self.stretches.extend(segment.stretches);
+            self.stretches.extend(rest);
+        }
+    }
+
     /// Whether all entries of `range` are there.
     pub fn covers(&self, range: Range<u64>) -> bool {
         let mut next = range.start;

@@ -87,6 +87,7 @@ mod writer;
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::fmt;
 use std::io;
+use std::ops::Range;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
@@ -355,6 +356,28 @@ impl Wal {
     /// Must not be called from a callback. The error is [`WalError::Closed`] if the WAL is closed or has failed.
     pub fn reclaim(&self) -> Result<(), WalError> {
         self.inner.reclaim()
+    }
+
+    /// Writes entries of a group anew, the first ones of `range` that are in sealed files, with the bodies that `rewrite` returns. They
+    /// keep their place in the log and their number of records. All of them must be committed. Returns the index after the last entry
+    /// that it has seen, which may lie behind `range`; `None` if there was none. Durable on return.
+    ///
+    /// Reads and writes about half a file at a time, on the calling thread. Must not be called from a callback.
+    pub fn rewrite(
+        &self,
+        group: GroupId,
+        range: Range<u64>,
+        rewrite: &mut dyn FnMut(&EntryHeader, &Bytes) -> Option<Bytes>,
+    ) -> Result<Option<u64>, WalError> {
+        self.inner.rewrite(group, range, rewrite)
+    }
+
+    /// Begins a new file, if `file` is still the one that is being written, so that what is in it can be rewritten or freed. Does not
+    /// wait. Does nothing if the disk has little room.
+    pub fn end_file(&self, file: u64) {
+        if self.room() == Room::Ample {
+            self.inner.shared.queue.end_file(file);
+        }
     }
 
     /// Returns the size of the entries that wait for the disk, in bytes.

@@ -77,6 +77,14 @@ impl GroupLog {
         self.group.lock_usable().ok()?.on_disk(index).map(|stretch| stretch.file)
     }
 
+    /// Returns the index after the last entry that is in a sealed file: see [`Wal::rewrite`](super::Wal::rewrite).
+    pub fn sealed_next(&self) -> u64 {
+        let tail = self.shared.files.read().last_key_value().map_or(0, |(seq, _)| *seq);
+        let log = self.group.lock();
+        let mut sealed = log.durable.index.stretches().rev().skip_while(|stretch| stretch.file == tail);
+        sealed.next().map_or(log.state.first_index(), Stretch::next)
+    }
+
     /// Returns the sum of the body lengths of the entries in `range` that the log holds. May read the disk if the range
     /// begins or ends between entries that are not [hot](Self::is_hot).
     pub fn bytes(&self, range: Range<u64>) -> u64 {

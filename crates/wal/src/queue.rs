@@ -33,6 +33,15 @@ pub struct Taken {
     pub ops: Vec<Op>,
     /// The newest commit point of each group that has set one.
     pub committed: BTreeMap<GroupId, (Arc<Group>, LogId)>,
+    /// The file that is to be ended, if it is still being written.
+    pub ended: Option<u64>,
+}
+
+impl Taken {
+    /// Whether the writer need not look at this now.
+    fn can_wait(&self) -> bool {
+        self.ops.is_empty() && self.ended.is_none()
+    }
 }
 
 /// What is behind the lock of the queue.
@@ -63,6 +72,12 @@ impl Queue {
         self.wake.notify_one();
     }
 
+    /// Asks the writer to begin a new file after `file`.
+    pub fn end_file(&self, file: u64) {
+        self.waiting.lock().taken.ended = Some(file);
+        self.wake.notify_one();
+    }
+
     /// Refuses further requests. The writer ends when it has taken those that are queued.
     pub fn close(&self) {
         self.waiting.lock().closing = true;
@@ -89,23 +104,23 @@ impl Queue {
     /// Waits for requests and takes all of them. Returns `None` once the queue is closed and empty.
     pub fn take(&self) -> Option<Taken> {
         let mut waiting = self.waiting.lock();
-        while waiting.taken.ops.is_empty() && !waiting.closing {
+        while waiting.taken.can_wait() && !waiting.closing {
             self.wake.wait(&mut waiting);
         }
         let taken = std::mem::take(&mut waiting.taken);
-        (!taken.ops.is_empty() || !taken.committed.is_empty()).then_some(taken)
+        (!taken.can_wait() || !taken.committed.is_empty()).then_some(taken)
     }
 
     /// Takes all requests, without waiting. Returns `None` if there are none.
     pub fn take_requests(&self) -> Option<Taken> {
         let mut waiting = self.waiting.lock();
-        (!waiting.taken.ops.is_empty()).then(|| std::mem::take(&mut waiting.taken))
+        (!waiting.taken.can_wait()).then(|| std::mem::take(&mut waiting.taken))
     }
 
     /// Waits for a request, at most for `time`. Returns true if none came in that time.
     pub fn rests_for(&self, time: Duration) -> bool {
         let mut waiting = self.waiting.lock();
-        let rests = |waiting: &mut Waiting| waiting.taken.ops.is_empty() && !waiting.closing;
+        let rests = |waiting: &mut Waiting| waiting.taken.can_wait() && !waiting.closing;
         self.wake.wait_while_for(&mut waiting, rests, time).timed_out()
     }
 }

@@ -22,11 +22,15 @@
 //! deleted once no group is quarantined. Files that the disk could not read completely are set aside as well, because a
 //! later read may succeed; deleting those is up to the operator.
 //!
+//! Entries whose bodies shrink ([`Wal::rewrite`](super::Wal::rewrite)) go the same way, out of files that stay. From step 3 on, start-up
+//! prefers a segment to WAL files that have the same entries, so that the old bodies do not come back.
+//!
 //! So at every moment each live entry is in a file that is durable under its name. If a step fails, the remaining ones
 //! are left to the next run.
 
 use std::collections::{HashMap, HashSet};
 use std::io;
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
@@ -37,7 +41,7 @@ use bytes::Bytes;
 use super::disk::Disk;
 use super::file::{FIRST_SEGMENT, WalFile};
 use super::policy::{self, Reclamation};
-use super::relocate::{Copied, Selection};
+use super::relocate::{Copied, Rewrite, Selection};
 use super::segment::{self, Segment};
 use super::space::Holder;
 use super::survey::Survey;
@@ -218,20 +222,55 @@ impl Reclaimer {
 
     /// Moves the live entries of `file` to new segments. Returns false if not all of them could be moved.
     fn relocate(&mut self, file: u64, holders: &[Holder]) -> Result<bool, WalError> {
+        let mut copied = Vec::new();
+        let copying = self.prepare().and_then(|()| self.copy_all(file, holders, &mut copied));
+        let all = copied.len() == holders.len();
+        Ok(self.install(copied, copying)? && all)
+    }
+
+    /// Writes entries anew: [`Wal::rewrite`](super::Wal::rewrite).
+    pub fn rewrite(
+        &mut self,
+        group: GroupId,
+        range: Range<u64>,
+        rewrite: &mut Rewrite<'_>,
+    ) -> Result<Option<u64>, WalError> {
+        self.check_open()?;
+        let tail = self.shared.files.read().last_key_value().map_or(0, |(seq, _)| *seq);
+        let limit = self.shared.options.clamped_file_size() / 2;
+        let group = self.shared.live.read().get(&group).cloned();
+        let selection = group.and_then(|group| Selection::within(&group, range, tail, limit));
+        let Some(selection) = selection else { return Ok(None) };
+        let next = selection.next();
+        self.prepare()?;
+        let copied = self.copy(selection, None, &mut |_| Ok(()), Some(rewrite));
+        self.next_number += 1;
+        let (copied, copying) = copied.map_or_else(|e| (vec![], Err(e)), |copied| (vec![copied], Ok(())));
+        // If all of it was purged meanwhile, that is no reason to stop here.
+        self.install(copied, copying)?;
+        self.shared.reclaim.want();
+        Ok(Some(next))
+    }
+
+    /// Makes sure that segments can be written.
+    fn prepare(&mut self) -> Result<(), WalError> {
         if !self.is_dir(&self.directory) {
             // Set first: the directory may be created and yet not be durable.
             self.unsettled = true;
             self.disk().create_dir(&self.directory).map_err(WalError::io("create", &self.directory))?;
         }
-        self.settle()?;
-        let mut copied = Vec::new();
-        let finished = self.copy_all(file, holders, &mut copied).and_then(|()| self.name(&copied));
-        if let Err(error) = finished {
+        self.settle()
+    }
+
+    /// Puts finished copies in the place of the entries. Returns false if nothing of one of them is alive any more. If `copying` has failed,
+    /// discards them.
+    fn install(&mut self, copied: Vec<Copied>, copying: Result<(), WalError>) -> Result<bool, WalError> {
+        if let Err(error) = copying.and_then(|()| self.name(&copied)) {
             self.unsettled = true;
             self.discard(&copied);
             return Err(error);
         }
-        let mut all = copied.len() == holders.len();
+        let mut all = true;
         for segment in copied {
             self.shared.counters.relocated_bytes.fetch_add(segment.len(), Relaxed);
             all &= segment.install(&self.shared, &self.directory);
@@ -255,19 +294,27 @@ impl Reclaimer {
                 written += bytes;
                 self.rest(left)
             };
-            let state = match selection.head() {
-                Some(head) if head != file => {
-                    self.states_at_head(head, [holder.group].into()).remove(&holder.group)
-                }
-                _ => states.remove(&holder.group),
-            };
-            let segment =
-                selection.copy(&self.shared, state, &self.directory, self.next_number, &mut pace)?;
+            let state = states.remove(&holder.group).filter(|_| selection.head() == Some(file));
+            copied.push(self.copy(selection, state, &mut pace, None)?);
             self.next_number += 1;
-            self.passed(Step::Copied);
-            copied.push(segment);
         }
         Ok(())
+    }
+
+    /// Copies the selection to the next segment. `state` is the one at the head of the file that it begins in, if that is at hand.
+    fn copy(
+        &self,
+        selection: Selection,
+        state: Option<Bytes>,
+        pace: &mut dyn FnMut(u64) -> Result<(), WalError>,
+        rewrite: Option<&mut Rewrite<'_>>,
+    ) -> Result<Copied, WalError> {
+        let group = selection.group();
+        let read = |head| self.states_at_head(head, [group].into()).remove(&group);
+        let state = state.or_else(|| selection.head().and_then(read));
+        let copied = selection.copy(&self.shared, state, &self.directory, self.next_number, pace, rewrite)?;
+        self.passed(Step::Copied);
+        Ok(copied)
     }
 
     /// Sleeps for `left`. Ends early with an error if the WAL is closed.

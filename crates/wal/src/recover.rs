@@ -6,7 +6,8 @@
 //!    state comes from that checkpoint and from the frames behind it, nothing else is scanned.
 //! 2. Segments and older files contribute only the positions of their entries: from their footers, or from a scan if a
 //!    footer is missing or damaged. The live entry at an index is the last one written there. What is in segments was
-//!    written earlier than what is left of the WAL files, or is a copy of it.
+//!    written earlier than what is left of the WAL files, or is a copy of it. The copy counts in the end, because it may have a smaller
+//!    body.
 //! 3. The checkpoint says which of these entries are alive. If one of them is in no file, its group is quarantined.
 //! 4. The start and all files behind it (normally there are none) are replayed frame by frame. Bad
 //!    bytes are judged as `scan` says: a torn tail is cut, damage is reported.
@@ -100,7 +101,8 @@ impl Image {
 /// Reads the directory.
 pub fn recover(disk: &Arc<dyn Disk>, dir: &Path) -> Result<Image, WalError> {
     let image = Image { next_seq: 1, ..Image::default() };
-    let mut recovery = Recovery { disk, dir, image, lost: BTreeSet::new(), unexplained: BTreeSet::new() };
+    let (segments, lost, unexplained) = Default::default();
+    let mut recovery = Recovery { disk, dir, image, segments, lost, unexplained };
     recovery.load_segments()?;
     recovery.open_files()?;
     if recovery.image.next_seq > 1 {
@@ -118,6 +120,8 @@ pub struct Recovery<'a> {
     dir: &'a Path,
     /// What has been found so far.
     pub image: Image,
+    /// The entries of each segment and its origin, by group, oldest segment first.
+    segments: BTreeMap<GroupId, Vec<(LogIndex, u64)>>,
     /// Files that are missing or unreadable.
     lost: BTreeSet<u64>,
     /// Indexes in [`Image::corruptions`] of damage behind the start's checkpoint that may have hit any group.
@@ -127,22 +131,26 @@ pub struct Recovery<'a> {
 impl Recovery<'_> {
     /// Opens the segments and indexes their entries.
     fn load_segments(&mut self) -> Result<(), WalError> {
-        let mut layers: BTreeMap<GroupId, Vec<LogIndex>> = BTreeMap::new();
         let directory = segment::directory(self.dir);
         for (number, name) in list_segments(&**self.disk, &directory)? {
             let path = directory.join(name.file_name());
-            let (file, layer) = self.load_segment(&path, name)?;
+            let (file, layer, origin) = self.load_segment(&path, name)?;
             let file = Arc::new(file.on_demand(path));
-            self.image.segments.insert(number, Arc::new(Segment { name, file }));
-            layers.entry(name.group).or_default().push(layer);
+            self.image.segments.insert(number, Arc::new(Segment { name, file, origin }));
+            self.segments.entry(name.group).or_default().push((layer, origin));
         }
-        for (group, layers) in layers {
-            self.group(group).index = segment::layered(layers);
+        for (group, layers) in &self.segments {
+            self.image.groups.entry(*group).or_default().index =
+                segment::layered(layers.iter().map(|(layer, _)| layer.clone()).collect());
         }
         Ok(())
     }
 
-    fn load_segment(&mut self, path: &Path, name: segment::Name) -> Result<(WalFile, LogIndex), WalError> {
+    fn load_segment(
+        &mut self,
+        path: &Path,
+        name: segment::Name,
+    ) -> Result<(WalFile, LogIndex, u64), WalError> {
         let mut index = LogIndex::default();
         let file = match WalFile::open(self.disk, path, name.number).map_err(WalError::io("open", path))? {
             Opened::Intact(file) => file,
@@ -156,10 +164,11 @@ impl Recovery<'_> {
             Opened::Unreadable => {
                 self.report(path, 0, "the header page is damaged: the segment is unreadable");
                 let file = WalFile::unreadable(self.disk, path, name.number);
-                return Ok((file.map_err(WalError::io("open", path))?, index));
+                return Ok((file.map_err(WalError::io("open", path))?, index, 0));
             }
         };
         let contents = Contents::of(&file)?;
+        let origin = contents.origin;
         for (offset, what) in contents.damage {
             self.report(path, offset, what);
         }
@@ -170,7 +179,7 @@ impl Recovery<'_> {
                 self.report(path, PAGE, "the segment holds entries of another group than its name says");
             }
         }
-        Ok((file, index))
+        Ok((file, index, origin))
     }
 
     fn open_files(&mut self) -> Result<(), WalError> {
@@ -285,6 +294,14 @@ impl Recovery<'_> {
                     if let Some(group) = self.image.groups.get_mut(&group) {
                         group.index.replace(stretch);
                     }
+                }
+            }
+        }
+        for (group, segments) in std::mem::take(&mut self.segments) {
+            if let Some(group) = self.image.groups.get_mut(&group).filter(|group| !group.quarantined) {
+                // The newest first: no older one counts over it.
+                for (segment, origin) in segments.into_iter().rev() {
+                    group.index.prefer(segment, origin, group.state.first_index());
                 }
             }
         }

@@ -1,13 +1,15 @@
 //! Copies live entries of one group out of sealed files into a new segment. Nothing refers to the
-//! segment yet: it has a temporary name, and it is synced.
+//! segment yet: it has a temporary name, and it is synced. On the way, the entries can get shorter bodies.
 //!
 //! The segment begins with the application state that the group had when the entries were written. With it the log can
 //! be purged up to these entries, so that the space of everything before them can be freed.
 //!
-//! It must never make a damaged entry look sound, and never hold more than some buffers in memory, however long an entry is.
+//! It must never make a damaged entry look sound, and never hold more than some buffers in memory, or one entry that gets another
+//! body.
 
 use std::collections::BTreeSet;
 use std::io::IoSlice;
+use std::ops::Range;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -21,7 +23,7 @@ use super::read::Failed;
 use super::segment::{self, Name, Segment};
 use super::slots::SlotReader;
 use super::stretch::{Located, Stretch};
-use super::{Body, GroupId, Options, Shared, WalError, policy, sealing};
+use super::{Body, EntryHeader, GroupId, Options, Shared, WalError, policy, sealing};
 
 /// The number of bytes that are read and written at once.
 const BUFFER: usize = 1 << 20;
@@ -30,6 +32,9 @@ const BUFFER: usize = 1 << 20;
 const SYNC_EVERY: u64 = 4 << 20;
 /// Two entries are read at once if at most this many bytes lie between them.
 const MAX_GAP: u64 = 4096;
+
+/// Returns the new body of an entry that has this one; `None` if it stays as it is.
+pub type Rewrite<'a> = dyn FnMut(&EntryHeader, &Bytes) -> Option<Bytes> + 'a;
 
 /// The entries that are to become a segment: consecutive ones of a group.
 pub struct Selection {
@@ -51,6 +56,10 @@ pub struct Copied {
     index: LogIndex,
     /// The files that they come from.
     from: BTreeSet<u64>,
+    /// The newest WAL file from which they come.
+    origin: u64,
+    /// Whether some may have another body than before.
+    is_rewritten: bool,
 }
 
 impl Selection {
@@ -80,6 +89,40 @@ impl Selection {
         movable.then(|| Self { group: group.clone(), stretches, first: first.max(chosen[0].first) })
     }
 
+    /// Selects entries of `group` from the one at `range.start` on, until they are more than `limit` bytes or all of `range` is
+    /// there. Some before and behind it may come along: a segment is taken as a whole, because start-up drops what is left of one
+    /// within which a newer one begins. `None` if there are no such entries in sealed files, or if they may not be moved.
+    pub fn within(group: &Arc<Group>, range: Range<u64>, tail: u64, limit: u64) -> Option<Self> {
+        let log = group.lock();
+        let first = log.durable.state.first_index();
+        let sealed = log.durable.index.stretches().take_while(|stretch| stretch.file != tail);
+        let all: Vec<&Stretch> = sealed.collect();
+        let files = all.chunk_by(|one, other| one.file == other.file && segment::is_segment(one.file));
+        let (mut chosen, mut bytes): (Vec<&Stretch>, u64) = (Vec::new(), 0);
+        for file in files {
+            let is_before = file.last().is_none_or(|last| last.next() <= range.start.max(first));
+            if is_before || bytes > limit || file[0].first >= range.end {
+                continue;
+            }
+            bytes += file.iter().map(|stretch| stretch.live_size(&(first..u64::MAX)).frames).sum::<u64>();
+            chosen.extend(file);
+        }
+        let consecutive = chosen.is_sorted_by(|one, next| one.next() == next.first);
+        let movable = !log.durable.quarantined && consecutive && !chosen.is_empty();
+        let stretches: Vec<Stretch> = chosen.into_iter().cloned().collect();
+        movable.then(|| Self { group: group.clone(), first: first.max(stretches[0].first), stretches })
+    }
+
+    /// The group.
+    pub fn group(&self) -> GroupId {
+        self.group.id
+    }
+
+    /// Index after the last of the entries.
+    pub fn next(&self) -> u64 {
+        self.stretches.last().map_or(self.first, Stretch::next)
+    }
+
     /// The file that holds the first of the entries.
     pub fn head(&self) -> Option<u64> {
         self.stretches.first().map(|stretch| stretch.file)
@@ -87,7 +130,7 @@ impl Selection {
 
     /// Copies the entries to a file in `directory` and syncs it. The file begins with `state`, which comes from the
     /// head of the file that holds the first entry. `pace` is called with the number of bytes that are about to be
-    /// written; it may wait, or end the copy with an error.
+    /// written; it may wait, or end the copy with an error. `rewrite` sees each entry that is sound.
     pub fn copy(
         self,
         shared: &Shared,
@@ -95,6 +138,7 @@ impl Selection {
         directory: &Path,
         number: u64,
         pace: &mut dyn FnMut(u64) -> Result<(), WalError>,
+        mut rewrite: Option<&mut Rewrite<'_>>,
     ) -> Result<Copied, WalError> {
         let name = Name { group: self.group.id, first: self.first, number };
         let path = directory.join(name.file_name() + ".new");
@@ -115,17 +159,19 @@ impl Selection {
                 let entry = slots.get(index).map_err(Failed::into_error);
                 let entry = entry.inspect_err(|error| shared.note_damage(error))?;
                 source.ahead(&slots, &entry)?;
-                if !copy.entry(self.group.id, &mut source, &entry)? {
+                if !copy.entry(self.group.id, &mut source, &entry, rewrite.as_deref_mut())? {
                     shared.note_damage(&entry.damaged(self.group.id, &file));
                 }
             }
         }
         copy.flush()?;
         let (mut index, end) = (copy.index, copy.at);
-        let sealed = sealing::seal_segment(&begun, end, name.group, &mut index);
+        let from: BTreeSet<u64> = self.stretches.iter().map(|stretch| stretch.file).collect();
+        let origin = from.iter().map(|file| origin_of(shared, *file)).max().unwrap_or(0);
+        let sealed = sealing::seal_segment(&begun, end, name.group, &mut index, origin);
         sealed.map_err(WalError::io("write", &path))?;
-        let from = self.stretches.iter().map(|stretch| stretch.file).collect();
-        Ok(Copied { group: self.group, name, file: begun.on_demand(path), index, from })
+        let is_rewritten = rewrite.is_some();
+        Ok(Copied { group: self.group, name, file: begun.on_demand(path), index, from, origin, is_rewritten })
     }
 }
 
@@ -144,10 +190,26 @@ impl Copied {
     /// of its entries is alive any more.
     pub fn install(self, shared: &Shared, directory: &Path) -> bool {
         let path = directory.join(self.name.file_name());
-        let segment = Segment { name: self.name, file: Arc::new(self.file.on_demand(path)) };
+        let segment =
+            Segment { name: self.name, file: Arc::new(self.file.on_demand(path)), origin: self.origin };
         shared.segments.write().insert(self.name.number, Arc::new(segment));
         let mut log = self.group.lock();
-        !log.durable.quarantined && log.durable.index.relocate(&self.from, self.index)
+        if log.durable.quarantined {
+            return false;
+        }
+        if let Some(range) = self.index.range().filter(|_| self.is_rewritten) {
+            log.evict(range.end - 1);
+        }
+        log.durable.index.relocate(&self.from, self.index)
+    }
+}
+
+/// The newest WAL file from which the entries in `file` come.
+fn origin_of(shared: &Shared, file: u64) -> u64 {
+    if segment::is_segment(file) {
+        shared.segments.read().get(&file).map_or(0, |segment| segment.origin)
+    } else {
+        file
     }
 }
 
@@ -176,7 +238,13 @@ impl Copy<'_> {
 
     /// Copies the entry, and returns whether it is intact. A damaged entry is copied as it is, with a checksum that
     /// does not match, so that every later read finds the damage.
-    fn entry(&mut self, group: GroupId, source: &mut Source<'_>, entry: &Located) -> Result<bool, WalError> {
+    fn entry(
+        &mut self,
+        group: GroupId,
+        source: &mut Source<'_>,
+        entry: &Located,
+        rewrite: Option<&mut Rewrite<'_>>,
+    ) -> Result<bool, WalError> {
         let mut found = source.check(group, entry)?;
         if matches!(found, Checked::Damaged { .. }) {
             // The bytes on the disk may be right although those in the page cache are wrong.
@@ -187,6 +255,12 @@ impl Copy<'_> {
             Checked::Sound { body_crc } => (true, body_crc),
             Checked::Damaged { body_crc } => (false, !body_crc),
         };
+        if let Some(rewrite) = rewrite.filter(|_| sound)
+            && let Some(body) = rewrite(&entry.header, &source.whole(entry)?)
+        {
+            self.rewritten(group, entry, body.into())?;
+            return Ok(true);
+        }
         // Each frame claims a flush of its own, so that any frame behind it proves that it was durable.
         let offset = self.at;
         let header = Header { batch_start: offset, body_crc, ..entry.frame_header(group) };
@@ -194,6 +268,21 @@ impl Copy<'_> {
         source.body(entry, |part| self.write(part))?;
         self.index.push(&Located { file: self.to.seq, offset, ..*entry });
         Ok(sound)
+    }
+
+    /// Writes the entry with another body.
+    fn rewritten(&mut self, group: GroupId, entry: &Located, body: Body) -> Result<(), WalError> {
+        let (offset, len) = (self.at, body.len() as u32);
+        let body_crc = body_crc(&body);
+        let header = Header { batch_start: offset, len, body_crc, ..entry.frame_header(group) };
+        self.write(&header.encode(self.to.seed, offset))?;
+        for chunk in body.chunks() {
+            self.write(chunk)?;
+        }
+        self.write(padding(body.len()))?;
+        let header = EntryHeader { body_len: len, ..entry.header };
+        self.index.push(&Located { file: self.to.seq, offset, header });
+        Ok(())
     }
 
     fn write(&mut self, bytes: &[u8]) -> Result<(), WalError> {
@@ -271,6 +360,17 @@ impl Source<'_> {
             show(if part.is_empty() { &missing } else { part })?;
         }
         Ok(())
+    }
+
+    /// The body of the entry.
+    fn whole(&mut self, entry: &Located) -> Result<Bytes, WalError> {
+        let mut body = Vec::with_capacity((entry.end() - entry.offset) as usize);
+        self.body(entry, |part| {
+            body.extend_from_slice(part);
+            Ok(())
+        })?;
+        body.truncate(entry.header.body_len as usize);
+        Ok(body.into())
     }
 
     /// Makes the next read come from the disk, not from the page cache.

@@ -256,21 +256,18 @@ pub fn read_body(file: &WalFile, offset: u64, header: &Header) -> io::Result<byt
     Ok(body.into())
 }
 
+/// The last frame of a file that was sealed and cut; `None` if it is not intact.
+pub fn read_trailer(file: &WalFile) -> io::Result<Option<Header>> {
+    let Some(at) = file.len().checked_sub(HEADER_LEN as u64) else { return Ok(None) };
+    let found = Scanner::new(file).header_at(at)?;
+    Ok(found.filter(|header| header.frame == FrameType::Trailer && header.index < at))
+}
+
 /// The footer of a file that was sealed and cut, found from its last frame: where its body begins, and the body. `None` if
 /// either is not intact.
 pub fn read_footer(file: &WalFile) -> io::Result<Option<(u64, bytes::Bytes)>> {
-    let mut scanner = Scanner::new(file);
-    let Some(trailer_at) = file.len().checked_sub(HEADER_LEN as u64) else {
-        return Ok(None);
-    };
-    let Some(trailer) = scanner.header_at(trailer_at)?.filter(|header| header.frame == FrameType::Trailer)
-    else {
-        return Ok(None);
-    };
-    let offset = trailer.index;
-    if offset >= trailer_at {
-        return Ok(None);
-    }
+    let Some(trailer) = read_trailer(file)? else { return Ok(None) };
+    let (mut scanner, offset) = (Scanner::new(file), trailer.index);
     let Some(footer) = scanner.header_at(offset)?.filter(|header| header.frame == FrameType::Footer) else {
         return Ok(None);
     };

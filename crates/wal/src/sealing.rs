@@ -23,21 +23,28 @@ pub fn seal(file: &WalFile, flush_start: u64, end: u64, groups: &[Arc<Group>]) -
             digests.push((group, stretch.first, digest));
         }
     }
-    close(file, flush_start, end, footer)?;
+    close(file, flush_start, end, footer, 0)?;
     for (group, first, digest) in digests {
         group.lock().durable.index.file_away(file.seq, first, digest);
     }
     Ok(())
 }
 
-/// Seals a segment of `group` whose frames end at `end`. `index` must have exactly the entries of the segment.
-pub fn seal_segment(file: &WalFile, end: u64, group: GroupId, index: &mut LogIndex) -> io::Result<()> {
+/// Seals a segment of `group` whose frames end at `end`. `index` must have exactly the entries of the segment, which come from the WAL
+/// file `origin` and older ones.
+pub fn seal_segment(
+    file: &WalFile,
+    end: u64,
+    group: GroupId,
+    index: &mut LogIndex,
+    origin: u64,
+) -> io::Result<()> {
     let mut footer = FooterBuilder::new(end);
     let mut digests = Vec::new();
     for stretch in index.stretches() {
         digests.push((stretch.first, footer.add(group, stretch).ok_or_else(no_slots)?));
     }
-    close(file, end, end, footer)?;
+    close(file, end, end, footer, origin)?;
     for (first, digest) in digests {
         index.file_away(file.seq, first, digest);
     }
@@ -46,11 +53,11 @@ pub fn seal_segment(file: &WalFile, end: u64, group: GroupId, index: &mut LogInd
 
 /// Writes the footer and the trailer of `file`, whose frames end at `end`, syncs the file, and frees the unused space
 /// behind them.
-fn close(file: &WalFile, flush_start: u64, end: u64, footer: FooterBuilder) -> io::Result<()> {
+fn close(file: &WalFile, flush_start: u64, end: u64, footer: FooterBuilder, origin: u64) -> io::Result<()> {
     let footer = footer.finish();
     let mut batch = Batch::new(flush_start, end);
     batch.add(Header::with_body(FrameType::Footer, 0, &footer), footer);
-    batch.add(Header { index: end, ..Header::new(FrameType::Trailer, 0) }, Body::empty());
+    batch.add(Header { index: end, base: origin, ..Header::new(FrameType::Trailer, 0) }, Body::empty());
     batch.write(file)?;
     file.sync()?;
     if file.len() > batch.end() {

@@ -33,6 +33,8 @@ pub struct Segment {
     pub name: Name,
     /// The file.
     pub file: Arc<WalFile>,
+    /// The newest WAL file from which its entries come; 0 if that is not known.
+    pub origin: u64,
 }
 
 /// Whether a file's number is that of a segment.

@@ -3,6 +3,7 @@
 //! Must never: let a panic of the writer pass in silence. Nothing would ever be answered again.
 
 use std::io;
+use std::ops::Range;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::thread::{self, JoinHandle};
@@ -11,8 +12,9 @@ use parking_lot::Mutex;
 
 use super::disk::DiskLock;
 use super::reclaim::Reclaimer;
+use super::relocate::Rewrite;
 use super::writer::Writer;
-use super::{Shared, Threads, WalError};
+use super::{GroupId, Shared, Threads, WalError};
 
 /// An open WAL.
 pub struct Inner {
@@ -79,6 +81,16 @@ impl Inner {
     /// [`Wal::reclaim`](super::Wal::reclaim).
     pub fn reclaim(&self) -> Result<(), WalError> {
         self.reclaimer.lock().run()
+    }
+
+    /// [`Wal::rewrite`](super::Wal::rewrite).
+    pub fn rewrite(
+        &self,
+        group: GroupId,
+        range: Range<u64>,
+        rewrite: &mut Rewrite<'_>,
+    ) -> Result<Option<u64>, WalError> {
+        self.reclaimer.lock().rewrite(group, range, rewrite)
     }
 
     /// Ends all work. The writer first writes what is queued.

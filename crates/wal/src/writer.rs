@@ -159,7 +159,8 @@ impl Writer {
             let frame = id_frame(FrameType::Committed, group.id, id);
             self.add(group, vec![frame], None, None)?;
         }
-        self.flush()
+        self.flush()?;
+        if taken.ended == Some(self.file.seq) { self.rotate(0) } else { Ok(()) }
     }
 
     /// Adds the frames of a request to the batch. When the file is full, flushes the batch and begins the next file.

@@ -63,8 +63,14 @@ pub fn changes() -> Vec<Command> {
     let replica = |broker| Replica { broker, incarnation: 1 };
     let progress =
         Progress { percent: 50, partitions_total: 2, partitions_done: 1, bytes_total: 10, bytes_done: 5 };
-    let recover =
-        RecoverRequest { group: 1, copy: replica(1), end_offset: 5, replicas: vec![1, 4], damaged: vec![] };
+    let recover = RecoverRequest {
+        group: 1,
+        copy: replica(1),
+        end_offset: 5,
+        replicas: vec![1, 4],
+        damaged: vec![],
+        restoring: None,
+    };
     let rebalance = OperationKind::Rebalance {
         topics: Some(vec!["orders".into()]),
         replication_factor: Some(2),

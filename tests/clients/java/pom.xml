@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- Kafka's own tools, unmodified, for tests/bin; fetched by tests/install.sh. -->
+<!-- Kafka's own tools, unmodified, for tests/bin, and Kafka Streams; fetched by tests/install.sh. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>chronik.tests</groupId>
@@ -15,6 +15,11 @@
     <dependency>
       <groupId>org.apache.kafka</groupId>
       <artifactId>kafka-tools</artifactId>
+      <version>4.4.0</version>
+    </dependency>
+    <dependency>
+      <groupId>org.apache.kafka</groupId>
+      <artifactId>kafka-streams</artifactId>
       <version>4.4.0</version>
     </dependency>
     <dependency>

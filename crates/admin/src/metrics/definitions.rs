@@ -103,6 +103,8 @@ families! {
     DIFFERING: Gauge "chronik_partitions_differing" [],
         "Partitions led by this node whose replicas differ although their checksums are right";
     SCRUB_READ: Counter "chronik_scrub_read_bytes_total" [], "Bytes read by this node to compare replicas";
+    UNCOMPACTED: Gauge "chronik_uncompacted_bytes" [],
+        "Bytes in compacted topics that were never cleaned, in the partitions that this node leads";
     WAL_FLUSHES: Counter "chronik_wal_flushes_total" [], "Flushes of the WAL to disk";
     WAL_FRAMES: Counter "chronik_wal_frames_total" [], "Frames written to the WAL";
     WAL_WRITTEN: Counter "chronik_wal_written_bytes_total" [], "Bytes written to the WAL";

@@ -65,7 +65,8 @@ impl MetricsSnapshot {
         sheet.one(&table::REPLICA_MOVES, self.replica_moves)?;
         sheet.one(&table::DAMAGED, self.damaged)?;
         sheet.one(&table::DIFFERING, self.differing)?;
-        sheet.one(&table::SCRUB_READ, self.scrub_read_bytes)
+        sheet.one(&table::SCRUB_READ, self.scrub_read_bytes)?;
+        sheet.one(&table::UNCOMPACTED, self.uncompacted_bytes)
     }
 
     fn wal(&self, sheet: &mut Sheet<'_>) -> fmt::Result {

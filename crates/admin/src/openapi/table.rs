@@ -6,9 +6,9 @@ use chronik_common::admin::v1::{
     DebugBundle, DeleteAclsRequest, DeleteGroupRequest, DeleteQuotaRequest, DeleteTopicRequest,
     DeleteUserRequest, DeletedTopics, DrainAnswer, DrainRequest, Event, Events, GroupAnswer, GroupDetail,
     Groups, HealthReport, KeyView, Keys, MoveReplicasRequest, NewKey, NewPassword, NodeView, Nodes,
-    PartitionView, Partitions, QuotaView, Quotas, RaftGroups, RaftView, RecoveryAnswer, RecoveryRequest,
-    ResetOffsetsAnswer, ResetOffsetsRequest, RestoreAnswer, RestoreRequest, RevokeKeyRequest,
-    SetPasswordRequest, Snapshot, Timeline, TopicAnswer, TopicClients, TopicDetail, Topics,
+    PartitionView, Partitions, PromoteRequest, Promoted, QuotaView, Quotas, RaftGroups, RaftView,
+    RecoveryAnswer, RecoveryRequest, ResetOffsetsAnswer, ResetOffsetsRequest, RestoreAnswer, RestoreRequest,
+    RevokeKeyRequest, SetPasswordRequest, Snapshot, Timeline, TopicAnswer, TopicClients, TopicDetail, Topics,
     TransferLeaderAnswer, TransferLeaderRequest, UndeleteTopicRequest, UserView, Users, VerifiedLog,
 };
 use chronik_common::admin::{
@@ -279,6 +279,9 @@ fn partitions() -> Vec<Route> {
         json::<RestoreAnswer>("partitions", "post", "/admin/v1/restore")
             .says("Create topics that get their records from the archive.")
             .takes::<RestoreRequest>(),
+        json::<Promoted>("partitions", "post", "/admin/v1/promote")
+            .says("Let a standby go on by itself: it then takes records.")
+            .takes::<PromoteRequest>(),
         json::<RaftGroups>("partitions", "get", "/admin/v1/raft")
             .says("Raft groups with every follower.")
             .query(&[STALE, ("topic", "only of this topic"), LIMIT, CURSOR]),

@@ -3,9 +3,9 @@
 use chronik_common::admin::v1::{
     AlterTopicRequest, ArchivedClusters, CreateTopicRequest, DeleteGroupRequest, DeleteTopicRequest,
     DeletedTopics, DrainAnswer, DrainRequest, GroupAnswer, GroupDetail, GroupSummary, Groups, LeadershipMove,
-    MoveReplicasRequest, RecoveryAnswer, RecoveryRequest, ResetOffsetsAnswer, ResetOffsetsRequest, ResetTo,
-    RestoreAnswer, RestoreRequest, TopicAnswer, TopicClients, TransferLeaderAnswer, TransferLeaderRequest,
-    UndeleteTopicRequest, VerifiedLog,
+    MoveReplicasRequest, PromoteRequest, Promoted, RecoveryAnswer, RecoveryRequest, ResetOffsetsAnswer,
+    ResetOffsetsRequest, ResetTo, RestoreAnswer, RestoreRequest, TopicAnswer, TopicClients,
+    TransferLeaderAnswer, TransferLeaderRequest, UndeleteTopicRequest, VerifiedLog,
 };
 
 use super::*;
@@ -94,6 +94,10 @@ impl Act for FakeNode {
     fn restore(&self, request: RestoreRequest) -> Answer<RestoreAnswer> {
         let known = request.topic.as_deref() != Some("9");
         self.changes(request, known, RestoreAnswer::default())
+    }
+
+    fn promote(&self, request: PromoteRequest) -> Answer<Promoted> {
+        self.changes(request, true, Promoted::default())
     }
 
     fn drain(&self, node: i32, drained: bool, request: DrainRequest) -> Answer<DrainAnswer> {

@@ -4,9 +4,9 @@ use chronik_common::admin::OperationView;
 use chronik_common::admin::v1::{
     AlterTopicRequest, ArchivedClusters, CreateTopicRequest, DeleteGroupRequest, DeleteTopicRequest,
     DeletedTopics, DrainAnswer, DrainRequest, GroupAnswer, GroupDetail, Groups, MoveReplicasRequest,
-    RecoveryAnswer, RecoveryRequest, ResetOffsetsAnswer, ResetOffsetsRequest, RestoreAnswer, RestoreRequest,
-    TopicAnswer, TopicClients, TransferLeaderAnswer, TransferLeaderRequest, UndeleteTopicRequest,
-    VerifiedLog,
+    PromoteRequest, Promoted, RecoveryAnswer, RecoveryRequest, ResetOffsetsAnswer, ResetOffsetsRequest,
+    RestoreAnswer, RestoreRequest, TopicAnswer, TopicClients, TransferLeaderAnswer, TransferLeaderRequest,
+    UndeleteTopicRequest, VerifiedLog,
 };
 
 use crate::Answer;
@@ -57,6 +57,8 @@ pub trait Act {
     /// Restores topics from the archive. Problems: `unknown_cluster`, `unknown_topic` (404), `no_archive`, `feature_level_too_low`
     /// (409), `archive_unavailable` (503).
     fn restore(&self, request: RestoreRequest) -> Answer<RestoreAnswer>;
+    /// Lets a standby go on by itself. Problem: `not_a_standby` (409).
+    fn promote(&self, request: PromoteRequest) -> Answer<Promoted>;
     /// Moves the leaderships of a node away and keeps them away (`drained`), or allows them to return.
     fn drain(&self, node: i32, drained: bool, request: DrainRequest) -> Answer<DrainAnswer>;
     /// The consumer groups of all coordinators.

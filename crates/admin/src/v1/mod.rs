@@ -11,6 +11,7 @@
 //! | `POST /admin/v1/recovery` | 200: what is left of partitions without a majority |
 //! | `GET /admin/v1/backup/clusters`, `…/verify/{topic}/{partition}/{offset}` | 200: what the archive has |
 //! | `POST /admin/v1/restore` | 200: what is restored from the archive, in the background |
+//! | `POST /admin/v1/promote` | 200: a standby goes on by itself |
 //! | `POST /admin/v1/nodes/{id}/drain`, `…/undrain` | 200: what moves, in the background |
 //! | `GET /admin/v1/groups`, `…/groups/{group}` | 200 |
 //! | `POST /admin/v1/groups/{group}/reset-offsets` | 200 |
@@ -51,6 +52,7 @@ const RECOVERY: &str = "/admin/v1/recovery";
 const CLUSTERS: &str = "/admin/v1/backup/clusters";
 const VERIFY: &str = "/admin/v1/backup/verify/{topic}/{partition}/{offset}";
 const RESTORE: &str = "/admin/v1/restore";
+const PROMOTE: &str = "/admin/v1/promote";
 const DRAIN: &str = "/admin/v1/nodes/{id}/drain";
 const UNDRAIN: &str = "/admin/v1/nodes/{id}/undrain";
 const GROUPS: &str = "/admin/v1/groups";
@@ -58,7 +60,7 @@ const GROUP: &str = "/admin/v1/groups/{group}";
 const RESET_OFFSETS: &str = "/admin/v1/groups/{group}/reset-offsets";
 
 /// The paths of these routes.
-pub(super) const ACTS: [&str; 16] = [
+pub(super) const ACTS: [&str; 17] = [
     TOPICS,
     TOPIC,
     DELETED_TOPICS,
@@ -70,6 +72,7 @@ pub(super) const ACTS: [&str; 16] = [
     CLUSTERS,
     VERIFY,
     RESTORE,
+    PROMOTE,
     DRAIN,
     UNDRAIN,
     GROUPS,
@@ -91,6 +94,7 @@ pub(super) fn routes() -> Router<Arc<dyn AdminBackend>> {
         .route(CLUSTERS, get(restore::clusters))
         .route(VERIFY, get(restore::verify))
         .route(RESTORE, post(restore::restore))
+        .route(PROMOTE, post(restore::promote))
         .route(DRAIN, post(drain::drain))
         .route(UNDRAIN, post(drain::undrain))
         .route(GROUPS, get(consumer::list))

@@ -4,7 +4,9 @@ use axum::Json;
 use axum::body::Body;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
-use chronik_common::admin::v1::{ArchivedClusters, RestoreAnswer, RestoreRequest, VerifiedLog};
+use chronik_common::admin::v1::{
+    ArchivedClusters, PromoteRequest, Promoted, RestoreAnswer, RestoreRequest, VerifiedLog,
+};
 
 use super::number;
 use crate::audit::Audit;
@@ -23,6 +25,16 @@ pub(super) async fn restore(State(backend): Backend, body: Body) -> Result<Json<
     let object = named.map_or_else(|| "all topics".to_owned(), |topic| format!("topic {topic}"));
     let audit = Audit::new("topic.restore", object, request.dry_run, request.reason.as_ref());
     audit.record(backend.restore(request)).await.map(Json)
+}
+
+impl RequestBody for PromoteRequest {
+    const EXAMPLE: &str = r#"{"reason": "the other region is lost"}"#;
+}
+
+pub(super) async fn promote(State(backend): Backend, body: Body) -> Result<Json<Promoted>, Refusal> {
+    let request: PromoteRequest = read(body).await?;
+    let audit = Audit::new("cluster.promote", "the cluster".to_owned(), false, request.reason.as_ref());
+    audit.record(backend.promote(request)).await.map(Json)
 }
 
 pub(super) async fn clusters(State(backend): Backend) -> Result<Json<ArchivedClusters>, Refusal> {

@@ -9,9 +9,9 @@ use bytes::Bytes;
 use chronik_common::admin::v1::{
     AlterTopicRequest, ArchivedClusters, ConfigView, CreateTopicRequest, DeleteGroupRequest,
     DeleteTopicRequest, DeletedTopics, DrainAnswer, DrainRequest, GroupAnswer, GroupDetail, Groups,
-    HealthReport, MoveReplicasRequest, Past, RecoveryAnswer, RecoveryRequest, ResetOffsetsAnswer,
-    ResetOffsetsRequest, RestoreAnswer, RestoreRequest, TopicAnswer, TopicClients, TransferLeaderAnswer,
-    TransferLeaderRequest, UndeleteTopicRequest, VerifiedLog,
+    HealthReport, MoveReplicasRequest, Past, PromoteRequest, Promoted, RecoveryAnswer, RecoveryRequest,
+    ResetOffsetsAnswer, ResetOffsetsRequest, RestoreAnswer, RestoreRequest, TopicAnswer, TopicClients,
+    TransferLeaderAnswer, TransferLeaderRequest, UndeleteTopicRequest, VerifiedLog,
 };
 use chronik_common::admin::{
     AddNodeAnswer, AddNodeRequest, Health, Members, OperationView, Operations, RebalanceRequest,
@@ -112,6 +112,11 @@ impl Act for Node {
     fn restore(&self, request: RestoreRequest) -> Answer<RestoreAnswer> {
         let archive = self.archive.clone();
         Box::pin(async move { archive.restore(request).await })
+    }
+
+    fn promote(&self, request: PromoteRequest) -> Answer<Promoted> {
+        let archive = self.archive.clone();
+        Box::pin(async move { archive.promote(request).await })
     }
 
     fn drain(&self, node: i32, drained: bool, request: DrainRequest) -> Answer<DrainAnswer> {

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use bytes::Bytes;
 use chronik_common::config::{Environment, Flags, NodeConfig, load};
 use tempfile::TempDir;
 use uuid::Uuid;
@@ -53,7 +54,12 @@ impl Alone {
 
     /// Creates a topic of one partition and waits until this node serves it.
     pub(super) async fn topic(&self, name: &str, retention_ms: &str) -> Uuid {
-        let config = [("retention.ms".to_owned(), retention_ms.to_owned())].into();
+        self.topic_with(name, &[("retention.ms", retention_ms)]).await
+    }
+
+    /// Like `topic`, with these settings.
+    pub(super) async fn topic_with(&self, name: &str, config: &[(&str, &str)]) -> Uuid {
+        let config = config.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect();
         let (name, partitions, replication_factor) = (name.to_owned(), Some(1), Some(1));
         let new = NewTopic { name, partitions, replication_factor, config, ..NewTopic::default() };
         let topic = self.node().topics.create(new, false, PATIENTLY).await.unwrap().id;
@@ -71,18 +77,23 @@ impl Alone {
         self.find(topic).unwrap()
     }
 
-    fn find(&self, topic: Uuid) -> Option<Arc<LivePartition>> {
+    pub(super) fn find(&self, topic: Uuid) -> Option<Arc<LivePartition>> {
         let image = self.node().core.metadata.image();
         self.node().core.partitions.get(image.topic_by_id(&topic)?.partitions[0].group)
     }
 
-    /// Appends one record, large enough to be deleted by itself.
+    /// Appends one record.
     pub(super) async fn append(&self, topic: Uuid, timestamp: i64) {
-        let mut builder = BatchBuilder::new();
-        builder.push(timestamp, None, Some(&vec![b'x'; 64 << 10]));
-        let bytes = builder.finish().unwrap();
+        let bytes = one_record(timestamp);
         let summary = validate_produce(&bytes, &Limits::default()).unwrap();
         let batch = NewBatch { bytes, summary, only_in_term: None, insists: false };
         self.partition(topic).append(batch).await.unwrap().unwrap();
     }
+}
+
+/// A batch of one record, large enough to be deleted by itself.
+pub(super) fn one_record(timestamp: i64) -> Bytes {
+    let mut builder = BatchBuilder::new();
+    builder.push(timestamp, None, Some(&vec![b'x'; 64 << 10]));
+    builder.finish().unwrap()
 }

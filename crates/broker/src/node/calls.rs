@@ -19,6 +19,7 @@ pub(crate) fn serve(node: &Node, handlers: &Handlers) {
     handlers.serve(&node.records, Records::append_forwarded);
     handlers.serve(&node.records, Records::look_up_forwarded);
     handlers.serve(&node.records, Records::delete_forwarded);
+    handlers.serve(&node.records, Records::undelete_forwarded);
     handlers.serve(&node.placement, Placement::hand_over_for_peer);
     handlers.serve(&node.placement, Placement::report);
     handlers.serve(&node.placement, Placement::tell_logs);
@@ -28,6 +29,7 @@ pub(crate) fn serve(node: &Node, handlers: &Handlers) {
     handlers.serve(&node.observatory, Observatory::tell_past);
     handlers.serve(&node.history, History::read_for_peer);
     handlers.serve(&node.upkeep, Upkeep::vouch);
+    handlers.serve(&node.upkeep, Upkeep::tell_cleaned);
     handlers.serve(&node.upkeep, Upkeep::scrub_for_peer);
     handlers.serve(&node.upkeep, Upkeep::learn_from_peer);
 }

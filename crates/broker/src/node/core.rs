@@ -15,7 +15,10 @@ use super::start::NewId;
 use chronik_cluster::MetadataLog;
 use chronik_cluster::calls::Caller;
 use chronik_log::Retention;
-use chronik_metadata::{BrokerId, Topic, TopicDefaults, retention_bytes, retention_ms};
+use chronik_metadata::{
+    BrokerId, Replica, Topic, TopicDefaults, UNDELETE_RECORDS_LEVEL, is_tiered, local_retention_bytes,
+    local_retention_ms, retention_bytes, retention_ms,
+};
 use chronik_raft::liveness::{Leadership, Liveness};
 use chronik_raft::{GroupId, Groups};
 use chronik_wal::Room;
@@ -84,6 +87,22 @@ impl Core {
     pub(crate) fn retention(&self, topic: &Topic) -> Retention {
         let defaults = self.topic_defaults();
         Retention { ms: retention_ms(topic, defaults), bytes: retention_bytes(topic, defaults) }
+    }
+
+    /// What stays on the brokers' disks of a topic whose old records are in the object store alone; `None` for all others.
+    pub(crate) fn local_retention(&self, topic: &Topic) -> Option<Retention> {
+        let defaults = self.topic_defaults();
+        let (ms, bytes) = (local_retention_ms(topic, defaults), local_retention_bytes(topic, defaults));
+        (is_tiered(topic) && self.config.object_store.is_some()).then_some(Retention { ms, bytes })
+    }
+
+    /// Whether records that are deleted from a partition now can be undeleted for a while: all its disks must have room for them.
+    pub(crate) fn keeps_deleted_records(&self, group: GroupId) -> bool {
+        let image = self.metadata.image();
+        let has_room = |replica: Replica| self.liveness.room(replica.broker) == Room::Ample;
+        self.config.upkeep.undelete_within.is_some()
+            && image.level() >= UNDELETE_RECORDS_LEVEL
+            && image.partition(group).is_some_and(|(_, _, partition)| partition.members().all(has_room))
     }
 
     /// Whether this node's disk has ample room.

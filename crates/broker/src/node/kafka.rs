@@ -34,6 +34,10 @@ impl Backend for Node {
         Arc::new(self.topics.cluster_info(listener))
     }
 
+    fn is_cut_off(&self) -> bool {
+        !self.core.metadata.hears_a_majority()
+    }
+
     fn authorizer(&self) -> Option<Arc<Authorizer>> {
         self.access.acl_authorizer()
     }

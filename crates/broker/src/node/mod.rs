@@ -90,9 +90,9 @@ impl Node {
             (Arc::new(core), Arc::new(ports), Arc::new(Clients::default()), Loads::default());
         let (known, defaults) = (core.metadata.clone(), topic_defaults(&core.config));
         let (_, life) = (core.new_id)().as_u64_pair();
-        let kept_in = keeps_notes.then_some(&*core.config.data_dir);
-        let courses = Courses::open(kept_in);
-        let recorder = Recorder::open(core.id(), life as u32, kept_in, move |object| {
+        let kept_in = keeps_notes.then(|| core.config.data_dir.clone());
+        let courses = Courses::open(kept_in.as_deref());
+        let recorder = Recorder::open(core.id(), life as u32, kept_in.as_deref(), move |object| {
             values_of(&known.image(), defaults, object)
         });
         let recorder = Arc::new(recorder);
@@ -102,14 +102,15 @@ impl Node {
         let topics = Arc::new(Topics::new(core.clone(), audit.clone()));
         let consumer_groups =
             Arc::new(ConsumerGroups::new(core.clone(), audit.clone(), topics.clone(), records.clone()));
-        let placement = Arc::new(Placement::new(core.clone(), audit.clone(), loads.clone()));
-        let (groups, moves) = (consumer_groups.clone(), placement.clone());
         let archive = Arc::new(Archive::new(core.clone(), consumer_groups.clone()));
+        let placement = Arc::new(Placement::new(core.clone(), audit.clone(), loads.clone(), archive.clone()));
+        let (groups, moves) = (consumer_groups.clone(), placement.clone());
         Self {
             topic_changes: Arc::new(TopicChanges::new(
                 core.clone(),
                 topics.clone(),
                 consumer_groups.clone(),
+                records.clone(),
                 clients.clone(),
             )),
             access: Arc::new(Access::new(core.clone(), audit.clone())),
@@ -122,7 +123,14 @@ impl Node {
                 archive.clone(),
                 life,
             )),
-            upkeep: Arc::new(Upkeep::new(core.clone(), history.clone(), loads, courses, archive.clone())),
+            upkeep: Arc::new(Upkeep::new(
+                core.clone(),
+                history.clone(),
+                loads,
+                courses,
+                archive.clone(),
+                kept_in.as_deref(),
+            )),
             archive,
             core,
             records,

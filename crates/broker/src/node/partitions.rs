@@ -13,7 +13,7 @@ use tracing::{debug, error, info};
 use super::failures::Failures;
 use chronik_cluster::view::raft_id;
 use chronik_metadata::{BrokerId, MetadataImage, Replica, Topic, brokers_of};
-use chronik_partition::{LivePartition, NodeWide, PartitionMachine};
+use chronik_partition::{LivePartition, NodeWide, OlderRecords, PartitionMachine};
 use chronik_raft::{Group, GroupId, GroupSpec, Groups};
 
 /// How many replicas are removed at the same time. Each removal waits for the replica to stop and for the disk. A topic may have
@@ -37,6 +37,11 @@ impl Partitions {
     pub fn new(me: BrokerId, groups: Groups) -> Self {
         let (running, failures, kept) = (Arc::default(), Arc::default(), Arc::default());
         Self { me, groups, running, failures, kept, shared: Arc::default() }
+    }
+
+    /// Says where the records are that the disks no longer have.
+    pub fn set_older(&self, older: Arc<dyn OlderRecords>) {
+        self.shared.set_older(older);
     }
 
     /// The partition of that group, if it runs on this node.

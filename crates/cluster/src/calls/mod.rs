@@ -56,6 +56,10 @@ pub enum Method {
     Groups = 20,
     /// Tell what a change of a topic does to the partitions that the node leads, and who used the topic there lately.
     Effect = 21,
+    /// Bring back the records that were deleted last, at the partition's leader.
+    UndeleteRecords = 22,
+    /// Tell how far the node's replica of a compacted partition is clean.
+    Cleaned = 23,
 }
 
 impl Method {
@@ -66,6 +70,7 @@ impl Method {
             Self::Produce
             | Self::ListOffset
             | Self::DeleteRecords
+            | Self::UndeleteRecords
             | Self::Report
             | Self::Groups
             | Self::Survey
@@ -76,6 +81,7 @@ impl Method {
             | Self::Past
             | Self::Scrub
             | Self::Scrubbed
+            | Self::Cleaned
             | Self::Effect => Class::Bulk,
         }
     }

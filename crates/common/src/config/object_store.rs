@@ -1,16 +1,25 @@
 //! `[object_store]`: where the cluster is archived. The variables are named after S3, which most object stores speak.
 
 use std::fmt;
+use std::ops::RangeInclusive;
 use std::str::FromStr;
+use std::time::Duration;
 
 use super::error::{ConfigError, ConfigErrorKind as Kind};
 use super::layer::{Located, Origin, Setting};
-use super::outside::{Environment, boolean};
+use super::outside::{Environment, boolean, whole_number};
 use super::section::{Section, parse};
 use super::shown::at;
 
 /// The region that a request is signed for if none is set.
 const REGION: &str = "us-east-1";
+const CACHE_BYTES: u64 = 1 << 30;
+const KEEP_DELETED_MS: u64 = 7 * DAY_MS as u64;
+const DAY_MS: i64 = 24 * 60 * 60 * 1000;
+/// From two of the largest objects on.
+const CACHES: RangeInclusive<i64> = 64 << 20..=i64::MAX;
+/// Not less than a day, within which a deleted topic can be brought back.
+const KEEPING_MS: RangeInclusive<i64> = DAY_MS..=3660 * DAY_MS;
 const BACKENDS: &str = "use s3, gcs, azure or local";
 
 /// The kind of object store.
@@ -85,6 +94,10 @@ pub struct ObjectStoreConfig {
     pub path_style: bool,
     /// What all names of objects begin with.
     pub prefix: Option<String>,
+    /// How many bytes of records from the store a node keeps on its disk, so that they are fetched once.
+    pub cache_bytes: u64,
+    /// How long the store keeps what was deleted in the cluster.
+    pub keep_deleted: Duration,
 }
 
 /// The settings of one source, as far as it makes them.
@@ -98,6 +111,8 @@ pub(super) struct ObjectStoreSettings {
     secret_key: Setting<Secret>,
     path_style: Setting<bool>,
     prefix: Setting<String>,
+    cache_bytes: Setting<u64>,
+    keep_deleted_ms: Setting<u64>,
 }
 
 fn backend(text: Setting<String>) -> Result<Setting<StoreKind>, ConfigError> {
@@ -121,6 +136,8 @@ impl ObjectStoreSettings {
             secret_key: secret(section.text("secret_key")?),
             path_style: section.boolean("path_style")?,
             prefix: section.text("prefix")?,
+            cache_bytes: section.number("cache_bytes", CACHES)?,
+            keep_deleted_ms: section.number("keep_deleted_ms", KEEPING_MS)?,
         };
         section.finish()?;
         Ok(settings)
@@ -136,6 +153,8 @@ impl ObjectStoreSettings {
             secret_key: secret(environment.setting("S3_SECRET_KEY")),
             path_style: boolean(environment.setting("S3_PATH_STYLE"))?,
             prefix: environment.setting("S3_PREFIX"),
+            cache_bytes: whole_number(environment.setting("OBJECT_STORE_CACHE_BYTES"), CACHES)?,
+            keep_deleted_ms: whole_number(environment.setting("OBJECT_STORE_KEEP_DELETED_MS"), KEEPING_MS)?,
         })
     }
 
@@ -150,11 +169,13 @@ impl ObjectStoreSettings {
             secret_key: self.secret_key.or(lower.secret_key),
             path_style: self.path_style.or(lower.path_style),
             prefix: self.prefix.or(lower.prefix),
+            cache_bytes: self.cache_bytes.or(lower.cache_bytes),
+            keep_deleted_ms: self.keep_deleted_ms.or(lower.keep_deleted_ms),
         }
     }
 
     /// Returns where each setting was made, by its name in the file.
-    pub(super) fn origins(&self) -> [(&'static str, Option<&Origin>); 8] {
+    pub(super) fn origins(&self) -> [(&'static str, Option<&Origin>); 10] {
         [
             ("object_store.backend", at(&self.backend)),
             ("object_store.bucket", at(&self.bucket)),
@@ -164,6 +185,8 @@ impl ObjectStoreSettings {
             ("object_store.secret_key", at(&self.secret_key)),
             ("object_store.path_style", at(&self.path_style)),
             ("object_store.prefix", at(&self.prefix)),
+            ("object_store.cache_bytes", at(&self.cache_bytes)),
+            ("object_store.keep_deleted_ms", at(&self.keep_deleted_ms)),
         ]
     }
 
@@ -194,13 +217,31 @@ impl ObjectStoreSettings {
             access_key: self.access_key.map(|key| key.value),
             secret_key: self.secret_key.map(|key| key.value),
             prefix: self.prefix.map(|prefix| prefix.value),
+            cache_bytes: self.cache_bytes.map_or(CACHE_BYTES, |bytes| bytes.value),
+            keep_deleted: Duration::from_millis(self.keep_deleted_ms.map_or(KEEP_DELETED_MS, |ms| ms.value)),
         }))
     }
 }
 
 impl ObjectStoreConfig {
+    /// A directory as the object store, with the defaults of everything else.
+    pub fn directory(path: &std::path::Path) -> Self {
+        Self {
+            backend: StoreKind::Local,
+            bucket: path.display().to_string(),
+            region: String::new(),
+            endpoint: None,
+            access_key: None,
+            secret_key: None,
+            path_style: false,
+            prefix: None,
+            cache_bytes: CACHE_BYTES,
+            keep_deleted: Duration::from_millis(KEEP_DELETED_MS),
+        }
+    }
+
     /// Returns every setting with its value, by its name in the file; without the secret key.
-    pub(super) fn values(&self) -> [(&'static str, Option<String>); 7] {
+    pub(super) fn values(&self) -> [(&'static str, Option<String>); 9] {
         [
             ("object_store.backend", Some(self.backend.to_string())),
             ("object_store.bucket", Some(self.bucket.clone())),
@@ -209,6 +250,8 @@ impl ObjectStoreConfig {
             ("object_store.access_key", self.access_key.clone()),
             ("object_store.path_style", Some(self.path_style.to_string())),
             ("object_store.prefix", self.prefix.clone()),
+            ("object_store.cache_bytes", Some(self.cache_bytes.to_string())),
+            ("object_store.keep_deleted_ms", Some(self.keep_deleted.as_millis().to_string())),
         ]
     }
 }

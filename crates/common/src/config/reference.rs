@@ -87,7 +87,7 @@ const PORT_FOR_NODES: &str = "the port of this node in `peers`, on every interfa
 const ITSELF: &str = "this node in `peers`";
 
 #[rustfmt::skip]
-const SETTINGS: [Setting; 66] = [
+const SETTINGS: [Setting; 68] = [
     setting("acl.allow_everyone_if_no_acl_found", Takes::Boolean, None, "true", "Everybody may do everything with what no access control list names."),
     setting("acl.enabled", Takes::Boolean, None, "true", "Access control lists decide what Kafka clients may do. Without them everybody may do everything. Set it alike on all nodes."),
     by("none", setting("acl.super_users", Takes::List, None, "[\"User:admin\"]", "Who may do everything, whatever the lists say: `\"User:NAME\"`.")),
@@ -143,7 +143,9 @@ const SETTINGS: [Setting; 66] = [
     by("none", setting("object_store.access_key", Takes::Text, Some("S3_ACCESS_KEY"), "\"AKIA…\"", "Who asks the object store. Without it: whoever the machine's role or the provider's own variables say.")),
     by("none: no archive", setting("object_store.backend", Takes::Text, Some("OBJECT_STORE_BACKEND"), "\"s3\"", "Where the cluster is archived: `s3` and what speaks like it, `gcs`, `azure`, or `local`, a directory that all nodes share. Set it alike on all nodes. See backup.md.")),
     by("none", setting("object_store.bucket", Takes::Text, Some("S3_BUCKET"), "\"backups\"", "The bucket, the container, or the directory.")),
+    by("1 GiB: 1073741824", setting("object_store.cache_bytes", Takes::Number(64 << 20, i64::MAX), Some("OBJECT_STORE_CACHE_BYTES"), "268435456", "How many bytes of records that consumers read from the store a node keeps on its disk.")),
     by("the provider's", setting("object_store.endpoint", Takes::Text, Some("S3_ENDPOINT"), "\"http://minio:9000\"", "The address of another store that speaks like the provider's.")),
+    by("a week: 604800000", setting("object_store.keep_deleted_ms", Takes::Number(DAY_MS, 3660 * DAY_MS), Some("OBJECT_STORE_KEEP_DELETED_MS"), "2592000000", "How long the store keeps what was deleted in the cluster, in ms. So far back a topic can be restored as it was.")),
     by("true with an `endpoint`", setting("object_store.path_style", Takes::Boolean, Some("S3_PATH_STYLE"), "true", "The bucket stands in the path, and not in the host name.")),
     by("none", setting("object_store.prefix", Takes::Text, Some("S3_PREFIX"), "\"chronik\"", "What the names of all objects begin with.")),
     by("`us-east-1`", setting("object_store.region", Takes::Text, Some("S3_REGION"), "\"us-west-2\"", "The region of the bucket.")),
@@ -153,7 +155,7 @@ const SETTINGS: [Setting; 66] = [
     by("3, or the number of nodes if fewer", setting("replication_factor", Takes::Number(1, 255), Some("CHRONIK_REPLICATION_FACTOR"), "1", "Replicas of topics that do not say.")),
     setting("retention_check_interval_ms", Takes::Number(100, DAY_MS), Some("CHRONIK_RETENTION_CHECK_INTERVAL_MS"), "300000", "How often a leader looks for records to delete, in ms."),
     setting("scrub_interval_ms", Takes::Number(0, 366 * DAY_MS), Some("CHRONIK_SCRUB_INTERVAL_MS"), "604800000", "How often all replicas of a partition are read through and compared with each other, in ms; 0 for never. A leader reads at most 4 MiB/s for that."),
-    setting("undelete_within_ms", Takes::Number(0, 366 * DAY_MS), Some("CHRONIK_UNDELETE_WITHIN_MS"), "86400000", "How long a deleted topic can be brought back by `chronikctl topic undelete`, in ms; 0: it is deleted for good at once. If a disk runs low, it is gone earlier."),
+    setting("undelete_within_ms", Takes::Number(0, 366 * DAY_MS), Some("CHRONIK_UNDELETE_WITHIN_MS"), "86400000", "How long a deleted topic, or the records that were deleted last from one that exists, can be brought back by `chronikctl topic undelete`, in ms; 0: they are deleted for good at once. If a disk runs low, they are gone earlier."),
 ];
 
 /// Returns the configuration that results from a file's text and from variables.

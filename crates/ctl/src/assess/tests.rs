@@ -1,7 +1,7 @@
 //! Kafka clusters as they exist, and what the assessment says about them.
 
 use super::facts::{Facts, Group, Protocol, Settings, Topic};
-use super::judge::{Assessment, Verdict, assess};
+use super::judge::assess;
 use super::render::render;
 
 fn settings(settings: &[(&str, &str)]) -> Settings {
@@ -49,7 +49,7 @@ fn rich() -> Facts {
         defaults: settings(&[
             ("compression.type", "lz4"),
             ("retention.ms", "259200000"),
-            ("segment.bytes", "1"),
+            ("segment.bytes", "1073741824"),
             ("unclean.leader.election.enable", "false"),
         ]),
         groups: Ok(vec![
@@ -84,10 +84,6 @@ fn reticent() -> Facts {
     }
 }
 
-fn verdict(assessment: &Assessment, topic: &str) -> Option<Verdict> {
-    assessment.topics.iter().find(|view| view.name == topic).unwrap().verdict
-}
-
 #[test]
 fn a_page_says_what_works_what_does_not_and_what_to_do() {
     insta::assert_snapshot!("assess_plain", render(&assess(&plain()), Some(80)));
@@ -117,9 +113,9 @@ fn only_what_would_change_something_for_programs_is_in_the_way() {
 #[test]
 fn a_topic_without_a_policy_has_that_of_the_brokers() {
     let compacted = settings(&[("cleanup.policy", "compact")]);
-    let said = topic("said", &[("cleanup.policy", "delete")]);
-    let facts = Facts { defaults: compacted, topics: vec![said, topic("silent", &[])], ..plain() };
-    let assessment = assess(&facts);
-    assert_eq!(verdict(&assessment, "said"), Some(Verdict::Works));
-    assert_eq!(verdict(&assessment, "silent"), Some(Verdict::NotYet));
+    let said = topic("said", &[("cleanup.policy", "delete"), ("segment.ms", "3600000")]);
+    let silent = topic("silent", &[("segment.bytes", "1048576")]);
+    let facts = Facts { defaults: compacted, topics: vec![said, silent], ..plain() };
+    let page = render(&assess(&facts), None);
+    assert!(page.contains("ignores\n           settings: segment.ms\n"), "{page}");
 }

@@ -2,17 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use chronik_metadata::{ConfigError, Effect, effect, validate_config};
+use chronik_metadata::{ConfigError, Effect, REMOTE_STORAGE_ENABLE, built_in, effect, validate_config};
 use serde::Serialize;
 
 use super::facts::{Facts, Topic};
 use super::judge::{Finding, Verdict};
 
-/// The setting that decides which records remain. A topic that loses it is no longer the same topic.
+/// The setting that decides which records remain, and which other settings matter.
 const CLEANUP_POLICY: &str = "cleanup.policy";
-/// What to do instead of compaction.
-const KEEP_EVERYTHING: &str =
-    "cleanup.policy=delete with retention.ms=-1 keeps every record, where programs accept that";
 
 /// A topic and whether it would work.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -26,15 +23,16 @@ pub struct TopicView {
 /// Judges all topics. The verdict on a topic is the worst of those on its settings. Topics with the same problem share
 /// one finding.
 pub fn topics(facts: &Facts) -> (Vec<TopicView>, Vec<Finding>) {
-    let mut troubles: BTreeMap<(Verdict, String), Vec<String>> = BTreeMap::new();
+    let mut troubles: BTreeMap<String, Vec<String>> = BTreeMap::new();
     let mut idle = BTreeSet::new();
     let judge = |topic: &Topic| {
         let mut worst = Verdict::Works;
-        for (name, value) in in_force(topic, facts) {
-            if let Some((verdict, message)) = refusal(name, value) {
-                worst = worst.max(verdict);
-                troubles.entry((verdict, message)).or_default().push(topic.name.clone());
-            } else if effect(name) == Some(Effect::None) {
+        let is_compacted = is_compacted(topic, facts);
+        for (name, value) in topic.settings.iter().flatten() {
+            if let Some(message) = refusal(name, value) {
+                worst = Verdict::Change;
+                troubles.entry(message).or_default().push(topic.name.clone());
+            } else if is_idle(name, is_compacted) {
                 idle.insert(name.clone());
             }
         }
@@ -42,10 +40,7 @@ pub fn topics(facts: &Facts) -> (Vec<TopicView>, Vec<Finding>) {
         TopicView { name: topic.name.clone(), partitions: topic.partitions, verdict }
     };
     let views = facts.topics.iter().map(judge).collect();
-    let finding = |((verdict, message), topics)| {
-        let finding = Finding::new(verdict, message).about("topics", topics);
-        if verdict == Verdict::NotYet { finding.instead(KEEP_EVERYTHING) } else { finding }
-    };
+    let finding = |(message, topics)| Finding::new(Verdict::Change, message).about("topics", topics);
     let mut findings: Vec<_> = troubles.into_iter().map(finding).collect();
     if !idle.is_empty() {
         let finding = Finding::new(Verdict::Note, "settings that Chronik accepts and ignores");
@@ -54,33 +49,43 @@ pub fn topics(facts: &Facts) -> (Vec<TopicView>, Vec<Finding>) {
     (views, findings)
 }
 
-/// Returns the settings that were made on a topic, and the cleanup policy that it has from the brokers.
-fn in_force<'f>(topic: &'f Topic, facts: &'f Facts) -> impl Iterator<Item = (&'f String, &'f String)> {
-    let own = topic.settings.iter().flatten();
-    let says_nothing = topic.settings.as_ref().is_some_and(|own| !own.contains_key(CLEANUP_POLICY));
-    own.chain(facts.defaults.get_key_value(CLEANUP_POLICY).filter(|_| says_nothing))
+/// Whether the topic is compacted, by its own policy or by that of the brokers.
+fn is_compacted(topic: &Topic, facts: &Facts) -> bool {
+    let own = topic.settings.as_ref().and_then(|own| own.get(CLEANUP_POLICY));
+    own.or_else(|| facts.defaults.get(CLEANUP_POLICY)).is_some_and(|policies| policies.contains("compact"))
 }
 
-/// Returns a node's objection to a setting, and how much that matters; `None` if a node accepts the setting.
-fn refusal(name: &str, value: &str) -> Option<(Verdict, String)> {
+fn is_idle(setting: &str, is_compacted: bool) -> bool {
+    match effect(setting) {
+        Some(Effect::ChangesCompacted) => !is_compacted,
+        effect => effect == Some(Effect::None),
+    }
+}
+
+/// Returns a node's objection to a setting; `None` if a node accepts the setting.
+fn refusal(name: &str, value: &str) -> Option<String> {
+    if (name, value) == (REMOTE_STORAGE_ENABLE, "true") {
+        return Some(format!("{name}={value}: give Chronik's nodes an object store first"));
+    }
     let setting = BTreeMap::from([(name.to_owned(), value.to_owned())]);
-    let message = match validate_config(&setting).err()? {
+    Some(match validate_config(&setting).err()? {
         ConfigError::BadValue { name, value, remedy } => format!("{name}={value}: {remedy}"),
         ConfigError::NoEffect { name } => format!("{name}: Chronik would not act on it; leave it out"),
         ConfigError::Unknown { name, .. } => format!("{name}: Chronik has no such setting; leave it out"),
-    };
-    Some((if name == CLEANUP_POLICY { Verdict::NotYet } else { Verdict::Change }, message))
+    })
 }
 
 /// Judges the settings that topics without any of their own get from the brokers, and would have to get from Chronik's
 /// nodes.
 pub fn defaults(facts: &Facts) -> Vec<Finding> {
     let (mut kept, mut findings) = (Vec::new(), Vec::new());
-    for (name, value) in facts.defaults.iter().filter(|(name, _)| *name != CLEANUP_POLICY) {
-        let Some(effect @ (Effect::Changes | Effect::Describes)) = effect(name) else { continue };
-        if let Some((_, message)) = refusal(name, value) {
+    for (name, value) in &facts.defaults {
+        if matches!(effect(name), None | Some(Effect::None)) {
+            continue;
+        }
+        if let Some(message) = refusal(name, value) {
             findings.push(Finding::new(Verdict::Note, format!("the brokers have {message}")));
-        } else if effect == Effect::Changes {
+        } else if built_in(name) != Some(value) {
             kept.push(format!("{name}={value}"));
         }
     }

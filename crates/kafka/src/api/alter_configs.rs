@@ -1,9 +1,10 @@
 //! `IncrementalAlterConfigs` (KIP-339), and `AlterConfigs`, with which older clients replace whole
 //! configurations.
 //!
-//! Kafka's replication throttles do not exist here. Kafka's reassignment tool removes them after every
-//! reassignment, whether they were set or not. Removing them therefore succeeds without asking the node, and
-//! setting them is refused.
+//! Kafka's replication throttles do not exist here. Kafka's reassignment tool removes those of all brokers after every
+//! reassignment, whether they were set or not. Removing them therefore succeeds without asking the node. Setting them is
+//! refused, since whoever does so relies on them. The topic settings that name the throttled replicas are as harmless as
+//! others.
 
 use std::collections::HashSet;
 
@@ -31,13 +32,11 @@ use super::{
     each_once, failed, later, next_result, repeated,
 };
 
-/// Settings of topics and brokers that would throttle replication.
-const THROTTLES: [&str; 5] = [
+/// Settings of brokers that would throttle replication.
+const THROTTLES: [&str; 3] = [
     "leader.replication.throttled.rate",
     "follower.replication.throttled.rate",
     "replica.alter.log.dirs.io.max.bytes.per.second",
-    "leader.replication.throttled.replicas",
-    "follower.replication.throttled.replicas",
 ];
 
 /// A resource, by its type and name on the wire, and the change of its configuration.

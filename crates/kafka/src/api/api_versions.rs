@@ -1,11 +1,18 @@
 //! `ApiVersions` (KIP-35, KIP-511): which APIs and versions are served.
 //!
-//! The response has no feature tags. There are no features yet, and librdkafka before 2.2 misreads the rest
-//! of the response after a tag with a finalized epoch of -1.
+//! One feature is named, `metadata.version`, since user interfaces conclude from it what they may ask: without it they
+//! replace whole configurations instead of changing one setting. Its level is that of Kafka 4.0, whose requests are served.
+//! Other features would promise transactions or new kinds of groups.
+//!
+//! Must never: send a finalized epoch of -1. librdkafka before 2.2 misreads the rest of the response after it.
 
 use kafka_protocol::{
     error::ResponseError,
-    messages::{ApiVersionsRequest, ApiVersionsResponse, api_versions_response::ApiVersion},
+    messages::{
+        ApiVersionsRequest, ApiVersionsResponse,
+        api_versions_response::{ApiVersion, FinalizedFeatureKey, SupportedFeatureKey},
+    },
+    protocol::StrBytes,
 };
 
 use super::super::{
@@ -14,6 +21,11 @@ use super::super::{
     shape::data,
     versions::{Access, SERVED, Served},
 };
+
+/// What Kafka 4.0 calls 4.0-IV3.
+const METADATA_VERSION: i16 = 25;
+/// The features never change.
+const FEATURES_EPOCH: i64 = 0;
 
 pub(super) fn answer(envelope: Envelope, request: &ApiVersionsRequest) -> Answer {
     let named = |name: &str| {
@@ -30,7 +42,21 @@ pub(super) fn answer(envelope: Envelope, request: &ApiVersionsRequest) -> Answer
         let response = ApiVersionsResponse::default().with_error_code(ResponseError::InvalidRequest.code());
         return Answer::encode(envelope, &response);
     }
-    Answer::encode(envelope, &ApiVersionsResponse::default().with_api_keys(served()))
+    let name = || StrBytes::from_static_str("metadata.version");
+    let supported = SupportedFeatureKey::default()
+        .with_name(name())
+        .with_min_version(METADATA_VERSION)
+        .with_max_version(METADATA_VERSION);
+    let finalized = FinalizedFeatureKey::default()
+        .with_name(name())
+        .with_min_version_level(METADATA_VERSION)
+        .with_max_version_level(METADATA_VERSION);
+    let response = ApiVersionsResponse::default()
+        .with_api_keys(served())
+        .with_supported_features(vec![supported])
+        .with_finalized_features_epoch(FEATURES_EPOCH)
+        .with_finalized_features(vec![finalized]);
+    Answer::encode(envelope, &response)
 }
 
 /// Answers a request in a version that is too new. The response has version 0, which every client can read,

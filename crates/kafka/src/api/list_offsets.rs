@@ -63,7 +63,7 @@ pub(super) fn start<B: Backend>(
                     Either::Right(ready(Err(ResponseError::InvalidRequest)))
                 } else {
                     match (spec(version, partition.timestamp), found.clone()) {
-                        (Err(answer), _) => Either::Right(ready(answer)),
+                        (Err(error), _) => Either::Right(ready(Err(error))),
                         (Ok(_), None) => Either::Right(ready(Err(ResponseError::UnknownTopicOrPartition))),
                         (Ok(spec), Some(found)) => {
                             Either::Left(look_up(session, found, query(&partition, spec, read_committed)))
@@ -98,7 +98,10 @@ fn look_up<B: Backend>(
     let session = Arc::clone(session);
     async move {
         let _search = match query.spec {
-            OffsetSpec::Earliest | OffsetSpec::Latest => None,
+            OffsetSpec::Earliest
+            | OffsetSpec::Latest
+            | OffsetSpec::EarliestLocal
+            | OffsetSpec::LatestTiered => None,
             OffsetSpec::MaxTimestamp | OffsetSpec::Timestamp(_) => Some(session.account.search().await),
         };
         session.node.list_offset(&session.conn, topic, query).await
@@ -114,19 +117,16 @@ fn query(partition: &ListOffsetsPartition, spec: OffsetSpec, read_committed: boo
     }
 }
 
-/// Returns what to look up for a timestamp from the wire, or the answer itself if nothing needs to be looked
-/// up.
-fn spec(version: i16, timestamp: i64) -> Result<OffsetSpec, Result<FoundOffset, ResponseError>> {
+/// Returns what to look up for a timestamp from the wire.
+fn spec(version: i16, timestamp: i64) -> Result<OffsetSpec, ResponseError> {
     match timestamp {
         -1 => Ok(OffsetSpec::Latest),
         -2 => Ok(OffsetSpec::Earliest),
         -3 if version >= 7 => Ok(OffsetSpec::MaxTimestamp),
-        // There is no tiered storage: the local log begins at the log start offset (-4), and no offset is
-        // tiered (-5).
-        -4 if version >= 8 => Ok(OffsetSpec::Earliest),
-        -5 if version >= 9 => Err(Ok(NOT_FOUND)),
+        -4 if version >= 8 => Ok(OffsetSpec::EarliestLocal),
+        -5 if version >= 9 => Ok(OffsetSpec::LatestTiered),
         0.. => Ok(OffsetSpec::Timestamp(timestamp)),
-        _ => Err(Err(ResponseError::UnsupportedVersion)),
+        _ => Err(ResponseError::UnsupportedVersion),
     }
 }
 

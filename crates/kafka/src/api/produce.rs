@@ -17,7 +17,10 @@ use kafka_protocol::{
     messages::{
         BrokerId, ProduceRequest, ProduceResponse, TopicName,
         produce_request::{PartitionProduceData, TopicProduceData},
-        produce_response::{LeaderIdAndEpoch, NodeEndpoint, PartitionProduceResponse, TopicProduceResponse},
+        produce_response::{
+            BatchIndexAndErrorMessage, LeaderIdAndEpoch, NodeEndpoint, PartitionProduceResponse,
+            TopicProduceResponse,
+        },
     },
 };
 use uuid::Uuid;
@@ -211,7 +214,13 @@ fn respond_partition(version: i16, index: i32, outcome: ProduceOutcome) -> Parti
             .with_log_append_time_ms(appended.log_append_time)
             .with_log_start_offset(appended.log_start_offset),
         Err(failure) => {
+            let record = failure.record.filter(|_| version >= ERROR_MESSAGES);
             let (code, message) = failed(failure);
+            let record = record.map(|index| {
+                BatchIndexAndErrorMessage::default()
+                    .with_batch_index(index)
+                    .with_batch_index_error_message(message.clone())
+            });
             // As in Kafka: older clients do not know that a storage error can be retried.
             let is_unknown = version < STORAGE_ERRORS && code == ResponseError::KafkaStorageError.code();
             let code = if is_unknown { ResponseError::NotLeaderOrFollower.code() } else { code };
@@ -220,6 +229,7 @@ fn respond_partition(version: i16, index: i32, outcome: ProduceOutcome) -> Parti
                 .with_base_offset(-1)
                 .with_log_append_time_ms(-1)
                 .with_log_start_offset(-1)
+                .with_record_errors(record.into_iter().collect())
                 .with_error_message(message.filter(|_| version >= ERROR_MESSAGES))
         }
     }

@@ -57,18 +57,20 @@ pub struct Failure {
     pub error: ResponseError,
     /// What happened to which object, and what to do next.
     pub message: Option<String>,
+    /// The record of a produced batch that is at fault, from 0. Programs get the error for this record alone.
+    pub record: Option<i32>,
 }
 
 impl Failure {
     /// Returns an error with a message.
     pub fn new(error: ResponseError, message: impl Into<String>) -> Self {
-        Self { error, message: Some(message.into()) }
+        Self { error, message: Some(message.into()), record: None }
     }
 }
 
 impl From<ResponseError> for Failure {
     fn from(error: ResponseError) -> Self {
-        Self { error, message: None }
+        Self { error, message: None, record: None }
     }
 }
 
@@ -97,6 +99,9 @@ pub trait Backend:
     /// Returns the controller and the live brokers that have this listener, with the addresses for its
     /// clients.
     fn cluster(&self, listener: &str) -> Arc<ClusterInfo>;
+    /// Whether this node hears no majority of the metadata's voters. Others may then know leaders that it does
+    /// not. Called for every Metadata request, so it must be cheap.
+    fn is_cut_off(&self) -> bool;
     /// Returns the authorizer that applies the access control lists. `None`: the lists are not applied, and
     /// every client may do everything. Called for every request, so it must be cheap.
     fn authorizer(&self) -> Option<Arc<Authorizer>>;

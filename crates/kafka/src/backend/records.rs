@@ -2,6 +2,7 @@
 
 use bytes::Bytes;
 use kafka_protocol::error::ResponseError;
+use tokio::time::Instant;
 use uuid::Uuid;
 
 use super::Failure;
@@ -55,6 +56,9 @@ pub struct ReadRequest {
     pub last_fetched_epoch: Option<i32>,
     /// Read up to the last stable offset instead of the high watermark.
     pub read_committed: bool,
+    /// Until when the answer may wait for records that have to be fetched from the object store. Whoever asks again later gets them
+    /// then.
+    pub older_until: Instant,
 }
 
 /// The result of reading one partition.
@@ -126,8 +130,12 @@ pub trait Watch: Send + 'static {
 /// The offset that a `ListOffsets` request looks for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum OffsetSpec {
-    /// The log start offset (-2, and -4 because there is no tiered storage).
+    /// The log start offset (-2).
     Earliest,
+    /// The first offset that is on the brokers' disks (-4, KIP-405).
+    EarliestLocal,
+    /// The last offset that is in the object store for good, if the topic is tiered (-5, KIP-1005).
+    LatestTiered,
     /// The high watermark, or the last stable offset for `read_committed` (-1).
     Latest,
     /// The first record with the largest timestamp (-3).

@@ -27,9 +27,6 @@ pub struct ClusterInfo {
     pub controller: Option<i32>,
     /// The live brokers that have the listener, by ascending id.
     pub brokers: Vec<BrokerInfo>,
-    /// Whether this node hears no majority of the metadata's voters. Others may then know leaders that it does
-    /// not.
-    pub is_cut_off: bool,
 }
 
 impl ClusterInfo {

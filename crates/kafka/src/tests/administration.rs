@@ -200,6 +200,7 @@ async fn configurations_are_altered_key_by_key() {
             ("retention.ms".to_owned(), ConfigOp::Set("1000".to_owned())),
             ("segment.bytes".to_owned(), ConfigOp::Delete),
             ("cleanup.policy".to_owned(), ConfigOp::Append("compact".to_owned())),
+            ("follower.replication.throttled.replicas".to_owned(), ConfigOp::Subtract("0:1".to_owned())),
         ];
         let expected = AlterConfig {
             resource: ConfigResource::Topic("topic".to_owned()),
@@ -231,7 +232,7 @@ async fn changes_that_contradict_themselves_are_refused() {
 }
 
 #[tokio::test]
-async fn throttles_are_removed_without_a_word_and_never_set() {
+async fn throttles_of_brokers_are_removed_without_a_word_and_never_set() {
     let running = Running::new().await;
     let mut connection = running.connect().await;
     let rates = [
@@ -239,23 +240,13 @@ async fn throttles_are_removed_without_a_word_and_never_set() {
         ("follower.replication.throttled.rate", 1, None),
         ("replica.alter.log.dirs.io.max.bytes.per.second", 1, None),
     ];
-    let replicas = [
-        ("leader.replication.throttled.replicas", 1, None),
-        ("follower.replication.throttled.replicas", 3, Some("*")),
-    ];
-    // As `kafka-reassign-partitions --verify` does, also for topics and brokers that are gone.
-    let removing: [Operations; 4] =
-        [(4, "1", &rates), (4, "9", &rates), (2, "topic", &replicas), (2, "gone", &replicas)];
-    assert_eq!(alter(&mut connection, 1, &removing).await, [0; 4]);
-    for (kind, name, key, operation) in [
-        (4, "1", "leader.replication.throttled.rate", 0),
-        (2, "topic", "leader.replication.throttled.replicas", 2),
-    ] {
-        let response =
-            connection.call(1, &alter_incrementally(&[(kind, name, &[(key, operation, Some("1"))])])).await;
-        assert_eq!(response.responses[0].error_code, INVALID_CONFIG);
-        assert!(response.responses[0].error_message.as_ref().unwrap().contains("--throttle"));
-    }
+    // As `kafka-reassign-partitions --verify` does, also for brokers that are gone.
+    let removing: [Operations; 2] = [(4, "1", &rates), (4, "9", &rates)];
+    assert_eq!(alter(&mut connection, 1, &removing).await, [0; 2]);
+    let setting: Operations = (4, "1", &[("leader.replication.throttled.rate", 0, Some("1"))]);
+    let response = connection.call(1, &alter_incrementally(&[setting])).await;
+    assert_eq!(response.responses[0].error_code, INVALID_CONFIG);
+    assert!(response.responses[0].error_message.as_ref().unwrap().contains("--throttle"));
     assert!(running.node.admin().altered.is_empty());
 }
 
@@ -277,7 +268,6 @@ async fn older_clients_replace_a_configuration_as_a_whole() {
             ("other", &[("retention.ms", Some("1"))][..], UNKNOWN),
             ("topic", &[("retention.ms", None)], INVALID_REQUEST),
             ("topic", &[("retention.ms", Some("1")), ("retention.ms", Some("2"))], INVALID_REQUEST),
-            ("topic", &[("leader.replication.throttled.replicas", Some("*"))], INVALID_CONFIG),
         ] {
             let response = connection.call(version, &replace_configs(topic, configs)).await;
             assert_eq!(response.responses[0].error_code, code, "{topic} {configs:?}");

@@ -281,7 +281,7 @@ async fn api_versions_above_the_maximum_is_answered_in_version_0_with_the_table(
 }
 
 #[tokio::test]
-async fn api_versions_names_the_table_in_every_version_and_sends_no_features() {
+async fn api_versions_names_the_table_in_every_version_and_one_feature() {
     let running = Running::new().await;
     let mut connection = running.connect().await;
     for version in 0..=4 {
@@ -293,8 +293,12 @@ async fn api_versions_names_the_table_in_every_version_and_sends_no_features() {
             let min = if line.api_key == ApiKey::Produce as i16 { 0 } else { served.min };
             assert_eq!((line.min_version, line.max_version), (min, served.max));
         }
-        assert!(response.supported_features.is_empty() && response.finalized_features.is_empty());
-        assert_eq!(response.finalized_features_epoch, -1);
+        let features: Vec<_> = response.finalized_features.iter().map(|f| &*f.name).collect();
+        if version < 3 {
+            assert!(features.is_empty(), "no such version has them");
+        } else {
+            assert_eq!((features, response.finalized_features_epoch), (vec!["metadata.version"], 0));
+        }
         assert!(response.unknown_tagged_fields.is_empty());
     }
 }

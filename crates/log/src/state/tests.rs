@@ -97,12 +97,67 @@ fn the_log_start_goes_forward_only_and_not_behind_the_high_watermark() {
 fn a_control_entry_moves_the_log_start_and_takes_up_no_offset() {
     let mut state = PartitionState::new();
     state.apply(&entry(at(1, 1), 0, 2, &[batch(&[10, 20], None)])).unwrap();
-    assert_eq!(state.control(at(2, 2), &Control::LogStart(1).encode()), Ok(1));
+    assert_eq!(state.control(at(2, 2), &Control::LogStart(1).encode()), Ok(()));
     assert_eq!((state.log_start_offset(), state.high_watermark(), state.applied()), (1, 2, at(2, 2)));
     assert_eq!(state.epochs().end_offset_for(1, 2), Some((1, 2)), "it begins an epoch like any entry");
-    assert_eq!(state.control(at(2, 3), &Control::LogStart(0).encode()), Ok(1), "never back");
+    assert_eq!(state.control(at(2, 3), &Control::LogStart(0).encode()), Ok(()));
+    assert_eq!(state.log_start_offset(), 1, "never back");
     state.apply(&entry(at(2, 4), 2, 1, &[batch(&[30], None)])).unwrap();
     assert_eq!((state.log_start_offset(), state.high_watermark()), (1, 3));
+}
+
+#[test]
+fn the_local_log_start_lies_between_the_log_start_and_the_end_and_nothing_else_follows_it() {
+    let mut state = PartitionState::new();
+    state.apply(&entry(at(1, 1), 0, 4, &[batch(&[10, 20, 30, 40], None)])).unwrap();
+    let before = state.encode();
+    let mut index = 1;
+    let mut control = |state: &mut PartitionState, control: Control| {
+        index += 1;
+        state.control(at(1, index), &control.encode()).unwrap();
+        assert_eq!(PartitionState::decode(&state.encode()).as_ref(), Ok(&*state));
+        (state.log_start_offset(), state.local_log_start_offset())
+    };
+    assert_eq!(control(&mut state, Control::LocalLogStart(2)), (0, 2));
+    assert_eq!(state.times().find(10, 4), Some(0..4), "older records are found all the same");
+    assert_eq!(control(&mut state, Control::LocalLogStart(1)), (0, 2), "never back");
+    assert_ne!(state.encode()[0], before[0], "an older build cannot read that");
+    assert_eq!(control(&mut state, Control::LogStart(3)), (3, 3));
+    assert_eq!(state.encode()[0], before[0], "it can read this");
+    assert_eq!(control(&mut state, Control::LocalLogStart(99)), (3, 4));
+}
+
+#[test]
+fn what_was_deleted_last_can_come_back_with_what_was_deleted_after_it() {
+    let mut state = PartitionState::new();
+    for offset in 0..6 {
+        state.apply(&entry(at(1, offset as u64 + 1), offset, 1, &[batch(&[offset * 10], None)])).unwrap();
+    }
+    let (whole, mut index) = (state.clone(), 6);
+    let mut control = |state: &mut PartitionState, control: Control| {
+        index += 1;
+        state.control(at(1, index), &control.encode()).unwrap();
+        assert_eq!(PartitionState::decode(&state.encode()).as_ref(), Ok(&*state));
+        (state.log_start_offset(), state.local_log_start_offset())
+    };
+    assert_eq!(control(&mut state, Control::SetAside { below: 2, at_ms: 7 }), (2, 0));
+    assert_eq!(state.deleted(), Some(Deleted { from: 0, until: 2, at_ms: 7 }));
+    assert_eq!(state.times().find(0, 6), Some(2..6), "nobody sees them");
+    assert_eq!(control(&mut state, Control::LogStart(3)), (3, 0));
+    assert_eq!(control(&mut state, Control::Undelete), (0, 0));
+    assert_eq!((state.times().as_ref(), state.deleted()), (whole.all_times(), None));
+
+    control(&mut state, Control::SetAside { below: 1, at_ms: 8 });
+    assert_eq!(
+        control(&mut state, Control::SetAside { below: 4, at_ms: 9 }),
+        (4, 1),
+        "only the last deletion"
+    );
+    assert_eq!(control(&mut state, Control::SetAside { below: 4, at_ms: 10 }), (4, 1), "nothing is deleted");
+    assert_eq!(state.deleted(), Some(Deleted { from: 1, until: 4, at_ms: 9 }));
+    assert_eq!(control(&mut state, Control::ForgetDeleted), (4, 4));
+    assert_eq!(control(&mut state, Control::Undelete), (4, 4), "it is too late");
+    assert_eq!(state.times().find(0, 6), Some(4..6));
 }
 
 #[test]

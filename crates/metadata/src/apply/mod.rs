@@ -71,6 +71,10 @@ impl MetadataImage {
                 self.restore_topic(name, id, replication_factor, config, partitions, &unavailable)
             }
             Command::FinishRestore { group } => Ok(self.finish_restore(group)),
+            Command::Follow { cluster } => {
+                self.following = cluster;
+                Ok(Outcome::FollowingChanged)
+            }
             Command::CreatePartitions { topic, total, replicas, unavailable } => {
                 self.create_partitions(topic, total, replicas, &unavailable)
             }

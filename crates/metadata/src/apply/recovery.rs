@@ -65,7 +65,7 @@ impl MetadataImage {
         request: &RecoverRequest,
         now_ms: i64,
     ) -> Result<Option<Partition>, MetadataError> {
-        let RecoverRequest { group, copy, end_offset, ref replicas, ref damaged } = *request;
+        let RecoverRequest { group, copy, end_offset, ref replicas, ref damaged, ref restoring } = *request;
         let Some(partition) = self.partition(group).map(|(_, _, partition)| partition.clone()) else {
             return Ok(None);
         };
@@ -99,6 +99,7 @@ impl MetadataImage {
         let recovery = Some(Recovery { copy, end_offset, at_ms: now_ms, is_over: founders == target });
         let mut anew =
             Partition { replicas: founders.clone(), founders, moving: None, recovery, ..partition };
+        anew.restoring = restoring.clone().or(anew.restoring);
         if anew.replicas != target {
             anew.redirect(target);
         }

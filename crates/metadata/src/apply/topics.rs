@@ -152,7 +152,7 @@ impl MetadataImage {
     ) -> Applied {
         let mut topic = self.existing(id)?;
         let replicas = self.place_more(&topic, total, replicas, unavailable)?;
-        topic.partitions.extend(self.open_partitions(replicas));
+        self.grow(&mut topic, replicas);
         self.put_topic(topic.clone());
         Ok(Outcome::PartitionsCreated(topic))
     }
@@ -180,7 +180,7 @@ impl MetadataImage {
         // A repeated proposal finds the topic with that many partitions already.
         if usize::try_from(total) != Ok(topic.partitions.len()) {
             let replicas = self.place_more(&topic, total, None, unavailable)?;
-            topic.partitions.extend(self.open_partitions(replicas));
+            self.grow(&mut topic, replicas);
         }
         self.put_topic(topic.clone());
         Ok(Outcome::TopicAltered(topic))
@@ -312,6 +312,23 @@ impl MetadataImage {
             }
         }
         Ok(())
+    }
+
+    /// Adds partitions to a topic. Those of a topic that follows another one do so too.
+    fn grow(&mut self, topic: &mut Topic, replicas: Vec<Vec<BrokerId>>) {
+        let followed = topic.partitions.first().and_then(|first| first.restoring.clone());
+        let followed = followed.filter(|from| from.follows);
+        let more = (topic.partitions.len() as i32..).zip(self.open_partitions(replicas));
+        topic.partitions.extend(more.map(|(index, mut partition)| {
+            partition.restoring = followed.clone().map(|from| Restoring {
+                partition: index,
+                start: 0,
+                end: 0,
+                missing: 0,
+                ..from
+            });
+            partition
+        }));
     }
 
     /// Gives each new partition its Raft group.

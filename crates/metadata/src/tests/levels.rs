@@ -93,7 +93,7 @@ fn what_a_level_brought_is_refused_before_it_and_works_from_then_on() {
     for command in new {
         image.apply(command).unwrap();
     }
-    assert!(["a", "b"].iter().all(|name| max_timestamp_ahead_ms(image.topic(name).unwrap()) == 5));
+    assert!(["a", "b"].iter().all(|name| incoming(image.topic(name).unwrap()).max_ahead_ms == 5));
 }
 
 #[test]
@@ -103,7 +103,18 @@ fn this_build_knows_the_level_of_everything_that_it_writes() {
     assert_eq!(level_of(&users::replace_password(&users::credential("one"), "two")), 5);
     assert_eq!(level_of(&operations::halfway(1)), 6);
     assert_eq!(level_of(&Command::SetTopicAside { id: Uuid::nil(), now_ms: 0 }), 7);
-    assert_eq!(level_of(&Command::FinishRestore { group: 1 }), LEVELS.newest);
+    assert_eq!(level_of(&Command::FinishRestore { group: 1 }), 8);
+    assert_eq!(level_of(&set(1, "remote.storage.enable", Some("true"))), 9);
+    assert_eq!(level_of(&set(1, "cleanup.policy", Some("delete"))), FIRST_LEVEL);
+    assert_eq!(level_of(&set(1, "cleanup.policy", Some("compact,delete"))), LEVELS.newest);
+    assert_eq!(level_of(&set(1, "compression.type", Some("producer"))), FIRST_LEVEL);
+    assert_eq!(level_of(&set(1, "compression.type", Some("zstd"))), LEVELS.newest);
+    assert_eq!(level_of(&set(1, "message.timestamp.before.max.ms", Some("1"))), LEVELS.newest);
+    assert_eq!(
+        level_of(&set(1, "message.timestamp.before.max.ms", None)),
+        FIRST_LEVEL,
+        "any build can do that"
+    );
     assert_eq!(level_of(&register(1)), FIRST_LEVEL, "a node registers before it knows the level in force");
 }
 

@@ -28,7 +28,14 @@ fn recover(lost: &[BrokerId], partitions: Vec<RecoverRequest>) -> Command {
 
 fn from(copy: (BrokerId, u32), replicas: &[BrokerId]) -> RecoverRequest {
     let copy = Replica { broker: copy.0, incarnation: copy.1 };
-    RecoverRequest { group: 1, copy, end_offset: 7, replicas: replicas.to_vec(), damaged: Vec::new() }
+    RecoverRequest {
+        group: 1,
+        copy,
+        end_offset: 7,
+        replicas: replicas.to_vec(),
+        damaged: Vec::new(),
+        restoring: None,
+    }
 }
 
 /// Four brokers, and a partition on the first three.

@@ -6,7 +6,7 @@ use crate::Restoring;
 fn restore(name: &str, id: u128, bounds: &[(i64, i64)]) -> Command {
     let from = |(partition, &(start, end))| {
         let (cluster, topic) = ("lost".to_owned(), Uuid::from_u128(99));
-        Restoring { cluster, topic, partition, start, end, missing: 0 }
+        Restoring { cluster, topic, partition, start, end, missing: 0, follows: false }
     };
     Command::RestoreTopic {
         name: name.into(),
@@ -55,4 +55,29 @@ fn nothing_is_restored_over_a_topic_or_with_impossible_offsets() {
     assert_eq!(refusal(&mut image, restore("b", 2, &[(0, 1), (3, 2)])), "invalid_request");
     assert_eq!(refusal(&mut image, restore("b", 2, &[])), "invalid_partitions");
     assert_eq!(refusal(&mut cluster(3), restore("b", 2, &[(0, 1)])), "feature_level_too_low");
+}
+
+#[test]
+fn the_topics_of_a_standby_follow_with_all_partitions_that_they_ever_get() {
+    let mut image = newest();
+    image.apply(Command::Follow { cluster: Some("lost".into()) }).unwrap();
+    let Command::RestoreTopic { name, id, replication_factor, config, mut partitions, unavailable } =
+        restore("a", 1, &[(5, 9)])
+    else {
+        panic!("not a restored topic")
+    };
+    partitions[0].follows = true;
+    let command = Command::RestoreTopic { name, id, replication_factor, config, partitions, unavailable };
+    assert_eq!(level_of(&command), 9);
+    image.apply(command).unwrap();
+    image.apply(alter(1, 2, "retention.ms", Some("5"))).unwrap();
+    let second = image.topic("a").unwrap().partitions[1].restoring.clone().unwrap();
+    assert_eq!(
+        (second.follows, second.partition, second.end, second.topic),
+        (true, 1, 0, Uuid::from_u128(99))
+    );
+    let snapshot: MetadataImage = serde_json::from_slice(&serde_json::to_vec(&image).unwrap()).unwrap();
+    assert_eq!((snapshot.following(), &snapshot), (Some("lost"), &image));
+    image.apply(Command::Follow { cluster: None }).unwrap();
+    assert_eq!(image.following(), None);
 }

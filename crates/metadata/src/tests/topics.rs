@@ -182,24 +182,22 @@ fn describing_a_topic_tells_where_each_value_comes_from() {
     image.apply(create("a", 1, 1, 3)).unwrap();
     image.apply(set(1, "min.insync.replicas", Some("3"))).unwrap();
     let defaults = TopicDefaults { max_message_bytes: 5, ..DEFAULTS };
-    let shown: Vec<_> = describe(image.topic("a").unwrap(), defaults)
-        .into_iter()
-        .map(|e| format!("{}={} {:?}", e.name, e.value, e.source))
-        .collect();
-    assert_eq!(
-        shown,
-        [
-            "cleanup.policy=delete Default",
-            "compression.type=producer Default",
-            "max.message.bytes=5 Broker",
-            "message.timestamp.after.max.ms=3600000 Default",
-            "message.timestamp.type=CreateTime Default",
-            "min.insync.replicas=3 Topic",
-            "retention.bytes=-1 Broker",
-            "retention.ms=604800000 Broker",
-            "unclean.leader.election.enable=false Default",
-        ]
-    );
+    let described = describe(image.topic("a").unwrap(), defaults);
+    let shown = |name: &str| {
+        let entry = described.iter().find(|entry| entry.name == name).unwrap();
+        let synonyms =
+            entry.synonyms.iter().map(|(name, value, source)| format!("{name}={value} {source:?}"));
+        (format!("{} {:?}", entry.value, entry.source), synonyms.collect::<Vec<_>>())
+    };
+    let told =
+        |value: &str, synonyms: &[&str]| (value.to_owned(), synonyms.iter().map(|s| (*s).into()).collect());
+    let own =
+        ["min.insync.replicas=3 Topic", "min.insync.replicas=2 Broker", "min.insync.replicas=1 Default"];
+    assert_eq!(shown("min.insync.replicas"), told("3 Topic", &own));
+    let of_node = ["message.max.bytes=5 Broker", "message.max.bytes=1048588 Default"];
+    assert_eq!(shown("max.message.bytes"), told("5 Broker", &of_node));
+    assert_eq!(shown("retention.ms"), told("604800000 Default", &["log.retention.ms=604800000 Default"]));
+    assert_eq!(shown("segment.ms"), told("604800000 Default", &[]));
 }
 
 #[test]

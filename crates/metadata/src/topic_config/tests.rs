@@ -1,7 +1,7 @@
 //! Settings of topics: accepted, refused, in force.
 
 use super::*;
-use crate::CONSUMER_OFFSETS;
+use crate::{CONSUMER_OFFSETS, Topic};
 
 fn refusal(name: &str, value: &str) -> String {
     validate_config(&BTreeMap::from([(name.into(), value.into())])).unwrap_err().to_string()
@@ -25,16 +25,29 @@ fn topic(name: &str, config: &[(&str, &str)]) -> Topic {
 }
 
 #[test]
-fn what_is_true_is_accepted() {
+fn the_settings_are_in_order_and_their_defaults_are_valid() {
+    assert!(DEFINITIONS.is_sorted_by_key(|definition| definition.name));
+    for definition in &DEFINITIONS {
+        assert_eq!(validate_one(definition.name, definition.default), Ok(()), "{}", definition.name);
+        let says_so = definition.documentation.starts_with("Accepted and without effect");
+        assert_eq!(says_so, definition.effect == Effect::None, "{}", definition.name);
+    }
+}
+
+#[test]
+fn what_kafka_takes_is_accepted() {
     for (name, value) in [
-        ("min.insync.replicas", "2"),
+        ("cleanup.policy", "compact, delete"),
+        ("cleanup.policy", ""),
+        ("compression.type", "uncompressed"),
+        ("compression.gzip.level", "-1"),
+        ("compression.zstd.level", "-131072"),
+        ("leader.replication.throttled.replicas", "*"),
+        ("leader.replication.throttled.replicas", "0:1, 1:2"),
         ("max.message.bytes", "1048588"),
-        ("cleanup.policy", "delete"),
-        ("compression.type", "producer"),
-        ("message.timestamp.type", "CreateTime"),
+        ("message.timestamp.type", "LogAppendTime"),
         ("retention.ms", "-1"),
-        ("retention.ms", "604800000"),
-        ("retention.bytes", "0"),
+        ("retention.bytes", "-7"),
         ("unclean.leader.election.enable", "false"),
     ] {
         assert_eq!(validate_one(name, value), Ok(()), "{name}");
@@ -42,15 +55,18 @@ fn what_is_true_is_accepted() {
 }
 
 #[test]
-fn what_would_have_no_effect_is_refused_by_name() {
+fn what_no_topic_can_have_is_refused_by_name() {
     assert_eq!(
-        refusal("remote.storage.enable", "true"),
-        "topic setting 'remote.storage.enable' has no effect in this version and is therefore refused; leave \
-         it out"
+        refusal("message.format.version", "3.0"),
+        "topic setting 'message.format.version' is one of older versions of Kafka and has no effect: leave it out"
     );
     assert_eq!(
-        refusal("cleanup.policy", "compact"),
-        "topic setting 'cleanup.policy' cannot be 'compact': compaction is not supported yet; use 'delete'"
+        refusal("cleanup.policy", "shrink"),
+        "topic setting 'cleanup.policy' cannot be 'shrink': use 'delete', 'compact' or 'compact,delete'"
+    );
+    assert_eq!(
+        refusal("compression.type", "GZIP"),
+        "topic setting 'compression.type' cannot be 'GZIP': use 'uncompressed', 'zstd', 'lz4', 'snappy', 'gzip', 'producer'"
     );
     assert_eq!(
         refusal("unclean.leader.election.enable", "true"),
@@ -60,24 +76,105 @@ fn what_would_have_no_effect_is_refused_by_name() {
 }
 
 #[test]
-fn hints_are_taken_and_described_as_without_effect_where_they_are_set() {
-    let streams =
-        [("segment.bytes", "52428800"), ("retention.ms", "-1"), ("min.cleanable.dirty.ratio", "0.5")];
-    let topic = topic("repartition", &streams);
-    assert_eq!(validate_config(&topic.config), Ok(()));
-    let described = describe(&topic, DEFAULTS);
-    let segment = described.iter().find(|entry| entry.name == "segment.bytes").unwrap();
-    assert_eq!((&*segment.value, segment.source), ("52428800", ConfigSource::Topic));
-    assert!(segment.documentation.starts_with("Accepted and without effect"));
-    assert!(described.iter().all(|entry| entry.name != "segment.ms"), "it was not set");
+fn blanks_and_capitals_do_not_matter_where_they_do_not_in_kafka() {
+    let tidied = |name, value: &str| {
+        let mut value = value.to_owned();
+        tidy(name, &mut value);
+        value
+    };
+    assert_eq!(tidied("retention.ms", " 5 "), "5");
+    assert_eq!(tidied("preallocate", "TRUE"), "true");
+    assert_eq!(tidied("compression.type", "GZIP"), "GZIP", "Kafka refuses this");
 }
 
 #[test]
-fn hints_have_their_ranges_all_the_same() {
+fn records_of_compacted_topics_are_never_in_the_object_store_alone() {
+    let both = BTreeMap::from([
+        ("cleanup.policy".to_owned(), "compact,delete".to_owned()),
+        ("remote.storage.enable".to_owned(), "true".to_owned()),
+    ]);
+    let refused = validate_config(&both).unwrap_err().to_string();
+    assert!(refused.ends_with("set remote.storage.enable=false"), "{refused}");
+}
+
+#[test]
+fn what_stays_on_the_disks_follows_the_whole_topic_unless_it_says_otherwise() {
+    let local = |settings: &[(&str, &str)]| {
+        let topic = topic("clicks", settings);
+        (is_tiered(&topic), local_retention_ms(&topic, DEFAULTS), local_retention_bytes(&topic, DEFAULTS))
+    };
+    assert_eq!(local(&[]), (false, Some(7_000), None));
+    let tiered = ("remote.storage.enable", "true");
+    assert_eq!(local(&[tiered, ("retention.ms", "-1"), ("local.retention.ms", "-2")]), (true, None, None));
+    assert_eq!(
+        local(&[tiered, ("local.retention.ms", "-1"), ("local.retention.bytes", "9")]),
+        (true, None, Some(9))
+    );
+    assert_eq!(local(&[tiered, ("local.retention.ms", "5")]), (true, Some(5), None));
+    let read_only = [tiered, ("local.retention.ms", "5"), ("remote.log.copy.disable", "true")];
+    assert_eq!(local(&read_only), (true, Some(7_000), None));
+}
+
+#[test]
+fn every_setting_is_described_and_says_whether_it_matters() {
+    let matters = |settings: &[(&str, &str)], name: &str| {
+        let described = describe(&topic("repartition", settings), DEFAULTS);
+        assert_eq!(described.len(), DEFINITIONS.len());
+        described.iter().find(|entry| entry.name == name).unwrap().has_effect
+    };
+    assert!(matters(&[], "retention.ms"));
+    assert!(!matters(&[("flush.ms", "1")], "flush.ms"));
+    assert!(!matches!(effect("segment.bytes"), Some(Effect::None)));
+    assert!(!matters(&[], "segment.bytes"));
+    assert!(matters(&[("cleanup.policy", "compact")], "segment.bytes"));
+}
+
+#[test]
+fn what_a_compacted_topic_does_not_say_is_as_described() {
+    let table = topic("table", &[("cleanup.policy", "compact"), ("min.compaction.lag.ms", "7")]);
+    let expected = Compaction {
+        min_lag_ms: 7,
+        max_lag_ms: i64::MAX,
+        min_dirty_ratio: 0.5,
+        tombstones_ms: 86_400_000,
+        segment_bytes: 1 << 30,
+        segment_ms: 604_800_000,
+    };
+    assert_eq!(compaction(&table), Some(expected));
+    assert_eq!(compaction(&topic("log", &[])), None);
+}
+
+#[test]
+fn a_topic_says_what_its_leader_does_to_batches() {
+    let usual = Incoming {
+        max_ahead_ms: 3_600_000,
+        max_behind_ms: i64::MAX,
+        stamps: false,
+        compression: None,
+        max_record_bytes: None,
+        requires_keys: false,
+    };
+    assert_eq!(incoming(&topic("plain", &[])), usual);
+    let settings = [
+        ("cleanup.policy", "compact"),
+        ("compression.type", "zstd"),
+        ("max.decompressed.message.bytes", "9"),
+        ("message.timestamp.type", "LogAppendTime"),
+    ];
+    let compression = Some(("zstd".to_owned(), 3));
+    let expected =
+        Incoming { stamps: true, compression, max_record_bytes: Some(9), requires_keys: true, ..usual };
+    assert_eq!(incoming(&topic("table", &settings)), expected);
+}
+
+#[test]
+fn values_have_their_ranges() {
     for (name, value) in [
         ("segment.bytes", "13"),
         ("segment.ms", "0"),
         ("flush.ms", "soon"),
+        ("compression.gzip.level", "0"),
+        ("leader.replication.throttled.replicas", "none"),
         ("min.cleanable.dirty.ratio", "1.5"),
         ("min.cleanable.dirty.ratio", "NaN"),
         ("preallocate", "yes"),
@@ -98,7 +195,7 @@ fn retention_is_the_topics_or_else_the_nodes() {
 }
 
 #[test]
-fn nothing_of_an_internal_or_compacted_topic_is_deleted() {
+fn retention_deletes_nothing_of_topics_that_are_internal_compacted_or_without_a_policy() {
     let limited = [("retention.ms", "5"), ("retention.bytes", "6")];
     let internal = topic(CONSUMER_OFFSETS, &limited);
     let compacted = topic("table", &[limited[0], limited[1], ("cleanup.policy", "compact")]);
@@ -106,6 +203,9 @@ fn nothing_of_an_internal_or_compacted_topic_is_deleted() {
         assert!(!deletes_records(&topic));
         assert_eq!((retention_ms(&topic, DEFAULTS), retention_bytes(&topic, DEFAULTS)), (None, None));
     }
+    let kept = topic("kept", &[limited[0], limited[1], ("cleanup.policy", "")]);
+    assert!(deletes_records(&kept), "on request, as in Kafka");
+    assert_eq!((retention_ms(&kept, DEFAULTS), retention_bytes(&kept, DEFAULTS)), (None, None));
 }
 
 #[test]
@@ -116,7 +216,7 @@ fn the_values_in_force_are_described() {
         retention.map(|entry| (entry.name, entry.value, entry.source)).collect::<Vec<_>>()
     };
     let expected = [
-        ("retention.bytes", "-1".to_owned(), ConfigSource::Broker),
+        ("retention.bytes", "-1".to_owned(), ConfigSource::Default),
         ("retention.ms", "7000".to_owned(), ConfigSource::Broker),
     ];
     assert_eq!(described(&[]), expected);

@@ -136,7 +136,7 @@ async fn what_was_deleted_while_it_was_looked_for_is_out_of_range() {
     node.partition.propose_log_start(2).await.unwrap();
     purge(&node).await;
     // Reads like a fetch that took the bounds before the deletion.
-    let read = node.partition.entries(0..4, 1 << 20).await;
+    let read = node.partition.pieces(0..4, 1 << 20).await;
     assert!(matches!(read, Err(ReadError::OutOfRange { offset: 0, log_start_offset: 2, .. })), "{read:?}");
 }
 
@@ -200,4 +200,18 @@ async fn what_goes_by_its_age_is_known_beforehand() {
     assert_eq!(node.partition.expiring(1, retention, 1_121), Some(Expiring { records: 2, at_ms: 1_121 }));
     assert_eq!(node.partition.expiring(3, retention, 9_999), None, "there is nothing to read");
     assert_eq!(node.partition.expiring(0, Retention::default(), i64::MAX), None, "it is kept for ever");
+}
+
+#[test]
+fn a_small_deletion_does_not_keep_what_is_archived_on_the_disks() {
+    let machine = PartitionMachine(lone_partition());
+    for index in 1..80 {
+        apply(&machine, index, index - 1, &large(1_000_000));
+    }
+    let body = Control::SetAside { below: 1, at_ms: 0 }.encode();
+    let deletion = Command { count: 0, base: 79, body: Body::One(body) };
+    machine.apply(&Applied { index: 80, term: 1, payload: Payload::Data(&deletion) });
+    assert!(!machine.0.keeps_too_much(0), "nothing else could go");
+    assert!(!machine.0.keeps_too_much(2));
+    assert!(machine.0.keeps_too_much(75), "74 MB could be in the archive alone");
 }

@@ -4,6 +4,7 @@
 //! which is how the tests let several things happen at the same time.
 
 mod appending;
+mod cleaning;
 mod damage;
 mod deleting;
 mod idempotence;
@@ -141,7 +142,7 @@ impl Node {
     fn known(&self) -> Known {
         let state = self.partition.state.lock();
         let end = state.high_watermark();
-        Known { end, producers: state.producers().clone(), times: state.times().clone() }
+        Known { end, producers: state.producers().clone(), times: state.times().into_owned() }
     }
 }
 

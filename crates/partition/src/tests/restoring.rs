@@ -6,8 +6,11 @@ use super::*;
 async fn batches_keep_their_offsets_and_what_is_missing_between_takes_up_its_own() {
     let node = Node::start().await;
     let (first, second) = (batch(3), batch(2));
-    assert_eq!(node.partition.restore(100, vec![first.clone()]).await, Ok(103));
-    assert_eq!(node.partition.restore(5_000_000_000, vec![second.clone()]).await, Ok(5_000_000_002));
+    assert_eq!(node.partition.restore(node.term(), 100, vec![first.clone()]).await, Ok(103));
+    assert_eq!(
+        node.partition.restore(node.term(), 5_000_000_000, vec![second.clone()]).await,
+        Ok(5_000_000_002)
+    );
     assert_eq!(node.partition.propose_log_start(101).await, Ok(101));
     let read = node.partition.read(101, 1, true).await.unwrap();
     assert_eq!((read.pieces.concat(), read.offsets), (served(&first, 100, node.epoch()), 100..103));
@@ -23,16 +26,16 @@ async fn batches_keep_their_offsets_and_what_is_missing_between_takes_up_its_own
 async fn what_the_log_has_already_is_not_appended_again() {
     let node = Node::start().await;
     node.append(&batch(4)).await.unwrap();
-    assert_eq!(node.partition.restore(0, vec![batch(2)]).await, Ok(4));
-    assert_eq!(node.partition.restore(3, vec![batch(2)]).await, Ok(4));
-    assert_eq!(node.partition.skip_to(2).await, Ok(4));
+    assert_eq!(node.partition.restore(node.term(), 0, vec![batch(2)]).await, Ok(4));
+    assert_eq!(node.partition.restore(node.term(), 3, vec![batch(2)]).await, Ok(4));
+    assert_eq!(node.partition.skip_to(node.term(), 2).await, Ok(4));
     assert_eq!(node.partition.bounds(), (0, 4));
 }
 
 #[tokio::test]
 async fn a_producer_that_has_the_id_of_a_restored_one_is_no_duplicate_of_it() {
     let node = Node::start().await;
-    assert_eq!(node.partition.restore(10, vec![sequenced(9, 0, 0, 1)]).await, Ok(11));
+    assert_eq!(node.partition.restore(node.term(), 10, vec![sequenced(9, 0, 0, 1)]).await, Ok(11));
     assert_eq!(node.append(&sequenced(9, 0, 0, 1)).await, Ok(10), "it is taken for one");
     node.partition.forget_producers().await.unwrap();
     assert_eq!(node.append(&sequenced(9, 0, 0, 1)).await, Ok(11));

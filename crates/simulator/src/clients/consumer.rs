@@ -100,6 +100,7 @@ pub fn read_request(partition: i32, offset: i64, max_bytes: usize) -> ReadReques
         current_leader_epoch: None,
         last_fetched_epoch: None,
         read_committed: false,
+        older_until: tokio::time::Instant::now(),
     }
 }
 

@@ -11,6 +11,7 @@ mod operator;
 mod patient;
 mod producer;
 mod session;
+mod table;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -38,6 +39,7 @@ pub struct Clients {
     ran_until: Instant,
     pub history: History,
     tasks: Mutex<Vec<JoinHandle<()>>>,
+    table: table::Table,
 }
 
 /// The number of members of the consumer group.
@@ -60,7 +62,8 @@ impl Clients {
         let runtime = Builder::new_current_thread().enable_time().start_paused(true).build();
         let runtime = runtime.expect("a runtime without I/O needs nothing of the system");
         let began = runtime.block_on(async { Instant::now() });
-        Self { runtime, began, ran_until: began, history: History::default(), tasks: Mutex::default() }
+        let (history, tasks, table) = Default::default();
+        Self { runtime, began, ran_until: began, history, tasks, table }
     }
 
     /// Starts the clients.
@@ -70,6 +73,7 @@ impl Clients {
         let mut tasks = vec![
             self.runtime.spawn(operator::run(session("operator".into()), load.topics)),
             self.runtime.spawn(offsets::run(session("committer".into()), load.topics)),
+            self.runtime.spawn(table::run(session("clerk".into()), self.table.clone())),
         ];
         for n in 0..MEMBERS {
             tasks.push(self.runtime.spawn(member::run(session(format!("member-{n}")))));
@@ -96,6 +100,18 @@ impl Clients {
     ) -> JoinHandle<Vec<String>> {
         let session = self.session("finale".into(), load, doors, trace, 0);
         self.runtime.spawn(finale::run(session, load.topics, patience))
+    }
+
+    /// Starts the client that reads the compacted topic as a whole. It returns what is wrong there.
+    pub fn audit(
+        &self,
+        load: Load,
+        doors: &Doors,
+        trace: &Trace,
+        patience: Duration,
+    ) -> JoinHandle<Vec<String>> {
+        let session = self.session("auditor".into(), load, doors, trace, 0);
+        self.runtime.spawn(table::audit(session, self.table.clone(), patience))
     }
 
     /// Starts the client that waits until the cluster is healthy. It returns what is still wrong when its patience is over.

@@ -20,7 +20,7 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 const VALUES: u64 = 1 << 40;
 
 /// What became of a request.
-enum Told {
+pub enum Told {
     Appended(i64),
     Refused,
     /// It may have been appended.
@@ -143,7 +143,7 @@ fn tell_offset(produced: &mut Action, told: Option<u64>) {
     }
 }
 
-async fn send(session: &mut Session, topic: Arc<TopicInfo>, partition: i32, batch: Bytes) -> Told {
+pub async fn send(session: &mut Session, topic: Arc<TopicInfo>, partition: i32, batch: Bytes) -> Told {
     // Now and then a client asks the wrong node, as after a change that it has not heard of.
     let leader = topic.partitions[partition as usize].leader.filter(|_| session.random.random_bool(0.9));
     let Some((id, door, connection)) = session.connect(leader) else { return Told::Perhaps };

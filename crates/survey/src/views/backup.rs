@@ -1,11 +1,12 @@
 //! How far the cluster is archived, and what to do if it is not.
 
 use chronik_common::admin::units::duration;
-use chronik_common::admin::v1::{BackupStatus, NodeBackup, Severity};
+use chronik_common::admin::v1::{BackupStatus, Following, NodeBackup, RestoreProgress, Severity};
 
 use super::health::Findings;
 use super::partitions::name;
 use crate::Picture;
+use chronik_metadata::Restoring;
 
 /// Records should be in the archive after this time, in milliseconds. A slow store may take a few rounds.
 const LATE_MS: i64 = 60_000;
@@ -24,7 +25,39 @@ pub fn backup(picture: &Picture) -> BackupStatus {
     };
     let nodes: Vec<NodeBackup> = picture.image.brokers().keys().map(node).collect();
     let each: Option<Vec<i64>> = nodes.iter().map(|node| node.behind_ms).collect();
-    BackupStatus { behind_ms: each.and_then(|each| each.into_iter().max()), nodes }
+    BackupStatus {
+        behind_ms: each.and_then(|each| each.into_iter().max()),
+        nodes,
+        restoring: restoring(picture),
+        following: following(picture),
+    }
+}
+
+fn following(picture: &Picture) -> Option<Following> {
+    let cluster = picture.image.following()?.to_owned();
+    let followed_ms = |id| picture.surveys.get(id)?.node.archive.as_ref()?.followed_ms;
+    let all: Option<Vec<i64>> = picture.image.brokers().keys().map(followed_ms).collect();
+    let until_ms = all.and_then(|all| all.into_iter().min());
+    let trouble = picture.surveys.iter().filter_map(|(id, known)| {
+        let told = &known.node.archive.as_ref()?.follow_trouble;
+        (!told.is_empty()).then(|| format!("node {id}: {told}"))
+    });
+    let behind_ms = until_ms.map(|until| (picture.taken_at_ms - until).max(0));
+    Some(Following { cluster, behind_ms, trouble: trouble.collect() })
+}
+
+fn restoring(picture: &Picture) -> Option<RestoreProgress> {
+    let mut all = RestoreProgress::default();
+    for partition in picture.image.topics().flat_map(|topic| &topic.partitions) {
+        let end = picture.led_group(partition.group).map_or(0, |told| told.group.high_watermark);
+        // One that follows has what was there at first, and gets what comes.
+        let lacks_some = |from: &&Restoring| !from.follows || end < from.end;
+        let Some(from) = partition.restoring.as_ref().filter(lacks_some) else { continue };
+        all.partitions += 1;
+        all.records += from.end - from.start;
+        all.restored += end.clamp(from.start, from.end) - from.start;
+    }
+    (all.partitions > 0).then_some(all)
 }
 
 /// Adds what keeps records out of the archive, and partitions that wait for records from there.
@@ -54,7 +87,10 @@ pub(super) fn about_the_archive(findings: &mut Findings, picture: &Picture) {
         "backup status",
     );
     let partitions = picture.image.topics().flat_map(|topic| {
-        let restoring = (0..).zip(&topic.partitions).filter(|(_, partition)| partition.restoring.is_some());
+        let waits = |from: &Restoring| !from.follows || picture.image.following().is_none();
+        let restoring = (0..)
+            .zip(&topic.partitions)
+            .filter(move |(_, partition)| partition.restoring.as_ref().is_some_and(&waits));
         restoring.map(|(index, _)| name(&topic.name, index))
     });
     findings.add(
@@ -62,6 +98,14 @@ pub(super) fn about_the_archive(findings: &mut Findings, picture: &Picture) {
         Severity::Info,
         partitions.collect(),
         |n| format!("{n} being restored from the archive: clients wait until all records are there"),
+        "backup status",
+    );
+    let followed = picture.image.following().map(|cluster| format!("cluster {cluster}"));
+    findings.add(
+        "standby",
+        Severity::Info,
+        followed.into_iter().collect(),
+        |other| format!("this is the standby of {other}: producers are refused until it is promoted"),
         "backup status",
     );
 }

@@ -70,6 +70,7 @@ pub fn view(picture: &Picture, topic: &Topic, index: i32, partition: &Partition)
         }),
         scrubbed_at_ms: told.and_then(|told| told.group.scrubbed_at_ms),
         difference: told.and_then(|told| told.group.difference.as_ref()).map(difference),
+        uncompacted_bytes: told.and_then(|told| told.group.uncompacted_bytes),
         raft: told.map(|told| raft_view(name(&topic.name, index), told)),
     }
 }

@@ -263,7 +263,8 @@ fn what_was_recovered_with_a_loss_is_told_for_a_week() {
     let mut image = MetadataImage::clone(&picture.image);
     let group = groups(&image)[0];
     let (copy, end_offset) = (Replica { broker: 1, incarnation: 1 }, 1_204);
-    let left = vec![RecoverRequest { group, copy, end_offset, replicas: vec![1], damaged: vec![] }];
+    let left =
+        vec![RecoverRequest { group, copy, end_offset, replicas: vec![1], damaged: vec![], restoring: None }];
     let lost = [2, 3].map(|id| image.broker(id).unwrap().directory_id).into();
     let (metadata_from, now_ms) = (Some(1), picture.taken_at_ms);
     image.apply(Command::Recover { lost, partitions: left, metadata_from, now_ms }).unwrap();

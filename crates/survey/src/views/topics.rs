@@ -31,14 +31,15 @@ fn topic(topic: &Topic, partitions: &[PartitionView]) -> TopicView {
     }
 }
 
-/// Returns the settings of a topic, by name.
+/// Returns the settings that matter for a topic, and those that somebody has set on it, by name.
 pub fn topic_config(topic: &Topic, defaults: TopicDefaults) -> Vec<TopicConfigEntry> {
     let entry = |entry: ConfigEntry| TopicConfigEntry {
         origin: if entry.is_default() { "default" } else { "topic" }.to_owned(),
         name: entry.name.to_owned(),
         value: entry.value,
     };
-    describe(topic, defaults).into_iter().map(entry).collect()
+    let is_shown = |entry: &ConfigEntry| entry.has_effect || !entry.is_default();
+    describe(topic, defaults).into_iter().filter(is_shown).map(entry).collect()
 }
 
 /// Returns the sum of the rates. Without any it is 0, where `Iterator::sum` returns -0.

@@ -77,11 +77,13 @@ pub(super) fn draw(look: Look<'_>, index: usize, part: Part, buffer: &mut Buffer
 
 fn replicas(data: Data<'_>, view: &PartitionView, buffer: &mut Buffer, area: Rect) {
     let ago = |at_ms| format!("; scrubbed {} ago", duration(seconds_between(at_ms, data.now_ms)));
+    let but = |uncompacted| format!("; compacted but for {}", human_bytes(uncompacted));
     let note = format!(
-        "{} of {} replicas are in sync; acks=all needs {}{}",
+        "{} of {} replicas are in sync; acks=all needs {}{}{}",
         view.isr.len(),
         view.replicas.len(),
         view.min_isr,
+        view.uncompacted_bytes.map(but).unwrap_or_default(),
         view.scrubbed_at_ms.map(ago).unwrap_or_default()
     );
     rule(buffer, area, &visible(&title(view)), &note, false);

@@ -113,6 +113,7 @@ pub(super) fn partition(index: i32) -> PartitionView {
         recovered: None,
         scrubbed_at_ms: None,
         difference: None,
+        uncompacted_bytes: None,
         raft: leader.map(|_| raft(&format!("{topic}-{number}"), u64::from(index % 8 == 5) * 61)),
     }
 }

@@ -202,6 +202,7 @@ fn partition(number: i32, topic: &str, index: i32, rate: f64, at_ms: i64) -> Par
         recovered: None,
         scrubbed_at_ms: leader.map(|_| TWO - 400_000 * number as i64),
         difference: None,
+        uncompacted_bytes: None,
         raft: leader.map(raft),
         adding: vec![],
         removing: vec![],

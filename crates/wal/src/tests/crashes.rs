@@ -152,6 +152,8 @@ impl Machine {
                 self.changed();
                 self.wal.group(group).remove(self.done()).unwrap();
             }
+            // The bodies stay, so that every state is one of those that are known. What fails is tried again another time.
+            Op::Shrink { group } => drop(self.wal.rewrite(group, 0..u64::MAX, &mut |_, _| None)),
             Op::Churn { group, kept } => {
                 let fill = Op::Append { group, entries: 10, count: 1, size: 6000, new_term: false };
                 self.append(&fill);

@@ -11,5 +11,6 @@ mod lookups;
 mod model;
 mod prefix;
 mod relocation;
+mod rewriting;
 mod segments;
 mod support;

@@ -4,12 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 
+use bytes::Bytes;
 use proptest::prelude::*;
 use tempfile::TempDir;
 
 use super::support::*;
 use crate::frame::frame_len;
-use crate::{Entry, FileKind, GroupId, GroupState, LogId, Options, Threads, Vote, Wal};
+use crate::{Entry, EntryHeader, FileKind, GroupId, GroupState, LogId, Options, Threads, Vote, Wal};
 
 /// A request. Numbers are taken modulo what makes sense in the model's state.
 #[derive(Clone, Debug)]
@@ -45,6 +46,10 @@ pub enum Op {
         group: GroupId,
         kept: usize,
     },
+    /// Halves the bodies of some entries.
+    Shrink {
+        group: GroupId,
+    },
     Reclaim,
     Restart,
     Kill,
@@ -73,6 +78,7 @@ pub fn any_op() -> impl Strategy<Value = Op> {
         4 => (0..3u64).prop_map(|group| Op::Commit { group }),
         1 => (0..3u64).prop_map(|group| Op::Remove { group }),
         3 => (0..4u64, 0..4usize).prop_map(|(group, kept)| Op::Churn { group, kept }),
+        3 => (0..4u64).prop_map(|group| Op::Shrink { group }),
         3 => Just(Op::Reclaim),
         3 => (0..12usize).prop_map(|steps| Op::KillInReclaim { steps }),
         1 => Just(Op::Restart),
@@ -265,6 +271,20 @@ fn run(ops: Vec<Op>, in_background: bool) {
                 let (upto, base) = (last.id, last.base + u64::from(last.count));
                 model.purge(group, upto, base);
                 durably(|done| wal.group(group).purge(upto, base, done));
+            }
+            Op::Shrink { group } => {
+                let (_, entries) = model.groups.entry(group).or_default();
+                let mut next = entries.first().map_or(0, |entry| entry.id.index);
+                let mut halve = |header: &EntryHeader, body: &Bytes| {
+                    let entry = entries.iter_mut().find(|entry| entry.id == header.id).unwrap();
+                    assert_eq!(entry.body, body.clone().into());
+                    let half = header.id.index.is_multiple_of(3).then(|| body.slice(..body.len() / 2))?;
+                    entry.body = half.clone().into();
+                    Some(half)
+                };
+                while let Some(reached) = wal.rewrite(group, next..u64::MAX, &mut halve).unwrap() {
+                    next = reached;
+                }
             }
             Op::Reclaim => wal.reclaim().unwrap(),
             Op::Restart => {

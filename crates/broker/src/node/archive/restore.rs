@@ -12,54 +12,32 @@ use std::time::Duration;
 use chronik_common::admin::Problem;
 use chronik_common::admin::v1::{RestoreAnswer, RestoreRequest, RestoredTopic};
 use chronik_common::nearest;
-use futures::future::{BoxFuture, Shared};
-use futures::{FutureExt, StreamExt, TryStreamExt};
+use futures::{StreamExt, TryStreamExt};
 use twox_hash::XxHash3_64;
 use uuid::{Builder, Uuid};
 
 use super::Archive;
+use super::access::{self, Way};
 use super::offsets::{Committed, committed};
 use super::search::{Extent, Search};
 use super::settings::{self, Settings, TopicSettings};
 use crate::node::refusals::{conflict, problem, shortened, unavailable, unknown};
 use chronik_archive::{Store, StoreError};
 use chronik_cluster::ProposalError;
-use chronik_metadata::{CONSUMER_OFFSETS, Command, HidingKey, MetadataError, Restoring};
-use chronik_quota::{Entity, QuotaChange};
-use chronik_sasl::UserChange;
+use chronik_metadata::{CONSUMER_OFFSETS, Command, MetadataError, Restoring};
 
 /// How long the metadata may take for each topic.
 const PATIENCE: Duration = Duration::from_secs(10);
-/// How long whoever asks waits for an answer. The admin API closes connections that take longer than half a minute.
-const ANSWERS_WITHIN: Duration = Duration::from_secs(20);
 /// How many partitions are looked for at the same time.
 const AT_ONCE: usize = 16;
 /// The settings that let a topic's records expire.
 const RETENTION: [&str; 2] = ["retention.ms", "retention.bytes"];
 
-/// A request that is being carried out, and what comes of it. It goes on if whoever asked hangs up.
-pub(super) type Running = (RestoreRequest, Shared<BoxFuture<'static, Result<RestoreAnswer, Problem>>>);
-
 impl Archive {
     /// Restores topics. If that takes long, the answer is `restore_running`, and the same request asks again.
     pub(crate) async fn restore(self: Arc<Self>, request: RestoreRequest) -> Result<RestoreAnswer, Problem> {
-        let running = {
-            let mut known = self.restoring.lock();
-            match &*known {
-                Some((same, running)) if *same == request && running.peek().is_none() => running.clone(),
-                _ => {
-                    let work = tokio::spawn(self.clone().carry_out(request.clone()));
-                    let stopped =
-                        || unavailable("archive_unavailable", "the node is stopping", "ask another node");
-                    let work = work.map(move |done| done.unwrap_or_else(|_| Err(stopped()))).boxed().shared();
-                    known.insert((request, work)).1.clone()
-                }
-            }
-        };
-        tokio::time::timeout(ANSWERS_WITHIN, running).await.unwrap_or_else(|_| {
-            let hint = "send the same request again: it waits for the answer, and begins nothing anew";
-            Err(unavailable("restore_running", "the archive is still being looked through", hint))
-        })
+        let archive = self.clone();
+        self.restoring.answer(request.clone(), || archive.carry_out(request)).await
     }
 
     async fn carry_out(self: Arc<Self>, request: RestoreRequest) -> Result<RestoreAnswer, Problem> {
@@ -68,13 +46,25 @@ impl Archive {
         }
         let store = self.store().await.map_err(|e| lost(&e))?;
         let cluster = self.cluster_of(&store, &request).await?;
-        let RestoreRequest { topic, new_name, at_ms, dry_run, .. } = request;
+        if let Some(followed) = self.core.metadata.image().following() {
+            let hint = "promote it first: chronikctl promote";
+            return Err(conflict("standby", format!("this cluster is the standby of {followed}"), hint));
+        }
+        let RestoreRequest { topic, new_name, at_ms, follow, dry_run, .. } = request;
+        let follows = follow && topic.is_none() && at_ms.is_none();
+        if follows {
+            self.check_may_follow(&cluster)?;
+        }
+        if follows && !dry_run {
+            let command = Command::Follow { cluster: Some(cluster.clone()) };
+            self.core.metadata.propose(command, PATIENCE).await.map_err(|e| problem(&e))?;
+        }
         let found = settings::read(&store, &cluster, at_ms).await.map_err(|e| lost(&e))?;
         let Some(settings) = found else {
             let detail = format!("cluster {cluster} has nothing in the archive from that time");
             return Err(unknown("unknown_cluster", detail, None, "chronikctl backup list"));
         };
-        let chosen = choose(&settings, topic.as_deref())?;
+        let chosen = choose(&settings, &cluster, topic.as_deref())?;
         let offsets = settings.topics.iter().find(|topic| topic.name == CONSUMER_OFFSETS);
         let wanted = chosen.iter().copied().chain(offsets).map(|topic| topic.id).collect();
         let search = Search::begin(store, &cluster, &wanted).await.map_err(|e| lost(&e))?;
@@ -88,14 +78,16 @@ impl Archive {
         let mut with_offsets = BTreeSet::new();
         for from in &chosen {
             let name = new_name.as_ref().unwrap_or(&from.name);
-            let partitions = extents(&search, &cluster, from, at_ms).await.map_err(|e| lost(&e))?;
+            let partitions = extents(&search, &cluster, from, at_ms, follows).await.map_err(|e| lost(&e))?;
             let records = partitions.iter().map(|from| from.end - from.start - from.missing).sum();
             let missing = partitions.iter().map(|from| from.missing).sum();
+            let ends: Vec<i64> = partitions.iter().map(|from| from.end).collect();
             let count = partitions.len() as u64;
             let id = self.new_id(&cluster, from, name, at_ms);
             let obstacle = self.create(name, id, from, partitions, keeps_all, dry_run).await?;
-            if obstacle.is_none() {
-                with_offsets.extend(self.set_offsets(&groups, &from.name, name, dry_run).await);
+            // A standby takes the offsets over when it is promoted.
+            if obstacle.is_none() && !follows {
+                with_offsets.extend(self.set_offsets(&groups, &from.name, name, &ends, dry_run).await);
             }
             answer.topics.push(RestoredTopic {
                 topic: name.clone(),
@@ -110,7 +102,7 @@ impl Archive {
             (answer.users, answer.acls, answer.quotas) =
                 (settings.users.len() as u64, settings.acls.len() as u64, settings.quotas.len() as u64);
             if !dry_run {
-                self.restore_access(settings).await?;
+                self.restore_access(&settings).await?;
             }
         }
         Ok(answer)
@@ -147,7 +139,7 @@ impl Archive {
 
     /// The id of a restored topic. The same request gives it the same one, so that a topic is known that was created before an
     /// interruption. A topic that was deleted since keeps its id to itself.
-    fn new_id(&self, cluster: &str, from: &TopicSettings, name: &str, at_ms: Option<i64>) -> Uuid {
+    pub(super) fn new_id(&self, cluster: &str, from: &TopicSettings, name: &str, at_ms: Option<i64>) -> Uuid {
         let image = self.core.metadata.image();
         let text = format!("{cluster} {} {name} {at_ms:?}", from.id);
         let id = |seed| {
@@ -162,7 +154,7 @@ impl Archive {
     }
 
     /// Creates a topic that is to get records. Returns why it was not created.
-    async fn create(
+    pub(super) async fn create(
         &self,
         name: &str,
         id: Uuid,
@@ -196,88 +188,91 @@ impl Archive {
         }
     }
 
-    /// Gives groups the offsets that they had committed in a topic, where they have none yet. Returns those that had some.
+    /// Refuses to follow another cluster if anything here would have to give way.
+    fn check_may_follow(&self, cluster: &str) -> Result<(), Problem> {
+        let image = self.core.metadata.image();
+        if image.cluster_id() == Some(cluster) {
+            let hint = "name the other cluster: see chronikctl backup list";
+            return Err(conflict("invalid_request", "a cluster cannot follow itself", hint));
+        }
+        if let Some(topic) = image.topics().find(|topic| !topic.internal) {
+            let detail =
+                format!("only a new cluster can follow another one, and this one has topic {}", topic.name);
+            return Err(conflict("not_empty", detail, "found a new cluster for it, or delete its topics"));
+        }
+        Ok(())
+    }
+
+    /// Gives groups the offsets that they had committed in a topic, where they have none yet. Returns those that had some. None lies
+    /// behind the `ends` of the partitions: what was committed last may have been archived before the records.
     async fn set_offsets<'g>(
         &self,
         groups: &'g Committed,
         from: &str,
         topic: &str,
+        ends: &[i64],
         dry_run: bool,
     ) -> Vec<&'g str> {
         let mut set = Vec::new();
         for (group, offsets) in groups {
             let here = offsets.iter().filter(|((name, _), _)| name == from);
-            let offsets: Vec<_> =
-                here.map(|((_, partition), offset)| (topic.to_owned(), *partition, *offset)).collect();
-            if !offsets.is_empty() && (dry_run || self.consumer_groups.put_offsets(group, offsets).await) {
+            let end = |partition: i32| ends.get(partition as usize).copied().unwrap_or(i64::MAX);
+            let offsets: Vec<_> = here
+                .map(|((_, partition), offset)| (topic.to_owned(), *partition, end(*partition).min(*offset)))
+                .collect();
+            if !offsets.is_empty()
+                && (dry_run || self.consumer_groups.put_offsets(group, offsets, false).await)
+            {
                 set.push(group.as_str());
             }
         }
         set
     }
 
-    /// Lets users log in again, and do what they could. Users and quotas that exist stay as they are.
-    async fn restore_access(&self, settings: Settings) -> Result<(), Problem> {
-        let image = self.core.metadata.image();
-        let users =
-            settings.users.into_iter().filter(|(user, _)| !image.users().contains_key(user)).flat_map(
-                |(user, credentials)| {
-                    credentials
-                        .into_values()
-                        .map(move |credential| UserChange::Set { user: user.clone(), credential })
-                },
-            );
-        let is_new = |entity: &Entity| image.quotas().iter().all(|(known, _)| known != entity);
-        let quotas =
-            settings.quotas.iter().filter(|(entity, _)| is_new(entity)).flat_map(|(entity, limits)| {
-                limits.iter().map(|(key, limit)| QuotaChange {
-                    entity: entity.clone(),
-                    key: *key,
-                    limit: Some(*limit),
-                })
-            });
-        let (changes, quotas): (Vec<_>, Vec<_>) = (users.collect(), quotas.collect());
-        let mut commands = Vec::new();
-        if !changes.is_empty() {
-            commands.push(Command::AlterUsers { changes, hiding_key: HidingKey::new(rand::random()) });
-        }
-        if !settings.acls.is_empty() {
-            commands.push(Command::CreateAcls { bindings: settings.acls });
-        }
-        if !quotas.is_empty() {
-            commands.push(Command::AlterQuotas { changes: quotas });
-        }
-        for command in commands {
+    /// Lets users log in again, and do what they could.
+    async fn restore_access(&self, settings: &Settings) -> Result<(), Problem> {
+        for command in access::changes(&self.core.metadata.image(), settings, Way::Add) {
             self.core.metadata.propose(command, PATIENCE).await.map_err(|e| problem(&e))?;
         }
         Ok(())
     }
 }
 
-/// What each partition of the topic gets.
-async fn extents(
+/// What each partition of the topic gets. One that `follows` gets what is there without a gap: the rest may only be late.
+pub(super) async fn extents(
     search: &Search,
     cluster: &str,
     topic: &TopicSettings,
     at_ms: Option<i64>,
+    follows: bool,
 ) -> Result<Vec<Restoring>, StoreError> {
     let extent = async |partition| {
         let log = search.log(topic.id, partition).await?;
-        let Extent { start, end, missing } = log.extent(&search.store, at_ms).await?.unwrap_or_default();
-        Ok(Restoring { cluster: cluster.to_owned(), topic: topic.id, partition, start, end, missing })
+        let Extent { start, mut end, mut missing } =
+            log.extent(&search.store, at_ms).await?.unwrap_or_default();
+        if follows {
+            (end, missing) = (log.reaches(start), 0);
+        }
+        let (cluster, topic) = (cluster.to_owned(), topic.id);
+        Ok(Restoring { cluster, topic, partition, start, end, missing, follows })
     };
     futures::stream::iter(0..topic.partitions).map(extent).buffered(AT_ONCE).try_collect().await
 }
 
 /// The topics to restore: the one that is named, or all that are not the brokers' own.
-fn choose<'s>(settings: &'s Settings, named: Option<&str>) -> Result<Vec<&'s TopicSettings>, Problem> {
+fn choose<'s>(
+    settings: &'s Settings,
+    cluster: &str,
+    named: Option<&str>,
+) -> Result<Vec<&'s TopicSettings>, Problem> {
     let theirs = settings.topics.iter().filter(|topic| !topic.internal);
     let Some(named) = named else { return Ok(theirs.collect()) };
     let names: Vec<&str> = theirs.clone().map(|topic| topic.name.as_str()).collect();
     let found: Vec<_> = theirs.filter(|topic| topic.name == named).collect();
     if found.is_empty() {
         let detail = format!("topic '{}' did not exist then", shortened(named));
-        return Err(unknown("unknown_topic", detail, nearest(named, &names), "chronikctl restore --dry-run"));
+        let list = format!("chronikctl restore --all --cluster {cluster} --dry-run");
+        return Err(unknown("unknown_topic", detail, nearest(named, &names), &list));
     }
     Ok(found)
 }

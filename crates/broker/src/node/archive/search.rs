@@ -9,7 +9,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use uuid::Uuid;
 
-use chronik_archive::{Coverage, Moment, Object, Part, Run, Store, StoreError, names};
+use chronik_archive::{Coverage, Moment, Object, Part, Run, Store, StoreError, Stretch, names};
 use chronik_log::{BatchHeader, batches};
 
 /// An object whose footer says when its records were there is only read if it was written after the wanted time, or shortly before.
@@ -19,11 +19,18 @@ const SKEW_MS: i64 = 60_000;
 /// Records of a partition in a tail.
 type InTail = (Arc<Object>, Run);
 
+/// What an object has of a log: of a tail, the run is known.
+type Source = (Part, Arc<Object>, Option<Run>);
+
 /// A cluster in the store. What is in its tails is read once, and not for each partition.
 pub(super) struct Search {
     pub(super) store: Store,
     cluster: String,
     tails: HashMap<(Uuid, i32), Vec<InTail>>,
+    /// The names of the tails that were read.
+    read: HashSet<String>,
+    /// Up to where tails say that each partition is archived, and in which term: in a later one it may be less.
+    noted: HashMap<(Uuid, i32), (u64, i64)>,
 }
 
 /// The log of a partition in the store.
@@ -48,36 +55,107 @@ impl Search {
         cluster: &str,
         topics: &HashSet<Uuid>,
     ) -> Result<Self, StoreError> {
-        let all = store.list(&names::tail_folder(cluster)).await?;
-        let mut tails: HashMap<_, Vec<_>> = HashMap::new();
+        let mut search = Self::new(store, cluster);
+        search.refresh(|topic, _| topics.contains(&topic)).await?;
+        Ok(search)
+    }
+
+    /// Nothing is known yet.
+    pub(super) fn new(store: Store, cluster: &str) -> Self {
+        let (cluster, tails, read) = (cluster.to_owned(), HashMap::new(), HashSet::new());
+        Self { store, cluster, tails, read, noted: HashMap::new() }
+    }
+
+    /// Reads the tails that were written since, and forgets those that are gone. Only what is `wanted` is remembered, by topic and
+    /// partition.
+    pub(super) async fn refresh(&mut self, wanted: impl Fn(Uuid, i32) -> bool) -> Result<(), StoreError> {
+        let all = self.store.list(&names::tail_folder(&self.cluster)).await?;
+        let listed: HashSet<String> = all.iter().map(|object| object.name.clone()).collect();
+        let new = all.into_iter().filter(|object| !self.read.contains(&object.name)).collect();
+        let (tails, noted) = (&mut self.tails, &mut self.noted);
+        for runs in tails.values_mut() {
+            runs.retain(|(object, _)| listed.contains(&object.name));
+        }
         let visit = |object: &Arc<Object>, run: Run| {
-            if topics.contains(&run.topic) {
-                tails.entry((run.topic, run.partition)).or_default().push((object.clone(), run));
+            let key = (run.topic, run.partition);
+            let known = noted.entry(key).or_default();
+            *known = (run.term, run.end).max(*known);
+            if !run.is_note() && wanted(run.topic, run.partition) {
+                tails.entry(key).or_default().push((object.clone(), run));
             }
         };
-        store.visit_runs(all, visit).await?;
-        Ok(Self { store, cluster: cluster.to_owned(), tails })
+        self.store.visit_runs(new, visit).await?;
+        self.read = listed;
+        Ok(())
+    }
+
+    /// Forgets what tails have of a partition before `offset`.
+    pub(super) fn forget(&mut self, topic: Uuid, partition: i32, offset: i64) {
+        if let Some(runs) = self.tails.get_mut(&(topic, partition)) {
+            runs.retain(|(_, run)| run.end > offset);
+        }
+    }
+
+    /// Up to where a partition is archived, as far as tails say.
+    pub(super) fn noted(&self, topic: Uuid, partition: i32) -> i64 {
+        self.noted.get(&(topic, partition)).map_or(0, |noted| noted.1)
+    }
+
+    /// What tails have of a partition.
+    pub(super) fn tail(&self, topic: Uuid, partition: i32) -> ArchivedLog {
+        ArchivedLog::of(self.in_tails(topic, partition))
+    }
+
+    fn in_tails(&self, topic: Uuid, partition: i32) -> impl Iterator<Item = Source> {
+        self.tails.get(&(topic, partition)).into_iter().flatten().map(|(object, run)| {
+            let part = Part { term: run.term, first: run.first, end: run.end };
+            (part, object.clone(), Some(run.clone()))
+        })
     }
 
     pub(super) async fn log(&self, topic: Uuid, partition: i32) -> Result<ArchivedLog, StoreError> {
-        let listed = self.store.list(&names::partition_folder(&self.cluster, topic, partition)).await?;
-        let stretches = listed
-            .into_iter()
-            .filter_map(|object| Some((names::read_stretch(&object.name)?, Arc::new(object), None)));
-        let tails = self.tails.get(&(topic, partition)).into_iter().flatten().map(|(object, run)| {
-            let part = Part { term: run.term, first: run.first, end: run.end };
-            (part, object.clone(), Some(run.clone()))
-        });
-        let (mut parts, mut sources) = (Vec::new(), Vec::new());
-        for (part, object, run) in stretches.chain(tails) {
-            parts.push(part);
-            sources.push((object, run));
-        }
-        Ok(ArchivedLog { sources, coverage: Coverage::of(&parts) })
+        let listed = self.store.stretches(&self.cluster, topic, partition).await?;
+        let stretches = listed.into_iter().map(|Stretch { part, object }| (part, Arc::new(object), None));
+        Ok(ArchivedLog::of(stretches.chain(self.in_tails(topic, partition))))
     }
 }
 
 impl ArchivedLog {
+    fn of(all: impl Iterator<Item = Source>) -> Self {
+        let (mut parts, mut sources) = (Vec::new(), Vec::new());
+        for (part, object, run) in all {
+            parts.push(part);
+            sources.push((object, run));
+        }
+        Self { sources, coverage: Coverage::of(parts) }
+    }
+
+    /// The first offset from `offset` on that is there.
+    pub(super) fn next(&self, offset: i64) -> Option<i64> {
+        self.coverage.from(offset).map(|(_, offsets)| offsets.start.max(offset))
+    }
+
+    /// Where the first gap behind `offset` begins.
+    pub(super) fn reaches(&self, offset: i64) -> i64 {
+        self.coverage.reaches(offset)
+    }
+
+    /// The offset behind the last record.
+    pub(super) fn end(&self) -> Option<i64> {
+        self.coverage.bounds().map(|bounds| bounds.end)
+    }
+
+    /// Where the log began when the record at `offset` was archived, or the first one behind it.
+    pub(super) async fn began(&self, store: &Store, offset: i64) -> Result<i64, StoreError> {
+        let Some((source, _)) = self.coverage.from(offset) else { return Ok(0) };
+        Ok(self.run(store, *source).await?.1.log_start)
+    }
+
+    /// Where the log began last, as far as the tails tell.
+    pub(super) fn log_start(&self) -> Option<i64> {
+        self.sources.iter().filter_map(|(_, run)| Some(run.as_ref()?.log_start)).max()
+    }
+
     /// What an object has of this log. If the footer of a stretch is damaged, its name and its batches still tell.
     async fn run(&self, store: &Store, source: usize) -> Result<(&Object, Run), StoreError> {
         let nothing = || StoreError::Missing("a part of a log".to_owned());
@@ -103,17 +181,15 @@ impl ArchivedLog {
         store: &Store,
         at_ms: Option<i64>,
     ) -> Result<Option<Extent>, StoreError> {
-        let ended =
-            |run: &Run, at| run.moments.iter().filter(|moment| moment.0 <= at).map(|moment| moment.1).max();
         // The tails say it too. A leader that was started again does not know when the first records were there.
-        let told = self.sources.iter().filter_map(|(_, run)| ended(run.as_ref()?, at_ms?)).max().unwrap_or(0);
+        let told = self.sources.iter().filter_map(|(_, run)| run.as_ref()?.end_at(at_ms?)).max().unwrap_or(0);
         let mut last: Option<(usize, i64)> = None;
         for (source, offsets) in &self.coverage.0 {
             let written_ms = self.sources.get(*source).map_or(i64::MAX, |(object, _)| object.written_ms);
             let until = match at_ms {
                 Some(at) if written_ms > at - SKEW_MS => {
                     let (_, run) = self.run(store, *source).await?;
-                    ended(&run, at).unwrap_or(offsets.start).max(told).min(offsets.end)
+                    run.end_at(at).unwrap_or(offsets.start).max(told).min(offsets.end)
                 }
                 _ => offsets.end,
             };
@@ -147,10 +223,11 @@ impl ArchivedLog {
 
 /// Records from the archive.
 pub(super) struct Found {
+    /// Whether they are those that were archived.
+    pub(super) is_intact: bool,
     /// The offsets that they are to be read for. The first batch may begin before them, and the last one end behind them.
     pub(super) offsets: Range<i64>,
     records: Bytes,
-    is_intact: bool,
 }
 
 impl Found {

@@ -55,13 +55,20 @@ impl Settings {
     }
 }
 
+/// How long settings count in the store, in milliseconds, before they are written again though they are the same: older ones are
+/// deleted one day.
+const COUNT_MS: i64 = 24 * 60 * 60 * 1000;
+
+/// The settings that were archived last, and when, in milliseconds since 1970.
+pub(super) struct Written(i64, Vec<u8>);
+
 impl Archive {
-    /// Archives the settings if this node leads the metadata and they have changed since it last did.
+    /// Archives the settings if this node leads the metadata, and they have changed since it last did or a day has passed.
     pub(super) async fn archive_settings(
         &self,
         store: &Store,
         cluster: &str,
-        last: &mut Option<Vec<u8>>,
+        last: &mut Option<Written>,
     ) -> Result<(), StoreError> {
         if self.core.metadata.leader() != Some(self.core.id()) {
             *last = None;
@@ -69,9 +76,10 @@ impl Archive {
         }
         let settings = Settings::of(&self.core.metadata.image());
         let settings = serde_json::to_vec(&settings).map_err(|e| StoreError::Refused(e.to_string()))?;
-        if last.as_ref() != Some(&settings) {
-            store.write(&names::settings(cluster, now_ms()), vec![Bytes::from(settings.clone())]).await?;
-            *last = Some(settings);
+        let now_ms = now_ms();
+        if last.as_ref().is_none_or(|last| last.1 != settings || now_ms - last.0 >= COUNT_MS) {
+            store.write(&names::settings(cluster, now_ms), vec![Bytes::from(settings.clone())]).await?;
+            *last = Some(Written(now_ms, settings));
         }
         Ok(())
     }

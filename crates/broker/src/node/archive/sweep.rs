@@ -15,7 +15,7 @@ use uuid::Uuid;
 
 use super::Archive;
 use super::upload::SETTLES_MS;
-use chronik_archive::{Coverage, Object, ObjectBuilder, Part, Run, Store, StoreError, names};
+use chronik_archive::{Coverage, Object, Part, Run, Store, StoreError, names};
 use chronik_cluster::now_ms;
 
 /// How often the tails are looked through.
@@ -47,7 +47,7 @@ impl Archive {
         for tail in old {
             match store.runs(&tail).await {
                 Ok(runs) => {
-                    for run in runs {
+                    for run in runs.into_iter().filter(|run| !run.is_note()) {
                         keep(&store, cluster, &tail, run, &mut stretches).await?;
                     }
                     store.delete(vec![tail.name]).await?;
@@ -73,17 +73,14 @@ async fn keep(
     let known = match stretches.entry((run.topic, run.partition)) {
         Entry::Occupied(known) => known.into_mut(),
         Entry::Vacant(unknown) => {
-            let listed = store.list(&names::partition_folder(cluster, run.topic, run.partition)).await?;
-            unknown.insert(listed.iter().filter_map(|object| names::read_stretch(&object.name)).collect())
+            let listed = store.stretches(cluster, run.topic, run.partition).await?;
+            unknown.insert(listed.iter().map(|stretch| stretch.part).collect())
         }
     };
-    if Coverage::of(known).reaches(run.first) >= run.end {
+    if Coverage::of(known.iter().copied()).reaches(run.first) >= run.end {
         return Ok(());
     }
     let records = store.records(&tail.name, &run).await?;
-    let name = names::stretch(cluster, run.topic, run.partition, run.term, run.first, run.end);
     known.push(Part { term: run.term, first: run.first, end: run.end });
-    let mut object = ObjectBuilder::default();
-    object.push(run, vec![records]);
-    store.write(&name, object.finish().0).await
+    store.write_stretch(cluster, run, vec![records]).await
 }

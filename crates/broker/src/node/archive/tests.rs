@@ -4,33 +4,27 @@ use std::path::Path;
 use std::time::Duration;
 
 use chronik_common::admin::v1::RestoreRequest;
-use chronik_common::config::{NodeConfig, ObjectStoreConfig, StoreKind};
+use chronik_common::config::{NodeConfig, ObjectStoreConfig};
 use uuid::Uuid;
 
+use super::access::{self, Way};
 use super::search::{Extent, Search};
+use super::settings::{self, Settings};
 use super::upload::SETTLES_MS;
 use crate::node::alone::{Alone, PATIENTLY};
-use chronik_archive::names;
+use chronik_archive::{Run, names};
 use chronik_cluster::now_ms;
+use chronik_log::BatchHeader;
+use chronik_metadata::{Command, HidingKey};
+use chronik_sasl::{ScramCredential, ScramMechanism, UserChange};
 
-fn archived_in(dir: &Path) -> impl FnOnce(&mut NodeConfig) {
-    let bucket = dir.display().to_string();
-    move |config| {
-        config.object_store = Some(ObjectStoreConfig {
-            backend: StoreKind::Local,
-            bucket,
-            region: String::new(),
-            endpoint: None,
-            access_key: None,
-            secret_key: None,
-            path_style: false,
-            prefix: None,
-        });
-    }
+pub(super) fn archived_in(dir: &Path) -> impl FnOnce(&mut NodeConfig) {
+    let store = ObjectStoreConfig::directory(dir);
+    move |config| config.object_store = Some(store)
 }
 
 /// Archives what is new, and returns whether there was no trouble.
-async fn archive(alone: &Alone) -> bool {
+pub(super) async fn archive(alone: &Alone) -> bool {
     let archive = &alone.node().archive;
     archive.round(&mut None).await.is_ok()
 }
@@ -46,7 +40,7 @@ fn all(end: i64) -> Extent {
     Extent { start: 0, end, missing: 0 }
 }
 
-async fn until(what: &str, condition: impl AsyncFn() -> bool) {
+pub(super) async fn until(what: &str, condition: impl AsyncFn() -> bool) {
     let waiting = async {
         while !condition().await {
             tokio::time::sleep(Duration::from_millis(10)).await;
@@ -56,7 +50,7 @@ async fn until(what: &str, condition: impl AsyncFn() -> bool) {
 }
 
 /// All that a consumer gets of a topic, without the leader epochs.
-async fn content(alone: &Alone, topic: Uuid) -> (std::ops::Range<i64>, Vec<u8>) {
+pub(super) async fn content(alone: &Alone, topic: Uuid) -> (std::ops::Range<i64>, Vec<u8>) {
     let (partition, mut records) = (alone.partition(topic), Vec::new());
     let (mut at, end) = partition.bounds();
     let start = at;
@@ -81,7 +75,7 @@ async fn a_topic_comes_back_beside_the_living_one_with_its_offsets_and_those_of_
         alone.append(topic, timestamp).await;
     }
     alone.partition(topic).propose_log_start(2).await.unwrap();
-    assert!(node.consumer_groups.put_offsets("billing", vec![("orders".into(), 0, 4)]).await);
+    assert!(node.consumer_groups.put_offsets("billing", vec![("orders".into(), 0, 4)], false).await);
     until("the settings and the offsets are archived", async || archive(&alone).await).await;
 
     let request = |name: &str, dry_run| RestoreRequest {
@@ -214,6 +208,166 @@ async fn what_is_damaged_in_the_store_is_left_out_and_the_rest_keeps_its_offsets
     alone.stop().await;
 }
 
+/// Archives everything for good, as if some time had passed.
+async fn settle(alone: &Alone, topic: Uuid) {
+    let end = alone.partition(topic).bounds().1;
+    until("all is archived", async || {
+        archive(alone).await && extent(alone, topic, None).await.is_some_and(|extent| extent.end == end)
+    })
+    .await;
+    let archived = &alone.node().archive;
+    archived.sweep(now_ms() + 2 * SETTLES_MS).await.unwrap();
+    archived.courses.lock().clear();
+    assert!(archive(alone).await);
+    assert_eq!(alone.partition(topic).archived_below(), Some(end));
+}
+
+#[tokio::test]
+async fn old_records_leave_the_disk_and_are_read_as_before() {
+    let dir = tempfile::tempdir().unwrap();
+    let alone = Alone::start(archived_in(dir.path())).await;
+    let settings =
+        [("remote.storage.enable", "true"), ("local.retention.ms", "1000"), ("retention.ms", "-1")];
+    let topic = alone.topic_with("orders", &settings).await;
+    let partition = alone.partition(topic);
+    let retain = async || {
+        alone.node().upkeep.enforce_retention().await;
+        (partition.bounds(), partition.local_log_start_offset())
+    };
+    for timestamp in [10, 20, 30] {
+        alone.append(topic, timestamp).await;
+    }
+    let (before, bytes) = (content(&alone, topic).await, partition.log_bytes());
+    assert_eq!(retain().await, ((0, 3), 0), "they are on the disk alone");
+    settle(&alone, topic).await;
+    assert_eq!(retain().await, ((0, 3), 3));
+    let young = now_ms() + 60_000;
+    alone.append(topic, young).await;
+    assert_eq!(retain().await, ((0, 4), 3));
+    assert!(partition.log_bytes() < bytes / 2);
+
+    let (offsets, records) = content(&alone, topic).await;
+    assert_eq!(offsets, 0..4);
+    assert!(records.starts_with(&before.1), "each record is the same, and in its place");
+    let found = async |time| {
+        partition.first_not_before(time).await.unwrap().map(|found| (found.offset, found.timestamp))
+    };
+    assert_eq!(found(15).await, Some((1, 20)));
+    assert_eq!(found(40).await, Some((3, young)));
+    assert_eq!(partition.written_ms(1).await.unwrap(), Some(20));
+
+    // The store has lost an object, or somebody has deleted it.
+    let image = alone.node().core.metadata.image();
+    let folder = dir.path().join(names::partition_folder(image.cluster_id().unwrap(), topic, 0));
+    std::fs::remove_dir_all(folder).unwrap();
+    alone.node().archive.older.forget();
+    let lost = partition.read(1, 1, true).await;
+    assert!(lost.unwrap_err().to_string().contains("the archive"), "nothing is passed over in silence");
+    partition.propose_log_start(3).await.unwrap();
+    assert_eq!(content(&alone, topic).await.0, 3..4);
+    alone.stop().await;
+}
+
+#[tokio::test]
+async fn of_a_log_that_was_recovered_with_losses_the_records_that_count_are_read() {
+    let dir = tempfile::tempdir().unwrap();
+    let alone = Alone::start(archived_in(dir.path())).await;
+    let settings = [("remote.storage.enable", "true"), ("local.retention.ms", "1"), ("retention.ms", "-1")];
+    let (lost, found) = (alone.topic_with("lost", &settings).await, alone.topic("found", "-1").await);
+    for timestamp in 1..=3 {
+        alone.append(lost, timestamp).await;
+        alone.append(found, 10 * timestamp).await;
+    }
+    settle(&alone, lost).await;
+    alone.node().upkeep.enforce_retention().await;
+    assert_eq!(alone.partition(lost).local_log_start_offset(), 3);
+    // What a later leader wrote from offset 1 on, after it had gone on with an older log.
+    let archived = &alone.node().archive;
+    let others = archived.gather(&alone.partition(found), 99, 1, usize::MAX).await.unwrap().unwrap();
+    let image = alone.node().core.metadata.image();
+    let run = Run { topic: lost, ..others.run };
+    archived
+        .store()
+        .await
+        .unwrap()
+        .write_stretch(image.cluster_id().unwrap(), run, others.pieces)
+        .await
+        .unwrap();
+    archived.older.forget();
+    let mut times = Vec::new();
+    for offset in 0..3 {
+        let slice = alone.partition(lost).read(offset, 1, true).await.unwrap();
+        assert_eq!(slice.offsets, offset..offset + 1);
+        times.push(BatchHeader::parse(&slice.pieces.concat()).unwrap().max_timestamp);
+    }
+    assert_eq!(times, [1, 20, 30]);
+    let all = alone.partition(lost).read(0, usize::MAX, true).await.unwrap();
+    assert_eq!(all.offsets, 0..1, "the others come from the next object");
+    alone.stop().await;
+}
+
+#[tokio::test]
+async fn the_archive_goes_on_after_a_deletion_and_after_it_was_taken_back() {
+    let dir = tempfile::tempdir().unwrap();
+    let alone = Alone::start(archived_in(dir.path())).await;
+    let topic = alone.topic("orders", "-1").await;
+    for timestamp in 1..=3 {
+        alone.append(topic, timestamp).await;
+    }
+    let partition = alone.partition(topic);
+    partition.set_aside(2, now_ms()).await.unwrap();
+    let archived = async |start: i64, end: i64| {
+        until("it is archived", async || {
+            let extent = extent(&alone, topic, None).await;
+            archive(&alone).await && extent.is_some_and(|extent| (extent.start, extent.end) == (start, end))
+        })
+        .await;
+    };
+    archived(2, 3).await;
+    partition.undelete().await.unwrap();
+    assert_eq!(alone.node().archive.settled(partition.id()), 0, "the archive may lack what is back");
+    alone.append(topic, 4).await;
+    archived(0, 4).await;
+    assert_eq!(extent(&alone, topic, None).await, Some(all(4)));
+    alone.stop().await;
+}
+
+#[tokio::test]
+async fn what_the_cluster_deleted_long_ago_leaves_the_store_and_nothing_else() {
+    const DAY_MS: i64 = 24 * 60 * 60 * 1000;
+    let dir = tempfile::tempdir().unwrap();
+    let alone = Alone::start(archived_in(dir.path())).await;
+    let (orders, old) = (alone.topic("orders", "-1").await, alone.topic("old", "-1").await);
+    let (store, archived) = (alone.node().archive.store().await.unwrap(), &alone.node().archive);
+    let image = alone.node().core.metadata.image();
+    let cluster = image.cluster_id().unwrap();
+    let kept = async |topic| {
+        let stretches = store.stretches(cluster, topic, 0).await.unwrap();
+        stretches.iter().map(|stretch| (stretch.part.first, stretch.part.end)).collect::<Vec<_>>()
+    };
+    for end in 1..=2 {
+        for topic in [orders, old] {
+            alone.append(topic, end).await;
+            settle(&alone, topic).await;
+        }
+    }
+    assert_eq!((kept(orders).await, kept(old).await), (vec![(0, 1), (1, 2)], vec![(0, 1), (1, 2)]));
+    alone.partition(orders).propose_log_start(1).await.unwrap();
+    let deleted = alone.node().core.metadata.image().topic("old").unwrap().clone();
+    alone.node().topics.delete(&deleted, true, PATIENTLY).await.unwrap();
+    assert!(archive(&alone).await, "the settings say that the topic is gone");
+
+    let now = now_ms();
+    assert_eq!(archived.clean(now).await, Ok(0), "it was only just deleted");
+    assert_eq!(archived.clean(now + 6 * DAY_MS).await, Ok(0));
+    assert_eq!(archived.clean(now + 7 * DAY_MS + 1000).await, Ok(3));
+    assert_eq!((kept(orders).await, kept(old).await), (vec![(1, 2)], vec![]));
+    assert_eq!(archived.clean(now + 30 * DAY_MS).await, Ok(0));
+    assert_eq!(extent(&alone, orders, None).await, Some(Extent { start: 1, end: 2, missing: 0 }));
+    assert!(settings::read(&store, cluster, None).await.unwrap().is_some());
+    alone.stop().await;
+}
+
 #[tokio::test]
 async fn an_object_store_that_is_not_there_keeps_nobody_from_producing_and_is_told() {
     let dir = tempfile::tempdir().unwrap();
@@ -237,5 +391,27 @@ async fn an_object_store_that_is_not_there_keeps_nobody_from_producing_and_is_to
             .is_some_and(|told| told.trouble.is_empty() && told.behind_since_ms.is_none())
     };
     until("it goes on by itself", is_well).await;
+    alone.stop().await;
+}
+
+#[tokio::test]
+async fn a_user_whose_password_was_changed_comes_back_with_both() {
+    let alone = Alone::start(|_| {}).await;
+    let metadata = &alone.node().core.metadata;
+    let old = ScramCredential::from_password(ScramMechanism::Sha256, "old", vec![7; 16], 4096).unwrap();
+    let new = old.replaced("new", 0, i64::MAX).unwrap();
+    let alter = async |changes| {
+        let command = Command::AlterUsers { changes, hiding_key: HidingKey::new([0; 32]) };
+        metadata.propose(command, PATIENTLY).await.unwrap();
+    };
+    let user = || "alice".to_owned();
+    alter([old, new].map(|credential| UserChange::Set { user: user(), credential }).into()).await;
+    let theirs = Settings::of(&metadata.image());
+    alter(vec![UserChange::Remove { user: user(), mechanism: ScramMechanism::Sha256 }]).await;
+    for command in access::changes(&metadata.image(), &theirs, Way::Add) {
+        metadata.propose(command, PATIENTLY).await.unwrap();
+    }
+    assert_eq!(*metadata.image().users(), theirs.users);
+    assert!(access::changes(&metadata.image(), &theirs, Way::Mirror).is_empty());
     alone.stop().await;
 }

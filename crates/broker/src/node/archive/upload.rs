@@ -16,12 +16,13 @@ use std::time::Duration;
 use futures::StreamExt;
 use tokio::time::{Instant, MissedTickBehavior};
 use tokio_util::sync::CancellationToken;
-use tracing::{debug, info, warn};
+use tracing::{info, warn};
 
+use super::settings::Written;
 use super::{Archive, Course};
-use chronik_archive::{Coverage, ObjectBuilder, Part, Store, StoreError, names};
+use chronik_archive::{Coverage, ObjectBuilder, Part, Run, Store, StoreError, names};
 use chronik_cluster::now_ms;
-use chronik_metadata::MetadataImage;
+use chronik_metadata::{MetadataImage, is_tiered};
 use chronik_partition::{LivePartition, ReadError};
 use chronik_raft::GroupId;
 
@@ -51,6 +52,18 @@ enum Trouble {
 struct Led {
     partition: Arc<LivePartition>,
     course: Course,
+}
+
+/// A tail in the making.
+#[derive(Default)]
+struct Tail {
+    object: ObjectBuilder,
+    /// How far the partitions are whose records are in it.
+    within: Vec<(Arc<LivePartition>, Course)>,
+    /// Which stretches are new, until a tail that says so is in the store.
+    notes: Vec<Run>,
+    /// The time in the name of the last one.
+    last_ms: i64,
 }
 
 /// Notes again and again where the logs end.
@@ -105,7 +118,10 @@ impl Archive {
     }
 
     /// Archives what is new. `settings` are those that were archived last.
-    pub(super) async fn round(&self, settings: &mut Option<Vec<u8>>) -> Result<(), String> {
+    pub(super) async fn round(&self, settings: &mut Option<Written>) -> Result<(), String> {
+        if !self.core.has_room() {
+            self.older.free_disk();
+        }
         let store = self.store().await.map_err(|e| e.to_string())?;
         let image = self.core.metadata.image();
         let Some(cluster) = image.cluster_id() else { return Ok(()) };
@@ -136,17 +152,20 @@ impl Archive {
         self.courses.lock().retain(|group, _| known.contains_key(group));
         let ask = async |(term, partition): (u64, Arc<LivePartition>)| {
             let (log_start, end) = partition.bounds();
-            let (_, _, assigned) = image.partition(partition.id()).filter(|_| end > 0)?;
-            if assigned.restoring.is_some() {
+            let (topic, _, assigned) = image.partition(partition.id()).filter(|_| end > 0)?;
+            // Nobody needs a copy of the copy yet, unless there is no room for it on the disks.
+            if assigned.restoring.is_some() && !is_tiered(topic) {
                 return None;
             }
             let course = match known.get(&partition.id()) {
-                Some(course) if course.term == term => Ok(*course),
+                Some(course) if course.term == term && course.log_start <= log_start => Ok(*course),
                 _ => settled_before(store, cluster, &partition, term).await,
             };
+            // What is before that was in the archive when it left the disks.
+            let start = partition.local_log_start_offset().max(log_start);
             Some(course.map(|course| {
-                let (settled, safe) = (course.settled.max(log_start), course.safe.max(log_start));
-                Led { partition, course: Course { term, settled, safe } }
+                let (settled, safe) = (course.settled.max(start), course.safe.max(start));
+                Led { partition, course: Course { term, log_start, settled, safe } }
             }))
         };
         let found =
@@ -156,6 +175,7 @@ impl Archive {
             match one {
                 Ok(one) => {
                     self.courses.lock().insert(one.partition.id(), one.course);
+                    one.partition.note_archived(one.course.settled);
                     led.push(one);
                 }
                 Err(error) => result = Err(error.into()),
@@ -169,7 +189,7 @@ impl Archive {
     fn is_due(&self, led: &Led) -> bool {
         let Led { partition, course, .. } = led;
         let written_ms = || self.moments.lock().get(&partition.id())?.written_ms(course.settled);
-        partition.log_bytes().saturating_sub(partition.bytes_below(course.settled)) >= LARGE
+        partition.bytes_from(course.settled) >= LARGE
             || written_ms().is_some_and(|written| now_ms() - written >= SETTLES_MS)
     }
 
@@ -182,17 +202,14 @@ impl Archive {
             else {
                 return Ok(());
             };
-            let mut object = ObjectBuilder::default();
-            object.push(gathered.run, gathered.pieces);
-            let (pieces, runs) = object.finish();
-            let Some(run) = runs.first() else { return Ok(()) };
-            let name = names::stretch(cluster, run.topic, run.partition, run.term, run.first, run.end);
-            store.write(&name, pieces).await?;
-            debug!(name, bytes = run.bytes, "archived");
-            led.course = Course { settled: run.end, safe: led.course.safe.max(run.end), ..led.course };
-            self.note(led.partition.id(), led.course);
+            let end = gathered.run.end;
+            let note = Run { moments: Vec::new(), ..gathered.run.clone() };
+            store.write_stretch(cluster, gathered.run, gathered.pieces).await?;
+            self.notes.lock().push(note);
+            led.course = Course { settled: end, safe: led.course.safe.max(end), ..led.course };
+            self.note(&led.partition, led.course);
             if let Some(moments) = self.moments.lock().get_mut(&led.partition.id()) {
-                moments.forget_below(run.end);
+                moments.forget_below(end);
             }
             if !self.is_due(&led) {
                 break;
@@ -201,37 +218,60 @@ impl Archive {
         Ok(())
     }
 
-    /// Archives the new records of partitions that have few.
+    /// Archives the new records of partitions that have few, and notes which stretches are new.
     async fn archive_tail(&self, store: &Store, cluster: &str, few: Vec<Led>) -> Result<(), Trouble> {
-        let (mut object, mut within, mut last_ms) = (ObjectBuilder::default(), Vec::new(), 0);
+        let mut tail = Tail { notes: std::mem::take(&mut *self.notes.lock()), ..Tail::default() };
+        for note in &tail.notes {
+            tail.object.push(note.clone(), Vec::new());
+        }
+        let result = self.fill_tails(store, cluster, few, &mut tail).await;
+        self.notes.lock().append(&mut tail.notes);
+        result
+    }
+
+    async fn fill_tails(
+        &self,
+        store: &Store,
+        cluster: &str,
+        few: Vec<Led>,
+        tail: &mut Tail,
+    ) -> Result<(), Trouble> {
         let mut result = Ok(());
-        let news = few.into_iter().filter(|led| led.course.safe < led.partition.bounds().1);
-        let mut news = news.peekable();
-        while let Some(led) = news.next() {
+        for led in few.into_iter().filter(|led| led.course.safe < led.partition.bounds().1) {
             match self.gather(&led.partition, led.course.term, led.course.safe, MOST).await {
                 Ok(Some(gathered)) => {
                     let safe = gathered.run.end;
-                    within.push((led.partition.id(), Course { safe, ..led.course }));
-                    object.push(gathered.run, gathered.pieces);
+                    tail.within.push((led.partition, Course { safe, ..led.course }));
+                    tail.object.push(gathered.run, gathered.pieces);
                 }
                 Ok(None) => {}
                 // The others go on.
                 Err(error) => result = Err(error.into()),
             }
-            if object.bytes() >= MOST as u64 || (news.peek().is_none() && !within.is_empty()) {
-                last_ms = now_ms().max(last_ms + 1);
-                let (pieces, _) = std::mem::take(&mut object).finish();
-                store.write(&names::tail(cluster, last_ms, self.core.id()), pieces).await?;
-                within.drain(..).for_each(|(group, course)| self.note(group, course));
+            if tail.object.bytes() >= MOST as u64 {
+                self.write_tail(store, cluster, tail).await?;
             }
+        }
+        if !tail.object.runs().is_empty() {
+            self.write_tail(store, cluster, tail).await?;
         }
         result
     }
 
+    async fn write_tail(&self, store: &Store, cluster: &str, tail: &mut Tail) -> Result<(), StoreError> {
+        tail.last_ms = now_ms().max(tail.last_ms + 1);
+        let (pieces, _) = std::mem::take(&mut tail.object).finish();
+        store.write(&names::tail(cluster, tail.last_ms, self.core.id()), pieces).await?;
+        tail.notes.clear();
+        tail.within.drain(..).for_each(|(partition, course)| self.note(&partition, course));
+        Ok(())
+    }
+
     /// Notes how far a partition is, unless this node has lost it meanwhile.
-    fn note(&self, group: GroupId, course: Course) {
-        if let Some(known) = self.courses.lock().get_mut(&group) {
+    fn note(&self, partition: &LivePartition, course: Course) {
+        if let Some(known) = self.courses.lock().get_mut(&partition.id()) {
             *known = course;
+            partition.note_archived(course.settled);
         }
     }
 }
@@ -244,15 +284,14 @@ async fn settled_before(
     partition: &LivePartition,
     term: u64,
 ) -> Result<Course, StoreError> {
-    let folder = names::partition_folder(cluster, partition.topic(), partition.index());
     let own = |mut part: Part| {
         let known = partition.end_offset_for(i32::try_from(part.term).unwrap_or(i32::MAX));
         part.end = part.end.min(known.map_or(part.end, |(_, end)| end));
         (part.first < part.end).then_some(part)
     };
-    let stretches = store.list(&folder).await?;
-    let parts: Vec<Part> =
-        stretches.iter().filter_map(|object| names::read_stretch(&object.name)).filter_map(own).collect();
-    let settled = Coverage::of(&parts).reaches(partition.bounds().0);
-    Ok(Course { term, settled, safe: settled })
+    let stretches = store.stretches(cluster, partition.topic(), partition.index()).await?;
+    let parts = stretches.into_iter().filter_map(|stretch| own(stretch.part));
+    let (log_start, _) = partition.bounds();
+    let settled = Coverage::of(parts).reaches(partition.local_log_start_offset().max(log_start));
+    Ok(Course { term, log_start, settled, safe: settled })
 }

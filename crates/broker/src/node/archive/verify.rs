@@ -12,7 +12,7 @@ use super::Archive;
 use super::restore::{lost, no_archive};
 use super::settings;
 use crate::node::refusals::partition_named;
-use chronik_archive::{Coverage, Object, Part, Run, Store, StoreError, names};
+use chronik_archive::{Coverage, Object, Run, Store, StoreError, Stretch, names};
 
 /// How long records are read for one answer. One object more at most.
 const READS_FOR: Duration = Duration::from_secs(2);
@@ -60,21 +60,15 @@ impl Archive {
         let (Some(cluster), Some(topic)) = (image.cluster_id(), image.topic(topic)) else {
             return Ok(VerifiedLog::default());
         };
-        let folder = names::partition_folder(cluster, topic.id, partition);
-        let listed = store.list(&folder).await.map_err(|e| lost(&e))?;
-        let stretches: Vec<(Part, Object)> = listed
-            .into_iter()
-            .filter_map(|object| Some((names::read_stretch(&object.name)?, object)))
-            .collect();
-        let parts: Vec<Part> = stretches.iter().map(|(part, _)| *part).collect();
+        let stretches = store.stretches(cluster, topic.id, partition).await.map_err(|e| lost(&e))?;
+        let coverage = Coverage::of(stretches.iter().map(|stretch| stretch.part));
         let (mut told, began, mut end) = (VerifiedLog::default(), Instant::now(), None);
-        for (number, offsets) in Coverage::of(&parts).0.into_iter().filter(|(_, offsets)| offsets.end > from)
-        {
+        for (number, offsets) in coverage.0.into_iter().filter(|(_, offsets)| offsets.end > from) {
             if began.elapsed() >= READS_FOR {
                 told.next_offset = end;
                 break;
             }
-            let Some((_, object)) = stretches.get(number) else { continue };
+            let Some(Stretch { object, .. }) = stretches.get(number) else { continue };
             let before = end.or(Some(from).filter(|from| *from > 0)).unwrap_or(offsets.start);
             match read_back(&store, object).await {
                 Ok(run) => {

@@ -192,9 +192,14 @@ impl ConsumerGroups {
         Ok(ResetOffsetsAnswer { group, changes })
     }
 
-    /// Sets offsets of a group, which need not exist: topic, partition, offset. Those that it has committed already stay. Returns
-    /// whether it has all of them: one with members takes none.
-    pub(crate) async fn put_offsets(&self, group: &str, mut offsets: Vec<(String, i32, i64)>) -> bool {
+    /// Sets offsets of a group, which need not exist: topic, partition, offset. Those that it has committed already stay, unless they are
+    /// to be replaced. Returns whether it has all of them: one with members takes none.
+    pub(crate) async fn put_offsets(
+        &self,
+        group: &str,
+        mut offsets: Vec<(String, i32, i64)>,
+        replaces: bool,
+    ) -> bool {
         if let Err(error) = self.topics.ensure_offsets_topic().await {
             warn!(group, "cannot set its offsets: {error}");
             return false;
@@ -205,9 +210,12 @@ impl ConsumerGroups {
                 match self.ask_about_groups(coordinator, GroupQuestion::Describe(group.to_owned())).await {
                     Some(GroupReply::Groups(known)) => {
                         let committed = known.iter().flat_map(|report| &report.offsets);
-                        let has: BTreeSet<_> =
-                            committed.map(|(topic, partition, _)| (topic, *partition)).collect();
-                        offsets.retain(|(topic, partition, _)| !has.contains(&(topic, *partition)));
+                        let has: HashMap<_, _> =
+                            committed.map(|(topic, partition, at)| ((topic, *partition), *at)).collect();
+                        let is_new = |(topic, partition, offset): &(String, i32, i64)| {
+                            has.get(&(topic, *partition)).is_none_or(|known| replaces && known != offset)
+                        };
+                        offsets.retain(is_new);
                         if offsets.is_empty() {
                             return true;
                         }

@@ -75,6 +75,7 @@ impl Observatory {
             damaged: Some(self.core.partitions.unsound().len() as u64),
             differing: Some(self.courses.differing(led.clone()).len() as u64),
             scrub_read_bytes: Some(self.courses.read_bytes()),
+            uncompacted_bytes: Some(led.iter().filter_map(|id| self.uncompacted_bytes(*id)).sum()),
             disk_free_bytes: disk.as_ref().map(|d| d.f_bavail.saturating_mul(d.f_frsize)),
             records_refused: Some(!self.core.has_room()),
             disk_total_bytes: disk.as_ref().map(|d| d.f_blocks.saturating_mul(d.f_frsize)),

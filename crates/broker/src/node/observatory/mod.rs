@@ -34,8 +34,8 @@ use super::upkeep::Courses;
 use chronik_cluster::calls::{self, Call, Method};
 use chronik_cluster::now_ms;
 use chronik_common::blocking;
-use chronik_metadata::BrokerId;
-use chronik_raft::{Group, METADATA_GROUP};
+use chronik_metadata::{BrokerId, compaction};
+use chronik_raft::{Group, GroupId, METADATA_GROUP};
 use chronik_survey::{
     FollowerSurvey, GroupSurvey, Known, Ledger, NodeSurvey, Picture, Rates, Seen, SurveyRequest, Surveys,
 };
@@ -340,6 +340,13 @@ impl Observatory {
         }
     }
 
+    /// How much of a partition was never compacted; `None` if its topic is not.
+    fn uncompacted_bytes(&self, group: GroupId) -> Option<u64> {
+        let partition = self.core.partitions.get(group)?;
+        compaction(self.core.metadata.image().topic_by_id(&partition.topic())?)?;
+        Some(partition.uncompacted_bytes())
+    }
+
     /// The state of a group that this node leads in `term`.
     fn look_at(&self, group: &Group, term: u64) -> Option<Seen> {
         let replication = group.replication()?;
@@ -382,6 +389,7 @@ impl Observatory {
             followers: followers.collect(),
             scrubbed_at_ms: course.scrubbed_at_ms(),
             difference: course.difference(),
+            uncompacted_bytes: self.uncompacted_bytes(group.id()),
         };
         Some(Seen { told, is_at_rest })
     }

@@ -22,6 +22,7 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 
+use super::archive::Archive;
 use super::audit::Audit;
 use super::core::Core;
 use chronik_cluster::loads::Loads;
@@ -35,13 +36,14 @@ pub(crate) struct Placement {
     audit: Audit,
     /// How busy the partitions are that this node leads.
     loads: Loads,
+    archive: Arc<Archive>,
     /// The progress of operations that this node has reported, by their ids.
     progress: Mutex<HashMap<u64, operations::HighestProgress>>,
 }
 
 impl Placement {
-    pub(crate) fn new(core: Arc<Core>, audit: Audit, loads: Loads) -> Self {
-        Self { core, audit, loads, progress: Mutex::default() }
+    pub(crate) fn new(core: Arc<Core>, audit: Audit, loads: Loads, archive: Arc<Archive>) -> Self {
+        Self { core, audit, loads, archive, progress: Mutex::default() }
     }
 
     /// Collects from all nodes how large and how busy their groups are, and how far the moving ones have come.

@@ -2,13 +2,14 @@
 //!
 //! A partition continues with the log whose last entry is the newest, by the rule that also makes a leader (section 5.4.1 of the
 //! Raft paper). Of all logs that are left, this one has every entry that any of them knows to be committed. Entries that the lost
-//! replicas had acknowledged without it are gone. The other replicas that are left follow with their own logs. The metadata gives
+//! replicas had acknowledged without it are gone, unless they are in the archive: then the partition gets them before it serves anybody. The other replicas that are left follow with their own logs. The metadata gives
 //! the broker of the chosen log a new Raft id, under which that broker founds the group anew (`raft/quorum_loss`). The lost nodes
 //! are out of the cluster for good.
 //!
 //! Must never: act unasked, while a majority may be left, or before every log that is not lost has been looked at.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::time::Duration;
 
 use chronik_common::admin::Problem;
 use chronik_common::admin::v1::{LogCondition, PartitionRecovery, RecoveryAnswer, RecoveryRequest};
@@ -26,6 +27,8 @@ use chronik_metadata::{
 };
 use chronik_planner::Goal;
 
+/// How long the archive may take to tell what it has. Nobody waits for one that is lost too.
+const ARCHIVE_PATIENCE: Duration = Duration::from_secs(15);
 /// The most partitions in one command to the metadata.
 const AT_ONCE: usize = 500;
 
@@ -42,13 +45,27 @@ impl Placement {
         let leaderless = self.leaderless(&without);
         let nodes = without.brokers().keys().copied().collect();
         let logs = self.logs_on(&nodes, &leaderless).await;
-        let (found, requests) = self.judge(&without, &leaderless, &logs, request.give_up_damaged);
+        let (mut found, mut requests) = self.judge(&without, &leaderless, &logs, request.give_up_damaged);
+        let ends = requests.iter().map(|request| (request.group, request.end_offset)).collect();
+        let behind = tokio::time::timeout(ARCHIVE_PATIENCE, self.archive.behind(&image, &ends)).await;
+        let (archived, archive_trouble) = match behind {
+            Ok(Ok(archived)) => (archived, None),
+            Ok(Err(e)) => (HashMap::new(), Some(e.to_string())),
+            Err(_) => (HashMap::new(), Some("the object store does not answer".to_owned())),
+        };
+        for request in &mut requests {
+            request.restoring = archived.get(&request.group).cloned();
+        }
+        for told in &mut found {
+            let group = self.core.metadata.group_of(&told.topic, told.partition);
+            told.archived_end = group.and_then(|group| Some(archived.get(&group)?.end));
+        }
         if !request.dry_run {
             self.give_up(&request.lost, &lost, requests).await?;
         }
         let is_down = |id: &BrokerId| !self.core.liveness.is_alive(*id);
         let down = without.brokers().keys().copied().filter(is_down).collect();
-        Ok(RecoveryAnswer { partitions: found, down })
+        Ok(RecoveryAnswer { partitions: found, down, archive_trouble })
     }
 
     /// Waits until the metadata has a leader. Returns whether it has one.
@@ -134,6 +151,7 @@ impl Placement {
                 replicas: brokers_of(&partition.replicas),
                 logs: of_group.map(|log| log.view.clone()).collect(),
                 from: None,
+                archived_end: None,
                 to: Vec::new(),
                 obstacle: None,
             };
@@ -146,7 +164,8 @@ impl Placement {
                     let missing = left.iter().map(|r| r.broker).filter(|id| !replicas.contains(id));
                     replicas.extend(missing.collect::<Vec<_>>());
                     (told.from, told.to) = (Some(copy.broker), replicas.clone());
-                    requests.push(RecoverRequest { group, copy, end_offset, replicas, damaged });
+                    let restoring = None;
+                    requests.push(RecoverRequest { group, copy, end_offset, replicas, damaged, restoring });
                 }
             }
             found.push(told);
@@ -185,7 +204,8 @@ fn choose<'l>(
     group: GroupId,
     gives_up_damaged: bool,
 ) -> Result<&'l Log, String> {
-    const NOTHING: &str = "nothing is left of it: delete the topic, and create it again";
+    const NOTHING: &str =
+        "nothing is left of it: delete the topic, and create it again, or restore it from the archive";
     if let Some(silent) = left.iter().find(|r| !logs.contains_key(&r.broker)) {
         let id = silent.broker;
         return Err(format!(

@@ -11,6 +11,7 @@ use uuid::Uuid;
 
 use super::Records;
 use chronik_cluster::calls::{JsonCall, Method};
+use chronik_cluster::now_ms;
 use chronik_kafka::backend::Failure;
 use chronik_metadata::deletes_records;
 use chronik_partition::DeleteError;
@@ -71,7 +72,14 @@ impl Records {
             return Err(Failure::new(ResponseError::PolicyViolation, what));
         }
         let partition = self.core.partitions.get(group).ok_or_else(|| failure(DeleteError::NotLeader))?;
-        let deleted = tokio::time::timeout(timeout, partition.propose_log_start(offset)).await;
+        let deletion = async {
+            if self.core.keeps_deleted_records(group) {
+                partition.set_aside(offset, now_ms()).await
+            } else {
+                partition.propose_log_start(offset).await
+            }
+        };
+        let deleted = tokio::time::timeout(timeout, deletion).await;
         let timed_out = |_| {
             let waited = timeout.as_millis();
             let what = format!("no quorum answered within {waited} ms; the records may still be deleted");
@@ -100,6 +108,7 @@ impl Records {
         answer.map_err(|(code, message)| Failure {
             error: ResponseError::try_from_code(code).unwrap_or(ResponseError::UnknownServerError),
             message,
+            record: None,
         })
     }
 

@@ -13,17 +13,22 @@ use chronik_kafka::backend::{
     EpochEnd, FoundOffset, OffsetQuery, OffsetSpec, ReadOutcome, ReadRequest, TopicInfo, Watch, WatchPoint,
 };
 use chronik_log::epochs::leader_epoch;
-use chronik_partition::{LivePartition, ReadError, Waiter, Waiting};
+use chronik_metadata::is_tiered;
+use chronik_partition::{LivePartition, ReadError, Slice, Waiter, Waiting};
 use chronik_raft::GroupId;
 
 /// An offset look-up that is passed on to the partition's leader.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct ForwardedLookup {
     group: GroupId,
-    /// As in the protocol: -1 latest, -2 earliest, -3 greatest timestamp, else milliseconds.
+    /// As in the protocol: -1 latest, -2 earliest, -3 greatest timestamp, -4 earliest on the disks, -5 latest in the archive, else
+    /// milliseconds.
     timestamp: i64,
     current_leader_epoch: Option<i32>,
 }
+
+/// There is no such offset.
+const NOTHING: FoundOffset = FoundOffset { timestamp: -1, offset: -1, leader_epoch: -1 };
 
 /// The answer to a forwarded look-up: (timestamp, offset, leader epoch), or an error code.
 type LookupAnswer = Result<(i64, i64, i32), i16>;
@@ -56,7 +61,7 @@ impl Records {
                 ..ReadOutcome::default()
             };
         }
-        match partition.read(request.offset, request.max_bytes, request.at_least_one_batch).await {
+        match read_in_time(&partition, &request).await {
             // This replica receives nothing new: a consumer that waited here for more records would wait in vain.
             Ok(slice) if slice.size == 0 && self.is_cut_off(&partition) => {
                 let leader = self.hint(group);
@@ -164,15 +169,21 @@ impl Records {
         let found = match spec {
             OffsetSpec::Earliest => return Ok(end(log_start)),
             OffsetSpec::Latest => return Ok(end(high_watermark)),
+            OffsetSpec::EarliestLocal => return Ok(end(partition.local_log_start_offset().max(log_start))),
+            OffsetSpec::LatestTiered => {
+                let image = self.core.metadata.image();
+                let is_tiered = image.topic_by_id(&partition.topic()).is_some_and(|topic| is_tiered(topic));
+                let archived = partition.archived_below().filter(|offset| is_tiered && *offset > log_start);
+                return Ok(archived.map_or(NOTHING, |offset| end(offset - 1)));
+            }
             OffsetSpec::MaxTimestamp => partition.newest().await,
             OffsetSpec::Timestamp(target) => partition.first_not_before(target).await,
         };
-        let nothing = FoundOffset { timestamp: -1, offset: -1, leader_epoch: -1 };
         match found {
             Ok(Some(f)) => {
                 Ok(FoundOffset { timestamp: f.timestamp, offset: f.offset, leader_epoch: f.leader_epoch })
             }
-            Ok(None) => Ok(nothing),
+            Ok(None) => Ok(NOTHING),
             Err(e) => {
                 warn!(group, "cannot look up an offset: {e}");
                 Err(ResponseError::KafkaStorageError)
@@ -213,6 +224,18 @@ impl Records {
     }
 }
 
+/// Reads records. If they have to come from the object store and that takes longer than the client waits, it gets none this time.
+async fn read_in_time(partition: &Arc<LivePartition>, request: &ReadRequest) -> Result<Slice, ReadError> {
+    let read = partition.read_records(request.offset, request.max_bytes, request.at_least_one_batch);
+    if request.offset >= partition.local_log_start_offset() {
+        return read.await;
+    }
+    tokio::time::timeout_at(request.older_until, read).await.unwrap_or_else(|_| {
+        let (log_start_offset, high_watermark) = partition.bounds();
+        Ok(Slice { log_start_offset, high_watermark, ..Slice::default() })
+    })
+}
+
 fn read_failure(partition: &LivePartition, offset: i64, e: &ReadError) -> ReadOutcome {
     match e {
         // A follower, or a leader that is just taking over, may not know yet how much is committed. An error would send the
@@ -234,7 +257,7 @@ fn read_failure(partition: &LivePartition, offset: i64, e: &ReadError) -> ReadOu
             log_start_offset: *log_start_offset,
             ..ReadOutcome::default()
         },
-        ReadError::Unavailable(_) | ReadError::Wal(_) => {
+        ReadError::Unavailable(_) | ReadError::Wal(_) | ReadError::Older(_) => {
             warn!(group = partition.id(), offset, "cannot read: {e}");
             ReadOutcome::failed(ResponseError::KafkaStorageError)
         }
@@ -267,6 +290,8 @@ fn to_timestamp(spec: OffsetSpec) -> i64 {
         OffsetSpec::Latest => -1,
         OffsetSpec::Earliest => -2,
         OffsetSpec::MaxTimestamp => -3,
+        OffsetSpec::EarliestLocal => -4,
+        OffsetSpec::LatestTiered => -5,
         OffsetSpec::Timestamp(ms) => ms,
     }
 }
@@ -276,6 +301,8 @@ fn from_timestamp(timestamp: i64) -> OffsetSpec {
         -1 => OffsetSpec::Latest,
         -2 => OffsetSpec::Earliest,
         -3 => OffsetSpec::MaxTimestamp,
+        -4 => OffsetSpec::EarliestLocal,
+        -5 => OffsetSpec::LatestTiered,
         ms => OffsetSpec::Timestamp(ms),
     }
 }

@@ -8,60 +8,19 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures::FutureExt;
-use futures::future::BoxFuture;
+use futures::future::{BoxFuture, Either};
 use kafka_protocol::error::ResponseError;
-use serde::{Deserialize, Serialize};
+use tokio::sync::oneshot;
 
+use super::forwarding::{ForwardedBatch, ForwardedOutcome};
+use super::preparing::Prepared;
 use super::{Pipeline, Records};
-use chronik_cluster::calls::{Call, Message, Method, read_json, write_json};
 use chronik_cluster::now_ms;
 use chronik_kafka::backend::{Appended, Failure, ProduceOutcome, TopicInfo};
-use chronik_log::{BatchHeader, Limits, validate_produce};
-use chronik_metadata::{Topic, max_message_bytes, max_timestamp_ahead_ms, min_insync_replicas};
-use chronik_partition::{AppendError, NewBatch};
+use chronik_log::{BatchHeader, Codec, Compression, Limits, Rules, prepare};
+use chronik_metadata::{Topic, incoming, max_message_bytes, min_insync_replicas};
+use chronik_partition::{AppendError, AppendedAt, LivePartition, NewBatch};
 use chronik_raft::GroupId;
-
-/// A batch that is passed on to the partition's leader.
-#[derive(Debug, Serialize, Deserialize)]
-pub(crate) struct ForwardedBatch {
-    group: GroupId,
-    acks: i16,
-    timeout_ms: u64,
-    /// See [`NewBatch`].
-    #[serde(default)]
-    insists: bool,
-    #[serde(skip)]
-    records: Bytes,
-}
-
-/// The result of a batch that was passed on.
-#[derive(Debug, Serialize, Deserialize)]
-pub(crate) enum ForwardedOutcome {
-    Appended { base_offset: i64, log_start_offset: i64 },
-    Failed { code: i16, message: Option<String> },
-}
-
-impl Call for ForwardedBatch {
-    const METHOD: Method = Method::Produce;
-    type Reply = ForwardedOutcome;
-
-    fn encode(self) -> Result<Message, String> {
-        Ok(Message { header: write_json(&self)?, body: vec![self.records] })
-    }
-
-    fn decode(message: Message) -> Result<Self, String> {
-        let records = message.body.into_iter().next().unwrap_or_default();
-        Ok(Self { records, ..read_json(&message.header)? })
-    }
-
-    fn encode_reply(reply: ForwardedOutcome) -> Result<Bytes, String> {
-        write_json(&reply)
-    }
-
-    fn decode_reply(reply: Bytes) -> Result<ForwardedOutcome, String> {
-        read_json(&reply)
-    }
-}
 
 /// What a producer asks to append.
 struct Offered {
@@ -69,6 +28,35 @@ struct Offered {
     acks: i16,
     /// See [`NewBatch`].
     insists: bool,
+}
+
+/// A batch that is to be appended here.
+struct Arrival {
+    partition: Arc<LivePartition>,
+    records: Bytes,
+    /// What its topic asks for.
+    rules: Rules,
+    /// See [`NewBatch`].
+    insists: bool,
+}
+
+type Queued = oneshot::Receiver<Result<AppendedAt, AppendError>>;
+
+/// Queues a batch at its partition.
+fn append(partition: &Arc<LivePartition>, batch: Prepared, insists: bool) -> Result<Queued, Failure> {
+    let (bytes, summary) = batch.map_err(|e| {
+        let error = ResponseError::try_from_code(e.kafka_code()).unwrap_or(ResponseError::CorruptMessage);
+        Failure { record: e.record(), ..failed(error, e.to_string()) }
+    })?;
+    if summary.transactional {
+        return Err(failed(ResponseError::InvalidTxnState, "transactions are not supported by this version"));
+    }
+    Ok(partition.append(NewBatch { bytes, summary, only_in_term: None, insists }))
+}
+
+/// Waits until a queued batch is committed.
+async fn answer(queued: Result<Queued, Failure>) -> Result<AppendedAt, Failure> {
+    queued?.await.unwrap_or(Err(AppendError::NotLeader)).map_err(append_failure)
 }
 
 fn failed(error: ResponseError, message: impl Into<String>) -> Failure {
@@ -152,7 +140,7 @@ impl Records {
         node != self.core.id() && self.core.liveness.is_reachable(node)
     }
 
-    /// Appends at this node. The batch is in the queue when this function returns, so batches are appended in the order of the
+    /// Appends at this node. The batch has its place when this function returns, so batches are appended in the order of the
     /// calls.
     fn append_here(
         &self,
@@ -160,16 +148,19 @@ impl Records {
         offered: Offered,
         timeout: Duration,
     ) -> BoxFuture<'static, Result<Appended, Failure>> {
-        let queued = self.validate(group, offered).map(|(partition, batch)| partition.append(batch));
+        let arrival = match self.admit(group, offered) {
+            Ok(arrival) => arrival,
+            Err(refused) => return std::future::ready(Err(refused)).boxed(),
+        };
+        let log_append_time = arrival.rules.stamp.unwrap_or(-1);
+        let appended = self.append_prepared(group, arrival);
         async move {
-            match tokio::time::timeout(timeout, queued?).await {
-                Ok(Ok(Ok(at))) => Ok(Appended {
+            match tokio::time::timeout(timeout, appended).await {
+                Ok(appended) => appended.map(|at| Appended {
                     base_offset: at.base_offset,
-                    log_append_time: -1,
+                    log_append_time,
                     log_start_offset: at.log_start_offset,
                 }),
-                Ok(Ok(Err(e))) => Err(append_failure(e)),
-                Ok(Err(_)) => Err(append_failure(AppendError::NotLeader)),
                 Err(_) => Err(failed(
                     ResponseError::RequestTimedOut,
                     format!(
@@ -180,6 +171,30 @@ impl Records {
             }
         }
         .boxed()
+    }
+
+    /// Makes of the batch what its topic asks for, and appends it.
+    fn append_prepared(
+        &self,
+        group: GroupId,
+        arrival: Arrival,
+    ) -> impl Future<Output = Result<AppendedAt, Failure>> + Send + 'static {
+        let Arrival { partition, records, rules, insists } = arrival;
+        if !rules.are_costly(&records) && !self.preparing.is_busy(group) {
+            return Either::Left(answer(append(&partition, prepare(records, &rules), insists)));
+        }
+        let mut turn = self.preparing.queue(group);
+        // A task of its own: the batch has its place in the partition, also if the producer does not wait for an answer.
+        let appended = tokio::spawn(async move {
+            let prepared = turn.prepare(records, rules).await;
+            let lost = || failed(ResponseError::UnknownServerError, "the batch could not be prepared");
+            let queued = prepared.ok_or_else(lost).and_then(|batch| append(&partition, batch, insists));
+            drop(turn);
+            answer(queued).await
+        });
+        Either::Right(
+            appended.map(|done| done.unwrap_or_else(|_| Err(append_failure(AppendError::NotLeader)))),
+        )
     }
 
     /// Appends records that the brokers write to one of their own topics, here or at its leader.
@@ -199,33 +214,25 @@ impl Records {
         }
     }
 
-    /// Makes all checks that can refuse a batch before it is appended.
-    fn validate(
-        &self,
-        group: GroupId,
-        offered: Offered,
-    ) -> Result<(Arc<chronik_partition::LivePartition>, NewBatch), Failure> {
+    /// Makes all checks that can refuse a batch whatever is in it, and finds out what its topic asks for.
+    fn admit(&self, group: GroupId, offered: Offered) -> Result<Arrival, Failure> {
         let Offered { records, acks, insists } = offered;
         let image = self.core.metadata.image();
         let found = image.partition_of_group(group).and_then(|p| image.topic_by_id(&p.topic));
         let topic =
             found.ok_or_else(|| failed(ResponseError::UnknownTopicOrPartition, "the topic was deleted"))?;
-        if image.partition(group).is_some_and(|(_, _, partition)| partition.restoring.is_some()) {
+        let restoring = image.partition(group).and_then(|(_, _, partition)| partition.restoring.as_ref());
+        if let Some(followed) = image.following().filter(|_| restoring.is_some_and(|from| from.follows)) {
+            let what =
+                format!("this cluster is the standby of {followed}: it takes records once it is promoted");
+            return Err(failed(ResponseError::PolicyViolation, what));
+        }
+        if restoring.is_some() {
             let what = "the partition is being restored from the archive, and takes records after that";
             return Err(failed(ResponseError::KafkaStorageError, what));
         }
         let partition =
             self.core.partitions.get(group).ok_or_else(|| append_failure(AppendError::NotLeader))?;
-        let summary = validate_produce(&records, &self.limits(topic)).map_err(|e| {
-            let error = ResponseError::try_from_code(e.kafka_code()).unwrap_or(ResponseError::CorruptMessage);
-            failed(error, e.to_string())
-        })?;
-        if summary.transactional {
-            return Err(failed(
-                ResponseError::InvalidTxnState,
-                "transactions are not supported by this version",
-            ));
-        }
         self.check_room(group)?;
         if acks == -1 {
             let wanted = min_insync_replicas(topic, self.core.topic_defaults());
@@ -239,16 +246,31 @@ impl Records {
                 ));
             }
         }
-        Ok((partition, NewBatch { bytes: records, summary, only_in_term: None, insists }))
+        Ok(Arrival { partition, records, rules: self.rules(topic), insists })
     }
 
-    fn limits(&self, topic: &Topic) -> Limits {
-        Limits {
+    /// What the topic asks of a batch that arrives now.
+    fn rules(&self, topic: &Topic) -> Rules {
+        let (incoming, now_ms) = (incoming(topic), now_ms());
+        let compression = incoming.compression.and_then(|(name, level)| {
+            let codec = Codec::from_name(&name)?;
+            Some(Compression { codec, level })
+        });
+        let timestamps = if incoming.stamps {
+            i64::MIN..=i64::MAX
+        } else {
+            now_ms.saturating_sub(incoming.max_behind_ms)..=now_ms.saturating_add(incoming.max_ahead_ms)
+        };
+        let limits = Limits {
             max_message_bytes: usize::try_from(max_message_bytes(topic, self.core.topic_defaults()))
                 .unwrap_or(0),
-            timestamps: i64::MIN..=now_ms().saturating_add(max_timestamp_ahead_ms(topic)),
+            timestamps,
+            require_keys: incoming.requires_keys,
+            max_record_bytes: incoming.max_record_bytes,
+            check_compressed: compression.is_some(),
             ..Limits::default()
-        }
+        };
+        Rules { limits, compression, stamp: incoming.stamps.then_some(now_ms) }
     }
 
     fn forward(
@@ -271,13 +293,13 @@ impl Records {
                 })?
                 .map_err(|e| lost(e.to_string()))?;
             match outcome {
-                ForwardedOutcome::Appended { base_offset, log_start_offset } => {
-                    Ok(Appended { base_offset, log_append_time: -1, log_start_offset })
+                ForwardedOutcome::Appended { base_offset, log_start_offset, log_append_time } => {
+                    Ok(Appended { base_offset, log_append_time, log_start_offset })
                 }
-                ForwardedOutcome::Failed { code, message } => {
+                ForwardedOutcome::Failed { code, message, record } => {
                     let error =
                         ResponseError::try_from_code(code).unwrap_or(ResponseError::UnknownServerError);
-                    Err(Failure { error, message })
+                    Err(Failure { error, message, record })
                 }
             }
         }
@@ -297,10 +319,12 @@ impl Records {
         };
         async move {
             Ok(match result.await {
-                Ok(Appended { base_offset, log_start_offset, .. }) => {
-                    ForwardedOutcome::Appended { base_offset, log_start_offset }
+                Ok(Appended { base_offset, log_append_time, log_start_offset }) => {
+                    ForwardedOutcome::Appended { base_offset, log_start_offset, log_append_time }
                 }
-                Err(e) => ForwardedOutcome::Failed { code: e.error.code(), message: e.message },
+                Err(Failure { error, message, record }) => {
+                    ForwardedOutcome::Failed { code: error.code(), message, record }
+                }
             })
         }
         .boxed()

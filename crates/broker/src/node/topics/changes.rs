@@ -13,25 +13,31 @@ use chronik_common::admin::v1::{
     Effect, TopicAnswer, UndeleteTopicRequest,
 };
 use chronik_common::nearest;
+use futures::{StreamExt, stream};
 
 use super::effect::Going;
 use super::internal::check_deletion;
 use super::{NewTopic, Topics};
 use crate::node::consumer_groups::ConsumerGroups;
 use crate::node::core::Core;
+use crate::node::records::{Records, Undeletion};
 use crate::node::refusals::{
-    TIMEOUT, problem, refusal, shortened, topic_named, unknown, unknown_topic, unprocessable,
+    TIMEOUT, conflict, problem, refusal, shortened, topic_named, unknown, unknown_topic, unprocessable,
 };
 use chronik_cluster::ProposalError;
 use chronik_history::values_of_topic;
 use chronik_kafka::Clients;
 use chronik_metadata::{Command, MetadataError, Topic, TopicDefaults, retention_bytes, retention_ms};
 
+/// How many partitions get their records back at the same time.
+const UNDELETED_AT_ONCE: usize = 16;
+
 /// The service that changes topics for operators.
 pub(crate) struct TopicChanges {
     pub(super) core: Arc<Core>,
     pub(super) topics: Arc<Topics>,
     pub(super) consumer_groups: Arc<ConsumerGroups>,
+    records: Arc<Records>,
     /// Which Kafka clients lately used which topic.
     pub(super) clients: Arc<Clients>,
 }
@@ -41,9 +47,10 @@ impl TopicChanges {
         core: Arc<Core>,
         topics: Arc<Topics>,
         consumer_groups: Arc<ConsumerGroups>,
+        records: Arc<Records>,
         clients: Arc<Clients>,
     ) -> Self {
-        Self { core, topics, consumer_groups, clients }
+        Self { core, topics, consumer_groups, records, clients }
     }
 
     pub(crate) async fn create_topic(&self, request: CreateTopicRequest) -> Result<TopicAnswer, Problem> {
@@ -154,7 +161,10 @@ impl TopicChanges {
         topic: String,
         request: UndeleteTopicRequest,
     ) -> Result<TopicAnswer, Problem> {
-        let UndeleteTopicRequest { new_name, dry_run, .. } = request;
+        let UndeleteTopicRequest { new_name, records, dry_run, .. } = request;
+        if records {
+            return self.undelete_records(topic, dry_run).await;
+        }
         let image = self.core.metadata.image();
         let by_id = || image.deleted_topics().get(&topic.parse().ok()?).map(AsRef::as_ref);
         let Some(deleted) = image.deleted_topic(&topic).or_else(by_id) else {
@@ -175,6 +185,32 @@ impl TopicChanges {
         let (what, extent) = (done("undeleted", dry_run), count(partitions, "partition"));
         let message = format!("topic {topic} {what}{renamed}: {extent}");
         Ok(TopicAnswer { topic: name, partitions, message, changes: Vec::new(), effect: None })
+    }
+
+    /// Brings back the records that were deleted last from a topic.
+    async fn undelete_records(&self, topic: String, dry_run: bool) -> Result<TopicAnswer, Problem> {
+        let image = self.core.metadata.image();
+        let partitions = &topic_named(&image, &topic)?.partitions;
+        let groups: Vec<_> = partitions.iter().map(|partition| partition.group).collect();
+        let undelete = |group| self.records.undelete_records(Undeletion { group, dry_run });
+        let back: Vec<_> = stream::iter(groups).map(undelete).buffered(UNDELETED_AT_ONCE).collect().await;
+        let number = back.iter().flatten().sum();
+        if let Some(Err(why)) = back.iter().find(|back| back.is_err()) {
+            let done = if dry_run || number == 0 {
+                String::new()
+            } else {
+                format!("; {} are back", records(number))
+            };
+            let hint = "then ask again: what is back stays";
+            return Err(conflict("not_undeleted", format!("{why}{done}"), hint));
+        }
+        if number == 0 {
+            let detail = format!("topic {topic} has no deleted records that can come back");
+            let hint = "with an object store, chronikctl restore may have them";
+            return Err(conflict("nothing_deleted", detail, hint));
+        }
+        let message = format!("topic {topic}: {} {}", records(number), done("undeleted", dry_run));
+        Ok(TopicAnswer { topic, partitions: back.len() as u64, message, changes: Vec::new(), effect: None })
     }
 
     /// The problem to report. For an unknown topic, it suggests the known name that is nearest.
@@ -275,12 +311,12 @@ mod tests {
         let after = alter(4, &[("retention.ms", Some("3600000")), ("segment.bytes", Some("1048576"))]);
         assert_eq!(
             told(&before, &after, false),
-            "topic orders updated: partitions 2 → 4, retention.ms 604800000 (default) → 3600000, segment.bytes unset → 1048576"
+            "topic orders updated: partitions 2 → 4, retention.ms 604800000 (default) → 3600000, segment.bytes 1073741824 (default) → 1048576"
         );
         let reset = alter(4, &[("retention.ms", None), ("segment.bytes", None)]);
         assert_eq!(
             told(&after, &reset, true),
-            "topic orders would be updated: retention.ms 3600000 → 604800000 (default), segment.bytes 1048576 → unset"
+            "topic orders would be updated: retention.ms 3600000 → 604800000 (default), segment.bytes 1048576 → 1073741824 (default)"
         );
         assert_eq!(told(&reset, &reset, true), "topic orders is as asked for already");
         assert_eq!(before.config, BTreeMap::new());

@@ -239,7 +239,12 @@ impl TopicChanges {
                 None => high_watermark,
                 Some(retention) => led.expired(retention, now).unwrap_or(log_start),
             };
-            losses.push(Loss { partition, log_start, until, bytes: led.bytes_below(until) });
+            losses.push(Loss {
+                partition,
+                log_start,
+                until,
+                bytes: led.bytes_from(log_start).saturating_sub(led.bytes_from(until)),
+            });
         }
         losses
     }

@@ -139,6 +139,10 @@ impl Topics {
         };
         let topic = self.known(&name)?;
         let changes = change.change.settings(&self.topic_configs(&topic))?;
+        // Kafka's reassignment tool takes away throttles that nobody has set, for each topic.
+        if changes.iter().all(|(name, value)| value.is_none() && !topic.config.contains_key(name)) {
+            return Ok(());
+        }
         let command = Command::AlterTopicConfig { topic: topic.id, changes };
         self.change(command, validate_only, METADATA_TIMEOUT).await.map(drop).map_err(failure)
     }
@@ -165,15 +169,11 @@ impl Topics {
             ),
             ("default.replication.factor", config.replication_factor.to_string(), ConfigKind::Int),
             ("log.dirs", config.data_dir.display().to_string(), ConfigKind::String),
-            ("log.retention.bytes", or_unlimited(config.upkeep.log_retention_bytes), ConfigKind::Long),
             (
                 "log.retention.check.interval.ms",
                 config.upkeep.retention_check_interval.as_millis().to_string(),
                 ConfigKind::Long,
             ),
-            ("log.retention.ms", or_unlimited(config.upkeep.log_retention_ms), ConfigKind::Long),
-            ("message.max.bytes", config.message_max_bytes.to_string(), ConfigKind::Int),
-            ("min.insync.replicas", config.min_insync_replicas.to_string(), ConfigKind::Int),
             ("num.partitions", config.num_partitions.to_string(), ConfigKind::Int),
             (
                 "offsets.retention.minutes",
@@ -187,16 +187,19 @@ impl Topics {
                 ConfigKind::Long,
             ),
         ];
+        let of_topics = chronik_metadata::describe_defaults(self.core.topic_defaults());
+        let of_topics =
+            of_topics.into_iter().map(|entry| ConfigEntry { read_only: true, ..topic_config(entry) });
+        // Tools offer to delete topics only where this is shown.
+        let deletion =
+            plain("delete.topic.enable", true.to_string(), ConfigKind::Boolean, ConfigSource::Default);
         entries
             .into_iter()
             .map(|(name, value, kind)| plain(name, value, kind, ConfigSource::StaticBroker))
+            .chain([deletion])
+            .chain(of_topics)
             .collect()
     }
-}
-
-/// A limit as Kafka writes it: -1 stands for no limit.
-fn or_unlimited(limit: Option<u64>) -> String {
-    limit.map_or_else(|| "-1".to_owned(), |limit| limit.to_string())
 }
 
 fn plain(name: &str, value: String, kind: ConfigKind, source: ConfigSource) -> ConfigEntry {
@@ -213,7 +216,7 @@ fn plain(name: &str, value: String, kind: ConfigKind, source: ConfigSource) -> C
 }
 
 fn topic_config(entry: chronik_metadata::ConfigEntry) -> ConfigEntry {
-    let source = match entry.source {
+    let source = |source| match source {
         chronik_metadata::ConfigSource::Topic => ConfigSource::Topic,
         chronik_metadata::ConfigSource::Broker => ConfigSource::StaticBroker,
         chronik_metadata::ConfigSource::Default => ConfigSource::Default,
@@ -226,6 +229,15 @@ fn topic_config(entry: chronik_metadata::ConfigEntry) -> ConfigEntry {
         chronik_metadata::ConfigType::Double => ConfigKind::Double,
         chronik_metadata::ConfigType::List => ConfigKind::List,
     };
-    let documentation = Some(entry.documentation.to_owned());
-    ConfigEntry { documentation, read_only: false, ..plain(entry.name, entry.value, kind, source) }
+    let synonyms = entry.synonyms.into_iter();
+    ConfigEntry {
+        name: entry.name.to_owned(),
+        value: Some(entry.value),
+        read_only: false,
+        sensitive: false,
+        source: source(entry.source),
+        kind,
+        documentation: Some(entry.documentation.to_owned()),
+        synonyms: synonyms.map(|(name, value, of)| (name.to_owned(), Some(value), source(of))).collect(),
+    }
 }

@@ -32,8 +32,8 @@ use chronik_cluster::{ProposalError, now_ms};
 use chronik_kafka::Quiet;
 use chronik_kafka::backend::ProducerIdentity;
 use chronik_metadata::{
-    Assignment, BrokerId, CONSUMER_OFFSETS, Command, MetadataError, MetadataImage, Outcome, Topic,
-    UNDELETE_LEVEL,
+    Assignment, BrokerId, CONSUMER_OFFSETS, Command, ConfigError, MetadataError, MetadataImage, Outcome,
+    REMOTE_STORAGE_ENABLE, Topic, UNDELETE_LEVEL, is_internal, tidy,
 };
 use internal::{check_creation, check_deletion, check_growth, check_settings, usual_partitions};
 
@@ -104,13 +104,20 @@ impl Topics {
     /// Creates a topic, and waits until it can be used. With `validate_only`, only returns what the topic would be.
     pub(crate) async fn create(
         &self,
-        new: NewTopic,
+        mut new: NewTopic,
         validate_only: bool,
         timeout: Duration,
     ) -> Result<Topic, ProposalError> {
+        new.config.iter_mut().for_each(|(name, value)| tidy(name, value));
         let node = &self.core.config;
         let usual = usual_partitions(&new.name, node.num_partitions, node.offsets_topic_partitions);
         check_creation(&new, usual)?;
+        self.check_remote_storage(new.config.get(REMOTE_STORAGE_ENABLE))?;
+        let image = self.core.metadata.image();
+        if let Some(followed) = image.following().filter(|_| !is_internal(&new.name)) {
+            let reason = format!("this cluster is the standby of {followed}: create the topic there");
+            return Err(MetadataError::InvalidRequest { reason }.into());
+        }
         let command = Command::CreateTopic {
             id: (self.core.new_id)(),
             assignment: new.assignment(usual, node.replication_factor)?,
@@ -208,13 +215,21 @@ impl Topics {
     /// leader. The topic is changed even if this takes too long.
     pub(crate) async fn change(
         &self,
-        command: Command,
+        mut command: Command,
         validate_only: bool,
         timeout: Duration,
     ) -> Result<Topic, ProposalError> {
         let image = self.core.metadata.image();
+        if let Command::AlterTopicConfig { changes, .. } | Command::AlterTopic { changes, .. } = &mut command
+        {
+            let values = changes.iter_mut().filter_map(|(name, value)| Some((name, value.as_mut()?)));
+            values.for_each(|(name, value)| tidy(name, value));
+        }
         check_growth(&image, &command)?;
         check_settings(&image, &command)?;
+        if let Command::AlterTopicConfig { changes, .. } | Command::AlterTopic { changes, .. } = &command {
+            self.check_remote_storage(changes.get(REMOTE_STORAGE_ENABLE).and_then(Option::as_ref))?;
+        }
         let changed = self.carry_out(command, validate_only, timeout).await?;
         let (Outcome::TopicAltered(topic)
         | Outcome::PartitionsCreated(topic)
@@ -235,6 +250,19 @@ impl Topics {
             }
         }
         Ok(topic)
+    }
+
+    /// Refuses to let old records be in the object store alone if there is none, as Kafka does.
+    fn check_remote_storage(&self, wanted: Option<&String>) -> Result<(), MetadataError> {
+        match wanted {
+            Some(value) if value == "true" && self.core.config.object_store.is_none() => {
+                let remedy =
+                    "no object store is configured: set OBJECT_STORE_BACKEND and S3_BUCKET on all nodes";
+                let (name, remedy) = (REMOTE_STORAGE_ENABLE.to_owned(), remedy.to_owned());
+                Err(ConfigError::BadValue { name, value: value.clone(), remedy }.into())
+            }
+            _ => Ok(()),
+        }
     }
 
     fn named(&self, topic: &str) -> Result<Arc<Topic>, MetadataError> {

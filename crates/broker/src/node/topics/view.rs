@@ -27,7 +27,6 @@ impl Topics {
             cluster_id: image.cluster_id().unwrap_or_default().to_owned(),
             controller: self.core.metadata.leader(),
             brokers: alive.filter_map(|broker| broker_info(broker, listener)).collect(),
-            is_cut_off,
         }
     }
 
@@ -63,8 +62,10 @@ impl Topics {
         };
         let offline = replicas.iter().copied().filter(|b| !self.core.liveness.is_alive(*b)).collect();
         // Clients wait until a partition has all its records from the archive: before that, offsets that they have committed would
-        // seem to be out of range.
-        match self.core.leadership(partition.group).filter(|_| partition.restoring.is_none()) {
+        // seem to be out of range. In a standby they may read what is there.
+        let is_standby = self.core.metadata.image().following().is_some();
+        let is_served = partition.restoring.as_ref().is_none_or(|from| from.follows && is_standby);
+        match self.core.leadership(partition.group).filter(|_| is_served) {
             Some(l) => {
                 // In the order of assignment, as Kafka shows it.
                 let isr = replicas.iter().copied().filter(|b| l.isr.contains(b)).collect();

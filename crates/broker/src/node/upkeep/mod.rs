@@ -1,12 +1,17 @@
 //! What a node does by itself to its own replicas.
 //!
-//! - [`retention`]: deleting old records; [`purge`]: giving their disk space back;
+//! - [`retention`]: deleting old records; [`forgetting`]: deleting those for good that could be undeleted; [`purge`]: giving their disk
+//!   space back;
+//! - [`cleaning`]: keeping the last record of each key, in compacted topics;
 //! - [`repair`]: replacing damaged replicas; [`vouching`]: making sure that another replica has what the damaged one has lost;
 //!   [`scrub`]: finding damage and differences before somebody reads them;
 //! - [`loads`]: measuring how busy partitions are;
 //! - [`handover`]: handing leadership over before the node stops.
 
+mod cleaning;
+mod forgetting;
 mod handover;
+mod kept;
 mod loads;
 mod purge;
 mod repair;
@@ -14,8 +19,11 @@ mod retention;
 mod scrub;
 mod vouching;
 
+use std::collections::HashMap;
+use std::path::Path;
 use std::sync::Arc;
 
+use parking_lot::Mutex;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
@@ -23,7 +31,9 @@ use super::archive::Archive;
 use super::core::Core;
 use super::history::History;
 use chronik_cluster::loads::Loads;
+use chronik_raft::GroupId;
 
+use kept::Kept;
 pub(crate) use scrub::Courses;
 
 /// The service that looks after this node's own replicas.
@@ -33,6 +43,10 @@ pub(crate) struct Upkeep {
     loads: Loads,
     courses: Courses,
     archive: Arc<Archive>,
+    /// The retention by which each partition was looked at.
+    retentions: Mutex<HashMap<GroupId, retention::Applied>>,
+    /// How far the logs of compacted topics are clean.
+    cleaned: Arc<Kept<cleaning::Progress>>,
 }
 
 impl Upkeep {
@@ -42,8 +56,10 @@ impl Upkeep {
         loads: Loads,
         courses: Courses,
         archive: Arc<Archive>,
+        kept_in: Option<&Path>,
     ) -> Self {
-        Self { core, history, loads, courses, archive }
+        let cleaned = Arc::new(Kept::open(kept_in, cleaning::FILE));
+        Self { core, history, loads, courses, archive, retentions: Mutex::default(), cleaned }
     }
 
     /// How busy the partitions are that this node leads.
@@ -55,6 +71,8 @@ impl Upkeep {
     pub(crate) fn begin(self: &Arc<Self>, stop: &CancellationToken, tasks: &TaskTracker) {
         tasks.spawn(loads::run(self.clone(), stop.clone()));
         tasks.spawn(retention::run(self.clone(), stop.clone()));
+        tasks.spawn(forgetting::run(self.clone(), stop.clone()));
+        tasks.spawn(cleaning::run(self.clone(), stop.clone()));
         tasks.spawn(purge::run(self.clone(), stop.clone()));
         tasks.spawn(repair::run(self.clone(), stop.clone()));
         tasks.spawn(scrub::run(self.clone(), stop.clone()));

@@ -1,8 +1,7 @@
 //! Gives disk space back: each node purges the head of its own logs once nobody may read it any more.
 //!
-//! What may be purged is agreed on: nothing below a partition's log start offset is served. How much of that is purged is each
-//! node's own affair. A log is purged up to the state that the WAL has recorded at the head of the file that holds the log start
-//! offset. That state becomes the snapshot: a replica that lacks purged entries gets the snapshot, and then the rest of the log.
+//! What may be purged is agreed on: nothing below a partition's local log start offset is served from here. How much of that is purged
+//! is each node's own affair. A log is purged up to the state that the WAL has recorded at the head of the file that holds that offset. That state becomes the snapshot: a replica that lacks purged entries gets the snapshot, and then the rest of the log.
 //! Everything in older files is then dead. Purging further, within that one file, would free no space.
 //!
 //! The metadata log has no records. It is purged up to the head of the last file but one, so that a node that is away for a
@@ -94,9 +93,9 @@ impl Upkeep {
         due
     }
 
-    /// The file that holds the log start offset, and that offset.
+    /// The file that holds the local log start offset, and that offset.
     fn beginning(&self, id: GroupId, group: &Group, tail: u64) -> Option<(u64, Option<u64>)> {
-        let (log_start, _) = self.core.partitions.get(id)?.bounds();
+        let log_start = self.core.partitions.get(id)?.local_log_start_offset();
         let (log, log_start) = (group.log(), log_start as u64);
         let is_due = log_start > log.state().purged_base;
         is_due.then(|| (log.file_with(log_start).unwrap_or(tail), Some(log_start)))

@@ -1,9 +1,11 @@
 //! Deletes old records of the partitions that this node leads, by the rules of retention.
 //!
-//! This only moves the log start offset, through the partition's log. Files are deleted when nothing in them is alive.
+//! This only moves the log start offset, through the partition's log. Files are deleted when nothing in them is alive. Where old
+//! records may be in the object store alone, the local log start offset moves too. What goes because somebody has shortened the retention
+//! can be undeleted for a while.
 //!
 //! Must never: touch a topic whose records are not to be deleted (the coordinator's own, or compacted), or propose for thousands
-//! of partitions at once. With an archive: delete what is not there yet.
+//! of partitions at once. With an archive: let go of what is not there yet.
 
 #[cfg(test)]
 mod tests;
@@ -17,6 +19,7 @@ use tracing::{debug, warn};
 
 use super::Upkeep;
 use chronik_cluster::now_ms;
+use chronik_log::Retention;
 use chronik_partition::{DeleteError, LivePartition};
 
 /// The most partitions whose log start offset is proposed at the same time.
@@ -26,6 +29,26 @@ const AT_ONCE: usize = 16;
 const FIRST: Duration = Duration::from_secs(30);
 /// How long retention waits for a quorum; the next round tries again.
 const PATIENCE: Duration = Duration::from_secs(30);
+
+/// The retention by which the records of a partition were deleted.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Applied {
+    /// All of them.
+    to_all: Retention,
+    /// Some of them, because it was changed since.
+    in_part: Option<Retention>,
+}
+
+impl Applied {
+    fn all(retention: Retention) -> Self {
+        Self { to_all: retention, in_part: None }
+    }
+
+    /// Whether `retention` is shorter than before, and nothing was deleted by it yet.
+    fn is_first_by(&self, retention: Retention) -> bool {
+        retention.is_shorter_than(&self.to_all) && self.in_part != Some(retention)
+    }
+}
 
 /// Deletes what retention lets go, again and again, until the node stops.
 pub(crate) async fn run(upkeep: Arc<Upkeep>, stop: CancellationToken) {
@@ -46,27 +69,87 @@ pub(crate) async fn run(upkeep: Arc<Upkeep>, stop: CancellationToken) {
 impl Upkeep {
     pub(crate) async fn enforce_retention(&self) {
         let partitions = futures::stream::iter(self.core.partitions.all());
-        partitions.for_each_concurrent(AT_ONCE, |partition| self.delete_expired(partition)).await;
+        let apply = async |partition: Arc<LivePartition>| {
+            // Most partitions have nothing to delete and never wait: a round over thousands of them would block the thread.
+            tokio::task::yield_now().await;
+            self.delete_expired(&partition).await;
+            self.free_disks(&partition).await;
+        };
+        partitions.for_each_concurrent(AT_ONCE, apply).await;
+        self.retentions.lock().retain(|group, _| self.core.partitions.get(*group).is_some());
         self.history.tell_deletions();
     }
 
-    async fn delete_expired(&self, partition: Arc<LivePartition>) {
-        // Most partitions have nothing to delete and never wait: a round over thousands of them would block the thread.
-        tokio::task::yield_now().await;
-        let image = self.core.metadata.image();
-        let Some(topic) = image.topic_by_id(&partition.topic()) else { return };
-        if partition.ready_term().is_none() {
+    /// Lets the replicas drop what is old enough to be in the object store alone.
+    async fn free_disks(&self, partition: &LivePartition) {
+        // What can be undeleted may not be in the archive, and cannot leave the disks behind later records.
+        if partition.ready_term().is_none() || partition.deleted().is_some() {
             return;
         }
-        let Some(expired) = partition.expired(self.core.retention(topic), now_ms()) else { return };
-        let offset = self.archive.may_delete(partition.id(), expired);
+        let Some(offset) = self.archived_alone(partition) else { return };
+        if offset <= partition.local_log_start_offset() {
+            return;
+        }
+        let image = self.core.metadata.image();
+        let Some(topic) = image.topic_by_id(&partition.topic()) else { return };
+        let (topic, index) = (&topic.name, partition.index());
+        match tokio::time::timeout(PATIENCE, partition.propose_local_log_start(offset)).await {
+            Ok(Ok(local_log_start)) => {
+                debug!(topic, partition = index, local_log_start, "older records are in the archive alone");
+            }
+            Ok(Err(DeleteError::NotLeader)) => {}
+            Ok(Err(e)) => warn!(topic, partition = index, "cannot take records off the disks: {e}"),
+            Err(_) => {
+                warn!(topic, partition = index, "cannot take records off the disks: no quorum answers");
+            }
+        }
+    }
+
+    /// The offset below which records may be in the object store alone.
+    pub(super) fn archived_alone(&self, partition: &LivePartition) -> Option<i64> {
+        let image = self.core.metadata.image();
+        let retention = self.core.local_retention(image.topic_by_id(&partition.topic())?)?;
+        Some(self.archive.settled(partition.id()).min(partition.expired_locally(retention, now_ms())?))
+    }
+
+    async fn delete_expired(&self, partition: &LivePartition) {
+        let image = self.core.metadata.image();
+        let Some(topic) = image.topic_by_id(&partition.topic()) else { return };
+        let (group, retention) = (partition.id(), self.core.retention(topic));
+        if partition.ready_term().is_none() {
+            // Its leader deletes what has expired.
+            self.retentions.lock().insert(group, Applied::all(retention));
+            return;
+        }
+        let Some(expired) = partition.expired(retention, now_ms()) else {
+            self.retentions.lock().insert(group, Applied::all(retention));
+            return;
+        };
+        let offset = self.archive.may_delete(group, expired);
         let (topic, index) = (&topic.name, partition.index());
         let (first, _) = partition.bounds();
         if offset <= first {
             return;
         }
-        match tokio::time::timeout(PATIENCE, partition.propose_log_start(offset)).await {
+        let before = self.retentions.lock().get(&group).copied().unwrap_or(Applied::all(retention));
+        let is_kept = before.is_first_by(retention) && self.core.keeps_deleted_records(group);
+        let deletion = async {
+            if is_kept {
+                partition.set_aside(offset, now_ms()).await
+            } else {
+                partition.propose_log_start(offset).await
+            }
+        };
+        match tokio::time::timeout(PATIENCE, deletion).await {
             Ok(Ok(log_start)) => {
+                // The archive may not have let go of everything yet.
+                let is_done = offset == expired;
+                let after = if is_done {
+                    Applied::all(retention)
+                } else {
+                    Applied { in_part: Some(retention), ..before }
+                };
+                self.retentions.lock().insert(group, after);
                 debug!(topic, partition = index, log_start, "retention deleted records");
                 self.history.note_deletion(topic, index, u64::try_from(log_start - first).unwrap_or(0));
             }

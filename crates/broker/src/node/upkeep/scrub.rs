@@ -72,6 +72,9 @@ pub(crate) struct Question {
     /// The replica that is meant.
     replica: Replica,
     entries: Range<u64>,
+    /// The records before this offset are being cleaned, by each replica when it has time: they are read, but not compared.
+    #[serde(default)]
+    cleaned_below: i64,
 }
 
 impl JsonCall for Question {
@@ -166,8 +169,10 @@ impl Upkeep {
 
     /// Asks all replicas for the checksum of these entries.
     async fn compare(&self, group: &Group, entries: Range<u64>) -> Verdict {
+        let cleaned_below = self.cleaned_below(group.id());
         let answers = group.voters().into_iter().map(|voter| {
-            let question = Question { group: group.id(), replica: replica(voter), entries: entries.clone() };
+            let (id, replica) = (group.id(), replica(voter));
+            let question = Question { group: id, replica, entries: entries.clone(), cleaned_below };
             async move {
                 let answer = if voter == group.me() {
                     self.answer(question).await
@@ -247,12 +252,24 @@ impl Upkeep {
     }
 
     /// Reads what this node's replica has of some entries. `None` if the replica that is meant does not run here.
-    async fn answer(&self, Question { group, replica, entries }: Question) -> Option<Answer> {
+    async fn answer(&self, question: Question) -> Option<Answer> {
+        let Question { group, replica, entries, cleaned_below } = question;
         let group = self.core.groups.get(group).filter(|group| group.me() == raft_id(replica))?;
+        // The leader did not know yet what it is to clean.
+        if self.cleaned_below(group.id()) > cleaned_below {
+            return None;
+        }
         let log = group.log().clone();
-        let (answer, bytes) = blocking::run(move || reading::read(&log, entries)).await?;
+        let (answer, bytes) =
+            blocking::run(move || reading::read(&log, entries, cleaned_below as u64)).await?;
         self.courses.count_read(bytes);
         Some(answer)
+    }
+
+    /// Offset below which the replicas of a group may have other bytes than each other.
+    fn cleaned_below(&self, group: GroupId) -> i64 {
+        let cleaning = self.core.partitions.get(group).and_then(|partition| partition.cleaning());
+        cleaning.map_or(0, |cleaning| cleaning.below)
     }
 
     /// Answers the leader of a group.

@@ -18,10 +18,10 @@ use crate::admin::v1::{
     DeleteAclsRequest, DeleteGroupRequest, DeleteQuotaRequest, DeleteTopicRequest, DeleteUserRequest,
     DeletedTopics, DrainAnswer, DrainRequest, Events, GroupAnswer, GroupDetail, Groups, HealthReport,
     KeyView, Keys, MoveReplicasAnswer, MoveReplicasRequest, NewKey, NewPassword, NodeView, Nodes,
-    PartitionView, Partitions, QuotaView, Quotas, RaftGroups, RaftView, RecoveryAnswer, RecoveryRequest,
-    ResetOffsetsAnswer, ResetOffsetsRequest, RestoreAnswer, RestoreRequest, RevokeKeyRequest,
-    SetPasswordRequest, Timeline, TopicAnswer, TopicClients, TopicDetail, Topics, TransferLeaderAnswer,
-    TransferLeaderRequest, UndeleteTopicRequest, UserView, Users, VerifiedLog,
+    PartitionView, Partitions, PromoteRequest, Promoted, QuotaView, Quotas, RaftGroups, RaftView,
+    RecoveryAnswer, RecoveryRequest, ResetOffsetsAnswer, ResetOffsetsRequest, RestoreAnswer, RestoreRequest,
+    RevokeKeyRequest, SetPasswordRequest, Timeline, TopicAnswer, TopicClients, TopicDetail, Topics,
+    TransferLeaderAnswer, TransferLeaderRequest, UndeleteTopicRequest, UserView, Users, VerifiedLog,
 };
 
 /// `GET /admin/v1/debug/bundle/{id}`: everything that one node knows about itself, without secrets.
@@ -148,9 +148,22 @@ impl AdminClient {
 
     /// Restores topics from the archive. Asks again while a node looks through it.
     pub async fn restore(&self, request: &RestoreRequest) -> Result<RestoreAnswer, AdminError> {
+        self.until_answered("admin/v1/restore", request).await
+    }
+
+    /// Lets a standby go on by itself. Asks again while a node looks through the archive.
+    pub async fn promote(&self, request: &PromoteRequest) -> Result<Promoted, AdminError> {
+        self.until_answered("admin/v1/promote", request).await
+    }
+
+    async fn until_answered<Q: Serialize + Sync, A: DeserializeOwned>(
+        &self,
+        path: &str,
+        request: &Q,
+    ) -> Result<A, AdminError> {
         const PATIENCE: Duration = Duration::from_secs(30);
         loop {
-            match self.change_within(PATIENCE, Method::POST, "admin/v1/restore", request).await {
+            match self.change_within(PATIENCE, Method::POST, path, request).await {
                 Err(AdminError::Refused { problem, .. }) if problem.code == "restore_running" => {}
                 answer => return answer,
             }

@@ -11,6 +11,34 @@ pub struct BackupStatus {
     pub behind_ms: Option<i64>,
     /// Each node archives the partitions that it leads.
     pub nodes: Vec<NodeBackup>,
+    /// What is being restored now; absent if nothing is.
+    #[serde(default)]
+    pub restoring: Option<RestoreProgress>,
+    /// The cluster whose standby this one is; absent if it is none.
+    #[serde(default)]
+    pub following: Option<Following>,
+}
+
+/// A standby and the cluster that it follows.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct Following {
+    /// The id of the other cluster.
+    pub cluster: String,
+    /// All that it had archived so long ago is here, in ms. Absent if a node does not know yet or does not answer.
+    pub behind_ms: Option<i64>,
+    /// What cannot follow, and why, by node.
+    pub trouble: Vec<String>,
+}
+
+/// How far partitions are that get their records from the archive.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct RestoreProgress {
+    /// How many partitions wait for records.
+    pub partitions: u64,
+    /// How many records they will have.
+    pub records: i64,
+    /// How many of them are there, as far as the leaders are known.
+    pub restored: i64,
 }
 
 /// The archive as one node sees it.
@@ -80,6 +108,9 @@ pub struct RestoreRequest {
     /// As everything was at this time, in ms since 1970; absent: as it was last.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub at_ms: Option<i64>,
+    /// With all topics as they were last: go on getting what the other cluster archives, as its standby, until this one is promoted.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub follow: bool,
     /// Only tell what would be restored.
     #[serde(default)]
     pub dry_run: bool,
@@ -119,4 +150,29 @@ pub struct RestoredTopic {
     /// Why it is not restored; absent if it is.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub obstacle: Option<String>,
+}
+
+/// `POST /admin/v1/promote`: lets a standby go on by itself. The body may be empty.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct PromoteRequest {
+    /// Do not ask the archive for what came last: the object store is lost too.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub without_archive: bool,
+    /// Why, for the audit log.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reason: Option<String>,
+}
+
+/// A standby that was promoted.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct Promoted {
+    /// The id of the cluster that it followed.
+    pub cluster: String,
+    /// How many consumer groups have offsets from there.
+    pub groups: u64,
+    /// How many partitions do not take records yet.
+    pub waiting: u64,
+    /// What could not follow to the last, and why.
+    pub obstacles: Vec<String>,
 }

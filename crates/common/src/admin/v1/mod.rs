@@ -30,8 +30,8 @@ pub use access::{
 };
 pub use acl::{AclEntry, AclFilter, AclPattern, Acls, ChangedAcls, CreateAclsRequest, DeleteAclsRequest};
 pub use backup::{
-    ArchivedCluster, ArchivedClusters, BackupStatus, NodeBackup, RestoreAnswer, RestoreRequest,
-    RestoredTopic, VerifiedLog,
+    ArchivedCluster, ArchivedClusters, BackupStatus, Following, NodeBackup, PromoteRequest, Promoted,
+    RestoreAnswer, RestoreProgress, RestoreRequest, RestoredTopic, VerifiedLog,
 };
 pub use consumer::{
     DeleteGroupRequest, ExpiringRecords, GroupAnswer, GroupDetail, GroupMember, GroupPartition, GroupSummary,

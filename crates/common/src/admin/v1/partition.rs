@@ -126,6 +126,14 @@ pub struct PartitionView {
     /// How its replicas differ, if they do.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub difference: Option<Difference>,
+    /// Bytes of its record batches that were never compacted: its new records, and what waits for the next cleaning. Absent if its topic is
+    /// not compacted.
+    #[serde(
+        default,
+        skip_serializing_if = "Option::is_none",
+        deserialize_with = "decimal::option::deserialize"
+    )]
+    pub uncompacted_bytes: Option<u64>,
     /// Its Raft group, as its leader sees it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub raft: Option<RaftView>,

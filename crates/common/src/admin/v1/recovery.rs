@@ -32,6 +32,9 @@ pub struct RecoveryAnswer {
     /// Nodes that are down and were not named as lost.
     #[serde(default)]
     pub down: Vec<i32>,
+    /// Why the archive, which may have more, could not be read.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub archive_trouble: Option<String>,
 }
 
 /// A partition that has lost a majority of its replicas.
@@ -48,6 +51,9 @@ pub struct PartitionRecovery {
     /// The node whose log it goes on with; absent if it cannot go on.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub from: Option<i32>,
+    /// Where its records end in the archive, if that is behind the log that it goes on with. It gets them from there first.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub archived_end: Option<i64>,
     /// The nodes that hold it afterwards.
     #[serde(default)]
     pub to: Vec<i32>,

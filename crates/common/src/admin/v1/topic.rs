@@ -129,13 +129,17 @@ pub struct DeleteTopicRequest {
     pub reason: Option<String>,
 }
 
-/// `POST /admin/v1/topics/{topic}/undelete`, where `{topic}` is the name that the topic had, or its id. The body may be empty.
+/// `POST /admin/v1/topics/{topic}/undelete`, where `{topic}` is the name that the topic had, or its id. With `records`, it is the name of
+/// a topic that exists. The body may be empty.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct UndeleteTopicRequest {
     /// The name that it gets; absent: the one that it had.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub new_name: Option<String>,
+    /// Bring back the records that were deleted last from a topic that exists.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub records: bool,
     /// Only tell whether it could be done.
     #[serde(default)]
     pub dry_run: bool,

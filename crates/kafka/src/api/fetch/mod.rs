@@ -53,6 +53,9 @@ const TOPIC_IDS: i16 = 13;
 /// any asks for more. This is also how long a Fetch waits for a client whose machine has disappeared.
 const LONGEST_WAIT: Duration = Duration::from_secs(30);
 
+/// How long a Fetch waits for records from the object store at least, like Kafka's `remote.fetch.max.wait.ms`.
+const OLDER_WAIT: Duration = Duration::from_millis(500);
+
 pub(super) fn start<B: Backend>(
     session: &Session<B>,
     rights: &Rights,
@@ -142,6 +145,8 @@ impl<B: Backend> Fetch<B> {
         // topics.
         let as_follower = (replica(&request) >= 0).then(|| rights.may_cluster(Operation::ClusterAction));
         let may_read = |name: &str| as_follower.unwrap_or_else(|| rights.may_topic(Operation::Read, name));
+        let max_wait = millis(request.max_wait_ms).min(LONGEST_WAIT);
+        let older_until = Instant::now() + max_wait.max(OLDER_WAIT);
         let mut topics = Vec::with_capacity(request.topics.len());
         let mut partitions = Vec::new();
         let mut seen = HashSet::new();
@@ -155,8 +160,10 @@ impl<B: Backend> Fetch<B> {
             // A partition named twice is read once, as in Kafka.
             let key = found.as_ref().ok().map(|found| found.id);
             let asked = asked.iter().filter(|asked| key.is_none_or(|id| seen.insert((id, asked.partition))));
-            partitions
-                .extend(asked.map(|asked| Partition { topic, read: read_request(asked, read_committed) }));
+            partitions.extend(
+                asked
+                    .map(|asked| Partition { topic, read: read_request(asked, read_committed, older_until) }),
+            );
             let asked = if found.is_ok() { TopicName::default() } else { name };
             topics.push(Topic { asked, id, found, partitions: partitions.len() - before });
         }
@@ -171,7 +178,7 @@ impl<B: Backend> Fetch<B> {
             partitions,
             max_bytes,
             min_bytes: bytes(request.min_bytes).min(max_bytes),
-            max_wait: millis(request.max_wait_ms).min(LONGEST_WAIT),
+            max_wait,
             read_committed,
         }
     }
@@ -287,7 +294,7 @@ fn let_go(outcomes: &mut [ReadOutcome]) -> Vec<usize> {
     .collect()
 }
 
-fn read_request(asked: &FetchPartition, read_committed: bool) -> ReadRequest {
+fn read_request(asked: &FetchPartition, read_committed: bool, older_until: Instant) -> ReadRequest {
     ReadRequest {
         partition: asked.partition,
         offset: asked.fetch_offset,
@@ -296,6 +303,7 @@ fn read_request(asked: &FetchPartition, read_committed: bool) -> ReadRequest {
         current_leader_epoch: epoch(asked.current_leader_epoch),
         last_fetched_epoch: epoch(asked.last_fetched_epoch),
         read_committed,
+        older_until,
     }
 }
 

@@ -50,8 +50,11 @@ impl Backend for Node {
                 .into_iter()
                 .filter(|broker| listener != "outside" || broker.id == 2)
                 .collect(),
-            is_cut_off: self.0.is_cut_off.load(Ordering::Relaxed),
         })
+    }
+
+    fn is_cut_off(&self) -> bool {
+        self.0.is_cut_off.load(Ordering::Relaxed)
     }
 
     fn authorizer(&self) -> Option<Arc<Authorizer>> {
@@ -194,7 +197,8 @@ impl Backend for Node {
                 logs.get(query.partition as usize).ok_or(ResponseError::UnknownTopicOrPartition)?.end
             };
             let (timestamp, offset) = match query.spec {
-                OffsetSpec::Earliest => (-1, 0),
+                OffsetSpec::Earliest | OffsetSpec::EarliestLocal => (-1, 0),
+                OffsetSpec::LatestTiered => (-1, -1),
                 OffsetSpec::Latest => (-1, end),
                 OffsetSpec::MaxTimestamp => (777, 1),
                 OffsetSpec::Timestamp(timestamp) => {

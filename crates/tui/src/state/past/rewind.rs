@@ -234,6 +234,7 @@ fn nothing(topic: &str, partition: i32) -> PartitionView {
         recovered: None,
         scrubbed_at_ms: None,
         difference: None,
+        uncompacted_bytes: None,
         raft: None,
     }
 }

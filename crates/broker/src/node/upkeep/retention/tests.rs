@@ -3,6 +3,7 @@
 use std::time::Instant;
 
 use bytes::Bytes;
+use chronik_common::admin::v1::UndeleteTopicRequest;
 use kafka_protocol::error::ResponseError;
 
 use super::*;
@@ -10,7 +11,7 @@ use crate::node::alone::{Alone, PATIENTLY};
 use crate::node::consumer_groups::Store;
 use chronik_coordinator::OffsetStore;
 use chronik_kafka::backend::Failure;
-use chronik_metadata::CONSUMER_OFFSETS;
+use chronik_metadata::{CONSUMER_OFFSETS, Command};
 
 async fn alone(retention_check_interval: Duration) -> Alone {
     Alone::start(|config| config.upkeep.retention_check_interval = retention_check_interval).await
@@ -98,5 +99,50 @@ async fn only_the_coordinator_lets_the_log_of_offsets_begin_later() {
     let mut read = Vec::new();
     store.replay(0, &mut |key, _| read.push(key)).await.unwrap();
     assert_eq!(read, ["new", "newer"]);
+    alone.stop().await;
+}
+
+#[tokio::test]
+async fn the_last_deletion_of_records_can_be_taken_back() {
+    let alone = alone(Duration::from_hours(1)).await;
+    let (topic, node) = (alone.topic("orders", "-1").await, alone.node());
+    for timestamp in [1, 2, 3] {
+        alone.append(topic, timestamp).await;
+    }
+    let partition = alone.partition(topic);
+    let undelete = async |dry_run| {
+        let request = UndeleteTopicRequest { records: true, dry_run, ..UndeleteTopicRequest::default() };
+        let answer = node.topic_changes.undelete_topic("orders".to_owned(), request).await;
+        answer.map(|answer| answer.message).map_err(|problem| problem.code)
+    };
+    assert_eq!(undelete(false).await.unwrap_err(), "nothing_deleted");
+    node.records.delete_records(topic, 0, 2, PATIENTLY).await.unwrap();
+    assert_eq!(undelete(true).await.unwrap(), "topic orders: 2 records would be undeleted");
+    assert_eq!(partition.bounds(), (2, 3));
+    assert_eq!(undelete(false).await.unwrap(), "topic orders: 2 records undeleted");
+    assert_eq!((partition.bounds(), partition.deleted()), ((0, 3), None));
+    assert_eq!(partition.read(0, 1, true).await.unwrap().offsets, 0..1);
+
+    // Somebody takes milliseconds for seconds.
+    let retain = async |ms: &str| {
+        let changes = [("retention.ms".to_owned(), Some(ms.to_owned()))].into();
+        let command = Command::AlterTopicConfig { topic, changes };
+        node.topics.change(command, false, PATIENTLY).await.unwrap();
+        node.upkeep.enforce_retention().await;
+    };
+    node.upkeep.enforce_retention().await;
+    retain("3600").await;
+    assert_eq!(partition.bounds(), (3, 3));
+    assert_eq!(undelete(false).await.unwrap_err(), "not_undeleted", "they would be deleted again at once");
+    retain("-1").await;
+    assert_eq!(undelete(false).await.unwrap(), "topic orders: 3 records undeleted");
+    assert_eq!(partition.bounds(), (0, 3));
+
+    // What retention deletes day by day needs its room.
+    retain("1000").await;
+    partition.forget_deleted().await.unwrap();
+    alone.append(topic, 4).await;
+    node.upkeep.enforce_retention().await;
+    assert_eq!((partition.bounds(), partition.deleted()), ((4, 4), None));
     alone.stop().await;
 }

@@ -5,17 +5,14 @@
 //!
 //! Must never: read a clock.
 
-use std::collections::HashMap;
-use std::io;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use parking_lot::RwLock;
 use serde::{Deserialize, Serialize};
-use tracing::warn;
 
+use super::super::kept::Kept;
 use chronik_common::admin::v1::Difference;
 use chronik_metadata::BrokerId;
 use chronik_raft::GroupId;
@@ -81,43 +78,34 @@ pub(crate) struct Courses {
 }
 
 struct Inner {
-    /// The file that keeps this; `None`: it is forgotten with the process.
-    path: Option<PathBuf>,
-    by_group: RwLock<HashMap<GroupId, Course>>,
-    /// Whether the file lacks something.
-    is_changed: AtomicBool,
+    kept: Kept<Course>,
     read_bytes: AtomicU64,
 }
 
 impl Courses {
     /// Reads the file in the data directory, if there is one. Without a directory nothing is kept.
     pub(crate) fn open(data_dir: Option<&Path>) -> Self {
-        let path = data_dir.map(|dir| dir.join(FILE));
-        let json = path.as_ref().and_then(|path| std::fs::read(path).ok());
-        let by_group = json.and_then(|json| serde_json::from_slice(&json).ok());
-        let by_group = RwLock::new(by_group.unwrap_or_default());
-        let (is_changed, read_bytes) = (AtomicBool::new(false), AtomicU64::new(0));
-        Self { inner: Arc::new(Inner { path, by_group, is_changed, read_bytes }) }
+        let inner = Inner { kept: Kept::open(data_dir, FILE), read_bytes: AtomicU64::new(0) };
+        Self { inner: Arc::new(inner) }
     }
 
     /// What is known of the group.
     pub(crate) fn of(&self, group: GroupId) -> Course {
-        self.inner.by_group.read().get(&group).cloned().unwrap_or_default()
+        self.inner.kept.of(group).unwrap_or_default()
     }
 
     pub(super) fn note(&self, group: GroupId, course: Course) {
-        self.inner.by_group.write().insert(group, course);
-        self.inner.is_changed.store(true, Ordering::Release);
+        self.inner.kept.note(group, course);
     }
 
     /// Forgets the groups that are not on this node any more.
     pub(super) fn retain(&self, is_here: impl Fn(GroupId) -> bool) {
-        self.inner.by_group.write().retain(|group, _| is_here(*group));
+        self.inner.kept.retain(is_here);
     }
 
     /// Returns those of `groups` that are due and whose replicas are not known to differ, the one that has waited longest first.
     pub(super) fn due(&self, groups: Vec<GroupId>, now_ms: i64, interval: Duration) -> Vec<GroupId> {
-        let by_group = self.inner.by_group.read();
+        let by_group = self.inner.kept.all();
         let due = |group| match by_group.get(&group) {
             Some(Course { found: Some(_), .. }) => None,
             known => Some((known.map_or(0, |course| course.due_ms(interval)), group)),
@@ -130,7 +118,7 @@ impl Courses {
 
     /// Returns those of `groups` whose replicas are known to differ.
     pub(crate) fn differing(&self, groups: Vec<GroupId>) -> Vec<(GroupId, Found)> {
-        let by_group = self.inner.by_group.read();
+        let by_group = self.inner.kept.all();
         groups.into_iter().filter_map(|group| Some((group, by_group.get(&group)?.found.clone()?))).collect()
     }
 
@@ -146,19 +134,7 @@ impl Courses {
 
     /// Writes the file if it lacks something. Blocks.
     pub(super) fn save(&self) {
-        if let Some(path) = &self.inner.path
-            && self.inner.is_changed.swap(false, Ordering::AcqRel)
-            && let Err(error) = self.write(path)
-        {
-            warn!(path = %path.display(), "what was scrubbed is known until this node stops, because it cannot be written: {error}");
-        }
-    }
-
-    fn write(&self, path: &Path) -> io::Result<()> {
-        let json = serde_json::to_vec(&*self.inner.by_group.read())?;
-        let new = path.with_extension("new");
-        std::fs::write(&new, json)?;
-        std::fs::rename(&new, path)
+        self.inner.kept.save();
     }
 }
 

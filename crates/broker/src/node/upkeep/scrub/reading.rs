@@ -15,14 +15,17 @@ use super::verdict::Answer;
 use chronik_wal::{Entry, EntryHeader, GroupLog, LogId, WalError};
 
 /// Reads these entries, and returns what this replica answers about them, and how many bytes of bodies it has read.
-pub(super) fn read(log: &GroupLog, entries: Range<u64>) -> (Answer, u64) {
+/// Those before the offset `cleaned_below` must be intact, and do not count otherwise.
+pub(super) fn read(log: &GroupLog, entries: Range<u64>, cleaned_below: u64) -> (Answer, u64) {
     let (mut sum, mut next, mut bytes) = (XxHash3_64::new(), entries.start, 0);
     while next < entries.end {
         match log.examine(next..entries.end, PIECE) {
             Ok(piece) if piece.is_empty() => return (Answer::Missing, bytes),
             Ok(piece) => {
                 for entry in &piece {
-                    add(&mut sum, entry);
+                    if entry.base >= cleaned_below {
+                        add(&mut sum, entry);
+                    }
                     bytes += entry.body.len() as u64;
                 }
                 next += piece.len() as u64;
@@ -75,7 +78,7 @@ mod tests {
     fn answers(change: impl Fn(&mut Entry)) -> [Answer; 2] {
         let dir = tempfile::tempdir().unwrap();
         let (_wal, log) = log(dir.path(), change);
-        [0..9, 5..9].map(|entries| read(&log, entries).0)
+        [0..9, 5..9].map(|entries| read(&log, entries, 0).0)
     }
 
     #[test]
@@ -115,12 +118,12 @@ mod tests {
     fn what_is_not_there_is_told() {
         let dir = tempfile::tempdir().unwrap();
         let (_wal, log) = log(dir.path(), |_| {});
-        assert_eq!(read(&log, 5..10).0, Answer::Missing);
+        assert_eq!(read(&log, 5..10, 0).0, Answer::Missing);
         let (done, purged) = mpsc::channel();
         let upto = LogId { term: 3, leader: 1, index: 4 };
         log.purge(upto, 10, Box::new(move |result| drop(done.send(result)))).unwrap();
         purged.recv().unwrap().unwrap();
-        assert_eq!(read(&log, 0..9).0, Answer::Purged(5));
-        assert_eq!(read(&log, 9..9), (Answer::Sum(XxHash3_64::new().finish()), 0));
+        assert_eq!(read(&log, 0..9, 0).0, Answer::Purged(5));
+        assert_eq!(read(&log, 9..9, 0), (Answer::Sum(XxHash3_64::new().finish()), 0));
     }
 }

@@ -1,0 +1,174 @@
+//! Appends to the partitions of a standby what the cluster that it follows has archived since.
+//!
+//! Most of it is in tails, which are listed in each round for all partitions. They also say which partitions have new stretches, for which
+//! the store has to be asked about each partition.
+//!
+//! If the next records are missing or damaged, they may come later: a bucket that is copied to another region does not get its objects in
+//! order. Only after a while are they left out.
+//!
+//! Must never: pass over a record that the archive may still get, or append any once the cluster was promoted.
+
+use std::collections::{HashMap, HashSet};
+use std::time::Duration;
+
+use futures::StreamExt;
+use tokio::sync::Semaphore;
+use tokio::time::Instant;
+use tracing::warn;
+
+use super::PATIENCE;
+use crate::node::archive::Archive;
+use crate::node::archive::refill::{Led, Trouble};
+use crate::node::archive::search::Search;
+use crate::node::archive::upload::ROUND;
+use chronik_cluster::now_ms;
+use chronik_raft::GroupId;
+
+/// How often a partition is asked about although no tail hints at it.
+const LOOK: Duration = Duration::from_mins(10);
+/// How long records are waited for that are missing while later ones are there. By then they have become a stretch, if they can.
+const MISSED_FOR: Duration = Duration::from_mins(20);
+/// Where trouble with records is noted.
+const RECORDS: &str = "records";
+/// How many partitions get records at the same time, and how many of them from stretches, which are larger.
+const AT_ONCE: usize = 16;
+const STRETCHES_AT_ONCE: usize = 3;
+
+/// What is known of the archive that is followed.
+#[derive(Default)]
+pub(in crate::node::archive) struct Followed {
+    known: Option<Known>,
+    last: Option<Instant>,
+}
+
+struct Known {
+    search: Search,
+    /// The partitions led here, with the terms. Of others, nothing is remembered.
+    led: HashSet<(GroupId, u64)>,
+    looks: HashMap<GroupId, Look>,
+}
+
+/// What is known of a partition.
+#[derive(Clone, Copy, Default)]
+struct Look {
+    /// When its stretches were looked through last.
+    at: Option<Instant>,
+    /// Since when its next records have been missing.
+    stuck: Option<Instant>,
+}
+
+impl Archive {
+    /// Takes over what is new, unless it has just done so or this is no standby.
+    pub(in crate::node::archive) async fn follow_records(&self, followed: &mut Followed) {
+        let image = self.core.metadata.image();
+        let Some(cluster) = image.following() else {
+            *followed = Followed::default();
+            *self.followed_ms.lock() = None;
+            self.follow_trouble.lock().remove(RECORDS);
+            return;
+        };
+        if followed.last.is_some_and(|last| last.elapsed() < ROUND) {
+            return;
+        }
+        followed.last = Some(Instant::now());
+        let began_ms = now_ms();
+        let trouble = match self.follow_round(cluster, &mut followed.known).await {
+            Ok(trouble) => trouble,
+            Err(e) => vec![e.to_string()],
+        };
+        let mut told = self.follow_trouble.lock();
+        if trouble.is_empty() {
+            told.remove(RECORDS);
+            *self.followed_ms.lock() = Some(began_ms);
+        } else {
+            let trouble = trouble.join("; ");
+            if told.get(RECORDS) != Some(&trouble) {
+                warn!(cluster, "does not follow all records, and tries again: {trouble}");
+            }
+            told.insert(RECORDS, trouble);
+        }
+    }
+
+    /// Returns what keeps partitions from following.
+    async fn follow_round(&self, cluster: &str, known: &mut Option<Known>) -> Result<Vec<String>, Trouble> {
+        // Whoever has been promoted must know it before another record comes from there.
+        let newest = self.core.metadata.catch_up(PATIENCE).await;
+        newest.map_err(|e| Trouble::Metadata(e.to_string()))?;
+        let followers = self.led_from_archive(|from, end, follows| follows && end >= from.end);
+        let led = followers.iter().map(|one| (one.partition.id(), one.term)).collect();
+        if known.as_ref().is_none_or(|known| known.led != led) {
+            let looks = known.take().map(|known| known.looks).unwrap_or_default();
+            *known = Some(Known { search: Search::new(self.store().await?, cluster), led, looks });
+        }
+        let Some(Known { search, looks, .. }) = known else { return Ok(Vec::new()) };
+        let wanted: HashSet<_> = followers.iter().map(|one| (one.from.topic, one.from.partition)).collect();
+        search.refresh(|topic, partition| wanted.contains(&(topic, partition))).await?;
+        let (all, turns) = (&*search, Semaphore::new(STRETCHES_AT_ONCE));
+        let follow = async |one: &Led| {
+            let mut look = looks.get(&one.partition.id()).copied().unwrap_or_default();
+            let result = self.follow(all, one, &mut look, &turns).await;
+            match &result {
+                Ok(()) => look.stuck = None,
+                Err(Trouble::Missing(_) | Trouble::Damaged(_)) => {
+                    look.stuck.get_or_insert_with(Instant::now);
+                }
+                // That says nothing of the records.
+                Err(_) => {}
+            }
+            (one.partition.id(), look, result.map_err(|e| format!("{}: {e}", one.name)))
+        };
+        let done: Vec<_> =
+            futures::stream::iter(&followers).map(follow).buffer_unordered(AT_ONCE).collect().await;
+        for one in &followers {
+            search.forget(one.from.topic, one.from.partition, one.partition.bounds().1);
+        }
+        looks.clear();
+        let mut trouble = Vec::new();
+        for (group, look, result) in done {
+            looks.insert(group, look);
+            trouble.extend(result.err());
+        }
+        Ok(trouble)
+    }
+
+    /// Appends what is new.
+    async fn follow(
+        &self,
+        search: &Search,
+        one: &Led,
+        look: &mut Look,
+        turns: &Semaphore,
+    ) -> Result<(), Trouble> {
+        let Led { partition, term, name, from } = one;
+        let end = partition.bounds().1;
+        let (mut log, mut _turn) = (search.tail(from.topic, from.partition), None);
+        if log.next(end) != Some(end) {
+            let is_due = look.at.is_none_or(|at| at.elapsed() >= LOOK);
+            if log.next(end).is_none() && search.noted(from.topic, from.partition) <= end && !is_due {
+                return Ok(());
+            }
+            _turn = turns.acquire().await.ok();
+            log = search.log(from.topic, from.partition).await?;
+            look.at = Some(Instant::now());
+        }
+        let Some(next) = log.next(end) else { return Ok(()) };
+        let gives_up = look.stuck.is_some_and(|since| since.elapsed() >= MISSED_FOR);
+        if next > end && log.began(&search.store, next).await? < next {
+            if !gives_up {
+                return Err(Trouble::Missing(end));
+            }
+            warn!(
+                partition = name,
+                from = end,
+                to = next,
+                "records are not in the archive, and are left out"
+            );
+        }
+        partition.skip_to(*term, next).await?;
+        let reached = self.copy(&search.store, &log, one, next..log.reaches(next), gives_up).await?;
+        if let Some(start) = log.log_start().filter(|start| *start > partition.bounds().0) {
+            partition.propose_log_start(start.min(reached)).await?;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,51 @@
+//! A request that may take longer than whoever asks is connected. It goes on if he hangs up, and who asks for the same again gets the
+//! answer.
+//!
+//! Must never: begin the same work twice at a time.
+
+use std::time::Duration;
+
+use chronik_common::admin::Problem;
+use parking_lot::Mutex;
+
+use super::begun::{Begun, begin};
+use crate::node::refusals::unavailable;
+
+/// How long whoever asks waits for an answer. The admin API closes connections that take longer than half a minute.
+const ANSWERS_WITHIN: Duration = Duration::from_secs(20);
+
+/// The request that is being carried out, or was last, and what comes of it.
+pub(super) struct Underway<Q, A>(Mutex<Option<(Q, Answer<A>)>>);
+
+type Answer<A> = Begun<Result<A, Problem>>;
+
+impl<Q, A> Default for Underway<Q, A> {
+    fn default() -> Self {
+        Self(Mutex::new(None))
+    }
+}
+
+impl<Q: PartialEq, A: Clone + Send + Sync + 'static> Underway<Q, A> {
+    /// Carries out a request by `work`, unless that is being done. If it takes long, the answer is `restore_running`, and the same
+    /// request asks again.
+    pub(super) async fn answer<W>(&self, request: Q, work: impl FnOnce() -> W) -> Result<A, Problem>
+    where
+        W: Future<Output = Result<A, Problem>> + Send + 'static,
+    {
+        let running = {
+            let mut known = self.0.lock();
+            match &*known {
+                Some((same, running)) if *same == request && running.peek().is_none() => running.clone(),
+                _ => {
+                    let stopped =
+                        || unavailable("archive_unavailable", "the node is stopping", "ask another node");
+                    known.insert((request, begin(work(), move || Err(stopped())))).1.clone()
+                }
+            }
+        };
+        tokio::time::timeout(ANSWERS_WITHIN, running).await.unwrap_or_else(|_| {
+            let hint = "send the same request again: it waits for the answer, and begins nothing anew";
+            Err(unavailable("restore_running", "the archive is still being looked through", hint))
+        })
+    }
+}

@@ -1,0 +1,132 @@
+//! Prepares batches whose topics ask for much work: compressing records anew, or decompressing them to look at their keys.
+//!
+//! That work is done beside the threads that serve requests, on as many batches at a time as there are processors. The batches of
+//! a partition then go on in the order in which they came, whichever was ready first.
+//!
+//! Must never: let a batch pass another one of the same partition, or keep one that needs no such work waiting for other partitions.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+use bytes::Bytes;
+use parking_lot::Mutex;
+use tokio::sync::{Semaphore, oneshot};
+
+use chronik_common::blocking;
+use chronik_log::{BatchError, BatchSummary, Rules, prepare};
+use chronik_raft::GroupId;
+
+/// A batch as it enters the log, or why it may not.
+pub(super) type Prepared = Result<(Bytes, BatchSummary), BatchError>;
+
+/// The batches that are being prepared, by partition.
+#[derive(Debug)]
+pub(super) struct Preparing {
+    lines: Mutex<HashMap<GroupId, Line>>,
+    /// The batches in all lines: most nodes never have any.
+    total: AtomicUsize,
+    workers: Semaphore,
+}
+
+#[derive(Debug)]
+struct Line {
+    waiting: usize,
+    /// Ends when the last batch of the line has gone on.
+    last: oneshot::Receiver<()>,
+}
+
+/// A place in the line of a partition. The next batch goes on once this is dropped.
+pub(super) struct Turn {
+    preparing: Arc<Preparing>,
+    group: GroupId,
+    before: Option<oneshot::Receiver<()>>,
+    _gone_on: oneshot::Sender<()>,
+}
+
+impl Preparing {
+    pub(super) fn new() -> Self {
+        let workers = std::thread::available_parallelism().map_or(1, usize::from);
+        Self { lines: Mutex::default(), total: AtomicUsize::new(0), workers: Semaphore::new(workers) }
+    }
+
+    /// Whether batches of the partition are being prepared, so that new ones have to queue behind them.
+    pub(super) fn is_busy(&self, group: GroupId) -> bool {
+        self.total.load(Ordering::Acquire) > 0 && self.lines.lock().contains_key(&group)
+    }
+
+    /// Takes the next place in the line of a partition. Must be called in the order of the requests.
+    pub(super) fn queue(self: &Arc<Self>, group: GroupId) -> Turn {
+        let (gone_on, last) = oneshot::channel();
+        self.total.fetch_add(1, Ordering::AcqRel);
+        let mut lines = self.lines.lock();
+        let waiting = lines.get(&group).map_or(0, |line| line.waiting);
+        let before = lines.insert(group, Line { waiting: waiting + 1, last }).map(|line| line.last);
+        drop(lines);
+        Turn { preparing: self.clone(), group, before, _gone_on: gone_on }
+    }
+}
+
+impl Turn {
+    /// Prepares a batch, and waits until those before it have gone on.
+    pub(super) async fn prepare(&mut self, batch: Bytes, rules: Rules) -> Option<Prepared> {
+        let prepared = {
+            // The semaphore is never closed.
+            let _worker = self.preparing.workers.acquire().await.ok()?;
+            blocking::run(move || prepare(batch, &rules)).await
+        };
+        if let Some(before) = self.before.take() {
+            // An error says that it is gone, which is what this waits for.
+            drop(before.await);
+        }
+        prepared
+    }
+}
+
+impl Drop for Turn {
+    fn drop(&mut self) {
+        let mut lines = self.preparing.lines.lock();
+        if let Some(line) = lines.get_mut(&self.group) {
+            line.waiting -= 1;
+            if line.waiting == 0 {
+                lines.remove(&self.group);
+            }
+        }
+        drop(lines);
+        self.preparing.total.fetch_sub(1, Ordering::AcqRel);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use chronik_log::{BatchBuilder, Codec, Compression};
+
+    use super::*;
+
+    fn batch(bytes: usize) -> Bytes {
+        let mut builder = BatchBuilder::new();
+        builder.push(1, Some(b"key"), Some(&vec![7; bytes]));
+        builder.finish().unwrap()
+    }
+
+    #[tokio::test]
+    async fn a_small_batch_does_not_pass_the_large_one_before_it() {
+        let preparing = Arc::new(Preparing::new());
+        let rules =
+            || Rules { compression: Some(Compression { codec: Codec::Gzip, level: 9 }), ..Rules::default() };
+        let (gone_on, order) = std::sync::mpsc::channel();
+        let tasks = [(1, 1_000_000), (2, 10), (3, 500_000), (4, 10)].map(|(number, bytes)| {
+            let (mut turn, gone_on) = (preparing.queue(7), gone_on.clone());
+            tokio::spawn(async move {
+                let prepared = turn.prepare(batch(bytes), rules()).await.unwrap();
+                gone_on.send((number, prepared.is_ok())).unwrap();
+            })
+        });
+        assert!(preparing.is_busy(7) && !preparing.is_busy(8));
+        for task in tasks {
+            task.await.unwrap();
+        }
+        assert_eq!(order.try_iter().collect::<Vec<_>>(), [(1, true), (2, true), (3, true), (4, true)]);
+        assert!(!preparing.is_busy(7) && preparing.lines.lock().is_empty());
+    }
+}

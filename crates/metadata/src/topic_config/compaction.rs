@@ -1,0 +1,44 @@
+//! When a compacted topic is cleaned, and what may go.
+
+use super::definitions::{
+    DELETE_RETENTION_MS, MAX_COMPACTION_LAG_MS, MIN_CLEANABLE_DIRTY_RATIO, MIN_COMPACTION_LAG_MS,
+    SEGMENT_BYTES, SEGMENT_MS,
+};
+use super::in_force::{in_force, is_compacted_topic};
+use crate::image::Topic;
+
+const COMPACT: &str = "compact";
+
+/// The settings of a compacted topic, each with Kafka's meaning and default.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub struct Compaction {
+    /// `min.compaction.lag.ms`: records younger than this stay, in ms.
+    pub min_lag_ms: i64,
+    /// `max.compaction.lag.ms`: a record that others replace is gone after this time, in ms.
+    pub max_lag_ms: i64,
+    /// `min.cleanable.dirty.ratio`: the part of the log that must be new since the last cleaning.
+    pub min_dirty_ratio: f64,
+    /// `delete.retention.ms`: how long tombstones stay after the first cleaning, in ms.
+    pub tombstones_ms: i64,
+    /// `segment.bytes`: in Kafka, the newest records are cleaned once they are this many bytes,
+    pub segment_bytes: u64,
+    /// or `segment.ms` old, in ms.
+    pub segment_ms: i64,
+}
+
+/// How the topic is compacted; `None` if it is not.
+pub fn compaction(topic: &Topic) -> Option<Compaction> {
+    is_compacted_topic(topic).then(|| Compaction {
+        min_lag_ms: in_force(topic, MIN_COMPACTION_LAG_MS),
+        max_lag_ms: in_force(topic, MAX_COMPACTION_LAG_MS),
+        min_dirty_ratio: in_force(topic, MIN_CLEANABLE_DIRTY_RATIO),
+        tombstones_ms: in_force(topic, DELETE_RETENTION_MS),
+        segment_bytes: in_force(topic, SEGMENT_BYTES),
+        segment_ms: in_force(topic, SEGMENT_MS),
+    })
+}
+
+/// Whether this value of `cleanup.policy` compacts.
+pub(crate) fn is_compacted(policies: &str) -> bool {
+    policies.split(',').any(|policy| policy.trim() == COMPACT)
+}

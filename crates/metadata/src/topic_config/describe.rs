@@ -1,0 +1,102 @@
+//! How the settings of a topic are shown: the value in force, where it comes from, and what would hold without it.
+
+use super::TopicDefaults;
+use super::definitions::{
+    DEFINITIONS, MAX_MESSAGE_BYTES, MIN_INSYNC_REPLICAS, RETENTION_BYTES, RETENTION_MS,
+};
+use super::in_force::is_compacted_topic;
+use super::kinds::{ConfigType, Definition, Effect};
+use crate::image::Topic;
+
+/// Where a value comes from, numbered as in `DescribeConfigs` (KIP-226).
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[repr(i8)]
+pub enum ConfigSource {
+    /// Set on the topic.
+    Topic = 1,
+    /// The node's configuration.
+    Broker = 4,
+    /// Built in.
+    Default = 5,
+}
+
+/// The name of a setting, its value, and where it has that.
+pub type Synonym = (&'static str, String, ConfigSource);
+
+/// One setting of a topic as `DescribeConfigs` shows it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ConfigEntry {
+    /// Kafka's name of the setting.
+    pub name: &'static str,
+    /// The value in force.
+    pub value: String,
+    /// Where it comes from.
+    pub source: ConfigSource,
+    /// Where it can come from, the first being in force.
+    pub synonyms: Vec<Synonym>,
+    /// Its type.
+    pub kind: ConfigType,
+    /// What it does.
+    pub documentation: &'static str,
+    /// Whether it matters for this topic.
+    pub has_effect: bool,
+}
+
+impl ConfigEntry {
+    /// Whether nobody set it on the topic.
+    pub fn is_default(&self) -> bool {
+        self.source != ConfigSource::Topic
+    }
+}
+
+/// Returns all settings of a topic, in the order of their names.
+pub fn describe(topic: &Topic, defaults: TopicDefaults) -> Vec<ConfigEntry> {
+    DEFINITIONS.iter().map(|definition| entry(definition, topic, defaults)).collect()
+}
+
+/// Returns the settings of brokers that topics without a value of their own follow.
+pub fn describe_defaults(defaults: TopicDefaults) -> Vec<ConfigEntry> {
+    let entry = |definition: &Definition| {
+        let &Definition { kind, documentation, .. } = definition;
+        let synonyms = of_brokers(definition, defaults);
+        let (name, value, source) = synonyms.first()?.clone();
+        Some(ConfigEntry { name, value, source, synonyms, kind, documentation, has_effect: true })
+    };
+    DEFINITIONS.iter().filter_map(entry).collect()
+}
+
+fn entry(definition: &Definition, topic: &Topic, defaults: TopicDefaults) -> ConfigEntry {
+    let &Definition { name, kind, default, effect, documentation, .. } = definition;
+    let on_topic = topic.config.get(name).map(|value| (name, value.clone(), ConfigSource::Topic));
+    let synonyms: Vec<_> = on_topic.into_iter().chain(of_brokers(definition, defaults)).collect();
+    let in_force = synonyms.first().map(|(_, value, source)| (value.clone(), *source));
+    let (value, source) = in_force.unwrap_or_else(|| (default.to_owned(), ConfigSource::Default));
+    let has_effect = match effect {
+        Effect::Changes | Effect::Describes => true,
+        Effect::ChangesCompacted => is_compacted_topic(topic),
+        Effect::None => false,
+    };
+    ConfigEntry { name, value, source, synonyms, kind, documentation, has_effect }
+}
+
+/// What holds for topics that do not set this: by the node's configuration, and without one.
+fn of_brokers(definition: &Definition, defaults: TopicDefaults) -> Vec<Synonym> {
+    let Some(name) = definition.of_brokers else { return Vec::new() };
+    // A node's configuration that says the same as the built-in value says nothing.
+    let on_node = of_node(definition.name, defaults).filter(|value| value != definition.default);
+    let on_node = on_node.map(|value| (name, value, ConfigSource::Broker));
+    on_node.into_iter().chain([(name, definition.default.to_owned(), ConfigSource::Default)]).collect()
+}
+
+/// The value that the node's configuration has for topics that do not set this one.
+fn of_node(name: &str, defaults: TopicDefaults) -> Option<String> {
+    let unlimited_if_none =
+        |limit: Option<u64>| limit.map_or_else(|| "-1".to_owned(), |limit| limit.to_string());
+    match name {
+        MAX_MESSAGE_BYTES => Some(defaults.max_message_bytes.to_string()),
+        MIN_INSYNC_REPLICAS => Some(defaults.min_insync_replicas.to_string()),
+        RETENTION_BYTES => Some(unlimited_if_none(defaults.retention_bytes)),
+        RETENTION_MS => Some(unlimited_if_none(defaults.retention_ms)),
+        _ => None,
+    }
+}

@@ -1,0 +1,160 @@
+//! What a setting can be: its type, its valid values, and on which topics it acts.
+
+/// The type of a setting, numbered as in `DescribeConfigs` (KIP-569).
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[repr(i8)]
+pub enum ConfigType {
+    /// true or false.
+    Boolean = 1,
+    /// Text.
+    String = 2,
+    /// 32 bits.
+    Int = 3,
+    /// 64 bits.
+    Long = 5,
+    /// Floating point.
+    Double = 6,
+    /// Comma-separated texts.
+    List = 7,
+}
+
+/// The effect of an accepted setting.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Effect {
+    /// It changes the topic's behaviour.
+    Changes,
+    /// It changes the behaviour of compacted topics.
+    ChangesCompacted,
+    /// It states how every topic behaves anyway.
+    Describes,
+    /// None: what it is about in Kafka does not exist here.
+    None,
+}
+
+/// What values a setting takes.
+#[derive(Clone, Copy)]
+pub(super) enum Accepts {
+    /// A whole number in a range.
+    Number { min: i64, max: i64 },
+    /// A whole number in a range, or -1.
+    Level { min: i64, max: i64 },
+    /// A fraction from 0 to 1.
+    Ratio,
+    /// true or false.
+    Boolean,
+    /// One of these words.
+    OneOf(&'static [&'static str]),
+    /// `delete`, `compact`, both, or nothing.
+    Policies,
+    /// Partitions with their brokers (`0:1,0:2`), or `*` for all of them.
+    Replicas,
+    /// Only false, because every topic behaves like that.
+    OnlyFalse { otherwise: &'static str },
+}
+
+impl Accepts {
+    /// Checks a value.
+    ///
+    /// # Errors
+    /// What to use instead.
+    pub(super) fn check(self, value: &str) -> Result<(), String> {
+        let is_within = |min, max| value.parse::<i64>().is_ok_and(|number| (min..=max).contains(&number));
+        let (is_valid, remedy) = match self {
+            Self::Number { min, max } => {
+                (is_within(min, max), format!("use a whole number from {min} to {max}"))
+            }
+            Self::Level { min, max } => (
+                value == "-1" || is_within(min, max),
+                format!("use a whole number from {min} to {max}, or -1"),
+            ),
+            Self::Ratio => {
+                let ratio = value.parse::<f64>();
+                (ratio.is_ok_and(|ratio| (0.0..=1.0).contains(&ratio)), "use a number from 0 to 1".into())
+            }
+            Self::Boolean => (matches!(value, "true" | "false"), "use 'true' or 'false'".into()),
+            Self::OneOf(words) => (words.contains(&value), format!("use '{}'", words.join("', '"))),
+            Self::Policies => {
+                let are_policies =
+                    || value.split(',').all(|policy| matches!(policy.trim(), "compact" | "delete"));
+                (value.is_empty() || are_policies(), "use 'delete', 'compact' or 'compact,delete'".into())
+            }
+            Self::Replicas => {
+                let is_all = value.is_empty() || value == "*";
+                let remedy = "use '*', or partitions with their brokers, such as '0:1,0:2'";
+                (is_all || value.split(',').all(is_replica), remedy.into())
+            }
+            Self::OnlyFalse { otherwise } => (value == "false", otherwise.into()),
+        };
+        if is_valid { Ok(()) } else { Err(remedy) }
+    }
+}
+
+fn is_replica(text: &str) -> bool {
+    let is_number = |part: &str| part.parse::<u32>().is_ok();
+    text.trim().split_once(':').is_some_and(|(partition, broker)| is_number(partition) && is_number(broker))
+}
+
+/// One setting.
+pub(super) struct Definition {
+    pub(super) name: &'static str,
+    pub(super) kind: ConfigType,
+    pub(super) accepts: Accepts,
+    /// The value of topics that do not set it, unless the node's configuration has another.
+    pub(super) default: &'static str,
+    /// The setting of Kafka's brokers that topics without a value of their own follow, if it has a default.
+    pub(super) of_brokers: Option<&'static str>,
+    pub(super) effect: Effect,
+    pub(super) documentation: &'static str,
+}
+
+impl Definition {
+    const fn new(name: &'static str, kind: ConfigType, accepts: Accepts, default: &'static str) -> Self {
+        let (effect, documentation) = (Effect::Changes, "");
+        Self { name, kind, accepts, default, of_brokers: None, effect, documentation }
+    }
+
+    pub(super) const fn int(name: &'static str, accepts: Accepts, default: &'static str) -> Self {
+        Self::new(name, ConfigType::Int, accepts, default)
+    }
+
+    pub(super) const fn long(name: &'static str, accepts: Accepts, default: &'static str) -> Self {
+        Self::new(name, ConfigType::Long, accepts, default)
+    }
+
+    pub(super) const fn double(name: &'static str, accepts: Accepts, default: &'static str) -> Self {
+        Self::new(name, ConfigType::Double, accepts, default)
+    }
+
+    pub(super) const fn string(name: &'static str, accepts: Accepts, default: &'static str) -> Self {
+        Self::new(name, ConfigType::String, accepts, default)
+    }
+
+    pub(super) const fn list(name: &'static str, accepts: Accepts, default: &'static str) -> Self {
+        Self::new(name, ConfigType::List, accepts, default)
+    }
+
+    /// A switch that is off unless it is set.
+    pub(super) const fn boolean(name: &'static str) -> Self {
+        Self::new(name, ConfigType::Boolean, Accepts::Boolean, "false")
+    }
+
+    pub(super) const fn of_brokers(self, name: &'static str) -> Self {
+        Self { of_brokers: Some(name), ..self }
+    }
+
+    pub(super) const fn says(self, documentation: &'static str) -> Self {
+        Self { documentation, ..self }
+    }
+
+    pub(super) const fn on_compacted(self, documentation: &'static str) -> Self {
+        Self { documentation, effect: Effect::ChangesCompacted, ..self }
+    }
+
+    pub(super) const fn without_effect(self, documentation: &'static str) -> Self {
+        Self { documentation, effect: Effect::None, ..self }
+    }
+
+    pub(super) const fn only_false(self, otherwise: &'static str) -> Self {
+        Self { accepts: Accepts::OnlyFalse { otherwise }, effect: Effect::Describes, ..self }
+    }
+}

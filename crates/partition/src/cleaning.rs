@@ -1,0 +1,234 @@
+//! Cleans this replica's log of a compacted topic, as its leader has asked for ([`Cleaning`]).
+//!
+//! Each replica does that by itself, on its own disk. An entry of the log keeps its place, its term and its offsets, and gets a smaller
+//! body, so that Raft notices nothing. Only entries in sealed files of the WAL are touched: they are committed, and no start applies
+//! them again. The old body is on the disk until the new one is durable.
+//!
+//! Must never: hold more keys in memory than [`MOST_KEYS`] and those of one piece of the log, or keep the disk and a processor from those
+//! whom the node serves: after each step it rests for as long as the step took.
+
+use std::collections::HashSet;
+use std::ops::Range;
+use std::sync::Arc;
+
+use chronik_common::blocking;
+use serde::{Deserialize, Serialize};
+use tokio::time::Instant;
+
+use super::{AppendError, LivePartition, ReadError};
+use chronik_log::{Cleaning, Control, LastOffsets, Retention, Sieve};
+use chronik_wal::{GroupLog, Wal, WalError};
+
+/// The most keys in memory, which take some 100 MB. If there are more, the log is gone through several times.
+const MOST_KEYS: usize = 7 << 18;
+/// How many bytes of the log are read at once.
+const PIECE: usize = 4 << 20;
+
+/// How far a replica's log is clean.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CleanedLog {
+    /// Of the records before this offset, only the last one of each key is there.
+    pub below: i64,
+    /// There are no tombstones before this offset.
+    pub no_tombstones: i64,
+    /// The number of tombstones behind that.
+    pub tombstones: u64,
+    /// The number of batches that could not be read, and may have records that tombstones delete.
+    #[serde(default)]
+    pub unreadable: u64,
+}
+
+impl CleanedLog {
+    /// Whether this is all that was asked for.
+    pub fn fulfils(&self, order: &Cleaning) -> bool {
+        self.below >= order.below && self.no_tombstones >= order.tombstones
+    }
+}
+
+/// How much of a log could be cleaned.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Cleanable {
+    /// Offset behind the last record of that part.
+    pub until: i64,
+    /// Its size in bytes.
+    pub bytes: u64,
+    /// How much of it was never cleaned, in bytes.
+    pub dirty_bytes: u64,
+    /// When the oldest of these records were written, in ms since the epoch; `None` if they do not say.
+    pub since_ms: Option<i64>,
+}
+
+/// What a replica needs to know to clean a part of its log.
+struct Work {
+    last: LastOffsets,
+    first: i64,
+    below: i64,
+    tombstones: i64,
+    remembered: HashSet<i64>,
+}
+
+/// What is left of a log.
+#[derive(Default)]
+struct Left {
+    tombstones: u64,
+    unreadable: u64,
+}
+
+impl LivePartition {
+    /// What the replicas are to clean; `None` if nothing ever was.
+    pub fn cleaning(&self) -> Option<Cleaning> {
+        self.state.lock().cleaning()
+    }
+
+    /// How much of the log could be cleaned: what is older than `closed_ms` or has more than `closed_bytes` behind it, and is older than
+    /// `settled_ms`, and before the offset `at_most`. `None` if nothing of that is new.
+    pub fn cleanable(
+        &self,
+        at_most: i64,
+        closed_ms: i64,
+        closed_bytes: u64,
+        settled_ms: i64,
+        now_ms: i64,
+    ) -> Option<Cleanable> {
+        let state = self.state.lock();
+        let (times, log) = (state.times(), state.log_start_offset()..state.high_watermark());
+        let older = |ms: i64, bytes| {
+            let retention = Retention { ms: Some(ms.unsigned_abs()), bytes };
+            retention.log_start(&times, log.clone(), now_ms)
+        };
+        let until = older(closed_ms, Some(closed_bytes))?.min(older(settled_ms, None)?);
+        let until = until.min(log.end - 1).min(at_most);
+        let from = state.cleaning().map_or(0, |cleaning| cleaning.below).max(log.start);
+        let bytes = |offsets: Range<i64>| {
+            times.bytes_from(offsets.start, log.end) - times.bytes_from(offsets.end, log.end)
+        };
+        let since_ms = times.spans(log.end).find(|span| span.end > from).and_then(|span| span.newest);
+        let (bytes, dirty_bytes) = (bytes(log.start..until), bytes(from..until.max(from)));
+        (until > from).then_some(Cleanable { until, bytes, dirty_bytes, since_ms })
+    }
+
+    /// Whether the record at `offset` is in the file that the WAL is writing, so that it cannot be cleaned yet.
+    pub fn is_being_written(&self, wal: &Wal, offset: i64) -> bool {
+        self.group().and_then(|group| group.log().file_with(offset as u64)) == Some(wal.tail_file())
+    }
+
+    /// The size in bytes of the records that were not to be cleaned yet.
+    pub fn uncompacted_bytes(&self) -> u64 {
+        self.bytes_from(self.cleaning().map_or(0, |cleaning| cleaning.below).max(self.bounds().0))
+    }
+
+    /// Asks all replicas to clean the log below an offset, and to remove the tombstones below another one. On return, a quorum knows.
+    pub async fn propose_cleaning(
+        &self,
+        below: i64,
+        tombstones: i64,
+        now_ms: i64,
+    ) -> Result<(), AppendError> {
+        let (_, term) = self.ready().await?;
+        self.propose(term, Control::Clean { below, tombstones, at_ms: now_ms }).await
+    }
+
+    /// Cleans the log as far as the leader has asked for. `before` says how far it is clean already. What is not in a sealed file of the
+    /// WAL yet is left for another time: then the result does not [fulfil](CleanedLog::fulfils) the order.
+    pub async fn clean(&self, wal: &Wal, before: CleanedLog) -> Result<CleanedLog, ReadError> {
+        let unavailable = || ReadError::Unavailable("it is starting".to_owned());
+        let group = self.group().filter(|_| self.broken().is_none()).ok_or_else(unavailable)?;
+        let (log, mut done, first) = (group.log(), before, self.first_kept());
+        // There is nothing before that, and it cannot come back.
+        (done.below, done.no_tombstones) = (done.below.max(first), done.no_tombstones.max(first));
+        while let Some(order) = self.cleaning().filter(|order| !done.fulfils(order)) {
+            let (last, below, end) = self.last_offsets(log, done.below, order.below).await?;
+            let tombstones = order.tombstones.min(below);
+            if (below, tombstones) <= (done.below, done.no_tombstones) {
+                break;
+            }
+            let remembered = self.state.lock().producers().remembered().collect();
+            let work = Arc::new(Work { last, first, below, tombstones, remembered });
+            let Left { tombstones: left, unreadable } = sift(wal, log, end, &work).await?;
+            done = CleanedLog { below, no_tombstones: tombstones, tombstones: left, unreadable };
+            self.state.lock().note_cleaned(below, log.bytes(0..end));
+        }
+        Ok(done)
+    }
+
+    /// Reads the keys of the records in `from..below`, or as many as fit into memory. Returns them with the offset where that ended, and the
+    /// index of the entry behind.
+    async fn last_offsets(
+        &self,
+        log: &GroupLog,
+        from: i64,
+        below: i64,
+    ) -> Result<(LastOffsets, i64, u64), ReadError> {
+        let (mut last, mut reached) = (LastOffsets::default(), from);
+        let find = move |log: &GroupLog| log.locate(from as u64);
+        let mut next = apart(log, find).await?.unwrap_or(u64::MAX).min(log.sealed_next());
+        while reached < below && last.len() < MOST_KEYS && is_sealed(log, next) {
+            let began = Instant::now();
+            let read = move |log: &GroupLog| {
+                for entry in log.examine(next..u64::MAX, PIECE)? {
+                    let end = entry.base + u64::from(entry.count);
+                    if entry.count > 0 {
+                        last.note(&entry.body.to_bytes(), entry.base as i64);
+                    }
+                    (next, reached) = (entry.id.index + 1, reached.max(end as i64));
+                    if reached >= below || !is_sealed(log, next) {
+                        break;
+                    }
+                }
+                Ok((last, next, reached))
+            };
+            (last, next, reached) = apart(log, read).await?;
+            tokio::time::sleep(began.elapsed()).await;
+        }
+        Ok((last, reached.min(below), next))
+    }
+}
+
+/// Whether the entry at `index` is in a file that is not written any more.
+fn is_sealed(log: &GroupLog, index: u64) -> bool {
+    index < log.sealed_next()
+}
+
+/// Leaves out what others replace in all entries before `end`.
+async fn sift(wal: &Wal, log: &GroupLog, end: u64, work: &Arc<Work>) -> Result<Left, ReadError> {
+    let (mut next, mut all) = (log.state().first_index(), Left::default());
+    while next < end {
+        let (began, wal, work, id) = (Instant::now(), wal.clone(), work.clone(), log.id());
+        let step = move |_: &GroupLog| work.step(&wal, id, next..end);
+        let (reached, left) = apart(log, step).await?;
+        (all.tombstones, all.unreadable) =
+            (all.tombstones + left.tombstones, all.unreadable + left.unreadable);
+        let purged = log.state().first_index();
+        let cannot = || ReadError::Unavailable(format!("entry {next} cannot be written anew"));
+        next = reached.or_else(|| (purged > next).then_some(purged)).ok_or_else(cannot)?;
+        tokio::time::sleep(began.elapsed()).await;
+    }
+    Ok(all)
+}
+
+impl Work {
+    fn step(&self, wal: &Wal, group: u64, entries: Range<u64>) -> Result<(Option<u64>, Left), WalError> {
+        let Self { last, first, below, tombstones, remembered } = self;
+        let sieve = Sieve { last, first: *first, below: *below, tombstones: *tombstones, remembered };
+        let mut left = Left::default();
+        let reached = wal.rewrite(group, entries, &mut |entry, body| {
+            if entry.count == 0 {
+                return None;
+            }
+            let cleaned = sieve.clean(body, entry.base as i64);
+            left.tombstones += cleaned.tombstones;
+            left.unreadable += cleaned.unreadable;
+            cleaned.body
+        })?;
+        Ok((reached, left))
+    }
+}
+
+/// Runs work that waits for the disk.
+async fn apart<T: Send + 'static>(
+    log: &GroupLog,
+    work: impl FnOnce(&GroupLog) -> Result<T, WalError> + Send + 'static,
+) -> Result<T, ReadError> {
+    let log = log.clone();
+    Ok(blocking::run(move || work(&log)).await.unwrap_or(Err(WalError::Closed))?)
+}

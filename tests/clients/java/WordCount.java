@@ -1,0 +1,41 @@
+// The example with which introductions to Kafka Streams begin: it counts words, at least once.
+//
+// java WordCount.java BROKERS APPLICATION STATE_DIRECTORY LINES COUNTS
+// It reads lines from one topic and writes each word's count to another one, until it is told to end.
+
+import java.util.Arrays;
+import java.util.Properties;
+import org.apache.kafka.common.serialization.Serdes;
+import org.apache.kafka.streams.CloseOptions;
+import org.apache.kafka.streams.KafkaStreams;
+import org.apache.kafka.streams.StreamsBuilder;
+import org.apache.kafka.streams.StreamsConfig;
+import org.apache.kafka.streams.kstream.Materialized;
+
+public class WordCount {
+    public static void main(String[] arguments) {
+        var settings = new Properties();
+        settings.put(StreamsConfig.BOOTSTRAP_SERVERS_CONFIG, arguments[0]);
+        settings.put(StreamsConfig.APPLICATION_ID_CONFIG, arguments[1]);
+        settings.put(StreamsConfig.STATE_DIR_CONFIG, arguments[2]);
+        settings.put(StreamsConfig.DEFAULT_KEY_SERDE_CLASS_CONFIG, Serdes.StringSerde.class);
+        settings.put(StreamsConfig.DEFAULT_VALUE_SERDE_CLASS_CONFIG, Serdes.StringSerde.class);
+        settings.put(StreamsConfig.COMMIT_INTERVAL_MS_CONFIG, 500);
+        settings.put("auto.offset.reset", "earliest");
+
+        var builder = new StreamsBuilder();
+        builder.<String, String>stream(arguments[3])
+                .flatMapValues(line -> Arrays.asList(line.split(" ")))
+                .groupBy((key, word) -> word)
+                .count(Materialized.as("counts"))
+                .toStream()
+                .mapValues(String::valueOf)
+                .to(arguments[4]);
+
+        var streams = new KafkaStreams(builder.build(), settings);
+        // Who leaves its group need not be waited for when the application comes again.
+        var leaving = CloseOptions.groupMembershipOperation(CloseOptions.GroupMembershipOperation.LEAVE_GROUP);
+        Runtime.getRuntime().addShutdownHook(new Thread(() -> streams.close(leaving)));
+        streams.start();
+    }
+}
