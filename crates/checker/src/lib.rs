@@ -4,7 +4,7 @@
 //! a user's own cluster are judged alike. It reports only what no correct cluster could have answered: an operation whose
 //! outcome is unknown may have happened at any time since it began, or never.
 //!
-//! [`history`] says what a history is made of, [`Kind`] what is promised.
+//! [`history`] says what a history is made of, [`Kind`] what is promised. [`transactions`] have histories and rules of their own.
 
 mod groups;
 pub mod history;
@@ -14,6 +14,7 @@ mod register;
 mod registers;
 mod report;
 mod told;
+pub mod transactions;
 
 use std::collections::BTreeMap;
 

@@ -5,9 +5,9 @@ use std::io::{self, BufRead, BufReader, Write};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-use chronik_checker::check;
-use chronik_checker::history::Operation;
+use chronik_checker::{check, transactions};
 use clap::Parser;
+use serde::de::DeserializeOwned;
 
 const HELP_END: &str = r#"The history has one JSON object a line, in any order. Times are microseconds on one clock:
 
@@ -15,7 +15,11 @@ const HELP_END: &str = r#"The history has one JSON object a line, in any order. 
   {"client": "c1", "began": 400, "ended": 410, "did": "fetch", "topic": "t", "partition": 0, "position": 7, "records": [[7, 1], [8, 2]]}
   {"client": "p1", "began": 500, "outcome": "unknown", "did": "produce", "topic": "t", "partition": 0, "values": [3]}
 
-crates/checker/src/history.rs has all that a line can say.
+crates/checker/src/history.rs has all that a line can say. With --transactions, transactions/history.rs there has:
+
+    {"did": "transaction", "producer": "p1", "id": 1, "writes": [["t-0", 1]], "offsets": [["g/s-0", 5]], "outcome": "committed"}
+    {"did": "final_log", "partition": "t-0", "records": [[0, 1]]}
+    {"did": "final_offset", "cursor": "g/s-0", "offset": 5}
 
 Examples:
   chronik-check history.jsonl
@@ -29,28 +33,41 @@ Exit codes: 0 no promise was broken, 1 one was, 2 the history cannot be read or 
 struct Cli {
     /// The history. Without it, standard input is read.
     file: Option<PathBuf>,
+    /// The history is one of transactions.
+    #[arg(long)]
+    transactions: bool,
 }
 
 fn main() -> ExitCode {
-    let history = match read(Cli::parse().file.as_deref()) {
-        Ok(history) => history,
+    let (told, clean) = match judge(&Cli::parse()) {
+        Ok(judged) => judged,
         Err(problem) => {
             eprintln!("error: {problem}");
             return ExitCode::from(2);
         }
     };
-    let report = check(&history);
-    let (verdict, code) = if report.is_clean() {
+    let (verdict, code) = if clean {
         ("No promise was broken.", ExitCode::SUCCESS)
     } else {
         ("Promises were broken.", ExitCode::FAILURE)
     };
     // Whoever closes the output early still gets the exit code.
-    let _ = writeln!(io::stdout(), "{}{verdict}", report.tell(&history));
+    let _ = writeln!(io::stdout(), "{told}{verdict}");
     code
 }
 
-fn read(file: Option<&Path>) -> Result<Vec<Operation>, String> {
+/// Returns what there is to tell, and whether all promises were kept.
+fn judge(cli: &Cli) -> Result<(String, bool), String> {
+    if cli.transactions {
+        let report = transactions::check(&read(cli.file.as_deref())?);
+        return Ok((report.to_string(), report.is_clean()));
+    }
+    let history = read(cli.file.as_deref())?;
+    let report = check(&history);
+    Ok((report.tell(&history).to_string(), report.is_clean()))
+}
+
+fn read<T: DeserializeOwned>(file: Option<&Path>) -> Result<Vec<T>, String> {
     let history = match file {
         Some(file) => {
             let opened = File::open(file).map_err(|e| format!("cannot open {}: {e}", file.display()))?;
@@ -64,7 +81,7 @@ fn read(file: Option<&Path>) -> Result<Vec<Operation>, String> {
     Ok(history)
 }
 
-fn parse(input: impl BufRead) -> Result<Vec<Operation>, String> {
+fn parse<T: DeserializeOwned>(input: impl BufRead) -> Result<Vec<T>, String> {
     let operation = |(index, line): (usize, io::Result<String>)| {
         let line = line.map_err(|e| format!("cannot read the history: {e}"))?;
         serde_json::from_str(&line).map_err(|e| format!("line {} is not an operation: {e}", index + 1))
@@ -74,17 +91,23 @@ fn parse(input: impl BufRead) -> Result<Vec<Operation>, String> {
 
 #[cfg(test)]
 mod tests {
+    use chronik_checker::history::Operation;
+
     use super::*;
 
     #[test]
     fn the_examples_in_the_help_are_a_history() {
         let examples: Vec<&str> = HELP_END.lines().filter(|line| line.starts_with("  {")).collect();
-        assert_eq!(parse(examples.join("\n").as_bytes()).unwrap().len(), 3);
+        assert_eq!(parse::<Operation>(examples.join("\n").as_bytes()).unwrap().len(), 3);
+        let examples: Vec<&str> = HELP_END.lines().filter(|line| line.starts_with("    {")).collect();
+        let report = transactions::check(&parse(examples.join("\n").as_bytes()).unwrap());
+        assert!(report.is_clean() && report.figures.committed == 1, "{report}");
     }
 
     #[test]
     fn a_line_that_is_no_operation_is_named() {
-        let problem = parse("{\"client\": \"a\", \"began\": 1, \"did\": \"sleep\"}".as_bytes()).unwrap_err();
+        let problem = parse::<Operation>("{\"client\": \"a\", \"began\": 1, \"did\": \"sleep\"}".as_bytes())
+            .unwrap_err();
         assert!(problem.starts_with("line 1 is not an operation: unknown variant `sleep`"), "{problem}");
     }
 }
