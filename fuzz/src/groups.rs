@@ -9,6 +9,7 @@ use bytes::Bytes;
 use chronik_coordinator::records::{
     CommittedOffset, GroupMetadata, Key, assigned_partitions, subscribed_topics,
 };
+use chronik_coordinator::transactions::Transaction;
 use chronik_coordinator::{Client, Coordinator, CoordinatorConfig, GroupRequest};
 use chronik_history::{Entry, entry, timeline};
 use kafka_protocol::messages::join_group_request::JoinGroupRequestProtocol;
@@ -53,6 +54,11 @@ fn record(key: &[u8], value: &[u8]) {
         && let Ok(written) = offset.encode()
     {
         assert_eq!(CommittedOffset::decode(written), Ok(offset));
+    }
+    if let Ok(transaction) = Transaction::decode(value.clone())
+        && let Ok(written) = transaction.encode()
+    {
+        assert!(Transaction::decode(written).is_ok());
     }
     if let Ok(group) = GroupMetadata::decode(value.clone())
         && let Ok(written) = group.encode()

@@ -1,22 +1,37 @@
 //! `__consumer_offsets` in memory, as the coordinator sees it: one partition, which this node leads.
 
-use bytes::Bytes;
-use chronik_coordinator::{KnownTopic, OffsetRecord, OffsetStore};
+use chronik_coordinator::{KnownTopic, Logged, OffsetStore, StateLog, StateRecord, TransactionStep};
 use parking_lot::Mutex;
 use uuid::Uuid;
 
 /// The topic's records.
 #[derive(Default)]
 pub struct Offsets {
-    pub records: Mutex<Vec<OffsetRecord>>,
+    pub records: Mutex<Vec<StateRecord>>,
 }
 
 impl OffsetStore for Offsets {
+    /// Topics with a long name do not exist.
+    fn topic(&self, name: &str) -> Option<KnownTopic> {
+        (name.len() < 10).then_some(KnownTopic { id: Uuid::from_u128(1), partitions: 4 })
+    }
+
+    async fn append_steps(
+        &self,
+        _: u32,
+        _: u64,
+        steps: Vec<TransactionStep>,
+    ) -> Vec<Result<Option<i64>, i16>> {
+        vec![Ok(Some(0)); steps.len()]
+    }
+}
+
+impl StateLog for Offsets {
     fn partitions(&self) -> u32 {
         1
     }
 
-    async fn append(&self, _: u32, _: u64, records: Vec<OffsetRecord>) -> Result<i64, i16> {
+    async fn append(&self, _: u32, _: u64, records: Vec<StateRecord>) -> Result<i64, i16> {
         let mut all = self.records.lock();
         let at = all.len() as i64;
         all.extend(records);
@@ -27,14 +42,9 @@ impl OffsetStore for Offsets {
         Ok(())
     }
 
-    async fn replay(&self, _: u32, visit: &mut (dyn FnMut(Bytes, Option<Bytes>) + Send)) -> Result<(), i16> {
-        self.records.lock().iter().for_each(|(key, value)| visit(key.clone(), value.clone()));
+    async fn replay(&self, _: u32, visit: &mut (dyn FnMut(Logged) + Send)) -> Result<(), i16> {
+        self.records.lock().iter().cloned().map(Logged::Record).for_each(visit);
         Ok(())
-    }
-
-    /// Topics with a long name do not exist.
-    fn topic(&self, name: &str) -> Option<KnownTopic> {
-        (name.len() < 10).then_some(KnownTopic { id: Uuid::from_u128(1), partitions: 4 })
     }
 
     async fn know_all_topics(&self) -> Result<(), i16> {

@@ -11,6 +11,8 @@
 //! A committed offset belongs to a topic, not to the topic's name. It is forgotten when the topic is deleted
 //! ([`Coordinator::forget_deleted_topics`]), and is never returned for a later topic of the same name.
 //!
+//! The coordinator of [`transactions`] stands beside it, and keeps its state in the same way.
+//!
 //! Must never acknowledge an offset or an assignment before its record is committed on a quorum, must never answer
 //! for a partition that this node does not lead, and must never do anything while nobody asks and no timer is due.
 
@@ -20,86 +22,14 @@ pub mod records;
 mod room;
 mod service;
 mod shard;
+mod store;
+pub mod transactions;
 mod wire;
 
-use std::future::Future;
 use std::time::Duration;
 
-use bytes::Bytes;
-use uuid::Uuid;
-
-pub use service::{Client, Coordinator, GroupReport, GroupRequest, MemberReport};
-
-/// A record of `__consumer_offsets`: its key and its value. `None` in place of the value is a tombstone.
-pub type OffsetRecord = (Bytes, Option<Bytes>);
-
-/// A topic that groups may read.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct KnownTopic {
-    /// The topic id. A topic that is deleted and created again has another one.
-    pub id: Uuid,
-    /// The number of partitions.
-    pub partitions: i32,
-}
-
-/// What the coordinator needs of its node: the log of `__consumer_offsets`, and the topics that offsets are committed
-/// for.
-pub trait OffsetStore: Send + Sync + 'static {
-    /// Returns the number of partitions of `__consumer_offsets`; 0 while the topic does not exist.
-    fn partitions(&self) -> u32;
-
-    /// Appends the records atomically, as one batch, if the leader term of the partition is still `term`. Returns the
-    /// offset of the first record once all of them are committed on a quorum.
-    ///
-    /// The coordinator makes one append to a partition at a time, and waits until it ends. It must end at the latest
-    /// when this node no longer leads the partition.
-    ///
-    /// # Errors
-    /// A Kafka error code. `NOT_COORDINATOR` means that the leader term has changed, or that it is unknown whether
-    /// the records are committed; [`OffsetStore::leads`] then returns no term before that is known. After any other
-    /// code, the records will never be committed.
-    fn append(
-        &self,
-        partition: u32,
-        term: u64,
-        records: Vec<OffsetRecord>,
-    ) -> impl Future<Output = Result<i64, i16>> + Send;
-
-    /// Moves the log start offset of the partition to `offset`, because all records before it are out of date.
-    ///
-    /// # Errors
-    /// A Kafka error code. The old records then stay in the log, which does no harm.
-    fn let_begin(&self, partition: u32, offset: i64) -> impl Future<Output = Result<(), i16>> + Send;
-
-    /// Passes every committed record of the partition to `visit`, in log order, from the log start offset on.
-    ///
-    /// # Errors
-    /// A Kafka error code. The coordinator then loads the partition anew at the next request.
-    fn replay(
-        &self,
-        partition: u32,
-        visit: &mut (dyn FnMut(Bytes, Option<Bytes>) + Send),
-    ) -> impl Future<Output = Result<(), i16>> + Send;
-
-    /// Returns the topic that has the name now, as far as this node knows.
-    fn topic(&self, name: &str) -> Option<KnownTopic>;
-
-    /// Whether the topic was deleted and can be brought back. Offsets that were committed for it are kept.
-    fn can_return(&self, _topic: Uuid) -> bool {
-        false
-    }
-
-    /// Waits until this node knows every topic that any node knew at the time of the call. A topic that is still
-    /// unknown after that has been deleted.
-    ///
-    /// # Errors
-    /// A Kafka error code, if this cannot be found out now.
-    fn know_all_topics(&self) -> impl Future<Output = Result<(), i16>> + Send;
-
-    /// Returns the term in which this node leads the partition, if it has applied everything that was committed
-    /// before that term; `None` otherwise. Called at every request, so it must be cheap.
-    fn leads(&self, partition: u32) -> Option<u64>;
-}
+pub use service::{Client, Coordinator, GroupReport, GroupRequest, MemberReport, partition_for};
+pub use store::{KnownTopic, Logged, OffsetStore, StateLog, StateRecord, TransactionStep};
 
 /// The coordinator's settings.
 #[derive(Debug, Clone)]

@@ -15,17 +15,13 @@ use super::wire::{Reader, WireError, Writer};
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum RecordError {
     /// A key of a version that this broker does not know; perhaps a newer one wrote it.
-    #[error(
-        "a record of __consumer_offsets has a key of unknown version {0}; a newer broker may have written it"
-    )]
+    #[error("a record has a key of unknown version {0}; a newer broker may have written it")]
     UnknownKey(i16),
     /// A value of a version that this broker does not know.
-    #[error(
-        "a record of __consumer_offsets has a value of unknown version {0}; a newer broker may have written it"
-    )]
+    #[error("a record has a value of unknown version {0}; a newer broker may have written it")]
     UnknownValue(i16),
     /// The bytes are not what their version says, or a field cannot be written.
-    #[error("a record of __consumer_offsets is malformed: {0}")]
+    #[error("a record is malformed: {0}")]
     Malformed(#[from] WireError),
 }
 

@@ -1,4 +1,4 @@
-//! Kafka's primitive types as they are stored in `__consumer_offsets`: big-endian integers and
+//! Kafka's primitive types as they are stored in internal topics: big-endian integers and
 //! length-prefixed strings, in the fixed and in the compact (flexible, KIP-482) form.
 //!
 //! Must never panic or allocate by a length that it has not checked against the bytes at hand.
@@ -45,6 +45,12 @@ impl Reader {
 
     fn need(&self, length: usize, field: &'static str) -> Result<(), WireError> {
         if self.bytes.remaining() < length { Err(WireError::Truncated(field)) } else { Ok(()) }
+    }
+
+    /// An 8-bit integer.
+    pub fn i8(&mut self, field: &'static str) -> Result<i8, WireError> {
+        self.need(1, field)?;
+        Ok(self.bytes.get_i8())
     }
 
     /// A 16-bit integer.
@@ -152,7 +158,7 @@ pub struct Writer {
 }
 
 impl Writer {
-    /// Writes strings in the compact form from here on. Arrays always have the fixed form.
+    /// Writes strings and arrays in the compact form from here on.
     pub fn set_compact(&mut self) {
         self.compact = true;
     }
@@ -160,6 +166,11 @@ impl Writer {
     /// Returns the bytes written so far.
     pub fn finish(self) -> Bytes {
         self.bytes.freeze()
+    }
+
+    /// An 8-bit integer.
+    pub fn i8(&mut self, value: i8) {
+        self.bytes.put_i8(value);
     }
 
     /// A 16-bit integer.
@@ -226,7 +237,12 @@ impl Writer {
 
     /// The number of elements of an array.
     pub fn count(&mut self, count: usize, field: &'static str) -> Result<(), WireError> {
-        self.bytes.put_i32(i32::try_from(count).map_err(|_| WireError::TooLong(field))?);
+        let count = i32::try_from(count).map_err(|_| WireError::TooLong(field))?;
+        if self.compact {
+            self.varint(count.unsigned_abs() + 1);
+        } else {
+            self.bytes.put_i32(count);
+        }
         Ok(())
     }
 }

@@ -84,6 +84,7 @@ fn begins_with_throttle_time(envelope: Envelope) -> bool {
         | ApiKey::ApiVersions
         | ApiKey::SaslHandshake
         | ApiKey::SaslAuthenticate
+        | ApiKey::WriteTxnMarkers
         | ApiKey::OffsetDelete => return false,
         ApiKey::Metadata | ApiKey::OffsetCommit | ApiKey::OffsetFetch => 3,
         ApiKey::ListOffsets | ApiKey::JoinGroup => 2,

@@ -11,7 +11,7 @@ use chronik_acl::Operation::{self, Alter, AlterConfigs, Describe, DescribeConfig
 use kafka_protocol::messages::ApiKey;
 
 use self::Access::{ByHandler, Cluster, Everybody};
-use super::shape::{Schema, admin, data, groups, login, quotas};
+use super::shape::{Schema, admin, data, groups, login, quotas, transactions};
 
 /// One API and its versions.
 #[derive(Debug, Clone, Copy)]
@@ -66,6 +66,11 @@ pub(crate) const SERVED: &[Served] = &[
     serve(ApiKey::DeleteRecords, 0, 2, &admin::DELETE_RECORDS, ByHandler),
     serve(ApiKey::InitProducerId, 0, 5, &data::INIT_PRODUCER_ID, ByHandler),
     serve(ApiKey::OffsetForLeaderEpoch, 2, 4, &data::OFFSET_FOR_LEADER_EPOCH, ByHandler),
+    serve(ApiKey::AddPartitionsToTxn, 0, 3, &transactions::ADD_PARTITIONS_TO_TXN, ByHandler),
+    serve(ApiKey::AddOffsetsToTxn, 0, 4, &transactions::ADD_OFFSETS_TO_TXN, ByHandler),
+    serve(ApiKey::EndTxn, 0, 5, &transactions::END_TXN, ByHandler),
+    serve(ApiKey::WriteTxnMarkers, 1, 1, &transactions::WRITE_TXN_MARKERS, ByHandler),
+    serve(ApiKey::TxnOffsetCommit, 0, 5, &transactions::TXN_OFFSET_COMMIT, ByHandler),
     serve(ApiKey::DescribeAcls, 1, 3, &admin::DESCRIBE_ACLS, Cluster(Describe)),
     serve(ApiKey::CreateAcls, 1, 3, &admin::CREATE_ACLS, Cluster(Alter)),
     serve(ApiKey::DeleteAcls, 1, 3, &admin::DELETE_ACLS, Cluster(Alter)),
@@ -92,6 +97,9 @@ pub(crate) const SERVED: &[Served] = &[
     ),
     serve(ApiKey::AlterUserScramCredentials, 0, 0, &login::ALTER_USER_SCRAM_CREDENTIALS, Cluster(Alter)),
     serve(ApiKey::DescribeCluster, 0, 2, &admin::DESCRIBE_CLUSTER, ByHandler),
+    serve(ApiKey::DescribeProducers, 0, 0, &transactions::DESCRIBE_PRODUCERS, ByHandler),
+    serve(ApiKey::DescribeTransactions, 0, 0, &transactions::DESCRIBE_TRANSACTIONS, ByHandler),
+    serve(ApiKey::ListTransactions, 0, 2, &transactions::LIST_TRANSACTIONS, ByHandler),
     serve(ApiKey::DescribeTopicPartitions, 0, 0, &admin::DESCRIBE_TOPIC_PARTITIONS, ByHandler),
 ];
 

@@ -11,6 +11,7 @@ use bytes::Buf;
 
 use super::compression::Codec;
 use super::error::BatchError;
+use super::marker::ProducerEpoch;
 use super::producers::Sequenced;
 
 /// Bytes of a batch header; the records follow.
@@ -27,8 +28,8 @@ pub const MAGIC: u8 = 2;
 const MAGIC_AT: usize = 16;
 const CODEC_MASK: i16 = 0x07;
 pub(super) const LOG_APPEND_TIME: i16 = 0x08;
-const TRANSACTIONAL: i16 = 0x10;
-const CONTROL: i16 = 0x20;
+pub(super) const TRANSACTIONAL: i16 = 0x10;
+pub(super) const CONTROL: i16 = 0x20;
 
 /// The fields of a batch header as stored, that is, as the producer sent them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -129,6 +130,11 @@ impl BatchHeader {
     /// Whether an idempotent producer wrote the batch.
     pub fn has_producer(&self) -> bool {
         self.producer_id >= 0
+    }
+
+    /// The producer's id and epoch; both −1 if it is not idempotent.
+    pub fn producer(&self) -> ProducerEpoch {
+        ProducerEpoch { id: self.producer_id, epoch: self.producer_epoch }
     }
 
     /// Returns the number of offsets that the batch takes up in the log.

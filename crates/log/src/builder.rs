@@ -4,7 +4,8 @@
 
 use bytes::{BufMut, Bytes, BytesMut};
 
-use super::batch::{CRC_START, HEADER_LEN, LENGTH_OVERHEAD, MAGIC};
+use super::batch::{CRC_START, HEADER_LEN, LENGTH_OVERHEAD, MAGIC, TRANSACTIONAL};
+use super::marker::ProducerEpoch;
 
 /// Collects records and closes them into one batch.
 #[derive(Debug, Default, Clone)]
@@ -13,12 +14,24 @@ pub struct BatchBuilder {
     count: i32,
     base_timestamp: i64,
     max_timestamp: i64,
+    attributes: i16,
+    /// The producer, and the sequence number of the first record.
+    producer: Option<(ProducerEpoch, i32)>,
 }
 
 impl BatchBuilder {
     /// An empty batch.
     pub fn new() -> Self {
         Self::default()
+    }
+
+    /// An empty batch of a transaction. `sequence` is that of its first record; −1 if the broker writes it for the producer.
+    pub fn transactional(producer: ProducerEpoch, sequence: i32) -> Self {
+        Self::of(producer, sequence, TRANSACTIONAL)
+    }
+
+    pub(super) fn of(producer: ProducerEpoch, sequence: i32, attributes: i16) -> Self {
+        Self { attributes, producer: Some((producer, sequence)), ..Self::default() }
     }
 
     /// Adds a record. `timestamp` is in ms since the epoch; a key or value of `None` is Kafka's null.
@@ -67,20 +80,21 @@ impl BatchBuilder {
         (!self.is_empty()).then(|| self.close(last_offset_delta))
     }
 
-    fn close(self, last_offset_delta: i32) -> Bytes {
+    pub(super) fn close(self, last_offset_delta: i32) -> Bytes {
+        let (producer, sequence) = self.producer.unwrap_or((ProducerEpoch { id: -1, epoch: -1 }, -1));
         let mut batch = BytesMut::with_capacity(self.size());
         batch.put_i64(0); // base offset
         batch.put_i32((self.size() - LENGTH_OVERHEAD) as i32);
         batch.put_i32(-1); // partition leader epoch
         batch.put_u8(MAGIC);
         batch.put_u32(0); // CRC, below
-        batch.put_i16(0); // attributes
+        batch.put_i16(self.attributes);
         batch.put_i32(last_offset_delta);
         batch.put_i64(self.base_timestamp);
         batch.put_i64(self.max_timestamp);
-        batch.put_i64(-1); // producer id
-        batch.put_i16(-1); // producer epoch
-        batch.put_i32(-1); // base sequence
+        batch.put_i64(producer.id);
+        batch.put_i16(producer.epoch);
+        batch.put_i32(sequence);
         batch.put_i32(self.count);
         batch.put(self.records);
         let crc = crc32c::crc32c(&batch[CRC_START..]);

@@ -6,20 +6,24 @@
 //! A batch keeps its offsets whatever is left of it. Where nothing is left, batches without records take the place, as in Kafka. Those
 //! stay whose idempotent producer may send them again: a replica that is made of the cleaned log must know them.
 //!
+//! Only what is below the last stable offset is cleaned. The records of aborted transactions go, and replace nothing. Markers stay: a
+//! replica may have got the records of a transaction before they were cleaned, and must learn how it ended.
+//!
 //! Must never: leave out the last record of a key, unless it is a tombstone whose time is over; or anything that it cannot read.
 
 use std::borrow::Cow;
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeMap, HashMap, HashSet};
 use std::hash::{BuildHasherDefault, Hasher};
 
 use bytes::{Bytes, BytesMut};
 use sha2::{Digest, Sha256};
 
-use super::batch::{BatchHeader, CRC_START, HEADER_LEN, LENGTH_OVERHEAD, batches};
+use super::batch::{BatchHeader, CRC_START, HEADER_LEN, LENGTH_OVERHEAD, TRANSACTIONAL, batches};
 use super::builder::gap;
 use super::compressing::{Compression, compress};
 use super::compression::Codec;
 use super::records::{Record, RecordSet};
+use super::transactions::Transactions;
 use super::wire::{DecodeError, Reader, put_i64};
 
 /// What the replicas of a compacted topic have been asked to clean.
@@ -70,10 +74,35 @@ const MAX_EXPANDED: usize = 64 << 20;
 /// A key's digest: half of its SHA-256, so that nobody can find two keys that have the same.
 type Key = u128;
 
+/// Which records of transactions are aborted, or may yet be.
+#[derive(Debug, Default)]
+pub struct AbortedRecords {
+    /// The first offset of each aborted transaction, by its producer id and the offset of its marker.
+    first: BTreeMap<(i64, i64), i64>,
+    /// Nothing is known of the records from this offset on.
+    stable: i64,
+}
+
+impl AbortedRecords {
+    /// Those below `stable`, which must not be beyond the last stable offset.
+    pub fn new(transactions: &Transactions, stable: i64) -> Self {
+        let aborted = transactions.aborted(0..stable);
+        Self { first: aborted.map(|one| ((one.producer_id, one.marker), one.first)).collect(), stable }
+    }
+
+    /// Whether the batch at the offset `base` is among them.
+    fn contains(&self, header: &BatchHeader, base: i64) -> bool {
+        let mut later = self.first.range((header.producer_id, base)..=(header.producer_id, i64::MAX));
+        header.is_transactional()
+            && (base >= self.stable || later.next().is_some_and(|(_, first)| *first <= base))
+    }
+}
+
 /// Where the last record of each key is, in a part of the log.
 #[derive(Debug, Default)]
 pub struct LastOffsets {
     by_key: HashMap<Key, i64, BuildHasherDefault<Folded>>,
+    aborted: AbortedRecords,
 }
 
 /// Digests are random already.
@@ -95,10 +124,17 @@ impl Hasher for Folded {
 }
 
 impl LastOffsets {
+    /// Begins without any key, and will pass over these records.
+    pub fn without(aborted: AbortedRecords) -> Self {
+        Self { aborted, ..Self::default() }
+    }
+
     /// Notes the keys in an entry of the log whose first record has the offset `base`.
     pub fn note(&mut self, body: &[u8], mut base: i64) {
         for (header, range) in batches(body).flatten() {
-            if let Some(records) = readable(&header, &body[range]) {
+            if !self.aborted.contains(&header, base)
+                && let Some(records) = readable(&header, &body[range])
+            {
                 for record in records.iter().flatten() {
                     if let Some(key) = record.key {
                         self.by_key.insert(digest(key), base + i64::from(record.offset_delta));
@@ -205,9 +241,10 @@ impl Sieve<'_> {
     fn clean_batch(&self, header: &BatchHeader, batch: &[u8], base: i64, tombstones: &mut u64) -> Left {
         let Some(records) = readable(header, batch) else { return Left::All };
         let is_remembered = header.has_producer() && self.remembered.contains(&base);
+        let is_aborted = self.last.aborted.contains(header, base);
         let (mut kept, mut count, mut newest) = (Vec::new(), 0, -1);
         for (record, bytes) in records.with_bytes().flatten() {
-            if self.keeps(&record, base) {
+            if !is_aborted && self.keeps(&record, base) {
                 let is_tombstone =
                     record.value.is_none() && base + i64::from(record.offset_delta) < self.below;
                 *tombstones += u64::from(is_tombstone);
@@ -278,6 +315,8 @@ fn rebuilt(
     }
     if !is_remembered {
         out[43..57].fill(0xff);
+        // What is left of a transaction is committed.
+        out[22] &= !(TRANSACTIONAL as u8);
     }
     out[57..61].copy_from_slice(&count.to_be_bytes());
     let crc = crc32c::crc32c(&out[CRC_START..]);

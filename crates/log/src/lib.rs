@@ -14,6 +14,7 @@
 //! | [`compression`], [`records`] | which records are in a batch |
 //! | [`builder`] | a batch from a few records that the broker itself writes |
 //! | [`producers`], [`tail`] | is this batch new, a duplicate, or out of order (KIP-98) |
+//! | [`transactions`], [`marker`] | which transactions are open or were aborted, and what ends one |
 //! | [`epochs`] | where did a leader epoch end (KIP-101, KIP-320) |
 //! | [`times`] | where to look for a timestamp |
 //! | [`retention`] | which records are old, or too many, and may go |
@@ -35,29 +36,33 @@ pub mod error;
 pub mod incoming;
 #[cfg(test)]
 mod interop;
+pub mod marker;
 pub mod producers;
 pub mod records;
 pub mod retention;
 pub mod state;
 pub mod tail;
 pub mod times;
+pub mod transactions;
 pub mod validate;
 mod wire;
 
 pub use batch::{BatchHeader, batches, patched_prefix};
 pub use builder::{BatchBuilder, gap};
-pub use cleaning::{Cleaned, Cleaning, LastOffsets, Sieve};
+pub use cleaning::{AbortedRecords, Cleaned, Cleaning, LastOffsets, Sieve};
 pub use compressing::Compression;
 pub use compression::Codec;
 pub use control::{Control, ControlError};
 pub use epochs::EpochTable;
 pub use error::BatchError;
 pub use incoming::{Rules, prepare};
+pub use marker::{Marker, NewMarker, Outcome, ProducerEpoch};
 pub use producers::{Producers, Sequenced, Verdict};
 pub use records::{Record, RecordSet};
 pub use retention::Retention;
 pub use state::{AppliedEntry, ApplyError, Deleted, PartitionState, Position};
 pub use tail::Tail;
 pub use times::TimeIndex;
+pub use transactions::{Aborted, Participant, Transactions};
 pub use validate::{BatchSummary, Limits, validate_produce};
 pub use wire::DecodeError;

@@ -22,6 +22,7 @@ use std::collections::HashMap;
 use bytes::BytesMut;
 
 use super::batch::advance_sequence;
+use super::transactions::Transactions;
 use super::wire::{DecodeError, Reader, put_i64, put_u64};
 
 /// The number of batches remembered per producer, which is as many as a client may have in flight
@@ -196,9 +197,18 @@ impl Producers {
     /// Every replica treats a batch that was not in order in the same way: a fenced one and a duplicate leave the
     /// producer as it is; one behind a gap becomes the producer's newest batch. The first sequence number of an unknown
     /// producer counts as in order, since the producer may have insisted.
-    pub fn record(&mut self, batch: &Sequenced, base_offset: i64, timestamp: i64) -> bool {
+    ///
+    /// Other producers may be forgotten, but none that has one of the open `transactions`.
+    pub fn record(
+        &mut self,
+        batch: &Sequenced,
+        base_offset: i64,
+        timestamp: i64,
+        transactions: &Transactions,
+    ) -> bool {
+        let is_spared = |id: i64| transactions.of(id).open_since.is_some();
         let verdict = self.check(batch);
-        self.pass_time(timestamp);
+        self.pass_time(timestamp, is_spared);
         if matches!(verdict, Verdict::Fenced { .. } | Verdict::Duplicate { .. }) {
             return false;
         }
@@ -208,7 +218,7 @@ impl Producers {
         }
         producer.seen_ms = self.now_ms;
         producer.push(Remembered { first: batch.first, last: batch.last, base_offset, timestamp });
-        self.make_room();
+        self.make_room(is_spared);
         matches!(verdict, Verdict::Accept | Verdict::UnknownProducer)
     }
 
@@ -237,7 +247,7 @@ impl Producers {
         self.known.iter().map(|(id, producer)| (*id, producer))
     }
 
-    fn pass_time(&mut self, timestamp: i64) {
+    fn pass_time(&mut self, timestamp: i64, is_spared: impl Fn(i64) -> bool) {
         if timestamp <= self.now_ms {
             return;
         }
@@ -250,20 +260,22 @@ impl Producers {
         if self.now_ms.saturating_sub(self.swept_ms) >= MAX_CLOCK_STEP_MS {
             self.swept_ms = self.now_ms;
             let oldest = self.now_ms.saturating_sub(EXPIRATION_MS);
-            self.known.retain(|_, producer| producer.seen_ms > oldest);
+            self.known.retain(|id, producer| producer.seen_ms > oldest || is_spared(*id));
         }
     }
 
     /// Drops the producers that wrote longest ago if there are too many: [`CROWDED`] stay.
-    fn make_room(&mut self) {
+    fn make_room(&mut self, is_spared: impl Fn(i64) -> bool) {
         if self.known.len() <= MAX_PRODUCERS {
             return;
         }
-        let last_offset = |producer: &Producer| producer.last().map_or(-1, |last| last.base_offset);
-        let mut offsets: Vec<i64> = self.known.values().map(last_offset).collect();
+        let last_offset = |(id, producer): (&i64, &Producer)| {
+            if is_spared(*id) { i64::MAX } else { producer.last().map_or(-1, |last| last.base_offset) }
+        };
+        let mut offsets: Vec<i64> = self.known.iter().map(last_offset).collect();
         let (_, newest_to_go, _) = offsets.select_nth_unstable(LEAVING);
         let newest_to_go = *newest_to_go;
-        self.known.retain(|_, producer| last_offset(producer) > newest_to_go);
+        self.known.retain(|id, producer| last_offset((id, producer)) > newest_to_go);
     }
 
     pub(super) fn encode(&self, out: &mut BytesMut) {

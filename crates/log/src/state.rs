@@ -15,8 +15,10 @@ use super::cleaning::Cleaning;
 use super::control::{Control, ControlError};
 use super::epochs::{EpochTable, leader_epoch};
 use super::error::BatchError;
+use super::marker::Marker;
 use super::producers::Producers;
 use super::times::TimeIndex;
+use super::transactions::Transactions;
 use super::wire::{DecodeError, Reader, put_i64, put_u64};
 
 /// Version 1 has no sizes for the stretches of the time index.
@@ -26,6 +28,8 @@ const VERSION: u8 = 2;
 const WITH_DIFFERENCE: u8 = 3;
 /// Version 4 also says what is to be cleaned. It is written only if something is.
 const WITH_CLEANING: u8 = 4;
+/// Version 5 also has the transactions. It is written only if there were any.
+const WITH_TRANSACTIONS: u8 = 5;
 
 /// The position of an entry in the Raft log. Only the term has a meaning here: it is the leader epoch.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -127,6 +131,7 @@ pub struct PartitionState {
     cleaning: Option<Cleaning>,
     epochs: EpochTable,
     producers: Producers,
+    transactions: Transactions,
     /// Begins with the first record that is there or can come back.
     times: TimeIndex,
 }
@@ -161,6 +166,16 @@ impl PartitionState {
     /// Offset behind the newest committed record: consumers read up to here.
     pub fn high_watermark(&self) -> i64 {
         self.end
+    }
+
+    /// Offset of the first record whose transaction is open, else the high watermark: consumers with `read_committed` read up to here.
+    pub fn last_stable_offset(&self) -> i64 {
+        self.transactions.open().next().map_or(self.end, |(first, _)| first.max(self.log_start))
+    }
+
+    /// The open and the aborted transactions.
+    pub fn transactions(&self) -> &Transactions {
+        &self.transactions
     }
 
     /// The number of batches in the log that no leader should have accepted; see [`PartitionState::apply`].
@@ -244,10 +259,15 @@ impl PartitionState {
                 self.deleted = None;
             }
             Control::ForgetDeleted => self.forget_deleted(),
-            Control::ForgetProducers => self.producers = Producers::default(),
+            Control::ForgetProducers => {
+                self.producers = Producers::default();
+                self.transactions.forget_participants(self.end);
+            }
             Control::Clean { below, tombstones, at_ms } => {
                 let before = self.cleaning.unwrap_or_default();
-                self.cleaning = Some(before.extend(below.min(self.end), tombstones, at_ms));
+                let cleaning = self.cleaning.insert(before.extend(below.min(self.end), tombstones, at_ms));
+                // Every replica has cleaned up to there, and removed the aborted records.
+                self.transactions.forget_aborted(cleaning.tombstones);
             }
         }
         Ok(())
@@ -270,10 +290,18 @@ impl PartitionState {
 
         let mut out_of_sequence = 0;
         let mut base = entry.base;
-        for (header, _) in entry.body.iter().flat_map(|part| batches(part.as_ref())).flatten() {
+        let parts = entry.body.iter().map(AsRef::as_ref);
+        for (header, bytes) in
+            parts.flat_map(|part| batches(part).flatten().map(|(header, at)| (header, &part[at])))
+        {
+            if header.is_control() {
+                Marker::decode(bytes).inspect(|marker| self.transactions.record_marker(marker, base));
+            } else if header.is_transactional() {
+                self.transactions.record_batch(header.producer(), base);
+            }
             self.times.append(base, header.max_timestamp, header.size as u64);
             if let Some(batch) = header.sequenced()
-                && !self.producers.record(&batch, base, header.max_timestamp)
+                && !self.producers.record(&batch, base, header.max_timestamp, &self.transactions)
             {
                 out_of_sequence += 1;
             }
@@ -334,6 +362,7 @@ impl PartitionState {
         let first = self.first_kept();
         self.local_log_start = self.local_log_start.max(first);
         self.times.truncate_prefix(first, self.end);
+        self.transactions.forget_aborted(first);
     }
 
     /// Encodes the state for a Raft snapshot or a WAL checkpoint. Equal states give equal bytes. There is no checksum,
@@ -341,23 +370,27 @@ impl PartitionState {
     pub fn encode(&self) -> Bytes {
         let mut out = BytesMut::new();
         let differs = self.local_log_start != self.log_start || self.deleted.is_some();
-        let differs = differs || self.cleaning.is_some();
-        out.put_u8(match self.cleaning {
+        let version = match self.cleaning {
+            _ if !self.transactions.is_empty() => WITH_TRANSACTIONS,
             Some(_) => WITH_CLEANING,
             None if differs => WITH_DIFFERENCE,
             None => VERSION,
-        });
+        };
+        out.put_u8(version);
         put_u64(&mut out, self.applied.term);
         put_u64(&mut out, self.applied.leader);
         put_u64(&mut out, self.applied.index);
         put_i64(&mut out, self.log_start);
-        if differs {
+        if version >= WITH_DIFFERENCE {
             put_i64(&mut out, self.local_log_start);
             let nothing = Deleted { from: self.log_start, until: self.log_start, at_ms: 0 };
             let Deleted { from, until, at_ms } = self.deleted.unwrap_or(nothing);
             for value in [from, until, at_ms] {
                 put_i64(&mut out, value);
             }
+        }
+        if version == WITH_TRANSACTIONS {
+            out.put_u8(self.cleaning.is_some().into());
         }
         if let Some(cleaning) = self.cleaning {
             cleaning.encode(&mut out);
@@ -367,6 +400,9 @@ impl PartitionState {
         self.epochs.encode(&mut out);
         self.producers.encode(&mut out);
         self.times.encode(&mut out);
+        if version == WITH_TRANSACTIONS {
+            self.transactions.encode(&mut out);
+        }
         out.freeze()
     }
 
@@ -379,7 +415,7 @@ impl PartitionState {
         let version = reader.u8()?;
         let times = match version {
             1 => TimeIndex::decode_v1,
-            VERSION | WITH_DIFFERENCE | WITH_CLEANING => TimeIndex::decode,
+            VERSION..=WITH_TRANSACTIONS => TimeIndex::decode,
             _ => return Err(DecodeError::Version(version)),
         };
         let applied = Position { term: reader.u64()?, leader: reader.u64()?, index: reader.u64()? };
@@ -390,7 +426,7 @@ impl PartitionState {
             let kept = Deleted { from: reader.i64()?, until: reader.i64()?, at_ms: reader.i64()? };
             deleted = Some(kept).filter(|kept| kept.from != log_start);
         }
-        let is_cleaned = version == WITH_CLEANING;
+        let is_cleaned = version == WITH_CLEANING || (version == WITH_TRANSACTIONS && reader.u8()? != 0);
         let cleaning = is_cleaned.then(|| Cleaning::decode(&mut reader)).transpose()?;
         let first = deleted.map_or(log_start, |deleted| deleted.from);
         let end = reader.i64()?;
@@ -407,6 +443,10 @@ impl PartitionState {
             epochs: EpochTable::decode(&mut reader)?,
             producers: Producers::decode(&mut reader)?,
             times: times(&mut reader)?,
+            transactions: match version {
+                WITH_TRANSACTIONS => Transactions::decode(&mut reader, end)?,
+                _ => Transactions::default(),
+            },
         };
         // Lookups by timestamp and by epoch, and retention, rely on this.
         reader.ensure(state.times.starts().is_none_or(|(earliest, last)| earliest >= first && last < end))?;

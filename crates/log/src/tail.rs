@@ -88,6 +88,7 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
+    use crate::Transactions;
 
     fn batch(epoch: i16, first: i32, last: i32) -> Sequenced {
         Sequenced { producer_id: 1, epoch, first, last }
@@ -106,7 +107,7 @@ mod tests {
         let (mut applied, mut tail) = (Producers::default(), Tail::default());
         tail.push(batch(0, 0, 4), 10);
         assert_eq!(tail.check(&applied, &batch(0, 0, 4)), Verdict::DuplicateInFlight { base_offset: 10 });
-        applied.record(&batch(0, 0, 4), 10, 99);
+        applied.record(&batch(0, 0, 4), 10, 99, &Transactions::default());
         tail.applied(15);
         assert!(tail.is_empty());
         let verdict = Verdict::Duplicate { base_offset: 10, timestamp: 99 };
@@ -127,7 +128,7 @@ mod tests {
     #[test]
     fn an_epoch_in_flight_fences_already() {
         let (mut applied, mut tail) = (Producers::default(), Tail::default());
-        applied.record(&batch(0, 0, 4), 10, 99);
+        applied.record(&batch(0, 0, 4), 10, 99, &Transactions::default());
         tail.push(batch(1, 0, 0), 15);
         assert_eq!(tail.check(&applied, &batch(0, 5, 5)), Verdict::Fenced { epoch: 1 });
         assert_eq!(tail.check(&applied, &batch(0, 0, 4)), Verdict::Fenced { epoch: 1 });
@@ -136,7 +137,7 @@ mod tests {
     #[test]
     fn after_a_reset_only_the_applied_state_counts() {
         let (mut applied, mut tail) = (Producers::default(), Tail::default());
-        applied.record(&batch(0, 0, 4), 10, 99);
+        applied.record(&batch(0, 0, 4), 10, 99, &Transactions::default());
         tail.push(batch(0, 5, 5), 15);
         tail.reset();
         assert_eq!(tail.check(&applied, &batch(0, 5, 5)), Verdict::Accept);
@@ -214,7 +215,7 @@ mod tests {
                 // Clients that continue at `start` have written everything before it.
                 for (producer_id, (epoch, _)) in &clients {
                     let batch = Sequenced { producer_id: *producer_id, epoch: *epoch, first: 0, last: start - 1 };
-                    applied.record(&batch, end_offset, -1);
+                    applied.record(&batch, end_offset, -1, &Transactions::default());
                     model.accepted.push((batch, end_offset));
                     (model.applied, end_offset) = (model.applied + 1, end_offset + 10);
                 }
@@ -235,7 +236,7 @@ mod tests {
                     }
                     Step::Apply { batches } => {
                         for (batch, base_offset) in model.accepted.iter().skip(model.applied).take(batches) {
-                            prop_assert!(applied.record(batch, *base_offset, -1));
+                            prop_assert!(applied.record(batch, *base_offset, -1, &Transactions::default()));
                             tail.applied(base_offset + 1);
                         }
                         model.applied = model.accepted.len().min(model.applied + batches);

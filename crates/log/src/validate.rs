@@ -79,9 +79,28 @@ pub struct BatchSummary {
 }
 
 impl BatchSummary {
+    /// Sums up a batch that is valid, or that the broker has built itself.
+    ///
+    /// # Errors
+    /// [`BatchError::Count`] and [`BatchError::Codec`].
+    pub fn of(header: &BatchHeader) -> Result<Self, BatchError> {
+        Ok(Self {
+            size: header.size,
+            count: header.offsets()?,
+            base_timestamp: header.base_timestamp,
+            max_timestamp: header.max_timestamp,
+            codec: header.codec()?,
+            transactional: header.is_transactional(),
+            producer_id: header.producer_id,
+            producer_epoch: header.producer_epoch,
+            base_sequence: header.base_sequence,
+            last_sequence: header.sequenced().map_or(-1, |batch| batch.last),
+        })
+    }
+
     /// What an idempotence check needs (KIP-98); `None` if the producer is not idempotent.
     pub fn sequenced(&self) -> Option<Sequenced> {
-        (self.producer_id >= 0).then_some(Sequenced {
+        (self.producer_id >= 0 && self.base_sequence >= 0).then_some(Sequenced {
             producer_id: self.producer_id,
             epoch: self.producer_epoch,
             first: self.base_sequence,
@@ -126,18 +145,7 @@ pub fn validate_produce(bytes: &[u8], limits: &Limits) -> Result<BatchSummary, B
     if codec == Codec::None || limits.look_inside() {
         check_records(bytes, limits)?;
     }
-    Ok(BatchSummary {
-        size: header.size,
-        count,
-        base_timestamp: header.base_timestamp,
-        max_timestamp: header.max_timestamp,
-        codec,
-        transactional: header.is_transactional(),
-        producer_id: header.producer_id,
-        producer_epoch: header.producer_epoch,
-        base_sequence: header.base_sequence,
-        last_sequence: if header.has_producer() { header.last_sequence() } else { -1 },
-    })
+    BatchSummary::of(&header)
 }
 
 fn check_producer(header: &BatchHeader) -> Result<(), BatchError> {

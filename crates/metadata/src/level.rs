@@ -35,7 +35,7 @@ pub const FIRST_LEVEL: Level = 1;
 /// 8: topics can be restored from an archive ([`Command::RestoreTopic`]).
 /// 9: old records of a topic can be in the object store alone (`remote.storage.enable`); deleted records can be brought back; a
 /// cluster can follow another one ([`Command::Follow`]); partitions are recovered with what the archive has.
-/// 10: topics can be compacted (`cleanup.policy`), and have every setting that Kafka knows.
+/// 10: topics can be compacted (`cleanup.policy`), and have every setting that Kafka knows; partitions know transactions.
 pub const LEVELS: VersionRange = VersionRange { oldest: FIRST_LEVEL, newest: 10 };
 
 /// The level that brought [`Command::Recover`].
@@ -64,6 +64,8 @@ pub const RECOVER_FROM_ARCHIVE_LEVEL: Level = 9;
 pub const COMPACTION_LEVEL: Level = 10;
 /// The level that brought all of Kafka's topic settings.
 const SETTINGS_LEVEL: Level = 10;
+/// The level that brought transactions.
+pub const TRANSACTION_LEVEL: Level = 10;
 /// The level that brought standby clusters.
 pub(super) const STANDBY_LEVEL: Level = 9;
 

@@ -38,7 +38,7 @@ pub use image::{AclEntries, AdminKey, MetadataImage, PartitionRef, Topic};
 pub use key::{AccessKey, FIRST_KEY, MAX_KEYS};
 pub use level::{
     ACCESS_LEVEL, COMPACTION_LEVEL, FIRST_LEVEL, HISTORY_LEVEL, LEVELS, Level, PROGRESS_LEVEL,
-    RECOVER_FROM_ARCHIVE_LEVEL, UNDELETE_LEVEL, UNDELETE_RECORDS_LEVEL, level_of,
+    RECOVER_FROM_ARCHIVE_LEVEL, TRANSACTION_LEVEL, UNDELETE_LEVEL, UNDELETE_RECORDS_LEVEL, level_of,
 };
 pub use operation::{Operation, OperationKind, OperationResult, OperationState, Progress};
 pub use partition::{

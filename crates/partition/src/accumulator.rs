@@ -27,7 +27,8 @@ use tokio::sync::oneshot;
 use tokio::time::Instant;
 
 use super::LivePartition;
-use chronik_log::{BatchSummary, Sequenced, Tail, Verdict};
+use super::round::Round;
+use chronik_log::{BatchSummary, NewMarker};
 use chronik_raft::{Command, Group, ProposeError, Reply};
 use chronik_wal::{Body, Room};
 
@@ -89,12 +90,43 @@ pub enum AppendError {
         /// The newer epoch.
         epoch: i16,
     },
+    /// The batch would open a transaction for which no marker is promised. The coordinator knows whether there can be one.
+    #[error("the partition is not a part of the producer's transaction now: nothing was appended")]
+    NotRegistered,
+    /// The batch is not transactional, and its producer is in a transaction.
+    #[error(
+        "the producer has an open transaction, and the batch is not a part of it: end the transaction first"
+    )]
+    InTransaction,
+    /// The transaction of a marker has ended here already, on the disks of a quorum.
+    #[error("the transaction has ended already")]
+    Ended,
 }
 
-type Responder = oneshot::Sender<Result<AppendedAt, AppendError>>;
+/// Gets the answer once what was queued is committed and applied, or has failed.
+pub type Appending = oneshot::Receiver<Result<AppendedAt, AppendError>>;
+
+pub(super) type Responder = oneshot::Sender<Result<AppendedAt, AppendError>>;
+
+/// What waits to be appended.
+pub(super) enum Item {
+    /// A batch, and the serial of the transaction for which the partition was registered, if the coordinator was asked.
+    Batch(NewBatch, Option<i64>),
+    /// A marker, and the only term in which it may be appended, if there is one.
+    Marker(NewMarker, Option<u64>),
+}
+
+impl Item {
+    fn bytes(&self) -> usize {
+        match self {
+            Self::Batch(batch, _) => batch.bytes.len(),
+            Self::Marker(..) => size_of::<Self>(),
+        }
+    }
+}
 
 struct Queued {
-    batch: NewBatch,
+    item: Item,
     answer: Responder,
 }
 
@@ -112,9 +144,13 @@ struct Inner {
 impl LivePartition {
     /// Queues a batch. The receiver gets the answer once the batch is committed and applied, or has failed. Batches
     /// keep the order of the calls.
-    pub fn append(self: &Arc<Self>, batch: NewBatch) -> oneshot::Receiver<Result<AppendedAt, AppendError>> {
+    pub fn append(self: &Arc<Self>, batch: NewBatch) -> Appending {
+        self.append_registered(batch, None)
+    }
+
+    pub(super) fn enqueue(self: &Arc<Self>, item: Item) -> Appending {
         let (answer, receiver) = oneshot::channel();
-        let size = batch.bytes.len();
+        let size = item.bytes();
         let start = {
             let mut inner = self.queue.inner.lock();
             // Checked under the lock, so that every batch that is queued before the leader steps aside is answered by
@@ -133,7 +169,7 @@ impl LivePartition {
                 }
             }
             self.node.queued.fetch_add(size, Ordering::Relaxed);
-            inner.waiting.push_back(Queued { batch, answer });
+            inner.waiting.push_back(Queued { item, answer });
             !std::mem::replace(&mut inner.running, true)
         };
         if start {
@@ -146,7 +182,7 @@ impl LivePartition {
         inner.waiting.retain(|queued| {
             let wanted = !queued.answer.is_closed();
             if !wanted {
-                self.node.queued.fetch_sub(queued.batch.bytes.len(), Ordering::Relaxed);
+                self.node.queued.fetch_sub(queued.item.bytes(), Ordering::Relaxed);
             }
             wanted
         });
@@ -158,7 +194,7 @@ impl LivePartition {
         let mut bytes = 0;
         let mut taken = Vec::new();
         while let Some(next) = inner.waiting.front() {
-            let size = next.batch.bytes.len();
+            let size = next.item.bytes();
             if !taken.is_empty() && bytes + size > ENTRY_BYTES {
                 break;
             }
@@ -173,7 +209,7 @@ impl LivePartition {
     /// Answers all queued batches with [`AppendError::NotLeader`].
     fn send_away_queued(&self) {
         let waiting = std::mem::take(&mut self.queue.inner.lock().waiting);
-        let bytes = waiting.iter().map(|queued| queued.batch.bytes.len()).sum();
+        let bytes = waiting.iter().map(|queued| queued.item.bytes()).sum();
         self.node.queued.fetch_sub(bytes, Ordering::Relaxed);
         for queued in waiting {
             reply(queued.answer, Err(AppendError::NotLeader));
@@ -201,7 +237,7 @@ impl LivePartition {
 }
 
 /// Answers a producer. It may have stopped waiting, which is no error.
-fn reply(answer: Responder, result: Result<AppendedAt, AppendError>) {
+pub(super) fn reply(answer: Responder, result: Result<AppendedAt, AppendError>) {
     let _ = answer.send(result);
 }
 
@@ -236,69 +272,10 @@ async fn run(partition: Arc<LivePartition>) {
     }
 }
 
-/// One entry in the making: its batches, and the producers that wait for it.
-#[derive(Default)]
-struct Round {
-    chunks: Vec<Bytes>,
-    count: u32,
-    bytes: usize,
-    /// The waiting producers, each with the position of its first record in the entry.
-    answers: Vec<(u32, Responder)>,
-    tail: Tail,
-}
-
-impl Round {
-    /// Adds the batch to the entry, or answers its producer at once.
-    fn admit(&mut self, partition: &LivePartition, term: u64, queued: Queued) {
-        let Queued { batch, answer } = queued;
-        // A caller that names a term relies on this: once it has stopped waiting, its batch is no longer appended.
-        if batch.only_in_term.is_some_and(|only| only != term || answer.is_closed()) {
-            return reply(answer, Err(AppendError::NotLeader));
-        }
-        let state = partition.state.lock();
-        let base = state.high_watermark() + i64::from(self.count);
-        let Some(sequenced) = batch.summary.sequenced() else {
-            drop(state);
-            return self.take(batch, answer, None, base);
-        };
-        match self.tail.check(state.producers(), &sequenced) {
-            Verdict::UnknownProducer if !batch.insists => {
-                reply(answer, Err(AppendError::OutOfOrderSequence { expected: 0 }));
-            }
-            Verdict::Accept | Verdict::UnknownProducer => {
-                drop(state);
-                self.take(batch, answer, Some(sequenced), base);
-            }
-            Verdict::Duplicate { base_offset, .. } => {
-                let log_start_offset = state.log_start_offset();
-                reply(answer, Ok(AppendedAt { base_offset, log_start_offset }));
-            }
-            Verdict::DuplicateInFlight { base_offset } => {
-                let into = (base_offset - state.high_watermark()) as u32;
-                self.answers.push((into, answer));
-            }
-            Verdict::OutOfOrder { expected } => {
-                reply(answer, Err(AppendError::OutOfOrderSequence { expected }));
-            }
-            Verdict::Fenced { epoch } => reply(answer, Err(AppendError::Fenced { epoch })),
-        }
-    }
-
-    fn take(&mut self, batch: NewBatch, answer: Responder, sequenced: Option<Sequenced>, base: i64) {
-        if let Some(sequenced) = sequenced {
-            self.tail.push(sequenced, base);
-        }
-        self.answers.push((self.count, answer));
-        self.count += batch.summary.count;
-        self.bytes += batch.bytes.len();
-        self.chunks.push(batch.bytes);
-    }
-}
-
 async fn one_round(partition: &Arc<LivePartition>, group: &Arc<Group>, term: u64, batches: Vec<Queued>) {
     let mut round = Round::default();
-    for queued in batches {
-        round.admit(partition, term, queued);
+    for Queued { item, answer } in batches {
+        round.admit(&partition.state.lock(), term, item, answer);
     }
     if round.chunks.is_empty() {
         return;
@@ -339,7 +316,8 @@ async fn one_round(partition: &Arc<LivePartition>, group: &Arc<Group>, term: u64
     };
     let log_start_offset = partition.bounds().0;
     for (into, answer) in round.answers {
-        let at = result.map(|base| AppendedAt { base_offset: base + i64::from(into), log_start_offset });
+        let at =
+            result.and_then(|base| Ok(AppendedAt { base_offset: base + i64::from(into?), log_start_offset }));
         reply(answer, at);
     }
 }

@@ -16,7 +16,7 @@ use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
 use super::{AppendError, LivePartition, ReadError};
-use chronik_log::{Cleaning, Control, LastOffsets, Retention, Sieve};
+use chronik_log::{AbortedRecords, Cleaning, Control, LastOffsets, Retention, Sieve};
 use chronik_wal::{GroupLog, Wal, WalError};
 
 /// The most keys in memory, which take some 100 MB. If there are more, the log is gone through several times.
@@ -97,7 +97,8 @@ impl LivePartition {
             retention.log_start(&times, log.clone(), now_ms)
         };
         let until = older(closed_ms, Some(closed_bytes))?.min(older(settled_ms, None)?);
-        let until = until.min(log.end - 1).min(at_most);
+        let first_open = state.transactions().open().next().map_or(log.end, |(first, _)| first);
+        let until = until.min(log.end - 1).min(at_most).min(first_open);
         let from = state.cleaning().map_or(0, |cleaning| cleaning.below).max(log.start);
         let bytes = |offsets: Range<i64>| {
             times.bytes_from(offsets.start, log.end) - times.bytes_from(offsets.end, log.end)
@@ -159,7 +160,8 @@ impl LivePartition {
         from: i64,
         below: i64,
     ) -> Result<(LastOffsets, i64, u64), ReadError> {
-        let (mut last, mut reached) = (LastOffsets::default(), from);
+        let aborted = AbortedRecords::new(self.state.lock().transactions(), below);
+        let (mut last, mut reached) = (LastOffsets::without(aborted), from);
         let find = move |log: &GroupLog| log.locate(from as u64);
         let mut next = apart(log, find).await?.unwrap_or(u64::MAX).min(log.sealed_next());
         while reached < below && last.len() < MOST_KEYS && is_sealed(log, next) {

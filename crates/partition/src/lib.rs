@@ -23,8 +23,10 @@ mod offsets;
 mod older;
 mod reader;
 mod restoring;
+mod round;
 #[cfg(test)]
 mod tests;
+mod transactions;
 mod undeletion;
 mod waiters;
 
@@ -41,13 +43,14 @@ use uuid::Uuid;
 use chronik_log::PartitionState;
 use chronik_raft::{Group, GroupId};
 
-pub use accumulator::{AppendError, AppendedAt, NewBatch};
+pub use accumulator::{AppendError, AppendedAt, Appending, NewBatch};
 pub use cleaning::{Cleanable, CleanedLog};
 pub use deletion::{DeleteError, Expiring};
 pub use machine::PartitionMachine;
 pub use offsets::Found;
 pub use older::OlderRecords;
-pub use reader::{ReadError, Slice};
+pub use reader::{Isolation, ReadError, Slice};
+pub use transactions::{ActiveProducer, OpenTransaction};
 pub use waiters::{Waiter, Waiting};
 
 /// A partition on this node.

@@ -14,8 +14,17 @@ use chronik_common::blocking;
 use super::LivePartition;
 use chronik_log::batch::PREFIX_LEN;
 use chronik_log::epochs::leader_epoch;
-use chronik_log::{batches, patched_prefix};
+use chronik_log::{Aborted, batches, patched_prefix};
 use chronik_wal::{Body, Entry, GroupLog, WalError};
+
+/// How far a consumer reads (`isolation.level`).
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Isolation {
+    /// Up to the high watermark.
+    ReadUncommitted,
+    /// Up to the last stable offset, and it passes over aborted transactions.
+    ReadCommitted,
+}
 
 /// Batches read from a partition.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -24,6 +33,10 @@ pub struct Slice {
     pub log_start_offset: i64,
     /// High watermark as far as this replica knows.
     pub high_watermark: i64,
+    /// Last stable offset as far as this replica knows.
+    pub last_stable_offset: i64,
+    /// The aborted transactions that reach into the batches, for [`Isolation::ReadCommitted`].
+    pub aborted: Vec<Aborted>,
     /// Whole batches in order, each in two pieces: its patched prefix and the rest.
     pub pieces: Vec<Bytes>,
     /// Bytes in the pieces.
@@ -36,6 +49,14 @@ pub struct Slice {
 const COUNT: Range<usize> = 57 - PREFIX_LEN..61 - PREFIX_LEN;
 
 impl Slice {
+    /// The offset up to which a consumer may read.
+    fn readable(&self, isolation: Isolation) -> i64 {
+        match isolation {
+            Isolation::ReadUncommitted => self.high_watermark,
+            Isolation::ReadCommitted => self.last_stable_offset,
+        }
+    }
+
     /// Leaves out the batches without records. Returns false if all are such: then the last one stays.
     fn leave_out_empty(&mut self) -> bool {
         let is_empty = |batch: &[Bytes]| batch[1].get(COUNT) == Some(&[0; 4][..]);
@@ -105,39 +126,68 @@ impl LivePartition {
         max_bytes: usize,
         at_least_one: bool,
     ) -> Result<Slice, ReadError> {
+        self.read_isolated(offset, max_bytes, at_least_one, Isolation::ReadUncommitted).await
+    }
+
+    /// A slice without batches: the offsets of the partition at one moment.
+    pub fn empty_slice(&self) -> Slice {
+        let state = self.state.lock();
+        Slice {
+            log_start_offset: state.log_start_offset(),
+            high_watermark: state.high_watermark(),
+            last_stable_offset: state.last_stable_offset(),
+            ..Slice::default()
+        }
+    }
+
+    async fn read_isolated(
+        &self,
+        offset: i64,
+        max_bytes: usize,
+        at_least_one: bool,
+        isolation: Isolation,
+    ) -> Result<Slice, ReadError> {
         if let Some(why) = self.broken() {
             return Err(ReadError::Unavailable(why.to_owned()));
         }
-        let (log_start_offset, high_watermark) = self.bounds();
-        let empty = Slice { log_start_offset, high_watermark, ..Slice::default() };
+        let empty = self.empty_slice();
+        let Slice { log_start_offset, high_watermark, .. } = empty;
         if offset < log_start_offset || offset > high_watermark {
             return Err(ReadError::OutOfRange { offset, log_start_offset, high_watermark });
         }
-        if offset == high_watermark || (max_bytes == 0 && !at_least_one) {
+        let wanted = offset..empty.readable(isolation);
+        if wanted.is_empty() || (max_bytes == 0 && !at_least_one) {
             return Ok(empty);
         }
-        let pieces = self.pieces(offset..high_watermark, max_bytes).await?;
-        Ok(slice(pieces, offset, max_bytes, at_least_one, empty))
+        let pieces = self.pieces(wanted.clone(), max_bytes).await?;
+        Ok(slice(pieces, &wanted, max_bytes, at_least_one, empty))
     }
 
     /// Reads records for a consumer. What cleaning leaves behind of batches without records is left out, unless nothing else follows:
-    /// then the consumer gets the last of them, so that he knows how far he has read.
+    /// then the consumer gets the last of them, so that it knows how far it has read.
     pub async fn read_records(
         self: &Arc<Self>,
         offset: i64,
         max_bytes: usize,
         at_least_one: bool,
+        isolation: Isolation,
     ) -> Result<Slice, ReadError> {
         let mut from = offset;
         loop {
-            let mut slice = self.read(from, max_bytes, at_least_one).await?;
-            if slice.leave_out_empty()
-                || slice.offsets.is_empty()
-                || slice.offsets.end >= slice.high_watermark
-            {
+            let cleaning = self.cleaning();
+            let mut slice = self.read_isolated(from, max_bytes, at_least_one, isolation).await?;
+            if !slice.leave_out_empty() && slice.offsets.end < slice.readable(isolation) {
+                from = slice.offsets.end;
+            } else if isolation == Isolation::ReadUncommitted || slice.offsets.is_empty() {
                 return Ok(slice);
+            } else {
+                let state = self.state.lock();
+                // If records were deleted or cleaned during the read, it may be forgotten which of them were aborted.
+                if state.log_start_offset() <= from && state.cleaning() == cleaning {
+                    slice.aborted = state.transactions().aborted(slice.offsets.clone()).copied().collect();
+                    return Ok(slice);
+                }
             }
-            from = slice.offsets.end;
         }
     }
 
@@ -200,13 +250,22 @@ async fn read_entries(
     blocking::run(read).await.unwrap_or(Ok(Vec::new()))
 }
 
-fn slice(pieces: Vec<Piece>, offset: i64, max_bytes: usize, at_least_one: bool, mut out: Slice) -> Slice {
+fn slice(
+    pieces: Vec<Piece>,
+    wanted: &Range<i64>,
+    max_bytes: usize,
+    at_least_one: bool,
+    mut out: Slice,
+) -> Slice {
     for piece in pieces {
         let mut base = piece.first;
         for chunk in piece.body.chunks() {
             for (header, range) in batches(chunk).flatten() {
                 let next = base + header.offsets().map_or(0, i64::from);
-                if next > offset {
+                if base >= wanted.end {
+                    return out;
+                }
+                if next > wanted.start {
                     let first = out.pieces.is_empty();
                     if out.size + range.len() > max_bytes && !(first && at_least_one) {
                         return out;

@@ -10,9 +10,10 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
+use futures::future::join_all;
 
 use super::accumulator::wait_for_disk;
-use super::{AppendError, LivePartition};
+use super::{AppendError, LivePartition, OpenTransaction};
 use chronik_log::{Control, batches, gap};
 use chronik_raft::{Command, ProposeError, Reply};
 use chronik_wal::Body;
@@ -54,9 +55,12 @@ impl LivePartition {
     }
 
     /// Forgets the idempotent producers: those of the restored records wrote to another log. A producer that has the id of one of them
-    /// begins here like any other.
-    pub async fn forget_producers(&self) -> Result<(), AppendError> {
-        let (_, term) = self.ready().await?;
+    /// begins here like any other. Their open transactions are aborted, since no coordinator will ever end them here.
+    pub async fn forget_producers(self: &Arc<Self>, term: u64) -> Result<(), AppendError> {
+        let abort = |open: &OpenTransaction| self.append_marker(open.abandon(), Some(term));
+        for aborted in join_all(self.open_transactions().iter().map(abort)).await {
+            aborted.unwrap_or(Err(AppendError::NotLeader))?;
+        }
         self.propose(term, Control::ForgetProducers).await
     }
 

@@ -6,10 +6,12 @@
 //! - [`cluster`]: the machines and their time; [`machine`]: a disk, a clock and a process; [`network`]: what is between them.
 //! - [`run`]: a run from its beginning to its judgement.
 //! - [`clients`]: what clients do, and the history that they write. [`nemesis`]: what breaks. [`judge`]: what must hold.
+//! - [`ambush`]: faults in the middle of each step of a transaction.
 //! - [`system`]: the clock and the random numbers of everything else in this process.
 
 #![allow(clippy::expect_used, clippy::panic, reason = "whoever simulates wants to know at once")]
 
+mod ambush;
 mod clients;
 mod cluster;
 mod judge;
@@ -60,6 +62,12 @@ struct Args {
     /// In the end, lose two disks at once: more than the cluster promises to survive
     #[arg(long)]
     beyond: bool,
+    /// At first, let each step of a transaction meet each failure, however many minutes that takes
+    #[arg(long)]
+    ambush: bool,
+    /// The number of transactional producers
+    #[arg(long, default_value_t = 2, value_parser = clap::value_parser!(u16).range(2..))]
+    transactional: u16,
     /// Write everything that clients, operators and faults do into this file
     #[arg(long)]
     trace: Option<PathBuf>,
@@ -96,6 +104,8 @@ fn simulate(args: &Args) -> ExitCode {
         nodes: args.nodes,
         faults_every: Some(Duration::from_secs(args.faults_every)).filter(|pause| !pause.is_zero()),
         beyond: args.beyond,
+        ambush: args.ambush,
+        transactional: args.transactional.into(),
     };
     let outcome = run(plan, &Trace::new(file));
     let is_good = outcome.is_good() && !HAS_PANICKED.load(Ordering::Relaxed);

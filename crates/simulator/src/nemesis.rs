@@ -198,13 +198,25 @@ impl Nemesis {
         let Ok((fault, _)) = FAULTS.choose_weighted(&mut self.random, |(_, weight)| *weight) else { return };
         let ids: Vec<MachineId> = cluster.machines.keys().copied().collect();
         let (one, other) = (ids[cluster.draw(ids.len())], ids[cluster.draw(ids.len())]);
-        let (now, time) = (cluster.now, self.while_());
+        let time = self.while_();
         let one = if fault.loses_synced_data() { self.unlucky } else { one };
         if *fault == Fault::Join && cluster.members().len() >= MOST_NODES {
             return;
         }
+        self.cause(cluster, *fault, [one, other], time);
+    }
+
+    /// Causes a fault of the machine `one` that lasts for `time`. Some faults are between it and the `other`.
+    pub fn cause(
+        &mut self,
+        cluster: &mut Cluster,
+        fault: Fault,
+        [one, other]: [MachineId; 2],
+        time: Duration,
+    ) {
+        let (now, ids): (_, Vec<MachineId>) = (cluster.now, cluster.machines.keys().copied().collect());
         cluster.trace.line(now, format_args!("{fault:?} node {one} ({other}) for {time:?}"));
-        *self.caused.entry(*fault).or_default() += 1;
+        *self.caused.entry(fault).or_default() += 1;
         let back = now + time;
         let mut on = |ids: &[MachineId], act: &mut dyn FnMut(&mut Machine)| {
             for id in ids {
@@ -215,14 +227,14 @@ impl Nemesis {
         };
         match fault {
             Fault::Kill | Fault::KillAll => {
-                let hit = if *fault == Fault::Kill { vec![one] } else { ids };
+                let hit = if fault == Fault::Kill { vec![one] } else { ids };
                 on(&hit, &mut |machine| {
                     machine.kill();
                     machine.start_at(back);
                 });
             }
             Fault::PowerCut | Fault::PowerCutEverywhere => {
-                let hit = if *fault == Fault::PowerCut { vec![one] } else { ids };
+                let hit = if fault == Fault::PowerCut { vec![one] } else { ids };
                 on(&hit, &mut |machine| {
                     machine.cut_power();
                     machine.start_at(back);

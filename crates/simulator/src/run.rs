@@ -4,11 +4,12 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
 
-use chronik_checker::Report;
 use chronik_checker::history::Operation;
+use chronik_checker::{Report, transactions};
 use rustix::time::{ClockId, clock_gettime};
 use tokio::task::JoinHandle;
 
+use crate::ambush;
 use crate::clients::{Clients, Load};
 use crate::cluster::{Cluster, STEP};
 use crate::judge::Replicas;
@@ -34,6 +35,10 @@ pub struct Plan {
     /// Whether two disks are lost at once in the end, which is more than the cluster promises to survive. Then it need not heal, and it
     /// must still tell nobody anything that is false.
     pub beyond: bool,
+    /// Whether the run begins with an [`ambush`] at each step of a transaction.
+    pub ambush: bool,
+    /// The number of transactional producers.
+    pub transactional: usize,
 }
 
 /// What came of a run.
@@ -41,6 +46,8 @@ pub struct Outcome {
     plan: Plan,
     history: Vec<Operation>,
     report: Report,
+    /// How many transactions were committed.
+    commits: u64,
     /// What should not have happened besides, in whole sentences.
     findings: Vec<String>,
     caused: BTreeMap<Fault, u64>,
@@ -54,10 +61,14 @@ pub fn run(plan: Plan, trace: &Trace) -> Outcome {
     let began = processor_time();
     let mut cluster = Cluster::new(plan.nodes, plan.seed, trace.clone());
     let mut clients = Clients::new();
-    let load = Load { topics: 3, clients: 4, rest: Duration::from_millis(500) };
+    let load =
+        Load { topics: 3, clients: 4, transactional: plan.transactional, rest: Duration::from_millis(500) };
     clients.start(load, &cluster.doors, trace, plan.seed);
     let mut nemesis = plan.faults_every.map(|pause| Nemesis::new(plan.seed, pause));
     let mut findings = Vec::new();
+    if let Some(nemesis) = nemesis.as_mut().filter(|_| plan.ambush) {
+        findings.extend(ambush::run(&mut cluster, &mut clients, nemesis));
+    }
     while cluster.now < plan.time {
         clients.run(STEP);
         cluster.step();
@@ -89,10 +100,12 @@ pub fn run(plan: Plan, trace: &Trace) -> Outcome {
     let unserved = wait_for(finale, &mut clients, &mut cluster);
     if !plan.beyond {
         findings.extend(unserved);
-        let audit = clients.audit(load, &cluster.doors, trace, HEALS_WITHIN);
-        findings.extend(wait_for(audit, &mut clients, &mut cluster));
         let health = clients.wait_for_health(load, &cluster.doors, trace, HEALS_WITHIN);
         findings.extend(wait_for(health, &mut clients, &mut cluster));
+        let audit = clients.audit(load, &cluster.doors, trace, HEALS_WITHIN);
+        findings.extend(wait_for(audit, &mut clients, &mut cluster));
+        let report = transactions::check(&clients.transactions.lock().history);
+        findings.extend((!report.is_clean()).then(|| report.to_string()));
     }
 
     let replicas = Replicas::read(&cluster);
@@ -103,7 +116,8 @@ pub fn run(plan: Plan, trace: &Trace) -> Outcome {
     findings.extend(cluster.findings.drain(..).chain(replicas.findings));
     let time = [cluster.now, processor_time().saturating_sub(began)];
     let caused = nemesis.map(|nemesis| nemesis.caused().clone()).unwrap_or_default();
-    Outcome { plan, history, report, findings, caused, time, trace: trace.checksum() }
+    let commits = clients.transactions.lock().commits.iter().sum();
+    Outcome { plan, history, report, commits, findings, caused, time, trace: trace.checksum() }
 }
 
 /// Lets time pass until that client has its result.
@@ -142,10 +156,11 @@ impl fmt::Display for Outcome {
         let [virtually, really] = self.time.map(|time| time.as_secs_f64());
         write!(
             f,
-            "seed {}: {}, {} operations and {} faults in {:.0} virtual minutes, {:.0} times as fast as the clock, trace {:08x}",
+            "seed {}: {}, {} operations, {} committed transactions and {} faults in {:.0} virtual minutes, {:.0} times as fast as the clock, trace {:08x}",
             self.plan.seed,
             if self.is_good() { "good" } else { "BAD" },
             self.history.len(),
+            self.commits,
             self.caused.values().sum::<u64>(),
             virtually / 60.0,
             virtually / really,

@@ -11,6 +11,7 @@ use super::observatory::Observatory;
 use super::placement::Placement;
 use super::records::Records;
 use super::topics::TopicChanges;
+use super::transactions::Transactions;
 use super::upkeep::Upkeep;
 
 /// Lets the services answer calls from other nodes. Calls about the metadata are answered already, and `serve_admin` adds those
@@ -24,6 +25,10 @@ pub(crate) fn serve(node: &Node, handlers: &Handlers) {
     handlers.serve(&node.placement, Placement::report);
     handlers.serve(&node.placement, Placement::tell_logs);
     handlers.serve(&node.consumer_groups, ConsumerGroups::answer_about_groups);
+    handlers.serve(&node.transactions, Transactions::register_here);
+    handlers.serve(&node.transactions, Transactions::write_markers_here);
+    handlers.serve(&node.transactions, Transactions::tell_unfinished);
+    handlers.serve(&node.transactions, Transactions::abort_here);
     handlers.serve(&node.topic_changes, TopicChanges::answer_about_topic);
     handlers.serve(&node.observatory, Observatory::tell_survey);
     handlers.serve(&node.observatory, Observatory::tell_past);

@@ -14,15 +14,15 @@ use kafka_protocol::messages::{
 use uuid::Uuid;
 
 use super::Node;
-use super::consumer_groups::Store;
 use super::records::{FetchWatch, Pipeline};
 use super::refusals::failure;
+use super::state_topic::StateTopic;
 use chronik_coordinator::GroupRequest;
 use chronik_kafka::backend::{
     AlterConfig, Backend, BrokerInfo, Client, ClusterInfo, ConfigChange, ConfigEntry, ConfigResource,
-    CreatedTopic, DeletedTopic, EpochEnd, Failure, FoundOffset, GroupApi, Identity, LogDir, MorePartitions,
-    NewTopic, OffsetQuery, ProduceOutcome, ProducerIdentity, ReadOutcome, ReadRequest, Reassign,
-    Reassignment, Settings, TopicInfo, TopicRef, WatchPoint,
+    Coordinated, CreatedTopic, DeletedTopic, EpochEnd, Failure, FoundOffset, GroupApi, Identity, LogDir,
+    MorePartitions, NewTopic, OffsetQuery, ProduceOptions, ProduceOutcome, ProducerIdentity, ReadOutcome,
+    ReadRequest, Reassign, Reassignment, Settings, TopicInfo, TopicRef, WatchPoint,
 };
 use chronik_kafka::{Clients, Tally};
 
@@ -140,10 +140,9 @@ impl Backend for Node {
         topic: Arc<TopicInfo>,
         partition: i32,
         records: Bytes,
-        acks: i16,
-        timeout: Duration,
+        options: ProduceOptions,
     ) -> impl Future<Output = ProduceOutcome> + Send + 'static {
-        self.records.produce(conn, &topic, partition, records, acks, timeout)
+        self.records.produce(conn, &topic, partition, records, options)
     }
 
     fn read(
@@ -334,18 +333,19 @@ impl Backend for Node {
         async move { topics.next_producer_id().await }
     }
 
-    fn find_group_coordinators(
+    fn find_coordinators(
         &self,
         listener: Arc<str>,
-        groups: Vec<String>,
+        kind: Coordinated,
+        keys: Vec<String>,
     ) -> impl Future<Output = Vec<Result<BrokerInfo, Failure>>> + Send + 'static {
-        let consumer_groups = self.consumer_groups.clone();
-        async move { consumer_groups.find_coordinators(&listener, groups).await }
+        let topics = self.topics.clone();
+        async move { topics.find_coordinators(&listener, kind, &keys).await }
     }
 }
 
 /// The coordinator answers most requests of consumer groups directly.
-impl<R: GroupRequest<Store>> GroupApi<R> for Node {
+impl<R: GroupRequest<StateTopic>> GroupApi<R> for Node {
     fn ask_coordinator(
         &self,
         client: Client,

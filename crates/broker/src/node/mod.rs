@@ -5,7 +5,8 @@
 //!   reports a refused request.
 //! - [`core`]: what all services build on. [`partitions`]: the replicas on this node, started and stopped as the metadata says.
 //!   [`failures`]: when failed replicas are started again. [`ports`]: traffic and certificates of the node's ports.
-//! - The services: [`records`], [`topics`], [`consumer_groups`], [`access`], [`placement`], [`history`] with [`audit`],
+//!   [`state_topic`]: where coordinators keep their state.
+//! - The services: [`records`], [`topics`], [`consumer_groups`], [`transactions`], [`access`], [`placement`], [`history`] with [`audit`],
 //!   [`archive`], [`observatory`] and [`upkeep`]. Each owns a few fields and is given the services that it needs.
 //! - [`metadata_recovery`]: continues with a single copy of the metadata, while the node is stopped.
 //!
@@ -34,7 +35,9 @@ mod records;
 mod refusals;
 mod registration;
 mod start;
+mod state_topic;
 mod topics;
+mod transactions;
 mod upkeep;
 
 use std::sync::Arc;
@@ -55,6 +58,7 @@ use placement::Placement;
 use ports::Ports;
 use records::Records;
 use topics::{TopicChanges, Topics};
+use transactions::{Registrar, Transactions};
 use upkeep::{Courses, Upkeep};
 
 pub use metadata_recovery::{RecoveryError, recover_metadata};
@@ -69,6 +73,7 @@ pub struct Node {
     topics: Arc<Topics>,
     topic_changes: Arc<TopicChanges>,
     consumer_groups: Arc<ConsumerGroups>,
+    transactions: Arc<Transactions>,
     access: Arc<Access>,
     placement: Arc<Placement>,
     history: Arc<History>,
@@ -97,11 +102,14 @@ impl Node {
         });
         let recorder = Arc::new(recorder);
         let audit = Audit::new(recorder.clone());
-        let records = Arc::new(Records::new(core.clone()));
+        let registrar = Arc::new(Registrar::new(core.clone()));
+        let records = Arc::new(Records::new(core.clone(), registrar.clone()));
         let history = Arc::new(History::new(core.clone(), records.clone(), recorder));
         let topics = Arc::new(Topics::new(core.clone(), audit.clone()));
         let consumer_groups =
             Arc::new(ConsumerGroups::new(core.clone(), audit.clone(), topics.clone(), records.clone()));
+        let transactions =
+            Transactions::new(core.clone(), topics.clone(), consumer_groups.clone(), registrar);
         let archive = Arc::new(Archive::new(core.clone(), consumer_groups.clone()));
         let placement = Arc::new(Placement::new(core.clone(), audit.clone(), loads.clone(), archive.clone()));
         let (groups, moves) = (consumer_groups.clone(), placement.clone());
@@ -136,6 +144,7 @@ impl Node {
             records,
             topics,
             consumer_groups,
+            transactions,
             placement,
             history,
             audit,

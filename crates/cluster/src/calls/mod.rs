@@ -60,6 +60,14 @@ pub enum Method {
     UndeleteRecords = 22,
     /// Tell how far the node's replica of a compacted partition is clean.
     Cleaned = 23,
+    /// Make sure that partitions are a part of a transaction, at its coordinator.
+    Register = 24,
+    /// Append the marker of a transaction, at the leader of the partitions.
+    WriteMarkers = 25,
+    /// Tell the unfinished transactions that the node coordinates.
+    Unfinished = 26,
+    /// Abort a transaction for an operator, at its coordinator.
+    AbortTransaction = 27,
 }
 
 impl Method {
@@ -82,6 +90,10 @@ impl Method {
             | Self::Scrub
             | Self::Scrubbed
             | Self::Cleaned
+            | Self::Register
+            | Self::WriteMarkers
+            | Self::Unfinished
+            | Self::AbortTransaction
             | Self::Effect => Class::Bulk,
         }
     }

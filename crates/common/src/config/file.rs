@@ -218,6 +218,7 @@ fn broker(mut section: Section<'_>) -> Result<BrokerSettings, ConfigError> {
         message_max_bytes: section.number("message_max_bytes", 1..=i64::from(MAX_MESSAGE_BYTES_LIMIT))?,
         replica_lag_time_max_ms: section.number("replica_lag_time_max_ms", 100..=DAY_MS)?,
         offsets_retention_minutes: section.number("offsets_retention_minutes", 1..=MAX_RETENTION_MINUTES)?,
+        transaction_max_timeout_ms: section.number("transaction_max_timeout_ms", 1..=2_147_483_647)?,
         offsets_topic_partitions: section.number("offsets_topic_num_partitions", 1..=1_000)?,
         group_initial_rebalance_delay_ms: section.number("group_initial_rebalance_delay_ms", 0..=600_000)?,
         connections_max_reauth_ms: section.number("connections_max_reauth_ms", 0..=MAX_REAUTH_MS)?,

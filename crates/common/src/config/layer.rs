@@ -138,6 +138,7 @@ pub(super) struct BrokerSettings {
     pub replica_lag_time_max_ms: Setting<u64>,
     pub offsets_retention_minutes: Setting<u64>,
     pub offsets_topic_partitions: Setting<i32>,
+    pub transaction_max_timeout_ms: Setting<i32>,
     pub group_initial_rebalance_delay_ms: Setting<u64>,
     pub connections_max_reauth_ms: Setting<u64>,
 }

@@ -111,8 +111,10 @@ pub struct NodeConfig {
     pub auto_create_topics: bool,
     /// The largest record batch, in bytes, of topics that do not set a limit.
     pub message_max_bytes: i32,
-    /// Number of partitions with which `__consumer_offsets` is created.
+    /// Number of partitions with which `__consumer_offsets` and `__transaction_state` are created.
     pub offsets_topic_partitions: i32,
+    /// The greatest `transaction.timeout.ms` that a producer may ask for.
+    pub transaction_max_timeout_ms: i32,
     /// How long committed offsets are kept after their group has stopped using them.
     pub offsets_retention: Duration,
     /// How long an empty group waits for more members before its first rebalance.

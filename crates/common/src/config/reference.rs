@@ -87,7 +87,7 @@ const PORT_FOR_NODES: &str = "the port of this node in `peers`, on every interfa
 const ITSELF: &str = "this node in `peers`";
 
 #[rustfmt::skip]
-const SETTINGS: [Setting; 68] = [
+const SETTINGS: [Setting; 69] = [
     setting("acl.allow_everyone_if_no_acl_found", Takes::Boolean, None, "true", "Everybody may do everything with what no access control list names."),
     setting("acl.enabled", Takes::Boolean, None, "true", "Access control lists decide what Kafka clients may do. Without them everybody may do everything. Set it alike on all nodes."),
     by("none", setting("acl.super_users", Takes::List, None, "[\"User:admin\"]", "Who may do everything, whatever the lists say: `\"User:NAME\"`.")),
@@ -111,9 +111,10 @@ const SETTINGS: [Setting; 68] = [
     setting("broker.message_max_bytes", Takes::Number(1, super::MAX_MESSAGE_BYTES_LIMIT as i64), None, "1048588", "The largest record batch of topics that do not say, in bytes."),
     setting("broker.num_partitions", Takes::Number(1, 10_000), None, "1", "Partitions of topics that do not say."),
     setting("broker.offsets_retention_minutes", Takes::Number(1, super::MAX_RETENTION_MINUTES), None, "10080", "How long committed offsets are kept once their group has no members, in minutes. A group goes with its last offset."),
-    setting("broker.offsets_topic_num_partitions", Takes::Number(1, 1_000), None, "50", "Partitions of `__consumer_offsets` when it is created."),
+    setting("broker.offsets_topic_num_partitions", Takes::Number(1, 1_000), None, "50", "Partitions of `__consumer_offsets` and of `__transaction_state` when they are created."),
     by("none", setting("broker.rack", Takes::Text, None, "\"a\"", "The rack or zone; replicas are spread over racks.")),
     setting("broker.replica_lag_time_max_ms", Takes::Number(100, DAY_MS), None, "30000", "A follower that is behind for longer is not in sync, in ms."),
+    setting("broker.transaction_max_timeout_ms", Takes::Number(1, 2_147_483_647), None, "900000", "The greatest `transaction.timeout.ms` that a producer may ask for, in ms. So long an open transaction can hold back consumers with `read_committed`."),
     setting("cluster.raft.election_timeout_ms", Takes::Number(50, 60_000), None, "500", "How long a leader may be silent before a follower stands for election, in ms."),
     setting("cluster.raft.heartbeat_interval_ms", Takes::Number(10, 10_000), None, "100", "How often a leader gives a sign of life, in ms."),
     by("none", setting("cluster.seed_nodes", Takes::List, None, "", "The `[cluster]` form: `\"id@host:port\"` of nodes to join through; empty for the first.")),

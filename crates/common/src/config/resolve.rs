@@ -72,6 +72,7 @@ pub(super) fn resolve(layer: Layer) -> Result<NodeConfig> {
         message_max_bytes,
         offsets_retention: Duration::from_mins(value(&broker.offsets_retention_minutes, 7 * 24 * 60)),
         offsets_topic_partitions: value(&broker.offsets_topic_partitions, 50),
+        transaction_max_timeout_ms: value(&broker.transaction_max_timeout_ms, 900_000),
         group_initial_rebalance_delay: Duration::from_millis(value(
             &broker.group_initial_rebalance_delay_ms,
             3_000,

@@ -54,6 +54,7 @@ impl Origins {
             ("broker.replica_lag_time_max_ms", at(&broker.replica_lag_time_max_ms)),
             ("broker.offsets_retention_minutes", at(&broker.offsets_retention_minutes)),
             ("broker.offsets_topic_num_partitions", at(&broker.offsets_topic_partitions)),
+            ("broker.transaction_max_timeout_ms", at(&broker.transaction_max_timeout_ms)),
             ("broker.group_initial_rebalance_delay_ms", at(&broker.group_initial_rebalance_delay_ms)),
             ("broker.connections_max_reauth_ms", at(&broker.connections_max_reauth_ms)),
         ];
@@ -124,6 +125,7 @@ impl NodeConfig {
             ("broker.replica_lag_time_max_ms", ms(self.replica_lag_time_max)),
             ("broker.offsets_retention_minutes", set(&(self.offsets_retention.as_secs() / 60))),
             ("broker.offsets_topic_num_partitions", set(&self.offsets_topic_partitions)),
+            ("broker.transaction_max_timeout_ms", set(&self.transaction_max_timeout_ms)),
             ("broker.group_initial_rebalance_delay_ms", ms(self.group_initial_rebalance_delay)),
             ("broker.connections_max_reauth_ms", ms(self.connections_max_reauth.unwrap_or_default())),
             ("log_format", set(&self.log_format)),

@@ -197,6 +197,22 @@ impl Group {
         Ok(())
     }
 
+    /// Like [`Group::validate_commit`], within a transaction. As in Kafka, a producer need not name a member (before KIP-447 it
+    /// could not), and does not wait for a rebalance.
+    pub fn validate_pending_commit(
+        &self,
+        member_id: &StrBytes,
+        instance_id: Option<&StrBytes>,
+        generation: i32,
+    ) -> Result<(), ResponseError> {
+        let names_nobody = generation < 0 && member_id.is_empty() && instance_id.is_none();
+        match self.validate_commit(member_id, instance_id, generation) {
+            Err(ResponseError::UnknownMemberId) if names_nobody => Ok(()),
+            Err(ResponseError::RebalanceInProgress) => Ok(()),
+            other => other,
+        }
+    }
+
     /// Restarts the session of a member that has committed offsets, which is a sign of life.
     pub fn committed(&mut self, member_id: &StrBytes, now: Now) {
         if matches!(self.state, State::Stable | State::PreparingRebalance) {

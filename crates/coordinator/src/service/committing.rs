@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 
 use kafka_protocol::ResponseError;
+use kafka_protocol::messages::offset_commit_request::OffsetCommitRequestTopic;
 use kafka_protocol::messages::offset_commit_response::{
     OffsetCommitResponsePartition, OffsetCommitResponseTopic,
 };
@@ -24,6 +25,7 @@ use kafka_protocol::protocol::StrBytes;
 use tokio::sync::oneshot;
 
 use super::{Client, Coordinator, GroupRequest, code, detached, detached_option};
+use crate::offsets::TopicPartition;
 use crate::records::CommittedOffset;
 use crate::shard::{Commit, FetchedTopic, Selection, Shard};
 use crate::{KnownTopic, OffsetStore};
@@ -35,41 +37,8 @@ impl<S: OffsetStore> GroupRequest<S> for OffsetCommitRequest {
     /// Answers when the offsets are stored. Clients name the topic, which is taken for the topic that has the name
     /// now. Partitions that do not exist are answered with `UNKNOWN_TOPIC_OR_PARTITION`.
     async fn answered_by(self, coordinator: &Coordinator<S>, client: Client<'_>) -> OffsetCommitResponse {
-        let mut answers = Vec::with_capacity(self.topics.len());
-        let mut offsets = Vec::new();
-        let mut known = 0;
-        for topic in &self.topics {
-            let name = detached(&topic.name);
-            let found = coordinator.store.topic(&name);
-            let mut partitions = Vec::with_capacity(topic.partitions.len());
-            for partition in &topic.partitions {
-                let index = partition.partition_index;
-                let metadata = partition.committed_metadata.clone().unwrap_or_default();
-                let has_it = |topic: &KnownTopic| (0..topic.partitions).contains(&index);
-                let Some(KnownTopic { id: topic_id, .. }) = found.filter(has_it) else {
-                    partitions.push((index, Some(ResponseError::UnknownTopicOrPartition)));
-                    continue;
-                };
-                let refused = if metadata.len() > coordinator.config.offset_metadata_max_bytes {
-                    Some(ResponseError::OffsetMetadataTooLarge)
-                } else {
-                    let offset = CommittedOffset {
-                        offset: partition.committed_offset,
-                        leader_epoch: partition.committed_leader_epoch,
-                        metadata: detached(&metadata),
-                        commit_timestamp_ms: 0,
-                        expire_timestamp_ms: None,
-                        topic_id,
-                    };
-                    offsets.push(((name.clone(), index), offset));
-                    None
-                };
-                known += 1;
-                partitions.push((index, refused));
-            }
-            answers.push((topic.name.clone(), partitions));
-        }
-        let result = if known == 0 {
+        let (answers, offsets) = coordinator.check_offsets(&self.topics);
+        let result = if are_all_unknown(&answers) {
             Ok(())
         } else {
             coordinator.commit_offsets(client.api_version, &self, offsets).await
@@ -88,17 +57,19 @@ impl<S: OffsetStore> GroupRequest<S> for OffsetFetchRequest {
             .topics
             .map(|topics| topics.iter().map(|t| (detached(&t.name), t.partition_indexes.clone())).collect());
         let (asked, topics) = (selection.clone(), coordinator.topics());
-        let fetch = move |shard: &mut Shard, group: &StrBytes| Ok(shard.fetch(group, selection, &topics));
+        let fetch = move |shard: &mut Shard, group: &StrBytes| {
+            Ok(shard.fetch(group, selection, self.require_stable, &topics))
+        };
         let result = coordinator.in_group(&self.group_id, fetch).await;
         match result {
-            Ok(topics) => OffsetFetchResponse::default().with_topics(fetched_topics(topics, 0)),
+            Ok(topics) => OffsetFetchResponse::default().with_topics(fetched_topics(topics)),
             // Version 1 only has the error codes of the partitions.
             Err(error) if client.api_version < 2 => {
                 let none = |(topic, partitions): (StrBytes, Vec<i32>)| {
-                    (topic, partitions.into_iter().map(|p| (p, None)).collect())
+                    (topic, partitions.into_iter().map(|p| (p, Err(error))).collect())
                 };
                 let topics = asked.unwrap_or_default().into_iter().map(none).collect();
-                OffsetFetchResponse::default().with_topics(fetched_topics(topics, error.code()))
+                OffsetFetchResponse::default().with_topics(fetched_topics(topics))
             }
             Err(error) => OffsetFetchResponse::default().with_error_code(error.code()),
         }
@@ -106,6 +77,46 @@ impl<S: OffsetStore> GroupRequest<S> for OffsetFetchRequest {
 }
 
 impl<S: OffsetStore> Coordinator<S> {
+    /// Returns which partitions are refused by themselves, and the offsets of the others.
+    pub(super) fn check_offsets(
+        &self,
+        topics: &[OffsetCommitRequestTopic],
+    ) -> (CommitAnswers, Vec<(TopicPartition, CommittedOffset)>) {
+        let mut answers = Vec::with_capacity(topics.len());
+        let mut offsets = Vec::new();
+        for topic in topics {
+            let name = detached(&topic.name);
+            let found = self.store.topic(&name);
+            let mut partitions = Vec::with_capacity(topic.partitions.len());
+            for partition in &topic.partitions {
+                let index = partition.partition_index;
+                let metadata = partition.committed_metadata.clone().unwrap_or_default();
+                let has_it = |topic: &KnownTopic| (0..topic.partitions).contains(&index);
+                let Some(KnownTopic { id: topic_id, .. }) = found.filter(has_it) else {
+                    partitions.push((index, Some(ResponseError::UnknownTopicOrPartition)));
+                    continue;
+                };
+                let refused = if metadata.len() > self.config.offset_metadata_max_bytes {
+                    Some(ResponseError::OffsetMetadataTooLarge)
+                } else {
+                    let offset = CommittedOffset {
+                        offset: partition.committed_offset,
+                        leader_epoch: partition.committed_leader_epoch,
+                        metadata: detached(&metadata),
+                        commit_timestamp_ms: 0,
+                        expire_timestamp_ms: None,
+                        topic_id,
+                    };
+                    offsets.push(((name.clone(), index), offset));
+                    None
+                };
+                partitions.push((index, refused));
+            }
+            answers.push((topic.name.clone(), partitions));
+        }
+        (answers, offsets)
+    }
+
     async fn commit_offsets(
         &self,
         api_version: i16,
@@ -167,7 +178,9 @@ impl<S: OffsetStore> Coordinator<S> {
                 topics.iter().map(|t| (detached(&t.name), t.partition_indexes.clone())).collect()
             });
             let topics = self.topics();
-            let fetch = move |shard: &mut Shard, id: &StrBytes| Ok(shard.fetch(id, selection, &topics));
+            let fetch = move |shard: &mut Shard, id: &StrBytes| {
+                Ok(shard.fetch(id, selection, request.require_stable, &topics))
+            };
             let result = self.in_group(&group.group_id, fetch).await;
             let answer = OffsetFetchResponseGroup::default().with_group_id(group.group_id);
             groups.push(match result {
@@ -216,10 +229,19 @@ impl<S: OffsetStore> Coordinator<S> {
     }
 }
 
-type CommitAnswers = Vec<(TopicName, Vec<(i32, Option<ResponseError>)>)>;
+pub(super) type CommitAnswers = Vec<(TopicName, Vec<(i32, Option<ResponseError>)>)>;
+
+/// Whether none of the partitions exists, so that the group need not be asked.
+pub(super) fn are_all_unknown(answers: &CommitAnswers) -> bool {
+    let mut all = answers.iter().flat_map(|(_, partitions)| partitions);
+    all.all(|(_, refused)| *refused == Some(ResponseError::UnknownTopicOrPartition))
+}
 
 /// Builds the response. An error of the group is the error of every partition that exists.
-fn commit_response(answers: CommitAnswers, result: Result<(), ResponseError>) -> OffsetCommitResponse {
+pub(super) fn commit_response(
+    answers: CommitAnswers,
+    result: Result<(), ResponseError>,
+) -> OffsetCommitResponse {
     let topics = answers.into_iter().map(|(name, partitions)| {
         let answer = |(index, refused): (i32, Option<ResponseError>)| {
             let outcome = match refused {
@@ -237,15 +259,18 @@ fn commit_response(answers: CommitAnswers, result: Result<(), ResponseError>) ->
     OffsetCommitResponse::default().with_topics(topics.collect())
 }
 
-/// Returns offset, leader epoch and metadata as they are answered. An offset of −1 means that nothing is committed.
-fn offset_or_none(offset: Option<CommittedOffset>) -> (i64, i32, StrBytes) {
-    offset.map_or((-1, -1, StrBytes::new()), |o| (o.offset, o.leader_epoch, o.metadata))
+/// Returns offset, leader epoch, metadata and error code as they are answered. An offset of −1 means that nothing is committed.
+fn offset_or_none(offset: Result<Option<CommittedOffset>, ResponseError>) -> (i64, i32, StrBytes, i16) {
+    match offset {
+        Ok(Some(o)) => (o.offset, o.leader_epoch, o.metadata, 0),
+        none => (-1, -1, StrBytes::new(), code(none.map(drop))),
+    }
 }
 
-fn fetched_topics(topics: Vec<FetchedTopic>, error_code: i16) -> Vec<OffsetFetchResponseTopic> {
+fn fetched_topics(topics: Vec<FetchedTopic>) -> Vec<OffsetFetchResponseTopic> {
     let topic = |(name, partitions): FetchedTopic| {
         let partition = |(index, offset)| {
-            let (offset, epoch, metadata) = offset_or_none(offset);
+            let (offset, epoch, metadata, error_code) = offset_or_none(offset);
             OffsetFetchResponsePartition::default()
                 .with_partition_index(index)
                 .with_committed_offset(offset)
@@ -262,12 +287,13 @@ fn fetched_topics(topics: Vec<FetchedTopic>, error_code: i16) -> Vec<OffsetFetch
 
 fn fetched_topic_of_group((name, partitions): FetchedTopic) -> OffsetFetchResponseTopics {
     let partition = |(index, offset)| {
-        let (offset, epoch, metadata) = offset_or_none(offset);
+        let (offset, epoch, metadata, error_code) = offset_or_none(offset);
         OffsetFetchResponsePartitions::default()
             .with_partition_index(index)
             .with_committed_offset(offset)
             .with_committed_leader_epoch(epoch)
             .with_metadata(Some(metadata))
+            .with_error_code(error_code)
     };
     OffsetFetchResponseTopics::default()
         .with_name(TopicName(name))

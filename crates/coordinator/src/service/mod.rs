@@ -5,6 +5,7 @@ mod administration;
 mod committing;
 mod deletion;
 mod membership;
+mod pending;
 mod reporting;
 #[cfg(test)]
 mod tests;
@@ -89,7 +90,7 @@ impl<S: OffsetStore> Coordinator<S> {
     /// Returns the partition of `__consumer_offsets` whose leader coordinates the group, as in Kafka; `None` while
     /// the topic does not exist.
     pub fn partition_for(&self, group_id: &str) -> Option<u32> {
-        java_hash(group_id).checked_rem(self.store.partitions())
+        partition_for(group_id, self.store.partitions())
     }
 
     /// Reacts to a possible change of the leader of a partition of `__consumer_offsets`: its groups are loaded, or
@@ -177,6 +178,11 @@ impl<S: OffsetStore> Coordinator<S> {
     fn next_ticket(&self) -> Ticket {
         Ticket(self.tickets.fetch_add(1, Ordering::Relaxed))
     }
+}
+
+/// Returns the one of so many partitions whose leader coordinates a group or a transactional id, as in Kafka; `None` if there are none.
+pub fn partition_for(key: &str, partitions: u32) -> Option<u32> {
+    java_hash(key).checked_rem(partitions)
 }
 
 /// Java's `String.hashCode` over UTF-16 units, made non-negative as Kafka's `Utils.abs` does.

@@ -29,7 +29,7 @@ use kafka_protocol::protocol::Encodable;
 use tokio::sync::Semaphore;
 
 use super::*;
-use crate::{KnownTopic, OffsetRecord};
+use crate::{KnownTopic, Logged, StateLog, StateRecord, TransactionStep};
 
 mod deletion;
 mod expiry;
@@ -40,7 +40,7 @@ mod takeover;
 /// `__consumer_offsets` with one log that several coordinators can share, as nodes do.
 #[derive(Default)]
 struct Log {
-    records: Mutex<Vec<(u32, OffsetRecord)>>,
+    records: Mutex<Vec<(u32, StateRecord)>>,
     /// The log start of each partition.
     starts: Mutex<BTreeMap<u32, usize>>,
     batches: AtomicU64,
@@ -95,7 +95,7 @@ impl Node {
         self.term.store(term, Ordering::SeqCst);
     }
 
-    async fn store(&self, partition: u32, term: u64, records: Vec<OffsetRecord>) -> Result<i64, i16> {
+    async fn store(&self, partition: u32, term: u64, records: Vec<StateRecord>) -> Result<i64, i16> {
         self.appends.acquire().await.map_err(|_| -1i16)?.forget();
         if let Some(error) = *self.append_error.lock() {
             return Err(error.code());
@@ -112,12 +112,27 @@ impl Node {
 }
 
 impl OffsetStore for Node {
+    fn topic(&self, name: &str) -> Option<KnownTopic> {
+        let number = self.topics.lock().get(name).copied().unwrap_or(1);
+        (number > 0).then(|| KnownTopic { id: Uuid::from_u128(number), partitions: TOPIC_PARTITIONS })
+    }
+
+    fn can_return(&self, topic: Uuid) -> bool {
+        self.log.kept_topics.lock().contains(&topic)
+    }
+
+    async fn append_steps(&self, _: u32, _: u64, _: Vec<TransactionStep>) -> Vec<Result<Option<i64>, i16>> {
+        unreachable!("transactions are tested with a shard and with whole nodes")
+    }
+}
+
+impl StateLog for Node {
     fn partitions(&self) -> u32 {
         if self.topic_exists.load(Ordering::SeqCst) { PARTITIONS } else { 0 }
     }
 
     /// The append goes on even if nobody waits for it any more, as in a quorum.
-    async fn append(&self, partition: u32, term: u64, records: Vec<OffsetRecord>) -> Result<i64, i16> {
+    async fn append(&self, partition: u32, term: u64, records: Vec<StateRecord>) -> Result<i64, i16> {
         let me = self.me.upgrade().ok_or(-1i16)?;
         tokio::spawn(async move { me.store(partition, term, records).await }).await.map_err(|_| -1i16)?
     }
@@ -127,28 +142,15 @@ impl OffsetStore for Node {
         Ok(())
     }
 
-    async fn replay(
-        &self,
-        partition: u32,
-        visit: &mut (dyn FnMut(Bytes, Option<Bytes>) + Send),
-    ) -> Result<(), i16> {
+    async fn replay(&self, partition: u32, visit: &mut (dyn FnMut(Logged) + Send)) -> Result<(), i16> {
         self.replays.acquire().await.map_err(|_| -1i16)?.forget();
         let start = self.log.starts.lock().get(&partition).copied().unwrap_or(0);
         for (at, (key, value)) in self.log.records.lock().iter().skip(start) {
             if *at == partition {
-                visit(key.clone(), value.clone());
+                visit(Logged::Record((key.clone(), value.clone())));
             }
         }
         Ok(())
-    }
-
-    fn topic(&self, name: &str) -> Option<KnownTopic> {
-        let number = self.topics.lock().get(name).copied().unwrap_or(1);
-        (number > 0).then(|| KnownTopic { id: Uuid::from_u128(number), partitions: TOPIC_PARTITIONS })
-    }
-
-    fn can_return(&self, topic: Uuid) -> bool {
-        self.log.kept_topics.lock().contains(&topic)
     }
 
     async fn know_all_topics(&self) -> Result<(), i16> {

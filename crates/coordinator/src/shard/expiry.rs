@@ -48,7 +48,8 @@ impl Shard {
     /// into the queue is found again the next time.
     pub(super) fn forget_expired(&mut self, retention_ms: i64) {
         let now_ms = self.now().unix_ms;
-        let busy: HashSet<StrBytes> = self.queue.groups().cloned().collect();
+        let in_transactions = self.pending.places().map(|(group, _)| group);
+        let busy: HashSet<StrBytes> = self.queue.groups().chain(in_transactions).cloned().collect();
         let idle: Vec<StrBytes> = self.groups.keys().filter(|id| !busy.contains(*id)).cloned().collect();
         for id in idle {
             if self.queue.waiting_bytes() > self.max_queued_bytes {

@@ -10,12 +10,13 @@ use kafka_protocol::ResponseError;
 use kafka_protocol::protocol::StrBytes;
 
 use super::Shard;
+use super::pending::PendingOffsets;
 use super::rewriting::Rewriting;
 use crate::group::Group;
-use crate::offsets::{Offsets, is_kept};
+use crate::offsets::{Offsets, TopicPartition, is_kept};
 use crate::records::{CommittedOffset, GroupMetadata, Key, RecordError};
 use crate::room::Room;
-use crate::{CoordinatorConfig, OffsetStore};
+use crate::{CoordinatorConfig, Logged, OffsetStore};
 
 /// The groups and offsets that the records add up to.
 #[derive(Default)]
@@ -24,6 +25,7 @@ pub struct Loaded {
     pub groups: HashMap<StrBytes, (GroupMetadata, Bytes)>,
     /// The offsets of each group.
     pub offsets: HashMap<StrBytes, Offsets>,
+    pending: PendingOffsets,
     /// How many records were read.
     pub records: u64,
     /// How many of these records could not be decoded.
@@ -32,24 +34,49 @@ pub struct Loaded {
 
 impl Loaded {
     /// Applies the next record.
-    pub fn record(&mut self, key: &Bytes, value: Option<&Bytes>) {
+    pub fn record(&mut self, logged: Logged) {
         self.records += 1;
-        if let Err(error) = self.apply(key, value) {
+        let applied = match logged {
+            Logged::Record((key, value)) => self.apply(&key, value.as_ref(), None),
+            Logged::Pending(producer_id, (key, value)) => self.apply(&key, value.as_ref(), Some(producer_id)),
+            Logged::Marker(producer_id, outcome) => {
+                for ((group, partition), offset) in self.pending.end(producer_id, outcome) {
+                    self.set(&group, partition, offset);
+                }
+                Ok(())
+            }
+        };
+        if let Err(error) = applied {
             self.skipped += 1;
             tracing::debug!(%error, "skipped a record of __consumer_offsets");
         }
     }
 
-    fn apply(&mut self, key: &Bytes, value: Option<&Bytes>) -> Result<(), RecordError> {
+    fn set(&mut self, group: &StrBytes, partition: TopicPartition, offset: Option<CommittedOffset>) {
+        let offsets = self.offsets.entry(group.clone()).or_default();
+        offsets.set(partition, offset);
+        if offsets.is_empty() {
+            self.offsets.remove(group);
+        }
+    }
+
+    fn apply(
+        &mut self,
+        key: &Bytes,
+        value: Option<&Bytes>,
+        pending_for: Option<i64>,
+    ) -> Result<(), RecordError> {
         // Copied, so that what is kept does not pin the whole batch that it was read from.
         let value = value.map(|bytes| Bytes::copy_from_slice(bytes));
         match Key::decode(Bytes::copy_from_slice(key))? {
             Key::Offset { group, topic, partition } => {
                 let offset = value.map(CommittedOffset::decode).transpose()?;
-                let offsets = self.offsets.entry(group.clone()).or_default();
-                offsets.set((topic, partition), offset);
-                if offsets.is_empty() {
-                    self.offsets.remove(&group);
+                match pending_for {
+                    // Where the record is in the log is not known, so the log stays as it is until the transaction has ended.
+                    Some(producer_id) => {
+                        self.pending.add(producer_id, 0, group, ((topic, partition), offset));
+                    }
+                    None => self.set(&group, (topic, partition), offset),
                 }
             }
             Key::Group { group } => match value {
@@ -74,6 +101,7 @@ impl Loaded {
             Rewriting::new(self.records, live as u64, config.superseded_records)
         };
         let mut shard = Shard::new(config, room.clone(), rewriting);
+        shard.pending = self.pending;
         let now = shard.now();
         for (id, offsets) in self.offsets {
             shard.entry(&id).offsets = offsets;
@@ -99,7 +127,7 @@ pub async fn load<S: OffsetStore>(
     room: &Arc<Room>,
 ) -> Result<Shard, ResponseError> {
     let mut loaded = Loaded::default();
-    let replayed = store.replay(partition, &mut |key, value| loaded.record(&key, value.as_ref())).await;
+    let replayed = store.replay(partition, &mut |logged| loaded.record(logged)).await;
     if let Err(code) = replayed {
         return Err(super::task::coordinator_error(code));
     }
@@ -115,7 +143,8 @@ pub async fn load<S: OffsetStore>(
     let topics = |name: &str| store.topic(name).map(|topic| topic.id);
     loaded.offsets.values_mut().for_each(|offsets| offsets.adopt(&topics));
     let is_kept = |name: &str, offset: &CommittedOffset| is_kept(store, name, offset);
-    if loaded.offsets.values().any(|offsets| !offsets.orphans(&is_kept).is_empty()) {
+    let has_unknown = loaded.pending.places().any(|(_, (topic, _))| topics(topic).is_none());
+    if has_unknown || loaded.offsets.values().any(|offsets| !offsets.orphans(&is_kept).is_empty()) {
         // Their topics were deleted, or this node has not heard of them yet.
         store.know_all_topics().await.map_err(super::task::coordinator_error)?;
     }

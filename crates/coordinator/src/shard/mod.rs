@@ -10,6 +10,7 @@ mod expiry;
 mod load;
 mod offsets;
 mod orphans;
+mod pending;
 mod queue;
 mod rewriting;
 mod task;
@@ -23,6 +24,7 @@ use kafka_protocol::ResponseError;
 use kafka_protocol::protocol::StrBytes;
 use tokio::sync::oneshot;
 
+use self::pending::PendingOffsets;
 use self::queue::{AppendQueue, Then};
 use self::rewriting::Rewriting;
 use super::group::{
@@ -31,7 +33,7 @@ use super::group::{
 use super::offsets::Offsets;
 use super::records::Key;
 use super::room::{Room, Share};
-use crate::{CoordinatorConfig, OffsetRecord};
+use crate::{CoordinatorConfig, StateRecord};
 pub use offsets::{Commit, FetchedTopic, Selection};
 pub use task::{Operation, coordinator_error, run};
 
@@ -63,6 +65,7 @@ pub struct Shard {
     wakeups: BTreeSet<(u64, StrBytes)>,
     joins: HashMap<Ticket, Responder<JoinReply>>,
     syncs: HashMap<Ticket, Responder<Synced>>,
+    pending: PendingOffsets,
     queue: AppendQueue,
     rewriting: Rewriting,
 }
@@ -78,6 +81,7 @@ impl Shard {
             wakeups: BTreeSet::new(),
             joins: HashMap::new(),
             syncs: HashMap::new(),
+            pending: PendingOffsets::default(),
             queue: AppendQueue::default(),
             rewriting,
         }
@@ -263,7 +267,7 @@ impl Shard {
     }
 
     /// Returns the records to append next; `None` if there are none, or while an append is under way.
-    fn next_batch(&mut self) -> Option<Vec<OffsetRecord>> {
+    fn next_batch(&mut self) -> Option<Vec<StateRecord>> {
         if self.queue.is_busy() {
             return None;
         }
@@ -302,7 +306,21 @@ impl Shard {
     fn settle(&mut self, then: Then, stored: Result<i64, ResponseError>) {
         let result = stored.map(|_| ());
         match then {
-            Then::Part => self.rewriting.part_ended(stored.ok()),
+            Then::Part => self.rewriting.part_ended(stored.ok().map(|at| self.pending.first_needed(at))),
+            Then::Pending { group, producer_id, changes, reply } => {
+                if let Ok(at) = stored {
+                    for change in changes {
+                        self.pending.add(producer_id, at, group.clone(), change);
+                    }
+                }
+                let _ = reply.send(result);
+            }
+            Then::Marker { marker, reply } => {
+                if result.is_ok() {
+                    self.marker_is_stored(marker);
+                }
+                let _ = reply.send(result);
+            }
             Then::Group { group, value, then } => {
                 if result.is_ok()
                     && let Some(entry) = self.groups.get_mut(&group)
@@ -345,13 +363,8 @@ impl Shard {
         for (_, answer) in self.syncs.drain() {
             let _ = answer.send(Err(lost));
         }
-        for then in self.queue.take_under_way().into_iter().chain(self.queue.take_waiting()) {
-            match then {
-                Then::Part | Then::Group { .. } => {}
-                Then::Offsets { reply, .. } | Then::DeleteGroup { reply, .. } => {
-                    let _ = reply.send(Err(lost));
-                }
-            }
+        for mut then in self.queue.take_under_way().into_iter().chain(self.queue.take_waiting()) {
+            then.send_away(lost);
         }
     }
 }

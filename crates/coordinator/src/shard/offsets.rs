@@ -8,6 +8,7 @@ use kafka_protocol::protocol::StrBytes;
 
 use super::queue::{OffsetChange, Then};
 use super::{Responder, Shard};
+use crate::StateRecord;
 use crate::group::{Group, State};
 use crate::offsets::{Offsets, TopicPartition, Topics};
 use crate::records::{CommittedOffset, Key, RecordError, subscribed_topics};
@@ -31,12 +32,12 @@ pub struct Commit {
 /// The partitions that an `OffsetFetch` asks for; `None`: all that have an offset.
 pub type Selection = Option<Vec<(StrBytes, Vec<i32>)>>;
 /// A topic's partitions with their offsets; `None`: nothing is committed.
-pub type FetchedTopic = (StrBytes, Vec<(i32, Option<CommittedOffset>)>);
+pub type FetchedTopic = (StrBytes, Vec<(i32, Result<Option<CommittedOffset>, ResponseError>)>);
 
 impl Shard {
     /// Handles `OffsetCommit`, and answers once the offsets are stored.
     pub fn commit(&mut self, group: &StrBytes, commit: Commit, answer: Responder<()>) {
-        match self.prepare_commit(group, commit) {
+        match self.prepare_commit(group, commit, false) {
             Err(error) => {
                 let _ = answer.send(Err(error));
             }
@@ -45,10 +46,11 @@ impl Shard {
         self.reschedule(group);
     }
 
-    fn prepare_commit(
+    pub(super) fn prepare_commit(
         &mut self,
         group: &StrBytes,
         commit: Commit,
+        in_transaction: bool,
     ) -> Result<Vec<OffsetChange>, ResponseError> {
         if !self.groups.contains_key(group) && commit.generation >= 0 {
             return Err(if commit.knows_group_id_not_found {
@@ -62,7 +64,8 @@ impl Shard {
             return Err(ResponseError::CoordinatorNotAvailable);
         }
         let group = &mut self.entry(group).group;
-        group.validate_commit(&commit.member_id, commit.instance_id.as_ref(), commit.generation)?;
+        let validate = if in_transaction { Group::validate_pending_commit } else { Group::validate_commit };
+        validate(group, &commit.member_id, commit.instance_id.as_ref(), commit.generation)?;
         group.committed(&commit.member_id, now);
         let expire_timestamp_ms =
             (commit.retention_ms >= 0).then(|| now.unix_ms.saturating_add(commit.retention_ms));
@@ -81,23 +84,30 @@ impl Shard {
             let _ = answer.send(Ok(()));
             return;
         }
-        let record = |((topic, partition), offset): &OffsetChange| {
-            let key = Key::Offset { group: group.clone(), topic: topic.clone(), partition: *partition };
-            Ok((key.encode()?, offset.as_ref().map(CommittedOffset::encode).transpose()?))
-        };
-        match changes.iter().map(record).collect::<Result<Vec<_>, RecordError>>() {
+        match records_of(group, &changes) {
             Ok(records) => {
                 self.queue.push(records, Then::Offsets { group: group.clone(), changes, reply: answer });
             }
             Err(error) => {
-                tracing::warn!(%group, %error, "offsets cannot be stored");
-                let _ = answer.send(Err(ResponseError::InvalidCommitOffsetSize));
+                let _ = answer.send(Err(error));
             }
         }
     }
 
-    /// Handles `OffsetFetch`. A group that does not exist has committed nothing.
-    pub fn fetch(&self, group: &StrBytes, selection: Selection, topics: Topics<'_>) -> Vec<FetchedTopic> {
+    /// Handles `OffsetFetch`. A group that does not exist has committed nothing. If the offsets must be `stable`, those that
+    /// an open transaction may still change are `UNSTABLE_OFFSET_COMMIT`, and the client asks again (KIP-447).
+    pub fn fetch(
+        &self,
+        group: &StrBytes,
+        selection: Selection,
+        stable: bool,
+        topics: Topics<'_>,
+    ) -> Vec<FetchedTopic> {
+        let unstable = if stable { self.unstable(group) } else { BTreeSet::new() };
+        let tell = |topic: &StrBytes, p: i32, offset: Option<&CommittedOffset>| {
+            let is_unstable = unstable.contains(&(topic.clone(), p));
+            (p, if is_unstable { Err(ResponseError::UnstableOffsetCommit) } else { Ok(offset.cloned()) })
+        };
         let offsets = self.groups.get(group).map(|entry| &entry.offsets);
         let committed = |topic: &StrBytes| -> BTreeMap<i32, &CommittedOffset> {
             offsets.into_iter().flat_map(|o| o.of_topic(topic, topics)).collect()
@@ -105,14 +115,14 @@ impl Shard {
         if let Some(selected) = selection {
             let fetched = selected.into_iter().map(|(topic, partitions)| {
                 let committed = committed(&topic);
-                let at = |p: i32| (p, committed.get(&p).copied().cloned());
+                let at = |p: i32| tell(&topic, p, committed.get(&p).copied());
                 let partitions = partitions.into_iter().map(at).collect();
                 (topic, partitions)
             });
             return fetched.collect();
         }
         let all = offsets.into_iter().flat_map(Offsets::topics).map(|topic| {
-            let each = committed(topic).into_iter().map(|(p, offset)| (p, Some(offset.clone())));
+            let each = committed(topic).into_iter().map(|(p, offset)| tell(topic, p, Some(offset)));
             (topic.clone(), each.collect::<Vec<_>>())
         });
         all.filter(|(_, partitions)| !partitions.is_empty()).collect()
@@ -130,6 +140,7 @@ impl Shard {
         }
         let mut partitions: BTreeSet<TopicPartition> = entry.offsets.partitions().collect();
         partitions.extend(self.queue.partitions_of(group));
+        partitions.extend(self.unstable(group));
         self.store_deletion(group, partitions, answer);
     }
 
@@ -188,6 +199,21 @@ impl Shard {
         self.change_offsets(group, changes, stored);
         Ok(subscribed)
     }
+}
+
+/// Returns the records that store these changes.
+pub(super) fn records_of(
+    group: &StrBytes,
+    changes: &[OffsetChange],
+) -> Result<Vec<StateRecord>, ResponseError> {
+    let record = |((topic, partition), offset): &OffsetChange| {
+        let key = Key::Offset { group: group.clone(), topic: topic.clone(), partition: *partition };
+        Ok((key.encode()?, offset.as_ref().map(CommittedOffset::encode).transpose()?))
+    };
+    changes.iter().map(record).collect::<Result<_, RecordError>>().map_err(|error| {
+        tracing::warn!(%group, %error, "offsets cannot be stored");
+        ResponseError::InvalidCommitOffsetSize
+    })
 }
 
 fn is_of_consumers(group: &Group) -> bool {

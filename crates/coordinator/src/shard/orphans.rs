@@ -49,6 +49,9 @@ impl Shard {
                 orphans.insert(place);
             }
         }
+        for (group, partition) in self.unstable_places() {
+            orphans.remove(&(group.clone(), partition.clone()));
+        }
         orphans
     }
 }

@@ -6,14 +6,15 @@
 use std::collections::VecDeque;
 
 use bytes::Bytes;
+use chronik_log::NewMarker;
 use kafka_protocol::ResponseError;
 use kafka_protocol::protocol::StrBytes;
 use tokio::sync::oneshot;
 
-use crate::OffsetRecord;
 use crate::group::AfterAppend;
 use crate::offsets::TopicPartition;
 use crate::records::CommittedOffset;
+use crate::{StateRecord, TransactionStep};
 
 /// A partition with its new offset; `None` removes the offset.
 pub type OffsetChange = (TopicPartition, Option<CommittedOffset>);
@@ -43,6 +44,24 @@ pub enum Then {
         /// Receives the result.
         reply: Reply,
     },
+    /// Offsets are pending until their transaction ends.
+    Pending {
+        /// The group.
+        group: StrBytes,
+        /// The producer of the transaction.
+        producer_id: i64,
+        /// The changes.
+        changes: Vec<OffsetChange>,
+        /// Receives the result.
+        reply: Reply,
+    },
+    /// A transaction ends.
+    Marker {
+        /// Its marker.
+        marker: NewMarker,
+        /// Receives the result.
+        reply: Reply,
+    },
     /// The group is deleted.
     DeleteGroup {
         /// The group.
@@ -52,8 +71,29 @@ pub enum Then {
     },
 }
 
-struct Pending {
-    records: Vec<OffsetRecord>,
+impl Then {
+    /// Answers the client that waits, if there is one, with an error. The rest may still take effect.
+    pub fn send_away(&mut self, error: ResponseError) {
+        match self {
+            Self::Part | Self::Group { .. } => {}
+            Self::Offsets { reply, .. }
+            | Self::DeleteGroup { reply, .. }
+            | Self::Pending { reply, .. }
+            | Self::Marker { reply, .. } => {
+                let _ = std::mem::replace(reply, oneshot::channel().0).send(Err(error));
+            }
+        }
+    }
+}
+
+fn bytes_of(records: &[StateRecord]) -> usize {
+    records.iter().map(|(key, value)| key.len() + value.as_ref().map_or(0, Bytes::len)).sum()
+}
+
+struct Waiting {
+    records: Vec<StateRecord>,
+    /// In place of the records: what a transaction writes needs a batch of its own.
+    step: Option<TransactionStep>,
     bytes: usize,
     then: Then,
 }
@@ -64,7 +104,7 @@ pub const BATCH_BYTES: usize = 512 << 10;
 /// The queue of one partition.
 #[derive(Default)]
 pub struct AppendQueue {
-    waiting: VecDeque<Pending>,
+    waiting: VecDeque<Waiting>,
     waiting_bytes: usize,
     under_way: Vec<Then>,
 }
@@ -81,21 +121,47 @@ impl AppendQueue {
     }
 
     /// Queues records.
-    pub fn push(&mut self, records: Vec<OffsetRecord>, then: Then) {
-        let bytes = records.iter().map(|(key, value)| key.len() + value.as_ref().map_or(0, Bytes::len)).sum();
+    pub fn push(&mut self, records: Vec<StateRecord>, then: Then) {
+        let bytes = bytes_of(&records);
         self.waiting_bytes += bytes;
-        self.waiting.push_back(Pending { records, bytes, then });
+        self.waiting.push_back(Waiting { records, step: None, bytes, then });
     }
 
-    /// Returns the records of the next append; `None` while an append is under way or nothing waits.
-    pub fn next_batch(&mut self) -> Option<Vec<OffsetRecord>> {
+    /// Queues a step of a transaction.
+    pub fn push_step(&mut self, step: TransactionStep, then: Then) {
+        let bytes = match &step {
+            TransactionStep::Offsets { records, .. } => bytes_of(records),
+            TransactionStep::Marker(marker) => size_of_val(marker),
+        };
+        self.waiting_bytes += bytes;
+        self.waiting.push_back(Waiting { records: Vec::new(), step: Some(step), bytes, then });
+    }
+
+    /// Returns the steps at the head of the queue; `None` while an append is under way or none is there.
+    pub fn next_steps(&mut self) -> Option<Vec<TransactionStep>> {
         if self.is_busy() {
             return None;
         }
-        let first = self.waiting.pop_front()?;
+        let mut steps = Vec::new();
+        while let Some(next) = self.waiting.pop_front_if(|next| next.step.is_some()) {
+            self.waiting_bytes -= next.bytes;
+            steps.extend(next.step);
+            self.under_way.push(next.then);
+        }
+        (!steps.is_empty()).then_some(steps)
+    }
+
+    /// Returns the records of the next append; `None` while an append is under way or no records are next.
+    pub fn next_batch(&mut self) -> Option<Vec<StateRecord>> {
+        if self.is_busy() {
+            return None;
+        }
+        let first = self.waiting.pop_front_if(|first| first.step.is_none())?;
         let (mut records, mut bytes) = (first.records, first.bytes);
         self.under_way.push(first.then);
-        while let Some(next) = self.waiting.pop_front_if(|next| bytes + next.bytes <= BATCH_BYTES) {
+        while let Some(next) =
+            self.waiting.pop_front_if(|next| next.step.is_none() && bytes + next.bytes <= BATCH_BYTES)
+        {
             bytes += next.bytes;
             records.extend(next.records);
             self.under_way.push(next.then);
@@ -119,9 +185,7 @@ impl AppendQueue {
                 Then::Group { group, then, .. } => {
                     steps.push((group.clone(), std::mem::replace(then, AfterAppend::Nothing)));
                 }
-                Then::Offsets { reply, .. } | Then::DeleteGroup { reply, .. } => {
-                    let _ = std::mem::replace(reply, oneshot::channel().0).send(Err(error));
-                }
+                other => other.send_away(error),
             }
         }
         steps
@@ -135,17 +199,32 @@ impl AppendQueue {
     /// Empties the queue, and returns what waited in it.
     pub fn take_waiting(&mut self) -> Vec<Then> {
         self.waiting_bytes = 0;
-        self.waiting.drain(..).map(|pending| pending.then).collect()
+        self.waiting.drain(..).map(|waiting| waiting.then).collect()
+    }
+
+    fn all(&self) -> impl Iterator<Item = &Then> {
+        self.under_way.iter().chain(self.waiting.iter().map(|waiting| &waiting.then))
+    }
+
+    /// Returns the groups and partitions of the offsets that will be pending once they are stored.
+    pub fn pending(&self) -> impl Iterator<Item = (&StrBytes, &TopicPartition)> {
+        let of_commits = self.all().filter_map(|then| match then {
+            Then::Pending { group, changes, .. } => {
+                Some(changes.iter().map(move |(partition, _)| (group, partition)))
+            }
+            _ => None,
+        });
+        of_commits.flatten()
     }
 
     /// Returns the groups of everything that is under way or in the queue. A group may occur several times.
     pub fn groups(&self) -> impl Iterator<Item = &StrBytes> {
-        let queued = self.waiting.iter().map(|pending| &pending.then);
-        self.under_way.iter().chain(queued).filter_map(|then| match then {
-            Then::Group { group, .. } | Then::Offsets { group, .. } | Then::DeleteGroup { group, .. } => {
-                Some(group)
-            }
-            Then::Part => None,
+        self.all().filter_map(|then| match then {
+            Then::Group { group, .. }
+            | Then::Offsets { group, .. }
+            | Then::DeleteGroup { group, .. }
+            | Then::Pending { group, .. } => Some(group),
+            Then::Part | Then::Marker { .. } => None,
         })
     }
 
@@ -157,8 +236,7 @@ impl AppendQueue {
 
     /// Returns the changes of offsets that are under way or in the queue, each with its group, in order.
     pub fn changes(&self) -> impl Iterator<Item = (&StrBytes, &OffsetChange)> {
-        let queued = self.waiting.iter().map(|pending| &pending.then);
-        self.under_way.iter().chain(queued).flat_map(|then| match then {
+        self.all().flat_map(|then| match then {
             Then::Offsets { group, changes, .. } => {
                 changes.iter().map(move |c| (group, c)).collect::<Vec<_>>()
             }
@@ -171,7 +249,7 @@ impl AppendQueue {
 mod tests {
     use super::*;
 
-    fn record(bytes: usize) -> OffsetRecord {
+    fn record(bytes: usize) -> StateRecord {
         (Bytes::from(vec![0; bytes]), None)
     }
 

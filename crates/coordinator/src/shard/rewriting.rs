@@ -13,6 +13,7 @@
 //!    written with a part, or it has changed since, and was written then.
 //! 4. Only then does the log start offset move to the first part. This, too, is an entry that a quorum commits. If
 //!    nobody proposes it, because the leader has changed, the log stays longer than necessary until the next time.
+//!    It does not move beyond the offsets of transactions that were open when the first part was stored: no part has them.
 //!
 //! Must never: let go of a record that nobody here can read. A log that has such records is left as it is.
 
@@ -21,7 +22,7 @@ use kafka_protocol::protocol::StrBytes;
 
 use super::queue::BATCH_BYTES;
 use super::{Entry, Shard};
-use crate::OffsetRecord;
+use crate::StateRecord;
 use crate::offsets::TopicPartition;
 use crate::records::{Key, RecordError};
 
@@ -76,7 +77,7 @@ impl Rewriting {
         }
     }
 
-    /// Ends a part. `at` is the offset of its first record, or `None` if the part could not be stored.
+    /// Ends a part. `at` is where the log could begin if it is the first one, or `None` if the part could not be stored.
     pub fn part_ended(&mut self, at: Option<i64>) {
         let Some(mut pass) = self.pass.take() else { return };
         let Some(at) = at else {
@@ -107,7 +108,7 @@ fn limit(live: u64, slack: u64) -> u64 {
 
 impl Shard {
     /// Returns the next part of the records to write anew, if it is time for it. No append may be under way.
-    pub(super) fn next_part(&mut self) -> Option<Vec<OffsetRecord>> {
+    pub(super) fn next_part(&mut self) -> Option<Vec<StateRecord>> {
         let Rewriting { logged, limit, .. } = self.rewriting;
         if self.rewriting.pass.is_none() && logged < limit {
             return None;
@@ -141,7 +142,7 @@ impl Shard {
         }
     }
 
-    fn write_part(&self, pass: &mut Pass) -> Result<Vec<OffsetRecord>, RecordError> {
+    fn write_part(&self, pass: &mut Pass) -> Result<Vec<StateRecord>, RecordError> {
         let (mut records, mut bytes) = (Vec::new(), 0);
         while let Some(id) = pass.groups.last().cloned() {
             if let Some(entry) = self.groups.get(&id) {

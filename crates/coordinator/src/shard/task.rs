@@ -15,12 +15,18 @@ use tokio::time::Instant;
 
 use super::{Shard, as_coordinator_error};
 use crate::room::Room;
-use crate::{CoordinatorConfig, OffsetRecord, OffsetStore};
+use crate::{CoordinatorConfig, OffsetStore};
 
 /// A request to the shard. It gets the shard, or the reason why the shard is not available.
 pub type Operation = Box<dyn FnOnce(Result<&mut Shard, ResponseError>) + Send>;
 
-type Append = Pin<Box<dyn Future<Output = Result<i64, ResponseError>> + Send>>;
+type Append = Pin<Box<dyn Future<Output = Appended> + Send>>;
+
+/// How an append has ended.
+enum Appended {
+    Records(Result<i64, ResponseError>),
+    Steps(Vec<Result<Option<i64>, ResponseError>>),
+}
 
 /// How often the task checks that it still leads while clients wait for it.
 const LEADERSHIP_CHECK: Duration = Duration::from_millis(500);
@@ -48,10 +54,8 @@ pub async fn run<S: OffsetStore>(
     let retention_ms = i64::try_from(config.offsets_retention.as_millis()).unwrap_or(i64::MAX);
     let mut expire_at = Instant::now() + config.retention_check_interval;
     loop {
-        if append.is_none()
-            && let Some(records) = shard.next_batch()
-        {
-            append = Some(start_append(store.clone(), partition, term, records));
+        if append.is_none() {
+            append = start_append(store.clone(), partition, term, &mut shard);
             late_at = Instant::now() + config.append_timeout;
         }
         let wake_at = wake_at(&shard);
@@ -67,11 +71,13 @@ pub async fn run<S: OffsetStore>(
             },
             result = ended(&mut append) => {
                 append = None;
-                if result == Err(ResponseError::NotCoordinator) || !leads() {
+                let unknown = ResponseError::NotCoordinator;
+                match result {
+                    Appended::Records(result) if leads() && result != Err(unknown) => shard.append_ended(result),
+                    Appended::Steps(results) if leads() && !results.contains(&Err(unknown)) => shard.steps_ended(results),
                     // Only the next leader can tell whether the records are stored.
-                    break;
+                    _ => break,
                 }
-                shard.append_ended(result);
                 if let Some(start) = shard.rewriting.take_start() {
                     tokio::spawn(let_begin(store.clone(), partition, start));
                 }
@@ -142,12 +148,19 @@ fn start_append<S: OffsetStore>(
     store: Arc<S>,
     partition: u32,
     term: u64,
-    records: Vec<OffsetRecord>,
-) -> Append {
-    Box::pin(async move {
-        let stored = store.append(partition, term, records).await;
-        stored.map_err(|code| ResponseError::try_from_code(code).unwrap_or(ResponseError::UnknownServerError))
-    })
+    shard: &mut Shard,
+) -> Option<Append> {
+    let error = |code| ResponseError::try_from_code(code).unwrap_or(ResponseError::UnknownServerError);
+    if let Some(records) = shard.next_batch() {
+        return Some(Box::pin(async move {
+            Appended::Records(store.append(partition, term, records).await.map_err(error))
+        }));
+    }
+    let steps = shard.next_steps()?;
+    Some(Box::pin(async move {
+        let results = store.append_steps(partition, term, steps).await;
+        Appended::Steps(results.into_iter().map(|result| result.map_err(error)).collect())
+    }))
 }
 
 /// Translates an error code of the store for a client of the coordinator.
@@ -163,7 +176,7 @@ async fn let_begin<S: OffsetStore>(store: Arc<S>, partition: u32, start: i64) {
     }
 }
 
-async fn ended(append: &mut Option<Append>) -> Result<i64, ResponseError> {
+async fn ended(append: &mut Option<Append>) -> Appended {
     match append {
         Some(append) => append.await,
         None => std::future::pending().await,

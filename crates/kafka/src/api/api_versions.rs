@@ -1,8 +1,8 @@
 //! `ApiVersions` (KIP-35, KIP-511): which APIs and versions are served.
 //!
-//! One feature is named, `metadata.version`, since user interfaces conclude from it what they may ask: without it they
+//! The feature `metadata.version` is named, since user interfaces conclude from it what they may ask: without it they
 //! replace whole configurations instead of changing one setting. Its level is that of Kafka 4.0, whose requests are served.
-//! Other features would promise transactions or new kinds of groups.
+//! `transaction.version` 2 lets producers speak the protocol of KIP-890.
 //!
 //! Must never: send a finalized epoch of -1. librdkafka before 2.2 misreads the rest of the response after it.
 
@@ -22,8 +22,8 @@ use super::super::{
     versions::{Access, SERVED, Served},
 };
 
-/// What Kafka 4.0 calls 4.0-IV3.
-const METADATA_VERSION: i16 = 25;
+/// The features and their levels. 25 is what Kafka 4.0 calls 4.0-IV3.
+const FEATURES: [(&str, i16); 2] = [("metadata.version", 25), ("transaction.version", 2)];
 /// The features never change.
 const FEATURES_EPOCH: i64 = 0;
 
@@ -42,20 +42,23 @@ pub(super) fn answer(envelope: Envelope, request: &ApiVersionsRequest) -> Answer
         let response = ApiVersionsResponse::default().with_error_code(ResponseError::InvalidRequest.code());
         return Answer::encode(envelope, &response);
     }
-    let name = || StrBytes::from_static_str("metadata.version");
-    let supported = SupportedFeatureKey::default()
-        .with_name(name())
-        .with_min_version(METADATA_VERSION)
-        .with_max_version(METADATA_VERSION);
-    let finalized = FinalizedFeatureKey::default()
-        .with_name(name())
-        .with_min_version_level(METADATA_VERSION)
-        .with_max_version_level(METADATA_VERSION);
+    let supported = |(name, level)| {
+        SupportedFeatureKey::default()
+            .with_name(StrBytes::from_static_str(name))
+            .with_min_version(level)
+            .with_max_version(level)
+    };
+    let finalized = |(name, level)| {
+        FinalizedFeatureKey::default()
+            .with_name(StrBytes::from_static_str(name))
+            .with_min_version_level(level)
+            .with_max_version_level(level)
+    };
     let response = ApiVersionsResponse::default()
         .with_api_keys(served())
-        .with_supported_features(vec![supported])
+        .with_supported_features(FEATURES.map(supported).into())
         .with_finalized_features_epoch(FEATURES_EPOCH)
-        .with_finalized_features(vec![finalized]);
+        .with_finalized_features(FEATURES.map(finalized).into());
     Answer::encode(envelope, &response)
 }
 

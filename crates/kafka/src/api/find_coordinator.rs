@@ -1,5 +1,5 @@
-//! `FindCoordinator`: which broker coordinates a group. A request has one key below version 4, and many from
-//! it on.
+//! `FindCoordinator`: which broker coordinates a group or a transactional id. A request has one key below
+//! version 4, and many from it on.
 
 use std::sync::Arc;
 
@@ -16,7 +16,7 @@ use kafka_protocol::{
 use super::{
     super::{
         answer::Answer,
-        backend::{Backend, BrokerInfo, Failure},
+        backend::{Backend, BrokerInfo, Coordinated, Failure},
         request::Envelope,
         rights::{Rights, refusal},
         session::Session,
@@ -41,14 +41,15 @@ pub(super) fn start<B: Backend>(
     let keys = if version < BATCHED { vec![request.key] } else { request.coordinator_keys };
     let judged: Vec<Result<(), Failure>> =
         keys.iter().map(|key| judge(rights, version, request.key_type, key)).collect();
-    if request.key_type != GROUP || judged.iter().all(Result::is_err) {
+    if !matches!(request.key_type, GROUP | TRANSACTION) || judged.iter().all(Result::is_err) {
         let refuse = |judged: Result<(), Failure>| judged.and_then(|()| Err(refuse(request.key_type)));
         let found = keys.into_iter().zip(judged).map(|(key, judged)| respond(key, refuse(judged)));
         return now(Answer::encode(envelope, &respond_all(version, found.collect())));
     }
     let allowed = keys.iter().zip(&judged).filter(|(_, judged)| judged.is_ok());
-    let groups = allowed.map(|(key, _)| key.to_string()).collect();
-    let found = session.node.find_group_coordinators(Arc::clone(&session.listener), groups);
+    let kind = if request.key_type == GROUP { Coordinated::Group } else { Coordinated::Transaction };
+    let allowed = allowed.map(|(key, _)| key.to_string()).collect();
+    let found = session.node.find_coordinators(Arc::clone(&session.listener), kind, allowed);
     later(
         envelope,
         found.map(move |found| {
@@ -82,7 +83,6 @@ fn judge(rights: &Rights, version: i16, key_type: i8, key: &str) -> Result<(), F
 
 fn refuse(key_type: i8) -> Failure {
     let message = match key_type {
-        TRANSACTION => "transactions are not supported: produce without transactional.id".to_owned(),
         SHARE => "share groups are not supported: use a consumer group".to_owned(),
         other => format!("coordinator type {other} is not known"),
     };

@@ -1,6 +1,6 @@
-//! `InitProducerId` for idempotent producers. Transactions are not supported, and are refused.
+//! `InitProducerId` for idempotent and for transactional producers.
 
-use chronik_acl::{Operation, ResourceType};
+use chronik_acl::Operation;
 use futures::FutureExt;
 use kafka_protocol::{
     error::ResponseError,
@@ -16,6 +16,7 @@ use super::{
         session::Session,
     },
     Pending, later, now,
+    transactions::{may_write, understood},
 };
 
 pub(super) fn start<B: Backend>(
@@ -27,18 +28,21 @@ pub(super) fn start<B: Backend>(
     if let Err(error) = check(rights, request) {
         return now(Answer::encode(envelope, &respond(Err(error))));
     }
+    if let Some(id) = &request.transactional_id {
+        let known = ProducerIdentity { id: request.producer_id.0, epoch: request.producer_epoch };
+        let known = Some(known).filter(|known| known.id >= 0);
+        let producer = session.node.init_transactions(id.to_string(), known, request.transaction_timeout_ms);
+        return later(envelope, producer.map(move |producer| respond(understood(envelope, producer))));
+    }
     // An idempotent producer that comes back with an old id gets a new one, as in Kafka.
     later(envelope, session.node.init_producer_id().map(respond))
 }
 
 fn check(rights: &Rights, request: &InitProducerIdRequest) -> Result<(), ResponseError> {
     if let Some(id) = &request.transactional_id {
-        let may_write = rights.may(Operation::Write, ResourceType::TransactionalId, id);
-        return Err(if may_write {
-            ResponseError::InvalidRequest
-        } else {
-            ResponseError::TransactionalIdAuthorizationFailed
-        });
+        may_write(rights, id)?;
+        let is_whole = (request.producer_id.0 < 0) == (request.producer_epoch < 0);
+        return if is_whole { Ok(()) } else { Err(ResponseError::InvalidRequest) };
     }
     // A client that may write to at least one topic may do so idempotently (KIP-679).
     if rights.may_any_topic(Operation::Write) || rights.may_cluster(Operation::IdempotentWrite) {

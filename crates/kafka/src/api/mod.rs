@@ -38,6 +38,8 @@ mod produce;
 mod question;
 mod refused;
 mod sasl;
+mod transaction_administration;
+mod transactions;
 mod user_credentials;
 
 use std::{collections::HashSet, hash::Hash, sync::Arc, time::Duration};
@@ -212,7 +214,7 @@ fn begin<B: Backend>(
         }
         ApiKey::CreateAcls => create_acls::start(session, &rights, envelope, request.decode()?),
         ApiKey::DeleteAcls => delete_acls::start(session, &rights, envelope, request.decode()?),
-        _ => return groups::start(session, rights, request),
+        _ => return transactions::start(session, rights, request),
     })
 }
 

@@ -2,7 +2,7 @@
 //! the frame that they came in.
 //!
 //! The log checks the batches that it stores. This handler refuses only what depends on the protocol: unknown
-//! and internal topics, unknown acks, transactions, and compression that the request's version does not have.
+//! and internal topics, unknown acks, and compression that the request's version does not have.
 
 use std::sync::Arc;
 
@@ -28,7 +28,7 @@ use uuid::Uuid;
 use super::{
     super::{
         answer::Answer,
-        backend::{Backend, ClusterInfo, Failure, ProduceOutcome, TopicInfo},
+        backend::{Backend, ClusterInfo, Failure, InTransaction, ProduceOptions, ProduceOutcome, TopicInfo},
         clients::{Noting, Use},
         request::Envelope,
         rights::Rights,
@@ -42,6 +42,8 @@ use super::{
 
 /// Leader hints (KIP-951) are understood from this version on.
 const LEADER_HINTS: i16 = 10;
+/// A transactional producer speaks `transaction.version` 2 from this version on (KIP-890).
+const TRANSACTIONS_2: i16 = 12;
 /// Topics are named by id from this version on (KIP-516).
 const TOPIC_IDS: i16 = 13;
 /// Zstandard may be used from this version on (KIP-110).
@@ -58,7 +60,10 @@ pub(super) fn start<B: Backend>(
     let ProduceRequest { acks, timeout_ms, topic_data, transactional_id, .. } = request;
     let may_write = |id| rights.may(Operation::Write, ResourceType::TransactionalId, id);
     let is_denied = transactional_id.as_ref().is_some_and(|id| !may_write(id));
-    let refusal = refuse(acks, transactional_id.is_some());
+    let refusal = refuse(acks);
+    let is_version_2 = envelope.version >= TRANSACTIONS_2;
+    let transaction = transactional_id.map(|id| Arc::new(InTransaction { id: id.to_string(), is_version_2 }));
+    let options = ProduceOptions { acks, timeout: millis(timeout_ms), transaction };
     let topics: Vec<_> = topic_data
         .into_iter()
         .map(|TopicProduceData { name, topic_id, partition_data, .. }| {
@@ -82,8 +87,7 @@ pub(super) fn start<B: Backend>(
                             topic,
                             index,
                             records,
-                            acks,
-                            millis(timeout_ms),
+                            options.clone(),
                         )),
                         Err(failure) => {
                             Either::Right(ready(ProduceOutcome { result: Err(failure), leader: None }))
@@ -111,19 +115,9 @@ pub(super) fn start<B: Backend>(
 }
 
 /// Returns the error that applies to the request as a whole, if there is one.
-fn refuse(acks: i16, transactional: bool) -> Option<Failure> {
-    if !matches!(acks, -1..=1) {
-        return Some(Failure::new(
-            ResponseError::InvalidRequiredAcks,
-            format!("acks={acks} is not known: use all (-1), 1 or 0"),
-        ));
-    }
-    transactional.then(|| {
-        Failure::new(
-            ResponseError::InvalidRequest,
-            "transactions are not supported: produce without transactional.id",
-        )
-    })
+fn refuse(acks: i16) -> Option<Failure> {
+    let what = || format!("acks={acks} is not known: use all (-1), 1 or 0");
+    (!matches!(acks, -1..=1)).then(|| Failure::new(ResponseError::InvalidRequiredAcks, what()))
 }
 
 fn find<B: Backend>(

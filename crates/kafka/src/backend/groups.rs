@@ -26,3 +26,12 @@ pub trait GroupApi<R: Request> {
         request: R,
     ) -> impl Future<Output = R::Response> + Send + 'static;
 }
+
+/// What has a coordinator.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Coordinated {
+    /// A consumer group.
+    Group,
+    /// A transactional id.
+    Transaction,
+}

@@ -18,6 +18,7 @@ mod groups;
 mod log_dir;
 mod reassignment;
 mod records;
+mod transactions;
 mod users;
 mod view;
 
@@ -31,6 +32,7 @@ use kafka_protocol::{
     messages::{
         DeleteGroupsRequest, DescribeGroupsRequest, HeartbeatRequest, JoinGroupRequest, LeaveGroupRequest,
         ListGroupsRequest, OffsetCommitRequest, OffsetDeleteRequest, OffsetFetchRequest, SyncGroupRequest,
+        TxnOffsetCommitRequest,
     },
 };
 use uuid::Uuid;
@@ -40,13 +42,14 @@ pub use admin::{CreatedTopic, DeletedTopic, MorePartitions, NewTopic, TopicRef};
 pub use configs::{
     AlterConfig, ConfigChange, ConfigEntry, ConfigKind, ConfigOp, ConfigResource, ConfigSource,
 };
-pub use groups::{Client, GroupApi};
+pub use groups::{Client, Coordinated, GroupApi};
 pub use log_dir::{HeldReplica, LogDir};
 pub use reassignment::{Reassign, Reassignment};
 pub use records::{
-    Appended, EpochEnd, FoundOffset, LeaderHint, OffsetQuery, OffsetSpec, ProduceOutcome, ProducerIdentity,
-    ReadOutcome, ReadRequest, Watch, WatchPoint,
+    Appended, EpochEnd, FoundOffset, LeaderHint, OffsetQuery, OffsetSpec, ProduceOptions, ProduceOutcome,
+    ProducerIdentity, ReadOutcome, ReadRequest, Watch, WatchPoint,
 };
+pub use transactions::{Addition, InTransaction, ProducerInfo, TransactionApi, TransactionInfo};
 pub use users::Users;
 pub use view::{BrokerInfo, ClusterInfo, Identity, PartitionInfo, Settings, TopicInfo};
 
@@ -87,6 +90,8 @@ pub trait Backend:
     + GroupApi<DescribeGroupsRequest>
     + GroupApi<ListGroupsRequest>
     + GroupApi<DeleteGroupsRequest>
+    + GroupApi<TxnOffsetCommitRequest>
+    + TransactionApi
     + Send
     + Sync
     + 'static
@@ -132,15 +137,14 @@ pub trait Backend:
         names: Vec<String>,
     ) -> impl Future<Output = Vec<Result<(), ResponseError>>> + Send + 'static;
 
-    /// Appends record batches to one partition. `acks` is 0, 1 or -1 (all in-sync replicas).
+    /// Appends record batches to one partition.
     fn produce(
         &self,
         conn: &Arc<Self::Connection>,
         topic: Arc<TopicInfo>,
         partition: i32,
         records: Bytes,
-        acks: i16,
-        timeout: Duration,
+        options: ProduceOptions,
     ) -> impl Future<Output = ProduceOutcome> + Send + 'static;
 
     /// Reads what one partition has now; never waits for new records.
@@ -285,11 +289,12 @@ pub trait Backend:
         &self,
     ) -> impl Future<Output = Result<ProducerIdentity, ResponseError>> + Send + 'static;
 
-    /// Returns the coordinator of each group, in order, with the address for clients of this listener. May
-    /// create `__consumer_offsets`.
-    fn find_group_coordinators(
+    /// Returns the coordinator of each key, in order, with the address for clients of this listener. May
+    /// create `__consumer_offsets` or `__transaction_state`.
+    fn find_coordinators(
         &self,
         listener: Arc<str>,
-        groups: Vec<String>,
+        kind: Coordinated,
+        keys: Vec<String>,
     ) -> impl Future<Output = Vec<Result<BrokerInfo, Failure>>> + Send + 'static;
 }

@@ -1,11 +1,13 @@
 //! Reading and writing the records of a partition.
 
+use std::{sync::Arc, time::Duration};
+
 use bytes::Bytes;
 use kafka_protocol::error::ResponseError;
 use tokio::time::Instant;
 use uuid::Uuid;
 
-use super::Failure;
+use super::{Failure, InTransaction};
 
 /// The leader of a partition, for a client that asked the wrong broker (KIP-951).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -14,6 +16,17 @@ pub struct LeaderHint {
     pub leader: i32,
     /// Leader epoch.
     pub leader_epoch: i32,
+}
+
+/// What a Produce request says for all its partitions.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ProduceOptions {
+    /// 0, 1 or -1 (all in-sync replicas).
+    pub acks: i16,
+    /// How long the producer waits.
+    pub timeout: Duration,
+    /// The transaction that the records belong to.
+    pub transaction: Option<Arc<InTransaction>>,
 }
 
 /// The result of a Produce request for one partition.
@@ -74,6 +87,8 @@ pub struct ReadOutcome {
     pub log_start_offset: i64,
     /// If the client's log has diverged from this one: the epoch and end offset after which they differ.
     pub diverging: Option<EpochEnd>,
+    /// For `read_committed`: the producer id and the first offset of each aborted transaction that reaches into the records.
+    pub aborted: Vec<(i64, i64)>,
     /// Whole record batches in order, as slices that the log shares.
     pub records: Vec<Bytes>,
     /// The current leader, if the error is `NOT_LEADER_OR_FOLLOWER` or `FENCED_LEADER_EPOCH`.

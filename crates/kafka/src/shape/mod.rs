@@ -21,6 +21,8 @@ pub(crate) mod login;
 #[rustfmt::skip]
 pub(crate) mod quotas;
 mod reader;
+#[rustfmt::skip]
+pub(crate) mod transactions;
 
 #[cfg(test)]
 mod tests;

@@ -98,7 +98,7 @@ async fn each_api_is_answered_by_what_the_client_may_do() {
     let transactions: &[(&str, &[i16])] = &[
         ("WRITE TOPIC topic", &[TRANSACTIONAL_ID]),
         ("WRITE TRANSACTIONAL_ID tx", &[TOPIC]),
-        ("WRITE TRANSACTIONAL_ID tx, WRITE TOPIC topic", &[INVALID_REQUEST]),
+        ("WRITE TRANSACTIONAL_ID tx, WRITE TOPIC topic", &[]),
     ];
     spec.answers(12, transactional(12), transactions).await;
     spec.answers(12, fetch(12), &[("DESCRIBE TOPIC topic", &[TOPIC]), ("READ TOPIC topic", &[])]).await;
@@ -139,7 +139,7 @@ async fn each_api_is_answered_by_what_the_client_may_do() {
     spec.answers(6, find_coordinator(6), coordinators).await;
     let of_transactions: &[(&str, &[i16])] = &[
         ("DESCRIBE GROUP *", &[TRANSACTIONAL_ID, TRANSACTIONAL_ID]),
-        ("DESCRIBE TRANSACTIONAL_ID *", &[INVALID_REQUEST, INVALID_REQUEST]),
+        ("DESCRIBE TRANSACTIONAL_ID *", &[COORDINATOR_NOT_AVAILABLE]),
     ];
     spec.answers(6, find_coordinator(6).with_key_type(1), of_transactions).await;
     spec.answers(6, find_coordinator(6).with_key_type(2), &[("DESCRIBE GROUP *", &[CLUSTER, CLUSTER])]).await;
@@ -183,11 +183,26 @@ async fn each_api_is_answered_by_what_the_client_may_do() {
     spec.answers(5, init_producer_id(5), producers).await;
     let transactional: InitProducerIdRequest =
         init_producer_id(5).with_transactional_id(Some(TransactionalId(s("tx"))));
-    let ids: &[(&str, &[i16])] = &[
-        ("IDEMPOTENT_WRITE CLUSTER", &[TRANSACTIONAL_ID]),
-        ("WRITE TRANSACTIONAL_ID tx", &[INVALID_REQUEST]),
-    ];
+    let ids: &[(&str, &[i16])] =
+        &[("IDEMPOTENT_WRITE CLUSTER", &[TRANSACTIONAL_ID]), ("WRITE TRANSACTIONAL_ID tx", &[])];
     spec.answers(5, transactional, ids).await;
+
+    // Transactions.
+    spec.answers(3, add_partitions_to_txn(3), transactions).await;
+    let offsets: &[(&str, &[i16])] = &[
+        ("READ GROUP group, READ TOPIC topic", &[TRANSACTIONAL_ID]),
+        ("WRITE TRANSACTIONAL_ID tx, READ TOPIC topic", &[GROUP]),
+        ("WRITE TRANSACTIONAL_ID tx, READ GROUP group, READ TOPIC topic", &[]),
+    ];
+    spec.answers(4, add_offsets_to_txn(4), offsets).await;
+    spec.answers(5, txn_offset_commit(5), offsets).await;
+    spec.answers(5, txn_offset_commit(5), &[("WRITE TRANSACTIONAL_ID tx, READ GROUP group", &[TOPIC])]).await;
+    spec.answers(5, end_txn(5), ids).await;
+    spec.answers(0, describe_transactions(0), ids).await;
+    spec.answers(2, list_transactions(2), &[("", &[])]).await;
+    spec.answers(0, describe_producers(0), &[("WRITE TOPIC topic", &[TOPIC]), ("READ TOPIC topic", &[])])
+        .await;
+    spec.answers(1, write_txn_markers(1), &[("WRITE TOPIC topic", &[CLUSTER]), ("ALTER CLUSTER", &[])]).await;
 
     // Topics. The second error of the second case is that of the created topic's configuration.
     let creations: &[(&str, &[i16])] = &[

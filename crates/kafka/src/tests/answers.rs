@@ -87,10 +87,6 @@ async fn produce_refuses_what_the_protocol_refuses() {
     };
     assert_eq!(ask(9, |r| r.acks = 2).await, ResponseError::InvalidRequiredAcks.code());
     assert_eq!(
-        ask(9, |r| r.transactional_id = Some(TransactionalId(s("tx")))).await,
-        ResponseError::InvalidRequest.code()
-    );
-    assert_eq!(
         ask(9, |r| r.topic_data[0].name = topic_name("unknown")).await,
         ResponseError::UnknownTopicOrPartition.code()
     );
@@ -431,15 +427,18 @@ async fn find_coordinator_answers_one_key_or_many() {
             assert_eq!(unknown.error_code, ResponseError::CoordinatorNotAvailable.code());
         }
         if version >= 1 {
-            let transaction = connection.call(version, &find_coordinator(version).with_key_type(1)).await;
-            let code = transaction.coordinators.first().map_or(transaction.error_code, |c| c.error_code);
-            assert_eq!(code, ResponseError::InvalidRequest.code());
+            // Transactions have coordinators, and share groups have none.
+            for (key_type, code) in [(1, 0), (2, ResponseError::InvalidRequest.code())] {
+                let found =
+                    connection.call(version, &find_coordinator(version).with_key_type(key_type)).await;
+                assert_eq!(found.coordinators.first().map_or(found.error_code, |c| c.error_code), code);
+            }
         }
     }
 }
 
 #[tokio::test]
-async fn init_producer_id_serves_idempotent_producers_only() {
+async fn init_producer_id_serves_idempotent_and_transactional_producers() {
     let running = Running::new().await;
     let mut connection = running.connect().await;
     for version in 0..=5 {
@@ -448,7 +447,7 @@ async fn init_producer_id_serves_idempotent_producers_only() {
         let transactional: InitProducerIdRequest =
             init_producer_id(version).with_transactional_id(Some(TransactionalId(s("tx"))));
         let response = connection.call(version, &transactional).await;
-        assert_eq!((response.error_code, response.producer_id.0), (ResponseError::InvalidRequest.code(), -1));
+        assert_eq!((response.error_code, response.producer_epoch), (0, 1));
     }
 }
 

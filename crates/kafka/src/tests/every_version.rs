@@ -74,5 +74,13 @@ async fn ask_everything(running: &Running) {
     in_every_version(&mut c, describe_acls, &mut asked).await;
     in_every_version(&mut c, create_acls, &mut asked).await;
     in_every_version(&mut c, delete_acls, &mut asked).await;
+    in_every_version(&mut c, add_partitions_to_txn, &mut asked).await;
+    in_every_version(&mut c, add_offsets_to_txn, &mut asked).await;
+    in_every_version(&mut c, end_txn, &mut asked).await;
+    in_every_version(&mut c, write_txn_markers, &mut asked).await;
+    in_every_version(&mut c, txn_offset_commit, &mut asked).await;
+    in_every_version(&mut c, describe_producers, &mut asked).await;
+    in_every_version(&mut c, describe_transactions, &mut asked).await;
+    in_every_version(&mut c, list_transactions, &mut asked).await;
     assert_eq!(asked, crate::versions::SERVED.len());
 }

@@ -66,8 +66,17 @@ async fn the_frame_is_what_kafka_protocol_would_have_encoded_in_every_version() 
                 assert_eq!(partitions[0].high_watermark, sizes.len() as i64);
                 assert_eq!(code(&response, 1), ResponseError::NotLeaderOrFollower.code());
                 assert_eq!(code(&response, 2), ResponseError::OffsetOutOfRange.code());
-                let aborted = (isolation_level == 1).then(Vec::new);
-                assert!(partitions.iter().all(|p: &PartitionData| p.aborted_transactions == aborted));
+                let aborted = |p: &PartitionData| {
+                    Some(
+                        p.aborted_transactions
+                            .as_ref()?
+                            .iter()
+                            .map(|one| (one.producer_id.0, one.first_offset))
+                            .collect(),
+                    )
+                };
+                assert_eq!(aborted(&partitions[0]), (isolation_level == 1).then(|| vec![(4711, 0)]));
+                assert!(partitions[1..].iter().all(|p| aborted(p) == (isolation_level == 1).then(Vec::new)));
             }
         }
     }

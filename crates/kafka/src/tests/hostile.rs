@@ -297,7 +297,10 @@ async fn api_versions_names_the_table_in_every_version_and_one_feature() {
         if version < 3 {
             assert!(features.is_empty(), "no such version has them");
         } else {
-            assert_eq!((features, response.finalized_features_epoch), (vec!["metadata.version"], 0));
+            assert_eq!(
+                (features, response.finalized_features_epoch),
+                (vec!["metadata.version", "transaction.version"], 0)
+            );
         }
         assert!(response.unknown_tagged_fields.is_empty());
     }

@@ -17,5 +17,6 @@ mod refusals;
 mod secrecy;
 mod sharing;
 mod strangers;
+mod transactions;
 
 use crate::testing::{fake, samples};

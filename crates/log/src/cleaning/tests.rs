@@ -108,7 +108,7 @@ fn what_cannot_be_read_or_is_a_marker_stays() {
     damaged[HEADER_LEN] ^= 0xff;
     let mut marker = BytesMut::from(&batch(&[(1, Some(1))], Codec::None, None)[..]);
     marker[22] |= 0x20;
-    let last = LastOffsets { by_key: HashMap::from_iter([(digest(&[1]), 9)]) };
+    let last = LastOffsets { by_key: HashMap::from_iter([(digest(&[1]), 9)]), ..LastOffsets::default() };
     let sieve = Sieve { last: &last, first: 0, below: 9, tombstones: 9, remembered: &HashSet::new() };
     assert_eq!(sieve.clean(&damaged, 0), Cleaned { body: None, tombstones: 0, unreadable: 1 });
     assert_eq!(sieve.clean(&marker, 0), Cleaned { body: None, tombstones: 0, unreadable: 0 });

@@ -8,7 +8,7 @@ fn batch(epoch: i16, first: i32, last: i32) -> Sequenced {
 fn after(batches: &[Sequenced]) -> Producers {
     let mut producers = Producers::default();
     for (offset, batch) in (100..).zip(batches) {
-        producers.record(batch, offset, 1_000);
+        producers.record(batch, offset, 1_000, &Transactions::default());
     }
     producers
 }
@@ -23,7 +23,7 @@ fn a_producer_that_is_not_known_begins_at_zero_or_has_to_insist() {
 #[test]
 fn where_a_producer_insisted_to_begin_it_goes_on() {
     let mut producers = Producers::default();
-    assert!(producers.record(&batch(3, 77, 80), 100, 1_000));
+    assert!(producers.record(&batch(3, 77, 80), 100, 1_000, &Transactions::default()));
     assert_eq!(producers.check(&batch(3, 81, 81)), Verdict::Accept);
     assert_eq!(producers.check(&batch(3, 0, 76)), Verdict::OutOfOrder { expected: 81 });
 }
@@ -59,7 +59,7 @@ fn a_new_epoch_begins_at_zero_and_fences_the_old_one() {
     let mut producers = after(&[batch(0, 0, 4)]);
     assert_eq!(producers.check(&batch(1, 5, 5)), Verdict::OutOfOrder { expected: 0 });
     assert_eq!(producers.check(&batch(1, 0, 0)), Verdict::Accept);
-    assert!(producers.record(&batch(1, 0, 0), 105, 1_000));
+    assert!(producers.record(&batch(1, 0, 0), 105, 1_000, &Transactions::default()));
     assert_eq!(producers.check(&batch(0, 5, 5)), Verdict::Fenced { epoch: 1 });
     assert_eq!(producers.check(&batch(0, 0, 4)), Verdict::Fenced { epoch: 1 }, "even a repeated one");
 }
@@ -68,10 +68,10 @@ fn a_new_epoch_begins_at_zero_and_fences_the_old_one() {
 fn a_violation_in_the_log_is_noticed_and_leaves_a_defined_state() {
     let mut producers = after(&[batch(1, 0, 4)]);
     let before = producers.clone();
-    assert!(!producers.record(&batch(1, 0, 4), 105, 1_000));
-    assert!(!producers.record(&batch(0, 5, 5), 106, 1_000));
+    assert!(!producers.record(&batch(1, 0, 4), 105, 1_000, &Transactions::default()));
+    assert!(!producers.record(&batch(0, 5, 5), 106, 1_000, &Transactions::default()));
     assert_eq!(producers, before);
-    assert!(!producers.record(&batch(1, 9, 9), 107, 1_000));
+    assert!(!producers.record(&batch(1, 9, 9), 107, 1_000, &Transactions::default()));
     assert_eq!(producers.check(&batch(1, 10, 10)), Verdict::Accept);
 }
 
@@ -79,7 +79,7 @@ fn a_violation_in_the_log_is_noticed_and_leaves_a_defined_state() {
 fn pass(producers: &mut Producers, times: impl Iterator<Item = i64>) {
     for (sequence, time) in (0..).zip(times) {
         let batch = Sequenced { producer_id: 2, epoch: 0, first: sequence, last: sequence };
-        producers.record(&batch, 1_000 + i64::from(sequence), time);
+        producers.record(&batch, 1_000 + i64::from(sequence), time, &Transactions::default());
     }
 }
 
@@ -106,7 +106,7 @@ fn the_number_of_producers_is_bounded_and_the_idle_go_first() {
     let mut producers = Producers::default();
     for id in 0..2 * MAX_PRODUCERS as i64 {
         let batch = Sequenced { producer_id: id, epoch: 0, first: 0, last: 0 };
-        producers.record(&batch, id, 1_000);
+        producers.record(&batch, id, 1_000, &Transactions::default());
         assert!(producers.len() <= MAX_PRODUCERS);
         assert!(producers.get(id).is_some());
     }

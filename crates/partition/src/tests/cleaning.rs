@@ -20,7 +20,11 @@ fn keyed(keys: &[u8], value: Option<u8>) -> Bytes {
 async fn consume(node: &Node, mut offset: i64) -> Vec<(i64, u8, Option<u8>)> {
     let mut all = Vec::new();
     while offset < node.partition.bounds().1 {
-        let slice = node.partition.read_records(offset, 20_000, true).await.unwrap();
+        let slice = node
+            .partition
+            .read_records(offset, 20_000, true, crate::Isolation::ReadUncommitted)
+            .await
+            .unwrap();
         for (header, range) in batches(&slice.pieces.concat()).map(Result::unwrap) {
             assert!(header.count > 0 && header.base_offset + i64::from(header.last_offset_delta) >= offset);
             for record in

@@ -12,6 +12,7 @@ mod patient;
 mod producer;
 mod session;
 mod table;
+pub mod transactions;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -40,6 +41,7 @@ pub struct Clients {
     pub history: History,
     tasks: Mutex<Vec<JoinHandle<()>>>,
     table: table::Table,
+    pub transactions: transactions::SharedNotes,
 }
 
 /// The number of members of the consumer group.
@@ -52,6 +54,8 @@ pub struct Load {
     pub topics: usize,
     /// The number of producers, and of consumers.
     pub clients: usize,
+    /// The number of transactional producers.
+    pub transactional: usize,
     /// How long a client rests between two requests, on average.
     pub rest: Duration,
 }
@@ -62,8 +66,8 @@ impl Clients {
         let runtime = Builder::new_current_thread().enable_time().start_paused(true).build();
         let runtime = runtime.expect("a runtime without I/O needs nothing of the system");
         let began = runtime.block_on(async { Instant::now() });
-        let (history, tasks, table) = Default::default();
-        Self { runtime, began, ran_until: began, history, tasks, table }
+        let (history, tasks, table, transactions) = Default::default();
+        Self { runtime, began, ran_until: began, history, tasks, table, transactions }
     }
 
     /// Starts the clients.
@@ -82,6 +86,17 @@ impl Clients {
             tasks.push(self.runtime.spawn(producer::run(session(format!("producer-{n}")), load.topics, n)));
             tasks.push(self.runtime.spawn(consumer::run(session(format!("consumer-{n}")), load.topics)));
         }
+        let notes = &self.transactions;
+        notes.lock().commits = vec![0; load.transactional];
+        for n in 0..load.transactional {
+            tasks.push(self.runtime.spawn(transactions::producer::run(
+                session(format!("teller-{n}")),
+                notes.clone(),
+                n,
+            )));
+        }
+        tasks
+            .push(self.runtime.spawn(transactions::reader::run(session("accountant".into()), notes.clone())));
         self.tasks.lock().extend(tasks);
     }
 
@@ -102,7 +117,7 @@ impl Clients {
         self.runtime.spawn(finale::run(session, load.topics, patience))
     }
 
-    /// Starts the client that reads the compacted topic as a whole. It returns what is wrong there.
+    /// Starts the client that reads the compacted topic, and that of the transactions, as a whole. It returns what is wrong there.
     pub fn audit(
         &self,
         load: Load,
@@ -110,8 +125,10 @@ impl Clients {
         trace: &Trace,
         patience: Duration,
     ) -> JoinHandle<Vec<String>> {
-        let session = self.session("auditor".into(), load, doors, trace, 0);
-        self.runtime.spawn(table::audit(session, self.table.clone(), patience))
+        let session = || self.session("auditor".into(), load, doors, trace, 0);
+        let table = table::audit(session(), self.table.clone(), patience);
+        let transactions = transactions::reader::audit(session(), self.transactions.clone(), patience);
+        self.runtime.spawn(async { [table.await, transactions.await].concat() })
     }
 
     /// Starts the client that waits until the cluster is healthy. It returns what is still wrong when its patience is over.

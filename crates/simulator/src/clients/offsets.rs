@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use chronik_checker::history::{Action, Name, Outcome};
 use chronik_kafka::Backend;
-use chronik_kafka::backend::{Client, GroupApi};
+use chronik_kafka::backend::{Client, Coordinated, GroupApi};
 use kafka_protocol::error::ResponseError;
 use kafka_protocol::messages::offset_commit_request::{
     OffsetCommitRequestPartition, OffsetCommitRequestTopic,
@@ -39,11 +39,16 @@ pub async fn run(mut session: Session, topics: usize) {
 
 /// The node that coordinates a group.
 pub async fn coordinator(session: &mut Session, group: &str) -> Option<MachineId> {
+    coordinator_of(session, Coordinated::Group, group).await
+}
+
+/// The node that coordinates a group or a transactional id.
+pub async fn coordinator_of(session: &mut Session, kind: Coordinated, key: &str) -> Option<MachineId> {
     let (_, door, _) = session.connect(None)?;
     let listener: Arc<str> = chronik_common::DEFAULT_LISTENER.into();
-    let groups = vec![group.to_owned()];
+    let keys = vec![key.to_owned()];
     let found =
-        async move |node: chronik_broker::node::Node| node.find_group_coordinators(listener, groups).await;
+        async move |node: chronik_broker::node::Node| node.find_coordinators(listener, kind, keys).await;
     session.ask(&door, found).await?.into_iter().next()?.ok().map(|broker| broker.id)
 }
 
@@ -71,6 +76,15 @@ pub fn commit_request(group: &str, topic: &str, partition: i32, offset: i64) -> 
     let topic =
         OffsetCommitRequestTopic::default().with_name(TopicName(text(topic))).with_partitions(vec![one]);
     OffsetCommitRequest::default().with_group_id(GroupId(text(group))).with_topics(vec![topic])
+}
+
+/// A request for one committed offset.
+pub fn fetch_request(group: &str, topic: &str, partition: i32) -> OffsetFetchRequest {
+    let topic = OffsetFetchRequestTopic::default()
+        .with_name(TopicName(text(topic)))
+        .with_partition_indexes(vec![partition]);
+
+    OffsetFetchRequest::default().with_group_id(GroupId(text(group))).with_topics(Some(vec![topic]))
 }
 
 async fn commit(
@@ -102,11 +116,7 @@ async fn commit(
 
 async fn fetch(session: &mut Session, coordinator: MachineId, topic: &str, id: Name, partition: i32) {
     let Some((node, door, _)) = session.connect(Some(coordinator)) else { return };
-    let topic = OffsetFetchRequestTopic::default()
-        .with_name(TopicName(text(topic)))
-        .with_partition_indexes(vec![partition]);
-    let request =
-        OffsetFetchRequest::default().with_group_id(GroupId(text(GROUP))).with_topics(Some(vec![topic]));
+    let request = fetch_request(GROUP, topic, partition);
     let (began, client) = (session.now(), client(session, 7));
     let answer = session.ask(&door, async move |node| node.ask_coordinator(client, request).await).await;
     let Some(answer) = answer else { return session.disconnect(node) };

@@ -6,7 +6,7 @@ use std::time::Duration;
 use bytes::{Bytes, BytesMut};
 use chronik_checker::history::{Action, Name, Outcome};
 use chronik_kafka::Backend;
-use chronik_kafka::backend::{ProducerIdentity, TopicInfo};
+use chronik_kafka::backend::{ProduceOptions, ProducerIdentity, TopicInfo};
 use chronik_log::BatchBuilder;
 use kafka_protocol::error::ResponseError;
 use rand::RngExt;
@@ -149,7 +149,14 @@ pub async fn send(session: &mut Session, topic: Arc<TopicInfo>, partition: i32, 
     let Some((id, door, connection)) = session.connect(leader) else { return Told::Perhaps };
     let acks = if session.random.random_bool(0.2) { 1 } else { -1 };
     let answer = session.ask(&door, async move |node| {
-        node.produce(&connection, topic, partition, batch, acks, TIMEOUT).await
+        node.produce(
+            &connection,
+            topic,
+            partition,
+            batch,
+            ProduceOptions { acks, timeout: TIMEOUT, transaction: None },
+        )
+        .await
     });
     let Some(outcome) = answer.await else {
         session.disconnect(id);

@@ -49,7 +49,8 @@ pub async fn run(mut session: Session, table: Table) {
     loop {
         session.rest().await;
         if session.topic(NAME).await.is_none() {
-            create(&mut session).await;
+            // An older version refuses it. Then the topic is created once all nodes are upgraded.
+            create(&mut session, NAME, PARTITIONS, &SETTINGS).await;
             continue;
         }
         let partition = session.random.random_range(0..PARTITIONS);
@@ -60,18 +61,18 @@ pub async fn run(mut session: Session, table: Table) {
     }
 }
 
-async fn create(session: &mut Session) {
+/// Asks for a new topic.
+pub async fn create(session: &mut Session, name: &str, partitions: i32, settings: &[(&str, &str)]) {
     let Some((_, door, _)) = session.connect(None) else { return };
     let setting = |(key, value): (&str, &str)| (key.to_owned(), Some(value.to_owned()));
     let topic = NewTopic {
-        name: NAME.to_owned(),
-        partitions: Some(PARTITIONS),
+        name: name.to_owned(),
+        partitions: Some(partitions),
         replication_factor: None,
         assignments: Vec::new(),
-        configs: SETTINGS.map(setting).into_iter().collect(),
+        configs: settings.iter().copied().map(setting).collect(),
     };
     let by = session.identity();
-    // An older version refuses it. Then the topic is created once all nodes are upgraded.
     session.ask(&door, async move |node| node.create_topics(by, vec![topic], false, TIMEOUT).await).await;
 }
 

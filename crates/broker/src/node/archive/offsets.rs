@@ -6,8 +6,10 @@ use super::search::Search;
 use super::settings::TopicSettings;
 use chronik_archive::StoreError;
 use chronik_coordinator::records::{CommittedOffset, Key};
+use chronik_coordinator::{Logged, StateRecord};
+use chronik_log::Outcome;
 
-use crate::node::consumer_groups::visit_batch;
+use crate::node::state_topic::visit_batch;
 
 /// By group, and by topic and partition there.
 pub(super) type Committed = BTreeMap<String, BTreeMap<(String, i32), i64>>;
@@ -22,7 +24,7 @@ pub(super) async fn committed(
     let known: HashMap<&str, &TopicSettings> =
         topics.iter().map(|topic| (topic.name.as_str(), *topic)).collect();
     let mut all = Committed::new();
-    let mut visit = |key, value: Option<_>| {
+    let mut apply = |(key, value): StateRecord| {
         let Ok(Key::Offset { group, topic, partition }) = Key::decode(key) else { return };
         let Some(wanted) = known.get(topic.as_str()) else { return };
         let at = (topic.to_string(), partition);
@@ -38,6 +40,15 @@ pub(super) async fn committed(
         }
     };
     for partition in 0..offsets.partitions {
+        let mut pending: HashMap<i64, Vec<StateRecord>> = HashMap::new();
+        let mut visit = |logged| match logged {
+            Logged::Record(record) => apply(record),
+            Logged::Pending(producer_id, record) => pending.entry(producer_id).or_default().push(record),
+            Logged::Marker(producer_id, outcome) => {
+                let committed = pending.remove(&producer_id).filter(|_| outcome == Outcome::Commit);
+                committed.into_iter().flatten().for_each(&mut apply);
+            }
+        };
         let log = search.log(offsets.id, partition).await?;
         let Some(extent) = log.extent(&search.store, at_ms).await? else { continue };
         let mut at = extent.start;

@@ -232,7 +232,7 @@ impl Archive {
             return Ok(());
         }
         if from.topic != partition.topic() {
-            partition.forget_producers().await?;
+            partition.forget_producers(*term).await?;
         }
         let finish = Command::FinishRestore { group: partition.id() };
         self.core

@@ -200,7 +200,7 @@ impl ConsumerGroups {
         mut offsets: Vec<(String, i32, i64)>,
         replaces: bool,
     ) -> bool {
-        if let Err(error) = self.topics.ensure_offsets_topic().await {
+        if let Err(error) = self.topics.ensure_state_topic(CONSUMER_OFFSETS).await {
             warn!(group, "cannot set its offsets: {error}");
             return false;
         }

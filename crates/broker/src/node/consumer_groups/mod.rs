@@ -1,13 +1,11 @@
 //! Consumer groups: those that this node coordinates, and where the coordinators of the others are.
 //!
-//! - [`store`]: the groups and their offsets, in `__consumer_offsets`;
 //! - [`for_operators`]: all groups of the cluster; [`offsets`]: where a reset takes their offsets;
 //! - [`lags`]: how far they are behind.
 
 mod for_operators;
 mod lags;
 mod offsets;
-mod store;
 
 use std::sync::Arc;
 
@@ -20,15 +18,15 @@ use tracing::warn;
 use super::audit::Audit;
 use super::core::Core;
 use super::records::Records;
-use super::topics::{Topics, broker_info};
+use super::state_topic::StateTopic;
+use super::topics::Topics;
 use chronik_coordinator::{Coordinator, CoordinatorConfig};
-use chronik_kafka::backend::{BrokerInfo, Failure, Identity};
+use chronik_kafka::backend::Identity;
 use chronik_metadata::CONSUMER_OFFSETS;
 
 use lags::Lags;
 pub(crate) use lags::{TopicLag, TopicLags, USABLE, expiring};
 pub(crate) use offsets::unread;
-pub(crate) use store::{Store, visit_batch};
 
 /// The service for consumer groups: this node's coordinator, and the way to the others.
 pub(crate) struct ConsumerGroups {
@@ -37,7 +35,7 @@ pub(crate) struct ConsumerGroups {
     topics: Arc<Topics>,
     records: Arc<Records>,
     /// Coordinates the groups whose partition of `__consumer_offsets` this node leads.
-    pub(crate) coordinator: Coordinator<Store>,
+    pub(crate) coordinator: Coordinator<StateTopic>,
     lags: Lags,
 }
 
@@ -48,38 +46,9 @@ impl ConsumerGroups {
             offsets_retention: core.config.offsets_retention,
             ..CoordinatorConfig::default()
         };
-        let store = Store { metadata: core.metadata.clone(), partitions: core.partitions.clone() };
+        let store = StateTopic::new(&core, CONSUMER_OFFSETS);
         let coordinator = Coordinator::new(Arc::new(store), config);
         Self { core, audit, topics, records, coordinator, lags: Lags::default() }
-    }
-
-    /// The coordinator of each group, as clients of this listener reach it.
-    pub(crate) async fn find_coordinators(
-        &self,
-        listener: &str,
-        groups: Vec<String>,
-    ) -> Vec<Result<BrokerInfo, Failure>> {
-        let topic = match self.topics.ensure_offsets_topic().await {
-            Ok(topic) => topic,
-            Err(e) => {
-                let e = Failure::new(ResponseError::CoordinatorNotAvailable, e.to_string());
-                return groups.iter().map(|_| Err(e.clone())).collect();
-            }
-        };
-        let image = self.core.metadata.image();
-        let coordinator = |group: &String| {
-            let index = self.coordinator.partition_for(group)?;
-            let raft_group = topic.partitions.get(index as usize)?.group;
-            let leader = self.core.leadership(raft_group)?.leader;
-            broker_info(image.broker(leader)?, listener)
-        };
-        let unavailable = || {
-            Failure::new(
-                ResponseError::CoordinatorNotAvailable,
-                "the group's partition of __consumer_offsets has no leader now that clients of this listener reach",
-            )
-        };
-        groups.iter().map(|g| coordinator(g).ok_or_else(unavailable)).collect()
     }
 
     /// Loads or drops groups at once when the leadership of their partition moved.

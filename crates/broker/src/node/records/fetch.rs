@@ -14,7 +14,7 @@ use chronik_kafka::backend::{
 };
 use chronik_log::epochs::leader_epoch;
 use chronik_metadata::is_tiered;
-use chronik_partition::{LivePartition, ReadError, Slice, Waiter, Waiting};
+use chronik_partition::{Isolation, LivePartition, ReadError, Slice, Waiter, Waiting};
 use chronik_raft::GroupId;
 
 /// An offset look-up that is passed on to the partition's leader.
@@ -25,6 +25,8 @@ pub(crate) struct ForwardedLookup {
     /// milliseconds.
     timestamp: i64,
     current_leader_epoch: Option<i32>,
+    #[serde(default)]
+    read_committed: bool,
 }
 
 /// There is no such offset.
@@ -52,14 +54,7 @@ impl Records {
             return ReadOutcome { leader, ..ReadOutcome::failed(error) };
         }
         if let Some(diverging) = divergence(&partition, &request) {
-            let (log_start_offset, high_watermark) = partition.bounds();
-            return ReadOutcome {
-                diverging: Some(diverging),
-                high_watermark,
-                last_stable_offset: high_watermark,
-                log_start_offset,
-                ..ReadOutcome::default()
-            };
+            return ReadOutcome { diverging: Some(diverging), ..outcome(partition.empty_slice()) };
         }
         match read_in_time(&partition, &request).await {
             // This replica receives nothing new: a consumer that waited here for more records would wait in vain.
@@ -69,13 +64,7 @@ impl Records {
             }
             Ok(slice) => {
                 partition.count_traffic(slice.size);
-                ReadOutcome {
-                    high_watermark: slice.high_watermark,
-                    last_stable_offset: slice.high_watermark,
-                    log_start_offset: slice.log_start_offset,
-                    records: slice.pieces,
-                    ..ReadOutcome::default()
-                }
+                outcome(slice)
             }
             Err(e) => read_failure(&partition, request.offset, &e),
         }
@@ -130,7 +119,9 @@ impl Records {
         let group =
             self.core.group_of(&topic.id, query.partition).ok_or(ResponseError::UnknownTopicOrPartition)?;
         if self.core.leads(group) {
-            return self.list_offset_here(group, query.spec, query.current_leader_epoch).await;
+            return self
+                .list_offset_here(group, query.spec, query.current_leader_epoch, query.read_committed)
+                .await;
         }
         let leader = self
             .core
@@ -144,6 +135,7 @@ impl Records {
             group,
             timestamp: to_timestamp(query.spec),
             current_leader_epoch: query.current_leader_epoch,
+            read_committed: query.read_committed,
         };
         let answer = self.core.caller.call(leader.leader, lookup).await;
         match answer.map_err(|_| ResponseError::NotLeaderOrFollower)? {
@@ -157,6 +149,7 @@ impl Records {
         group: GroupId,
         spec: OffsetSpec,
         current_leader_epoch: Option<i32>,
+        read_committed: bool,
     ) -> Result<FoundOffset, ResponseError> {
         let partition = self.core.partitions.get(group).ok_or(ResponseError::NotLeaderOrFollower)?;
         if let Some(error) = self.epoch_error(&partition, current_leader_epoch) {
@@ -165,10 +158,11 @@ impl Records {
         // A leader that has not caught up with its own term does not know the high watermark yet.
         let term = partition.ready_term().ok_or(ResponseError::LeaderNotAvailable)?;
         let (log_start, high_watermark) = partition.bounds();
+        let readable = if read_committed { partition.last_stable_offset() } else { high_watermark };
         let end = |offset| FoundOffset { timestamp: -1, offset, leader_epoch: leader_epoch(term) };
         let found = match spec {
             OffsetSpec::Earliest => return Ok(end(log_start)),
-            OffsetSpec::Latest => return Ok(end(high_watermark)),
+            OffsetSpec::Latest => return Ok(end(readable)),
             OffsetSpec::EarliestLocal => return Ok(end(partition.local_log_start_offset().max(log_start))),
             OffsetSpec::LatestTiered => {
                 let image = self.core.metadata.image();
@@ -180,10 +174,10 @@ impl Records {
             OffsetSpec::Timestamp(target) => partition.first_not_before(target).await,
         };
         match found {
-            Ok(Some(f)) => {
+            Ok(Some(f)) if !read_committed || f.offset < readable => {
                 Ok(FoundOffset { timestamp: f.timestamp, offset: f.offset, leader_epoch: f.leader_epoch })
             }
-            Ok(None) => Ok(NOTHING),
+            Ok(_) => Ok(NOTHING),
             Err(e) => {
                 warn!(group, "cannot look up an offset: {e}");
                 Err(ResponseError::KafkaStorageError)
@@ -197,8 +191,13 @@ impl Records {
         lookup: ForwardedLookup,
     ) -> Result<LookupAnswer, String> {
         let found = if self.core.leads(lookup.group) {
-            self.list_offset_here(lookup.group, from_timestamp(lookup.timestamp), lookup.current_leader_epoch)
-                .await
+            self.list_offset_here(
+                lookup.group,
+                from_timestamp(lookup.timestamp),
+                lookup.current_leader_epoch,
+                lookup.read_committed,
+            )
+            .await
         } else {
             Err(ResponseError::NotLeaderOrFollower)
         };
@@ -226,14 +225,28 @@ impl Records {
 
 /// Reads records. If they have to come from the object store and that takes longer than the client waits, it gets none this time.
 async fn read_in_time(partition: &Arc<LivePartition>, request: &ReadRequest) -> Result<Slice, ReadError> {
-    let read = partition.read_records(request.offset, request.max_bytes, request.at_least_one_batch);
+    let isolation =
+        if request.read_committed { Isolation::ReadCommitted } else { Isolation::ReadUncommitted };
+    let read =
+        partition.read_records(request.offset, request.max_bytes, request.at_least_one_batch, isolation);
     if request.offset >= partition.local_log_start_offset() {
         return read.await;
     }
-    tokio::time::timeout_at(request.older_until, read).await.unwrap_or_else(|_| {
-        let (log_start_offset, high_watermark) = partition.bounds();
-        Ok(Slice { log_start_offset, high_watermark, ..Slice::default() })
-    })
+    tokio::time::timeout_at(request.older_until, read).await.unwrap_or_else(|_| Ok(partition.empty_slice()))
+}
+
+fn outcome(slice: Slice) -> ReadOutcome {
+    let mut aborted: Vec<_> = slice.aborted.iter().map(|one| (one.producer_id, one.first)).collect();
+    // This is the order in which consumers need them.
+    aborted.sort_unstable_by_key(|(_, first)| *first);
+    ReadOutcome {
+        high_watermark: slice.high_watermark,
+        last_stable_offset: slice.last_stable_offset,
+        log_start_offset: slice.log_start_offset,
+        aborted,
+        records: slice.pieces,
+        ..ReadOutcome::default()
+    }
 }
 
 fn read_failure(partition: &LivePartition, offset: i64, e: &ReadError) -> ReadOutcome {
@@ -245,7 +258,7 @@ fn read_failure(partition: &LivePartition, offset: i64, e: &ReadError) -> ReadOu
         {
             ReadOutcome {
                 high_watermark: *high_watermark,
-                last_stable_offset: *high_watermark,
+                last_stable_offset: partition.last_stable_offset().min(*high_watermark),
                 log_start_offset: *log_start_offset,
                 ..ReadOutcome::default()
             }
@@ -253,7 +266,7 @@ fn read_failure(partition: &LivePartition, offset: i64, e: &ReadError) -> ReadOu
         ReadError::OutOfRange { log_start_offset, high_watermark, .. } => ReadOutcome {
             error: Some(ResponseError::OffsetOutOfRange),
             high_watermark: *high_watermark,
-            last_stable_offset: *high_watermark,
+            last_stable_offset: partition.last_stable_offset().min(*high_watermark),
             log_start_offset: *log_start_offset,
             ..ReadOutcome::default()
         },

@@ -3,6 +3,7 @@
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
+use crate::node::transactions::Writer;
 use chronik_cluster::calls::{Call, Message, Method, read_json, write_json};
 use chronik_raft::GroupId;
 
@@ -15,6 +16,9 @@ pub(crate) struct ForwardedBatch {
     /// See [`chronik_partition::NewBatch`].
     #[serde(default)]
     pub(super) insists: bool,
+    /// Who writes, if the batch is transactional.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) writer: Option<Writer>,
     #[serde(skip)]
     pub(super) records: Bytes,
 }

@@ -18,6 +18,7 @@ mod undeletion;
 use std::sync::Arc;
 
 use super::core::Core;
+use super::transactions::Registrar;
 use chronik_kafka::backend::LeaderHint;
 use chronik_log::epochs::leader_epoch;
 use chronik_raft::GroupId;
@@ -31,11 +32,12 @@ pub(crate) use undeletion::Undeletion;
 pub(crate) struct Records {
     core: Arc<Core>,
     preparing: Arc<Preparing>,
+    registrar: Arc<Registrar>,
 }
 
 impl Records {
-    pub(crate) fn new(core: Arc<Core>) -> Self {
-        Self { core, preparing: Arc::new(Preparing::new()) }
+    pub(crate) fn new(core: Arc<Core>, registrar: Arc<Registrar>) -> Self {
+        Self { core, preparing: Arc::new(Preparing::new()), registrar }
     }
 
     /// The group's leader, for a client that has asked the wrong node.

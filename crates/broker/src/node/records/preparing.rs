@@ -1,9 +1,10 @@
 //! Prepares batches whose topics ask for much work: compressing records anew, or decompressing them to look at their keys.
 //!
 //! That work is done beside the threads that serve requests, on as many batches at a time as there are processors. The batches of
-//! a partition then go on in the order in which they came, whichever was ready first.
+//! a producer then go on to their partition in the order in which they came, whichever was ready first. They wait in the same line behind
+//! one whose transaction is being registered.
 //!
-//! Must never: let a batch pass another one of the same partition, or keep one that needs no such work waiting for other partitions.
+//! Must never: let a batch pass another one of the same line, or keep one that needs no such work waiting for other lines.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -20,10 +21,13 @@ use chronik_raft::GroupId;
 /// A batch as it enters the log, or why it may not.
 pub(super) type Prepared = Result<(Bytes, BatchSummary), BatchError>;
 
-/// The batches that are being prepared, by partition.
+/// A partition and a producer id, which is -1 for all that are not idempotent.
+pub(super) type Source = (GroupId, i64);
+
+/// The batches that are being prepared, by source.
 #[derive(Debug)]
 pub(super) struct Preparing {
-    lines: Mutex<HashMap<GroupId, Line>>,
+    lines: Mutex<HashMap<Source, Line>>,
     /// The batches in all lines: most nodes never have any.
     total: AtomicUsize,
     workers: Semaphore,
@@ -36,10 +40,10 @@ struct Line {
     last: oneshot::Receiver<()>,
 }
 
-/// A place in the line of a partition. The next batch goes on once this is dropped.
+/// A place in a line. The next batch goes on once this is dropped.
 pub(super) struct Turn {
     preparing: Arc<Preparing>,
-    group: GroupId,
+    source: Source,
     before: Option<oneshot::Receiver<()>>,
     _gone_on: oneshot::Sender<()>,
 }
@@ -50,30 +54,32 @@ impl Preparing {
         Self { lines: Mutex::default(), total: AtomicUsize::new(0), workers: Semaphore::new(workers) }
     }
 
-    /// Whether batches of the partition are being prepared, so that new ones have to queue behind them.
-    pub(super) fn is_busy(&self, group: GroupId) -> bool {
-        self.total.load(Ordering::Acquire) > 0 && self.lines.lock().contains_key(&group)
+    /// Whether batches of the source are being prepared, so that new ones have to queue behind them.
+    pub(super) fn is_busy(&self, source: Source) -> bool {
+        self.total.load(Ordering::Acquire) > 0 && self.lines.lock().contains_key(&source)
     }
 
-    /// Takes the next place in the line of a partition. Must be called in the order of the requests.
-    pub(super) fn queue(self: &Arc<Self>, group: GroupId) -> Turn {
+    /// Takes the next place in the line of a source. Must be called in the order of the requests.
+    pub(super) fn queue(self: &Arc<Self>, source: Source) -> Turn {
         let (gone_on, last) = oneshot::channel();
         self.total.fetch_add(1, Ordering::AcqRel);
         let mut lines = self.lines.lock();
-        let waiting = lines.get(&group).map_or(0, |line| line.waiting);
-        let before = lines.insert(group, Line { waiting: waiting + 1, last }).map(|line| line.last);
+        let waiting = lines.get(&source).map_or(0, |line| line.waiting);
+        let before = lines.insert(source, Line { waiting: waiting + 1, last }).map(|line| line.last);
         drop(lines);
-        Turn { preparing: self.clone(), group, before, _gone_on: gone_on }
+        Turn { preparing: self.clone(), source, before, _gone_on: gone_on }
     }
 }
 
 impl Turn {
     /// Prepares a batch, and waits until those before it have gone on.
     pub(super) async fn prepare(&mut self, batch: Bytes, rules: Rules) -> Option<Prepared> {
-        let prepared = {
+        let prepared = if rules.are_costly(&batch) {
             // The semaphore is never closed.
             let _worker = self.preparing.workers.acquire().await.ok()?;
             blocking::run(move || prepare(batch, &rules)).await
+        } else {
+            Some(prepare(batch, &rules))
         };
         if let Some(before) = self.before.take() {
             // An error says that it is gone, which is what this waits for.
@@ -86,10 +92,10 @@ impl Turn {
 impl Drop for Turn {
     fn drop(&mut self) {
         let mut lines = self.preparing.lines.lock();
-        if let Some(line) = lines.get_mut(&self.group) {
+        if let Some(line) = lines.get_mut(&self.source) {
             line.waiting -= 1;
             if line.waiting == 0 {
-                lines.remove(&self.group);
+                lines.remove(&self.source);
             }
         }
         drop(lines);
@@ -116,17 +122,17 @@ mod tests {
             || Rules { compression: Some(Compression { codec: Codec::Gzip, level: 9 }), ..Rules::default() };
         let (gone_on, order) = std::sync::mpsc::channel();
         let tasks = [(1, 1_000_000), (2, 10), (3, 500_000), (4, 10)].map(|(number, bytes)| {
-            let (mut turn, gone_on) = (preparing.queue(7), gone_on.clone());
+            let (mut turn, gone_on) = (preparing.queue((7, -1)), gone_on.clone());
             tokio::spawn(async move {
                 let prepared = turn.prepare(batch(bytes), rules()).await.unwrap();
                 gone_on.send((number, prepared.is_ok())).unwrap();
             })
         });
-        assert!(preparing.is_busy(7) && !preparing.is_busy(8));
+        assert!(preparing.is_busy((7, -1)) && !preparing.is_busy((8, -1)));
         for task in tasks {
             task.await.unwrap();
         }
         assert_eq!(order.try_iter().collect::<Vec<_>>(), [(1, true), (2, true), (3, true), (4, true)]);
-        assert!(!preparing.is_busy(7) && preparing.lines.lock().is_empty());
+        assert!(!preparing.is_busy((7, -1)) && preparing.lines.lock().is_empty());
     }
 }

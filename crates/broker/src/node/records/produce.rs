@@ -8,18 +8,18 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures::FutureExt;
-use futures::future::{BoxFuture, Either};
+use futures::future::{BoxFuture, Either, OptionFuture};
 use kafka_protocol::error::ResponseError;
-use tokio::sync::oneshot;
 
 use super::forwarding::{ForwardedBatch, ForwardedOutcome};
 use super::preparing::Prepared;
 use super::{Pipeline, Records};
+use crate::node::transactions::Writer;
 use chronik_cluster::now_ms;
-use chronik_kafka::backend::{Appended, Failure, ProduceOutcome, TopicInfo};
+use chronik_kafka::backend::{Appended, Failure, InTransaction, ProduceOptions, ProduceOutcome, TopicInfo};
 use chronik_log::{BatchHeader, Codec, Compression, Limits, Rules, prepare};
 use chronik_metadata::{Topic, incoming, max_message_bytes, min_insync_replicas};
-use chronik_partition::{AppendError, AppendedAt, LivePartition, NewBatch};
+use chronik_partition::{AppendError, AppendedAt, Appending, LivePartition, NewBatch};
 use chronik_raft::GroupId;
 
 /// What a producer asks to append.
@@ -28,6 +28,8 @@ struct Offered {
     acks: i16,
     /// See [`NewBatch`].
     insists: bool,
+    /// Who writes, if the batch is transactional.
+    writer: Option<Writer>,
 }
 
 /// A batch that is to be appended here.
@@ -38,24 +40,26 @@ struct Arrival {
     rules: Rules,
     /// See [`NewBatch`].
     insists: bool,
+    /// Who writes, if the batch is transactional.
+    writer: Option<Writer>,
 }
 
-type Queued = oneshot::Receiver<Result<AppendedAt, AppendError>>;
-
 /// Queues a batch at its partition.
-fn append(partition: &Arc<LivePartition>, batch: Prepared, insists: bool) -> Result<Queued, Failure> {
+fn append(
+    partition: &Arc<LivePartition>,
+    batch: Prepared,
+    insists: bool,
+    registered: Option<i64>,
+) -> Result<Appending, Failure> {
     let (bytes, summary) = batch.map_err(|e| {
         let error = ResponseError::try_from_code(e.kafka_code()).unwrap_or(ResponseError::CorruptMessage);
         Failure { record: e.record(), ..failed(error, e.to_string()) }
     })?;
-    if summary.transactional {
-        return Err(failed(ResponseError::InvalidTxnState, "transactions are not supported by this version"));
-    }
-    Ok(partition.append(NewBatch { bytes, summary, only_in_term: None, insists }))
+    Ok(partition.append_registered(NewBatch { bytes, summary, only_in_term: None, insists }, registered))
 }
 
 /// Waits until a queued batch is committed.
-async fn answer(queued: Result<Queued, Failure>) -> Result<AppendedAt, Failure> {
+async fn answer(queued: Result<Appending, Failure>) -> Result<AppendedAt, Failure> {
     queued?.await.unwrap_or(Err(AppendError::NotLeader)).map_err(append_failure)
 }
 
@@ -71,17 +75,21 @@ impl Records {
         topic: &Arc<TopicInfo>,
         partition: i32,
         records: Bytes,
-        acks: i16,
-        timeout: Duration,
+        ProduceOptions { acks, timeout, transaction }: ProduceOptions,
     ) -> BoxFuture<'static, ProduceOutcome> {
         let Some(group) = self.core.group_of(&topic.id, partition) else {
             let error = ResponseError::UnknownTopicOrPartition;
             let e = failed(error, format!("{}-{partition} does not exist", topic.name));
             return std::future::ready(ProduceOutcome { result: Err(e), leader: None }).boxed();
         };
-        let sequenced = BatchHeader::parse(&records).ok().and_then(|header| header.sequenced());
+        let header = BatchHeader::parse(&records).ok();
+        let writer = match writer_of(header, transaction.as_deref()) {
+            Ok(writer) => writer,
+            Err(e) => return std::future::ready(ProduceOutcome { result: Err(e), leader: None }).boxed(),
+        };
+        let sequenced = header.and_then(|header| header.sequenced());
         let insists = sequenced.is_some_and(|batch| conn.arrives(group, &batch));
-        let outcome = self.append_anywhere(conn, group, Offered { records, acks, insists }, timeout);
+        let outcome = self.append_anywhere(conn, group, Offered { records, acks, insists, writer }, timeout);
         let (records, conn) = (self.clone(), conn.clone());
         async move {
             let outcome = outcome.await;
@@ -179,16 +187,21 @@ impl Records {
         group: GroupId,
         arrival: Arrival,
     ) -> impl Future<Output = Result<AppendedAt, Failure>> + Send + 'static {
-        let Arrival { partition, records, rules, insists } = arrival;
-        if !rules.are_costly(&records) && !self.preparing.is_busy(group) {
-            return Either::Left(answer(append(&partition, prepare(records, &rules), insists)));
+        let Arrival { partition, records, rules, insists, writer } = arrival;
+        let source = (group, BatchHeader::parse(&records).map_or(-1, |header| header.producer_id));
+        let newcomer = writer.filter(|writer| !partition.is_in_transaction(writer.producer));
+        let registering = newcomer.map(|writer| self.registrar.register(writer, group));
+        if registering.is_none() && !rules.are_costly(&records) && !self.preparing.is_busy(source) {
+            return Either::Left(answer(append(&partition, prepare(records, &rules), insists, None)));
         }
-        let mut turn = self.preparing.queue(group);
+        let mut turn = self.preparing.queue(source);
         // A task of its own: the batch has its place in the partition, also if the producer does not wait for an answer.
         let appended = tokio::spawn(async move {
             let prepared = turn.prepare(records, rules).await;
+            let registered = OptionFuture::from(registering).await.transpose().map_err(not_registered)?;
             let lost = || failed(ResponseError::UnknownServerError, "the batch could not be prepared");
-            let queued = prepared.ok_or_else(lost).and_then(|batch| append(&partition, batch, insists));
+            let queued =
+                prepared.ok_or_else(lost).and_then(|batch| append(&partition, batch, insists, registered));
             drop(turn);
             answer(queued).await
         });
@@ -204,7 +217,7 @@ impl Records {
         records: Bytes,
         timeout: Duration,
     ) -> Result<Appended, Failure> {
-        let offered = Offered { records, acks: 1, insists: false };
+        let offered = Offered { records, acks: 1, insists: false, writer: None };
         if self.core.leads(group) {
             return self.append_here(group, offered, timeout).await;
         }
@@ -216,7 +229,7 @@ impl Records {
 
     /// Makes all checks that can refuse a batch whatever is in it, and finds out what its topic asks for.
     fn admit(&self, group: GroupId, offered: Offered) -> Result<Arrival, Failure> {
-        let Offered { records, acks, insists } = offered;
+        let Offered { records, acks, insists, writer } = offered;
         let image = self.core.metadata.image();
         let found = image.partition_of_group(group).and_then(|p| image.topic_by_id(&p.topic));
         let topic =
@@ -246,7 +259,7 @@ impl Records {
                 ));
             }
         }
-        Ok(Arrival { partition, records, rules: self.rules(topic), insists })
+        Ok(Arrival { partition, records, rules: self.rules(topic), insists, writer })
     }
 
     /// What the topic asks of a batch that arrives now.
@@ -280,9 +293,9 @@ impl Records {
         offered: Offered,
         timeout: Duration,
     ) -> impl Future<Output = Result<Appended, Failure>> + Send + 'static {
-        let Offered { records, acks, insists } = offered;
+        let Offered { records, acks, insists, writer } = offered;
         let timeout_ms = timeout.as_millis() as u64;
-        let batch = ForwardedBatch { group, acks, timeout_ms, insists, records };
+        let batch = ForwardedBatch { group, acks, timeout_ms, insists, writer, records };
         let answer = self.core.caller.call(leader, batch);
         async move {
             let lost = |why: String| failed(ResponseError::NotLeaderOrFollower, why);
@@ -310,9 +323,9 @@ impl Records {
         self: Arc<Self>,
         batch: ForwardedBatch,
     ) -> BoxFuture<'static, Result<ForwardedOutcome, String>> {
-        let ForwardedBatch { group, acks, timeout_ms, insists, records } = batch;
+        let ForwardedBatch { group, acks, timeout_ms, insists, writer, records } = batch;
         let result = if self.core.leads(group) {
-            let offered = Offered { records, acks, insists };
+            let offered = Offered { records, acks, insists, writer };
             self.append_here(group, offered, Duration::from_millis(timeout_ms))
         } else {
             std::future::ready(Err(append_failure(AppendError::NotLeader))).boxed()
@@ -331,6 +344,36 @@ impl Records {
     }
 }
 
+/// Who writes the batch, if it is transactional.
+fn writer_of(
+    header: Option<BatchHeader>,
+    transaction: Option<&InTransaction>,
+) -> Result<Option<Writer>, Failure> {
+    let Some(header) = header.filter(BatchHeader::is_transactional) else { return Ok(None) };
+    match transaction.filter(|transaction| i16::try_from(transaction.id.len()).is_ok()) {
+        Some(transaction) => Ok(Some(Writer::new(transaction, header.producer()))),
+        // Kafka's code for it.
+        None => Err(failed(
+            ResponseError::TransactionalIdAuthorizationFailed,
+            "a transactional batch needs a request with a valid transactional id",
+        )),
+    }
+}
+
+fn not_registered(error: ResponseError) -> Failure {
+    match error {
+        // As in Kafka: every producer knows that it may send the batch again after this one.
+        ResponseError::CoordinatorNotAvailable => failed(
+            ResponseError::NotEnoughReplicas,
+            "the coordinator of the transaction cannot answer now: nothing was appended",
+        ),
+        other => failed(
+            other,
+            "the coordinator knows no such transaction with this partition: nothing was appended",
+        ),
+    }
+}
+
 fn is_out_of_order(outcome: &ProduceOutcome) -> bool {
     matches!(&outcome.result, Err(Failure { error: ResponseError::OutOfOrderSequenceNumber, .. }))
 }
@@ -342,6 +385,8 @@ fn append_failure(e: AppendError) -> Failure {
         // After this error clients look for another leader, and send the batch again.
         AppendError::Unavailable | AppendError::NoRoom => ResponseError::KafkaStorageError,
         AppendError::OutOfOrderSequence { .. } => ResponseError::OutOfOrderSequenceNumber,
+        AppendError::NotRegistered => ResponseError::NotEnoughReplicas,
+        AppendError::InTransaction | AppendError::Ended => ResponseError::InvalidTxnState,
         AppendError::Fenced { .. } => ResponseError::InvalidProducerEpoch,
     };
     failed(error, e.to_string())

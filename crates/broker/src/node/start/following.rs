@@ -1,4 +1,4 @@
-//! Keeps partitions, connections and the group coordinator up to date when the metadata or leaderships have changed.
+//! Keeps partitions, connections and the coordinators up to date when the metadata or leaderships have changed.
 
 use std::collections::BTreeSet;
 
@@ -68,7 +68,10 @@ pub(super) async fn follow_leadership(node: Node, stop: CancellationToken) {
     loop {
         tokio::select! {
             () = stop.cancelled() => return,
-            () = node.core.liveness.changed() => node.consumer_groups.leadership_changed(),
+            () = node.core.liveness.changed() => {
+                node.consumer_groups.leadership_changed();
+                node.transactions.coordinator.follow_leadership();
+            }
         }
     }
 }

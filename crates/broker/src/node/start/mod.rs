@@ -199,6 +199,7 @@ fn begin(node: &Node, stop: &CancellationToken, tasks: &TaskTracker) {
     tasks.spawn(super::history::record(node.history.clone(), stop.clone()));
     tasks.spawn(observatory::measure(node.observatory.clone(), stop.clone()));
     tasks.spawn(observatory::judge(node.observatory.clone(), stop.clone()));
+    tasks.spawn(super::transactions::watch(node.transactions.clone(), stop.clone()));
     node.archive.begin(stop, tasks);
     node.upkeep.begin(stop, tasks);
 }

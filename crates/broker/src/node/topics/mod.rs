@@ -8,6 +8,7 @@
 
 mod changes;
 mod clients;
+mod coordinators;
 mod effect;
 mod for_kafka;
 mod internal;
@@ -32,8 +33,8 @@ use chronik_cluster::{ProposalError, now_ms};
 use chronik_kafka::Quiet;
 use chronik_kafka::backend::ProducerIdentity;
 use chronik_metadata::{
-    Assignment, BrokerId, CONSUMER_OFFSETS, Command, ConfigError, MetadataError, MetadataImage, Outcome,
-    REMOTE_STORAGE_ENABLE, Topic, UNDELETE_LEVEL, is_internal, tidy,
+    Assignment, BrokerId, Command, ConfigError, MetadataError, MetadataImage, Outcome, REMOTE_STORAGE_ENABLE,
+    Topic, UNDELETE_LEVEL, is_internal, tidy,
 };
 use internal::{check_creation, check_deletion, check_growth, check_settings, usual_partitions};
 
@@ -43,7 +44,6 @@ const PRODUCER_ID_RANGE: u32 = 1000;
 const METADATA_TIMEOUT: Duration = Duration::from_secs(10);
 
 pub(crate) use changes::TopicChanges;
-pub(crate) use view::broker_info;
 
 /// A topic that is to be created. Where a value is `None`, the configuration of the brokers decides.
 #[derive(Debug, Clone, Default)]
@@ -155,22 +155,6 @@ impl Topics {
         for partition in &topic.partitions {
             self.core.wait_for_leadership(partition.group, deadline, |_| true).await;
         }
-    }
-
-    /// Makes sure that `__consumer_offsets` exists and is known here.
-    pub(crate) async fn ensure_offsets_topic(&self) -> Result<Arc<Topic>, ProposalError> {
-        if let Some(topic) = self.core.metadata.image().topic(CONSUMER_OFFSETS) {
-            return Ok(topic.clone());
-        }
-        let new = NewTopic { name: CONSUMER_OFFSETS.to_owned(), ..NewTopic::default() };
-        match self.create(new, false, METADATA_TIMEOUT).await {
-            Ok(_) | Err(ProposalError::Refused(MetadataError::TopicExists { .. })) => {}
-            Err(error) => return Err(error),
-        }
-        let deadline = Instant::now() + METADATA_TIMEOUT;
-        self.core.metadata.wait_for(deadline, |image| image.topic(CONSUMER_OFFSETS).is_some()).await;
-        let image = self.core.metadata.image();
-        image.topic(CONSUMER_OFFSETS).cloned().ok_or(ProposalError::TimedOut(METADATA_TIMEOUT))
     }
 
     /// Deletes a topic, and waits until this node does not know it any more. For a while it can be brought back, unless it is deleted

@@ -12,15 +12,16 @@ use uuid::Uuid;
 use super::super::load::Loaded;
 use super::super::{Commit, Join, Leave, Sync};
 use super::*;
-use crate::CoordinatorConfig;
 use crate::group::{Protocol, State, Ticket};
 use crate::records::CommittedOffset;
 use crate::room::Room;
+use crate::{CoordinatorConfig, Logged as Line, TransactionStep};
+use chronik_log::{Marker, NewMarker, Outcome, ProducerEpoch};
 
 /// A shard, and its log, which keeps the records before the log start as well.
 struct Logged {
     shard: Shard,
-    log: Vec<OffsetRecord>,
+    log: Vec<Line>,
     start: usize,
     tickets: u64,
 }
@@ -39,6 +40,17 @@ enum Action {
     Delete {
         group: u8,
     },
+    /// A transaction commits an offset.
+    Pend {
+        producer: i64,
+        group: u8,
+        offset: i64,
+    },
+    /// A transaction ends.
+    End {
+        producer: i64,
+        commits: bool,
+    },
     /// The next append succeeds.
     Store,
     /// The next append fails.
@@ -53,6 +65,8 @@ fn actions() -> impl Strategy<Value = Vec<Action>> {
             .prop_map(|(group, partition, offset)| Action::Commit { group, partition, offset }),
         3 => (0..5u8).prop_map(|group| Action::ComeOrGo { group }),
         1 => (0..5u8).prop_map(|group| Action::Delete { group }),
+        3 => (0..2i64, 0..5u8, 0..1_000i64).prop_map(|(producer, group, offset)| Action::Pend { producer, group, offset }),
+        2 => (0..2i64, any::<bool>()).prop_map(|(producer, commits)| Action::End { producer, commits }),
         12 => Just(Action::Store),
         1 => Just(Action::Fail),
         1 => Just(Action::TakeOver),
@@ -67,7 +81,7 @@ fn name(group: u8) -> StrBytes {
 type Said = (BTreeMap<String, Bytes>, BTreeSet<(String, String, i32, i64)>);
 
 /// The groups and offsets that the records add up to.
-fn said(log: &[OffsetRecord]) -> Said {
+fn said(log: &[Line]) -> Said {
     let loaded = replayed(log);
     let offsets = loaded.offsets.iter().flat_map(|(group, offsets)| {
         offsets.iter().map(move |(topic, p, o)| (group.to_string(), topic.to_string(), p, o.offset))
@@ -78,10 +92,10 @@ fn said(log: &[OffsetRecord]) -> Said {
     )
 }
 
-fn replayed(log: &[OffsetRecord]) -> Loaded {
+fn replayed(log: &[Line]) -> Loaded {
     let mut loaded = Loaded::default();
-    for (key, value) in log {
-        loaded.record(key, value.as_ref());
+    for record in log {
+        loaded.record(record.clone());
     }
     assert_eq!(loaded.skipped, 0);
     loaded
@@ -94,9 +108,9 @@ impl Logged {
     }
 
     fn store(&mut self) -> bool {
-        let Some(records) = self.shard.next_batch() else { return false };
+        let Some(records) = self.shard.next_batch() else { return self.store_steps() };
         let at = self.log.len() as i64;
-        self.log.extend(records);
+        self.log.extend(records.into_iter().map(Line::Record));
         self.shard.append_ended(Ok(at));
         if let Some(start) = self.shard.rewriting.take_start() {
             self.start = usize::try_from(start).unwrap();
@@ -104,27 +118,48 @@ impl Logged {
         true
     }
 
+    fn store_steps(&mut self) -> bool {
+        let Some(steps) = self.shard.next_steps() else { return false };
+        let mut results = Vec::new();
+        for step in steps {
+            results.push(Ok(Some(self.log.len() as i64)));
+            match step {
+                TransactionStep::Offsets { producer, records, .. } => {
+                    self.log.extend(records.into_iter().map(|record| Line::Pending(producer.id, record)));
+                }
+                TransactionStep::Marker(marker) => {
+                    self.log.push(Line::Marker(marker.producer_id(), marker.outcome()));
+                }
+            }
+        }
+        self.shard.steps_ended(results);
+        true
+    }
+
     fn act(&mut self, action: &Action) {
         let nobody = oneshot::channel().0;
         match *action {
             Action::Commit { group, partition, offset } => {
-                let offset = CommittedOffset {
-                    offset,
-                    leader_epoch: -1,
-                    metadata: StrBytes::new(),
-                    commit_timestamp_ms: 0,
-                    expire_timestamp_ms: None,
-                    topic_id: Uuid::from_u128(1),
+                self.shard.commit(&name(group), commit(partition, offset), nobody);
+            }
+            Action::Pend { producer: id, group, offset } => {
+                self.shard.commit_pending(
+                    &name(group),
+                    commit(0, offset),
+                    ProducerEpoch { id, epoch: 0 },
+                    1,
+                    nobody,
+                );
+            }
+            Action::End { producer: id, commits } => {
+                let outcome = if commits { Outcome::Commit } else { Outcome::Abort };
+                let marker = Marker {
+                    producer: ProducerEpoch { id, epoch: 0 },
+                    outcome,
+                    coordinator_epoch: 0,
+                    serial: 1,
                 };
-                let commit = Commit {
-                    member_id: StrBytes::new(),
-                    instance_id: None,
-                    generation: -1,
-                    knows_group_id_not_found: true,
-                    offsets: vec![((StrBytes::from_static_str("t"), partition), offset)],
-                    retention_ms: -1,
-                };
-                self.shard.commit(&name(group), commit, nobody);
+                self.shard.append_marker(NewMarker::Decided { marker, epoch: 0 }, nobody);
             }
             Action::ComeOrGo { group } => self.come_or_go(&name(group)),
             Action::Delete { group } => self.shard.delete_group(&name(group), nobody),
@@ -178,6 +213,25 @@ impl Logged {
             assignments: BTreeMap::new(),
         };
         self.shard.sync(group, sync, oneshot::channel().0);
+    }
+}
+
+fn commit(partition: i32, offset: i64) -> Commit {
+    let offset = CommittedOffset {
+        offset,
+        leader_epoch: -1,
+        metadata: StrBytes::new(),
+        commit_timestamp_ms: 0,
+        expire_timestamp_ms: None,
+        topic_id: Uuid::from_u128(1),
+    };
+    Commit {
+        member_id: StrBytes::new(),
+        instance_id: None,
+        generation: -1,
+        knows_group_id_not_found: true,
+        offsets: vec![((StrBytes::from_static_str("t"), partition), offset)],
+        retention_ms: -1,
     }
 }
 
@@ -261,11 +315,33 @@ fn what_cannot_be_read_is_never_let_go_of() {
     logged.act(&Action::Commit { group: 0, partition: 0, offset: 1 });
     logged.store();
     let mut loaded = replayed(&logged.log);
-    loaded.record(&Bytes::from_static(b"\0\x63newer"), None);
+    loaded.record(Line::Record((Bytes::from_static(b"\0\x63newer"), None)));
     logged.shard = loaded.shard(&config(), &room());
     for offset in 0..100 {
         logged.act(&Action::Commit { group: 0, partition: 0, offset });
         logged.store();
     }
     assert_eq!(logged.start, 0);
+}
+
+#[test]
+fn an_offset_in_a_transaction_is_unstable_until_its_marker_whoever_leads() {
+    for (commits, after) in [(true, 9), (false, 1)] {
+        let mut logged = Logged::new();
+        let mut then = |action: Action, stable: bool| {
+            logged.act(&action);
+            while logged.store() {}
+            let fetched = logged.shard.fetch(&name(0), None, stable, &|_| Some(Uuid::from_u128(1)));
+            fetched[0].1[0].1.clone().map(|found| found.unwrap().offset)
+        };
+        assert_eq!(then(Action::Commit { group: 0, partition: 0, offset: 1 }, true), Ok(1));
+        assert_eq!(then(Action::Pend { producer: 7, group: 0, offset: 9 }, false), Ok(1));
+        // The log is written anew meanwhile, several times.
+        for offset in 0..50 {
+            assert_eq!(then(Action::Commit { group: 1, partition: 0, offset }, false), Ok(1));
+        }
+        assert_eq!(then(Action::TakeOver, true), Err(ResponseError::UnstableOffsetCommit));
+        assert_eq!(then(Action::End { producer: 7, commits }, true), Ok(after));
+        assert_eq!(then(Action::TakeOver, true), Ok(after));
+    }
 }

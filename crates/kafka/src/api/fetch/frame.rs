@@ -162,9 +162,13 @@ impl Writer {
         if version >= LOG_START_OFFSET {
             self.current.put_i64(outcome.log_start_offset);
         }
-        // There are no aborted transactions. The list is empty for `read_committed`, and null otherwise.
         if read_committed {
-            self.array(0);
+            self.array(outcome.aborted.len());
+            for (producer_id, first_offset) in &outcome.aborted {
+                self.current.put_i64(*producer_id);
+                self.current.put_i64(*first_offset);
+                self.tags(0);
+            }
         } else {
             self.null_array();
         }

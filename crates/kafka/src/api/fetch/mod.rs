@@ -288,7 +288,7 @@ fn replica(request: &FetchRequest) -> i32 {
 fn let_go(outcomes: &mut [ReadOutcome]) -> Vec<usize> {
     let held = outcomes.iter_mut().enumerate().filter(|(_, outcome)| !outcome.records.is_empty());
     held.map(|(index, outcome)| {
-        outcome.records = Vec::new();
+        (outcome.records, outcome.aborted) = (Vec::new(), Vec::new());
         index
     })
     .collect()

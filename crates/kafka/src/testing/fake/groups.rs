@@ -8,7 +8,7 @@ use kafka_protocol::{
         HeartbeatRequest, HeartbeatResponse, JoinGroupRequest, JoinGroupResponse, LeaveGroupRequest,
         LeaveGroupResponse, ListGroupsRequest, ListGroupsResponse, OffsetCommitRequest, OffsetCommitResponse,
         OffsetDeleteRequest, OffsetDeleteResponse, OffsetFetchRequest, OffsetFetchResponse, SyncGroupRequest,
-        SyncGroupResponse, TopicName,
+        SyncGroupResponse, TopicName, TxnOffsetCommitRequest, TxnOffsetCommitResponse,
         delete_groups_response::DeletableGroupResult,
         describe_groups_response::DescribedGroup,
         list_groups_response::ListedGroup,
@@ -174,5 +174,13 @@ impl Answered for DeleteGroupsRequest {
     fn answer(self, _: i16) -> DeleteGroupsResponse {
         let deleted = |group| DeletableGroupResult::default().with_group_id(group);
         DeleteGroupsResponse::default().with_results(self.groups_names.into_iter().map(deleted).collect())
+    }
+}
+
+impl Answered for TxnOffsetCommitRequest {
+    const NAME: &str = "commit in a transaction";
+
+    fn answer(self, _: i16) -> TxnOffsetCommitResponse {
+        TxnOffsetCommitResponse::default()
     }
 }

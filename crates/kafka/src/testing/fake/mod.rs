@@ -4,6 +4,7 @@ mod acls;
 mod admin;
 mod groups;
 mod node;
+mod transactions;
 mod users;
 
 use std::sync::{Arc, atomic::AtomicBool};
@@ -206,6 +207,7 @@ impl Fake {
             records.push(batch.clone());
         }
         ReadOutcome {
+            aborted: vec![(4711, 0)],
             high_watermark: log.end,
             last_stable_offset: log.end,
             records,

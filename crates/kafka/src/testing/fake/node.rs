@@ -149,8 +149,7 @@ impl Backend for Node {
         topic: Arc<TopicInfo>,
         partition: i32,
         records: Bytes,
-        acks: i16,
-        _timeout: Duration,
+        ProduceOptions { acks, .. }: ProduceOptions,
     ) -> impl Future<Output = ProduceOutcome> + Send + 'static {
         let noted = (topic.name.clone(), partition, acks, records.clone());
         self.0.state.lock().produced.push(noted);
@@ -350,9 +349,10 @@ impl Backend for Node {
         ready(Ok(ProducerIdentity { id: 4711, epoch: 0 }))
     }
 
-    fn find_group_coordinators(
+    fn find_coordinators(
         &self,
         listener: Arc<str>,
+        _kind: Coordinated,
         groups: Vec<String>,
     ) -> impl Future<Output = Vec<Result<BrokerInfo, Failure>>> + Send + 'static {
         let cluster = self.cluster(&listener);

@@ -3,6 +3,7 @@
 mod admin;
 mod login;
 mod quotas;
+mod transactions;
 
 use std::sync::LazyLock;
 
@@ -21,7 +22,7 @@ use kafka_protocol::{
 };
 use uuid::Uuid;
 
-pub(crate) use self::{admin::*, login::*, quotas::*};
+pub(crate) use self::{admin::*, login::*, quotas::*, transactions::*};
 use super::fake::TOPIC_ID;
 use crate::versions::{Served, served};
 
@@ -109,6 +110,14 @@ pub(crate) static SAMPLES: LazyLock<Vec<Sample>> = LazyLock::new(|| {
     add(&mut all, describe_acls);
     add(&mut all, create_acls);
     add(&mut all, delete_acls);
+    add(&mut all, add_partitions_to_txn);
+    add(&mut all, add_offsets_to_txn);
+    add(&mut all, end_txn);
+    add(&mut all, write_txn_markers);
+    add(&mut all, txn_offset_commit);
+    add(&mut all, describe_producers);
+    add(&mut all, describe_transactions);
+    add(&mut all, list_transactions);
     all
 });
 

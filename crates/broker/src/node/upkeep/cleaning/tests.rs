@@ -28,7 +28,10 @@ async fn append(partition: &Arc<LivePartition>, key: u8, value: Option<u8>) {
 async fn read(partition: &Arc<LivePartition>) -> Vec<(i64, u8)> {
     let (mut all, mut next) = (Vec::new(), 0);
     while next < partition.bounds().1 {
-        let slice = partition.read_records(next, 1 << 20, true).await.unwrap();
+        let slice = partition
+            .read_records(next, 1 << 20, true, chronik_partition::Isolation::ReadUncommitted)
+            .await
+            .unwrap();
         let bytes = slice.pieces.concat();
         for (header, range) in batches(&bytes).map(Result::unwrap) {
             for record in RecordSet::open(&bytes[range], 0).unwrap().iter().map(Result::unwrap) {

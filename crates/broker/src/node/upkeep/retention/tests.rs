@@ -8,8 +8,8 @@ use kafka_protocol::error::ResponseError;
 
 use super::*;
 use crate::node::alone::{Alone, PATIENTLY};
-use crate::node::consumer_groups::Store;
-use chronik_coordinator::OffsetStore;
+use crate::node::state_topic::StateTopic;
+use chronik_coordinator::{Logged, StateLog};
 use chronik_kafka::backend::Failure;
 use chronik_metadata::{CONSUMER_OFFSETS, Command};
 
@@ -67,7 +67,7 @@ async fn records_are_deleted_when_a_client_asks_for_it() {
 #[tokio::test]
 async fn the_brokers_own_topics_are_left_alone() {
     let alone = alone(Duration::from_hours(1)).await;
-    let offsets = alone.node().topics.ensure_offsets_topic().await.unwrap();
+    let offsets = alone.node().topics.ensure_state_topic(CONSUMER_OFFSETS).await.unwrap();
     assert_eq!(offsets.name, CONSUMER_OFFSETS);
     alone.append(offsets.id, 1_000).await;
     alone.node().upkeep.enforce_retention().await;
@@ -81,8 +81,8 @@ async fn the_brokers_own_topics_are_left_alone() {
 async fn only_the_coordinator_lets_the_log_of_offsets_begin_later() {
     let alone = alone(Duration::from_hours(1)).await;
     let node = alone.node();
-    let offsets = node.topics.ensure_offsets_topic().await.unwrap();
-    let store = Store { metadata: node.core.metadata.clone(), partitions: node.core.partitions.clone() };
+    let offsets = node.topics.ensure_state_topic(CONSUMER_OFFSETS).await.unwrap();
+    let store = StateTopic::new(&node.core, CONSUMER_OFFSETS);
     let led = async {
         while store.leads(0).is_none() {
             tokio::time::sleep(Duration::from_millis(1)).await;
@@ -97,7 +97,12 @@ async fn only_the_coordinator_lets_the_log_of_offsets_begin_later() {
     assert_eq!(store.let_begin(0, 1).await, Ok(()));
     assert_eq!(alone.partition(offsets.id).bounds(), (1, 3));
     let mut read = Vec::new();
-    store.replay(0, &mut |key, _| read.push(key)).await.unwrap();
+    let mut visit = |logged| {
+        if let Logged::Record((key, _)) = logged {
+            read.push(key);
+        }
+    };
+    store.replay(0, &mut visit).await.unwrap();
     assert_eq!(read, ["new", "newer"]);
     alone.stop().await;
 }

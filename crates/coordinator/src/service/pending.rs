@@ -1,0 +1,80 @@
+//! `TxnOffsetCommit` 0–5, and the markers that decide what becomes of its offsets.
+
+use chronik_log::{NewMarker, ProducerEpoch};
+use kafka_protocol::ResponseError;
+use kafka_protocol::messages::offset_commit_request::{
+    OffsetCommitRequestPartition, OffsetCommitRequestTopic,
+};
+use kafka_protocol::messages::offset_commit_response::OffsetCommitResponseTopic;
+use kafka_protocol::messages::txn_offset_commit_request::TxnOffsetCommitRequestTopic;
+use kafka_protocol::messages::txn_offset_commit_response::{
+    TxnOffsetCommitResponsePartition, TxnOffsetCommitResponseTopic,
+};
+use kafka_protocol::messages::{TxnOffsetCommitRequest, TxnOffsetCommitResponse};
+
+use super::committing::{are_all_unknown, commit_response};
+use super::{Coordinator, detached, detached_option};
+use crate::OffsetStore;
+use crate::shard::Commit;
+
+impl<S: OffsetStore> Coordinator<S> {
+    /// Handles `TxnOffsetCommit`, and answers when the offsets are stored. `register` makes sure that the group's partition of
+    /// `__consumer_offsets` is a part of the transaction, and returns the serial of that.
+    pub async fn commit_pending<F: Future<Output = Result<i64, ResponseError>>>(
+        &self,
+        request: &TxnOffsetCommitRequest,
+        register: impl FnOnce(u32, ProducerEpoch) -> F,
+    ) -> TxnOffsetCommitResponse {
+        let topics: Vec<_> = request.topics.iter().map(as_ordinary).collect();
+        let (answers, offsets) = self.check_offsets(&topics);
+        let commit = Commit {
+            member_id: detached(&request.member_id),
+            instance_id: detached_option(request.group_instance_id.as_ref()),
+            generation: request.generation_id,
+            knows_group_id_not_found: false,
+            offsets,
+            retention_ms: -1,
+        };
+        let store = async {
+            let (partition, group) = (self.partition_of(&request.group_id)?, detached(&request.group_id));
+            self.store.leads(partition).ok_or(ResponseError::NotCoordinator)?;
+            let producer = ProducerEpoch { id: request.producer_id.0, epoch: request.producer_epoch };
+            let registered = register(partition, producer).await?;
+            self.ask(partition, move |shard, answer| {
+                shard.commit_pending(&group, commit, producer, registered, answer);
+            })
+            .await
+        };
+        let result = if are_all_unknown(&answers) { Ok(()) } else { store.await };
+        let topics = commit_response(answers, result).topics;
+        TxnOffsetCommitResponse::default().with_topics(topics.into_iter().map(as_transactional).collect())
+    }
+
+    /// Appends a marker to a partition of `__consumer_offsets`. On return its transaction has ended there, on the disks of a quorum.
+    ///
+    /// # Errors
+    /// Why that cannot be done here and now. The marker may be appended all the same.
+    pub async fn append_marker(&self, partition: u32, marker: NewMarker) -> Result<(), ResponseError> {
+        self.ask(partition, move |shard, answer| shard.append_marker(marker, answer)).await
+    }
+}
+
+fn as_ordinary(topic: &TxnOffsetCommitRequestTopic) -> OffsetCommitRequestTopic {
+    let partitions = topic.partitions.iter().map(|asked| {
+        OffsetCommitRequestPartition::default()
+            .with_partition_index(asked.partition_index)
+            .with_committed_offset(asked.committed_offset)
+            .with_committed_leader_epoch(asked.committed_leader_epoch)
+            .with_committed_metadata(asked.committed_metadata.clone())
+    });
+    OffsetCommitRequestTopic::default().with_name(topic.name.clone()).with_partitions(partitions.collect())
+}
+
+fn as_transactional(topic: OffsetCommitResponseTopic) -> TxnOffsetCommitResponseTopic {
+    let partitions = topic.partitions.iter().map(|answer| {
+        TxnOffsetCommitResponsePartition::default()
+            .with_partition_index(answer.partition_index)
+            .with_error_code(answer.error_code)
+    });
+    TxnOffsetCommitResponseTopic::default().with_partitions(partitions.collect()).with_name(topic.name)
+}

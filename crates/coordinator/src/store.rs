@@ -1,0 +1,115 @@
+//! What coordinators need of their node: the log of an internal topic, in which they keep their state.
+
+use bytes::Bytes;
+use chronik_log::{NewMarker, Outcome, ProducerEpoch};
+use uuid::Uuid;
+
+/// A record of an internal topic: its key and its value. `None` in place of the value is a tombstone.
+pub type StateRecord = (Bytes, Option<Bytes>);
+
+/// A topic that groups may read.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct KnownTopic {
+    /// The topic id. A topic that is deleted and created again has another one.
+    pub id: Uuid,
+    /// The number of partitions.
+    pub partitions: i32,
+}
+
+/// What a transaction writes to `__consumer_offsets`.
+#[derive(Debug, Clone)]
+pub enum TransactionStep {
+    /// Offsets that count if the transaction commits.
+    Offsets {
+        /// The producer of the transaction.
+        producer: ProducerEpoch,
+        /// The serial of the transaction, for which its coordinator has promised this partition a marker.
+        registered: i64,
+        /// The records of the offsets.
+        records: Vec<StateRecord>,
+    },
+    /// Its end.
+    Marker(NewMarker),
+}
+
+/// What a log holds.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Logged {
+    /// A record that counts at once.
+    Record(StateRecord),
+    /// A record that counts if the transaction of this producer id commits.
+    Pending(i64, StateRecord),
+    /// The end of the transaction of this producer id.
+    Marker(i64, Outcome),
+}
+
+/// The log of `__consumer_offsets` or of `__transaction_state`.
+pub trait StateLog: Send + Sync + 'static {
+    /// Returns the number of partitions; 0 while the topic does not exist.
+    fn partitions(&self) -> u32;
+
+    /// Appends the records atomically, as one batch, if the leader term of the partition is still `term`. Returns the
+    /// offset of the first record once all of them are committed on a quorum.
+    ///
+    /// The coordinator makes one append to a partition at a time, and waits until it ends. It must end at the latest
+    /// when this node no longer leads the partition.
+    ///
+    /// # Errors
+    /// A Kafka error code. `NOT_COORDINATOR` means that the leader term has changed, or that it is unknown whether
+    /// the records are committed; [`StateLog::leads`] then returns no term before that is known. After any other
+    /// code, the records will never be committed.
+    fn append(
+        &self,
+        partition: u32,
+        term: u64,
+        records: Vec<StateRecord>,
+    ) -> impl Future<Output = Result<i64, i16>> + Send;
+
+    /// Moves the log start offset of the partition to `offset`, because all records before it are out of date.
+    ///
+    /// # Errors
+    /// A Kafka error code. The old records then stay in the log, which does no harm.
+    fn let_begin(&self, partition: u32, offset: i64) -> impl Future<Output = Result<(), i16>> + Send;
+
+    /// Passes every committed record of the partition to `visit`, in log order, from the log start offset on.
+    ///
+    /// # Errors
+    /// A Kafka error code. The coordinator then loads the partition anew at the next request.
+    fn replay(
+        &self,
+        partition: u32,
+        visit: &mut (dyn FnMut(Logged) + Send),
+    ) -> impl Future<Output = Result<(), i16>> + Send;
+
+    /// Waits until this node knows every topic that any node knew at the time of the call. A topic that is still
+    /// unknown after that has been deleted.
+    ///
+    /// # Errors
+    /// A Kafka error code, if this cannot be found out now.
+    fn know_all_topics(&self) -> impl Future<Output = Result<(), i16>> + Send;
+
+    /// Returns the term in which this node leads the partition, if it has applied everything that was committed
+    /// before that term; `None` otherwise. Called at every request, so it must be cheap.
+    fn leads(&self, partition: u32) -> Option<u64>;
+}
+
+/// What the coordinator of groups needs beside the log of `__consumer_offsets`: its part in transactions, and the topics that
+/// offsets are committed for.
+pub trait OffsetStore: StateLog {
+    /// Returns the topic that has the name now, as far as this node knows.
+    fn topic(&self, name: &str) -> Option<KnownTopic>;
+
+    /// Whether the topic was deleted and can be brought back. Offsets that were committed for it are kept.
+    fn can_return(&self, _topic: Uuid) -> bool {
+        false
+    }
+
+    /// Appends each step as a batch of its own, in order. Returns, once all have ended, the offset of each; `None` for a marker that
+    /// was not needed. Terms and errors are those of [`StateLog::append`].
+    fn append_steps(
+        &self,
+        partition: u32,
+        term: u64,
+        steps: Vec<TransactionStep>,
+    ) -> impl Future<Output = Vec<Result<Option<i64>, i16>>> + Send;
+}

@@ -1,0 +1,221 @@
+//! What `kafka-transactions` asks: `ListTransactions`, `DescribeTransactions`, `DescribeProducers` and `WriteTxnMarkers` (KIP-664).
+//!
+//! Must never: let a client commit by a marker. Only a coordinator knows all partitions of a transaction.
+
+use std::{
+    collections::{BTreeMap, HashSet},
+    sync::Arc,
+};
+
+use chronik_acl::{Operation, ResourceType};
+use chronik_common::{blocking, now_ms};
+use futures::FutureExt;
+use kafka_protocol::{
+    error::ResponseError,
+    messages::{
+        DescribeProducersRequest, DescribeProducersResponse, DescribeTransactionsRequest,
+        DescribeTransactionsResponse, ListTransactionsRequest, ListTransactionsResponse, ProducerId,
+        TopicName, TransactionalId, WriteTxnMarkersRequest, WriteTxnMarkersResponse,
+        describe_producers_response::{PartitionResponse, ProducerState, TopicResponse},
+        describe_transactions_response::{TopicData, TransactionState},
+        list_transactions_response,
+        write_txn_markers_response::{
+            WritableTxnMarkerPartitionResult, WritableTxnMarkerResult, WritableTxnMarkerTopicResult,
+        },
+    },
+};
+use regex_lite::{Regex, RegexBuilder};
+
+use super::{
+    super::{
+        answer::Answer,
+        backend::{Backend, ProducerIdentity, ProducerInfo, TransactionInfo},
+        request::Envelope,
+        rights::Rights,
+        session::Session,
+    },
+    Pending, code, each_once, later, now, text,
+};
+
+/// The states that Kafka has names for.
+const STATES: [&str; 8] = [
+    "Empty",
+    "Ongoing",
+    "PrepareCommit",
+    "PrepareAbort",
+    "CompleteCommit",
+    "CompleteAbort",
+    "Dead",
+    "PrepareEpochFence",
+];
+/// The most bytes that a pattern for transactional ids may take, as text and compiled.
+const PATTERN_BYTES: usize = 64 << 10;
+
+pub(super) fn list<B: Backend>(
+    session: &Session<B>,
+    rights: Rights,
+    envelope: Envelope,
+    asked: ListTransactionsRequest,
+) -> Pending {
+    let all = session.node.list_transactions();
+    async move {
+        let all = all.await;
+        // There may be a million ids to match, and this thread serves other clients too.
+        let respond = move || {
+            let refuse =
+                |error: ResponseError| ListTransactionsResponse::default().with_error_code(error.code());
+            Answer::encode(envelope, &all.and_then(|all| select(&rights, asked, all)).unwrap_or_else(refuse))
+        };
+        blocking::compute(respond).await.map_or(Answer::Close, |(answer, _)| answer)
+    }
+    .boxed()
+}
+
+fn select(
+    rights: &Rights,
+    asked: ListTransactionsRequest,
+    all: Vec<TransactionInfo>,
+) -> Result<ListTransactionsResponse, ResponseError> {
+    let pattern = asked.transactional_id_pattern.as_deref().filter(|pattern| !pattern.is_empty());
+    let pattern =
+        pattern.map(|pattern| whole(pattern).ok_or(ResponseError::InvalidRegularExpression)).transpose()?;
+    let states: HashSet<&str> = asked.state_filters.iter().map(|state| &**state).collect();
+    let producers: HashSet<ProducerId> = asked.producer_id_filters.into_iter().collect();
+    let now_ms = now_ms();
+    let is_wanted = |one: &TransactionInfo| {
+        (states.is_empty() || states.contains(&*one.state))
+            && (producers.is_empty() || producers.contains(&ProducerId(one.producer.id)))
+            && (asked.duration_filter < 0 || now_ms.saturating_sub(one.started_ms) > asked.duration_filter)
+            && rights.could(Operation::Describe, ResourceType::TransactionalId, &one.id)
+            && pattern.as_ref().is_none_or(|pattern| pattern.is_match(&one.id))
+    };
+    let listed = all.into_iter().filter(is_wanted).map(|one| {
+        list_transactions_response::TransactionState::default()
+            .with_transactional_id(TransactionalId(text(one.id)))
+            .with_producer_id(ProducerId(one.producer.id))
+            .with_transaction_state(text(one.state))
+    });
+    let unknown = asked.state_filters.iter().filter(|state| !STATES.contains(&state.as_str())).cloned();
+    Ok(ListTransactionsResponse::default()
+        .with_transaction_states(listed.collect())
+        .with_unknown_state_filters(unknown.collect()))
+}
+
+/// Compiles a pattern that has to match an id as a whole (KIP-1152).
+fn whole(pattern: &str) -> Option<Regex> {
+    let anchored = (pattern.len() <= PATTERN_BYTES).then(|| format!("^(?:{pattern})$"))?;
+    RegexBuilder::new(&anchored).size_limit(PATTERN_BYTES).build().ok()
+}
+
+pub(super) fn describe<B: Backend>(
+    session: &Session<B>,
+    rights: Rights,
+    envelope: Envelope,
+    asked: DescribeTransactionsRequest,
+) -> Pending {
+    let node = Arc::clone(&session.node);
+    later(envelope, async move {
+        let mut response = DescribeTransactionsResponse::default();
+        for id in each_once(asked.transactional_ids, Clone::clone) {
+            let found = if rights.may(Operation::Describe, ResourceType::TransactionalId, &id) {
+                node.describe_transaction(id.to_string()).await
+            } else {
+                Err(ResponseError::TransactionalIdAuthorizationFailed)
+            };
+            let state = match found {
+                Ok(found) => described(&rights, found),
+                Err(error) => TransactionState::default().with_error_code(error.code()),
+            };
+            response.transaction_states.push(state.with_transactional_id(id));
+        }
+        response
+    })
+}
+
+fn described(rights: &Rights, found: TransactionInfo) -> TransactionState {
+    let mut topics: BTreeMap<String, Vec<i32>> = BTreeMap::new();
+    for (topic, index) in found.partitions {
+        topics.entry(topic).or_default().push(index);
+    }
+    topics.retain(|topic, _| rights.could_topic(Operation::Describe, topic));
+    let topic = |(name, partitions)| {
+        TopicData::default().with_topic(TopicName(text(name))).with_partitions(partitions)
+    };
+    TransactionState::default()
+        .with_transaction_state(text(found.state))
+        .with_transaction_timeout_ms(found.timeout_ms)
+        .with_transaction_start_time_ms(found.started_ms)
+        .with_producer_id(ProducerId(found.producer.id))
+        .with_producer_epoch(found.producer.epoch)
+        .with_topics(topics.into_iter().map(topic).collect())
+}
+
+pub(super) fn describe_producers<B: Backend>(
+    session: &Session<B>,
+    rights: &Rights,
+    envelope: Envelope,
+    asked: DescribeProducersRequest,
+) -> Pending {
+    let state = |known: ProducerInfo| {
+        ProducerState::default()
+            .with_producer_id(ProducerId(known.producer.id))
+            .with_producer_epoch(known.producer.epoch.into())
+            .with_last_sequence(known.last_sequence)
+            .with_last_timestamp(known.last_timestamp)
+            .with_coordinator_epoch(known.coordinator_epoch)
+            .with_current_txn_start_offset(known.open_since)
+    };
+    let topics = each_once(asked.topics, |topic| topic.name.clone()).into_iter().map(|topic| {
+        let allowed = rights
+            .may_topic(Operation::Read, &topic.name)
+            .then_some(())
+            .ok_or(ResponseError::TopicAuthorizationFailed);
+        let partitions = each_once(topic.partition_indexes, |index| *index).into_iter().map(|index| {
+            let partition = PartitionResponse::default().with_partition_index(index);
+            match allowed.and_then(|()| session.node.describe_producers(&topic.name, index)) {
+                Ok(producers) => partition.with_active_producers(producers.into_iter().map(state).collect()),
+                Err(error) => partition.with_error_code(error.code()),
+            }
+        });
+        TopicResponse::default().with_partitions(partitions.collect()).with_name(topic.name)
+    });
+    now(Answer::encode(envelope, &DescribeProducersResponse::default().with_topics(topics.collect())))
+}
+
+pub(super) fn write_markers<B: Backend>(
+    session: &Session<B>,
+    rights: &Rights,
+    envelope: Envelope,
+    asked: WriteTxnMarkersRequest,
+) -> Pending {
+    let may = rights.could_cluster(Operation::Alter) || rights.may_cluster(Operation::ClusterAction);
+    let (node, by) = (Arc::clone(&session.node), session.identity.clone());
+    later(envelope, async move {
+        let mut response = WriteTxnMarkersResponse::default();
+        for marker in asked.markers {
+            let producer = ProducerIdentity { id: marker.producer_id.0, epoch: marker.producer_epoch };
+            let mut result = WritableTxnMarkerResult::default().with_producer_id(marker.producer_id);
+            for topic in marker.topics {
+                let (found, mut partitions) = (node.topic(&topic.name), Vec::new());
+                for index in topic.partition_indexes {
+                    let error = match found.as_ref().filter(|found| found.partition(index).is_some()) {
+                        _ if !may => Some(ResponseError::ClusterAuthorizationFailed),
+                        None => Some(ResponseError::UnknownTopicOrPartition),
+                        Some(_) if marker.transaction_result => Some(ResponseError::InvalidRequest),
+                        Some(found) => node
+                            .abort_transaction(by.clone(), (found.name.clone(), index), producer)
+                            .await
+                            .err(),
+                    };
+                    let partition = WritableTxnMarkerPartitionResult::default().with_partition_index(index);
+                    partitions.push(partition.with_error_code(code(error)));
+                }
+                result.topics.push(
+                    WritableTxnMarkerTopicResult::default().with_name(topic.name).with_partitions(partitions),
+                );
+            }
+            response.markers.push(result);
+        }
+        response
+    })
+}

@@ -1,0 +1,212 @@
+//! What transactional producers ask: `AddPartitionsToTxn`, `AddOffsetsToTxn`, `TxnOffsetCommit` and `EndTxn` (KIP-98, KIP-890).
+
+use std::{collections::BTreeSet, sync::Arc};
+
+use chronik_acl::{Operation, ResourceType};
+use futures::{FutureExt, future::Either, future::ready};
+use kafka_protocol::{
+    error::ResponseError,
+    messages::{
+        AddOffsetsToTxnRequest, AddOffsetsToTxnResponse, AddPartitionsToTxnRequest,
+        AddPartitionsToTxnResponse, ApiKey, EndTxnRequest, EndTxnResponse, ProducerId,
+        TxnOffsetCommitRequest, TxnOffsetCommitResponse,
+        add_partitions_to_txn_response::{AddPartitionsToTxnPartitionResult, AddPartitionsToTxnTopicResult},
+        txn_offset_commit_request::TxnOffsetCommitRequestTopic,
+        txn_offset_commit_response::{TxnOffsetCommitResponsePartition, TxnOffsetCommitResponseTopic},
+    },
+};
+
+use super::{
+    super::{
+        answer::Answer,
+        backend::{Addition, Backend, Client, InTransaction, ProducerIdentity},
+        request::{Envelope, Request},
+        rights::Rights,
+        session::Session,
+        shape::Malformed,
+    },
+    Pending, code, groups, later,
+    named::{Named, usable_topic},
+    now,
+    question::ask,
+    transaction_administration as administration,
+};
+
+/// Starts a request about transactions, and leaves all others to the handlers of groups.
+pub(super) fn start<B: Backend>(
+    session: &Arc<Session<B>>,
+    rights: Rights,
+    request: &Request,
+) -> Result<Pending, Malformed> {
+    let (node, envelope) = (&*session.node, request.envelope);
+    Ok(match envelope.api() {
+        ApiKey::AddPartitionsToTxn => add_partitions(node, &rights, envelope, request.decode()?),
+        ApiKey::AddOffsetsToTxn => add_offsets(node, &rights, envelope, &request.decode()?),
+        ApiKey::TxnOffsetCommit => {
+            commit_offsets(node, &rights, session.client(request), envelope, request.decode()?)
+        }
+        ApiKey::EndTxn => end(node, &rights, envelope, &request.decode()?),
+        ApiKey::WriteTxnMarkers => {
+            administration::write_markers(session, &rights, envelope, request.decode()?)
+        }
+        ApiKey::DescribeProducers => {
+            let asked = request.decode()?;
+            ask(session, move |session| administration::describe_producers(session, &rights, envelope, asked))
+        }
+        ApiKey::DescribeTransactions => {
+            let asked = request.decode()?;
+            ask(session, move |session| administration::describe(session, rights, envelope, asked))
+        }
+        ApiKey::ListTransactions => {
+            let asked = request.decode()?;
+            ask(session, move |session| administration::list(session, rights, envelope, asked))
+        }
+        _ => return groups::start(session, rights, request),
+    })
+}
+
+pub(super) fn may_write(rights: &Rights, id: &str) -> Result<(), ResponseError> {
+    let may = rights.may(Operation::Write, ResourceType::TransactionalId, id);
+    may.then_some(()).ok_or(ResponseError::TransactionalIdAuthorizationFailed)
+}
+
+fn may_commit_offsets(rights: &Rights, id: &str, group: &str) -> Result<(), ResponseError> {
+    may_write(rights, id)?;
+    rights.may_group(Operation::Read, group).then_some(()).ok_or(ResponseError::GroupAuthorizationFailed)
+}
+
+/// Puts an error so that the client understands it: older ones do not know `PRODUCER_FENCED` (KIP-588).
+pub(super) fn understood<T>(
+    envelope: Envelope,
+    result: Result<T, ResponseError>,
+) -> Result<T, ResponseError> {
+    let known_since = if envelope.api() == ApiKey::InitProducerId { 4 } else { 2 };
+    match result {
+        Err(ResponseError::ProducerFenced) if envelope.version < known_since => {
+            Err(ResponseError::InvalidProducerEpoch)
+        }
+        other => other,
+    }
+}
+
+/// Waits for the coordinator's answer, if it was asked.
+fn answer_of<T>(
+    envelope: Envelope,
+    asked: Result<impl Future<Output = Result<T, ResponseError>>, ResponseError>,
+) -> impl Future<Output = Result<T, ResponseError>> {
+    match asked {
+        Ok(answer) => Either::Left(answer.map(move |answer| understood(envelope, answer))),
+        Err(error) => Either::Right(ready(Err(error))),
+    }
+}
+
+/// As in Kafka, no partition is added if one of them cannot be.
+fn add_partitions<B: Backend>(
+    node: &B,
+    rights: &Rights,
+    envelope: Envelope,
+    asked: AddPartitionsToTxnRequest,
+) -> Pending {
+    let id = asked.v3_and_below_transactional_id.to_string();
+    let producer =
+        ProducerIdentity { id: asked.v3_and_below_producer_id.0, epoch: asked.v3_and_below_producer_epoch };
+    let allowed = may_write(rights, &id);
+    let (mut attempted, mut partitions, mut topics) = (allowed, BTreeSet::new(), Vec::new());
+    for topic in asked.v3_and_below_topics {
+        let may = |name: &str| rights.may_topic(Operation::Write, name);
+        let found = allowed.and_then(|()| usable_topic(node, Named::Name(&topic.name), may));
+        let mut refusals = Vec::with_capacity(topic.partitions.len());
+        for index in topic.partitions {
+            let refusal = match &found {
+                Ok(found) => {
+                    found.partition(index).is_none().then_some(ResponseError::UnknownTopicOrPartition)
+                }
+                Err(error) => Some(*error),
+            };
+            if refusal.is_some() {
+                attempted = Err(ResponseError::OperationNotAttempted);
+            } else {
+                partitions.insert((topic.name.to_string(), index));
+            }
+            refusals.push((index, refusal));
+        }
+        topics.push((topic.name, refusals));
+    }
+    let added = attempted.map(|()| node.add_to_transaction(id, producer, Addition::Partitions(partitions)));
+    let respond = move |added: Result<(), ResponseError>| {
+        let partition = |(index, refusal): (i32, Option<ResponseError>)| {
+            AddPartitionsToTxnPartitionResult::default()
+                .with_partition_index(index)
+                .with_partition_error_code(code(refusal.or(added.err())))
+        };
+        let topics = topics.into_iter().map(|(name, partitions)| {
+            AddPartitionsToTxnTopicResult::default()
+                .with_name(name)
+                .with_results_by_partition(partitions.into_iter().map(partition).collect())
+        });
+        AddPartitionsToTxnResponse::default().with_results_by_topic_v3_and_below(topics.collect())
+    };
+    later(envelope, answer_of(envelope, added).map(respond))
+}
+
+fn add_offsets<B: Backend>(
+    node: &B,
+    rights: &Rights,
+    envelope: Envelope,
+    asked: &AddOffsetsToTxnRequest,
+) -> Pending {
+    let (id, group) = (asked.transactional_id.to_string(), asked.group_id.to_string());
+    let producer = ProducerIdentity { id: asked.producer_id.0, epoch: asked.producer_epoch };
+    let added = may_commit_offsets(rights, &id, &group)
+        .map(|()| node.add_to_transaction(id, producer, Addition::Offsets(group)));
+    let respond =
+        |added: Result<(), _>| AddOffsetsToTxnResponse::default().with_error_code(code(added.err()));
+    later(envelope, answer_of(envelope, added).map(respond))
+}
+
+fn commit_offsets<B: Backend>(
+    node: &B,
+    rights: &Rights,
+    client: Client,
+    envelope: Envelope,
+    mut asked: TxnOffsetCommitRequest,
+) -> Pending {
+    if let Err(error) = may_commit_offsets(rights, &asked.transactional_id, &asked.group_id) {
+        let topics = asked.topics.into_iter().map(|topic| not_committed(topic, error)).collect();
+        return now(Answer::encode(envelope, &TxnOffsetCommitResponse::default().with_topics(topics)));
+    }
+    let refused;
+    (asked.topics, refused) =
+        rights.divide(Operation::Read, ResourceType::Topic, asked.topics, |topic| &topic.name);
+    let refused =
+        refused.into_iter().map(|topic| not_committed(topic, ResponseError::TopicAuthorizationFailed));
+    let respond = move |mut response: TxnOffsetCommitResponse| {
+        response.topics.extend(refused);
+        response
+    };
+    later(envelope, node.ask_coordinator(client, asked).map(respond))
+}
+
+fn not_committed(topic: TxnOffsetCommitRequestTopic, error: ResponseError) -> TxnOffsetCommitResponseTopic {
+    let refused = TxnOffsetCommitResponsePartition::default().with_error_code(error.code());
+    let partitions =
+        topic.partitions.iter().map(|asked| refused.clone().with_partition_index(asked.partition_index));
+    TxnOffsetCommitResponseTopic::default().with_partitions(partitions.collect()).with_name(topic.name)
+}
+
+fn end<B: Backend>(node: &B, rights: &Rights, envelope: Envelope, asked: &EndTxnRequest) -> Pending {
+    /// The producer speaks `transaction.version` 2 from this version on.
+    const TRANSACTIONS_2: i16 = 5;
+    let is_version_2 = envelope.version >= TRANSACTIONS_2;
+    let transaction = InTransaction { id: asked.transactional_id.to_string(), is_version_2 };
+    let producer = ProducerIdentity { id: asked.producer_id.0, epoch: asked.producer_epoch };
+    let ended = may_write(rights, &transaction.id)
+        .map(|()| node.end_transaction(transaction, producer, asked.committed));
+    let respond = move |ended: Result<ProducerIdentity, ResponseError>| match ended {
+        Ok(next) if is_version_2 => {
+            EndTxnResponse::default().with_producer_id(ProducerId(next.id)).with_producer_epoch(next.epoch)
+        }
+        other => EndTxnResponse::default().with_error_code(code(other.err())),
+    };
+    later(envelope, answer_of(envelope, ended).map(respond))
+}
