@@ -19,7 +19,7 @@ TIME = r"\d{4}-\d\d-\d\d \d\d:\d\d:\d\d"
 
 # By the first heading of a table: columns, how their cells look, and what is kept of them.
 TABLES = {
-    "ID": {  # of nodes, operations, keys
+    "ID": {  # of nodes, operations, keys, transactions
         "ROLE": ("leader|follower", "<role>"),
         "LOG": (BYTES, "<bytes>"),
         "DISK FREE": (BYTES, "<bytes>"),
@@ -27,6 +27,9 @@ TABLES = {
         "CPU": (r"\d+ %", "<load>"),
         "UP": (AGE, "<age>"),
         "STARTED": (rf"{AGE} ago", "<age> ago"),
+        "OPEN FOR": (AGE, "<age>"),
+        "PRODUCER": (NUMBER, "<n>"),
+        "EPOCH": (NUMBER, "<n>"),
     },
     "GROUP": {  # of Raft
         "TERM": (NUMBER, "<n>"),

@@ -13,6 +13,7 @@ import test_assess  # noqa: F401
 import test_demo  # noqa: F401
 import test_recover  # noqa: F401
 import test_terminal_shape  # noqa: F401
+import test_terminal_transactions  # noqa: F401
 import wire
 from cluster import until
 from sessions import ask, keep, keep_soon, literals, prompt, session

@@ -38,6 +38,7 @@ use crate::restart_plan::RestartPlanArgs;
 use crate::restore::{PromoteArgs, RestoreArgs};
 use crate::top::TopArgs;
 use crate::topic::{self, TopicCommand};
+use crate::transaction::TransactionCommand;
 use crate::user::UserCommand;
 use crate::why::WhyArgs;
 
@@ -80,6 +81,9 @@ pub enum Command {
     /// List, describe, reset and delete consumer groups
     #[command(subcommand)]
     Group(GroupCommand),
+    /// List the transactions that have not ended, and abort one
+    #[command(subcommand)]
+    Transaction(TransactionCommand),
     /// List and describe Raft groups, and the lag of their followers
     #[command(subcommand)]
     Raft(RaftCommand),
@@ -226,6 +230,7 @@ impl Command {
             Self::Topic(command) => command.run(call).await,
             Self::Partition(command) => command.run(call).await,
             Self::Group(command) => command.run(call).await,
+            Self::Transaction(command) => command.run(call).await,
             Self::Raft(command) => command.run(call).await,
             Self::Recover(args) => args.run(call).await,
             Self::Backup(command) => command.run(call).await,

@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use chronik_acl::Operation;
 use chronik_common::admin::command::{CommonArgs, Report};
+use chronik_common::admin::v1::TransactionState;
 use chronik_common::admin::{AdminClient, AdminError};
 use chronik_common::config::Environment;
 use clap::{Args, CommandFactory, ValueEnum};
@@ -144,6 +145,19 @@ async fn partition_names(client: &AdminClient) -> Result<Vec<String>, AdminError
 pub(crate) fn groups() -> ArgValueCandidates {
     ArgValueCandidates::new(|| {
         live(async |client| Ok(client.groups().await?.groups.into_iter().map(|group| group.group).collect()))
+    })
+}
+
+/// Transactional ids that have an open transaction.
+pub(crate) fn transactions() -> ArgValueCandidates {
+    ArgValueCandidates::new(|| {
+        live(async |client| {
+            let all = client.transactions().await?.transactions.into_iter();
+            Ok(all
+                .filter(|one| one.state == TransactionState::Open)
+                .map(|one| one.transactional_id)
+                .collect())
+        })
     })
 }
 

@@ -37,6 +37,7 @@ mod table;
 mod time;
 mod top;
 mod topic;
+mod transaction;
 mod undelete;
 mod user;
 mod why;

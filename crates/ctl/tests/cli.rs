@@ -147,6 +147,7 @@ fn nobody_is_there_to_confirm_exits_with_2_before_anything_is_sent() {
         &["topic", "delete", "orders"][..],
         &["group", "delete", "billing"],
         &["group", "reset-offsets", "billing", "--to-earliest"],
+        &["transaction", "abort", "checkout-1"],
         &["key", "revoke", "3f9a"],
     ] {
         let output = chronikctl(arguments, &key);

@@ -102,6 +102,9 @@ group describe my/group
 group reset-offsets g --to-earliest --yes
 group reset-offsets g --to-latest --topic orders --dry-run
 group delete g --yes
+transaction list --topic orders
+transaction abort ../a?b --yes --reason gone
+transaction abort t --dry-run
 recover --lost 2,3
 raft list
 raft describe __metadata
@@ -279,6 +282,16 @@ fn a_drain_is_over_when_the_node_leads_nothing() {
 }
 
 #[test]
+fn an_abort_names_its_transaction_by_serial_even_if_nobody_is_asked() {
+    let mut plan = chronik_common::admin::v1::AbortedTransaction::default();
+    plan.transaction.serial = 7;
+    let node = FakeNode::answering(&[(200, &serde_json::to_string(&plan).unwrap())]);
+    assert_eq!(node.ask(&["transaction", "abort", "t", "--yes"]).status.code(), Some(0));
+    let asked = r#"POST /admin/v1/transactions/abort {"transactional_id":"t","serial":7,"dry_run":false}"#;
+    assert_eq!(node.requests()[1..], [asked]);
+}
+
+#[test]
 fn a_key_that_is_not_accepted_exits_with_4() {
     for status in [401, 403] {
         let node = FakeNode::answering(&[(status, &problem(status, "unauthorized"))]);
@@ -317,6 +330,7 @@ fn without_a_quorum_no_change_is_made() {
         "partition move orders-3 --replicas 2,3,4 --no-wait",
         "group reset-offsets g --to-earliest --yes",
         "group delete g --yes",
+        "transaction abort t --yes",
         "key create ci --role read",
         "key revoke 3f9a --yes",
         "config set retention.ms=1 --topic orders",

@@ -144,6 +144,9 @@ pub fn sentence(change: &AuditEntry) -> String {
         "user.password" => "given another password",
         "group.reset_offsets" => "given other offsets",
         "group.delete_offsets" => "some offsets deleted",
+        // Kafka's clients name a partition, and not the transaction.
+        "transaction.abort" if change.object.starts_with("partition ") => "had a transaction aborted",
+        "transaction.abort" => "aborted",
         action => match action.rsplit('.').next().unwrap_or_default() {
             "create" => "created",
             "delete" => "deleted",

@@ -95,6 +95,10 @@ pub struct NodeSurvey {
     /// The consumer groups that the node coordinates and that will soon lose unread records.
     #[prost(message, repeated, tag = "30")]
     pub expiring: Vec<ExpiringSurvey>,
+    /// The Raft groups of the partitions that the node leads in which one transaction has been open for more than
+    /// [`LONG_TRANSACTION`](crate::views::LONG_TRANSACTION).
+    #[prost(uint64, repeated, tag = "32")]
+    pub held_back: Vec<u64>,
     /// The Raft groups that the node leads: all of them, or those that changed after version `since`.
     #[prost(message, repeated, tag = "12")]
     pub groups: Vec<GroupSurvey>,

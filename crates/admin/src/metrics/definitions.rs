@@ -103,6 +103,8 @@ families! {
     DIFFERING: Gauge "chronik_partitions_differing" [],
         "Partitions led by this node whose replicas differ although their checksums are right";
     SCRUB_READ: Counter "chronik_scrub_read_bytes_total" [], "Bytes read by this node to compare replicas";
+    HELD_BACK: Gauge "chronik_partitions_held_back" [],
+        "Partitions that this node leads whose last stable offset one open transaction has held back for more than 5 minutes";
     UNCOMPACTED: Gauge "chronik_uncompacted_bytes" [],
         "Bytes in compacted topics that were never cleaned, in the partitions that this node leads";
     WAL_FLUSHES: Counter "chronik_wal_flushes_total" [], "Flushes of the WAL to disk";

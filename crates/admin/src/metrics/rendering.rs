@@ -66,6 +66,7 @@ impl MetricsSnapshot {
         sheet.one(&table::DAMAGED, self.damaged)?;
         sheet.one(&table::DIFFERING, self.differing)?;
         sheet.one(&table::SCRUB_READ, self.scrub_read_bytes)?;
+        sheet.one(&table::HELD_BACK, self.held_back)?;
         sheet.one(&table::UNCOMPACTED, self.uncompacted_bytes)
     }
 

@@ -46,6 +46,8 @@ pub struct MetricsSnapshot {
     pub scrub_read_bytes: Option<u64>,
     /// Bytes in compacted topics that were never cleaned, in the partitions that this node leads.
     pub uncompacted_bytes: Option<u64>,
+    /// Partitions that this node leads in which a transaction has been open for long.
+    pub held_back: Option<u64>,
     /// Bytes that are free for this node on the file system of the WAL.
     pub disk_free_bytes: Option<u64>,
     /// Whether this node takes no records because its disk is nearly full.

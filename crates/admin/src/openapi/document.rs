@@ -7,7 +7,8 @@ use chronik_common::admin::v1::{Delta, Past};
 use chronik_common::admin::{API_KEY_HEADER, PROBLEM_JSON, Problem};
 use serde_json::{Map, Value, json};
 
-use super::table::{Content, Route, Shape, routes};
+use super::route::{Content, Route, Shape};
+use super::table::routes;
 use crate::auth::{name, needed};
 
 /// The whole document.

@@ -5,6 +5,7 @@
 
 mod document;
 mod page;
+mod route;
 mod table;
 #[cfg(test)]
 mod tests;

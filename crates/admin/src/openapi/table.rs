@@ -1,123 +1,23 @@
 //! The table of all routes, grouped by the kind of object that they concern.
 
 use chronik_common::admin::v1::{
-    Acls, AlterQuotaRequest, AlterTopicRequest, ArchivedClusters, AuditLog, BackupStatus, CanStop,
-    ChangedAcls, ConfigView, CreateAclsRequest, CreateKeyRequest, CreateTopicRequest, CreateUserRequest,
-    DebugBundle, DeleteAclsRequest, DeleteGroupRequest, DeleteQuotaRequest, DeleteTopicRequest,
-    DeleteUserRequest, DeletedTopics, DrainAnswer, DrainRequest, Event, Events, GroupAnswer, GroupDetail,
-    Groups, HealthReport, KeyView, Keys, MoveReplicasRequest, NewKey, NewPassword, NodeView, Nodes,
-    PartitionView, Partitions, PromoteRequest, Promoted, QuotaView, Quotas, RaftGroups, RaftView,
-    RecoveryAnswer, RecoveryRequest, ResetOffsetsAnswer, ResetOffsetsRequest, RestoreAnswer, RestoreRequest,
-    RevokeKeyRequest, SetPasswordRequest, Snapshot, Timeline, TopicAnswer, TopicClients, TopicDetail, Topics,
-    TransferLeaderAnswer, TransferLeaderRequest, UndeleteTopicRequest, UserView, Users, VerifiedLog,
+    AbortTransactionRequest, AbortedTransaction, Acls, AlterQuotaRequest, AlterTopicRequest,
+    ArchivedClusters, AuditLog, BackupStatus, CanStop, ChangedAcls, ConfigView, CreateAclsRequest,
+    CreateKeyRequest, CreateTopicRequest, CreateUserRequest, DebugBundle, DeleteAclsRequest,
+    DeleteGroupRequest, DeleteQuotaRequest, DeleteTopicRequest, DeleteUserRequest, DeletedTopics,
+    DrainAnswer, DrainRequest, Event, Events, GroupAnswer, GroupDetail, Groups, HealthReport, KeyView, Keys,
+    MoveReplicasRequest, NewKey, NewPassword, NodeView, Nodes, PartitionView, Partitions, PromoteRequest,
+    Promoted, QuotaView, Quotas, RaftGroups, RaftView, RecoveryAnswer, RecoveryRequest, ResetOffsetsAnswer,
+    ResetOffsetsRequest, RestoreAnswer, RestoreRequest, RevokeKeyRequest, SetPasswordRequest, Snapshot,
+    Timeline, TopicAnswer, TopicClients, TopicDetail, Topics, TransferLeaderAnswer, TransferLeaderRequest,
+    UndeleteTopicRequest, UnfinishedTransactions, UserView, Users, VerifiedLog,
 };
 use chronik_common::admin::{
     AddNodeAnswer, AddNodeRequest, CancelRequest, Health, Members, OperationView, Operations,
     RebalanceRequest, RemoveNodeRequest, Status, StorageReport,
 };
-use utoipa::ToSchema;
-use utoipa::openapi::schema::Schema;
-use utoipa::openapi::{Ref, RefOr};
 
-use crate::body::RequestBody;
-
-/// A type that requests or answers contain.
-#[derive(Clone, Copy)]
-pub(super) struct Shape {
-    /// Its name among the schemas.
-    pub name: fn() -> String,
-    /// Adds its schema and those that it refers to.
-    pub collect: fn(&mut Vec<(String, RefOr<Schema>)>),
-}
-
-impl Shape {
-    pub(super) fn of<T: ToSchema>() -> Self {
-        Self { name: || T::name().into_owned(), collect: collect::<T> }
-    }
-
-    pub(super) fn reference(self) -> Ref {
-        Ref::from_schema_name((self.name)())
-    }
-}
-
-fn collect<T: ToSchema>(schemas: &mut Vec<(String, RefOr<Schema>)>) {
-    schemas.push((T::name().into_owned(), T::schema()));
-    T::schemas(schemas);
-}
-
-/// The content of a successful answer.
-#[derive(Clone, Copy)]
-pub(super) enum Content {
-    /// JSON.
-    Json(Shape),
-    /// Server-sent events whose data are JSON.
-    Events(Shape),
-    /// Text of this media type.
-    Text(&'static str),
-}
-
-/// A method of a path.
-pub(super) struct Route {
-    pub method: &'static str,
-    pub path: &'static str,
-    /// The kind of object that the route concerns.
-    pub tag: &'static str,
-    pub summary: &'static str,
-    /// Whether it needs no key.
-    pub open: bool,
-    /// Query parameters: name and meaning.
-    pub query: &'static [(&'static str, &'static str)],
-    /// Request headers that only this route has: name and meaning.
-    pub headers: &'static [(&'static str, &'static str)],
-    /// The request body, and an example of it.
-    pub request: Option<(Shape, &'static str)>,
-    pub answer: Content,
-    /// The statuses of successful answers.
-    pub statuses: &'static [u16],
-}
-
-impl Route {
-    fn new(tag: &'static str, method: &'static str, path: &'static str, answer: Content) -> Self {
-        let (query, headers, statuses): (&[_], &[_], &[_]) = (&[], &[], &[200]);
-        Self { method, path, tag, summary: "", open: false, query, headers, request: None, answer, statuses }
-    }
-
-    fn says(self, summary: &'static str) -> Self {
-        Self { summary, ..self }
-    }
-
-    fn open(self) -> Self {
-        Self { open: true, ..self }
-    }
-
-    fn query(self, query: &'static [(&'static str, &'static str)]) -> Self {
-        Self { query, ..self }
-    }
-
-    fn headers(self, headers: &'static [(&'static str, &'static str)]) -> Self {
-        Self { headers, ..self }
-    }
-
-    fn takes<T: RequestBody + ToSchema>(self) -> Self {
-        Self { request: Some((Shape::of::<T>(), T::EXAMPLE)), ..self }
-    }
-
-    fn statuses(self, statuses: &'static [u16]) -> Self {
-        Self { statuses, ..self }
-    }
-}
-
-fn json<T: ToSchema>(tag: &'static str, method: &'static str, path: &'static str) -> Route {
-    Route::new(tag, method, path, Content::Json(Shape::of::<T>()))
-}
-
-fn events<T: ToSchema>(tag: &'static str, path: &'static str) -> Route {
-    Route::new(tag, "get", path, Content::Events(Shape::of::<T>()))
-}
-
-fn text(tag: &'static str, path: &'static str, media: &'static str) -> Route {
-    Route::new(tag, "get", path, Content::Text(media))
-}
+use super::route::{Route, events, json, text};
 
 const STALE: (&str, &str) =
     ("consistency", "stale: answer even without a metadata leader, with what this node knows");
@@ -133,6 +33,7 @@ pub(super) fn routes() -> Vec<Route> {
         topics(),
         partitions(),
         groups(),
+        transactions(),
         operations(),
         keys(),
         users(),
@@ -302,6 +203,16 @@ fn groups() -> Vec<Route> {
         json::<ResetOffsetsAnswer>("consumer groups", "post", "/admin/v1/groups/{group}/reset-offsets")
             .says("Set the committed offsets of a consumer group that has no members.")
             .takes::<ResetOffsetsRequest>(),
+    ]
+}
+
+fn transactions() -> Vec<Route> {
+    vec![
+        json::<UnfinishedTransactions>("transactions", "get", "/admin/v1/transactions")
+            .says("The transactions that have not ended, the oldest first."),
+        json::<AbortedTransaction>("transactions", "post", "/admin/v1/transactions/abort")
+            .says("Abort the open transaction of a transactional id, in all its partitions.")
+            .takes::<AbortTransactionRequest>(),
     ]
 }
 

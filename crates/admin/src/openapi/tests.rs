@@ -50,6 +50,8 @@ fn roles_are_those_that_the_door_asks_for() {
     for (path, method, role) in [
         ("/admin/status", "get", "read"),
         ("/admin/v1/topics", "post", "operator"),
+        ("/admin/v1/transactions", "get", "read"),
+        ("/admin/v1/transactions/abort", "post", "operator"),
         ("/admin/v1/keys", "get", "admin"),
     ] {
         assert_eq!(document["paths"][path][method]["x-role"], role, "{path}");

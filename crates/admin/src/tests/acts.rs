@@ -1,11 +1,12 @@
-//! Routes that change topics, partitions, nodes and consumer groups, and the fake node's answers to them.
+//! Routes that change topics, partitions, nodes, consumer groups and transactions, and the fake node's answers to them.
 
 use chronik_common::admin::v1::{
-    AlterTopicRequest, ArchivedClusters, CreateTopicRequest, DeleteGroupRequest, DeleteTopicRequest,
-    DeletedTopics, DrainAnswer, DrainRequest, GroupAnswer, GroupDetail, GroupSummary, Groups, LeadershipMove,
-    MoveReplicasRequest, PromoteRequest, Promoted, RecoveryAnswer, RecoveryRequest, ResetOffsetsAnswer,
-    ResetOffsetsRequest, ResetTo, RestoreAnswer, RestoreRequest, TopicAnswer, TopicClients,
-    TransferLeaderAnswer, TransferLeaderRequest, UndeleteTopicRequest, VerifiedLog,
+    AbortTransactionRequest, AbortedTransaction, AlterTopicRequest, ArchivedClusters, CreateTopicRequest,
+    DeleteGroupRequest, DeleteTopicRequest, DeletedTopics, DrainAnswer, DrainRequest, GroupAnswer,
+    GroupDetail, GroupSummary, Groups, LeadershipMove, MoveReplicasRequest, PromoteRequest, Promoted,
+    RecoveryAnswer, RecoveryRequest, ResetOffsetsAnswer, ResetOffsetsRequest, ResetTo, RestoreAnswer,
+    RestoreRequest, TopicAnswer, TopicClients, TransferLeaderAnswer, TransferLeaderRequest,
+    UndeleteTopicRequest, UnfinishedTransactions, VerifiedLog,
 };
 
 use super::*;
@@ -130,6 +131,15 @@ impl Act for FakeNode {
         let known = name != "9";
         self.changes(request, known, GroupAnswer { group: name, message: "it was deleted".into() })
     }
+
+    fn list_transactions(&self) -> Answer<UnfinishedTransactions> {
+        Box::pin(std::future::ready(Ok(UnfinishedTransactions::default())))
+    }
+
+    fn abort_transaction(&self, request: AbortTransactionRequest) -> Answer<AbortedTransaction> {
+        let known = request.transactional_id != "9";
+        self.changes(request, known, AbortedTransaction::default())
+    }
 }
 
 impl Served {
@@ -170,6 +180,8 @@ async fn each_change_is_answered_with_the_status_that_says_what_came_of_it() {
         ("GET", "/admin/v1/groups/billing", "", 200),
         ("POST", "/admin/v1/groups/billing/reset-offsets", r#"{"to": "earliest"}"#, 200),
         ("DELETE", "/admin/v1/groups/billing", "", 200),
+        ("GET", "/admin/v1/transactions", "", 200),
+        ("POST", "/admin/v1/transactions/abort", r#"{"transactional_id": "../ ?\n", "serial": 7}"#, 200),
     ] {
         let answer = served.act(method, path, "", body).await;
         assert_eq!(answer.status, status, "{method} {path} {body}: {}", answer.body);
@@ -191,6 +203,7 @@ async fn what_is_not_there_is_told_and_what_is_not_understood_is_not_asked_for()
         ("GET", "/admin/v1/groups/9", ""),
         ("POST", "/admin/v1/groups/9/reset-offsets", r#"{"to": "latest"}"#),
         ("DELETE", "/admin/v1/groups/9", ""),
+        ("POST", "/admin/v1/transactions/abort", r#"{"transactional_id": "9"}"#),
     ] {
         assert_eq!(served.act(method, path, "", body).await.status, 404, "{method} {path}");
         served.asked_last();
@@ -204,6 +217,8 @@ async fn what_is_not_there_is_told_and_what_is_not_understood_is_not_asked_for()
         ("POST", "/admin/v1/nodes/two/drain", "", 400),
         ("POST", "/admin/v1/groups/billing/reset-offsets", r#"{"to": "somewhere"}"#, 422),
         ("POST", "/admin/v1/groups/billing/reset-offsets", r#"{"to": {"offset": 5.5}}"#, 422),
+        ("POST", "/admin/v1/transactions/abort", "", 422),
+        ("POST", "/admin/v1/transactions/abort", r#"{"transactional_id": "a", "dry-run": true}"#, 422),
     ] {
         let answer = served.act(method, path, "", body).await;
         assert_eq!(

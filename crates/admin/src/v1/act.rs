@@ -2,16 +2,16 @@
 
 use chronik_common::admin::OperationView;
 use chronik_common::admin::v1::{
-    AlterTopicRequest, ArchivedClusters, CreateTopicRequest, DeleteGroupRequest, DeleteTopicRequest,
-    DeletedTopics, DrainAnswer, DrainRequest, GroupAnswer, GroupDetail, Groups, MoveReplicasRequest,
-    PromoteRequest, Promoted, RecoveryAnswer, RecoveryRequest, ResetOffsetsAnswer, ResetOffsetsRequest,
-    RestoreAnswer, RestoreRequest, TopicAnswer, TopicClients, TransferLeaderAnswer, TransferLeaderRequest,
-    UndeleteTopicRequest, VerifiedLog,
+    AbortTransactionRequest, AbortedTransaction, AlterTopicRequest, ArchivedClusters, CreateTopicRequest,
+    DeleteGroupRequest, DeleteTopicRequest, DeletedTopics, DrainAnswer, DrainRequest, GroupAnswer,
+    GroupDetail, Groups, MoveReplicasRequest, PromoteRequest, Promoted, RecoveryAnswer, RecoveryRequest,
+    ResetOffsetsAnswer, ResetOffsetsRequest, RestoreAnswer, RestoreRequest, TopicAnswer, TopicClients,
+    TransferLeaderAnswer, TransferLeaderRequest, UndeleteTopicRequest, UnfinishedTransactions, VerifiedLog,
 };
 
 use crate::Answer;
 
-/// Changes of topics, partitions, nodes and consumer groups. Every node accepts them, and each is safe to repeat.
+/// Changes of topics, partitions, nodes, consumer groups and transactions. Every node accepts them, and each is safe to repeat.
 ///
 /// Each of them can fail with `no_leader` (503) if the metadata cannot be written at the moment. Unknown names lead
 /// to `unknown_topic`, `unknown_partition`, `unknown_node` and `unknown_group` (404).
@@ -71,4 +71,9 @@ pub trait Act {
     /// Deletes a group without members, and its offsets. Problems: `group_not_empty` (409), `coordinator_unavailable`
     /// (503).
     fn delete_group(&self, group: String, request: DeleteGroupRequest) -> Answer<GroupAnswer>;
+    /// The transactions that have not ended, of all coordinators that answer.
+    fn list_transactions(&self) -> Answer<UnfinishedTransactions>;
+    /// Aborts the open transaction of a transactional id; safe to repeat only if the request has a serial. Problems:
+    /// `unknown_transaction` (404), `transaction_decided` (409), `coordinator_unavailable` (503), `timed_out` (504).
+    fn abort_transaction(&self, request: AbortTransactionRequest) -> Answer<AbortedTransaction>;
 }

@@ -1,4 +1,4 @@
-//! Routes under `/admin/v1` that change topics, partitions, nodes and consumer groups, one file per kind of object:
+//! Routes under `/admin/v1` that change topics, partitions, nodes, consumer groups and transactions, one file per kind of object:
 //!
 //! | Route | Answer |
 //! |---|---|
@@ -16,6 +16,8 @@
 //! | `GET /admin/v1/groups`, `…/groups/{group}` | 200 |
 //! | `POST /admin/v1/groups/{group}/reset-offsets` | 200 |
 //! | `DELETE /admin/v1/groups/{group}` | 200 |
+//! | `GET /admin/v1/transactions` | 200 |
+//! | `POST /admin/v1/transactions/abort` | 200 once the abort is decided; its markers follow |
 //!
 //! The trait [`Act`] is what these routes need of the node. Must never: know anything of the broker.
 
@@ -27,6 +29,7 @@ mod partition;
 mod recovery;
 mod restore;
 mod topic;
+mod transaction;
 
 use std::sync::Arc;
 
@@ -58,9 +61,11 @@ const UNDRAIN: &str = "/admin/v1/nodes/{id}/undrain";
 const GROUPS: &str = "/admin/v1/groups";
 const GROUP: &str = "/admin/v1/groups/{group}";
 const RESET_OFFSETS: &str = "/admin/v1/groups/{group}/reset-offsets";
+const TRANSACTIONS: &str = "/admin/v1/transactions";
+const ABORT_TRANSACTION: &str = "/admin/v1/transactions/abort";
 
 /// The paths of these routes.
-pub(super) const ACTS: [&str; 17] = [
+pub(super) const ACTS: [&str; 19] = [
     TOPICS,
     TOPIC,
     DELETED_TOPICS,
@@ -78,6 +83,8 @@ pub(super) const ACTS: [&str; 17] = [
     GROUPS,
     GROUP,
     RESET_OFFSETS,
+    TRANSACTIONS,
+    ABORT_TRANSACTION,
 ];
 
 /// These routes, without a fallback for other methods.
@@ -100,6 +107,8 @@ pub(super) fn routes() -> Router<Arc<dyn AdminBackend>> {
         .route(GROUPS, get(consumer::list))
         .route(GROUP, get(consumer::describe).delete(consumer::delete))
         .route(RESET_OFFSETS, post(consumer::reset_offsets))
+        .route(TRANSACTIONS, get(transaction::list))
+        .route(ABORT_TRANSACTION, post(transaction::abort))
 }
 
 /// Parses a whole number in a path.

@@ -7,11 +7,12 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use chronik_common::admin::v1::{
-    AlterTopicRequest, ArchivedClusters, ConfigView, CreateTopicRequest, DeleteGroupRequest,
-    DeleteTopicRequest, DeletedTopics, DrainAnswer, DrainRequest, GroupAnswer, GroupDetail, Groups,
-    HealthReport, MoveReplicasRequest, Past, PromoteRequest, Promoted, RecoveryAnswer, RecoveryRequest,
-    ResetOffsetsAnswer, ResetOffsetsRequest, RestoreAnswer, RestoreRequest, TopicAnswer, TopicClients,
-    TransferLeaderAnswer, TransferLeaderRequest, UndeleteTopicRequest, VerifiedLog,
+    AbortTransactionRequest, AbortedTransaction, AlterTopicRequest, ArchivedClusters, ConfigView,
+    CreateTopicRequest, DeleteGroupRequest, DeleteTopicRequest, DeletedTopics, DrainAnswer, DrainRequest,
+    GroupAnswer, GroupDetail, Groups, HealthReport, MoveReplicasRequest, Past, PromoteRequest, Promoted,
+    RecoveryAnswer, RecoveryRequest, ResetOffsetsAnswer, ResetOffsetsRequest, RestoreAnswer, RestoreRequest,
+    TopicAnswer, TopicClients, TransferLeaderAnswer, TransferLeaderRequest, UndeleteTopicRequest,
+    UnfinishedTransactions, VerifiedLog,
 };
 use chronik_common::admin::{
     AddNodeAnswer, AddNodeRequest, Health, Members, OperationView, Operations, RebalanceRequest,
@@ -142,6 +143,16 @@ impl Act for Node {
     fn delete_group(&self, group: String, request: DeleteGroupRequest) -> Answer<GroupAnswer> {
         let groups = self.consumer_groups.clone();
         Box::pin(async move { groups.delete_group(group, request.dry_run).await })
+    }
+
+    fn list_transactions(&self) -> Answer<UnfinishedTransactions> {
+        let transactions = self.transactions.clone();
+        Box::pin(async move { Ok(transactions.list_transactions().await) })
+    }
+
+    fn abort_transaction(&self, request: AbortTransactionRequest) -> Answer<AbortedTransaction> {
+        let transactions = self.transactions.clone();
+        Box::pin(async move { transactions.abort_transaction(request).await })
     }
 }
 

@@ -125,6 +125,7 @@ impl Node {
             observatory: Arc::new(Observatory::new(
                 core.clone(),
                 groups,
+                transactions.clone(),
                 moves,
                 ports.clone(),
                 courses.clone(),

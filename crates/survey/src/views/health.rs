@@ -13,6 +13,7 @@ use super::backup::about_the_archive;
 use super::differences::about_differences;
 use super::partitions::name;
 use super::raft::METADATA_NAME;
+use super::transactions::about_transactions;
 use crate::{ExpiringSurvey, Picture};
 
 /// Objects named in a finding.
@@ -50,6 +51,7 @@ pub fn health(
     about_losses(&mut findings, picture, partitions);
     about_nodes(&mut findings, picture, nodes);
     about_groups(&mut findings, picture);
+    about_transactions(&mut findings, picture);
     if let Some(operation) = running.filter(|op| !op.blocked_on.is_empty()) {
         let objects = operation.blocked_on.iter().map(|b| b.object.clone()).collect();
         let next =
@@ -94,6 +96,7 @@ pub(crate) fn is_told_by_nodes(code: &str) -> bool {
         "operation_blocked",
         "unread_records_expire",
         "replicas_differ",
+        "long_transactions",
     ]
     .contains(&code)
 }

@@ -10,6 +10,7 @@ mod stopping;
 #[cfg(test)]
 mod tests;
 mod topics;
+mod transactions;
 
 pub use backup::backup;
 pub use health::health;
@@ -19,3 +20,4 @@ pub use partitions::{each, forget_ages, partitions, view};
 pub use raft::{METADATA_NAME, is_group, metadata_raft, raft_groups};
 pub use stopping::can_stop;
 pub use topics::{topic_config, topics};
+pub use transactions::LONG_TRANSACTION;

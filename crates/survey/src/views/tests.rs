@@ -305,3 +305,17 @@ fn replicas_that_differ_are_an_alarm_until_a_majority_or_an_operator_decides() {
     let one = ["orders-0: node 2 differs from nodes 1 and 3".to_owned()];
     assert_eq!(differing(&[&[1, 3], &[2]], true), (Severity::Warning, one.to_vec()));
 }
+
+#[test]
+fn a_partition_that_a_transaction_holds_back_is_named_once_unless_it_is_deleted() {
+    let mut picture = picture();
+    let group = picture.image.topic("orders").unwrap().partitions[0].group;
+    for node in [1, 2] {
+        tell(&mut picture, node, |known| known.node.held_back = vec![group, u64::MAX]);
+    }
+    let report = health(&picture, &nodes(&picture), &partitions(&picture), None);
+    let finding = &report.findings[0];
+    assert_eq!((finding.code.as_str(), finding.severity), ("long_transactions", Severity::Warning));
+    assert_eq!(finding.objects, ["orders-0"]);
+    assert_eq!(finding.next.as_deref(), Some("transaction list"));
+}

@@ -499,7 +499,7 @@ fn partitions(image: &MetadataImage, report: &GroupReport, told: &PartitionState
             partition: *partition,
             committed: *committed,
             high_watermark,
-            lag: high_watermark.map(|end| lag(*committed, end)),
+            lag: high_watermark.map(|end| lag(*committed, end - unread.map_or(0, |unread| unread.markers))),
             first_unread_ms: unread.and_then(|unread| unread.written_ms),
             committed_since_ms: report.since_ms.get(index).copied(),
             expiring: unread.and_then(|unread| unread.expiring).filter(|_| !is_abandoned),

@@ -19,6 +19,7 @@ use tokio::time::{Instant, timeout, timeout_at};
 use super::ConsumerGroups;
 use chronik_admin::GroupLag;
 use chronik_cluster::now_ms;
+use chronik_log::batches;
 use chronik_partition::LivePartition;
 use chronik_raft::GroupId;
 use chronik_survey::ExpiringSurvey;
@@ -33,6 +34,8 @@ const LOOKING: Duration = Duration::from_millis(500);
 const REMEMBERED: usize = 10_000;
 /// How far ahead a leader looks for records that expire, at most, in milliseconds.
 const AHEAD_MS: u64 = 24 * 60 * 60 * 1000;
+/// The most markers in a row that a leader looks past.
+const MARKERS: i64 = 100;
 /// The most groups that one node reports, and the most partitions of each.
 const TOLD: usize = 100;
 
@@ -41,16 +44,28 @@ const TOLD: usize = 100;
 pub(crate) struct Unread {
     pub(crate) group: GroupId,
     pub(crate) offset: i64,
+    /// How many markers of transactions come before the first unread record. Consumers are never given one, so many commit the offset
+    /// of a marker when they have read everything.
+    #[serde(default)]
+    pub(crate) markers: i64,
     /// The timestamp of the first unread record that still exists.
     pub(crate) written_ms: Option<i64>,
     pub(crate) expiring: Option<ExpiringRecords>,
 }
 
+/// What is written at an offset.
+#[derive(Clone, Copy)]
+enum Written {
+    Marker,
+    /// A record, with the greatest timestamp of its batch.
+    Record(Option<i64>),
+}
+
 /// What this node has found out lately about the lags of groups.
 #[derive(Default)]
 pub(crate) struct Lags {
-    /// The timestamps of records, by partition and offset.
-    written: Mutex<HashMap<(GroupId, i64), Option<i64>>>,
+    /// What is written, by partition and offset.
+    written: Mutex<HashMap<(GroupId, i64), Written>>,
     /// Held while the leaders are asked: concurrent callers wait and get the same answers.
     asking: tokio::sync::Mutex<()>,
     last: Mutex<Option<(Instant, TopicLags)>>,
@@ -84,31 +99,53 @@ impl ConsumerGroups {
             let Some(partition) = self.core.partitions.get(group).filter(|p| p.ready_term().is_some()) else {
                 continue;
             };
-            let Ok(written_ms) = timeout_at(deadline, self.written_ms(&partition, offset)).await else {
+            let from = offset.max(partition.bounds().0);
+            let Ok((first, written_ms)) = timeout_at(deadline, self.first_record(&partition, from)).await
+            else {
                 break;
             };
-            told.push(Unread { group, offset, written_ms, expiring: self.expiring(&partition, offset) });
+            let expiring = self.expiring(&partition, first);
+            told.push(Unread { group, offset, markers: first - from, written_ms, expiring });
         }
         told
     }
 
-    async fn written_ms(&self, partition: &LivePartition, offset: i64) -> Option<i64> {
-        let (log_start, high_watermark) = partition.bounds();
-        let at = (partition.id(), offset.max(log_start));
-        if at.1 >= high_watermark {
-            return None;
+    /// The offset of the first record from `from` on that is no marker, and its timestamp if there is such a record.
+    async fn first_record(&self, partition: &Arc<LivePartition>, from: i64) -> (i64, Option<i64>) {
+        let mut offset = from;
+        while offset < partition.bounds().1 {
+            match self.written(partition, offset).await {
+                Some(Written::Marker) if offset - from < MARKERS => offset += 1,
+                Some(Written::Marker) => return (offset, partition.written_ms(offset).await.ok().flatten()),
+                Some(Written::Record(written_ms)) => return (offset, written_ms),
+                None => break,
+            }
         }
+        (offset, None)
+    }
+
+    async fn written(&self, partition: &Arc<LivePartition>, offset: i64) -> Option<Written> {
+        let at = (partition.id(), offset);
         let known = self.lags.written.lock().get(&at).copied();
-        if let Some(known) = known {
+        if known.is_some() {
             return known;
         }
-        let found = partition.written_ms(at.1).await.ok()?;
+        let found = if offset < partition.local_log_start_offset() {
+            // Nothing is fetched from the archive for this.
+            Written::Record(partition.written_ms(offset).await.ok()?)
+        } else {
+            let batch = partition.read(offset, 1, true).await.ok()?.pieces.concat();
+            match batches(&batch).next()?.ok()?.0 {
+                header if header.is_control() => Written::Marker,
+                header => Written::Record((header.max_timestamp >= 0).then_some(header.max_timestamp)),
+            }
+        };
         let mut written = self.lags.written.lock();
         if written.len() >= REMEMBERED {
             written.clear();
         }
         written.insert(at, found);
-        found
+        Some(found)
     }
 
     /// The unread records that retention deletes soon. "Soon" is at most a quarter of the retention time, so that groups that

@@ -8,6 +8,7 @@
 //!
 //! Must never: look at its groups while nobody asks; groups that change mark themselves dirty all the same (`raft/dirty`).
 
+mod call;
 mod hour;
 mod machine;
 mod metrics;
@@ -30,8 +31,8 @@ use super::consumer_groups::{ConsumerGroups, TopicLags, USABLE, expiring};
 use super::core::Core;
 use super::placement::Placement;
 use super::ports::Ports;
+use super::transactions::Transactions;
 use super::upkeep::Courses;
-use chronik_cluster::calls::{self, Call, Method};
 use chronik_cluster::now_ms;
 use chronik_common::blocking;
 use chronik_metadata::{BrokerId, compaction};
@@ -51,34 +52,9 @@ const LAGS_PATIENCE: Duration = Duration::from_millis(300);
 /// How long to wait for another node's survey.
 const TIMEOUT: Duration = Duration::from_secs(1);
 
+pub(crate) use call::SurveyCall;
 pub(crate) use hour::measure;
 pub(crate) use past::judge;
-
-/// Asks a node for its survey. Request and reply are protobuf, because a survey of thousands of groups is asked for every second.
-pub(crate) struct SurveyCall(SurveyRequest);
-
-impl Call for SurveyCall {
-    const METHOD: Method = Method::Survey;
-    /// An encoded [`NodeSurvey`]. It is encoded and decoded where the processor time for that is counted.
-    type Reply = Bytes;
-
-    fn encode(self) -> Result<calls::Message, String> {
-        Ok(calls::Message { header: self.0.encode_to_vec().into(), body: Vec::new() })
-    }
-
-    /// A request that cannot be decoded counts as a request for everything.
-    fn decode(message: calls::Message) -> Result<Self, String> {
-        Ok(Self(SurveyRequest::decode(message.header).unwrap_or_default()))
-    }
-
-    fn encode_reply(reply: Bytes) -> Result<Bytes, String> {
-        Ok(reply)
-    }
-
-    fn decode_reply(reply: Bytes) -> Result<Bytes, String> {
-        Ok(reply)
-    }
-}
 
 /// What this node last saw of its own groups and of the cluster.
 struct LastLook {
@@ -121,6 +97,7 @@ impl LastLook {
 pub(crate) struct Observatory {
     core: Arc<Core>,
     consumer_groups: Arc<ConsumerGroups>,
+    transactions: Arc<Transactions>,
     placement: Arc<Placement>,
     ports: Arc<Ports>,
     courses: Courses,
@@ -131,9 +108,11 @@ pub(crate) struct Observatory {
 
 impl Observatory {
     /// `life` distinguishes this run of the node from its earlier ones.
+    #[allow(clippy::too_many_arguments, reason = "it reports on each of these services")]
     pub(crate) fn new(
         core: Arc<Core>,
         consumer_groups: Arc<ConsumerGroups>,
+        transactions: Arc<Transactions>,
         placement: Arc<Placement>,
         ports: Arc<Ports>,
         courses: Courses,
@@ -141,7 +120,7 @@ impl Observatory {
         life: u64,
     ) -> Self {
         let (last_look, past) = (LastLook::new(life), past::Memory::default());
-        Self { core, consumer_groups, placement, ports, courses, archive, last_look, past }
+        Self { core, consumer_groups, transactions, placement, ports, courses, archive, last_look, past }
     }
 
     /// The state of the whole cluster. The metadata and the leaderships are those that this node knows now, so that a caller sees
@@ -297,6 +276,7 @@ impl Observatory {
             open_ports: self.core.config.open_ports().iter().map(ToString::to_string).collect(),
             certificate_expires_ms: self.ports.certificate_expires_ms(),
             expiring: lags.map(|lags| expiring(&lags)).unwrap_or_default(),
+            held_back: self.transactions.held_back(),
             ..of_groups
         }
     }

@@ -6,6 +6,8 @@
 //! The partition is looked at *before* the coordinators are asked. If a transaction was open then and is unknown afterwards, either it is
 //! abandoned or its marker has come meanwhile; and the partition takes the abort only if nothing of that producer has come meanwhile.
 //!
+//! The same look remembers since when each transaction has been open, so that health can tell of the long ones.
+//!
 //! Must never: abort before every coordinator has answered, and has proved that it is not deposed.
 
 use std::collections::{BTreeSet, HashMap};
@@ -13,7 +15,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use kafka_protocol::error::ResponseError;
-use tokio::time::sleep;
+use parking_lot::Mutex;
+use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 use tracing::warn;
 
@@ -23,6 +26,7 @@ use chronik_log::{Outcome, ProducerEpoch};
 use chronik_metadata::TRANSACTION_STATE;
 use chronik_partition::OpenTransaction;
 use chronik_raft::GroupId;
+use chronik_survey::views::LONG_TRANSACTION;
 
 /// How often the open transactions are looked at. The coordinators are asked about those that are seen twice.
 const LOOK: Duration = Duration::from_secs(30);
@@ -37,6 +41,9 @@ struct Open {
     transaction: OpenTransaction,
 }
 
+/// When each transaction that was open at the last look was first seen, by partition and first offset.
+pub(super) type Seen = Mutex<HashMap<(GroupId, i64), Instant>>;
+
 /// Sees to it that all transactions end, until `stop`.
 pub(crate) async fn watch(service: Arc<Transactions>, stop: CancellationToken) {
     let as_coordinator = async {
@@ -46,14 +53,11 @@ pub(crate) async fn watch(service: Arc<Transactions>, stop: CancellationToken) {
         }
     };
     let as_leader = async {
-        let mut seen = BTreeSet::new();
         loop {
             sleep(LOOK).await;
             let groups = service.core.partitions.all().into_iter().map(|partition| partition.id());
             let mut open: Vec<Open> = groups.filter_map(|group| service.open_in(group)).flatten().collect();
-            let place = |open: &Open| (open.group, open.transaction.first);
-            let before = std::mem::replace(&mut seen, open.iter().map(place).collect());
-            open.retain(|open| before.contains(&place(open)));
+            service.keep_those_seen_before(&mut open);
             service.abort_abandoned(open).await;
         }
     };
@@ -65,6 +69,30 @@ pub(crate) async fn watch(service: Arc<Transactions>, stop: CancellationToken) {
 }
 
 impl Transactions {
+    /// Remembers all of these transactions, and forgets the others.
+    fn keep_those_seen_before(&self, open: &mut Vec<Open>) {
+        let mut seen = self.seen.lock();
+        let before = std::mem::take(&mut *seen);
+        open.retain(|open| {
+            let place = (open.group, open.transaction.first);
+            let since = before.get(&place).copied();
+            seen.insert(place, since.unwrap_or_else(Instant::now));
+            since.is_some()
+        });
+    }
+
+    /// The partitions that this node leads in which a transaction is open now that was first seen more than [`LONG_TRANSACTION`] ago.
+    pub(crate) fn held_back(&self) -> Vec<GroupId> {
+        let if_long = |(place, since): (&(GroupId, i64), &Instant)| {
+            (since.elapsed() > LONG_TRANSACTION).then_some(*place)
+        };
+        let long: BTreeSet<_> = self.seen.lock().iter().filter_map(if_long).collect();
+        let groups: BTreeSet<GroupId> = long.iter().map(|(group, _)| *group).collect();
+        let is_long = |open: &Open| long.contains(&(open.group, open.transaction.first));
+        let is_held = |group: &GroupId| self.open_in(*group).is_some_and(|open| open.iter().any(is_long));
+        groups.into_iter().filter(is_held).collect()
+    }
+
     /// The open transactions of a partition, if this node leads it. Those that come from an archive have their coordinators elsewhere.
     fn open_in(&self, group: GroupId) -> Option<Vec<Open>> {
         let image = self.core.metadata.image();

@@ -4,10 +4,11 @@
 //! - [`registering`]: a leader asks the coordinator before it takes the first batch of a transaction;
 //! - [`markers`]: the coordinator tells the leaders how it has ended;
 //! - [`unfinished`]: which transactions the coordinators know; [`abandoned`]: leaders end those that none knows;
-//! - [`for_kafka`]: the requests of Kafka's clients.
+//! - [`for_kafka`]: the requests of Kafka's clients; [`for_operators`]: those of the admin API.
 
 mod abandoned;
 mod for_kafka;
+mod for_operators;
 mod markers;
 mod registering;
 #[cfg(test)]
@@ -37,6 +38,7 @@ pub(crate) struct Transactions {
     pub(crate) coordinator: TransactionCoordinator<StateTopic, Markers>,
     markers: Arc<Markers>,
     registrar: Arc<Registrar>,
+    seen: abandoned::Seen,
 }
 
 impl Transactions {
@@ -50,7 +52,8 @@ impl Transactions {
         let markers = Arc::new(Markers { core: core.clone(), topics, groups });
         let coordinator =
             TransactionCoordinator::new(log, markers.clone(), core.config.transaction_max_timeout_ms);
-        let service = Arc::new(Self { core, coordinator, markers, registrar });
+        let service =
+            Arc::new(Self { core, coordinator, markers, registrar, seen: abandoned::Seen::default() });
         service.registrar.ask_here(&service);
         service
     }

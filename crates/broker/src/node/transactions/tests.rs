@@ -1,5 +1,7 @@
 //! What a node does with transactions that do not end by their producer. The simulator has all that takes several nodes.
 
+mod operators;
+
 use std::time::Duration;
 
 use bytes::Bytes;

@@ -4,10 +4,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::time::Duration;
 
 use futures::future::join_all;
 use kafka_protocol::error::ResponseError;
 use serde::{Deserialize, Serialize};
+use tokio::time::timeout;
 
 use super::{Transactions, answered, coordinator_of};
 use chronik_cluster::calls::{JsonCall, Method};
@@ -96,6 +98,11 @@ impl JsonCall for Abort {
 impl Transactions {
     /// Asks all coordinators.
     pub(crate) async fn unfinished(&self, inquiry: &Inquiry) -> Told {
+        self.unfinished_within(PATIENCE, inquiry).await
+    }
+
+    /// Asks all coordinators. Those on a node that takes longer than `patience` count as silent.
+    pub(super) async fn unfinished_within(&self, patience: Duration, inquiry: &Inquiry) -> Told {
         let Some(topic) = self.core.metadata.image().topic(TRANSACTION_STATE).cloned() else {
             return Told::default();
         };
@@ -103,9 +110,9 @@ impl Transactions {
         let nodes: BTreeSet<BrokerId> = leaders.map(|known| known.leader).collect();
         let ask = async |node| {
             if node == self.core.id() {
-                Some(self.list(inquiry).await)
+                timeout(patience, self.list(inquiry)).await.ok()
             } else {
-                self.core.caller.call_within(PATIENCE, node, inquiry.clone()).await
+                self.core.caller.call_within(patience, node, inquiry.clone()).await
             }
         };
         let lists: Lists =

@@ -13,15 +13,16 @@ use serde::{Deserialize, Serialize};
 
 use super::{AdminClient, AdminError};
 use crate::admin::v1::{
-    Acls, AlterQuotaRequest, AlterTopicRequest, ArchivedClusters, AuditLog, BackupStatus, CanStop,
-    ChangedAcls, ConfigView, CreateAclsRequest, CreateKeyRequest, CreateTopicRequest, CreateUserRequest,
-    DeleteAclsRequest, DeleteGroupRequest, DeleteQuotaRequest, DeleteTopicRequest, DeleteUserRequest,
-    DeletedTopics, DrainAnswer, DrainRequest, Events, GroupAnswer, GroupDetail, Groups, HealthReport,
-    KeyView, Keys, MoveReplicasAnswer, MoveReplicasRequest, NewKey, NewPassword, NodeView, Nodes,
-    PartitionView, Partitions, PromoteRequest, Promoted, QuotaView, Quotas, RaftGroups, RaftView,
-    RecoveryAnswer, RecoveryRequest, ResetOffsetsAnswer, ResetOffsetsRequest, RestoreAnswer, RestoreRequest,
-    RevokeKeyRequest, SetPasswordRequest, Timeline, TopicAnswer, TopicClients, TopicDetail, Topics,
-    TransferLeaderAnswer, TransferLeaderRequest, UndeleteTopicRequest, UserView, Users, VerifiedLog,
+    AbortTransactionRequest, AbortedTransaction, Acls, AlterQuotaRequest, AlterTopicRequest,
+    ArchivedClusters, AuditLog, BackupStatus, CanStop, ChangedAcls, ConfigView, CreateAclsRequest,
+    CreateKeyRequest, CreateTopicRequest, CreateUserRequest, DeleteAclsRequest, DeleteGroupRequest,
+    DeleteQuotaRequest, DeleteTopicRequest, DeleteUserRequest, DeletedTopics, DrainAnswer, DrainRequest,
+    Events, GroupAnswer, GroupDetail, Groups, HealthReport, KeyView, Keys, MoveReplicasAnswer,
+    MoveReplicasRequest, NewKey, NewPassword, NodeView, Nodes, PartitionView, Partitions, PromoteRequest,
+    Promoted, QuotaView, Quotas, RaftGroups, RaftView, RecoveryAnswer, RecoveryRequest, ResetOffsetsAnswer,
+    ResetOffsetsRequest, RestoreAnswer, RestoreRequest, RevokeKeyRequest, SetPasswordRequest, Timeline,
+    TopicAnswer, TopicClients, TopicDetail, Topics, TransferLeaderAnswer, TransferLeaderRequest,
+    UndeleteTopicRequest, UnfinishedTransactions, UserView, Users, VerifiedLog,
 };
 
 /// `GET /admin/v1/debug/bundle/{id}`: everything that one node knows about itself, without secrets.
@@ -242,6 +243,19 @@ impl AdminClient {
         request: &DeleteGroupRequest,
     ) -> Result<GroupAnswer, AdminError> {
         self.change_by(Method::DELETE, &format!("admin/v1/groups/{}", escaped(group)), request).await
+    }
+
+    /// The transactions that have not ended.
+    pub async fn transactions(&self) -> Result<UnfinishedTransactions, AdminError> {
+        self.fresh("admin/v1/transactions", &[]).await
+    }
+
+    /// Aborts an open transaction.
+    pub async fn abort_transaction(
+        &self,
+        request: &AbortTransactionRequest,
+    ) -> Result<AbortedTransaction, AdminError> {
+        self.change("admin/v1/transactions/abort", request).await
     }
 
     /// Returns what happened in the cluster. Query: `since_ms`, `limit`, `kind`, `object`. Needs no quorum.

@@ -104,7 +104,7 @@ pub struct GroupPartition {
         deserialize_with = "decimal::option::deserialize"
     )]
     pub high_watermark: Option<i64>,
-    /// `high_watermark` − `committed`, at least 0.
+    /// `high_watermark` − `committed`, at least 0. Markers of transactions before the first unread record do not count.
     #[serde(
         default,
         skip_serializing_if = "Option::is_none",

@@ -22,6 +22,7 @@ mod recovery;
 mod scrub;
 mod stopping;
 mod topic;
+mod transaction;
 mod user;
 mod watch;
 
@@ -56,6 +57,10 @@ pub use stopping::CanStop;
 pub use topic::{
     AlterTopicRequest, CreateTopicRequest, DeleteTopicRequest, DeletedTopicView, DeletedTopics, TopicAnswer,
     TopicConfigEntry, TopicDetail, TopicView, Topics, UndeleteTopicRequest,
+};
+pub use transaction::{
+    AbortTransactionRequest, AbortedTransaction, TransactionPartition, TransactionState, TransactionView,
+    UnfinishedTransactions,
 };
 pub use user::{CreateUserRequest, DeleteUserRequest, NewPassword, SetPasswordRequest, UserView, Users};
 pub use watch::{Delta, Snapshot};
