@@ -16,8 +16,9 @@ from operations import UNDER_WAY, Operated  # noqa: F401
 from waiting import Failed, until
 
 READY_SECONDS = 60
-# How full the disk of the machine is that runs the tests is not what they are about.
-ANY_DISK = {"health": {"disk_low_percent": 0}}
+# How full the disk of the machine is that runs the tests is not what they are about. With WAL files of the usual size, each
+# node would take a gigabyte of it.
+ANY_DISK = {"health": {"disk_low_percent": 0}, "cluster.storage": {"wal_segment_size": 32 << 20}}
 # The smallest WAL files that default record batches fit into: what is dead is soon a whole file.
 SMALL_FILES = {"cluster.storage": {"wal_segment_size": 4 << 20}}
 # For what is not about failures: where the machine is busy, no node shall be taken for dead.
