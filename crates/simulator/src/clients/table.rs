@@ -84,13 +84,16 @@ async fn write(session: &mut Session, table: &Table, partition: i32, key: u8, va
     let bytes = value.map(|value| [&value.to_be_bytes()[..], &vec![b'x'; size]].concat());
     builder.push(chronik_common::now_ms(), Some(&[key]), bytes.as_deref());
     let batch = builder.finish().unwrap_or_default();
+    // Noted before, since the run may end while the client waits.
+    let is_news = table.lock().entry((partition, key)).or_default().perhaps.insert(value);
     let told = send(session, topic, partition, batch).await;
     let mut table = table.lock();
     let written = table.entry((partition, key)).or_default();
-    match told {
-        Told::Appended(_) => written.last = value,
-        Told::Perhaps => drop(written.perhaps.insert(value)),
-        Told::Refused | Told::OutOfSequence => {}
+    if is_news && !matches!(told, Told::Perhaps) {
+        written.perhaps.remove(&value);
+    }
+    if let Told::Appended(_) = told {
+        written.last = value;
     }
     matches!(told, Told::Appended(_))
 }
