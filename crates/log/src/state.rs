@@ -265,9 +265,7 @@ impl PartitionState {
             }
             Control::Clean { below, tombstones, at_ms } => {
                 let before = self.cleaning.unwrap_or_default();
-                let cleaning = self.cleaning.insert(before.extend(below.min(self.end), tombstones, at_ms));
-                // Every replica has cleaned up to there, and removed the aborted records.
-                self.transactions.forget_aborted(cleaning.tombstones);
+                self.cleaning = Some(before.extend(below.min(self.end), tombstones, at_ms));
             }
         }
         Ok(())

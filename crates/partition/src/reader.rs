@@ -174,7 +174,6 @@ impl LivePartition {
     ) -> Result<Slice, ReadError> {
         let mut from = offset;
         loop {
-            let cleaning = self.cleaning();
             let mut slice = self.read_isolated(from, max_bytes, at_least_one, isolation).await?;
             if !slice.leave_out_empty() && slice.offsets.end < slice.readable(isolation) {
                 from = slice.offsets.end;
@@ -182,8 +181,8 @@ impl LivePartition {
                 return Ok(slice);
             } else {
                 let state = self.state.lock();
-                // If records were deleted or cleaned during the read, it may be forgotten which of them were aborted.
-                if state.log_start_offset() <= from && state.cleaning() == cleaning {
+                // If records were deleted during the read, it may be forgotten which of them were aborted.
+                if state.log_start_offset() <= from {
                     slice.aborted = state.transactions().aborted(slice.offsets.clone()).copied().collect();
                     return Ok(slice);
                 }

@@ -42,6 +42,9 @@ impl LivePartition {
     }
 
     /// Lets the log end at `offset`, if it ends before that.
+    ///
+    /// Open transactions are aborted in the gap. Their markers may be among what is missing: then they would stay open, or end with the next
+    /// transaction of their producer.
     pub async fn skip_to(self: &Arc<Self>, term: u64, offset: i64) -> Result<i64, AppendError> {
         loop {
             self.ready().await?;
@@ -50,7 +53,12 @@ impl LivePartition {
                 return Ok(end);
             }
             let wide = (offset - end).min(WIDEST_GAP) as u32;
-            self.propose_as_is(term, end, wide, Body::One(gap(wide))).await?;
+            let abort = |open: &OpenTransaction| {
+                self.state.lock().transactions().of(open.producer.id).takes_marker(open.abandon())
+            };
+            let marker = self.open_transactions().first().and_then(abort);
+            let (count, batch) = marker.map_or_else(|| (wide, gap(wide)), |marker| (1, marker.encode(-1)));
+            self.propose_as_is(term, end, count, Body::One(batch)).await?;
         }
     }
 

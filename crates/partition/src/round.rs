@@ -70,7 +70,18 @@ impl Round {
     fn admit_batch(&mut self, state: &PartitionState, batch: NewBatch, answer: Responder) {
         let NewBatch { bytes, summary, insists, .. } = batch;
         let sequenced = summary.sequenced();
-        match sequenced.map_or(Verdict::Accept, |batch| self.tail.check(state.producers(), &batch)) {
+        let id = summary.producer_id;
+        let is_unknown =
+            || state.producers().get(id).is_none() && self.participant(state, id).open_since.is_none();
+        let verdict = match sequenced {
+            // Even in a crowded partition: the batch before it is refused whenever the coordinator cannot be asked.
+            Some(batch) if summary.transactional && batch.first != 0 && is_unknown() => {
+                Verdict::UnknownProducer
+            }
+            Some(batch) => self.tail.check(state.producers(), &batch),
+            None => Verdict::Accept,
+        };
+        match verdict {
             Verdict::UnknownProducer if !insists => {
                 reply(answer, Err(AppendError::OutOfOrderSequence { expected: 0 }));
             }
@@ -80,8 +91,7 @@ impl Round {
                     self.tail.push(sequenced, base);
                 }
                 if summary.transactional {
-                    self.participant_mut(state, summary.producer_id)
-                        .record_batch(summary.producer_epoch, base);
+                    self.participant_mut(state, id).record_batch(summary.producer_epoch, base);
                 }
             }
             Verdict::Duplicate { base_offset, .. } => {

@@ -160,7 +160,10 @@ impl StateLog for StateTopic {
     }
 
     fn leads(&self, partition: u32) -> Option<u64> {
-        self.partition(partition)?.ready_term()
+        let (partition, image) = (self.partition(partition)?, self.metadata.image());
+        // After a recovery the end of the log may still be coming from the archive, with decisions and offsets in it.
+        let (_, _, assigned) = image.partition(partition.id())?;
+        partition.ready_term().filter(|_| assigned.restoring.is_none())
     }
 }
 

@@ -25,6 +25,7 @@ use kafka_protocol::{
     },
 };
 use regex_lite::{Regex, RegexBuilder};
+use tokio::sync::Semaphore;
 
 use super::{
     super::{
@@ -51,17 +52,22 @@ const STATES: [&str; 8] = [
 /// The most bytes that a pattern for transactional ids may take, as text and compiled.
 const PATTERN_BYTES: usize = 64 << 10;
 
+/// A list of all ids may be as large as all that the coordinator keeps, so there is one at a time.
+static LISTING: Semaphore = Semaphore::const_new(1);
+
 pub(super) fn list<B: Backend>(
     session: &Session<B>,
     rights: Rights,
     envelope: Envelope,
     asked: ListTransactionsRequest,
 ) -> Pending {
-    let all = session.node.list_transactions();
+    let node = Arc::clone(&session.node);
     async move {
-        let all = all.await;
+        let listing = LISTING.acquire().await;
+        let all = node.list_transactions().await;
         // There may be a million ids to match, and this thread serves other clients too.
         let respond = move || {
+            let _listing = listing;
             let refuse =
                 |error: ResponseError| ListTransactionsResponse::default().with_error_code(error.code());
             Answer::encode(envelope, &all.and_then(|all| select(&rights, asked, all)).unwrap_or_else(refuse))

@@ -13,6 +13,7 @@ mod reading;
 mod restarting;
 mod restoring;
 mod times;
+mod transactions;
 mod waiting;
 
 use std::io::Write;
@@ -239,4 +240,11 @@ fn apply(machine: &PartitionMachine, index: u64, base: u64, batch: &Bytes) {
     let command = Command { count, base, body: Body::One(batch.clone()) };
     machine.apply(&Applied { index, term: 1, payload: Payload::Data(&command) });
     machine.settled();
+}
+
+/// A batch of one record within a transaction.
+fn transactional(id: i64, epoch: i16, sequence: i32) -> Bytes {
+    let mut batch = BatchBuilder::transactional(chronik_log::ProducerEpoch { id, epoch }, sequence);
+    batch.push(1, None, None);
+    batch.finish().unwrap()
 }

@@ -45,11 +45,17 @@ async fn a_producer_that_has_the_id_of_a_restored_one_is_no_duplicate_of_it() {
 #[tokio::test]
 async fn a_transaction_whose_end_is_not_in_the_archive_is_aborted() {
     let node = Node::start().await;
-    let mut open = BatchBuilder::transactional(chronik_log::ProducerEpoch { id: 9, epoch: 4 }, 0);
-    open.push(1, None, None);
-    assert_eq!(node.partition.restore(node.term(), 0, vec![open.finish().unwrap()]).await, Ok(1));
+    assert_eq!(node.partition.restore(node.term(), 0, vec![transactional(9, 4, 0)]).await, Ok(1));
     node.partition.forget_producers(node.term()).await.unwrap();
     let read = node.partition.read_records(0, 1000, true, crate::Isolation::ReadCommitted).await.unwrap();
     assert_eq!((read.last_stable_offset, read.aborted.len()), (2, 1));
     assert_eq!(node.append(&sequenced(9, 0, 0, 1)).await, Ok(2), "its epoch fences nobody here");
+}
+
+#[tokio::test]
+async fn a_transaction_whose_end_may_be_in_a_gap_does_not_end_with_the_next_one() {
+    let node = Node::start().await;
+    assert_eq!(node.partition.restore(node.term(), 0, vec![transactional(9, 0, 0)]).await, Ok(1));
+    assert_eq!(node.partition.restore(node.term(), 10, vec![transactional(9, 1, 0)]).await, Ok(11));
+    assert_eq!(node.partition.last_stable_offset(), 10);
 }

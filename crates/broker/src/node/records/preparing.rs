@@ -18,6 +18,9 @@ use chronik_common::blocking;
 use chronik_log::{BatchError, BatchSummary, Rules, prepare};
 use chronik_raft::GroupId;
 
+/// The most bytes in all lines. A producer that does not wait for its answer has given back its share of the listener's budget.
+const MAX_BYTES: usize = 256 << 20;
+
 /// A batch as it enters the log, or why it may not.
 pub(super) type Prepared = Result<(Bytes, BatchSummary), BatchError>;
 
@@ -28,7 +31,7 @@ pub(super) type Source = (GroupId, i64);
 #[derive(Debug)]
 pub(super) struct Preparing {
     lines: Mutex<HashMap<Source, Line>>,
-    /// The batches in all lines: most nodes never have any.
+    /// The bytes in all lines: most nodes never have any.
     total: AtomicUsize,
     workers: Semaphore,
 }
@@ -44,6 +47,7 @@ struct Line {
 pub(super) struct Turn {
     preparing: Arc<Preparing>,
     source: Source,
+    bytes: usize,
     before: Option<oneshot::Receiver<()>>,
     _gone_on: oneshot::Sender<()>,
 }
@@ -59,15 +63,19 @@ impl Preparing {
         self.total.load(Ordering::Acquire) > 0 && self.lines.lock().contains_key(&source)
     }
 
-    /// Takes the next place in the line of a source. Must be called in the order of the requests.
-    pub(super) fn queue(self: &Arc<Self>, source: Source) -> Turn {
+    /// Takes the next place in the line of a source. Must be called in the order of the requests. `None`: too much waits already.
+    pub(super) fn queue(self: &Arc<Self>, source: Source, batch_bytes: usize) -> Option<Turn> {
+        /// About what the task of a batch takes.
+        const TASK_BYTES: usize = 1024;
+        let bytes = batch_bytes + TASK_BYTES;
+        let more = |total: usize| Some(total + bytes).filter(|total| *total <= MAX_BYTES);
+        self.total.fetch_update(Ordering::AcqRel, Ordering::Acquire, more).ok()?;
         let (gone_on, last) = oneshot::channel();
-        self.total.fetch_add(1, Ordering::AcqRel);
         let mut lines = self.lines.lock();
         let waiting = lines.get(&source).map_or(0, |line| line.waiting);
         let before = lines.insert(source, Line { waiting: waiting + 1, last }).map(|line| line.last);
         drop(lines);
-        Turn { preparing: self.clone(), source, before, _gone_on: gone_on }
+        Some(Turn { preparing: self.clone(), source, bytes, before, _gone_on: gone_on })
     }
 }
 
@@ -99,7 +107,7 @@ impl Drop for Turn {
             }
         }
         drop(lines);
-        self.preparing.total.fetch_sub(1, Ordering::AcqRel);
+        self.preparing.total.fetch_sub(self.bytes, Ordering::AcqRel);
     }
 }
 
@@ -115,6 +123,15 @@ mod tests {
         builder.finish().unwrap()
     }
 
+    #[test]
+    fn only_so_many_bytes_wait() {
+        let preparing = Arc::new(Preparing::new());
+        let first = preparing.queue((7, 1), MAX_BYTES / 2).unwrap();
+        assert!(preparing.queue((8, 2), MAX_BYTES / 2).is_none());
+        drop(first);
+        assert!(preparing.queue((8, 2), MAX_BYTES / 2).is_some());
+    }
+
     #[tokio::test]
     async fn a_small_batch_does_not_pass_the_large_one_before_it() {
         let preparing = Arc::new(Preparing::new());
@@ -122,7 +139,7 @@ mod tests {
             || Rules { compression: Some(Compression { codec: Codec::Gzip, level: 9 }), ..Rules::default() };
         let (gone_on, order) = std::sync::mpsc::channel();
         let tasks = [(1, 1_000_000), (2, 10), (3, 500_000), (4, 10)].map(|(number, bytes)| {
-            let (mut turn, gone_on) = (preparing.queue((7, -1)), gone_on.clone());
+            let (mut turn, gone_on) = (preparing.queue((7, -1), bytes).unwrap(), gone_on.clone());
             tokio::spawn(async move {
                 let prepared = turn.prepare(batch(bytes), rules()).await.unwrap();
                 gone_on.send((number, prepared.is_ok())).unwrap();

@@ -190,23 +190,24 @@ impl Records {
         let Arrival { partition, records, rules, insists, writer } = arrival;
         let source = (group, BatchHeader::parse(&records).map_or(-1, |header| header.producer_id));
         let newcomer = writer.filter(|writer| !partition.is_in_transaction(writer.producer));
-        let registering = newcomer.map(|writer| self.registrar.register(writer, group));
-        if registering.is_none() && !rules.are_costly(&records) && !self.preparing.is_busy(source) {
+        if newcomer.is_none() && !rules.are_costly(&records) && !self.preparing.is_busy(source) {
             return Either::Left(answer(append(&partition, prepare(records, &rules), insists, None)));
         }
-        let mut turn = self.preparing.queue(source);
+        let Some(mut turn) = self.preparing.queue(source, records.len()) else {
+            return Either::Left(answer(Err(append_failure(AppendError::Overloaded))));
+        };
+        let registering = newcomer.map(|writer| self.registrar.register(writer, group));
         // A task of its own: the batch has its place in the partition, also if the producer does not wait for an answer.
-        let appended = tokio::spawn(async move {
+        let queued = tokio::spawn(async move {
             let prepared = turn.prepare(records, rules).await;
             let registered = OptionFuture::from(registering).await.transpose().map_err(not_registered)?;
             let lost = || failed(ResponseError::UnknownServerError, "the batch could not be prepared");
-            let queued =
-                prepared.ok_or_else(lost).and_then(|batch| append(&partition, batch, insists, registered));
-            drop(turn);
-            answer(queued).await
+            prepared.ok_or_else(lost).and_then(|batch| append(&partition, batch, insists, registered))
         });
         Either::Right(
-            appended.map(|done| done.unwrap_or_else(|_| Err(append_failure(AppendError::NotLeader)))),
+            queued.then(|queued| {
+                answer(queued.unwrap_or_else(|_| Err(append_failure(AppendError::NotLeader))))
+            }),
         )
     }
 

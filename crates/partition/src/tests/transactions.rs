@@ -1,0 +1,36 @@
+//! Batches and markers of transactions are judged against the log and within a round.
+
+use chronik_log::producers::MAX_PRODUCERS;
+use chronik_log::{Marker, NewMarker, Outcome, ProducerEpoch};
+
+use super::*;
+
+#[tokio::test]
+async fn a_marker_counts_for_what_is_behind_it_in_its_own_round() {
+    let node = Node::start().await;
+    let producer = ProducerEpoch { id: 9, epoch: 0 };
+    let marker = Marker { producer, outcome: Outcome::Abort, coordinator_epoch: 0, serial: 1 };
+    let end = || node.partition.append_marker(NewMarker::Decided { marker, epoch: 0 }, None);
+    let write =
+        |sequence| node.partition.append_registered(new_batch(&transactional(9, 0, sequence), None), Some(1));
+    let [first, ended, late, again] = [write(0), end(), write(1), end()];
+    assert_eq!(answer(again).await, Err(AppendError::Ended));
+    assert_eq!(node.partition.last_stable_offset(), 2, "nobody is told so before it is committed");
+    assert_eq!(
+        [answer(first).await, answer(ended).await, answer(late).await],
+        [Ok(0), Ok(1), Err(AppendError::NotRegistered)]
+    );
+    assert_eq!(node.entries().len(), 1);
+}
+
+#[tokio::test]
+async fn the_second_batch_of_a_transaction_does_not_overtake_the_first_in_a_crowded_partition() {
+    let node = Node::start().await;
+    let crowd = (10..MAX_PRODUCERS as i64).map(|id| node.queue(&sequenced(id, 0, 0, 1)));
+    futures::future::join_all(crowd).await;
+    let write =
+        |sequence| node.partition.append_registered(new_batch(&transactional(9, 0, sequence), None), Some(1));
+    assert_eq!(answer(write(1)).await, Err(AppendError::OutOfOrderSequence { expected: 0 }));
+    let [first, second] = [write(0), write(1)];
+    assert!(answer(first).await.is_ok() && answer(second).await.is_ok());
+}
