@@ -205,7 +205,7 @@ def configured(**others):
 
 # Where Chronik means to answer otherwise: why, and the pairs of what Kafka says and what Chronik says.
 TRANSACTIONS = ("there are no transactions yet", {("NoError", "InvalidRequestError")})
-BROKERS = ("brokers have their settings from files, and keep them", {("NoError", "InvalidConfigurationError")})
+BROKERS = ("Kafka takes any name for a setting of brokers, also one that means nothing", {("NoError", "InvalidRequestError")})
 DIFFERENCES = {
     "Produce in a transaction": TRANSACTIONS,
     "InitProducerId of transactions": TRANSACTIONS,

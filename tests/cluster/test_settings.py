@@ -1,4 +1,4 @@
-"""Settings of topics, on Chronik and on Apache Kafka: what tools are shown, and what becomes of records."""
+"""Settings of topics and brokers, on Chronik and on Apache Kafka: what tools are shown, and what becomes of records."""
 
 import struct
 import time
@@ -12,7 +12,8 @@ from waiting import until
 
 pytestmark = pytest.mark.timeout(300)
 
-TOPIC, SET_ON_TOPIC, BUILT_IN = 2, 1, 5
+TOPIC, BROKER, ALL_BROKERS = 2, 4, ""
+SET, DELETE = 0, 1
 AN_HOUR_MS, OLD_MS = 3_600_000, 5
 
 # Where the descriptions may differ, and why.
@@ -69,13 +70,13 @@ def create(connection, name, settings):
     return answer["topics"][0]["error_code"]
 
 
-def described(connection, topic):
+def described(connection, name, kind=TOPIC):
     """Value, source, type and synonyms of each setting, by name."""
-    asked = [{"resource_type": TOPIC, "resource_name": topic, "configuration_keys": None}]
+    asked = [{"resource_type": kind, "resource_name": name, "configuration_keys": None}]
     answer = connection.ask("DescribeConfigs", 4, resources=asked, include_synonyms=True, include_documentation=True)
     (result,) = answer["results"]
     assert result["error_code"] == 0, result
-    assert all(entry["documentation"] for entry in result["configs"])
+    assert kind == BROKER or all(entry["documentation"] for entry in result["configs"])
 
     def shown(entry):
         synonyms = [(synonym["name"], synonym["value"], synonym["source"]) for synonym in entry["synonyms"]]
@@ -152,3 +153,66 @@ def deletion(connection, topic):
     asked = [{"name": topic, "partitions": [{"partition_index": 0, "offset": -1}]}]
     answer = connection.ask("DeleteRecords", 2, topics=asked, timeout_ms=30_000)
     return answer["topics"][0]["partitions"][0]["error_code"]
+
+
+def alter(connection, broker, settings, validate_only=False):
+    """The error code when settings of a broker are set, or taken away (None)."""
+    configs = [{"name": name, "config_operation": DELETE if value is None else SET, "value": value} for name, value in settings.items()]
+    asked = [{"resource_type": BROKER, "resource_name": broker, "configs": configs}]
+    return connection.ask("IncrementalAlterConfigs", 1, resources=asked, validate_only=validate_only)["responses"][0]["error_code"]
+
+
+def replace(connection, broker, settings):
+    """The same in the older way, which takes away whatever it does not name."""
+    configs = [{"name": name, "value": value} for name, value in settings.items()]
+    asked = [{"resource_type": BROKER, "resource_name": broker, "configs": configs}]
+    return connection.ask("AlterConfigs", 2, resources=asked, validate_only=False)["responses"][0]["error_code"]
+
+
+# One after the other. At the end all is as it was.
+CHANGES = [
+    (alter, ALL_BROKERS, {"compression.type": "gzip", "log.cleaner.delete.retention.ms": "5"}),
+    (alter, "1", {"compression.type": "zstd", "log.message.timestamp.type": "LogAppendTime"}),
+    (replace, "1", {"message.max.bytes": "70"}),
+    (replace, "1", {}),
+    (alter, ALL_BROKERS, {"compression.type": None, "log.cleanup.policy": "compact"}),
+    (alter, ALL_BROKERS, {"log.cleaner.delete.retention.ms": None, "log.cleanup.policy": None}),
+]
+
+
+def test_topics_follow_the_settings_of_brokers_as_in_kafka(kafka, chronik):
+    names = {name for _, _, settings in CHANGES for name in settings} | {"delete.topic.enable"}
+
+    def shown(connection):
+        found = {("topic", name): entry for name, entry in described(connection, "follows").items() if name not in DIFFERENCES}
+        for broker in ("1", ALL_BROKERS):
+            found |= {(broker, name): entry for name, entry in described(connection, broker, BROKER).items() if name in names}
+        return found
+
+    def differences():
+        kafka_shows, chronik_shows = shown(theirs), shown(ours)
+        both = {key: (kafka_shows.get(key), chronik_shows.get(key)) for key in kafka_shows | chronik_shows}
+        return {key: pair for key, pair in both.items() if pair[0] != pair[1]}
+
+    with messages.Connection(kafka.address) as theirs, messages.Connection(chronik.address) as ours:
+        assert create(theirs, "follows", {}) == create(ours, "follows", {}) == 0
+        until(lambda: described(theirs, "follows"), "Kafka knows the topic")
+        batch = batches()["usual"]
+        for change, broker, settings in CHANGES:
+            before = fate(ours, "follows", batch)
+            assert change(ours, broker, settings) == change(theirs, broker, settings) == 0, settings
+            after = fate(ours, "follows", batch)
+            assert after != before, settings
+            until(lambda: not differences(), lambda: f"both show the same after {settings}: {differences()}")
+            until(lambda: fate(theirs, "follows", batch) == after, f"Kafka does the same after {settings}: {after}")
+
+
+def test_settings_of_brokers_are_taken_and_refused_as_by_kafka(kafka, chronik):
+    with messages.Connection(kafka.address) as theirs, messages.Connection(chronik.address) as ours:
+        before = described(ours, "1", BROKER)
+        for settings in ({"log.retention.ms": "soon"}, {"delete.topic.enable": "false"}, {"log.retention.hours": "1"}):
+            assert alter(ours, "1", settings) == alter(theirs, "1", settings) != 0, settings
+        assert alter(ours, "1", {"min.insync.replicas": "2"}) and alter(theirs, "1", {"min.insync.replicas": "2"})
+        for settings in ({"log.retention.ms": "5"}, {"sasl.kerberos.min.time.before.relogin": "58000"}):
+            assert alter(ours, "1", settings, validate_only=True) == alter(theirs, "1", settings, validate_only=True) == 0, settings
+        assert described(ours, "1", BROKER) == before

@@ -179,7 +179,7 @@ impl Mover {
     fn partition_plan(&self, image: &MetadataImage, group: GroupId) -> Option<Destination> {
         let (topic, _, partition) = image.partition(group)?;
         let target = partition.moving.as_ref()?.target.clone();
-        let min_in_sync = min_insync_replicas(topic, self.defaults).unsigned_abs() as usize;
+        let min_in_sync = min_insync_replicas(topic, &self.defaults.at(image, None)).unsigned_abs() as usize;
         Some(Destination {
             voters: target.iter().copied().map(raft_id).collect(),
             learners: BTreeSet::new(),

@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 
 use chronik_common::admin::v1::{ChangedValue, partition_named, quota_entity_text};
-use chronik_metadata::{MetadataImage, Topic, TopicDefaults, describe};
+use chronik_metadata::{MetadataImage, Topic, TopicDefaults, describe, describe_defaults};
 
 /// The values that are set for an object, by name. An object that does not exist has none.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -39,12 +39,13 @@ impl Values {
 }
 
 /// Returns the values of an object, named as in the audit log: `topic orders`, `node 2`.
-pub fn values_of(image: &MetadataImage, defaults: TopicDefaults, object: &str) -> Values {
+pub fn values_of(image: &MetadataImage, defaults: &TopicDefaults, object: &str) -> Values {
     let (kind, name) = object.split_once(' ').unwrap_or((object, ""));
     let values = match kind {
         "topic" => image.topic(name).map(|topic| values_of_topic(topic, defaults)),
         "partition" => partition(image, name),
         "node" => node(image, name),
+        "all" if name == "nodes" => Some(all_nodes(image, defaults)),
         "user" => image.users().get(name).map(|credentials| {
             let mechanisms = credentials.keys().map(ToString::to_string).collect::<Vec<_>>();
             Values::of([("logs in by", mechanisms.join(" "))])
@@ -61,7 +62,7 @@ pub fn values_of(image: &MetadataImage, defaults: TopicDefaults, object: &str) -
 }
 
 /// Returns the values of a topic.
-pub fn values_of_topic(topic: &Topic, defaults: TopicDefaults) -> Values {
+pub fn values_of_topic(topic: &Topic, defaults: &TopicDefaults) -> Values {
     let mut values = Values::of([
         ("partitions", topic.partitions.len().to_string()),
         ("replicas", topic.replication_factor().to_string()),
@@ -81,7 +82,14 @@ fn partition(image: &MetadataImage, name: &str) -> Option<Values> {
 
 fn node(image: &MetadataImage, name: &str) -> Option<Values> {
     let broker = image.broker(name.parse().ok()?)?;
-    Some(Values::of([("drained", broker.drained.to_string())]))
+    let mut values = Values::of([("drained", broker.drained.to_string())]);
+    values.set.extend(image.broker_settings().of(Some(broker.id)).clone());
+    Some(values)
+}
+
+fn all_nodes(image: &MetadataImage, defaults: &TopicDefaults) -> Values {
+    let defaults = describe_defaults(defaults).into_iter().map(|entry| (entry.name.to_owned(), entry.value));
+    Values { set: image.broker_settings().of(None).clone(), defaults: defaults.collect() }
 }
 
 fn quota(image: &MetadataImage, object: &str) -> BTreeMap<String, String> {
@@ -132,11 +140,12 @@ mod tests {
         image
     }
 
-    const DEFAULTS: TopicDefaults = TopicDefaults {
+    const DEFAULTS: &TopicDefaults = &TopicDefaults {
         min_insync_replicas: 1,
         max_message_bytes: 1 << 20,
         retention_ms: Some(604_800_000),
         retention_bytes: None,
+        at_run_time: chronik_metadata::AtRunTime::NOTHING,
     };
 
     fn told(before: &MetadataImage, after: &MetadataImage, object: &str) -> Vec<String> {

@@ -302,6 +302,13 @@ pub enum Command {
         /// The changes, applied in this order.
         changes: Vec<QuotaChange>,
     },
+    /// Sets and resets settings of brokers. If a change is refused, none is made.
+    AlterBrokerConfig {
+        /// The broker; `None`: all of them.
+        broker: Option<BrokerId>,
+        /// Values by Kafka's name for the setting of brokers; `None` takes a value away.
+        changes: BTreeMap<String, Option<String>>,
+    },
 }
 
 /// The replicas that one partition shall have.
@@ -462,4 +469,9 @@ pub enum Outcome {
     AclsDeleted,
     /// The quotas are as described.
     QuotasAltered,
+    /// The settings of a broker, or of all, were changed.
+    BrokerConfigAltered {
+        /// What is set there now.
+        values: BTreeMap<String, String>,
+    },
 }

@@ -18,6 +18,7 @@ use super::level::{FIRST_LEVEL, Level};
 use super::operation::Operation;
 use super::partition::{FIRST_PARTITION_GROUP, GroupId, Partition, Replica};
 use super::placement::{Candidate, Load};
+use super::topic_config::BrokerSettings;
 use super::topic_name::folded;
 use super::user::HidingKey;
 
@@ -100,6 +101,7 @@ pub struct MetadataImage {
     pub(super) hiding_key: Option<HidingKey>,
     pub(super) acls: Arc<AclEntries>,
     pub(super) quotas: Arc<Quotas>,
+    pub(super) broker_settings: Arc<BrokerSettings>,
     pub(super) brokers: Arc<BTreeMap<BrokerId, Broker>>,
     pub(super) invited: Arc<BTreeMap<BrokerId, Endpoints>>,
     pub(super) retired: Arc<BTreeMap<Uuid, BrokerId>>,
@@ -182,6 +184,11 @@ impl MetadataImage {
     /// The quotas of clients. Whenever they change, the image gets another `Arc`, as with [`Self::acls`].
     pub fn quotas(&self) -> &Arc<Quotas> {
         &self.quotas
+    }
+
+    /// The settings of brokers that were changed at run time.
+    pub fn broker_settings(&self) -> &Arc<BrokerSettings> {
+        &self.broker_settings
     }
 
     /// The registered brokers by id.
@@ -455,6 +462,7 @@ impl PartialEq for MetadataImage {
             && self.hiding_key == other.hiding_key
             && self.acls == other.acls
             && self.quotas == other.quotas
+            && self.broker_settings == other.broker_settings
             && self.brokers == other.brokers
             && self.invited == other.invited
             && self.retired == other.retired

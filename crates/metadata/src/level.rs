@@ -35,7 +35,8 @@ pub const FIRST_LEVEL: Level = 1;
 /// 8: topics can be restored from an archive ([`Command::RestoreTopic`]).
 /// 9: old records of a topic can be in the object store alone (`remote.storage.enable`); deleted records can be brought back; a
 /// cluster can follow another one ([`Command::Follow`]); partitions are recovered with what the archive has.
-/// 10: topics can be compacted (`cleanup.policy`), and have every setting that Kafka knows; partitions know transactions.
+/// 10: topics can be compacted (`cleanup.policy`), and have every setting that Kafka knows; their defaults can be changed at run
+/// time ([`Command::AlterBrokerConfig`]); partitions know transactions.
 pub const LEVELS: VersionRange = VersionRange { oldest: FIRST_LEVEL, newest: 10 };
 
 /// The level that brought [`Command::Recover`].
@@ -62,7 +63,7 @@ pub const UNDELETE_RECORDS_LEVEL: Level = 9;
 pub const RECOVER_FROM_ARCHIVE_LEVEL: Level = 9;
 /// The level that brought compacted topics.
 pub const COMPACTION_LEVEL: Level = 10;
-/// The level that brought all of Kafka's topic settings.
+/// The level that brought all of Kafka's topic settings, and settings of brokers at run time.
 const SETTINGS_LEVEL: Level = 10;
 /// The level that brought transactions.
 pub const TRANSACTION_LEVEL: Level = 10;
@@ -106,6 +107,7 @@ pub fn level_of(command: &Command) -> Level {
         | Command::CreateAcls { bindings: _ }
         | Command::DeleteAcls { bindings: _ } => ACCESS_LEVEL,
         Command::AlterQuotas { changes: _ } => QUOTA_LEVEL,
+        Command::AlterBrokerConfig { broker: _, changes: _ } => SETTINGS_LEVEL,
         Command::NoteProgress { id: _, progress: _ } => PROGRESS_LEVEL,
         Command::SetTopicAside { id: _, now_ms: _ }
         | Command::ForgetTopics { topics: _ }

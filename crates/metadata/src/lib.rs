@@ -47,8 +47,8 @@ pub use partition::{
 pub use placement::{Candidate, Load, place};
 pub use snapshot::level_of_snapshot;
 pub use topic_config::{
-    Compaction, ConfigEntry, ConfigError, ConfigSource, ConfigType, Effect, Incoming,
-    MAX_MESSAGE_BYTES_LIMIT, REMOTE_STORAGE_ENABLE, Synonym, TopicDefaults, built_in, compaction,
+    AtRunTime, BrokerSettings, Compaction, ConfigEntry, ConfigError, ConfigSource, ConfigType, Effect,
+    Incoming, MAX_MESSAGE_BYTES_LIMIT, REMOTE_STORAGE_ENABLE, Synonym, TopicDefaults, built_in, compaction,
     deletes_records, describe, describe_defaults, effect, incoming, is_tiered, local_retention_bytes,
     local_retention_ms, max_message_bytes, min_insync_replicas, retention_bytes, retention_ms, tidy,
     validate_config,

@@ -19,6 +19,7 @@ use super::key::AccessKey;
 use super::level::{Level, first_level};
 use super::operation::Operation;
 use super::partition::GroupId;
+use super::topic_config::BrokerSettings;
 use super::user::HidingKey;
 
 /// The snapshot as it is written.
@@ -36,6 +37,8 @@ struct Written<'a> {
     acls: Vec<&'a Binding>,
     #[serde(skip_serializing_if = "Quotas::is_empty")]
     quotas: &'a Quotas,
+    #[serde(skip_serializing_if = "BrokerSettings::is_empty")]
+    broker_settings: &'a BrokerSettings,
     next_group: GroupId,
     next_incarnation: u32,
     next_operation: u64,
@@ -71,6 +74,8 @@ struct Read {
     acls: Vec<Binding>,
     #[serde(default)]
     quotas: Quotas,
+    #[serde(default)]
+    broker_settings: BrokerSettings,
     next_group: GroupId,
     #[serde(default = "first_drawn_incarnation")]
     next_incarnation: u32,
@@ -126,6 +131,7 @@ impl Serialize for MetadataImage {
             hiding_key: self.hiding_key(),
             acls: self.acls.iter().collect(),
             quotas: &self.quotas,
+            broker_settings: &self.broker_settings,
             next_group: self.next_group,
             next_incarnation: self.next_incarnation,
             next_operation: self.next_operation,
@@ -163,6 +169,7 @@ impl TryFrom<Read> for MetadataImage {
         image.hiding_key = read.hiding_key;
         image.acls = Arc::new(read.acls.into_iter().collect());
         image.quotas = Arc::new(read.quotas);
+        image.broker_settings = Arc::new(read.broker_settings);
         image.next_group = read.next_group;
         image.next_incarnation = read.next_incarnation;
         image.next_operation = read.next_operation;

@@ -6,8 +6,10 @@
 //!
 //! - [`definitions`]: the table; [`kinds`]: what it consists of;
 //! - [`mod@describe`]: how settings are shown, with the values in force and where they come from;
+//! - [`brokers`]: the defaults that are set at run time;
 //! - [`in_force`]: what the parts of a node go by; [`incoming`]: what the leader does to batches; [`compaction`].
 
+mod brokers;
 mod compaction;
 mod definitions;
 mod describe;
@@ -22,6 +24,7 @@ use std::collections::BTreeMap;
 pub use chronik_common::config::MAX_MESSAGE_BYTES_LIMIT;
 use serde::{Deserialize, Serialize};
 
+pub use self::brokers::{AtRunTime, BrokerSettings};
 pub(super) use self::compaction::is_compacted;
 pub use self::compaction::{Compaction, compaction};
 pub use self::definitions::REMOTE_STORAGE_ENABLE;
@@ -37,13 +40,15 @@ pub use self::in_force::{
 };
 pub use self::incoming::{Incoming, incoming};
 pub use self::kinds::{ConfigType, Effect};
+use crate::broker::BrokerId;
+use crate::image::MetadataImage;
 
 /// Settings of older versions of Kafka. Knowing them allows an error message to tell them from a typo.
 const OUTDATED: [&str; 3] =
     ["message.downconversion.enable", "message.format.version", "message.timestamp.difference.max.ms"];
 
-/// The node's configured defaults for topics without settings of their own.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+/// The node's defaults for topics without settings of their own.
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TopicDefaults {
     /// `min.insync.replicas`.
     pub min_insync_replicas: i32,
@@ -53,6 +58,16 @@ pub struct TopicDefaults {
     pub retention_ms: Option<u64>,
     /// `retention.bytes`; `None`: no limit.
     pub retention_bytes: Option<u64>,
+    /// What was set at run time. It goes before the values above, which are those of the node's configuration.
+    pub at_run_time: AtRunTime,
+}
+
+impl TopicDefaults {
+    /// Returns the defaults with what this image has for all brokers, and for this one.
+    #[must_use]
+    pub fn at(&self, image: &MetadataImage, broker: Option<BrokerId>) -> Self {
+        Self { at_run_time: AtRunTime::new(image.broker_settings(), broker), ..*self }
+    }
 }
 
 /// A setting that was refused.

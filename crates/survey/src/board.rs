@@ -47,7 +47,7 @@ impl Board {
         } else {
             self.rows =
                 each.map(|(topic, index, partition)| Row::new(picture, topic, index, partition)).collect();
-            self.by = Some((picture.image.clone(), picture.defaults));
+            self.by = Some((picture.image.clone(), picture.defaults.clone()));
         }
         self.rows.iter().map(|row| row.view.clone()).collect()
     }

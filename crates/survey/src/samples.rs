@@ -139,6 +139,7 @@ pub fn picture() -> Picture {
             max_message_bytes: 1 << 20,
             retention_ms: None,
             retention_bytes: None,
+            at_run_time: chronik_metadata::AtRunTime::NOTHING,
         },
         limits: HealthLimits::default(),
         alive: NODES.into(),

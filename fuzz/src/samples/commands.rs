@@ -106,6 +106,7 @@ pub fn changes() -> Vec<Command> {
         Command::CreatePartitions { topic, total: 4, replicas: None, unavailable: BTreeSet::new() },
         Command::AlterTopicConfig { topic, changes: settings() },
         Command::AlterTopic { topic, total: 5, changes: settings(), unavailable: BTreeSet::new() },
+        Command::AlterBrokerConfig { broker: None, changes: settings() },
         Command::AllocateProducerIds { count: 1000 },
         Command::SetAdminKey { key: AdminKey::new("secret") },
         Command::CreateKey { key: key() },

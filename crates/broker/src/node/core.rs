@@ -16,8 +16,8 @@ use chronik_cluster::MetadataLog;
 use chronik_cluster::calls::Caller;
 use chronik_log::Retention;
 use chronik_metadata::{
-    BrokerId, Replica, Topic, TopicDefaults, UNDELETE_RECORDS_LEVEL, is_tiered, local_retention_bytes,
-    local_retention_ms, retention_bytes, retention_ms,
+    AtRunTime, BrokerId, Replica, Topic, TopicDefaults, UNDELETE_RECORDS_LEVEL, is_tiered,
+    local_retention_bytes, local_retention_ms, retention_bytes, retention_ms,
 };
 use chronik_raft::liveness::{Leadership, Liveness};
 use chronik_raft::{GroupId, Groups};
@@ -80,18 +80,18 @@ impl Core {
 
     /// The values of the settings that a topic does not set itself.
     pub(crate) fn topic_defaults(&self) -> TopicDefaults {
-        topic_defaults(&self.config)
+        topic_defaults(&self.config).at(&self.metadata.image(), Some(self.id()))
     }
 
     /// The retention that applies to the partitions of this topic that this node leads.
     pub(crate) fn retention(&self, topic: &Topic) -> Retention {
-        let defaults = self.topic_defaults();
+        let defaults = &self.topic_defaults();
         Retention { ms: retention_ms(topic, defaults), bytes: retention_bytes(topic, defaults) }
     }
 
     /// What stays on the brokers' disks of a topic whose old records are in the object store alone; `None` for all others.
     pub(crate) fn local_retention(&self, topic: &Topic) -> Option<Retention> {
-        let defaults = self.topic_defaults();
+        let defaults = &self.topic_defaults();
         let (ms, bytes) = (local_retention_ms(topic, defaults), local_retention_bytes(topic, defaults));
         (is_tiered(topic) && self.config.object_store.is_some()).then_some(Retention { ms, bytes })
     }
@@ -124,5 +124,6 @@ pub(crate) fn topic_defaults(config: &NodeConfig) -> TopicDefaults {
         max_message_bytes: config.message_max_bytes,
         retention_ms: config.upkeep.log_retention_ms,
         retention_bytes: config.upkeep.log_retention_bytes,
+        at_run_time: AtRunTime::NOTHING,
     }
 }

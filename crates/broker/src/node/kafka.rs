@@ -280,8 +280,11 @@ impl Backend for Node {
                     }
                     ConfigChange::Replace(_) => None,
                 };
+                let what = match change.resource {
+                    ConfigResource::Topic(_) => ("topic.alter", object),
+                    ConfigResource::Broker(_) => ("node.alter", object),
+                };
                 let altered = node.topics.alter_config(change, validate_only);
-                let what = ("topic.alter", object);
                 results.push(node.audit.audited_values(&by, what, sets, validate_only, altered).await);
             }
             results

@@ -98,7 +98,8 @@ impl Node {
         let kept_in = keeps_notes.then(|| core.config.data_dir.clone());
         let courses = Courses::open(kept_in.as_deref());
         let recorder = Recorder::open(core.id(), life as u32, kept_in.as_deref(), move |object| {
-            values_of(&known.image(), defaults, object)
+            let image = known.image();
+            values_of(&image, &defaults.at(&image, None), object)
         });
         let recorder = Arc::new(recorder);
         let audit = Audit::new(recorder.clone());

@@ -110,11 +110,15 @@ pub enum ConfigKind {
 impl ConfigChange {
     /// Returns the new value of each key that this change affects; `None` resets the key to its default.
     /// `current` is the present configuration, defaults included. Neither values nor keys that `current`
-    /// lacks are checked.
+    /// lacks are checked. `own` is the source of the values that are set on the resource itself.
     ///
     /// # Errors
     /// `INVALID_CONFIG` if something is appended to or subtracted from a key that is not a list.
-    pub fn settings(self, current: &[ConfigEntry]) -> Result<BTreeMap<String, Option<String>>, Failure> {
+    pub fn settings(
+        self,
+        current: &[ConfigEntry],
+        own: ConfigSource,
+    ) -> Result<BTreeMap<String, Option<String>>, Failure> {
         match self {
             Self::Incremental(operations) => {
                 let settings = operations.into_iter().map(|(name, operation)| {
@@ -124,7 +128,7 @@ impl ConfigChange {
                 settings.collect()
             }
             Self::Replace(entries) => {
-                let set = current.iter().filter(|entry| entry.source == ConfigSource::Topic);
+                let set = current.iter().filter(|entry| entry.source == own);
                 let reset = set.map(|entry| (entry.name.clone(), None));
                 let entries = entries.into_iter().map(|(name, value)| (name, Some(value)));
                 Ok(reset.chain(entries).collect())
@@ -195,7 +199,10 @@ mod tests {
     }
 
     fn settings(change: ConfigChange) -> Result<Vec<(String, Option<String>)>, ResponseError> {
-        change.settings(&current()).map(|settings| settings.into_iter().collect()).map_err(|f| f.error)
+        change
+            .settings(&current(), ConfigSource::Topic)
+            .map(|settings| settings.into_iter().collect())
+            .map_err(|f| f.error)
     }
 
     fn after(name: &str, operation: ConfigOp) -> Result<Option<String>, ResponseError> {

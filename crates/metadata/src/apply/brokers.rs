@@ -113,6 +113,7 @@ impl MetadataImage {
     /// Removes a broker even if it still holds replicas. Its data directory must never serve again.
     pub(super) fn retire(&mut self, id: BrokerId) {
         if let Some(broker) = Arc::make_mut(&mut self.brokers).remove(&id) {
+            Arc::make_mut(&mut self.broker_settings).forget(id);
             Arc::make_mut(&mut self.retired).insert(broker.directory_id, id);
         }
     }

@@ -11,6 +11,7 @@ mod moves;
 mod operations;
 mod quotas;
 mod recovery;
+mod settings;
 mod topics;
 mod users;
 
@@ -101,6 +102,7 @@ impl MetadataImage {
             Command::CreateAcls { bindings } => self.create_acls(bindings),
             Command::DeleteAcls { bindings } => Ok(self.delete_acls(&bindings)),
             Command::AlterQuotas { changes } => self.alter_quotas(changes),
+            Command::AlterBrokerConfig { broker, changes } => self.alter_broker_config(broker, changes),
         }
     }
 

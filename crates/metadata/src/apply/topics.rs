@@ -13,7 +13,7 @@ use crate::error::MetadataError;
 use crate::image::{MetadataImage, Topic};
 use crate::partition::{GroupId, Partition, Replica, Restoring};
 use crate::placement::place;
-use crate::topic_config::{readable, validate_config};
+use crate::topic_config::{BrokerSettings, readable, validate_config};
 use crate::topic_name::{is_internal, validate_name};
 
 /// Most partitions of one topic.
@@ -43,6 +43,7 @@ impl MetadataImage {
         }
         self.check_new_name(&name)?;
         validate_config(&config)?;
+        self.broker_settings.check_topic(&name, &config)?;
         let replicas = match assignment {
             Assignment::Automatic { partitions, replication_factor } => {
                 let count = positive(partitions)?;
@@ -87,6 +88,7 @@ impl MetadataImage {
         if is_internal(&name) {
             return Err(of_the_brokers(name));
         }
+        self.broker_settings.check_topic(&name, &deleted.topic.config)?;
         self.check_partition_count(0, deleted.topic.partitions.len())?;
         let is_lost = |partition: &&Partition| !self.has_majority(partition, &[]);
         if let Some(lost) = deleted.topic.partitions.iter().position(|partition| is_lost(&partition)) {
@@ -163,7 +165,7 @@ impl MetadataImage {
         changes: BTreeMap<String, Option<String>>,
     ) -> Applied {
         let mut topic = self.existing(id)?;
-        change_settings(&mut topic, changes)?;
+        change_settings(&mut topic, changes, &self.broker_settings)?;
         self.put_topic(topic.clone());
         Ok(Outcome::TopicConfigAltered(topic))
     }
@@ -176,7 +178,7 @@ impl MetadataImage {
         unavailable: &BTreeSet<BrokerId>,
     ) -> Applied {
         let mut topic = self.existing(id)?;
-        change_settings(&mut topic, changes)?;
+        change_settings(&mut topic, changes, &self.broker_settings)?;
         // A repeated proposal finds the topic with that many partitions already.
         if usize::try_from(total) != Ok(topic.partitions.len()) {
             let replicas = self.place_more(&topic, total, None, unavailable)?;
@@ -349,6 +351,7 @@ impl MetadataImage {
 fn change_settings(
     topic: &mut Topic,
     changes: BTreeMap<String, Option<String>>,
+    brokers: &BrokerSettings,
 ) -> Result<(), MetadataError> {
     for (name, value) in changes {
         match value {
@@ -356,6 +359,7 @@ fn change_settings(
             None => topic.config.remove(&name),
         };
     }
+    brokers.check_topic(&topic.name, &topic.config)?;
     Ok(validate_config(&topic.config)?)
 }
 

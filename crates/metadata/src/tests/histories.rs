@@ -96,6 +96,12 @@ fn quota_steps() -> impl Strategy<Value = Step> {
     })
 }
 
+fn setting_steps() -> impl Strategy<Value = Step> {
+    let value = prop::option::of(prop::sample::select(vec!["5", "soon"]));
+    (prop::option::of(1i32..6), value)
+        .prop_map(|(broker, value)| Step::Propose(settings::on(broker, "log.retention.ms", value)))
+}
+
 fn move_steps() -> impl Strategy<Value = Step> {
     let brokers = prop::sample::subsequence(vec![1i32, 2, 3, 4, 5], 1..4).prop_shuffle();
     let (renew, asked) = (any::<bool>(), any::<bool>());
@@ -121,6 +127,7 @@ fn histories() -> impl Strategy<Value = Vec<Step>> {
         2 => topic_steps(),
         1 => acl_steps(),
         1 => quota_steps(),
+        1 => setting_steps(),
         5 => move_steps(),
         1 => any::<prop::sample::Index>().prop_map(Step::Repeat),
     ];

@@ -93,7 +93,11 @@ fn what_a_level_brought_is_refused_before_it_and_works_from_then_on() {
     for command in new {
         image.apply(command).unwrap();
     }
-    assert!(["a", "b"].iter().all(|name| incoming(image.topic(name).unwrap()).max_ahead_ms == 5));
+    assert!(
+        ["a", "b"]
+            .iter()
+            .all(|name| incoming(image.topic(name).unwrap(), topics::DEFAULTS).max_ahead_ms == 5)
+    );
 }
 
 #[test]

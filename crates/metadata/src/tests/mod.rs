@@ -19,6 +19,7 @@ mod operations;
 mod quotas;
 mod recovery;
 mod restoring;
+mod settings;
 mod snapshots;
 mod topics;
 mod users;

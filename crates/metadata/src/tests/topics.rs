@@ -148,11 +148,12 @@ fn deleting_frees_the_name_but_never_the_groups() {
     assert_eq!(image.topic("a").unwrap().partitions[0].group, 3);
 }
 
-const DEFAULTS: TopicDefaults = TopicDefaults {
+pub(super) const DEFAULTS: &TopicDefaults = &TopicDefaults {
     min_insync_replicas: 2,
     max_message_bytes: 1_048_588,
     retention_ms: Some(604_800_000),
     retention_bytes: None,
+    at_run_time: AtRunTime::NOTHING,
 };
 
 #[test]
@@ -181,7 +182,7 @@ fn describing_a_topic_tells_where_each_value_comes_from() {
     let mut image = cluster(3);
     image.apply(create("a", 1, 1, 3)).unwrap();
     image.apply(set(1, "min.insync.replicas", Some("3"))).unwrap();
-    let defaults = TopicDefaults { max_message_bytes: 5, ..DEFAULTS };
+    let defaults = &TopicDefaults { max_message_bytes: 5, ..DEFAULTS.clone() };
     let described = describe(image.topic("a").unwrap(), defaults);
     let shown = |name: &str| {
         let entry = described.iter().find(|entry| entry.name == name).unwrap();

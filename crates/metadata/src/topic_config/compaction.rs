@@ -1,5 +1,6 @@
 //! When a compacted topic is cleaned, and what may go.
 
+use super::TopicDefaults;
 use super::definitions::{
     DELETE_RETENTION_MS, MAX_COMPACTION_LAG_MS, MIN_CLEANABLE_DIRTY_RATIO, MIN_COMPACTION_LAG_MS,
     SEGMENT_BYTES, SEGMENT_MS,
@@ -27,14 +28,14 @@ pub struct Compaction {
 }
 
 /// How the topic is compacted; `None` if it is not.
-pub fn compaction(topic: &Topic) -> Option<Compaction> {
-    is_compacted_topic(topic).then(|| Compaction {
-        min_lag_ms: in_force(topic, MIN_COMPACTION_LAG_MS),
-        max_lag_ms: in_force(topic, MAX_COMPACTION_LAG_MS),
-        min_dirty_ratio: in_force(topic, MIN_CLEANABLE_DIRTY_RATIO),
-        tombstones_ms: in_force(topic, DELETE_RETENTION_MS),
-        segment_bytes: in_force(topic, SEGMENT_BYTES),
-        segment_ms: in_force(topic, SEGMENT_MS),
+pub fn compaction(topic: &Topic, defaults: &TopicDefaults) -> Option<Compaction> {
+    is_compacted_topic(topic, defaults).then(|| Compaction {
+        min_lag_ms: in_force(topic, defaults, MIN_COMPACTION_LAG_MS),
+        max_lag_ms: in_force(topic, defaults, MAX_COMPACTION_LAG_MS),
+        min_dirty_ratio: in_force(topic, defaults, MIN_CLEANABLE_DIRTY_RATIO),
+        tombstones_ms: in_force(topic, defaults, DELETE_RETENTION_MS),
+        segment_bytes: in_force(topic, defaults, SEGMENT_BYTES),
+        segment_ms: in_force(topic, defaults, SEGMENT_MS),
     })
 }
 

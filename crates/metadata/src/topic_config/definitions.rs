@@ -80,7 +80,9 @@ pub(super) const DEFINITIONS: [Definition; 37] = [
     Definition::long("flush.messages", FROM_1, WITHOUT_END)
         .of_brokers("log.flush.interval.messages")
         .without_effect(ON_FLUSHING),
-    Definition::long("flush.ms", FROM_0, WITHOUT_END).without_effect(ON_FLUSHING),
+    Definition::long("flush.ms", FROM_0, WITHOUT_END)
+        .of_brokers_if_set("log.flush.interval.ms")
+        .without_effect(ON_FLUSHING),
     Definition::list("follower.replication.throttled.replicas", Accepts::Replicas, "").without_effect(ON_THROTTLING),
     Definition::int("index.interval.bytes", Accepts::Number { min: 0, max: I32_MAX }, "4096")
         .of_brokers("log.index.interval.bytes")
@@ -157,8 +159,9 @@ pub(super) const DEFINITIONS: [Definition; 37] = [
     Definition::int("segment.index.bytes", Accepts::Number { min: 4, max: I32_MAX }, "10485760")
         .of_brokers("log.index.size.max.bytes")
         .without_effect(ON_FILES),
-    Definition::long("segment.jitter.ms", FROM_0, "0").without_effect(ON_FILES),
+    Definition::long("segment.jitter.ms", FROM_0, "0").of_brokers_if_set("log.roll.jitter.ms").without_effect(ON_FILES),
     Definition::long(SEGMENT_MS, FROM_1, "604800000")
+        .of_brokers_if_set("log.roll.ms")
         .on_compacted("On compacted topics: the newest records are cleaned once they are this old, in ms. Without \
                        effect on others: there are no segment files."),
     Definition::boolean("unclean.leader.election.enable")

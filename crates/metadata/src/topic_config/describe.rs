@@ -1,6 +1,7 @@
 //! How the settings of a topic are shown: the value in force, where it comes from, and what would hold without it.
 
 use super::TopicDefaults;
+use super::brokers::changeable;
 use super::definitions::{
     DEFINITIONS, MAX_MESSAGE_BYTES, MIN_INSYNC_REPLICAS, RETENTION_BYTES, RETENTION_MS,
 };
@@ -14,6 +15,10 @@ use crate::image::Topic;
 pub enum ConfigSource {
     /// Set on the topic.
     Topic = 1,
+    /// Set at run time for this broker.
+    OneBroker = 2,
+    /// Set at run time for all brokers.
+    AllBrokers = 3,
     /// The node's configuration.
     Broker = 4,
     /// Built in.
@@ -50,46 +55,52 @@ impl ConfigEntry {
 }
 
 /// Returns all settings of a topic, in the order of their names.
-pub fn describe(topic: &Topic, defaults: TopicDefaults) -> Vec<ConfigEntry> {
+pub fn describe(topic: &Topic, defaults: &TopicDefaults) -> Vec<ConfigEntry> {
     DEFINITIONS.iter().map(|definition| entry(definition, topic, defaults)).collect()
 }
 
-/// Returns the settings of brokers that topics without a value of their own follow.
-pub fn describe_defaults(defaults: TopicDefaults) -> Vec<ConfigEntry> {
+/// Returns the settings of brokers that can be changed at run time, as far as they have a value.
+pub fn describe_defaults(defaults: &TopicDefaults) -> Vec<ConfigEntry> {
     let entry = |definition: &Definition| {
         let &Definition { kind, documentation, .. } = definition;
         let synonyms = of_brokers(definition, defaults);
         let (name, value, source) = synonyms.first()?.clone();
-        Some(ConfigEntry { name, value, source, synonyms, kind, documentation, has_effect: true })
+        let has_effect = definition.effect != Effect::None;
+        Some(ConfigEntry { name, value, source, synonyms, kind, documentation, has_effect })
     };
-    DEFINITIONS.iter().filter_map(entry).collect()
+    changeable().filter_map(entry).collect()
 }
 
-fn entry(definition: &Definition, topic: &Topic, defaults: TopicDefaults) -> ConfigEntry {
+fn entry(definition: &Definition, topic: &Topic, defaults: &TopicDefaults) -> ConfigEntry {
     let &Definition { name, kind, default, effect, documentation, .. } = definition;
     let on_topic = topic.config.get(name).map(|value| (name, value.clone(), ConfigSource::Topic));
-    let synonyms: Vec<_> = on_topic.into_iter().chain(of_brokers(definition, defaults)).collect();
+    let mut synonyms: Vec<_> = on_topic.into_iter().chain(of_brokers(definition, defaults)).collect();
+    if topic.internal {
+        synonyms.retain(|(.., source)| !matches!(source, ConfigSource::OneBroker | ConfigSource::AllBrokers));
+    }
     let in_force = synonyms.first().map(|(_, value, source)| (value.clone(), *source));
     let (value, source) = in_force.unwrap_or_else(|| (default.to_owned(), ConfigSource::Default));
     let has_effect = match effect {
         Effect::Changes | Effect::Describes => true,
-        Effect::ChangesCompacted => is_compacted_topic(topic),
+        Effect::ChangesCompacted => is_compacted_topic(topic, defaults),
         Effect::None => false,
     };
     ConfigEntry { name, value, source, synonyms, kind, documentation, has_effect }
 }
 
-/// What holds for topics that do not set this: by the node's configuration, and without one.
-fn of_brokers(definition: &Definition, defaults: TopicDefaults) -> Vec<Synonym> {
+/// What holds for topics that do not set this: by what was set at run time, by the node's configuration, and without either.
+fn of_brokers(definition: &Definition, defaults: &TopicDefaults) -> Vec<Synonym> {
     let Some(name) = definition.of_brokers else { return Vec::new() };
     // A node's configuration that says the same as the built-in value says nothing.
     let on_node = of_node(definition.name, defaults).filter(|value| value != definition.default);
     let on_node = on_node.map(|value| (name, value, ConfigSource::Broker));
-    on_node.into_iter().chain([(name, definition.default.to_owned(), ConfigSource::Default)]).collect()
+    let set = defaults.at_run_time.values(name).map(|(value, source)| (name, value.to_owned(), source));
+    let built_in = || (name, definition.default.to_owned(), ConfigSource::Default);
+    set.chain(on_node).chain(definition.brokers_have_default.then(built_in)).collect()
 }
 
 /// The value that the node's configuration has for topics that do not set this one.
-fn of_node(name: &str, defaults: TopicDefaults) -> Option<String> {
+fn of_node(name: &str, defaults: &TopicDefaults) -> Option<String> {
     let unlimited_if_none =
         |limit: Option<u64>| limit.map_or_else(|| "-1".to_owned(), |limit| limit.to_string());
     match name {

@@ -17,45 +17,50 @@ const AS_A_WHOLE: i64 = -2;
 
 /// The age in ms at which the topic's records are deleted; `None`: never. Of the internal topics, only the cluster's
 /// history is subject to retention.
-pub fn retention_ms(topic: &Topic, defaults: TopicDefaults) -> Option<u64> {
-    limit(topic, RETENTION_MS, defaults.retention_ms)
+pub fn retention_ms(topic: &Topic, defaults: &TopicDefaults) -> Option<u64> {
+    limit(topic, defaults, RETENTION_MS, defaults.retention_ms)
 }
 
 /// The size in bytes beyond which the oldest records of a partition are deleted; `None`: no limit. Of the internal
 /// topics, only the cluster's history has one.
-pub fn retention_bytes(topic: &Topic, defaults: TopicDefaults) -> Option<u64> {
-    limit(topic, RETENTION_BYTES, defaults.retention_bytes)
+pub fn retention_bytes(topic: &Topic, defaults: &TopicDefaults) -> Option<u64> {
+    limit(topic, defaults, RETENTION_BYTES, defaults.retention_bytes)
 }
 
 /// Whether old records of the topic are in the object store alone (KIP-405).
 pub fn is_tiered(topic: &Topic) -> bool {
-    deletes_records(topic) && in_force(topic, REMOTE_STORAGE_ENABLE)
+    // The metadata lets no topic with this setting be compacted.
+    may_expire(topic) && topic.config.get(REMOTE_STORAGE_ENABLE).is_some_and(|value| value == "true")
+}
+
+fn may_expire(topic: &Topic) -> bool {
+    !topic.internal || topic.name == CLUSTER_HISTORY
 }
 
 /// The age in ms from which on records need not be on the brokers' disks, if the topic is tiered; `None`: they stay.
-pub fn local_retention_ms(topic: &Topic, defaults: TopicDefaults) -> Option<u64> {
-    local_limit(topic, LOCAL_RETENTION_MS, retention_ms(topic, defaults))
+pub fn local_retention_ms(topic: &Topic, defaults: &TopicDefaults) -> Option<u64> {
+    local_limit(topic, defaults, LOCAL_RETENTION_MS, retention_ms(topic, defaults))
 }
 
 /// The bytes of a partition that stay on the brokers' disks, if the topic is tiered; `None`: all of them.
-pub fn local_retention_bytes(topic: &Topic, defaults: TopicDefaults) -> Option<u64> {
-    local_limit(topic, LOCAL_RETENTION_BYTES, retention_bytes(topic, defaults))
+pub fn local_retention_bytes(topic: &Topic, defaults: &TopicDefaults) -> Option<u64> {
+    local_limit(topic, defaults, LOCAL_RETENTION_BYTES, retention_bytes(topic, defaults))
 }
 
-fn local_limit(topic: &Topic, name: &str, of_all: Option<u64>) -> Option<u64> {
-    match in_force(topic, name) {
+fn local_limit(topic: &Topic, defaults: &TopicDefaults, name: &str, of_all: Option<u64>) -> Option<u64> {
+    match in_force(topic, defaults, name) {
         AS_A_WHOLE => of_all,
-        _ if in_force(topic, REMOTE_COPY_DISABLE) => of_all,
+        _ if in_force(topic, defaults, REMOTE_COPY_DISABLE) => of_all,
         limit => u64::try_from(limit).ok(),
     }
 }
 
-fn limit(topic: &Topic, name: &str, default: Option<u64>) -> Option<u64> {
-    let is_kept = topic.config.get(CLEANUP_POLICY).is_some_and(String::is_empty);
-    if is_kept || !deletes_records(topic) {
+fn limit(topic: &Topic, defaults: &TopicDefaults, name: &str, default: Option<u64>) -> Option<u64> {
+    let is_kept = set(topic, defaults, CLEANUP_POLICY).is_some_and(str::is_empty);
+    if is_kept || !deletes_records(topic, defaults) {
         return None;
     }
-    match topic.config.get(name) {
+    match set(topic, defaults, name) {
         // -1 means no limit. It does not parse as an unsigned number, and neither does a value that was never valid.
         Some(value) => value.parse().ok(),
         None => default,
@@ -64,41 +69,47 @@ fn limit(topic: &Topic, name: &str, default: Option<u64>) -> Option<u64> {
 
 /// Whether the oldest records of the topic may be deleted, by retention or on request: not if it is only compacted. As in
 /// Kafka, clients may delete records also where retention may not.
-pub fn deletes_records(topic: &Topic) -> bool {
+pub fn deletes_records(topic: &Topic, defaults: &TopicDefaults) -> bool {
     let is_deleted =
-        |policies: &String| policies.is_empty() || policies.split(',').any(|policy| policy.trim() == DELETE);
-    (!topic.internal || topic.name == CLUSTER_HISTORY)
-        && topic.config.get(CLEANUP_POLICY).is_none_or(is_deleted)
+        |policies: &str| policies.is_empty() || policies.split(',').any(|policy| policy.trim() == DELETE);
+    may_expire(topic) && set(topic, defaults, CLEANUP_POLICY).is_none_or(is_deleted)
 }
 
 /// Whether of the topic's records only the newest of each key stay for good.
-pub(super) fn is_compacted_topic(topic: &Topic) -> bool {
-    !topic.internal && topic.config.get(CLEANUP_POLICY).is_some_and(|policies| is_compacted(policies))
+pub(super) fn is_compacted_topic(topic: &Topic, defaults: &TopicDefaults) -> bool {
+    !topic.internal && set(topic, defaults, CLEANUP_POLICY).is_some_and(is_compacted)
 }
 
 /// `min.insync.replicas` in force for the topic: never more than it has
 /// replicas, as in Kafka, so that a topic with one replica accepts writes.
-pub fn min_insync_replicas(topic: &Topic, defaults: TopicDefaults) -> i32 {
-    let wanted = number(topic, MIN_INSYNC_REPLICAS).unwrap_or(defaults.min_insync_replicas);
+pub fn min_insync_replicas(topic: &Topic, defaults: &TopicDefaults) -> i32 {
+    let wanted = number(topic, defaults, MIN_INSYNC_REPLICAS).unwrap_or(defaults.min_insync_replicas);
     wanted.clamp(1, i32::from(topic.replication_factor()).max(1))
 }
 
 /// `max.message.bytes` in force for the topic, in bytes.
-pub fn max_message_bytes(topic: &Topic, defaults: TopicDefaults) -> i32 {
-    number(topic, MAX_MESSAGE_BYTES).unwrap_or(defaults.max_message_bytes)
+pub fn max_message_bytes(topic: &Topic, defaults: &TopicDefaults) -> i32 {
+    number(topic, defaults, MAX_MESSAGE_BYTES).unwrap_or(defaults.max_message_bytes)
 }
 
-/// Returns the value of a setting for which nodes have no configuration: the topic's, or else the built-in one.
-pub(super) fn text<'a>(topic: &'a Topic, name: &str) -> &'a str {
+/// Returns the value that is set on the topic, or else on the brokers at run time. The brokers' own topics do not follow the latter:
+/// what is meant for the topics of clients must not keep the cluster from working.
+pub(super) fn set<'a>(topic: &'a Topic, defaults: &'a TopicDefaults, name: &str) -> Option<&'a str> {
+    let of_brokers = || defaults.at_run_time.default_of(name).filter(|_| !topic.internal);
+    topic.config.get(name).map(String::as_str).or_else(of_brokers)
+}
+
+/// Returns the value of a setting for which nodes have no configuration: the one that is [`set`], or else the built-in one.
+pub(super) fn text<'a>(topic: &'a Topic, defaults: &'a TopicDefaults, name: &str) -> &'a str {
     let built_in = || definition(name).map_or("", |definition| definition.default);
-    topic.config.get(name).map_or_else(built_in, String::as_str)
+    set(topic, defaults, name).unwrap_or_else(built_in)
 }
 
 /// Like [`text`], as a number or a switch.
-pub(super) fn in_force<T: FromStr + Default>(topic: &Topic, name: &str) -> T {
-    text(topic, name).parse().unwrap_or_default()
+pub(super) fn in_force<T: FromStr + Default>(topic: &Topic, defaults: &TopicDefaults, name: &str) -> T {
+    text(topic, defaults, name).parse().unwrap_or_default()
 }
 
-fn number<T: FromStr>(topic: &Topic, name: &str) -> Option<T> {
-    topic.config.get(name)?.parse().ok()
+fn number<T: FromStr>(topic: &Topic, defaults: &TopicDefaults, name: &str) -> Option<T> {
+    set(topic, defaults, name)?.parse().ok()
 }

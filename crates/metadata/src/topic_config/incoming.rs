@@ -1,11 +1,11 @@
 //! What the leader of a partition checks and changes in the batches of producers.
 
-use super::built_in;
 use super::definitions::{
     COMPRESSION_TYPE, GZIP_LEVEL, LOG_APPEND_TIME, MAX_RECORD_BYTES, MAX_TIMESTAMP_AHEAD,
     MAX_TIMESTAMP_BEHIND, PRODUCER, TIMESTAMP_TYPE, ZSTD_LEVEL,
 };
-use super::in_force::{in_force, is_compacted_topic, text};
+use super::in_force::{in_force, is_compacted_topic, set, text};
+use super::{TopicDefaults, built_in};
 use crate::image::Topic;
 
 /// The settings of a topic that are about batches of producers, each with Kafka's meaning and default.
@@ -27,29 +27,29 @@ pub struct Incoming {
 
 /// Returns what the topic says about batches of producers. It is asked for each of them, so this allocates nothing unless batches
 /// are compressed anew.
-pub fn incoming(topic: &Topic) -> Incoming {
+pub fn incoming(topic: &Topic, defaults: &TopicDefaults) -> Incoming {
     Incoming {
-        max_ahead_ms: in_force(topic, MAX_TIMESTAMP_AHEAD),
-        max_behind_ms: in_force(topic, MAX_TIMESTAMP_BEHIND),
-        stamps: text(topic, TIMESTAMP_TYPE) == LOG_APPEND_TIME,
-        compression: compression(topic),
-        max_record_bytes: max_record_bytes(topic),
-        requires_keys: is_compacted_topic(topic),
+        max_ahead_ms: in_force(topic, defaults, MAX_TIMESTAMP_AHEAD),
+        max_behind_ms: in_force(topic, defaults, MAX_TIMESTAMP_BEHIND),
+        stamps: text(topic, defaults, TIMESTAMP_TYPE) == LOG_APPEND_TIME,
+        compression: compression(topic, defaults),
+        max_record_bytes: max_record_bytes(topic, defaults),
+        requires_keys: is_compacted_topic(topic, defaults),
     }
 }
 
 /// The default is no limit: no record can be that large.
-fn max_record_bytes(topic: &Topic) -> Option<usize> {
-    let set = topic.config.get(MAX_RECORD_BYTES)?;
-    (built_in(MAX_RECORD_BYTES) != Some(set)).then(|| in_force(topic, MAX_RECORD_BYTES))
+fn max_record_bytes(topic: &Topic, defaults: &TopicDefaults) -> Option<usize> {
+    let set = set(topic, defaults, MAX_RECORD_BYTES)?;
+    (built_in(MAX_RECORD_BYTES) != Some(set)).then(|| in_force(topic, defaults, MAX_RECORD_BYTES))
 }
 
-fn compression(topic: &Topic) -> Option<(String, i32)> {
-    let name = text(topic, COMPRESSION_TYPE);
+fn compression(topic: &Topic, defaults: &TopicDefaults) -> Option<(String, i32)> {
+    let name = text(topic, defaults, COMPRESSION_TYPE);
     let level = match name {
         PRODUCER => return None,
-        "gzip" => in_force(topic, GZIP_LEVEL),
-        "zstd" => in_force(topic, ZSTD_LEVEL),
+        "gzip" => in_force(topic, defaults, GZIP_LEVEL),
+        "zstd" => in_force(topic, defaults, ZSTD_LEVEL),
         _ => 0,
     };
     Some((name.to_owned(), level))

@@ -101,8 +101,10 @@ pub(super) struct Definition {
     pub(super) accepts: Accepts,
     /// The value of topics that do not set it, unless the node's configuration has another.
     pub(super) default: &'static str,
-    /// The setting of Kafka's brokers that topics without a value of their own follow, if it has a default.
+    /// The setting of Kafka's brokers that topics without a value of their own follow.
     pub(super) of_brokers: Option<&'static str>,
+    /// Whether that one has a default. If not, it is shown only while it is set.
+    pub(super) brokers_have_default: bool,
     pub(super) effect: Effect,
     pub(super) documentation: &'static str,
 }
@@ -110,7 +112,16 @@ pub(super) struct Definition {
 impl Definition {
     const fn new(name: &'static str, kind: ConfigType, accepts: Accepts, default: &'static str) -> Self {
         let (effect, documentation) = (Effect::Changes, "");
-        Self { name, kind, accepts, default, of_brokers: None, effect, documentation }
+        Self {
+            name,
+            kind,
+            accepts,
+            default,
+            of_brokers: None,
+            brokers_have_default: false,
+            effect,
+            documentation,
+        }
     }
 
     pub(super) const fn int(name: &'static str, accepts: Accepts, default: &'static str) -> Self {
@@ -139,6 +150,10 @@ impl Definition {
     }
 
     pub(super) const fn of_brokers(self, name: &'static str) -> Self {
+        Self { of_brokers: Some(name), brokers_have_default: true, ..self }
+    }
+
+    pub(super) const fn of_brokers_if_set(self, name: &'static str) -> Self {
         Self { of_brokers: Some(name), ..self }
     }
 

@@ -7,11 +7,12 @@ fn refusal(name: &str, value: &str) -> String {
     validate_config(&BTreeMap::from([(name.into(), value.into())])).unwrap_err().to_string()
 }
 
-const DEFAULTS: TopicDefaults = TopicDefaults {
+const DEFAULTS: &TopicDefaults = &TopicDefaults {
     min_insync_replicas: 2,
     max_message_bytes: 1_000,
     retention_ms: Some(7_000),
     retention_bytes: None,
+    at_run_time: AtRunTime::NOTHING,
 };
 
 fn topic(name: &str, config: &[(&str, &str)]) -> Topic {
@@ -140,8 +141,8 @@ fn what_a_compacted_topic_does_not_say_is_as_described() {
         segment_bytes: 1 << 30,
         segment_ms: 604_800_000,
     };
-    assert_eq!(compaction(&table), Some(expected));
-    assert_eq!(compaction(&topic("log", &[])), None);
+    assert_eq!(compaction(&table, DEFAULTS), Some(expected));
+    assert_eq!(compaction(&topic("log", &[]), DEFAULTS), None);
 }
 
 #[test]
@@ -154,7 +155,7 @@ fn a_topic_says_what_its_leader_does_to_batches() {
         max_record_bytes: None,
         requires_keys: false,
     };
-    assert_eq!(incoming(&topic("plain", &[])), usual);
+    assert_eq!(incoming(&topic("plain", &[]), DEFAULTS), usual);
     let settings = [
         ("cleanup.policy", "compact"),
         ("compression.type", "zstd"),
@@ -164,7 +165,7 @@ fn a_topic_says_what_its_leader_does_to_batches() {
     let compression = Some(("zstd".to_owned(), 3));
     let expected =
         Incoming { stamps: true, compression, max_record_bytes: Some(9), requires_keys: true, ..usual };
-    assert_eq!(incoming(&topic("table", &settings)), expected);
+    assert_eq!(incoming(&topic("table", &settings), DEFAULTS), expected);
 }
 
 #[test]
@@ -200,11 +201,11 @@ fn retention_deletes_nothing_of_topics_that_are_internal_compacted_or_without_a_
     let internal = topic(CONSUMER_OFFSETS, &limited);
     let compacted = topic("table", &[limited[0], limited[1], ("cleanup.policy", "compact")]);
     for topic in [internal, compacted] {
-        assert!(!deletes_records(&topic));
+        assert!(!deletes_records(&topic, DEFAULTS));
         assert_eq!((retention_ms(&topic, DEFAULTS), retention_bytes(&topic, DEFAULTS)), (None, None));
     }
     let kept = topic("kept", &[limited[0], limited[1], ("cleanup.policy", "")]);
-    assert!(deletes_records(&kept), "on request, as in Kafka");
+    assert!(deletes_records(&kept, DEFAULTS), "on request, as in Kafka");
     assert_eq!((retention_ms(&kept, DEFAULTS), retention_bytes(&kept, DEFAULTS)), (None, None));
 }
 

@@ -124,7 +124,7 @@ impl Rest<'_> {
         if !self.picture.leaderships.contains_key(&partition.group) {
             return Left::NoLeader;
         }
-        let min_isr = usize::try_from(min_insync_replicas(topic, self.picture.defaults)).unwrap_or(0);
+        let min_isr = usize::try_from(min_insync_replicas(topic, &self.picture.defaults)).unwrap_or(0);
         let refuses =
             |b: &BrokerId| self.picture.surveys.get(b).is_some_and(|known| known.node.refuses_records);
         match () {
@@ -165,7 +165,7 @@ impl Rest<'_> {
     /// The command that helps a partition that cannot do without a replica even when all replicas are in sync.
     fn remedy(self, left: Left, topic: &Topic, partition: &Partition) -> Option<String> {
         let (name, replicas) = (&topic.name, partition.replicas.len());
-        let min_isr = usize::try_from(min_insync_replicas(topic, self.picture.defaults)).unwrap_or(0);
+        let min_isr = usize::try_from(min_insync_replicas(topic, &self.picture.defaults)).unwrap_or(0);
         match left {
             Left::NoLeader | Left::TooFewInSync if replicas < ENOUGH_REPLICAS => {
                 let enough = self.picture.image.brokers().len() >= ENOUGH_REPLICAS;

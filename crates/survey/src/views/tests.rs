@@ -182,7 +182,7 @@ fn a_topic_is_as_bad_as_its_worst_partition() {
 #[test]
 fn settings_say_whether_they_are_the_topic_s_own() {
     let picture = picture();
-    let config = topic_config(picture.image.topic("orders").unwrap(), picture.defaults);
+    let config = topic_config(picture.image.topic("orders").unwrap(), &picture.defaults);
     let origin =
         |name: &str| config.iter().find(|e| e.name == name).map(|e| (e.value.as_str(), e.origin.as_str()));
     assert_eq!(origin("retention.ms"), Some(("3600000", "topic")));

@@ -32,7 +32,7 @@ fn topic(topic: &Topic, partitions: &[PartitionView]) -> TopicView {
 }
 
 /// Returns the settings that matter for a topic, and those that somebody has set on it, by name.
-pub fn topic_config(topic: &Topic, defaults: TopicDefaults) -> Vec<TopicConfigEntry> {
+pub fn topic_config(topic: &Topic, defaults: &TopicDefaults) -> Vec<TopicConfigEntry> {
     let entry = |entry: ConfigEntry| TopicConfigEntry {
         origin: if entry.is_default() { "default" } else { "topic" }.to_owned(),
         name: entry.name.to_owned(),

@@ -101,7 +101,7 @@ pub(super) async fn topic(
     partition_views.retain(|partition| partition.topic == name);
     let summary = views::topics(&picture, &partition_views).pop();
     let summary = summary.ok_or_else(|| unknown_topic(&picture, &name))?;
-    Ok(Json(TopicDetail { summary, config: views::topic_config(topic, picture.defaults), partition_views }))
+    Ok(Json(TopicDetail { summary, config: views::topic_config(topic, &picture.defaults), partition_views }))
 }
 
 pub(super) async fn partitions(backend: Backend, headers: HeaderMap, uri: Uri) -> Result<Response, Refusal> {

@@ -165,6 +165,10 @@ impl Archive {
     ) -> Result<Option<String>, Problem> {
         let nodes = self.core.metadata.image().brokers().len() as i16;
         let mut config = from.config.clone();
+        // Whoever has compacted all topics by mistake wants the records back that they had before.
+        if self.core.metadata.image().broker_settings().imposes_compaction(&config) {
+            config.insert("cleanup.policy".to_owned(), "delete".to_owned());
+        }
         if keeps_all {
             config.extend(RETENTION.map(|name| (name.to_owned(), "-1".to_owned())));
         }

@@ -33,6 +33,7 @@ pub(super) struct TopicSettings {
     pub(super) internal: bool,
     pub(super) partitions: i32,
     pub(super) replication_factor: i16,
+    /// With what the topic has from all brokers: another cluster must not delete records that this one keeps.
     pub(super) config: BTreeMap<String, String>,
 }
 
@@ -44,7 +45,7 @@ impl Settings {
             internal: topic.internal,
             partitions: topic.partitions.len() as i32,
             replication_factor: topic.replication_factor(),
-            config: topic.config.clone(),
+            config: image.broker_settings().with_inherited(topic),
         });
         Self {
             topics: topics.collect(),

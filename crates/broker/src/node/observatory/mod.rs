@@ -323,7 +323,7 @@ impl Observatory {
     /// How much of a partition was never compacted; `None` if its topic is not.
     fn uncompacted_bytes(&self, group: GroupId) -> Option<u64> {
         let partition = self.core.partitions.get(group)?;
-        compaction(self.core.metadata.image().topic_by_id(&partition.topic())?)?;
+        compaction(self.core.metadata.image().topic_by_id(&partition.topic())?, &self.core.topic_defaults())?;
         Some(partition.uncompacted_bytes())
     }
 

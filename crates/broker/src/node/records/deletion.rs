@@ -67,7 +67,7 @@ impl Records {
             let what = format!("{} is the broker's own: its records cannot be deleted", topic.name);
             return Err(Failure::new(ResponseError::InvalidTopicException, what));
         }
-        if !deletes_records(topic) {
+        if !deletes_records(topic, &self.core.topic_defaults()) {
             let what = format!("{} is compacted: its records cannot be deleted", topic.name);
             return Err(Failure::new(ResponseError::PolicyViolation, what));
         }

@@ -249,7 +249,7 @@ impl Records {
             self.core.partitions.get(group).ok_or_else(|| append_failure(AppendError::NotLeader))?;
         self.check_room(group)?;
         if acks == -1 {
-            let wanted = min_insync_replicas(topic, self.core.topic_defaults());
+            let wanted = min_insync_replicas(topic, &self.core.topic_defaults());
             let isr = self.core.leadership(group).map_or(0, |l| l.isr.len());
             if (isr as i32) < wanted {
                 return Err(failed(
@@ -265,7 +265,8 @@ impl Records {
 
     /// What the topic asks of a batch that arrives now.
     fn rules(&self, topic: &Topic) -> Rules {
-        let (incoming, now_ms) = (incoming(topic), now_ms());
+        let defaults = self.core.topic_defaults();
+        let (incoming, now_ms) = (incoming(topic, &defaults), now_ms());
         let compression = incoming.compression.and_then(|(name, level)| {
             let codec = Codec::from_name(&name)?;
             Some(Compression { codec, level })
@@ -276,8 +277,7 @@ impl Records {
             now_ms.saturating_sub(incoming.max_behind_ms)..=now_ms.saturating_add(incoming.max_ahead_ms)
         };
         let limits = Limits {
-            max_message_bytes: usize::try_from(max_message_bytes(topic, self.core.topic_defaults()))
-                .unwrap_or(0),
+            max_message_bytes: usize::try_from(max_message_bytes(topic, &defaults)).unwrap_or(0),
             timestamps,
             require_keys: incoming.requires_keys,
             max_record_bytes: incoming.max_record_bytes,

@@ -92,7 +92,7 @@ impl TopicChanges {
             .change(command, dry_run, TIMEOUT)
             .await
             .map_err(|e| self.topic_problem(&topic, &e))?;
-        let defaults = self.core.topic_defaults();
+        let defaults = &self.core.topic_defaults();
         let changes = changed_values(before, &altered, defaults);
         let mut message = altered_text(&topic, &changes, dry_run);
         let mut effect = None;
@@ -275,7 +275,7 @@ fn altered_text(topic: &str, changes: &[ChangedValue], dry_run: bool) -> String 
 }
 
 /// The values of the topic that have changed.
-fn changed_values(before: &Topic, after: &Topic, defaults: TopicDefaults) -> Vec<ChangedValue> {
+fn changed_values(before: &Topic, after: &Topic, defaults: &TopicDefaults) -> Vec<ChangedValue> {
     values_of_topic(before, defaults).changed_to(&values_of_topic(after, defaults))
 }
 
@@ -286,11 +286,12 @@ mod tests {
     use super::*;
     use crate::node::placement::samples::cluster;
 
-    const DEFAULTS: TopicDefaults = TopicDefaults {
+    const DEFAULTS: &TopicDefaults = &TopicDefaults {
         min_insync_replicas: 1,
         max_message_bytes: 1_048_588,
         retention_ms: Some(604_800_000),
         retention_bytes: None,
+        at_run_time: chronik_metadata::AtRunTime::NOTHING,
     };
 
     #[test]

@@ -2,12 +2,13 @@
 //! producer ids.
 //!
 //! - [`view`]: topics and brokers as clients see them;
-//! - [`for_kafka`]: the requests of Kafka clients;
+//! - [`for_kafka`]: the requests of Kafka clients; [`configs`]: those about settings, also of brokers;
 //! - [`internal`]: what nobody may do to the brokers' own topics;
 //! - [`changes`]: the requests of operators, with their [`effect`] and the [`clients`] that are concerned.
 
 mod changes;
 mod clients;
+mod configs;
 mod coordinators;
 mod effect;
 mod for_kafka;

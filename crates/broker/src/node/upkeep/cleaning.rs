@@ -102,8 +102,9 @@ impl Upkeep {
     /// The partitions of compacted topics on this node.
     fn compacted(&self) -> Vec<(Arc<LivePartition>, Compaction)> {
         let image = self.core.metadata.image();
+        let defaults = self.core.topic_defaults().at(&image, Some(self.core.id()));
         let compacted = |partition: Arc<LivePartition>| {
-            let compaction = compaction(image.topic_by_id(&partition.topic())?)?;
+            let compaction = compaction(image.topic_by_id(&partition.topic())?, &defaults)?;
             Some((partition, compaction))
         };
         self.core.partitions.all().into_iter().filter_map(compacted).collect()

@@ -1,0 +1,174 @@
+//! The settings of topics and of brokers, as Kafka's clients read and change them.
+//!
+//! Must never: show a value that is not in force.
+
+use kafka_protocol::error::ResponseError;
+use tokio::time::Instant;
+
+use super::{METADATA_TIMEOUT, Topics, another_outcome};
+use crate::node::refusals::failure;
+use chronik_kafka::backend::{
+    AlterConfig, ConfigChange, ConfigEntry, ConfigKind, ConfigResource, ConfigSource, Failure,
+};
+use chronik_metadata::{BrokerId, Command, Outcome, Topic, describe_defaults};
+
+impl Topics {
+    pub(crate) fn describe_config(&self, resource: &ConfigResource) -> Result<Vec<ConfigEntry>, Failure> {
+        match resource {
+            ConfigResource::Topic(name) => Ok(self.topic_configs(&*self.known(name)?)),
+            ConfigResource::Broker(None) => Ok(self.set_for_all_brokers()),
+            ConfigResource::Broker(Some(id)) if *id == self.core.id() => Ok(self.broker_configs()),
+            ConfigResource::Broker(Some(id)) => Err(Failure::new(
+                ResponseError::InvalidRequest,
+                format!("this is broker {}: ask broker {id} itself for its configuration", self.core.id()),
+            )),
+        }
+    }
+
+    /// Sets and resets settings of a topic, or of brokers.
+    pub(crate) async fn alter_config(&self, change: AlterConfig, validate_only: bool) -> Result<(), Failure> {
+        let name = match change.resource {
+            ConfigResource::Topic(name) => name,
+            ConfigResource::Broker(id) => return self.alter_brokers(id, change.change, validate_only).await,
+        };
+        let topic = self.known(&name)?;
+        let changes = change.change.settings(&self.topic_configs(&topic), ConfigSource::Topic)?;
+        // Kafka's reassignment tool takes away throttles that nobody has set, for each topic.
+        if changes.iter().all(|(name, value)| value.is_none() && !topic.config.contains_key(name)) {
+            return Ok(());
+        }
+        let command = Command::AlterTopicConfig { topic: topic.id, changes };
+        self.change(command, validate_only, METADATA_TIMEOUT).await.map(drop).map_err(failure)
+    }
+
+    /// Changes the settings of one broker, or of all, and waits until this node knows of it.
+    async fn alter_brokers(
+        &self,
+        broker: Option<BrokerId>,
+        change: ConfigChange,
+        validate_only: bool,
+    ) -> Result<(), Failure> {
+        let own = broker.map_or(ConfigSource::DynamicDefaultBroker, |_| ConfigSource::DynamicBroker);
+        let changes = change.settings(&self.changeable(broker), own)?;
+        let command = Command::AlterBrokerConfig { broker, changes };
+        let outcome = self.carry_out(command, validate_only, METADATA_TIMEOUT).await.map_err(failure)?;
+        let Outcome::BrokerConfigAltered { values } = outcome else { return Err(failure(another_outcome())) };
+        if !validate_only {
+            let deadline = Instant::now() + METADATA_TIMEOUT;
+            self.core
+                .metadata
+                .wait_for(deadline, |image| *image.broker_settings().of(broker) == values)
+                .await;
+        }
+        Ok(())
+    }
+
+    /// The settings of one broker, or of all, that can be changed at run time.
+    fn changeable(&self, broker: Option<BrokerId>) -> Vec<ConfigEntry> {
+        let defaults = self.core.topic_defaults().at(&self.core.metadata.image(), broker);
+        describe_defaults(&defaults).into_iter().map(topic_config).collect()
+    }
+
+    /// As in Kafka, this has nothing of what would hold otherwise: that may differ from broker to broker.
+    fn set_for_all_brokers(&self) -> Vec<ConfigEntry> {
+        let mut entries = self.changeable(None);
+        entries.retain(|entry| entry.source == ConfigSource::DynamicDefaultBroker);
+        for entry in &mut entries {
+            entry.synonyms.truncate(1);
+        }
+        entries
+    }
+
+    pub(super) fn topic_configs(&self, topic: &Topic) -> Vec<ConfigEntry> {
+        chronik_metadata::describe(topic, &self.core.topic_defaults()).into_iter().map(topic_config).collect()
+    }
+
+    fn broker_configs(&self) -> Vec<ConfigEntry> {
+        let config = &self.core.config;
+        let entries = [
+            ("broker.id", self.core.id().to_string(), ConfigKind::Int),
+            ("node.id", self.core.id().to_string(), ConfigKind::Int),
+            ("auto.create.topics.enable", config.auto_create_topics.to_string(), ConfigKind::Boolean),
+            (
+                "auto.leader.rebalance.enable",
+                config.upkeep.auto_leader_rebalance.to_string(),
+                ConfigKind::Boolean,
+            ),
+            (
+                "connections.max.reauth.ms",
+                config.connections_max_reauth.unwrap_or_default().as_millis().to_string(),
+                ConfigKind::Long,
+            ),
+            ("default.replication.factor", config.replication_factor.to_string(), ConfigKind::Int),
+            ("log.dirs", config.data_dir.display().to_string(), ConfigKind::String),
+            (
+                "log.retention.check.interval.ms",
+                config.upkeep.retention_check_interval.as_millis().to_string(),
+                ConfigKind::Long,
+            ),
+            ("num.partitions", config.num_partitions.to_string(), ConfigKind::Int),
+            (
+                "offsets.retention.minutes",
+                (config.offsets_retention.as_secs() / 60).to_string(),
+                ConfigKind::Int,
+            ),
+            ("offsets.topic.num.partitions", config.offsets_topic_partitions.to_string(), ConfigKind::Int),
+            (
+                "replica.lag.time.max.ms",
+                config.replica_lag_time_max.as_millis().to_string(),
+                ConfigKind::Long,
+            ),
+        ];
+        // Tools offer to delete topics only where this is shown. Nothing switches it off; access control lists say who may.
+        let deletion =
+            plain("delete.topic.enable", true.to_string(), ConfigKind::Boolean, ConfigSource::Default);
+        entries
+            .into_iter()
+            .map(|(name, value, kind)| plain(name, value, kind, ConfigSource::StaticBroker))
+            .chain([deletion])
+            .chain(self.changeable(Some(self.core.id())))
+            .collect()
+    }
+}
+
+fn plain(name: &str, value: String, kind: ConfigKind, source: ConfigSource) -> ConfigEntry {
+    ConfigEntry {
+        name: name.to_owned(),
+        value: Some(value.clone()),
+        read_only: true,
+        sensitive: false,
+        source,
+        kind,
+        documentation: None,
+        synonyms: vec![(name.to_owned(), Some(value), source)],
+    }
+}
+
+fn topic_config(entry: chronik_metadata::ConfigEntry) -> ConfigEntry {
+    let source = |source| match source {
+        chronik_metadata::ConfigSource::Topic => ConfigSource::Topic,
+        chronik_metadata::ConfigSource::OneBroker => ConfigSource::DynamicBroker,
+        chronik_metadata::ConfigSource::AllBrokers => ConfigSource::DynamicDefaultBroker,
+        chronik_metadata::ConfigSource::Broker => ConfigSource::StaticBroker,
+        chronik_metadata::ConfigSource::Default => ConfigSource::Default,
+    };
+    let kind = match entry.kind {
+        chronik_metadata::ConfigType::Boolean => ConfigKind::Boolean,
+        chronik_metadata::ConfigType::String => ConfigKind::String,
+        chronik_metadata::ConfigType::Int => ConfigKind::Int,
+        chronik_metadata::ConfigType::Long => ConfigKind::Long,
+        chronik_metadata::ConfigType::Double => ConfigKind::Double,
+        chronik_metadata::ConfigType::List => ConfigKind::List,
+    };
+    let synonyms = entry.synonyms.into_iter();
+    ConfigEntry {
+        name: entry.name.to_owned(),
+        value: Some(entry.value),
+        read_only: false,
+        sensitive: false,
+        source: source(entry.source),
+        kind,
+        documentation: Some(entry.documentation.to_owned()),
+        synonyms: synonyms.map(|(name, value, of)| (name.to_owned(), Some(value), source(of))).collect(),
+    }
+}
