@@ -120,7 +120,7 @@ def fate(connection, topic, batch):
     answer = connection.ask("Produce", 12, acks=-1, timeout_ms=30_000, topic_data=asked)
     (partition,) = answer["responses"][0]["partition_responses"]
     if partition["error_code"]:
-        at_fault = [record["batch_index"] for record in partition["record_errors"]][:1]
+        at_fault = [record["batch_index"] for record in partition["record_errors"]]
         # Of other errors Kafka names records as well. To producers it makes no difference.
         return partition["error_code"], at_fault if "key" in (partition["error_message"] or "") else []
     stored = connection.fetch(topic, 0, partition["base_offset"]).records

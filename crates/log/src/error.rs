@@ -99,6 +99,8 @@ pub enum BatchError {
     MissingKey {
         /// Its place in the batch, from 0.
         index: i32,
+        /// The places of later records without a key, up to a limit.
+        others: Vec<i32>,
     },
     /// A record larger than the topic allows.
     #[error(
@@ -139,13 +141,12 @@ pub enum BatchError {
 }
 
 impl BatchError {
-    /// Returns the place in the batch of the record that is at fault, from 0, if it is a single one.
-    pub fn record(&self) -> Option<i32> {
+    /// Returns the places in the batch of the records that are at fault, from 0; none if the batch is as a whole.
+    pub fn records(&self) -> Vec<i32> {
         match self {
-            Self::Record { index, .. } | Self::MissingKey { index } | Self::RecordTooLarge { index, .. } => {
-                Some(*index)
-            }
-            _ => None,
+            Self::Record { index, .. } | Self::RecordTooLarge { index, .. } => vec![*index],
+            Self::MissingKey { index, others } => [&[*index], others.as_slice()].concat(),
+            _ => Vec::new(),
         }
     }
 

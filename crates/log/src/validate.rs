@@ -13,6 +13,8 @@ use super::records::RecordSet;
 
 /// "No timestamp"; exempt from timestamp bounds, as in Kafka.
 const NO_TIMESTAMP: i64 = -1;
+/// The most records without a key that an error names: as many as librdkafka puts into a batch unless it is told otherwise.
+const MOST_NAMED: usize = 10_000;
 
 /// What the topic allows.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -183,7 +185,11 @@ fn check_records(batch: &[u8], limits: &Limits) -> Result<(), BatchError> {
             return Err(BatchError::Record { index, what: "its offset delta is not its place in the batch" });
         }
         if limits.require_keys && record.key.is_none() {
-            return Err(BatchError::MissingKey { index });
+            // Records without keys compress to next to nothing, and the answer must not outgrow the request by far.
+            let most = MOST_NAMED.min(batch.len());
+            let rest = (index + 1..).zip(records.map_while(Result::ok));
+            let others = rest.filter(|(_, record)| record.key.is_none()).map(|(index, _)| index);
+            return Err(BatchError::MissingKey { index, others: others.take(most - 1).collect() });
         }
         check_timestamp(record.timestamp, limits)?;
     }
@@ -292,7 +298,13 @@ mod tests {
     #[test]
     fn compacted_topics_need_keys() {
         let limits = Limits { require_keys: true, ..Limits::default() };
-        assert_eq!(validate_produce(&valid(), &limits), Err(BatchError::MissingKey { index: 1 }));
+        let named = |count: usize| {
+            let mut batch = BatchBuilder::new();
+            (0..count).for_each(|at| batch.push(1, (at % 2 == 0).then_some(b"key".as_slice()), None));
+            validate_produce(&batch.finish().unwrap(), &limits).unwrap_err().records()
+        };
+        assert_eq!(named(7), [1, 3, 5]);
+        assert_eq!(named(3 * MOST_NAMED).len(), MOST_NAMED);
     }
 
     #[test]
@@ -301,7 +313,7 @@ mod tests {
         let (batch, _) = prepare(valid().into(), &Rules { compression, ..Rules::default() }).unwrap();
         let limits = |bytes| Limits { max_record_bytes: Some(bytes), ..Limits::default() };
         assert_eq!(code(&batch, &limits(20)), 0);
-        assert_eq!(validate_produce(&batch, &limits(10)).unwrap_err().record(), Some(0));
+        assert_eq!(validate_produce(&batch, &limits(10)).unwrap_err().records(), [0]);
         assert_eq!(code(&valid(), &limits(10)), 0, "not compressed");
     }
 

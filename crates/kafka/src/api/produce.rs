@@ -207,13 +207,16 @@ fn respond_partition(version: i16, index: i32, outcome: ProduceOutcome) -> Parti
             .with_base_offset(appended.base_offset)
             .with_log_append_time_ms(appended.log_append_time)
             .with_log_start_offset(appended.log_start_offset),
-        Err(failure) => {
-            let record = failure.record.filter(|_| version >= ERROR_MESSAGES);
+        Err(mut failure) => {
+            let records =
+                std::mem::take(&mut failure.records).into_iter().filter(|_| version >= ERROR_MESSAGES);
             let (code, message) = failed(failure);
-            let record = record.map(|index| {
+            // The message is not repeated thousands of times.
+            let mut once = message.clone();
+            let records = records.map(|index| {
                 BatchIndexAndErrorMessage::default()
                     .with_batch_index(index)
-                    .with_batch_index_error_message(message.clone())
+                    .with_batch_index_error_message(once.take())
             });
             // As in Kafka: older clients do not know that a storage error can be retried.
             let is_unknown = version < STORAGE_ERRORS && code == ResponseError::KafkaStorageError.code();
@@ -223,7 +226,7 @@ fn respond_partition(version: i16, index: i32, outcome: ProduceOutcome) -> Parti
                 .with_base_offset(-1)
                 .with_log_append_time_ms(-1)
                 .with_log_start_offset(-1)
-                .with_record_errors(record.into_iter().collect())
+                .with_record_errors(records.collect())
                 .with_error_message(message.filter(|_| version >= ERROR_MESSAGES))
         }
     }

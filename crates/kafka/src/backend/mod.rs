@@ -60,20 +60,20 @@ pub struct Failure {
     pub error: ResponseError,
     /// What happened to which object, and what to do next.
     pub message: Option<String>,
-    /// The record of a produced batch that is at fault, from 0. Programs get the error for this record alone.
-    pub record: Option<i32>,
+    /// The records of a produced batch that are at fault, from 0. Programs get the error for these records alone.
+    pub records: Vec<i32>,
 }
 
 impl Failure {
     /// Returns an error with a message.
     pub fn new(error: ResponseError, message: impl Into<String>) -> Self {
-        Self { error, message: Some(message.into()), record: None }
+        Self { error, message: Some(message.into()), records: Vec::new() }
     }
 }
 
 impl From<ResponseError> for Failure {
     fn from(error: ResponseError) -> Self {
-        Self { error, message: None, record: None }
+        Self { error, message: None, records: Vec::new() }
     }
 }
 

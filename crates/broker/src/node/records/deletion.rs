@@ -108,7 +108,7 @@ impl Records {
         answer.map_err(|(code, message)| Failure {
             error: ResponseError::try_from_code(code).unwrap_or(ResponseError::UnknownServerError),
             message,
-            record: None,
+            records: Vec::new(),
         })
     }
 

@@ -38,7 +38,7 @@ pub(crate) enum ForwardedOutcome {
         message: Option<String>,
         /// See [`chronik_kafka::backend::Failure`].
         #[serde(default)]
-        record: Option<i32>,
+        records: Vec<i32>,
     },
 }
 

@@ -53,7 +53,7 @@ fn append(
 ) -> Result<Appending, Failure> {
     let (bytes, summary) = batch.map_err(|e| {
         let error = ResponseError::try_from_code(e.kafka_code()).unwrap_or(ResponseError::CorruptMessage);
-        Failure { record: e.record(), ..failed(error, e.to_string()) }
+        Failure { records: e.records(), ..failed(error, e.to_string()) }
     })?;
     Ok(partition.append_registered(NewBatch { bytes, summary, only_in_term: None, insists }, registered))
 }
@@ -310,10 +310,10 @@ impl Records {
                 ForwardedOutcome::Appended { base_offset, log_start_offset, log_append_time } => {
                     Ok(Appended { base_offset, log_append_time, log_start_offset })
                 }
-                ForwardedOutcome::Failed { code, message, record } => {
+                ForwardedOutcome::Failed { code, message, records } => {
                     let error =
                         ResponseError::try_from_code(code).unwrap_or(ResponseError::UnknownServerError);
-                    Err(Failure { error, message, record })
+                    Err(Failure { error, message, records })
                 }
             }
         }
@@ -336,8 +336,8 @@ impl Records {
                 Ok(Appended { base_offset, log_append_time, log_start_offset }) => {
                     ForwardedOutcome::Appended { base_offset, log_start_offset, log_append_time }
                 }
-                Err(Failure { error, message, record }) => {
-                    ForwardedOutcome::Failed { code: error.code(), message, record }
+                Err(Failure { error, message, records }) => {
+                    ForwardedOutcome::Failed { code: error.code(), message, records }
                 }
             })
         }
