@@ -32,6 +32,7 @@ class Settings:
     catch_up_limit: float
 
     compacted_bytes: int  # of which one in a hundred counts
+    archived_bytes: int  # the disk holds them nine times
 
     idle_partitions: int
     idle_settle_seconds: float
@@ -63,6 +64,7 @@ SHORT = Settings(
     catch_up_bytes=200 * MIB,
     catch_up_limit=120,
     compacted_bytes=1000 * MIB,
+    archived_bytes=1000 * MIB,
     idle_partitions=100,
     idle_settle_seconds=3,
     idle_seconds=5,
@@ -91,6 +93,7 @@ FULL = Settings(
     catch_up_bytes=2048 * MIB,
     catch_up_limit=1200,
     compacted_bytes=10_000 * MIB,
+    archived_bytes=3000 * MIB,
     idle_partitions=1000,
     idle_settle_seconds=10,
     idle_seconds=30,

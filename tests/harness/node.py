@@ -121,9 +121,9 @@ class Node(Server):
         except OSError:
             return None
 
-    def admin(self, path, key=ADMIN_KEY, body=None, timeout=5):
-        """The JSON that the admin API answers to a GET, or to a POST of `body`; HTTPError carries any other status."""
-        request = urllib.request.Request(f"http://{self.at('admin')}{path}")
+    def admin(self, path, key=ADMIN_KEY, body=None, timeout=5, method=None):
+        """The JSON that the admin API answers to a GET, or to a POST (or `method`) of `body`; HTTPError carries any other status."""
+        request = urllib.request.Request(f"http://{self.at('admin')}{path}", method=method)
         if key is not None:
             request.add_header("X-API-Key", key)
         if body is not None:

@@ -262,6 +262,23 @@ class Connection:
             raise KafkaError("ListOffsets", error)
         return offset
 
+    def local_log_start(self, topic, partition):
+        """The first offset on the disks; those before it are in the object store alone (KIP-405)."""
+        earliest_local = struct.pack(">iiq", partition, -1, -4) + b"\0"
+        of_topic = compact_string(topic) + compact_array([earliest_local]) + b"\0"
+        answer = self.call(LIST_OFFSETS, 8, struct.pack(">ib", -1, 0) + compact_array([of_topic]) + b"\0", flexible=True)
+        answer.i32()
+
+        def listed():
+            _index, error, _timestamp, offset, _epoch = answer.i32(), answer.i16(), answer.i64(), answer.i64(), answer.i32()
+            answer.tags()
+            return error, offset
+
+        ((_, ((error, offset),), _),) = answer.compact_array(lambda: (answer.compact_string(), answer.compact_array(listed), answer.tags()))
+        if error:
+            raise KafkaError("ListOffsets", error)
+        return offset
+
     def produce(self, topic, partition, batch, acks=-1, timeout_ms=5000):
         body = compact_string(None) + struct.pack(">hi", acks, timeout_ms)
         body += uvarint(2) + compact_string(topic) + uvarint(2) + struct.pack(">i", partition)

@@ -1,6 +1,6 @@
 """What is measured, in the order of the table. Each scenario is a list of cases; what loads a cluster finds it warm."""
 
-from chronikbench.scenarios import active, catch_up, compaction, failover, floor, idle, latency, moves, page, silence, startup, tail, throughput
+from chronikbench.scenarios import active, archive, catch_up, compaction, failover, floor, idle, latency, moves, page, silence, startup, tail, throughput
 
 SCENARIOS = {
     "floor": floor.CASES,
@@ -17,6 +17,7 @@ SCENARIOS = {
     "tail": tail.CASES,
     "catch-up": catch_up.CASES,
     "compaction": compaction.CASES,
+    "archive": archive.CASES,
     "page": page.CASES,
 }
 # What docs/performance.md says; the others are everything else, of which `page` is an extract.

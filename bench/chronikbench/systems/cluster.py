@@ -82,12 +82,12 @@ class Cluster(server.Cluster):
         """Around what is measured of the nodes."""
         yield
 
-    def forget_cached_files(self):
-        """Drops the pages of all files of the nodes from the page cache. Needs no privilege; pages that are mapped
+    def forget_cached_files(self, *others):
+        """Drops the pages of all files of the nodes, and of other directories, from the page cache. Needs no privilege; pages that are mapped
         stay, so what was really read from the disk is counted too."""
         sync_disk(self.directory)
-        for node in self.nodes:
-            for path in node.data.rglob("*"):
+        for directory in (*(node.data for node in self.nodes), *others):
+            for path in directory.rglob("*"):
                 try:
                     file = os.open(path, os.O_RDONLY)
                 except OSError:
