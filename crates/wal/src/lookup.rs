@@ -12,6 +12,7 @@ use super::file::WalFile;
 use super::group::{Known, Log};
 use super::handle::GroupLog;
 use super::read::{Failed, Planned, fetch};
+use super::segment::is_sealed;
 use super::slots::SlotReader;
 use super::stretch::{Located, Stretch};
 use super::{Entry, EntryHeader, LogId, WalError};
@@ -81,7 +82,8 @@ impl GroupLog {
     pub fn sealed_next(&self) -> u64 {
         let tail = self.shared.files.read().last_key_value().map_or(0, |(seq, _)| *seq);
         let log = self.group.lock();
-        let mut sealed = log.durable.index.stretches().rev().skip_while(|stretch| stretch.file == tail);
+        let mut sealed =
+            log.durable.index.stretches().rev().skip_while(|stretch| !is_sealed(stretch.file, tail));
         sealed.next().map_or(log.state.first_index(), Stretch::next)
     }
 

@@ -7,6 +7,8 @@
 //! It must never make a damaged entry look sound, and never hold more than some buffers in memory, or one entry that gets another
 //! body.
 
+pub mod source;
+
 use std::collections::BTreeSet;
 use std::io::IoSlice;
 use std::ops::Range;
@@ -15,8 +17,9 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 
+use self::source::{Checked, Source};
 use super::file::{PAGE, WalFile};
-use super::frame::{FrameType, HEADER_LEN, Header, body_crc, padding};
+use super::frame::{FrameType, Header, body_crc, padding};
 use super::group::Group;
 use super::index::LogIndex;
 use super::read::Failed;
@@ -30,8 +33,6 @@ const BUFFER: usize = 1 << 20;
 /// The copy is synced each time this many bytes have been written, so that the writer's own syncs never wait for a
 /// whole segment.
 const SYNC_EVERY: u64 = 4 << 20;
-/// Two entries are read at once if at most this many bytes lie between them.
-const MAX_GAP: u64 = 4096;
 
 /// Returns the new body of an entry that has this one; `None` if it stays as it is.
 pub type Rewrite<'a> = dyn FnMut(&EntryHeader, &Bytes) -> Option<Bytes> + 'a;
@@ -95,7 +96,8 @@ impl Selection {
     pub fn within(group: &Arc<Group>, range: Range<u64>, tail: u64, limit: u64) -> Option<Self> {
         let log = group.lock();
         let first = log.durable.state.first_index();
-        let sealed = log.durable.index.stretches().take_while(|stretch| stretch.file != tail);
+        let sealed =
+            log.durable.index.stretches().take_while(|stretch| segment::is_sealed(stretch.file, tail));
         let all: Vec<&Stretch> = sealed.collect();
         let files = all.chunk_by(|one, other| one.file == other.file && segment::is_segment(one.file));
         let (mut chosen, mut bytes): (Vec<&Stretch>, u64) = (Vec::new(), 0);
@@ -153,7 +155,7 @@ impl Selection {
         for stretch in &self.stretches {
             let gone = WalError::NoSuchFile { file: stretch.file };
             let file = shared.file(stretch.file).ok_or(gone)?;
-            let mut source = Source { file: &file, window: Vec::new(), window_at: 0 };
+            let mut source = Source::new(&file);
             let mut slots = SlotReader::new(self.group.id, &file, stretch, None);
             for index in stretch.first.max(self.first)..stretch.next() {
                 let entry = slots.get(index).map_err(Failed::into_error);
@@ -256,7 +258,7 @@ impl Copy<'_> {
             Checked::Damaged { body_crc } => (false, !body_crc),
         };
         if let Some(rewrite) = rewrite.filter(|_| sound)
-            && let Some(body) = rewrite(&entry.header, &source.whole(entry)?)
+            && let Some(body) = rewrite(&entry.header, &source.whole(group, entry, body_crc)?)
         {
             self.rewritten(group, entry, body.into())?;
             return Ok(true);
@@ -304,118 +306,6 @@ impl Copy<'_> {
             self.to.sync().map_err(WalError::io("sync", &self.to.path))?;
             self.synced = self.at;
         }
-        Ok(())
-    }
-}
-
-/// A file of which parts are read, from front to back.
-struct Source<'a> {
-    file: &'a WalFile,
-    window: Vec<u8>,
-    window_at: u64,
-}
-
-/// What is where an entry should be.
-enum Checked {
-    /// The entry.
-    Sound {
-        /// CRC32C of its body and padding.
-        body_crc: u32,
-    },
-    /// Something else.
-    Damaged {
-        /// CRC32C of the bytes that are in the place of body and padding.
-        body_crc: u32,
-    },
-}
-
-impl Source<'_> {
-    fn check(&mut self, group: GroupId, entry: &Located) -> Result<Checked, WalError> {
-        let seed = self.file.seed;
-        let header = self.bytes(entry.offset, HEADER_LEN)?.first_chunk();
-        let header = header.and_then(|bytes| Header::decode(bytes, seed, entry.offset));
-        let mut body_crc = 0;
-        self.body(entry, |part| {
-            body_crc = crc32c::crc32c_append(body_crc, part);
-            Ok(())
-        })?;
-        let sound =
-            header.is_some_and(|header| entry.is_meant(&header, group) && header.body_crc == body_crc);
-        Ok(if sound { Checked::Sound { body_crc } } else { Checked::Damaged { body_crc } })
-    }
-
-    /// Calls `show` with the bytes in the place of the entry's body and padding, part by part. Behind the end of the
-    /// file they are zeros.
-    fn body(
-        &mut self,
-        entry: &Located,
-        mut show: impl FnMut(&[u8]) -> Result<(), WalError>,
-    ) -> Result<(), WalError> {
-        let (mut from, end) = (entry.offset + HEADER_LEN as u64, entry.end());
-        while from < end {
-            let len = (end - from).min(BUFFER as u64) as usize;
-            let part = self.bytes(from, len)?;
-            let missing = if part.is_empty() { vec![0; len] } else { Vec::new() };
-            from += (part.len() + missing.len()) as u64;
-            show(if part.is_empty() { &missing } else { part })?;
-        }
-        Ok(())
-    }
-
-    /// The body of the entry.
-    fn whole(&mut self, entry: &Located) -> Result<Bytes, WalError> {
-        let mut body = Vec::with_capacity((entry.end() - entry.offset) as usize);
-        self.body(entry, |part| {
-            body.extend_from_slice(part);
-            Ok(())
-        })?;
-        body.truncate(entry.header.body_len as usize);
-        Ok(body.into())
-    }
-
-    /// Makes the next read come from the disk, not from the page cache.
-    fn forget(&mut self) -> Result<(), WalError> {
-        self.window.clear();
-        self.file.settle().map_err(WalError::io("sync", &self.file.path))
-    }
-
-    /// `len` bytes (at most a buffer) at `offset`; fewer, or none, at the end of the file.
-    fn bytes(&mut self, offset: u64, len: usize) -> Result<&[u8], WalError> {
-        if !self.holds(offset, len as u64) {
-            self.fill(offset, len)?;
-        }
-        let start = (offset - self.window_at) as usize;
-        let end = (start + len).min(self.window.len());
-        Ok(self.window.get(start..end).unwrap_or_default())
-    }
-
-    /// Reads `entry` into the window, unless it is longer than a buffer, and with it the close entries behind it that
-    /// `slots` has at hand.
-    fn ahead(&mut self, slots: &SlotReader<'_>, entry: &Located) -> Result<(), WalError> {
-        let (start, mut end) = (entry.offset, entry.end());
-        if self.holds(start, end - start) || end - start > BUFFER as u64 {
-            return Ok(());
-        }
-        let behind = (entry.header.id.index + 1..).map_while(|index| slots.at_hand(index));
-        for next in behind {
-            let close = (end..=end + MAX_GAP).contains(&next.offset);
-            if !close || next.end() - start > BUFFER as u64 {
-                break;
-            }
-            end = next.end();
-        }
-        self.fill(start, (end - start) as usize)
-    }
-
-    fn holds(&self, offset: u64, len: u64) -> bool {
-        offset >= self.window_at && offset + len <= self.window_at + self.window.len() as u64
-    }
-
-    fn fill(&mut self, offset: u64, len: usize) -> Result<(), WalError> {
-        self.window.resize(len, 0);
-        let got = self.file.read_up_to(&mut self.window, offset);
-        self.window.truncate(got.map_err(WalError::io("read", &self.file.path))?);
-        self.window_at = offset;
         Ok(())
     }
 }

@@ -42,6 +42,11 @@ pub fn is_segment(file: u64) -> bool {
     file >= FIRST_SEGMENT
 }
 
+/// Whether a file is sealed if `tail` was the newest WAL file a moment ago. There may be newer ones by now.
+pub fn is_sealed(file: u64, tail: u64) -> bool {
+    file < tail || is_segment(file)
+}
+
 /// The directory of the segments in the WAL directory `dir`.
 pub fn directory(dir: &Path) -> PathBuf {
     dir.join("segments")

@@ -1,6 +1,7 @@
 //! Entries get smaller bodies in place. They keep their place in the log, and no old body comes back, whenever the process dies.
 
 use std::cell::Cell;
+use std::os::unix::fs::FileExt;
 use std::path::Path;
 use std::sync::{Arc, Mutex};
 
@@ -9,8 +10,11 @@ use bytes::Bytes;
 use super::relocation::{churn, write};
 use super::support::*;
 use crate::reclaim::Step;
+use crate::relocate::Selection;
+use crate::relocate::source::{Checked, Source};
 use crate::segment::is_segment;
-use crate::{Entry, EntryHeader, GroupLog, Options, Threads, Wal};
+use crate::slots::SlotReader;
+use crate::{Entry, EntryHeader, GroupLog, Options, Threads, Wal, WalError};
 
 /// What is left of the entries with an odd index.
 const SMALL: &[u8] = b"small";
@@ -110,6 +114,35 @@ fn purged_and_new_entries_are_as_if_nothing_had_happened() {
     assert!(after.iter().all(|one| one.id.index >= below || one.id.index % 2 == 0 || one.body.len() == 5));
     drop((log, wal));
     assert_eq!(contents(&open_sound(dir.path()).group(1)), after);
+}
+
+#[test]
+fn a_file_that_was_begun_a_moment_ago_does_not_count_as_sealed() {
+    let dir = scratch();
+    let wal = by_hand(dir.path());
+    let (log, tail) = (wal.group(1), wal.tail_file());
+    while wal.tail_file() == tail {
+        write(&wal.group(2), 3_000);
+    }
+    write(&log, 10);
+    assert!(Selection::within(&log.group, 0..u64::MAX, tail, u64::MAX).is_none());
+}
+
+#[test]
+fn a_long_body_that_goes_bad_behind_its_check_gets_no_new_checksum() {
+    let dir = scratch();
+    let wal = by_hand(dir.path());
+    let log = wal.group(1);
+    write(&log, 3 << 19);
+    let stretch = log.group.lock().durable.index.at(0).unwrap().clone();
+    let file = log.shared.file(stretch.file).unwrap();
+    let Ok(entry) = SlotReader::new(1, &file, &stretch, None).get(0) else { panic!("it has a slot") };
+    let mut source = Source::new(&file);
+    let Checked::Sound { body_crc } = source.check(1, &entry).unwrap() else { panic!("it is sound") };
+    assert_eq!(source.whole(1, &entry, body_crc).unwrap().len(), 3 << 19);
+    let rotting = std::fs::File::options().write(true).open(&file.path).unwrap();
+    rotting.write_all_at(b"rot", entry.offset + 1_000).unwrap();
+    assert!(matches!(source.whole(1, &entry, body_crc), Err(WalError::Corrupt { .. })));
 }
 
 /// Opens the directory as a crash would leave it, and returns the log.
