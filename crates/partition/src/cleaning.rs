@@ -10,6 +10,7 @@
 use std::collections::HashSet;
 use std::ops::Range;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use chronik_common::blocking;
 use serde::{Deserialize, Serialize};
@@ -113,9 +114,14 @@ impl LivePartition {
         self.group().and_then(|group| group.log().file_with(offset as u64)) == Some(wal.tail_file())
     }
 
-    /// The size in bytes of the records that were not to be cleaned yet.
+    /// The size in bytes of the records that this replica has not cleaned yet, whether it was asked to or not.
     pub fn uncompacted_bytes(&self) -> u64 {
-        self.bytes_from(self.cleaning().map_or(0, |cleaning| cleaning.below).max(self.bounds().0))
+        self.bytes_from(self.clean_below.load(Ordering::Relaxed).max(self.bounds().0))
+    }
+
+    /// Notes how far this replica is clean, for [`Self::uncompacted_bytes`]. After a start it does not know by itself.
+    pub fn note_clean(&self, log: &CleanedLog) {
+        self.clean_below.store(log.below, Ordering::Relaxed);
     }
 
     /// Asks all replicas to clean the log below an offset, and to remove the tombstones below another one. On return, a quorum knows.
@@ -148,6 +154,7 @@ impl LivePartition {
             let Left { tombstones: left, unreadable } = sift(wal, log, end, &work).await?;
             done = CleanedLog { below, no_tombstones: tombstones, tombstones: left, unreadable };
             self.state.lock().note_cleaned(below, log.bytes(0..end));
+            self.note_clean(&done);
         }
         Ok(done)
     }

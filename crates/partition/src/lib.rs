@@ -73,6 +73,8 @@ pub struct LivePartition {
     traffic: AtomicU64,
     /// See [`LivePartition::archived_below`]; −1 if that is not known.
     archived_below: AtomicI64,
+    /// The offset up to which this replica is known to be compacted.
+    clean_below: AtomicI64,
     node: Arc<NodeWide>,
 }
 
@@ -126,6 +128,7 @@ impl LivePartition {
             applied: tokio::sync::Notify::new(),
             traffic: AtomicU64::new(0),
             archived_below: AtomicI64::new(-1),
+            clean_below: AtomicI64::new(0),
             node,
         })
     }

@@ -198,6 +198,7 @@ impl Upkeep {
         let Some((order, group)) = partition.cleaning().zip(partition.group()) else { return };
         let (id, me, now_ms) = (partition.id(), replica(group.me()), now_ms());
         let before = self.progress(partition).unwrap_or_default();
+        partition.note_clean(&before);
         if before.fulfils(&order) {
             return;
         }

@@ -75,6 +75,30 @@ async fn the_last_record_of_each_key_stays_and_tombstones_go_in_their_time() {
 }
 
 #[tokio::test]
+async fn records_count_as_compacted_when_they_are_and_not_when_that_is_asked_for() {
+    let alone = alone().await;
+    // No round of the node cleans this topic: the test does.
+    let partition = alone.partition(alone.topic_with("table", &[]).await);
+    for key in [1, 1, 1] {
+        append(&partition, key, Some(1)).await;
+    }
+    let all = partition.uncompacted_bytes();
+    partition.propose_cleaning(3, 0, now_ms()).await.unwrap();
+    assert!(all > 0 && partition.uncompacted_bytes() == all);
+    let wal = alone.node().upkeep.core.groups.wal().clone();
+    wal.end_file(wal.tail_file());
+    let clean = async {
+        while partition.clean(&wal, CleanedLog::default()).await.unwrap().below < 3 {
+            tokio::time::sleep(Duration::from_millis(5)).await;
+        }
+    };
+    tokio::time::timeout(PATIENTLY, clean).await.unwrap();
+    assert_eq!(partition.uncompacted_bytes(), 0);
+    drop(wal);
+    alone.stop().await;
+}
+
+#[tokio::test]
 async fn what_is_young_or_alone_or_not_to_be_compacted_stays() {
     let alone = alone().await;
     let young = [&COMPACTED[..], &[("min.compaction.lag.ms", "3600000")]].concat();
