@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Installs what the tests need and runs all of them, the quick ones first; the first failure ends it.
 # CHRONIK_KILL_ROUNDS=N changes how often the checker kills a leader (15), CHRONIK_SHAPE_ROUNDS=N how often the cluster
-# changes its shape (1).
+# changes its shape (1), CHRONIK_TRANSACTIONS=N how many transactions are made at least under faults (100).
 set -euo pipefail
 cd "$(dirname "$0")/.."
 

@@ -56,6 +56,19 @@ const commands = {
     await producer.disconnect();
   },
 
+  async transact({ topic, transactions }) {
+    const producer = kafka.producer({ transactionalId: topic, idempotent: true, maxInFlightRequests: 1 });
+    await producer.connect();
+    for (const { value, offset, commit } of transactions) {
+      const transaction = await producer.transaction();
+      await transaction.send({ topic, messages: [{ value }] });
+      const partitions = [{ partition: 0, offset: String(offset) }];
+      await transaction.sendOffsets({ consumerGroupId: topic, topics: [{ topic, partitions }] });
+      await (commit ? transaction.commit() : transaction.abort());
+    }
+    await producer.disconnect();
+  },
+
   // This client always has a group; without one asked for it takes a name of its own.
   async consume({ topic, count, group }) {
     const groupId = group ?? `only-${process.pid}-${Date.now()}`;

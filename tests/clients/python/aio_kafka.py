@@ -75,6 +75,16 @@ async def feed(bootstrap, topic):
         await asyncio.wait_for(asyncio.gather(*sent), SECONDS)
 
 
+@command
+async def transact(bootstrap, topic, transactions):
+    async with AIOKafkaProducer(bootstrap_servers=bootstrap, transactional_id=topic) as producer:
+        for one in transactions:
+            await producer.begin_transaction()
+            await producer.send_and_wait(topic, one["value"].encode())
+            await producer.send_offsets_to_transaction({TopicPartition(topic, 0): one["offset"]}, topic)
+            await (producer.commit_transaction if one["commit"] else producer.abort_transaction)()
+
+
 def consumer_of(bootstrap, group):
     return AIOKafkaConsumer(
         bootstrap_servers=bootstrap,
@@ -134,4 +144,4 @@ async def join(bootstrap, topic, group):
             await consumer.getmany(timeout_ms=200)
 
 
-main(create, delete, produce, feed, consume, offset, join)
+main(create, delete, produce, feed, transact, consume, offset, join)

@@ -7,6 +7,8 @@
     topics                                        prints {topics}, all of them; confluent-kafka alone
     produce topic records acks idempotent codec   records: [{key, value}]
     feed    topic                                 sends each line of stdin as it comes, idempotently, until stdin ends
+    transact topic transactions                   transactions: [{value, offset, commit}]; id and group are named as the topic;
+                                                  kafka-python, aiokafka and kafkajs alone
     consume topic count group                     prints {partition, offset, key, value}; commits if group
     offset  topic partition at                    at: "earliest", "latest" or ms; prints {offset}
     join    topic group                           prints {assigned: [partition]} at each change until stdin ends

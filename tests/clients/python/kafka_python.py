@@ -45,6 +45,17 @@ def feed(bootstrap, topic):
     producer.close()
 
 
+def transact(bootstrap, topic, transactions):
+    producer = KafkaProducer(bootstrap_servers=bootstrap, transactional_id=topic)
+    producer.init_transactions()
+    for one in transactions:
+        producer.begin_transaction()
+        producer.send(topic, one["value"].encode()).get(SECONDS)
+        producer.send_offsets_to_transaction({TopicPartition(topic, 0): OffsetAndMetadata(one["offset"], "", -1)}, topic)
+        (producer.commit_transaction if one["commit"] else producer.abort_transaction)()
+    producer.close()
+
+
 def encoded(key):
     return None if key is None else key.encode()
 
@@ -110,4 +121,4 @@ def join(bootstrap, topic, group):
     consumer.close()
 
 
-main(create, delete, produce, feed, consume, offset, join)
+main(create, delete, produce, feed, transact, consume, offset, join)
