@@ -15,8 +15,8 @@ from waiting import until
 TOPICS = ("connect-configs", "connect-offsets", "connect-status")
 SECONDS = 120  # for Connect to get ready, to get over a failure, or to end
 
-# What differs from Connect's defaults spares time: it would flush offsets once a minute, and leave the tasks of a dead worker lying
-# for five.
+# Sources write in transactions, and sinks read what is committed. What else differs from Connect's defaults spares time: it would
+# flush offsets once a minute, and leave the tasks of a dead worker lying for five.
 PROPERTIES = """\
 bootstrap.servers={brokers}
 group.id=connect
@@ -28,6 +28,8 @@ status.storage.topic=connect-status
 status.storage.partitions=1
 key.converter=org.apache.kafka.connect.storage.StringConverter
 value.converter=org.apache.kafka.connect.storage.StringConverter
+exactly.once.source.support=enabled
+consumer.isolation.level=read_committed
 offset.flush.interval.ms=1000
 scheduled.rebalance.max.delay.ms=1000
 plugin.discovery=service_load

@@ -1,9 +1,11 @@
-"""Kafka Connect copies a file through Chronik into another one: all of it and in order, whoever dies, and goes on where it was."""
+"""Kafka Connect copies a file through Chronik into another one: all of it and in order, whoever dies, and goes on where it was.
 
-import clients
+The source writes each line exactly once. The sink cannot: its file is no part of a transaction."""
+
 import cluster as clusters
 import connect
 import pytest
+import transactional
 from connect import SECONDS
 from waiting import until
 
@@ -56,13 +58,13 @@ def workers(cluster):
 @pytest.fixture(scope="module")
 def lines(workers, tmp_path_factory):
     lines = Lines(tmp_path_factory.mktemp("lines"))
-    workers.create("from-file", "FileStreamSource", file=str(lines.original), topic=TOPIC)
+    workers.create("from-file", "FileStreamSource", file=str(lines.original), topic=TOPIC, **{"exactly.once.support": "required"})
     workers.create("to-file", "FileStreamSink", file=str(lines.copy), topics=TOPIC)
     lines.write_until_they_arrive()
     return lines
 
 
-def test_every_line_arrives_in_order_whoever_dies(cluster, workers, lines):
+def test_every_line_is_written_once_and_arrives_in_order_whoever_dies(cluster, workers, lines):
     for topic in connect.TOPICS:
         cluster.leader(topic).kill()
         lines.write_until_they_arrive()
@@ -73,6 +75,7 @@ def test_every_line_arrives_in_order_whoever_dies(cluster, workers, lines):
     workers.start()
 
     copied = lines.all_copied()
+    assert transactional.values(cluster, TOPIC) == lines.original.read_text().split()
     assert copied[0] == 1
     leaps = [(line, after) for line, after in zip(copied, copied[1:]) if after > line + 1]
     assert not leaps, "after a line comes the next one, or some are repeated"
@@ -81,9 +84,11 @@ def test_every_line_arrives_in_order_whoever_dies(cluster, workers, lines):
 def test_connectors_and_their_places_outlive_the_workers(cluster, workers, lines):
     """What they know is in Chronik alone."""
     copied = lines.all_copied()
+    with transactional.Reader(cluster, TOPIC) as reader:
+        last = reader.read_all()[-1]
     ends = {
         "from-file": {"position": lines.original.stat().st_size},
-        "to-file": {"kafka_offset": clients.CONFLUENT.offset(cluster, TOPIC, "latest")},
+        "to-file": {"kafka_offset": last.offset + 1},
     }
     until(lambda: workers.offsets() == ends, lambda: f"the offsets {workers.offsets()} are {ends}", SECONDS)
     connectors = workers.connectors()

@@ -1,4 +1,4 @@
-"""Apache Flink reads from Chronik and writes to it, at least once."""
+"""Apache Flink reads from Chronik and writes to it, exactly once, when nodes are killed and when it is killed itself."""
 
 import os
 
@@ -6,16 +6,18 @@ import checker
 import clients
 import pytest
 import server
+import transactional
 from apache_kafka import RUN
+from confluent_kafka import Producer
 from waiting import until
 
-pytestmark = pytest.mark.timeout(400)
+pytestmark = [pytest.mark.kills, pytest.mark.timeout(400)]
 
 SECONDS = 120
 
 
 class Copy(server.Server):
-    """tests/clients/java/FlinkCopy.java"""
+    """tests/clients/java/FlinkCopy.java, which recovers from its newest checkpoint if there is one."""
 
     services = ()
 
@@ -24,10 +26,17 @@ class Copy(server.Server):
         self.arguments = arguments
 
     def command(self):
-        return [RUN, clients.TESTS / "clients" / "java" / "FlinkCopy.java", *self.arguments]
+        checkpoints = sorted(self.data.glob("*/chk-*/_metadata"), key=lambda path: int(path.parent.name.removeprefix("chk-")))
+        places = [path.as_uri() for path in (self.data, *checkpoints[-1:])]
+        return [RUN, clients.TESTS / "clients" / "java" / "FlinkCopy.java", *self.arguments, *places]
 
     def environment(self):
         return os.environ | {"PACKAGES": "flink"}
+
+
+@pytest.fixture
+def cluster(fresh_cluster):
+    return fresh_cluster
 
 
 @pytest.fixture
@@ -43,21 +52,31 @@ def copy(cluster, topic, topics, tmp_path):
         copy.kill()
 
 
-def test_what_flink_copies_is_not_lost_when_it_is_killed(cluster, topics, copy):
+def test_flink_copies_each_record_once_whoever_dies(cluster, topics, copy):
     source, sink = topics
+    producer = Producer(transactional.LIBRDKAFKA | {"bootstrap.servers": cluster.bootstrap, "enable.idempotence": True})
+    written = []
 
-    def copied():
-        end = clients.CONFLUENT.offset(cluster, sink, "latest")
-        return [int(value) for _, value in checker.read_all(cluster, sink, 0, end)]
+    def write():
+        written.append(str(len(written)))
+        producer.produce(source, written[-1])
 
-    def write(numbers):
-        clients.CONFLUENT.produce(cluster, source, [(None, str(number)) for number in numbers])
+    def arrives(number):
+        copy.must_run()
+        reader.poll()
+        return any(int(record.value) >= number for record in reader.records)
 
-    write(range(500))
-    copy.start()
-    until(copied, lambda: f"something is copied\n{copy.log_tail()}", SECONDS)
-    copy.kill()
-    write(range(500, 1000))
-    copy.start()
-    until(lambda: copied()[-1] == 999, lambda: f"the last record is copied\n{copy.log_tail()}", SECONDS)
-    assert [*dict.fromkeys(copied())] == [*range(1000)], "each arrives once or more, and in order"
+    def goes_on():
+        """Writes all the time, so that a transaction is open whenever somebody dies."""
+        first = len(written)
+        until(lambda: write() or arrives(first), lambda: f"record {first} is copied\n{copy.log_tail()}", SECONDS, 0)
+
+    with transactional.Reader(cluster, sink) as reader:
+        copy.start()
+        goes_on()
+        transactional.kill_each_node(cluster, sink, goes_on)
+        copy.kill()
+        copy.start()
+        goes_on()
+        until(lambda: arrives(len(written) - 1), lambda: f"the last record is copied\n{copy.log_tail()}", SECONDS)
+        assert [record.value for record in reader.read_all()] == written

@@ -1,4 +1,4 @@
-"""Kafka Streams keeps its tables in Kafka: they are there again when all that the application had on its disk is gone."""
+"""Kafka Streams counts exactly once while nodes are killed, and has its tables again when all that it had on its disk is gone."""
 
 import random
 import shutil
@@ -9,11 +9,12 @@ import checker
 import clients
 import pytest
 import server
+import transactional
 from apache_kafka import RUN
-from confluent_kafka import Consumer, TopicPartition
+from confluent_kafka import Producer
 from waiting import until
 
-pytestmark = pytest.mark.timeout(400)
+pytestmark = [pytest.mark.kills, pytest.mark.timeout(400)]
 
 SECONDS = 120
 PARTITIONS = 2
@@ -33,27 +34,9 @@ class WordCount(server.Server):
         return [RUN, clients.TESTS / "clients" / "java" / "WordCount.java", *self.arguments]
 
 
-class Table:
-    """A topic as a table: the last value of each key."""
-
-    def __init__(self, cluster, topic):
-        self.consumer = Consumer({"bootstrap.servers": cluster.bootstrap, "group.id": "nobody"})
-        self.places = {partition: 0 for partition in range(PARTITIONS)}
-        self.consumer.assign([TopicPartition(topic, partition, 0) for partition in self.places])
-        self.topic, self.rows = topic, {}
-
-    def read(self):
-        """The table as it is now."""
-        for partition in self.places:
-            _, end = self.consumer.get_watermark_offsets(TopicPartition(self.topic, partition), 30)
-            until(lambda: self.poll() or self.places[partition] >= end, f"{self.topic}-{partition} is read to {end}")
-        return self.rows
-
-    def poll(self):
-        for message in self.consumer.consume(1000, 0.05):
-            assert not message.error(), message.error()
-            self.rows[message.key().decode()] = int(message.value())
-            self.places[message.partition()] = message.offset() + 1
+@pytest.fixture
+def cluster(fresh_cluster):
+    return fresh_cluster
 
 
 @pytest.fixture
@@ -65,16 +48,39 @@ def application(cluster, topic, tmp_path):
         application.kill()
 
 
-def test_a_table_outlives_the_disk_of_its_application(cluster, topic, application):
-    counts, counted = Table(cluster, f"{topic}-counts"), Counter()
-    for _ in range(2):
-        lines = [" ".join(random.choices(WORDS, k=5)) for _ in range(200)]
-        clients.CONFLUENT.produce(cluster, f"{topic}-lines", [(None, line) for line in lines])
-        counted.update(" ".join(lines).split())
-        application.start()
-        until(lambda: counts.read() == counted, lambda: f"{counts.rows} is {counted}\n{application.log_tail()}", SECONDS)
-        # It has committed what it has read, so the next one counts nothing twice.
+def test_each_word_counts_once_though_nodes_die_and_the_application_loses_its_disk(cluster, topic, application):
+    producer = Producer(transactional.LIBRDKAFKA | {"bootstrap.servers": cluster.bootstrap, "enable.idempotence": True})
+    written = Counter()
+
+    def write():
+        words = random.choices(WORDS, k=5)
+        producer.produce(f"{topic}-lines", " ".join(words), partition=random.randrange(PARTITIONS))
+        written.update(words)
+
+    def counted():
+        reader.poll()
+        counts = Counter({record.key: int(record.value) for record in reader.records})
+        assert counts <= written, "no word is counted twice"
+        return counts
+
+    def goes_on():
+        """Writes all the time, so that a transaction is open whenever somebody dies."""
+        before = written.total()
+        until(lambda: write() or counted().total() > before, lambda: f"new words are counted\n{application.log_tail()}", SECONDS, 0)
+
+    def finish():
+        until(lambda: counted() == written, lambda: f"{counted()} is {written}\n{application.log_tail()}", SECONDS)
         application.signal(signal.SIGTERM)
         application.ended(SECONDS)
-        assert counts.read() == counted
+        reader.read_all()
+        assert counted() == written
+
+    with transactional.Reader(cluster, f"{topic}-counts", PARTITIONS) as reader:
+        application.start()
+        goes_on()
+        transactional.kill_each_node(cluster, f"{topic}-counts", goes_on)
+        finish()
         shutil.rmtree(application.data)
+        application.start()
+        goes_on()
+        finish()

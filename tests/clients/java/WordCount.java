@@ -1,4 +1,4 @@
-// The example with which introductions to Kafka Streams begin: it counts words, at least once.
+// The example with which introductions to Kafka Streams begin: it counts words, exactly once.
 //
 // java WordCount.java BROKERS APPLICATION STATE_DIRECTORY LINES COUNTS
 // It reads lines from one topic and writes each word's count to another one, until it is told to end.
@@ -20,7 +20,9 @@ public class WordCount {
         settings.put(StreamsConfig.STATE_DIR_CONFIG, arguments[2]);
         settings.put(StreamsConfig.DEFAULT_KEY_SERDE_CLASS_CONFIG, Serdes.StringSerde.class);
         settings.put(StreamsConfig.DEFAULT_VALUE_SERDE_CLASS_CONFIG, Serdes.StringSerde.class);
-        settings.put(StreamsConfig.COMMIT_INTERVAL_MS_CONFIG, 500);
+        settings.put(StreamsConfig.PROCESSING_GUARANTEE_CONFIG, StreamsConfig.EXACTLY_ONCE_V2);
+        // The default of ten seconds is little on a busy machine.
+        settings.put("transaction.timeout.ms", 60_000);
         settings.put("auto.offset.reset", "earliest");
 
         var builder = new StreamsBuilder();
