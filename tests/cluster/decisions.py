@@ -1,6 +1,6 @@
 """Who asks what, for test_decisions.py: users with all kinds of rights, and requests of each API.
 
-There are a topic and a group THERE, and none GONE. Each user asks for both at once."""
+There are a topic, a group and a transactional id THERE, and none GONE. Each user asks for both at once."""
 
 import functools
 import hashlib
@@ -15,6 +15,7 @@ from waiting import until
 THERE, GONE = "stock-there", "stock-gone"
 HERE, ELSEWHERE = "127.0.0.1", "192.0.2.1"
 NO_TOPIC = uuid.UUID(int=7)
+NO_PRODUCER = 1 << 60
 PASSWORD = "secret"
 SCRAM_SHA_512, ITERATIONS, SALT = 2, 4096, b"salt"
 
@@ -79,7 +80,7 @@ USERS = {
     **{f"everything but {operation}": all_but(operation) for operation in sorted({right.split()[0] for right in SINGLE})},
 }
 
-# Versions that are asked beside the newest, where answers have another shape.
+# Versions that are asked beside the newest, where answers have another shape or meaning.
 OLDER = {
     "Produce": [12],
     "Fetch": [12],
@@ -93,6 +94,8 @@ OLDER = {
     "DeleteTopics": [5],
     "DescribeLogDirs": [2],
     "ElectLeaders": [0],
+    "TxnOffsetCommit": [3],
+    "EndTxn": [3],
 }
 # Before, these could not be asked so; and a topic is created once.
 ONLY_NEWEST = ("Metadata by id", "OffsetFetch of all topics", "Metadata that creates")
@@ -114,6 +117,7 @@ def requests(ids, own):
     no_acl = {"resource_type_filter": TOPIC, "resource_name_filter": "none", "pattern_type_filter": LITERAL}
     no_acl |= {"operation": ANY, "permission_type": ANY}
     quota = {"ops": [{"key": "producer_byte_rate", "value": 1.0, "remove": False}]}
+    abort = {"producer_id": NO_PRODUCER + 1, "producer_epoch": 0, "transaction_result": False, "coordinator_epoch": 0}
     share = f"{THERE}:{NO_TOPIC}:0"
     return {
         "Produce": produce(ids),
@@ -125,6 +129,12 @@ def requests(ids, own):
         "DeleteRecords": {"topics": each(partitions=[{"partition_index": 0, "offset": 0}]), **soon},
         "InitProducerId": {"transactional_id": None, "transaction_timeout_ms": 1000},
         "InitProducerId of transactions": {"transactional_id": THERE, "transaction_timeout_ms": 1000},
+        **of_transaction(THERE),
+        **of_transaction(GONE),
+        "WriteTxnMarkers": {"markers": [{**abort, "topics": each(partition_indexes=[0])}]},
+        "DescribeProducers": {"topics": each(partition_indexes=[0])},
+        "DescribeTransactions": {"transactional_ids": [THERE, GONE]},
+        "ListTransactions": {"state_filters": [], "producer_id_filters": [], "duration_filter": -1},
         "Metadata": {"topics": each(), "allow_auto_topic_creation": False, **operations},
         "Metadata by id": {"topics": by_id},
         "Metadata of all topics": {"topics": None},
@@ -166,7 +176,8 @@ def requests(ids, own):
 
 
 def produce(ids, **others):
-    records = wire.record_batch([b"hello"], transactional="transactional_id" in others)
+    transaction = {"transactional": True, "producer": (NO_PRODUCER, 0, 0)} if "transactional_id" in others else {}
+    records = wire.record_batch([b"hello"], **transaction)
     partitions = {"partition_data": [{"index": 0, "records": records}]}
     topics = [{"name": name, "topic_id": ids[name], **partitions} for name in (THERE, GONE)]
     return {"acks": -1, "timeout_ms": 1000, "topic_data": topics, **others}
@@ -198,18 +209,29 @@ def of_group(group):
     return {f"{api} of {group}": asked for api, asked in fields.items()}
 
 
+def of_transaction(name):
+    """Requests of a producer that does not have this transactional id."""
+    stranger = {"transactional_id": name, "producer_id": NO_PRODUCER, "producer_epoch": 0}
+    adding = lambda topics: {f"v3_and_below_{field}": value for field, value in (stranger | {"topics": topics}).items()}
+    committed = {"partition_index": 0, "committed_offset": 1, "committed_metadata": ""}
+    fields = {
+        "AddPartitionsToTxn": adding(each(partitions=[0])),
+        "AddPartitionsToTxn with one topic": adding(each(partitions=[0])[:1]),
+        "AddOffsetsToTxn": {**stranger, "group_id": THERE},
+        "TxnOffsetCommit": {**stranger, "group_id": THERE, "generation_id": -1, "member_id": "", "topics": each(partitions=[committed])},
+        "EndTxn": {**stranger, "committed": True},
+    }
+    return {f"{title} of {name}": asked for title, asked in fields.items()}
+
+
 def configured(**others):
     owners = ((TOPIC, THERE), (TOPIC, GONE), (BROKER, "1"))
     return [{"resource_type": kind, "resource_name": name, **others} for kind, name in owners]
 
 
 # Where Chronik means to answer otherwise: why, and the pairs of what Kafka says and what Chronik says.
-TRANSACTIONS = ("there are no transactions yet", {("NoError", "InvalidRequestError")})
 BROKERS = ("Kafka takes any name for a setting of brokers, also one that means nothing", {("NoError", "InvalidRequestError")})
 DIFFERENCES = {
-    "Produce in a transaction": TRANSACTIONS,
-    "InitProducerId of transactions": TRANSACTIONS,
-    "FindCoordinator of transactions": TRANSACTIONS,
     "AlterConfigs": BROKERS,
     "IncrementalAlterConfigs": BROKERS,
     "Fetch as a follower": (
@@ -222,7 +244,7 @@ DIFFERENCES = {
     ),
 }
 
-NAMES = ("name", "topic", "topic_name", "group_id", "resource_name", "key", "user")
+NAMES = ("name", "topic", "topic_name", "group_id", "resource_name", "key", "user", "transactional_id")
 UNRELATED = ("configs", "supported_features", "finalized_features")
 
 
@@ -288,10 +310,13 @@ def prepare(address):
         names = [THERE, *(own(user) + second for user in USERS for second in ("", "-2"))]
         topics = [{"name": name, "num_partitions": 1, "replication_factor": 1} for name in names]
         assert succeeds("CreateTopics", 4, topics=topics, timeout_ms=30_000)
+        until(lambda: succeeds("DescribeProducers", 0, topics=each(partition_indexes=[0])[:1]), f"{THERE} has a leader")
 
         # Each kind of coordinator begins to work when it is first asked for.
         until(lambda: succeeds("FindCoordinator", 4, coordinator_keys=[THERE]), "groups have a coordinator")
-        root.ask("FindCoordinator", 4, key_type=1, coordinator_keys=[THERE])
+        until(lambda: succeeds("FindCoordinator", 4, key_type=1, coordinator_keys=[THERE, GONE]), "transactions have a coordinator")
+        until(lambda: succeeds("InitProducerId", 4, transactional_id=THERE, transaction_timeout_ms=1000), f"{THERE} has a producer")
+        until(lambda: succeeds("ListTransactions", 0, state_filters=[], producer_id_filters=[]), "all transactions are loaded")
         until(lambda: succeeds("InitProducerId", 4, transactional_id=None, transaction_timeout_ms=1), "producers get ids")
         committed = {"partition_index": 0, "committed_offset": 1, "committed_metadata": ""}
         offset = {"generation_id_or_member_epoch": -1, "member_id": "", "topics": [{"name": THERE, "partitions": [committed]}]}
