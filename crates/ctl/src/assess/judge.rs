@@ -116,18 +116,12 @@ pub fn assess(facts: &Facts) -> Assessment {
     }
 }
 
-fn has(api: ApiKey) -> bool {
-    served_versions(api as i16).is_some()
-}
-
 fn transactions(facts: &Facts) -> Option<Finding> {
     let ids = facts.transactional_ids.clone().unwrap_or_default();
     let used = !ids.is_empty() || (facts.transactional_ids.is_err() && facts.transaction_log);
-    let instead = "a producer without a transactional.id still writes each record once; Kafka Streams: \
-                   processing.guarantee=at_least_once";
-    let had = if ids.is_empty() { "; this Kafka has had some" } else { "" };
-    let finding = Finding::new(Verdict::NotYet, format!("transactions are not supported yet{had}"));
-    (used && !has(ApiKey::EndTxn)).then(|| finding.about("transactional ids", ids).instead(instead))
+    let finding = Finding::new(Verdict::Note, "open transactions are not copied")
+        .instead("let their producers end them before the last copy");
+    used.then(|| finding.about("transactional ids", ids))
 }
 
 fn groups(facts: &Facts) -> Vec<Finding> {
