@@ -34,6 +34,9 @@ class Settings:
     compacted_bytes: int  # of which one in a hundred counts
     archived_bytes: int  # the disk holds them nine times
 
+    transactions_warm_seconds: float
+    transactions_seconds: float  # of each of twelve loads
+
     idle_partitions: int
     idle_settle_seconds: float
     idle_seconds: float
@@ -65,6 +68,8 @@ SHORT = Settings(
     catch_up_limit=120,
     compacted_bytes=1000 * MIB,
     archived_bytes=1000 * MIB,
+    transactions_warm_seconds=45,
+    transactions_seconds=4,
     idle_partitions=100,
     idle_settle_seconds=3,
     idle_seconds=5,
@@ -94,6 +99,8 @@ FULL = Settings(
     catch_up_limit=1200,
     compacted_bytes=10_000 * MIB,
     archived_bytes=3000 * MIB,
+    transactions_warm_seconds=150,
+    transactions_seconds=15,
     idle_partitions=1000,
     idle_settle_seconds=10,
     idle_seconds=30,

@@ -1,6 +1,6 @@
 """What is measured, in the order of the table. Each scenario is a list of cases; what loads a cluster finds it warm."""
 
-from chronikbench.scenarios import active, archive, catch_up, compaction, failover, floor, idle, latency, moves, page, silence, startup, tail, throughput
+from chronikbench.scenarios import active, archive, catch_up, compaction, failover, floor, idle, latency, moves, page, silence, startup, tail, throughput, transactions
 
 SCENARIOS = {
     "floor": floor.CASES,
@@ -18,6 +18,7 @@ SCENARIOS = {
     "catch-up": catch_up.CASES,
     "compaction": compaction.CASES,
     "archive": archive.CASES,
+    "transactions": transactions.CASES,
     "page": page.CASES,
 }
 # What docs/performance.md says; the others are everything else, of which `page` is an extract.
