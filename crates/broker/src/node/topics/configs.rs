@@ -118,6 +118,7 @@ impl Topics {
                 config.replica_lag_time_max.as_millis().to_string(),
                 ConfigKind::Long,
             ),
+            ("transaction.max.timeout.ms", config.transaction_max_timeout_ms.to_string(), ConfigKind::Int),
         ];
         // Tools offer to delete topics only where this is shown. Nothing switches it off; access control lists say who may.
         let deletion =
