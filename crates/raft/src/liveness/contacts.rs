@@ -270,6 +270,11 @@ impl Contacts {
         std::mem::replace(&mut self.of(peer, now).told, version)
     }
 
+    /// Lets the next gossip to the peer have all claims of this node.
+    pub(super) fn tell_anew(&mut self, peer: i32, now: Instant) {
+        self.of(peer, now).told = 0;
+    }
+
     /// Returns the peers that have become reachable or unreachable since the last call.
     pub(super) fn changes(&mut self, now: Instant) -> Vec<Change> {
         let reachable = self.all_reachable(now);

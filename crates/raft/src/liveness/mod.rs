@@ -322,6 +322,11 @@ impl PeerEvents for Liveness {
         };
         let (first_of_session, hears_others) = {
             let mut contacts = self.inner.contacts.lock();
+            let me = &self.inner.me;
+            if hears.contains(me) && contacts.hears(peer).is_some_and(|before| !before.contains(me)) {
+                // When a cut heals, old hearsay may arrive behind this node's own word, and replace it.
+                contacts.tell_anew(peer, now);
+            }
             let hears_others = contacts.hears(peer) != Some(&*hears);
             (contacts.heard(peer, Hearing { hears, answers, sent_at }, now), hears_others)
         };
