@@ -147,6 +147,7 @@ def test_kafka_s_tool_shows_an_open_transaction_and_does_not_take_it_for_a_hangi
     assert (described["TopicPartitions"], writing["CurrentTransactionStartOffset"]) == (f"{topic}-0", "0")
     assert rows("find-hanging", "--topic", topic, "--max-transaction-timeout", "0") == []
     producer.commit()
+    producer.close()
 
 
 def test_a_compacted_topic_keeps_the_committed_value_and_not_a_later_one_that_was_aborted(cluster, java, topic):

@@ -20,6 +20,9 @@ from waiting import until
 
 PARTITIONS = 6
 SECONDS = 150  # for all clients to get over a failure: more than one of their calls may take
+# librdkafka 2.16 waits in vain to send offsets to a group's coordinator that has left the list of brokers, and then cannot even be
+# destroyed. So it is killed after so many seconds in that call. If it was only slow, that is one more aborted transaction.
+STUCK = 3
 # How transactions end, and how often. After the last two the producer is dropped, and the next one of its name has to clear up.
 ENDS = {"commit": 76, "abort": 20, "leave open": 2, "commit and leave": 2}
 
@@ -93,20 +96,15 @@ class Load:
             for partition, value in writes:
                 producer.send(self.topic, int(partition), str(index), value)
             if offsets:
-                producer.offset(self.topic, self.topic, index, number)
+                producer.offset(self.topic, self.topic, index, number, seconds=STUCK if isinstance(producer, OlderProducer) else SECONDS)
             if "leave" in end or random.random() < 0.5:
                 producer.flush()
             if end == "abort":
                 producer.abort()
             elif end != "leave open":
                 outcome = "unknown"
-                if end == "commit and leave" and isinstance(producer, OlderProducer):
-                    # Only librdkafka can be told not to wait for the answer.
-                    with contextlib.suppress(KafkaException):
-                        producer.commit(0.002)
-                else:
-                    producer.commit()
-                    outcome = "committed"
+                producer.commit(seconds=SECONDS if end == "commit" else 0.002)
+                outcome = "committed"
         finally:
             self._note("transaction", producer=str(index), id=number, writes=writes, offsets=offsets, reads=reads, outcome=outcome)
             self.made[index] += 1

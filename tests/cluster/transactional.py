@@ -6,17 +6,18 @@ import collections
 import contextlib
 import functools
 import socket
+import subprocess
+import sys
 
 import clients
 import server
 from apache_kafka import RUN
-from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
+from confluent_kafka import Consumer, KafkaError, KafkaException, TopicPartition
 from waiting import until
 
 SECONDS = 60  # for one call of a client
 NEVER_MS = 600_000  # a timeout of transactions that no test waits for
-# That nodes come and go is no news here, and one that is back need not be left alone for ten seconds.
-LIBRDKAFKA = {"log_level": 0, "reconnect.backoff.max.ms": 500}
+LIBRDKAFKA = {"log_level": 0}  # that nodes come and go is no news here
 
 Record = collections.namedtuple("Record", "partition offset key value")
 
@@ -40,29 +41,43 @@ class Java(server.Server):
     def __exit__(self, *_):
         self.kill()
 
+    def connect(self):
+        return socket.create_connection(("127.0.0.1", self.ports["calls"]))
+
 
 class Puppet:
-    """One client in that program. Its exceptions come as KafkaException, as those of librdkafka do."""
+    """A client in another process. Its exceptions come as KafkaException."""
 
-    def __init__(self, java):
-        with socket.create_connection(("127.0.0.1", java.ports["calls"]), 3 * SECONDS) as connection:
-            self.line = connection.makefile("rw")
+    def __init__(self, connection):
+        self.connection, self.answers = connection, connection.makefile()
 
-    def call(self, *words):
-        print(*words, file=self.line, flush=True)
-        answer = self.line.readline()
+    def call(self, *words, seconds=2 * SECONDS):
+        """After a call that was not answered in time, the client can only be closed."""
+        self.connection.settimeout(seconds)
+        try:
+            self.connection.sendall(f"{' '.join(map(str, words))}\n".encode())
+            answer = self.answers.readline()
+        except TimeoutError:
+            answer = f"no answer within {seconds} s"
         if not answer.startswith("ok"):
             raise KafkaException(f"{words[0]}: {answer.strip()}")
         return answer.split()[1:]
 
     def close(self):
-        self.line.close()
+        self.answers.close()
+        self.connection.close()
 
 
-class JavaProducer(Puppet):
-    def __init__(self, java, cluster, name, timeout_ms=NEVER_MS):
-        super().__init__(java)
-        self.call("init", cluster.bootstrap, name, timeout_ms)
+class Producer(Puppet):
+    """Once it is made, it has fenced those that had its name before. When it is closed, it leaves open what is open."""
+
+    def __init__(self, connection, cluster, name, timeout_ms=NEVER_MS):
+        super().__init__(connection)
+        try:
+            self.call("init", cluster.bootstrap, name, timeout_ms)
+        except KafkaException:
+            self.close()
+            raise
 
     begin = functools.partialmethod(Puppet.call, "begin")
     send = functools.partialmethod(Puppet.call, "send")
@@ -72,57 +87,34 @@ class JavaProducer(Puppet):
     abort = functools.partialmethod(Puppet.call, "abort")
 
 
+class JavaProducer(Producer):
+    def __init__(self, java, *arguments, **settings):
+        super().__init__(java.connect(), *arguments, **settings)
+
+
+class OlderProducer(Producer):
+    """tests/clients/python/puppet.py, which is killed in the end."""
+
+    def __init__(self, *arguments, **settings):
+        ours, its = socket.socketpair()
+        with its:
+            self.process = subprocess.Popen([*server.TIED, sys.executable, clients.PYTHON / "puppet.py"], stdin=its, stdout=its)
+        super().__init__(ours, *arguments, **settings)
+
+    def close(self):
+        self.process.kill()
+        self.process.wait()
+        super().close()
+
+
 class JavaReader(Puppet):
     def __init__(self, java, cluster, topic, partitions=1):
-        super().__init__(java)
+        super().__init__(java.connect())
         self.call("assign", cluster.bootstrap, topic, partitions)
 
     def poll(self):
         records = (record.split(":") for record in self.call("poll"))
         return [Record(int(partition), int(offset), key, value) for partition, offset, key, value in records]
-
-
-class OlderProducer:
-    """A producer of librdkafka. Once it is made, it has fenced those that had its name before."""
-
-    def __init__(self, cluster, name, timeout_ms=NEVER_MS):
-        own = {"bootstrap.servers": cluster.bootstrap, "transactional.id": name, "transaction.timeout.ms": timeout_ms}
-        self.producer, self.failures = Producer(LIBRDKAFKA | own), []
-        # With a connection that is up, it need not wait for its own timer before it looks for its coordinator.
-        self.producer.list_topics(timeout=SECONDS)
-        self.producer.init_transactions(SECONDS)
-
-    def begin(self):
-        self.producer.begin_transaction()
-
-    def send(self, topic, partition, key, value):
-        failures = self.failures
-        self.producer.produce(topic, str(value), key, partition, on_delivery=lambda error, _: error and failures.append(error))
-
-    def flush(self):
-        if self.producer.flush(SECONDS) or self.failures:
-            raise KafkaException(f"not all records were acknowledged: {self.failures}")
-
-    def offset(self, group, topic, partition, offset):
-        self.producer.send_offsets_to_transaction([TopicPartition(topic, partition, offset)], no_member_of(group), SECONDS)
-
-    def commit(self, seconds=SECONDS):
-        self.producer.commit_transaction(seconds)
-
-    def abort(self):
-        # In the older protocol, a batch that is still on its way may come to be part of the next transaction.
-        self.flush()
-        self.producer.abort_transaction(SECONDS)
-
-    def close(self):
-        """Leaves open what is open."""
-        self.producer = None
-
-
-@functools.cache
-def no_member_of(group):
-    with contextlib.closing(Consumer(LIBRDKAFKA | {"group.id": group})) as consumer:
-        return consumer.consumer_group_metadata()
 
 
 def consumer_of(cluster, group, isolation):
