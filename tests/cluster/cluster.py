@@ -124,7 +124,8 @@ class Cluster(Operated):
             )
             return in_sync and views[0]
 
-        return until(agreed, f"all nodes agree on {topic} and its replicas are in sync", seconds)
+        seen = lambda: "".join(f"\n{node} sees {self.partitions(topic, ask=node)}" for node in self.nodes)
+        return until(agreed, lambda: f"all nodes agree on {topic} and its replicas are in sync{seen()}", seconds)
 
     def status(self, ask=None):
         return ask.admin("/admin/status") if ask else self.request("/admin/status")
