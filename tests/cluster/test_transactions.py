@@ -157,13 +157,10 @@ def test_a_compacted_topic_keeps_the_committed_value_and_not_a_later_one_that_wa
         opened(producer, topic, "kept").commit()
         opened(producer, topic, "aborted").abort()
         opened(producer, topic, "witness", key="other").commit()
-
-        def is_cleaned():
-            opened(producer, topic, "filler", key="other").commit()
-            return not {"replaced", "aborted", "witness"} & {*values(cluster, topic, "read_uncommitted")}
-
-        until(is_cleaned, "the log is cleaned beyond the aborted record", 2 * SECONDS, 0.3)
-    assert set(values(cluster, topic)) == {"kept", "filler"}
+        opened(producer, topic, "last", key="other").commit()
+    is_cleaned = lambda: not {"replaced", "aborted", "witness"} & {*values(cluster, topic, "read_uncommitted")}
+    until(is_cleaned, "the log is cleaned beyond the aborted record", SECONDS, 0.3)
+    assert values(cluster, topic) == ["kept", "last"]
 
 
 @contextlib.contextmanager
