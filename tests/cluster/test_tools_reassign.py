@@ -282,4 +282,4 @@ def test_settings_of_a_topic_that_is_not_there_cannot_be_altered(four, topic):
 @pytest.mark.parametrize("whose", [["--broker", "1"], ["--broker-defaults"]], ids=" ".join)
 def test_settings_of_nodes_stand_in_their_configuration_files(four, whose):
     said = alter(four, *whose, "--add-config", "num.partitions=7", expect=refused)
-    assert "InvalidConfigurationException" in said
+    assert "InvalidRequestException" in said
