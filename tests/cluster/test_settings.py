@@ -67,7 +67,16 @@ def create(connection, name, settings):
     configs = [{"name": key, "value": value} for key, value in settings.items()]
     topic = {"name": name, "num_partitions": 1, "replication_factor": 1, "configs": configs}
     answer = connection.ask("CreateTopics", 7, topics=[topic], timeout_ms=30_000, validate_only=False)
-    return answer["topics"][0]["error_code"]
+    code = answer["topics"][0]["error_code"]
+    # Kafka's controller answers before its broker has heard of the topic.
+    until(lambda: code or is_served(connection, name), f"{name} is served")
+    return code
+
+
+def is_served(connection, topic):
+    latest = {"partition_index": 0, "current_leader_epoch": -1, "timestamp": -1}
+    answer = connection.ask("ListOffsets", 7, replica_id=-1, isolation_level=0, topics=[{"name": topic, "partitions": [latest]}])
+    return answer["topics"][0]["partitions"][0]["error_code"] == 0
 
 
 def described(connection, name, kind=TOPIC):
@@ -89,7 +98,6 @@ def test_tools_are_shown_the_settings_of_a_topic_as_by_kafka(kafka, chronik):
     with messages.Connection(kafka.address) as theirs, messages.Connection(chronik.address) as ours:
         for topic, settings in {"as-it-is": {}, "with-settings": TOPICS["stamped-zstd"] | TOPICS["recent"]}.items():
             assert create(theirs, topic, settings) == create(ours, topic, settings) == 0
-            until(lambda: described(theirs, topic), "Kafka knows the topic")
             kafka_shows, chronik_shows = described(theirs, topic), described(ours, topic)
             assert chronik_shows.keys() == kafka_shows.keys()
             different = {name for name, entry in kafka_shows.items() if chronik_shows[name] != entry}
@@ -137,7 +145,6 @@ def test_records_are_stored_and_refused_as_by_kafka(kafka, chronik):
         for topic, settings in TOPICS.items():
             assert create(theirs, topic, settings) == create(ours, topic, settings) == 0
         for topic in TOPICS:
-            until(lambda: described(theirs, topic), "Kafka knows the topic")
             # None of these records has a key. What else is wrong with them, Kafka tells afterwards, and Chronik before.
             is_compacted = "compact" in TOPICS[topic].get("cleanup.policy", "")
             for title, batch in batches().items():
@@ -196,7 +203,6 @@ def test_topics_follow_the_settings_of_brokers_as_in_kafka(kafka, chronik):
 
     with messages.Connection(kafka.address) as theirs, messages.Connection(chronik.address) as ours:
         assert create(theirs, "follows", {}) == create(ours, "follows", {}) == 0
-        until(lambda: described(theirs, "follows"), "Kafka knows the topic")
         batch = batches()["usual"]
         for change, broker, settings in CHANGES:
             before = fate(ours, "follows", batch)
