@@ -17,6 +17,11 @@ PERFORMANCE = [
     "-Djava.awt.headless=true",
 ]
 BROKER = ["-Xmx1G", "-Xms1G", *PERFORMANCE]
+# From "Java Version" in Kafka's documentation, which has 6 GB of heap for a machine of its own.
+TUNED_BROKER = [
+    *["-Xmx2G", "-Xms2G", "-XX:MetaspaceSize=96m", "-XX:G1HeapRegionSize=16M"],
+    *["-XX:MinMetaspaceFreeRatio=50", "-XX:MaxMetaspaceFreeRatio=80", *PERFORMANCE],
+]
 PERF_TOOL = ["-Xmx512M", *PERFORMANCE]
 SMALL_TOOL = ["-Xmx256M", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"]
 

@@ -20,6 +20,7 @@ class Usage:
     written_bytes: int = 0  # to the page cache on behalf of the disk, or past it
     read_bytes: int = 0  # from the disk itself
     resident_bytes: int = 0
+    context_switches: int = 0  # of the threads that run now
 
     @classmethod
     def of(cls, pid):
@@ -36,6 +37,7 @@ class Usage:
                 written_bytes=int(io["write_bytes"]) - int(io["cancelled_write_bytes"]),
                 read_bytes=int(io["read_bytes"]),
                 resident_bytes=int(status["VmRSS"].split()[0]) * 1024,
+                context_switches=sum(map(switches_of, (proc / "task").iterdir())),
             )
         except (OSError, KeyError) as error:
             raise Failed(f"process {pid} has ended: {error!r}") from error
@@ -50,4 +52,13 @@ class Usage:
             self.written_bytes - before.written_bytes,
             self.read_bytes - before.read_bytes,
             self.resident_bytes,
+            self.context_switches - before.context_switches,
         )
+
+
+def switches_of(thread):
+    """How often a thread has given up the processor, or has lost it; 0 if it has ended."""
+    try:
+        return sum(int(line.split()[1]) for line in (thread / "status").read_text().splitlines() if "ctxt_switches" in line)
+    except OSError:
+        return 0

@@ -1,6 +1,6 @@
 """What is measured, in the order of the table. Each scenario is a list of cases; what loads a cluster finds it warm."""
 
-from chronikbench.scenarios import active, archive, catch_up, compaction, failover, floor, idle, latency, moves, page, silence, startup, tail, throughput, transactions
+from chronikbench.scenarios import active, archive, catch_up, compaction, failover, floor, idle, latency, moves, page, resting, rounds, silence, startup, tail, throughput, transactions
 
 SCENARIOS = {
     "floor": floor.CASES,
@@ -9,6 +9,8 @@ SCENARIOS = {
     "silence": silence.CASES,
     "moves": moves.CASES,
     "idle": idle.CASES,
+    "resting": resting.CASES,
+    "rounds": rounds.CASES,
     "record-sizes": throughput.RECORD_SIZES,
     "partitions": throughput.PARTITIONS,
     "producers": throughput.PRODUCERS,

@@ -9,7 +9,7 @@ from chronikbench.results import Goal, Metric
 from waiting import until
 
 GB = 1e9
-CPU_PER_GB_PRODUCED = Metric("CPU per GB produced", "s/GB", goals=(Goal("kafka", 0.4, at_least=False),))
+CPU_PER_GB_PRODUCED = Metric("CPU per GB produced", "s/GB", goals=(Goal("kafka", 0.2, at_least=False),))
 CPU_PER_GB_CONSUMED = Metric("CPU per GB consumed", "s/GB")
 DISK_PER_BYTE = Metric("disk bytes per byte and replica", "B/B", most=1.1)
 MEMORY = Metric("memory of all nodes", "MB", goals=(Goal("kafka", 0.15, at_least=False),))

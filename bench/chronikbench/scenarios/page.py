@@ -8,6 +8,6 @@ from chronikbench.scenarios import latency, throughput
 RATE = 5000  # records of 1 KB a second: any of the systems takes several times as many
 
 CASES = [
-    throughput.perf_case("page", "1 KB, 10 partitions", throughput.KB, 10, goal=2),
+    throughput.perf_case("page", "1 KB, 10 partitions", throughput.KB, 10, goal=4),
     Case("page", f"{RATE:,} records of 1 KB a second", latency.METRICS, functools.partial(latency.at_rate, RATE)),
 ]

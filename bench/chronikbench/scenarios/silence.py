@@ -38,10 +38,10 @@ def silence(partitions, run):
     return {TAKEN_OVER.name: max(taken_over), IN_SYNC.name: max(in_sync)}
 
 
-def not_taken_over(silent, others, partitions):
+def not_taken_over(silent, others, partitions, topic=TOPIC):
     """What is not yet led by another node, as the others see it; empty if all is."""
     taken_over = lambda partition: partition.error == 0 and partition.leader not in (-1, silent.id)  # noqa: E731
-    return calls.lacking(others, TOPIC, partitions, taken_over, "led by others")
+    return calls.lacking(others, topic, partitions, taken_over, "led by others")
 
 
 CASES = [

@@ -2,6 +2,6 @@
 
 from chronikbench.systems.chronik import Chronik
 from chronikbench.systems.encrypted import ChronikTls, KafkaTls
-from chronikbench.systems.kafka import Kafka, KafkaFsync
+from chronikbench.systems.kafka import Kafka, KafkaFsync, KafkaTuned
 
-SYSTEMS = {system.name: system for system in (Chronik, Kafka, KafkaFsync, ChronikTls, KafkaTls)}
+SYSTEMS = {system.name: system for system in (Chronik, Kafka, KafkaFsync, KafkaTuned, ChronikTls, KafkaTls)}

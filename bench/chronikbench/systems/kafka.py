@@ -41,13 +41,14 @@ class KafkaNode(Server):
     """One broker, which is a controller too."""
 
     services = ("kafka", "controller")
+    java_options = java.BROKER
 
     def __init__(self, node_id, directory):
         super().__init__(node_id, directory)
         self.config = self.directory / "server.properties"
 
     def command(self):
-        return java.command(java.BROKER, "kafka.Kafka", self.config)
+        return java.command(self.java_options, "kafka.Kafka", self.config)
 
     def write_config(self, peers):
         """`peers` are the controllers that vote."""
@@ -96,3 +97,16 @@ class KafkaFsync(Kafka):
     name = "kafka-fsync"
     told = "as kafka, with log.flush.interval.messages=1"
     node_class = FlushingNode
+
+
+class TunedNode(KafkaNode):
+    java_options = java.TUNED_BROKER
+    settings = {"socket.send.buffer.bytes": -1, "socket.receive.buffer.bytes": -1, "replica.socket.receive.buffer.bytes": -1}
+
+
+class KafkaTuned(Kafka):
+    """Kafka as its documentation says that it is run in production ("Operations": "Java Version", "Hardware and OS")."""
+
+    name = "kafka-tuned"
+    told = "as kafka, with the JVM options of its documentation but 2 GB of heap, and socket buffers that the kernel sizes"
+    node_class = TunedNode
