@@ -16,6 +16,7 @@ const GROUP: GroupId = 7;
 pub const TIMING: Timing = Timing {
     heartbeat: Duration::from_millis(50),
     election: Duration::from_millis(200),
+    sleep_after: Duration::from_secs(10),
     replica_lag_max: Duration::from_secs(10),
     catch_up_rate: 0,
 };

@@ -93,6 +93,8 @@ fn filter(wanted: &str) -> Targets {
     wanted
         .with_target("openraft", Level::ERROR)
         .with_target("openraft::raft::api::management", LevelFilter::OFF)
+        // It calls it an error when the answer to a heartbeat finds the group stopped, or asleep.
+        .with_target("openraft::core::heartbeat::worker", LevelFilter::OFF)
 }
 
 /// Writes the message and the fields of an event as the library does, with control characters escaped so that an event stays on
@@ -116,7 +118,8 @@ mod tests {
 
     #[test]
     fn openraft_is_heard_by_name_only() {
-        let faults = "openraft=error,openraft::raft::api::management=off";
+        let faults =
+            "openraft=error,openraft::raft::api::management=off,openraft::core::heartbeat::worker=off";
         let cases = [
             ("", "info", faults),
             ("info", "info", faults),

@@ -24,6 +24,8 @@ const LOOK: Duration = Duration::from_secs(1);
 /// How many leaderships are handed back at a time. While one changes hands, the partition takes no writes for a
 /// moment.
 const MAX_AT_ONCE: usize = 16;
+/// How many are handed back besides in partitions that sleep, where nobody notices.
+const MAX_SLEEPERS_AT_ONCE: usize = 256;
 /// How many leaderships a drained node hands over at a time. These are more, because somebody waits to stop the node.
 const MAX_RELIEVED: usize = 64;
 
@@ -44,11 +46,14 @@ impl Leaders {
     pub async fn run(self, stop: CancellationToken) {
         let mut tick = tokio::time::interval(LOOK);
         tick.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+        // The generations of metadata and liveness in which this node was found to stand in for nobody.
+        let mut at_rest = None;
         loop {
             tokio::select! {
                 () = stop.cancelled() => return,
                 _ = tick.tick() => {}
             }
+            let generations = Some((self.metadata.generation(), self.liveness.generation()));
             let image = self.metadata.image();
             if !may_lead(&image, &self.liveness, self.liveness.me()) {
                 if self.relieve(&image).await {
@@ -60,8 +65,10 @@ impl Leaders {
                 .running_operation()
                 .is_some_and(|op| matches!(op.kind, OperationKind::Rebalance { .. }));
             let settled = if rebalancing { Some(Duration::ZERO) } else { self.settled };
-            if let Some(settled) = settled {
-                self.restore(&image, settled).await;
+            if let Some(settled) = settled.filter(|_| at_rest != generations) {
+                let stand_ins = self.stand_ins(&image);
+                at_rest = generations.filter(|_| stand_ins.is_empty());
+                self.restore(&image, &stand_ins, settled).await;
             }
         }
     }
@@ -89,24 +96,24 @@ impl Leaders {
         false
     }
 
-    async fn restore(&self, image: &MetadataImage, settled: Duration) {
-        let mut stand_ins = Vec::new();
-        for group in self.groups.all() {
-            if group.id() != METADATA_GROUP
-                && group.leads().is_some()
-                && let Some(seen) = self.seen(image, group.id())
-            {
-                stand_ins.push(seen);
-            }
-        }
-        let partitions = stand_ins.iter().map(|s| Leadership {
-            group: s.group,
-            leader: Some(s.leader),
-            replicas: &s.replicas,
-            isr: &s.isr,
+    /// The partitions that this node leads in place of their preferred leader.
+    fn stand_ins(&self, image: &MetadataImage) -> Vec<Seen> {
+        let led = self.groups.all().into_iter().filter(|group| group.leads().is_some());
+        led.filter_map(|group| self.seen(image, &group)).collect()
+    }
+
+    async fn restore(&self, image: &MetadataImage, stand_ins: &[Seen], settled: Duration) {
+        let up_for = self.up_for(image);
+        let moves = [(false, MAX_AT_ONCE), (true, MAX_SLEEPERS_AT_ONCE)].map(|(is_asleep, limit)| {
+            let partitions = stand_ins.iter().filter(|s| s.is_asleep == is_asleep).map(|s| Leadership {
+                group: s.group,
+                leader: Some(s.leader),
+                replicas: &s.replicas,
+                isr: &s.isr,
+            });
+            leadership_moves(partitions, &up_for, settled, limit)
         });
-        let moves = leadership_moves(partitions, &self.up_for(image), settled, MAX_AT_ONCE);
-        let handing = moves.into_iter().map(|handover| async move {
+        let handing = moves.into_iter().flatten().map(|handover| async move {
             let replica = image.partition(handover.group)?.2.replica_on(handover.to)?;
             let group = self.groups.get(handover.group).filter(|g| !g.is_damaged(raft_id(replica)))?;
             // Once leadership has been offered, this leader takes no more writes: so the other node has to answer
@@ -126,7 +133,8 @@ impl Leaders {
         futures::future::join_all(handing).await;
     }
 
-    fn seen(&self, image: &MetadataImage, group: GroupId) -> Option<Seen> {
+    fn seen(&self, image: &MetadataImage, group: &Group) -> Option<Seen> {
+        let (group, is_asleep) = (group.id(), group.is_asleep());
         let (_, _, partition) = image.partition(group)?;
         if partition.moving.is_some() {
             return None;
@@ -138,6 +146,7 @@ impl Leaders {
             leader: leadership.leader,
             replicas,
             isr: leadership.isr,
+            is_asleep,
         })
     }
 
@@ -180,4 +189,5 @@ struct Seen {
     leader: BrokerId,
     replicas: Vec<BrokerId>,
     isr: Vec<BrokerId>,
+    is_asleep: bool,
 }

@@ -1,36 +1,26 @@
-//! Collects batches in front of Raft: everything that arrives for a partition while a round is under way becomes one entry of the
-//! next round. A Raft round costs about the same whatever it carries, so fewer rounds mean more throughput.
-//!
-//! A partition has one round under way at a time. One task runs the rounds, and ends when nothing is queued. The
-//! sequence numbers of idempotent producers are checked when the entry is made, against the applied state and the
-//! earlier batches of the same entry. No other batches of this term can be uncommitted at that moment.
+//! Collects batches in front of Raft: everything that arrives for a partition until the node's next beat becomes one entry. A Raft round
+//! costs about the same whatever it carries, so fewer rounds mean more throughput. One task runs the [`rounds`](super::rounds), and ends when
+//! nothing is queued.
 //!
 //! The queues of all partitions together are bounded in bytes. In a healthy cluster they are nearly empty. They fill when a
 //! quorum is lost, while producers time out and try again. Batches whose producer has given up are then dropped (the producer was
 //! told that they may or may not be written), and new batches that still exceed the limit are refused.
 //!
-//! A leader that no longer hears a majority answers all producers with an error, also those whose batches are in the round under
-//! way. The producers turn to the next leader, which recognises batches of idempotent producers that it already has. The round
-//! may still be committed, by either leader, so no other round follows here until its outcome is known.
-//!
-//! Must never: answer before the entry is committed and applied, or reorder the batches of a producer.
+//! Must never: reorder the batches of a producer, or leave one queued without a task that takes it.
 
 use std::collections::VecDeque;
-use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bytes::Bytes;
 use parking_lot::Mutex;
-use tokio::sync::oneshot;
-use tokio::time::Instant;
+use tokio::runtime::Handle;
+use tokio::sync::{Notify, oneshot};
 
-use super::LivePartition;
-use super::round::Round;
+use super::{LivePartition, rounds};
 use chronik_log::{BatchSummary, NewMarker};
-use chronik_raft::{Command, Group, ProposeError, Reply};
-use chronik_wal::{Body, Room};
+use chronik_raft::Group;
 
 /// The size up to which an entry takes in batches. A single larger batch still makes an entry.
 const ENTRY_BYTES: usize = 1024 * 1024;
@@ -125,14 +115,16 @@ impl Item {
     }
 }
 
-struct Queued {
-    item: Item,
-    answer: Responder,
+pub(super) struct Queued {
+    pub(super) item: Item,
+    pub(super) answer: Responder,
 }
 
 #[derive(Default)]
 pub(super) struct Queue {
     inner: Mutex<Inner>,
+    /// Wakes the task, which may wait for rounds under way.
+    arrived: Notify,
 }
 
 #[derive(Default)]
@@ -173,7 +165,10 @@ impl LivePartition {
             !std::mem::replace(&mut inner.running, true)
         };
         if start {
-            tokio::spawn(run(self.clone()));
+            let runtime = self.group().map_or_else(Handle::current, |group| group.runtime().clone());
+            runtime.spawn(rounds::run(self.clone()));
+        } else {
+            self.queue.arrived.notify_one();
         }
         receiver
     }
@@ -188,8 +183,22 @@ impl LivePartition {
         });
     }
 
-    /// Takes the next batches that fit into one entry. If there are none, the task has to end.
-    fn take_queued(&self) -> Vec<Queued> {
+    /// Whether anything is queued. If not, the task has to end.
+    pub(super) fn goes_on(&self) -> bool {
+        let mut inner = self.queue.inner.lock();
+        inner.running = !inner.waiting.is_empty();
+        inner.running
+    }
+
+    /// Waits until something is queued.
+    pub(super) async fn has_queued(&self) {
+        while self.queue.inner.lock().waiting.is_empty() {
+            self.queue.arrived.notified().await;
+        }
+    }
+
+    /// Takes the next batches that fit into one entry.
+    pub(super) fn take_queued(&self) -> Vec<Queued> {
         let mut inner = self.queue.inner.lock();
         let mut bytes = 0;
         let mut taken = Vec::new();
@@ -201,13 +210,12 @@ impl LivePartition {
             bytes += size;
             taken.extend(inner.waiting.pop_front());
         }
-        inner.running = !taken.is_empty();
         self.node.queued.fetch_sub(bytes, Ordering::Relaxed);
         taken
     }
 
     /// Answers all queued batches with [`AppendError::NotLeader`].
-    fn send_away_queued(&self) {
+    pub(super) fn send_away_queued(&self) {
         let waiting = std::mem::take(&mut self.queue.inner.lock().waiting);
         let bytes = waiting.iter().map(|queued| queued.item.bytes()).sum();
         self.node.queued.fetch_sub(bytes, Ordering::Relaxed);
@@ -246,78 +254,5 @@ pub(super) fn reply(answer: Responder, result: Result<AppendedAt, AppendError>) 
 pub(super) async fn wait_for_disk(partition: &LivePartition) {
     while partition.group.load().as_ref().is_some_and(|group| group.log().is_congested()) {
         tokio::time::sleep(DISK_LOOK).await;
-    }
-}
-
-async fn run(partition: Arc<LivePartition>) {
-    loop {
-        // Batches count against the limit until they are taken: behind a slow disk the queues fill, and producers get an error.
-        wait_for_disk(&partition).await;
-        let batches = partition.take_queued();
-        if batches.is_empty() {
-            return;
-        }
-        let ready = partition.ready().await;
-        match ready.and_then(|(group, term)| match group.log().room() {
-            Room::Full => Err(AppendError::NoRoom),
-            Room::Ample | Room::Low => Ok((group, term)),
-        }) {
-            Ok((group, term)) => one_round(&partition, &group, term, batches).await,
-            Err(e) => {
-                for queued in batches {
-                    reply(queued.answer, Err(e));
-                }
-            }
-        }
-    }
-}
-
-async fn one_round(partition: &Arc<LivePartition>, group: &Arc<Group>, term: u64, batches: Vec<Queued>) {
-    let mut round = Round::default();
-    for Queued { item, answer } in batches {
-        round.admit(&partition.state.lock(), term, item, answer);
-    }
-    if round.chunks.is_empty() {
-        return;
-    }
-    let body = if round.chunks.len() == 1 {
-        Body::One(round.chunks.swap_remove(0))
-    } else {
-        Body::Many(round.chunks.into())
-    };
-    let proposed = Instant::now();
-    let mut proposal = pin!(group.propose(term, Command { count: round.count, base: 0, body }));
-    let result = tokio::select! {
-        result = &mut proposal => result,
-        () = group.steps_aside(term) => {
-            // The producers of these records are told to find another leader, but the records may still be committed.
-            // Even if this node leads again, it must not serve the partition before the outcome is known.
-            partition.unsettled.store(true, Ordering::Release);
-            for (_, answer) in round.answers {
-                reply(answer, Err(AppendError::NotLeader));
-            }
-            partition.send_away_queued();
-            drop(proposal.await);
-            partition.unsettled.store(false, Ordering::Release);
-            return;
-        }
-    };
-    let result = match result {
-        Ok(Reply::BaseOffset(base)) => {
-            partition.node.commits.record(proposed.elapsed());
-            partition.node.appended.fetch_add(round.bytes as u64, Ordering::Relaxed);
-            partition.count_traffic(round.bytes);
-            Ok(base as i64)
-        }
-        Ok(_) => Err(AppendError::Unavailable),
-        // A group also stops when its replica has moved away. Then another node leads it.
-        Err(ProposeError::Stopped { .. }) if partition.broken().is_some() => Err(AppendError::Unavailable),
-        Err(ProposeError::NotLeader { .. } | ProposeError::Stopped { .. }) => Err(AppendError::NotLeader),
-    };
-    let log_start_offset = partition.bounds().0;
-    for (into, answer) in round.answers {
-        let at =
-            result.and_then(|base| Ok(AppendedAt { base_offset: base + i64::from(into?), log_start_offset }));
-        reply(answer, at);
     }
 }

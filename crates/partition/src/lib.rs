@@ -2,7 +2,7 @@
 //!
 //! What happens to a produced batch, and where it is durable:
 //! 1. The batch is validated (CRC, counts, sizes) and queued in memory, as a slice of the client's request.
-//! 2. The [`accumulator`] makes one Raft entry of all queued batches and proposes it. This node's WAL writes the entry,
+//! 2. At the node's next [`beat`], all queued batches become one Raft entry, which is proposed ([`rounds`]). This node's WAL writes the entry,
 //!    and the streams send it to the followers. Nothing is durable yet.
 //! 3. Each replica makes the entry durable with an `fdatasync`. When a quorum has done so, the entry is committed.
 //! 4. The state machine applies the entry ([`machine`]): the high watermark moves, and waiting fetches wake.
@@ -16,6 +16,7 @@
 //! bytes on the way.
 
 mod accumulator;
+mod beat;
 mod cleaning;
 mod deletion;
 mod machine;
@@ -24,6 +25,7 @@ mod older;
 mod reader;
 mod restoring;
 mod round;
+mod rounds;
 #[cfg(test)]
 mod tests;
 mod transactions;
@@ -86,6 +88,8 @@ pub struct NodeWide {
     pub appended: AtomicU64,
     /// Bytes of batches that wait for a round, over all partitions.
     queued: AtomicUsize,
+    beat: Arc<beat::Beat>,
+    is_any_broken: AtomicBool,
     /// Where the records are that are in the archive alone.
     older: older::Older,
     /// Limits how many batches are decompressed at a time to look at their timestamps.
@@ -98,6 +102,8 @@ impl Default for NodeWide {
             commits: LatencyHistogram::default(),
             appended: AtomicU64::new(0),
             queued: AtomicUsize::default(),
+            beat: Arc::default(),
+            is_any_broken: AtomicBool::new(false),
             older: older::Older::new(),
             expanding: Arc::new(Semaphore::new(offsets::EXPANDED_AT_ONCE)),
         }
@@ -105,6 +111,11 @@ impl Default for NodeWide {
 }
 
 impl NodeWide {
+    /// Whether any partition has ever been [broken](LivePartition::broken). If not, nobody has to search for one.
+    pub fn is_any_broken(&self) -> bool {
+        self.is_any_broken.load(Ordering::Acquire)
+    }
+
     /// Says where the records are that the disks no longer have. Only the first call counts.
     pub fn set_older(&self, older: Arc<dyn OlderRecords>) {
         drop(self.older.set(older));

@@ -2,6 +2,7 @@
 
 use std::io;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
 use tracing::error;
@@ -53,6 +54,7 @@ impl StateMachine for PartitionMachine {
         }
         let applied = self.advance(entry).inspect_err(|why| {
             error!(group = self.0.id, topic = %self.0.topic, partition = self.0.index, "this replica is damaged and serves no more: {why}");
+            self.0.node.is_any_broken.store(true, Ordering::Release);
             drop(self.0.broken.set(why.clone()));
         });
         applied.ok()

@@ -6,6 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use openraft::errors::{ClientWriteError, ForwardReason, RaftError};
@@ -29,33 +30,34 @@ type Change = ChangeMembers<u64, EmptyNode>;
 
 impl Group {
     /// Adds these replicas as learners: they receive the log and do not vote. Returns once the change is committed.
-    pub async fn add_learners(&self, ids: &BTreeSet<RaftNodeId>) -> Result<(), ChangeError> {
+    pub async fn add_learners(self: &Arc<Self>, ids: &BTreeSet<RaftNodeId>) -> Result<(), ChangeError> {
         let nodes: BTreeMap<u64, EmptyNode> = ids.iter().map(|id| (id.raw(), EmptyNode {})).collect();
         self.change(ChangeMembers::AddNodes(nodes)).await
     }
 
     /// Makes exactly these replicas the voters, through joint consensus. A voter that is not among them leaves the
     /// group. All of them must be members already. Returns once the change is committed.
-    pub async fn change_voters(&self, ids: &BTreeSet<RaftNodeId>) -> Result<(), ChangeError> {
+    pub async fn change_voters(self: &Arc<Self>, ids: &BTreeSet<RaftNodeId>) -> Result<(), ChangeError> {
         self.change(ChangeMembers::ReplaceAllVoters(ids.iter().map(|id| id.raw()).collect())).await
     }
 
     /// Removes these learners from the group. Returns once the change is committed.
-    pub async fn drop_learners(&self, ids: &BTreeSet<RaftNodeId>) -> Result<(), ChangeError> {
+    pub async fn drop_learners(self: &Arc<Self>, ids: &BTreeSet<RaftNodeId>) -> Result<(), ChangeError> {
         self.change(ChangeMembers::RemoveNodes(ids.iter().map(|id| id.raw()).collect())).await
     }
 
-    async fn change(&self, change: Change) -> Result<(), ChangeError> {
+    async fn change(self: &Arc<Self>, change: Change) -> Result<(), ChangeError> {
         let failed = |why: String| ChangeError { group: self.id(), why };
+        let instance = self.awake().await.map_err(failed)?;
         let mut pause = Duration::from_millis(1);
         loop {
-            match self.raft.change_membership(change.clone(), false).await {
+            match instance.raft.change_membership(change.clone(), false).await {
                 Ok(_) => return Ok(()),
                 Err(RaftError::APIError(ClientWriteError::ForwardToLeader(forward)))
                     if matches!(forward.reason, ForwardReason::LeaseExpired) && self.leads().is_some() =>
                 {
                     // The lease of an idle leader has run out. One heartbeat renews it, as in `Group::propose`.
-                    self.raft.trigger().heartbeat().await.map_err(|e| failed(e.to_string()))?;
+                    instance.raft.trigger().heartbeat().await.map_err(|e| failed(e.to_string()))?;
                     tokio::time::sleep(pause).await;
                     pause = (pause * 2).min(Duration::from_millis(50));
                 }
@@ -78,14 +80,15 @@ impl Group {
 
     /// Makes the offers of [`Group::hand_over`]. A leader that has merely stepped aside has not handed over, because it
     /// may lead again in the same term.
-    async fn offer(&self, heirs: &[RaftNodeId]) -> bool {
+    async fn offer(self: &Arc<Self>, heirs: &[RaftNodeId]) -> bool {
         let Some(term) = self.elected() else { return true };
         let others: Vec<RaftNodeId> = self.voters().into_iter().filter(|v| *v != self.me()).collect();
         let offers = heirs.iter().chain(heirs).chain(others.iter().cycle().take(others.len() * 2));
+        let Ok(instance) = self.awake().await else { return true };
         let mut was_offered = false;
         for heir in offers {
             was_offered = true;
-            if self.raft.trigger().transfer_leader(heir.raw()).await.is_err() {
+            if instance.raft.trigger().transfer_leader(heir.raw()).await.is_err() {
                 return true;
             }
             let deadline = Instant::now() + self.patience;
@@ -107,13 +110,18 @@ impl Group {
     /// entries. Returns the index up to which the log was purged, or `None` if there was nothing to purge.
     ///
     /// The state is made durable before the log is purged.
-    pub async fn purge_up_to(&self, checkpoint: &[u8], limit: u64) -> Result<Option<u64>, ChangeError> {
+    pub async fn purge_up_to(
+        self: &Arc<Self>,
+        checkpoint: &[u8],
+        limit: u64,
+    ) -> Result<Option<u64>, ChangeError> {
         let failed = |why: String| ChangeError { group: self.id(), why };
         if let Some(index) =
             self.machine.rebase(checkpoint, limit).await.map_err(|e| failed(e.to_string()))?
         {
-            self.raft.trigger().snapshot().await.map_err(|e| failed(e.to_string()))?;
-            let wait = self.raft.wait(Some(self.patience * 10));
+            let instance = self.awake().await.map_err(failed)?;
+            instance.raft.trigger().snapshot().await.map_err(|e| failed(e.to_string()))?;
+            let wait = instance.raft.wait(Some(self.patience * 10));
             let reached = |m: &openraft::RaftMetrics<_>| m.snapshot.is_some_and(|id| id.index >= index);
             wait.metrics(reached, "the new base is known").await.map_err(|e| failed(e.to_string()))?;
         }
@@ -122,7 +130,9 @@ impl Group {
         if self.log().state().purged.is_some_and(|purged| purged.index >= base) {
             return Ok(None);
         }
-        self.raft.trigger().purge_log(base).await.map_err(|e| failed(e.to_string()))?;
+        let instance = self.awake().await.map_err(failed)?;
+        instance.purges_before.fetch_max(base + 1, Ordering::Relaxed);
+        instance.raft.trigger().purge_log(base).await.map_err(|e| failed(e.to_string()))?;
         Ok(Some(base))
     }
 }

@@ -1,4 +1,4 @@
-//! One Raft group on this node.
+//! One Raft group on this node, awake or [asleep](super::sleep).
 //!
 //! openraft ends a group's task, its *core*, for good at the first error of its storage: when an entry that the state
 //! machine needs cannot be read or applied, when an append is refused, or when the process may open no more files. Such
@@ -9,13 +9,12 @@
 //! the term that its proposer believes in, and callers wait for [`Group::leads`] and the term's first entry).
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use bytes::Bytes;
-use openraft::async_runtime::WatchReceiver;
 use openraft::raft::TransferLeaderRequest;
 use parking_lot::Mutex;
 use tokio::runtime::Handle;
@@ -24,10 +23,13 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use super::codec::vote_of;
+use super::flushes::Flushes;
+use super::groups::WeakGroups;
 use super::machine::Machine;
 use super::membership::Members;
 use super::replication::SharedMoment;
-use super::types::{GroupId, Raft, RaftNodeId, Vote};
+use super::sleep::Slumber;
+use super::types::{GroupId, Raft, RaftNodeId, StoredMembership, Vote};
 use chronik_wal::{GroupLog, Vote as DurableVote};
 
 /// The vote that this node last made durable while running.
@@ -67,16 +69,23 @@ pub struct Group {
     me: RaftNodeId,
     /// The brokers that should lead, the most preferred first.
     preference: ArcSwap<Vec<i32>>,
-    pub(super) raft: Raft,
+    pub(super) groups: WeakGroups,
+    pub(super) slumber: Mutex<Slumber>,
+    /// Held by whoever starts or ends an instance.
+    pub(super) turn: tokio::sync::Mutex<()>,
+    /// Keeps the leader's messages in their order while they wait for the group to wake.
+    pub(super) door: tokio::sync::Mutex<()>,
     pub(super) machine: Machine,
     log: GroupLog,
-    voted: Arc<Mutex<Option<Voted>>>,
-    aside: Aside,
+    pub(super) flushes: Arc<Flushes>,
+    pub(super) voted: Arc<Mutex<Option<Voted>>>,
+    pub(super) aside: Aside,
     /// The newest term in which this node has offered the leadership to all other voters, and none has taken it; 0 if
     /// there is none.
     spent: AtomicU64,
-    /// Cancelled when the core ends.
+    /// Cancelled when the group ends, which it does not by falling asleep.
     end: CancellationToken,
+    pub(super) why_ended: OnceLock<String>,
     /// The replicas that have reported their log as damaged.
     damaged: Mutex<BTreeSet<RaftNodeId>>,
     pub(super) runtime: Handle,
@@ -90,40 +99,44 @@ pub(super) struct Parts {
     pub(super) id: GroupId,
     pub(super) me: RaftNodeId,
     pub(super) preference: Vec<i32>,
-    pub(super) raft: Raft,
+    pub(super) groups: WeakGroups,
     pub(super) machine: Machine,
     pub(super) log: GroupLog,
-    pub(super) voted: Arc<Mutex<Option<Voted>>>,
-    pub(super) aside: Aside,
-    pub(super) end: CancellationToken,
-    pub(super) runtime: Handle,
+    /// Of the runtime that the group is to run on.
+    pub(super) flushes: Arc<Flushes>,
     pub(super) patience: Duration,
-    /// Taken before the replica has sent anything.
-    pub(super) started: SharedMoment,
 }
 
 impl Group {
+    /// Makes a group that is asleep.
     pub(super) fn new(parts: Parts) -> Self {
-        let Parts { id, me, preference, raft, machine, log, voted, aside, end, runtime, patience, started } =
-            parts;
-        let (preference, damaged) = (ArcSwap::from_pointee(preference), Mutex::default());
-        let spent = AtomicU64::new(0);
+        let Parts { id, me, preference, groups, machine, log, flushes, patience } = parts;
         Self {
             id,
             me,
-            preference,
-            raft,
+            preference: ArcSwap::from_pointee(preference),
+            groups,
+            slumber: Mutex::new(Slumber::new(machine.membership())),
+            turn: tokio::sync::Mutex::default(),
+            door: tokio::sync::Mutex::default(),
             machine,
             log,
-            voted,
-            aside,
-            spent,
-            end,
-            damaged,
-            runtime,
+            runtime: flushes.runtime().clone(),
+            flushes,
+            voted: Arc::default(),
+            aside: Aside::new(None),
+            spent: AtomicU64::new(0),
+            end: CancellationToken::new(),
+            why_ended: OnceLock::new(),
+            damaged: Mutex::default(),
             patience,
-            started,
+            started: SharedMoment::now(),
         }
+    }
+
+    /// The runtime that the group runs on. Whoever proposes from there wakes no other thread.
+    pub fn runtime(&self) -> &Handle {
+        &self.runtime
     }
 
     /// The group's id.
@@ -154,9 +167,7 @@ impl Group {
 
     /// The members by the newest membership entry in this node's log.
     pub fn members(&self) -> Members {
-        let metrics = self.raft.metrics();
-        let metrics = metrics.borrow_watched();
-        let stored = &metrics.membership_config;
+        let (stored, committed) = self.membership();
         let membership = stored.membership();
         let id = |id: &u64| RaftNodeId::from_raw(*id);
         Members {
@@ -166,16 +177,26 @@ impl Group {
                 .map(|set| set.iter().map(id).collect())
                 .collect(),
             learners: membership.learner_ids().map(RaftNodeId::from_raw).collect(),
-            committed: *stored.log_id() <= metrics.last_applied,
+            committed,
         }
+    }
+
+    /// The newest membership entry, and whether it is committed.
+    fn membership(&self) -> (Arc<StoredMembership>, bool) {
+        let told = self.instance().map(|instance| {
+            instance
+                .metrics(|m| (m.membership_config.clone(), *m.membership_config.log_id() <= m.last_applied))
+        });
+        // An instance that has only just started has not told of any members yet.
+        told.filter(|(stored, _)| stored.log_id().is_some())
+            .unwrap_or_else(|| (self.slumber.lock().membership.clone(), true))
     }
 
     /// Whether the voters for which `heard` returns true are a majority. During a joint change they must be a majority
     /// of both voter sets.
     pub fn is_majority(&self, heard: impl Fn(RaftNodeId) -> bool) -> bool {
-        let metrics = self.raft.metrics();
-        let metrics = metrics.borrow_watched();
-        let sets = metrics.membership_config.membership().get_joint_config();
+        let (stored, _) = self.membership();
+        let sets = stored.membership().get_joint_config();
         let of = |set: &BTreeSet<u64>| set.iter().filter(|id| heard(RaftNodeId::from_raw(**id))).count();
         sets.iter().all(|set| 2 * of(set) > set.len())
     }
@@ -215,7 +236,7 @@ impl Group {
     }
 
     /// The durable vote, if this replica follows another one by it.
-    fn vote_followed(&self) -> Option<DurableVote> {
+    pub(super) fn vote_followed(&self) -> Option<DurableVote> {
         self.log.state().vote.filter(|v| v.committed && v.leader != self.me.raw())
     }
 
@@ -264,8 +285,7 @@ impl Group {
 
     /// Makes this replica a candidate, unless a quorum still hears a leader (pre-vote).
     pub(super) fn elect(self: &Arc<Self>) {
-        let group = self.clone();
-        self.runtime.spawn(async move { drop(group.raft.trigger().elect(true).await) });
+        self.tell(|raft| async move { drop(raft.trigger().elect(true).await) });
     }
 
     /// Makes this replica a candidate even if the lease of the lost leader has not run out yet. openraft gets the
@@ -275,23 +295,34 @@ impl Group {
         let Some(vote) = self.vote_followed() else { return self.elect() };
         let from = vote_of(vote.term, vote.leader, true);
         let request = TransferLeaderRequest::new(from, self.me.raw(), None);
-        let group = self.clone();
-        self.runtime.spawn(async move { drop(group.raft.handle_transfer_leader(request).await) });
+        self.tell(|raft| async move { drop(raft.handle_transfer_leader(request).await) });
     }
 
     /// Resumes replication to a broker that can be reached again, without waiting for the end of openraft's backoff.
-    pub(super) fn reachable(self: &Arc<Self>, broker: i32) {
+    pub(super) fn reachable(&self, broker: i32) {
+        let Some(instance) = self.instance() else { return };
         let members = self.members();
         let all = members.voters().into_iter().chain(members.learners);
         let targets: Vec<u64> = all.filter(|v| v.broker() == broker).map(RaftNodeId::raw).collect();
-        let group = self.clone();
-        self.runtime.spawn(async move { drop(group.raft.trigger().reset_backoff(targets).await) });
+        self.runtime.spawn(async move { drop(instance.raft.trigger().reset_backoff(targets).await) });
     }
 
     /// Sends one heartbeat to the followers, which tells them that this node leads, and what is committed.
     pub(super) fn heartbeat(self: &Arc<Self>) {
+        self.tell(|raft| async move { drop(raft.trigger().heartbeat().await) });
+    }
+
+    /// Wakes the group and gives it a command, without waiting for either.
+    fn tell<F: Future<Output = ()> + Send>(
+        self: &Arc<Self>,
+        command: impl FnOnce(Raft) -> F + Send + 'static,
+    ) {
         let group = self.clone();
-        self.runtime.spawn(async move { drop(group.raft.trigger().heartbeat().await) });
+        self.runtime.spawn(async move {
+            if let Ok(instance) = group.awake().await {
+                command(instance.raft.clone()).await;
+            }
+        });
     }
 
     /// The state machine's state and position, for a WAL checkpoint.
@@ -299,17 +330,23 @@ impl Group {
         self.machine.checkpoint()
     }
 
-    /// Whether the core has ended: the group does nothing any more.
+    /// Whether the group has ended: it does nothing any more.
     pub fn has_ended(&self) -> bool {
         self.end.is_cancelled()
     }
 
-    /// Waits until the core has ended, and returns the reason.
+    /// Waits until the group has ended, and returns the reason.
     pub async fn ended(&self) -> String {
         self.end.cancelled().await;
-        match &self.raft.metrics().borrow_watched().running_state {
-            Err(why) => why.to_string(),
-            Ok(()) => "its task has panicked".into(),
+        self.why_ended.get().cloned().unwrap_or_default()
+    }
+
+    /// Ends a group that has no running instance, for good.
+    pub(super) fn finish(&self, why: String) {
+        drop(self.why_ended.set(why));
+        self.end.cancel();
+        if let Some(groups) = self.groups.upgrade() {
+            groups.take_out_if_ended(self);
         }
     }
 
@@ -330,7 +367,10 @@ impl Group {
 
     /// Ends the group's tasks.
     pub async fn shutdown(&self) {
-        drop(self.raft.shutdown().await);
+        let _turn = self.turn.lock().await;
+        let Some(instance) = self.instance() else { return self.finish("it was stopped".into()) };
+        drop(instance.raft.shutdown().await);
+        self.finish(instance.why_ended());
     }
 }
 

@@ -3,34 +3,31 @@
 //! Each group's tasks stay on one of a few single-threaded runtimes ([`Runtimes`]). [`Groups::start`] is the one place that
 //! decides on which.
 
-use std::collections::BTreeMap;
 use std::collections::hash_map::{Entry, HashMap};
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
-use std::time::Duration;
 
 use bytes::Bytes;
-use openraft::{Config, EmptyNode};
+use openraft::EmptyNode;
 use parking_lot::{Mutex, RwLock};
-use tokio::runtime::Handle;
 use tokio::sync::Notify;
-use tokio_util::sync::CancellationToken;
 use tracing::error;
 
 use super::codec::decode_checkpoint;
 use super::dirty::DirtySet;
-use super::group::{Aside, Group, Parts, Voted, deposed};
+use super::flushes::Flushes;
+use super::group::{Group, Parts};
+use super::instance::Common;
 use super::liveness::Liveness;
 use super::machine::{Machine, StateMachine};
 use super::quorum_loss::found_anew;
-use super::replication::SharedMoment;
 use super::runtimes::Runtimes;
-use super::storage::{LogStore, VoteHook, durable};
-use super::throttle::Throttle;
+use super::storage::durable;
 use super::timing::Timing;
-use super::transport::{Peers, network::Factory, wire};
-use super::types::{GroupId, Raft, RaftNodeId, Vote};
+use super::transport::{Peers, wire};
+use super::types::{GroupId, METADATA_GROUP, RaftNodeId};
 use chronik_wal::{CheckpointSource, GroupLog, Wal, WalError};
 
 /// A group to start on this node.
@@ -58,7 +55,7 @@ pub struct Groups {
     inner: Arc<Inner>,
 }
 
-/// A weak handle for the liveness driver. The groups hold the driver, so the driver must not hold the groups: a stopped
+/// A weak handle for the liveness driver and for each group. The groups hold these, so these must not hold the groups: a stopped
 /// node would stay in memory for as long as the process runs.
 pub(super) struct WeakGroups(Weak<Inner>);
 
@@ -71,18 +68,18 @@ impl WeakGroups {
 
 struct Inner {
     wal: Wal,
-    peers: Peers,
-    liveness: Liveness,
-    config: Arc<Config>,
-    runtimes: Vec<Handle>,
-    throttle: Arc<Throttle>,
-    patience: Duration,
+    common: Common,
+    /// One for each runtime of the groups.
+    flushes: Vec<Arc<Flushes>>,
     groups: RwLock<HashMap<GroupId, Arc<Group>>>,
+    /// The groups that are awake, and those that have fallen asleep since the liveness driver last asked.
+    awake: Mutex<BTreeSet<GroupId>>,
     dirty: Arc<DirtySet>,
     /// Counts groups that started or stopped.
     generation: AtomicU64,
     /// Woken when the core of a group has ended by itself.
     fallen: Notify,
+    has_any_fallen: AtomicBool,
     /// The states of the groups that do not run: found in the WAL at the start, or kept when a group stopped.
     checkpoints: Mutex<HashMap<GroupId, Bytes>>,
 }
@@ -97,31 +94,36 @@ impl Groups {
         runtimes: &Runtimes,
         checkpoints: HashMap<GroupId, Bytes>,
     ) -> io::Result<Self> {
-        let config =
-            timing.openraft_config().validate().map_err(|e| io::Error::other(format!("Raft timing: {e}")))?;
         let inner = Inner {
             wal: wal.clone(),
-            peers,
-            liveness: liveness.clone(),
-            config: Arc::new(config),
-            runtimes: runtimes.groups().to_vec(),
-            throttle: Arc::new(Throttle::new(timing.catch_up_rate)),
-            patience: timing.election,
+            common: Common::new(peers, liveness.clone(), timing)?,
+            flushes: runtimes.groups().iter().cloned().map(Flushes::new).map(Arc::new).collect(),
             groups: RwLock::default(),
+            awake: Mutex::default(),
             dirty: Arc::default(),
             generation: AtomicU64::new(0),
             fallen: Notify::new(),
+            has_any_fallen: AtomicBool::new(false),
             checkpoints: Mutex::new(checkpoints),
         };
         let groups = Self { inner: Arc::new(inner) };
         wal.set_checkpoint_source(Arc::new(Checkpoints(Arc::downgrade(&groups.inner))));
-        liveness.attach(WeakGroups(Arc::downgrade(&groups.inner)));
+        liveness.attach(groups.downgrade());
         Ok(groups)
+    }
+
+    fn downgrade(&self) -> WeakGroups {
+        WeakGroups(Arc::downgrade(&self.inner))
+    }
+
+    /// What the instances of all groups share.
+    pub(super) fn common(&self) -> &Common {
+        &self.inner.common
     }
 
     /// The links that the groups talk over.
     pub fn peers(&self) -> &Peers {
-        &self.inner.peers
+        &self.inner.common.peers
     }
 
     /// The group, if it runs on this node.
@@ -132,6 +134,34 @@ impl Groups {
     /// All groups that run on this node.
     pub fn all(&self) -> Vec<Arc<Group>> {
         self.inner.groups.read().values().cloned().collect()
+    }
+
+    /// The ids of all groups that run on this node. With many groups this is much quicker than [`Groups::all`].
+    pub(super) fn ids(&self) -> Vec<GroupId> {
+        self.inner.groups.read().keys().copied().collect()
+    }
+
+    /// The groups that are awake, and some that have just fallen asleep.
+    pub(super) fn awake(&self) -> Vec<Arc<Group>> {
+        let ids = self.inner.awake.lock().clone();
+        let groups = self.inner.groups.read();
+        ids.iter().filter_map(|id| groups.get(id).cloned()).collect()
+    }
+
+    /// Notes that the group has woken.
+    pub(super) fn note_awake(&self, id: GroupId) {
+        self.inner.awake.lock().insert(id);
+    }
+
+    /// Takes the group out of those that are [awake](Groups::awake) if it sleeps, and returns whether it does.
+    pub(super) fn note_if_asleep(&self, group: &Group) -> bool {
+        // Locked first: a group that wakes meanwhile is noted after this.
+        let mut awake = self.inner.awake.lock();
+        let is_asleep = group.is_asleep();
+        if is_asleep {
+            awake.remove(&group.id());
+        }
+        is_asleep
     }
 
     /// Returns the groups whose log, vote or state has changed since the last call, and those that have stopped since
@@ -156,24 +186,28 @@ impl Groups {
         self.inner.fallen.notified().await;
     }
 
+    /// Whether the core of any group has ever ended by itself. If not, nobody has to search for one.
+    pub fn has_any_fallen(&self) -> bool {
+        self.inner.has_any_fallen.load(Ordering::Acquire)
+    }
+
     /// Starts this node's replica of a group. It continues where its log ends; if the log is empty and the replica is a
-    /// founder, it founds the group.
+    /// founder, it founds the group. A replica that knows its whole log to be committed begins asleep.
     pub async fn start(&self, spec: GroupSpec) -> io::Result<Arc<Group>> {
-        let runtime = self.inner.runtimes[spec.id as usize % self.inner.runtimes.len()].clone();
+        let flushes = self.inner.flushes[spec.id as usize % self.inner.flushes.len()].clone();
         let this = self.clone();
-        let started = runtime.clone().spawn(async move { this.open(spec, runtime).await });
+        let started = flushes.runtime().clone().spawn(async move { this.open(spec, flushes).await });
         let group = started.await.map_err(io::Error::other)??;
         self.inner.groups.write().insert(group.id(), group.clone());
         self.inner.checkpoints.lock().remove(&group.id());
         self.inner.generation.fetch_add(1, Ordering::Release);
-        group.runtime.spawn(watch_over(Arc::downgrade(&self.inner), group.clone()));
+        self.take_out_if_ended(&group);
         Ok(group)
     }
 
-    async fn open(&self, spec: GroupSpec, runtime: Handle) -> io::Result<Arc<Group>> {
+    async fn open(&self, spec: GroupSpec, flushes: Arc<Flushes>) -> io::Result<Arc<Group>> {
         let GroupSpec { id, me, founders, predecessor, preference, app } = spec;
         let log = self.inner.wal.group(id);
-        let voted: Arc<Mutex<Option<Voted>>> = Arc::default();
         let dirty = self.inner.dirty.flag(id);
         let taken_over = match predecessor.filter(|predecessor| self.is_left_by(&log, me, *predecessor)) {
             Some(predecessor) => Some(self.take_over(&log, me, predecessor, app.clone()).await?),
@@ -184,39 +218,31 @@ impl Groups {
             Some(checkpoint) => (log, Some(checkpoint)),
             None => self.own_log(log, me, founders.contains(&me)).await?,
         };
-        let (machine, is_ahead) = Machine::open(me, app, log.clone(), checkpoint, dirty.clone())?;
+        let (machine, is_ahead) = Machine::open(me, app, log.clone(), checkpoint, dirty)?;
         if is_taken_over || is_ahead || log.state().last.is_none() {
             machine.claim_log().await?;
         }
         // An earlier core may have left writes in the WAL's queue, and openraft assumes that everything it finds in the
         // log is durable.
         durable(|done| log.settle(done)).await?;
-        let end = CancellationToken::new();
-        let aside = Aside::new(None);
-        let vote_hook = self.vote_hook(id, me, voted.clone(), aside.clone(), runtime.clone());
-        let store = LogStore::new(log.clone(), vote_hook, machine.clone(), dirty, end.clone().drop_guard());
-        let factory = Factory {
-            group: id,
-            peers: self.inner.peers.clone(),
-            learners: machine.learners(),
-            throttle: self.inner.throttle.clone(),
-            liveness: self.inner.liveness.clone(),
-        };
-        let started = SharedMoment::now();
-        let raft = Raft::new(me.raw(), self.inner.config.clone(), factory, store, machine.clone())
-            .await
-            .map_err(io::Error::other)?;
-        raft.runtime_config().tick(false);
-        if log.state().last.is_none() && founders.contains(&me) {
+        machine.replay_if_committed().await?;
+        let (groups, patience) = (self.downgrade(), self.inner.common.timing.election);
+        let group =
+            Arc::new(Group::new(Parts { id, me, preference, groups, machine, log, flushes, patience }));
+        if id != METADATA_GROUP && group.has_applied_all() {
+            return Ok(group);
+        }
+        let instance = group.start_instance().await?;
+        if group.log().state().last.is_none() && founders.contains(&me) {
             #[allow(clippy::zero_sized_map_values, reason = "openraft asks for this map")]
             let members: BTreeMap<u64, EmptyNode> =
                 founders.iter().map(|v| (v.raw(), EmptyNode {})).collect();
-            raft.initialize(members).await.map_err(io::Error::other)?;
+            if let Err(e) = instance.raft.initialize(members).await {
+                group.shutdown().await;
+                return Err(io::Error::other(e));
+            }
         }
-        let patience = self.inner.patience;
-        let parts =
-            Parts { id, me, preference, raft, machine, log, voted, aside, end, runtime, patience, started };
-        Ok(Arc::new(Group::new(parts)))
+        Ok(group)
     }
 
     /// Returns the log and its checkpoint for this replica. The log of an earlier replica of this node is removed first, because
@@ -299,30 +325,22 @@ impl Groups {
         (replica != 0).then(|| RaftNodeId::from_raw(replica))
     }
 
-    fn vote_hook(
-        &self,
-        id: GroupId,
-        me: RaftNodeId,
-        voted: Arc<Mutex<Option<Voted>>>,
-        aside: Aside,
-        runtime: Handle,
-    ) -> VoteHook {
-        let (liveness, patience) = (self.inner.liveness.clone(), self.inner.patience);
-        Arc::new(move |vote: &Vote| {
-            let now = Voted::now(vote);
-            let before = voted.lock().replace(now);
-            if now.leads && now.node == me {
-                liveness.leads(id, now.term);
-            } else if let Some(led) = before.filter(|before| before.leads && before.node == me) {
-                liveness.renounces(id, led.term);
-                // Mostly the next leader commits what is outstanding, and says so within this time.
-                let aside = aside.clone();
-                runtime.spawn(async move {
-                    tokio::time::sleep(patience).await;
-                    deposed(&aside, led.term);
-                });
+    /// Takes a group out of the running ones if it has ended by itself. It neither leads nor votes any more, and this node must no longer
+    /// claim to lead it.
+    pub(super) fn take_out_if_ended(&self, group: &Group) {
+        let Some(why) = group.why_ended.get() else { return };
+        let led = match self.inner.groups.write().entry(group.id()) {
+            Entry::Occupied(running) if std::ptr::eq(running.get().as_ref(), group) => {
+                let led = group.resign();
+                running.remove();
+                led
             }
-        })
+            _ => return,
+        };
+        error!(group = group.id(), "this replica has stopped: {why}");
+        self.inner.has_any_fallen.store(true, Ordering::Release);
+        self.inner.has_stopped(group, led);
+        self.inner.fallen.notify_one();
     }
 
     /// Ends a group's tasks; its log stays.
@@ -335,7 +353,7 @@ impl Groups {
             // If this node led the group, its claim was renounced above instead, so that the peers learn that the group
             // has no leader.
             if led.is_none() {
-                self.inner.liveness.forget(id);
+                self.inner.common.liveness.forget(id);
             }
         }
     }
@@ -359,30 +377,13 @@ impl Inner {
     fn has_stopped(&self, group: &Group, led: Option<u64>) {
         let id = group.id();
         self.checkpoints.lock().insert(id, group.checkpoint());
+        self.awake.lock().remove(&id);
         if let Some(term) = led {
-            self.liveness.renounces(id, term);
+            self.common.liveness.renounces(id, term);
         }
         self.generation.fetch_add(1, Ordering::Release);
         self.dirty.flag(id).raise();
     }
-}
-
-/// Waits until a group's core has ended. If the core has ended by itself, the group neither leads nor votes any more,
-/// and this node must no longer claim to lead it.
-async fn watch_over(inner: Weak<Inner>, group: Arc<Group>) {
-    let why = group.ended().await;
-    let Some(inner) = inner.upgrade() else { return };
-    let led = match inner.groups.write().entry(group.id()) {
-        Entry::Occupied(running) if Arc::ptr_eq(running.get(), &group) => {
-            let led = group.resign();
-            running.remove();
-            led
-        }
-        _ => return,
-    };
-    error!(group = group.id(), "this replica has stopped: {why}");
-    inner.has_stopped(&group, led);
-    inner.fallen.notify_one();
 }
 
 /// Provides the WAL with each group's state, for the beginning of a new file.

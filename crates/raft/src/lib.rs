@@ -2,7 +2,7 @@
 //!
 //! Each partition has its own Raft [`Group`], and so has the cluster's metadata. All groups of a node write to one WAL
 //! and share the same streams to each peer. One [`liveness`] driver per node detects lost leaders, so that no group
-//! needs timers of its own.
+//! needs timers for that. A group that nobody uses falls asleep, and has no tasks and no queues until it is needed again.
 //!
 //! How a proposal becomes durable before it is answered:
 //! 1. The leader appends the entry to its WAL, which holds it in memory at first, and sends it to its followers at once.
@@ -16,18 +16,22 @@
 mod change;
 mod codec;
 mod dirty;
+mod flushes;
 mod full_disk;
 mod group;
 mod groups;
+mod instance;
 pub mod liveness;
 mod machine;
 pub mod membership;
+mod placeholders;
 mod proposals;
 mod quorum_loss;
 mod reader;
 mod replication;
 mod rpc;
 mod runtimes;
+mod sleep;
 mod storage;
 mod throttle;
 mod timing;

@@ -11,18 +11,20 @@
 
 use std::collections::BTreeSet;
 use std::io;
+use std::pin::pin;
 use std::sync::Arc;
 
 use bytes::Bytes;
 use chronik_common::now_ms;
 use futures::{Stream, TryStreamExt};
 use openraft::storage::{EntryResponder, RaftStateMachine};
-use openraft::{OptionalSend, RaftSnapshotBuilder};
+use openraft::{OptionalSend, RaftLogReader, RaftSnapshotBuilder};
 use parking_lot::{Mutex, RwLock};
 use prost::Message;
 
-use super::codec::{decode_checkpoint, decode_state, encode_state, id_from_wire, invalid};
+use super::codec::{decode_checkpoint, decode_state, encode_state, id_from_wal, id_from_wire, invalid};
 use super::dirty::DirtyFlag;
+use super::reader::LogReader;
 use super::storage::{durable, to_io};
 use super::transport::wire;
 use super::types::{
@@ -165,7 +167,38 @@ impl Machine {
 
     /// The index of the last entry applied.
     pub(super) fn applied(&self) -> Option<u64> {
-        self.position.lock().last.map(|id| id.index)
+        self.applied_id().map(|id| id.index)
+    }
+
+    /// The id of the last entry applied.
+    pub(super) fn applied_id(&self) -> Option<LogId> {
+        self.position.lock().last
+    }
+
+    /// The members by the last membership entry applied.
+    pub(super) fn membership(&self) -> StoredMembership {
+        self.position.lock().membership.clone()
+    }
+
+    /// Says that the group has changed.
+    pub(super) fn dirty(&self) -> &Arc<DirtyFlag> {
+        &self.dirty
+    }
+
+    /// Applies the entries behind the state, if the whole log is known to be committed. Such a group can begin asleep. Any other is left to
+    /// openraft.
+    pub(super) async fn replay_if_committed(&self) -> io::Result<()> {
+        let (state, next) = (self.log.state(), self.applied().map_or(0, |index| index + 1));
+        let is_committed = state.committed.map(id_from_wal) == state.last.map(id_from_wal);
+        if !is_committed || next < state.first_index() {
+            return Ok(());
+        }
+        let mut reader = LogReader::new(self.log.clone(), Arc::default());
+        let mut entries = pin!(reader.entries_stream(next..state.next_index()).await);
+        while let Some(entry) = entries.try_next().await? {
+            self.apply_one(entry.log_id, &entry.payload);
+        }
+        Ok(())
     }
 
     /// The index of the base, if there is one.

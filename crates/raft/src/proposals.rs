@@ -2,6 +2,8 @@
 //!
 //! Must never: answer a proposal before it is committed and applied here.
 
+use std::sync::Arc;
+
 use openraft::ServerState;
 use openraft::errors::{ClientWriteError, ForwardReason};
 use openraft::impls::ProgressResponder;
@@ -35,12 +37,14 @@ pub enum ProposeError {
 
 impl Group {
     /// Proposes a command in the given term. Returns the state machine's answer once the command is committed and
-    /// applied on this node. The command is handed to Raft before the first suspension of this call.
-    pub async fn propose(&self, term: u64, command: Command) -> Result<Reply, ProposeError> {
+    /// applied on this node. Two proposals at once may get into the log in either order, unless the first is there before the second
+    /// is made.
+    pub async fn propose(self: &Arc<Self>, term: u64, command: Command) -> Result<Reply, ProposeError> {
         let stopped = |why: String| ProposeError::Stopped { group: self.id(), why };
+        let instance = self.awake().await.map_err(stopped)?;
         loop {
             let (responder, answer) = ProgressResponder::<TypeConfig, _>::complete_only();
-            let write = self
+            let write = instance
                 .raft
                 .write(command.clone())
                 .with_leader(CommittedLeaderId::new(term))
@@ -66,14 +70,14 @@ impl Group {
     ///
     /// A busy node would not answer several heartbeats any sooner than one. The heartbeat is therefore only repeated by
     /// a further call, in case this one was lost.
-    ///
-    async fn ask_quorum(&self) -> Result<bool, String> {
+    async fn ask_quorum(self: &Arc<Self>) -> Result<bool, String> {
+        let instance = self.awake().await?;
         let asked = TypeConfig::now();
-        self.raft.trigger().heartbeat().await.map_err(|e| e.to_string())?;
+        instance.raft.trigger().heartbeat().await.map_err(|e| e.to_string())?;
         let acked = |m: &openraft::RaftMetrics<TypeConfig>| {
             m.last_quorum_acked.is_some_and(|at| at.into_inner() >= asked)
         };
-        let wait = self.raft.wait(Some(self.patience));
+        let wait = instance.raft.wait(Some(self.patience));
         match wait.metrics(|m| m.state != ServerState::Leader || acked(m), "a quorum has answered").await {
             Err(WaitError::ShuttingDown) => Err("it shuts down".into()),
             Ok(metrics) => Ok(acked(&metrics)),
@@ -84,22 +88,23 @@ impl Group {
     /// Returns the term that this node leads, if a majority of the voters confirms at this moment that it follows. The
     /// log of such a leader has every committed entry. A leader that was cut off may believe for a while that it still
     /// leads, and lack entries that a later leader has committed.
-    pub async fn leads_a_majority(&self) -> Option<u64> {
+    pub async fn leads_a_majority(self: &Arc<Self>) -> Option<u64> {
         let term = self.leads()?;
         (self.ask_quorum().await == Ok(true) && self.leads() == Some(term)).then_some(term)
     }
 
     /// Whether the replica answers this leader's heartbeat within an election timeout. A node may be alive while its
     /// replica of the group is not running.
-    pub async fn is_answered_by(&self, replica: RaftNodeId) -> bool {
+    pub async fn is_answered_by(self: &Arc<Self>, replica: RaftNodeId) -> bool {
+        let Ok(instance) = self.awake().await else { return false };
         let asked = TypeConfig::now();
-        if self.raft.trigger().heartbeat().await.is_err() {
+        if instance.raft.trigger().heartbeat().await.is_err() {
             return false;
         }
         let answers = |m: &openraft::RaftMetrics<TypeConfig>| {
             let last = m.heartbeat.as_ref().and_then(|acked| acked.get(&replica.raw()).copied().flatten());
             last.is_some_and(|at| at.into_inner() >= asked)
         };
-        self.raft.wait(Some(self.patience)).metrics(answers, "the replica answers").await.is_ok()
+        instance.raft.wait(Some(self.patience)).metrics(answers, "the replica answers").await.is_ok()
     }
 }

@@ -20,6 +20,7 @@ use parking_lot::Mutex;
 use tracing::warn;
 
 use super::codec::{entry_from_wal, vote_of};
+use super::placeholders::Placeholders;
 use super::storage::to_io;
 use super::types::{Entry, TypeConfig, Vote};
 use chronik_wal::{GroupLog, WalError};
@@ -38,14 +39,15 @@ pub(super) struct LogReader {
     pub(super) log: GroupLog,
     /// The last vote saved. It names the leader of the entries of its term.
     pub(super) vote: Arc<Mutex<Option<Vote>>>,
+    placeholders: Arc<Placeholders>,
     /// Whether the last read for a follower has failed. Only the first of several failures is logged.
     fails: bool,
 }
 
 impl LogReader {
-    pub(super) fn new(log: GroupLog) -> Self {
+    pub(super) fn new(log: GroupLog, placeholders: Arc<Placeholders>) -> Self {
         let vote = log.state().vote.map(|v| vote_of(v.term, v.leader, v.committed));
-        Self { log, vote: Arc::new(Mutex::new(vote)), fails: false }
+        Self { log, vote: Arc::new(Mutex::new(vote)), placeholders, fails: false }
     }
 
     async fn read(&self, range: Range<u64>, max_bytes: usize) -> Result<Vec<chronik_wal::Entry>, WalError> {
@@ -84,6 +86,10 @@ impl RaftLogReader<TypeConfig> for LogReader {
         range: RB,
     ) -> io::Result<Vec<Entry>> {
         let Range { mut start, end } = self.bounds(&range);
+        // openraft asks for a single entry that is applied already only to learn its term.
+        if let Some(placeholder) = self.placeholders.at(&self.log, start).filter(|_| end == start + 1) {
+            return Ok(vec![placeholder]);
+        }
         let mut entries = Vec::new();
         while start < end {
             let more = decoded(self.read(start..end, APPLY_READ_BYTES).await.map_err(to_io)?)?;
@@ -121,6 +127,9 @@ impl RaftLogReader<TypeConfig> for LogReader {
     /// Reads entries for a follower, or returns none if they cannot be read. openraft takes an empty result for a
     /// heartbeat and asks again, whereas an error would end the group's core.
     async fn limited_get_log_entries(&mut self, start: u64, end: u64) -> io::Result<Vec<Entry>> {
+        if let Some(placeholders) = self.placeholders.for_follower(&self.log, start..end) {
+            return Ok(placeholders);
+        }
         let read = self.read(start..end, REPLICATION_READ_BYTES).await;
         let failed = matches!(read, Err(WalError::Corrupt { .. } | WalError::Io { .. }));
         let failed_before = std::mem::replace(&mut self.fails, failed);

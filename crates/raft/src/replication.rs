@@ -1,9 +1,9 @@
 //! The replication progress of a group's members, as the leader sees it.
 //!
-//! Must never: decide what is committed. It only shows what openraft knows.
+//! Must never: decide what is committed. It only shows what openraft knows, or knew before the group last fell asleep.
 
+use openraft::RaftMetrics;
 use openraft::alias::InstantOf;
-use openraft::async_runtime::WatchReceiver;
 use openraft::type_config::TypeConfigExt;
 use tokio::time::Instant;
 
@@ -21,6 +21,13 @@ pub struct Progress {
     pub acked: Option<Instant>,
     /// Whether it votes; a learner does not.
     pub votes: bool,
+}
+
+impl Progress {
+    /// Adds what else is known of the replica in the same term.
+    pub(super) fn advance(&mut self, matched: Option<u64>, acked: Option<Instant>) {
+        (self.matched, self.acked) = (self.matched.max(matched), self.acked.max(acked));
+    }
 }
 
 /// A leader's view of its group.
@@ -59,8 +66,25 @@ impl SharedMoment {
 impl Group {
     /// Returns the progress of all other members; `None` if this node does not lead.
     pub fn replication(&self) -> Option<Replication> {
-        let metrics = self.raft.metrics();
-        let metrics = metrics.borrow_watched();
+        let told =
+            self.instance().and_then(|instance| instance.metrics(|metrics| self.replication_by(metrics)));
+        let elected = self.elected();
+        let slumber = self.slumber.lock();
+        let Some((_, before)) = slumber.led.as_ref().filter(|(term, _)| Some(*term) == elected) else {
+            return told;
+        };
+        // A leader that has just woken has not heard from anybody. Its followers are no less in sync for that.
+        let Some(mut told) = told else { return Some(before.clone()) };
+        told.committed = told.committed.max(before.committed);
+        for follower in &mut told.followers {
+            if let Some(known) = before.followers.iter().find(|known| known.node == follower.node) {
+                follower.advance(known.matched, known.acked);
+            }
+        }
+        Some(told)
+    }
+
+    fn replication_by(&self, metrics: &RaftMetrics<TypeConfig>) -> Option<Replication> {
         let followers = metrics.replication.as_ref()?;
         let acked =
             |id: u64| metrics.heartbeat.as_ref()?.get(&id)?.map(|at| self.started.to_tokio(at.into_inner()));

@@ -3,6 +3,9 @@
 //! Must never: take a message that is meant for another replica (the caller has compared the ids).
 
 use std::io;
+use std::pin::pin;
+use std::sync::Arc;
+use std::task::Poll;
 
 use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, TransferLeaderRequest, VoteRequest};
 use prost::Message;
@@ -10,8 +13,9 @@ use prost::Message;
 use super::codec::{decode_state, entry_from_wire, id_from_wire, id_to_wire, vote_from_wire, vote_to_wire};
 use super::full_disk::hold_back_records;
 use super::group::Group;
+use super::storage::durable;
 use super::transport::wire::{self, append_reply::Status, envelope::Body};
-use super::types::{Entry, LogId, Snapshot, SnapshotMeta, Vote, term_of};
+use super::types::{Entry, LogId, Snapshot, SnapshotMeta, TypeConfig, Vote, term_of};
 use chronik_wal::Room;
 
 impl Group {
@@ -19,17 +23,30 @@ impl Group {
     ///
     /// # Errors
     /// Why there is none.
-    pub async fn handle(&self, message: Body) -> Result<Body, String> {
+    pub async fn handle(self: &Arc<Self>, message: Body) -> Result<Body, String> {
         match message {
+            Body::Append(append) if self.accepts_in_sleep(&append) => {
+                Ok(Body::AppendReply(wire::AppendReply {
+                    status: Status::Success.into(),
+                    matched: None,
+                    vote: None,
+                }))
+            }
             Body::Append(append) => self.handle_append(append).await,
-            Body::Vote(vote) => self.handle_vote(vote).await,
-            Body::TransferLeader(transfer) => self.handle_transfer(transfer).await,
-            Body::Snapshot(snapshot) => self.handle_snapshot(snapshot).await,
+            // Boxed, so that the future of every `Append` need not have room for these.
+            Body::Vote(vote) => Box::pin(self.handle_vote(vote)).await,
+            Body::TransferLeader(transfer) => Box::pin(self.handle_transfer(transfer)).await,
+            Body::Snapshot(snapshot) => Box::pin(self.handle_snapshot(snapshot)).await,
             _ => Err("a message of this kind is not for a group".into()),
         }
     }
 
-    async fn handle_append(&self, append: wire::Append) -> Result<Body, String> {
+    /// Whether the log has this entry, on the disk or on its way there.
+    pub(super) fn has_entry(&self, entry: wire::LogId) -> bool {
+        self.log().id_at(entry.index).is_ok_and(|id| id.is_some_and(|id| id.term == entry.term))
+    }
+
+    async fn handle_append(self: &Arc<Self>, append: wire::Append) -> Result<Body, String> {
         let entries: io::Result<Vec<_>> = append.entries.into_iter().map(entry_from_wire).collect();
         let mut entries = entries.map_err(text)?;
         let (vote, prev_log_id) = (vote_of_leader(append.vote)?, id_from_wire(append.prev));
@@ -41,7 +58,7 @@ impl Group {
         let rpc =
             AppendEntriesRequest { vote, prev_log_id, entries, leader_commit: id_from_wire(append.commit) };
         let mut reply = wire::AppendReply::default();
-        match self.raft.append_entries(rpc).await.map_err(text)? {
+        match self.append_in_order(rpc).await? {
             AppendEntriesResponse::Success if held_back => {
                 reply.set_status(Status::Partial);
                 reply.matched = taken.as_ref().map(id_to_wire);
@@ -60,10 +77,30 @@ impl Group {
         Ok(Body::AppendReply(reply))
     }
 
-    async fn handle_vote(&self, vote: wire::Vote) -> Result<Body, String> {
+    /// Hands the message to openraft behind those that came before it. A message that overtook another would be refused as a conflict, and
+    /// the leader, which hears of both in its own order, would conclude that this replica has lost an entry.
+    async fn append_in_order(
+        self: &Arc<Self>,
+        rpc: AppendEntriesRequest<TypeConfig>,
+    ) -> Result<AppendEntriesResponse<TypeConfig>, String> {
+        // tokio's mutex is fair.
+        let door = self.door.lock().await;
+        let instance = self.awake().await?;
+        let mut answer = pin!(instance.raft.append_entries(rpc));
+        // The first poll takes the place in openraft's queue, which tokio's cooperative budget must not put off.
+        let first = futures::poll!(tokio::task::unconstrained(&mut answer));
+        drop(door);
+        match first {
+            Poll::Ready(answer) => answer.map_err(text),
+            Poll::Pending => answer.await.map_err(text),
+        }
+    }
+
+    async fn handle_vote(self: &Arc<Self>, vote: wire::Vote) -> Result<Body, String> {
         let mut rpc = VoteRequest::new(vote_from_wire(vote.vote).map_err(text)?, id_from_wire(vote.last));
         rpc.leadership_transfer = vote.leadership_transfer;
-        let answer = if vote.pre_vote { self.raft.pre_vote(rpc).await } else { self.raft.vote(rpc).await };
+        let raft = &self.awake().await?.raft;
+        let answer = if vote.pre_vote { raft.pre_vote(rpc).await } else { raft.vote(rpc).await };
         let answer = answer.map_err(text)?;
         Ok(Body::VoteReply(wire::VoteReply {
             vote: Some(vote_to_wire(&answer.vote)),
@@ -72,14 +109,21 @@ impl Group {
         }))
     }
 
-    async fn handle_transfer(&self, transfer: wire::TransferLeader) -> Result<Body, String> {
+    async fn handle_transfer(self: &Arc<Self>, transfer: wire::TransferLeader) -> Result<Body, String> {
         let from = vote_from_wire(transfer.from).map_err(text)?;
-        let rpc = TransferLeaderRequest::new(from, transfer.to, id_from_wire(transfer.last));
-        let answer = self.raft.handle_transfer_leader(rpc).await.map_err(text)?;
+        // An heir waits until the leader's last entry is on its disk. openraft knows that only of entries that it has heard of since the group
+        // woke, so the WAL is asked instead.
+        let has_all = transfer.last.is_some_and(|last| self.has_entry(last));
+        if has_all {
+            durable(|done| self.log().settle(done)).await.map_err(text)?;
+        }
+        let rpc =
+            TransferLeaderRequest::new(from, transfer.to, id_from_wire(transfer.last.filter(|_| !has_all)));
+        let answer = self.awake().await?.raft.handle_transfer_leader(rpc).await.map_err(text)?;
         Ok(Body::TransferLeaderReply(wire::TransferLeaderReply { accepted: answer.is_ok() }))
     }
 
-    async fn handle_snapshot(&self, mut message: wire::Snapshot) -> Result<Body, String> {
+    async fn handle_snapshot(self: &Arc<Self>, mut message: wire::Snapshot) -> Result<Body, String> {
         let vote = vote_of_leader(message.vote.take())?;
         let (last_log_id, last_membership, _) = decode_state(message.clone()).map_err(text)?;
         if last_log_id.is_some_and(|last| term_of(&last) > vote.leader_id.term) {
@@ -87,7 +131,7 @@ impl Group {
         }
         let meta = SnapshotMeta { last_log_id, last_membership };
         let snapshot = Snapshot { meta, snapshot: message.encode_to_vec().into() };
-        let answer = self.raft.install_full_snapshot(vote, snapshot).await.map_err(text)?;
+        let answer = self.awake().await?.raft.install_full_snapshot(vote, snapshot).await.map_err(text)?;
         Ok(Body::SnapshotReply(wire::SnapshotReply { vote: Some(vote_to_wire(&answer.vote)) }))
     }
 }

@@ -1,9 +1,13 @@
 //! The runtimes that a node's Raft runs on, and the seed of its random numbers.
 //!
 //! A node makes one [`Runtimes`] when it starts, and hands it to every part of its Raft. The liveness driver and the control
-//! streams get a thread of their own, so that a node that is busy serving is not taken for dead. The groups share one
-//! single-threaded runtime per core: measured, a group costs half as much there as on a work-stealing runtime at low load, and
-//! its batches are larger. Bulk streams run where the rest of the node does.
+//! streams get a thread of their own, so that a node that is busy serving is not taken for dead. The groups are on
+//! single-threaded runtimes: measured, a group costs half as much there as on a work-stealing runtime at low load, and its batches are
+//! larger.
+//!
+//! To wake another thread costs more than most steps of a round do. So on a small machine one thread *serves*: it has the connections of
+//! clients, the groups and the bulk streams, and a record leaves it only for the WAL's writer. A larger machine has a thread per core for the
+//! groups, and serves on the runtime of the rest of the node.
 //!
 //! A test or a simulation can run all of this on the current runtime instead ([`Runtimes::current`]). Then all time
 //! comes from tokio's clock, which can be paused, and all random numbers follow from a seed.
@@ -15,31 +19,41 @@ use std::io;
 use tokio::runtime::{Builder, Handle};
 use tokio_util::sync::{CancellationToken, DropGuard};
 
+/// With up to this many cores, one thread serves. The WAL's writer and the kernel need about as much again.
+const SMALL_MACHINE: usize = 2;
+
 /// The runtimes of one node. Whatever runs on threads of their own ends when this value is dropped.
 #[derive(Debug)]
 pub struct Runtimes {
     control: Handle,
-    bulk: Handle,
+    serving: Handle,
     groups: Vec<Handle>,
     seed: u64,
     _threads: Option<DropGuard>,
 }
 
 impl Runtimes {
-    /// Starts one thread for the liveness driver and the control streams, and one per core for the groups. The bulk
-    /// streams use the current runtime, like the rest of the node.
+    /// Starts the threads that suit this machine.
     ///
     /// # Errors
     /// There is no current runtime, or the system gives no more threads.
     pub fn start() -> io::Result<Self> {
-        let bulk = Handle::try_current().map_err(io::Error::other)?;
+        Self::start_for(std::thread::available_parallelism().map_or(1, usize::from))
+    }
+
+    /// Like [`Runtimes::start`], for a machine with so many cores.
+    pub fn start_for(cores: usize) -> io::Result<Self> {
         let end = CancellationToken::new();
         let threads = end.clone().drop_guard();
         let control = start_thread("control".into(), end.clone())?;
-        let cores = std::thread::available_parallelism().map_or(1, usize::from);
-        let groups = (0..cores).map(|core| start_thread(format!("raft-{core}"), end.clone()));
-        let groups = groups.collect::<io::Result<Vec<_>>>()?;
-        Ok(Self { control, bulk, groups, seed: rand::random(), _threads: Some(threads) })
+        let (serving, groups) = if cores <= SMALL_MACHINE {
+            let serving = start_thread("serving".into(), end)?;
+            (serving.clone(), vec![serving])
+        } else {
+            let groups = (0..cores).map(|core| start_thread(format!("raft-{core}"), end.clone()));
+            (Handle::try_current().map_err(io::Error::other)?, groups.collect::<io::Result<_>>()?)
+        };
+        Ok(Self { control, serving, groups, seed: rand::random(), _threads: Some(threads) })
     }
 
     /// Runs everything on the current runtime: for tests and simulations. All random numbers follow from `seed`, so nodes that
@@ -49,7 +63,13 @@ impl Runtimes {
     /// There is no current runtime.
     pub fn current(seed: u64) -> Self {
         let current = Handle::current();
-        Self { control: current.clone(), bulk: current.clone(), groups: vec![current], seed, _threads: None }
+        Self {
+            control: current.clone(),
+            serving: current.clone(),
+            groups: vec![current],
+            seed,
+            _threads: None,
+        }
     }
 
     /// The runtime of the liveness driver and the control streams, which must not wait behind anything else.
@@ -57,9 +77,9 @@ impl Runtimes {
         &self.control
     }
 
-    /// The runtime of the bulk streams.
-    pub fn bulk(&self) -> &Handle {
-        &self.bulk
+    /// The runtime of the clients' connections and the bulk streams.
+    pub fn serving(&self) -> &Handle {
+        &self.serving
     }
 
     /// The seed of the node's random numbers.
@@ -122,7 +142,7 @@ mod tests {
     #[tokio::test]
     async fn everything_can_run_on_the_current_thread() {
         let runtimes = Runtimes::current(1);
-        for runtime in runtimes.groups().iter().chain([runtimes.control(), runtimes.bulk()]) {
+        for runtime in runtimes.groups().iter().chain([runtimes.control(), runtimes.serving()]) {
             let where_it_runs = runtime.spawn(async { thread::current().id() });
             assert_eq!(where_it_runs.await.unwrap(), thread::current().id());
         }

@@ -16,7 +16,7 @@ use tokio::sync::oneshot;
 use tokio_util::sync::DropGuard;
 
 use super::codec::{entry_to_wal, id_from_wal};
-use super::dirty::DirtyFlag;
+use super::flushes::Flushes;
 use super::machine::Machine;
 use super::reader::LogReader;
 use super::types::{Entry, LogId, TypeConfig, Vote, term_of};
@@ -27,10 +27,10 @@ pub(super) type VoteHook = Arc<dyn Fn(&Vote) + Send + Sync>;
 
 pub(super) struct LogStore {
     reader: LogReader,
+    flushes: Arc<Flushes>,
     on_vote: VoteHook,
     /// Knows how many records an installed snapshot stands for.
     machine: Machine,
-    dirty: Arc<DirtyFlag>,
     /// openraft's core owns this store and drops it when the core ends, for whatever reason. The guard then signals the
     /// end, so that nothing has to poll thousands of groups.
     _end_of_core: DropGuard,
@@ -38,13 +38,13 @@ pub(super) struct LogStore {
 
 impl LogStore {
     pub(super) fn new(
-        log: GroupLog,
+        reader: LogReader,
+        flushes: Arc<Flushes>,
         on_vote: VoteHook,
         machine: Machine,
-        dirty: Arc<DirtyFlag>,
         end_of_core: DropGuard,
     ) -> Self {
-        Self { reader: LogReader::new(log), on_vote, machine, dirty, _end_of_core: end_of_core }
+        Self { reader, flushes, on_vote, machine, _end_of_core: end_of_core }
     }
 
     fn log(&self) -> &GroupLog {
@@ -113,7 +113,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         *self.reader.vote.lock() = Some(*vote);
         durable(|done| self.log().save_vote(record, done)).await?;
         (self.on_vote)(vote);
-        self.dirty.raise();
+        self.machine.dirty().raise();
         Ok(())
     }
 
@@ -143,8 +143,8 @@ impl RaftLogStorage<TypeConfig> for LogStore {
                 entry_to_wal(e, leader)
             })
             .collect();
-        self.log().append(entries, Box::new(move |result| callback.io_completed(result))).map_err(to_io)?;
-        self.dirty.raise();
+        self.flushes.append(self.log(), entries, callback).map_err(to_io)?;
+        self.machine.dirty().raise();
         Ok(())
     }
 
@@ -159,7 +159,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
             )));
         }
         durable_apart(self.log(), move |log, done| log.truncate_after(last, done)).await?;
-        self.dirty.raise();
+        self.machine.dirty().raise();
         Ok(())
     }
 
@@ -181,7 +181,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         let known = self.log().id_at(upto.index).map_err(to_io)?.filter(|id| id.term == unknown.term);
         let upto = known.unwrap_or(unknown);
         durable_apart(self.log(), move |log, done| log.purge(upto, base_after, done)).await?;
-        self.dirty.raise();
+        self.machine.dirty().raise();
         Ok(())
     }
 }

@@ -11,6 +11,8 @@ pub struct Timing {
     pub heartbeat: Duration,
     /// The election timeout: a peer that has been silent for this long counts as dead.
     pub election: Duration,
+    /// How long a group that has got records may be idle before it falls asleep.
+    pub sleep_after: Duration,
     /// A follower that has not caught up with the leader's log for this long leaves the ISR (`replica.lag.time.max.ms`).
     pub replica_lag_max: Duration,
     /// Bytes per second that this node sends to learners that catch up; 0 means no limit.
@@ -35,6 +37,7 @@ impl Timing {
             election_timeout_max: election * LEASE,
             // openraft also uses this as the time limit of votes and heartbeats.
             heartbeat_interval: election.saturating_sub(1).max(1),
+            enable_tick: false,
             snapshot_policy: SnapshotPolicy::Never,
             max_in_snapshot_log_to_keep: u64::MAX,
             // In milliseconds, for sending and installing a whole snapshot.

@@ -96,6 +96,11 @@ pub struct Door {
     life: Arc<Life>,
 }
 
+/// How long groups may be idle before they fall asleep, drawn at each start. Mostly they do between two records, so that every fault meets
+/// groups that sleep, fall asleep and wake.
+const SLEEPS_AFTER: [Duration; 3] =
+    [Duration::from_millis(50), Duration::from_millis(500), Duration::from_secs(10)];
+
 impl Door {
     /// Whether this leads to the same process.
     pub fn is_same(&self, other: &Self) -> bool {
@@ -185,7 +190,9 @@ impl Machine {
         let runtime = runtime.expect("a runtime without I/O needs nothing of the system");
         let life = Arc::new(Life::default());
         let (seed, disk, wires) = (self.random.random(), self.disk.clone(), self.network.of(self.id));
-        let (config, about, rests) = (self.config.clone(), life.clone(), self.disk_rests.clone());
+        let sleep_after = SLEEPS_AFTER[self.random.random_range(0..SLEEPS_AFTER.len())];
+        let (config, about, rests) =
+            (NodeConfig { sleep_after, ..self.config.clone() }, life.clone(), self.disk_rests.clone());
         let ran_until = runtime.block_on(async move {
             let mut world = World::simulated(disk, seed);
             let dying = about.clone();

@@ -46,7 +46,13 @@ impl GroupLog {
     ///
     /// Never waits. If more than four times `queue_bytes` wait for the disk, the error is [`WalError::Busy`]. Callers
     /// should pause while the WAL [is congested](Self::is_congested), so that this does not happen.
-    pub fn append(&self, mut entries: Vec<Entry>, done: Done) -> Result<(), WalError> {
+    pub fn append(&self, entries: Vec<Entry>, done: Done) -> Result<(), WalError> {
+        self.append_quietly(entries, done).map(|()| self.wake_writer())
+    }
+
+    /// Like [`append`](Self::append), but a writer that rests is not woken, so that further appends get into the same flush. The caller
+    /// must call [`wake_writer`](Self::wake_writer) after the last of them.
+    pub fn append_quietly(&self, mut entries: Vec<Entry>, done: Done) -> Result<(), WalError> {
         let group = self.group.id;
         if entries.iter().any(|entry| entry.body.len() > MAX_BODY) {
             return Err(WalError::invalid(group, format!("an entry of more than {MAX_BODY} bytes")));
@@ -57,7 +63,7 @@ impl GroupLog {
 
         let mut log = self.group.lock_usable()?;
         log.admit(group, &mut entries)?;
-        let waiting = self.shared.queue.open()?;
+        let mut waiting = self.shared.queue.open()?;
         let (queued, limit) = (self.shared.counters.queued_bytes.load(Relaxed), self.shared.queue_limit());
         if queued > limit {
             return Err(WalError::Busy { queued, limit });
@@ -67,8 +73,13 @@ impl GroupLog {
             entries.iter().zip(checksums).map(|(entry, crc)| entry_frame(group, entry, crc)).collect();
         log.append(entries.into_iter());
         let op = Op { group: self.group.clone(), frames, version: log.version, done };
-        self.shared.queue.push(waiting, op);
+        waiting.push(op);
         Ok(())
+    }
+
+    /// Has the writer flush what all groups have appended quietly.
+    pub fn wake_writer(&self) {
+        self.shared.queue.wake();
     }
 
     /// Replaces the vote. The vote is durable no later than entries appended after it, and no earlier than entries

@@ -68,7 +68,13 @@ impl Queue {
 
     /// Adds a request and wakes the writer.
     pub fn push(&self, mut waiting: MutexGuard<'_, Waiting>, op: Op) {
-        waiting.taken.ops.push(op);
+        waiting.push(op);
+        drop(waiting);
+        self.wake();
+    }
+
+    /// Wakes the writer, if it rests.
+    pub fn wake(&self) {
         self.wake.notify_one();
     }
 
@@ -126,6 +132,11 @@ impl Queue {
 }
 
 impl Waiting {
+    /// Adds a request, without waking the writer.
+    pub fn push(&mut self, op: Op) {
+        self.taken.ops.push(op);
+    }
+
     /// Sets the commit point of a group, to be written with the next flush. Replaces an earlier one.
     pub fn commit(&mut self, group: &Arc<Group>, id: LogId) {
         self.taken.committed.insert(group.id, (group.clone(), id));

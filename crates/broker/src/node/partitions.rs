@@ -6,6 +6,7 @@ use std::sync::atomic::Ordering;
 
 use chronik_common::LatencyHistogram;
 use futures::StreamExt;
+use futures::stream::FuturesUnordered;
 use parking_lot::RwLock;
 use tokio::time::Instant;
 use tracing::{debug, error, info};
@@ -16,9 +17,9 @@ use chronik_metadata::{BrokerId, MetadataImage, Replica, Topic, brokers_of};
 use chronik_partition::{LivePartition, NodeWide, OlderRecords, PartitionMachine};
 use chronik_raft::{Group, GroupId, GroupSpec, Groups};
 
-/// How many replicas are removed at the same time. Each removal waits for the replica to stop and for the disk. A topic may have
-/// thousands of partitions, and concurrent removals share the disk writes.
-const REMOVED_AT_ONCE: usize = 64;
+/// How many replicas are started or removed at the same time. Each waits for the disk. A topic may have thousands of partitions, which then
+/// share their flushes.
+const AT_ONCE: usize = 64;
 
 /// All partitions on this node. Cheap to clone.
 #[derive(Clone)]
@@ -58,20 +59,25 @@ impl Partitions {
     pub fn unsound(&self) -> HashSet<GroupId> {
         let mut unsound: HashSet<GroupId> = self.groups.wal().damaged().into_iter().collect();
         unsound.extend(self.failures.read().down());
-        let serves_nothing = |p: &&Arc<LivePartition>| p.broken().is_some() || has_ended(p);
-        unsound.extend(self.running.read().values().filter(serves_nothing).map(|p| p.id()));
+        unsound.extend(self.serving_nothing().iter().map(|p| p.id()));
         let kept = self.kept.read().clone();
         unsound.retain(|group| !kept.contains(group));
         unsound
+    }
+
+    /// The partitions whose state machine has failed, or whose Raft core has ended.
+    fn serving_nothing(&self) -> Vec<Arc<LivePartition>> {
+        if !self.shared.is_any_broken() && !self.groups.has_any_fallen() {
+            return Vec::new();
+        }
+        self.running.read().values().filter(|p| p.broken().is_some() || has_ended(p)).cloned().collect()
     }
 
     /// The groups that this node leads but cannot serve in full, because their log is damaged or their state machine has failed.
     pub fn badly_led(&self) -> Vec<Arc<Group>> {
         let mut badly_led: Vec<_> =
             self.groups.wal().damaged().into_iter().filter_map(|id| self.groups.get(id)).collect();
-        let broken =
-            self.running.read().values().filter(|p| p.broken().is_some()).cloned().collect::<Vec<_>>();
-        badly_led.extend(broken.iter().filter_map(|p| p.group()));
+        badly_led.extend(self.serving_nothing().iter().filter_map(|p| p.group()));
         badly_led.retain(|group| group.leads().is_some());
         badly_led
     }
@@ -114,16 +120,21 @@ impl Partitions {
     /// The image may be behind: replicas that it does not know yet are left alone. Calls must not overlap.
     pub async fn reconcile(&self, image: &MetadataImage) {
         self.take_out_the_fallen();
+        let mut keeping = FuturesUnordered::new();
         for topic in image.topics() {
             for (index, partition) in (0..).zip(&topic.partitions) {
                 if let Some(replica) = partition.replica_on(self.me).filter(|r| !image.is_lost(r)) {
-                    self.keep(topic, index, partition, replica).await;
+                    keeping.push(self.keep(topic, index, partition, replica));
+                }
+                if keeping.len() == AT_ONCE {
+                    keeping.next().await;
                 }
             }
         }
+        keeping.count().await;
         self.kept.write().clone_from(image.kept_groups());
         let kept: Vec<_> = self.running.read().keys().copied().filter(|id| image.is_kept(*id)).collect();
-        futures::stream::iter(kept).for_each_concurrent(REMOVED_AT_ONCE, |group| self.stop(group)).await;
+        futures::stream::iter(kept).for_each_concurrent(AT_ONCE, |group| self.stop(group)).await;
         // A node that was declared lost and has come back is not registered. It deletes nothing before it stops.
         let groups = if image.registered(self.me) { self.groups.wal().groups() } else { Vec::new() };
         let gone: Vec<_> =
@@ -135,7 +146,7 @@ impl Partitions {
             );
         }
         futures::stream::iter(gone)
-            .for_each_concurrent(REMOVED_AT_ONCE, |(group, why)| self.remove(group, why))
+            .for_each_concurrent(AT_ONCE, |(group, why)| self.remove(group, why))
             .await;
         let mine = |group| image.partition(group)?.2.replica_on(self.me).filter(|r| !image.is_lost(r));
         self.failures.write().retain(|group| mine(group).is_some());
@@ -272,7 +283,13 @@ mod tests {
     fn groups(dir: &Path) -> Groups {
         let (wal, recovered) = Wal::open(dir, Options::with_file_size(1 << 20)).unwrap();
         let (heartbeat, election) = (Duration::from_millis(100), Duration::from_secs(1));
-        let timing = Timing { heartbeat, election, replica_lag_max: election, catch_up_rate: 0 };
+        let timing = Timing {
+            heartbeat,
+            election,
+            sleep_after: election,
+            replica_lag_max: election,
+            catch_up_rate: 0,
+        };
         let runtimes = Runtimes::current(1);
         let liveness = Liveness::new(1, timing, &runtimes);
         let events = Arc::new(liveness.clone());

@@ -78,14 +78,15 @@ async fn a_follower_that_lacks_what_the_leader_cannot_read_waits_and_all_others_
         cluster.leader().await.append(&batch(&"x".repeat(1_000_000))).await.unwrap();
     }
     cluster.settle(11).await;
+    // openraft reads what it sends before it waits for the next try: only a group that sleeps has no sound copy on its way.
+    cluster.all_sleep().await;
     // The value is damaged on both nodes, so that neither can read it as the leader.
     let dirs = cluster.nodes.iter().map(|node| cluster.dir.path().join(replica(node.id).to_string()));
     let damaged: Vec<_> = dirs.flat_map(|dir| damage(&dir, needle.as_bytes())).collect();
 
-    // openraft reads what it sends before it waits for the next try: only after this read is no sound copy on its way.
-    let found = || cluster.nodes.iter().find_map(|node| node.group().log().damaged_entry());
-    let found = wait_for("it is read for the follower that is away", found).await;
     cluster.revive(late).await;
+    let found = || cluster.nodes.iter().find_map(|node| node.group().log().damaged_entry());
+    let found = wait_for("it is read for the follower that is back", found).await;
     let end = cluster.leader().await.append(&batch("more")).await.unwrap() + 1;
     let waiting = cluster.node(late);
     assert!(waiting.group().log().state().next_index() <= found, "nothing damaged is sent");

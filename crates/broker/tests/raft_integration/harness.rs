@@ -29,6 +29,7 @@ pub(crate) const CLUSTER: &str = "test";
 pub(crate) const TIMING: Timing = Timing {
     heartbeat: Duration::from_millis(50),
     election: Duration::from_secs(3),
+    sleep_after: Duration::from_millis(100),
     replica_lag_max: Duration::from_secs(10),
     catch_up_rate: 0,
 };
@@ -369,6 +370,11 @@ impl Cluster {
     pub(crate) async fn settle(&self, high_watermark: i64) {
         until("all have applied all", || self.nodes.iter().all(|n| n.high_watermark() == high_watermark))
             .await;
+    }
+
+    /// Waits until the group sleeps on all nodes that run.
+    pub(crate) async fn all_sleep(&self) {
+        until("all sleep", || self.nodes.iter().all(|node| node.group().is_asleep())).await;
     }
 
     pub(crate) async fn assert_equal_logs(&self) {

@@ -16,3 +16,4 @@ mod failing;
 mod harness;
 mod recovery;
 mod replication;
+mod sleeping;

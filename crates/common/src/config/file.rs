@@ -192,6 +192,7 @@ pub(super) fn either<T>(key: &str, top: Setting<T>, inner: Setting<T>) -> Result
 fn raft(mut section: Section<'_>, layer: &mut Layer) -> Result<(), ConfigError> {
     layer.election_timeout_ms = section.number("election_timeout_ms", 50..=60_000)?;
     layer.heartbeat_interval_ms = section.number("heartbeat_interval_ms", 10..=10_000)?;
+    layer.sleep_after_ms = section.number("sleep_after_ms", 10..=86_400_000)?;
     let later = ["snapshot_log_size_threshold", "max_entries_per_batch", "snapshot_interval_secs"];
     section.without_effect(&later, REMOVE)?;
     section.finish()

@@ -103,6 +103,8 @@ pub struct NodeConfig {
     pub election_timeout: Duration,
     /// How often a leader sends heartbeats.
     pub heartbeat_interval: Duration,
+    /// How long a partition may get no records before its Raft group falls asleep.
+    pub sleep_after: Duration,
     /// A follower that has been behind for longer than this is not in sync.
     pub replica_lag_time_max: Duration,
     /// Number of partitions of topics that are created without one.

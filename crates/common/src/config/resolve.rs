@@ -29,6 +29,7 @@ const WAL_FILE_SIZE: u64 = 256 << 20;
 const MESSAGE_MAX_BYTES: i32 = 1024 * 1024 + 12;
 const ELECTION_TIMEOUT_MS: u64 = 500;
 const HEARTBEAT_INTERVAL_MS: u64 = 100;
+const SLEEP_AFTER_MS: u64 = 10_000;
 
 type Result<T, E = ConfigError> = std::result::Result<T, E>;
 
@@ -66,6 +67,7 @@ pub(super) fn resolve(layer: Layer) -> Result<NodeConfig> {
         formation,
         election_timeout,
         heartbeat_interval,
+        sleep_after: Duration::from_millis(value(&layer.sleep_after_ms, SLEEP_AFTER_MS)),
         replica_lag_time_max: Duration::from_millis(value(&broker.replica_lag_time_max_ms, 30_000)),
         num_partitions: value(&broker.num_partitions, 1),
         auto_create_topics: value(&broker.auto_create_topics, true),

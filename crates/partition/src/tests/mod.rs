@@ -14,6 +14,7 @@ mod restarting;
 mod restoring;
 mod times;
 mod transactions;
+mod under_way;
 mod waiting;
 
 use std::io::Write;
@@ -43,6 +44,7 @@ const GROUP: GroupId = 7;
 const TIMING: Timing = Timing {
     heartbeat: Duration::from_millis(20),
     election: Duration::from_millis(200),
+    sleep_after: Duration::from_millis(20),
     replica_lag_max: Duration::from_secs(10),
     catch_up_rate: 0,
 };
@@ -73,7 +75,7 @@ impl Node {
         let (wal, recovered) = Wal::open(dir.path(), options).unwrap();
         assert!(recovered.corruptions.is_empty());
         let had_checkpoint = recovered.app_states.contains_key(&GROUP);
-        let runtimes = Runtimes::start().unwrap();
+        let runtimes = Runtimes::current(1);
         let liveness = Liveness::new(1, TIMING, &runtimes);
         let events = Arc::new(liveness.clone());
         let peers = Peers::new(1, "test".into(), Uuid::nil(), Dialer::default(), events, &runtimes);

@@ -8,7 +8,7 @@
 //!
 //! Must never: do I/O, read a clock, or judge who is alive.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 
 use crate::transport::wire::{self, Hearsay};
 use crate::types::GroupId;
@@ -32,6 +32,13 @@ struct Claim {
     version: u64,
 }
 
+impl Claim {
+    fn to_wire(&self, group: GroupId) -> wire::Leadership {
+        let Leadership { term, isr, .. } = &self.leadership;
+        wire::Leadership { group, term: *term, isr: isr.iter().map(|b| *b as u32).collect() }
+    }
+}
+
 /// The standing claim to each group.
 pub(super) struct Claims {
     me: i32,
@@ -40,12 +47,14 @@ pub(super) struct Claims {
     /// Counts the updates of each peer's claims, so that they can be passed on to nodes that do not hear the peer.
     news_of: HashMap<i32, u64>,
     of: HashMap<GroupId, Claim>,
+    /// This node's own claims by their version, so that news are found without a search through all claims.
+    own: BTreeMap<u64, GroupId>,
 }
 
 impl Claims {
     /// Creates the record of broker `me`, without any claims.
     pub(super) fn new(me: i32) -> Self {
-        Self { me, version: 0, news_of: HashMap::new(), of: HashMap::new() }
+        Self { me, version: 0, news_of: HashMap::new(), of: HashMap::new(), own: BTreeMap::new() }
     }
 
     /// The leadership of the group by its standing claim; `None` if there is no claim, or if it was renounced.
@@ -75,53 +84,55 @@ impl Claims {
         if self.of.get(&group).is_some_and(stands) {
             return false;
         }
-        self.version += 1;
-        self.of.insert(group, Claim { leadership, version: self.version });
+        self.set(group, leadership);
         true
+    }
+
+    /// Replaces the claim to a group.
+    fn set(&mut self, group: GroupId, leadership: Leadership) {
+        let mut version = 0;
+        if leadership.leader == self.me {
+            self.version += 1;
+            version = self.version;
+            self.own.insert(version, group);
+        }
+        if let Some(replaced) = self.of.insert(group, Claim { leadership, version }) {
+            self.own.remove(&replaced.version);
+        }
     }
 
     /// Renounces this node's claim to the group, if it is from that term or an earlier one. Returns whether there was
     /// such a claim.
     pub(super) fn renounce(&mut self, group: GroupId, term: u64) -> bool {
-        let ours = |c: &&mut Claim| c.leadership.leader == self.me && c.leadership.term <= term;
-        let Some(claim) = self.of.get_mut(&group).filter(ours) else { return false };
-        self.version += 1;
-        claim.leadership.isr.clear();
-        claim.version = self.version;
+        let ours = |l: &&Leadership| l.leader == self.me && l.term <= term;
+        let Some(claimed) = self.of.get(&group).map(|c| &c.leadership).filter(ours) else { return false };
+        self.set(group, Leadership { isr: Vec::new(), ..*claimed });
         true
     }
 
     /// Drops this node's claim to a group that has left it. The peers are not told.
     pub(super) fn forget(&mut self, group: GroupId) {
-        if self.of.get(&group).is_some_and(|c| c.leadership.leader == self.me) {
+        if let Some(claim) = self.of.get(&group).filter(|c| c.leadership.leader == self.me) {
+            self.own.remove(&claim.version);
             self.of.remove(&group);
         }
     }
 
     /// This node's own claims that have changed since that version; for version 0 all of them.
     pub(super) fn news_since(&self, version: u64) -> Vec<wire::Leadership> {
-        self.claims_of(self.me, version)
+        let groups = self.own.range(version + 1..).map(|(_, group)| group);
+        groups.filter_map(|group| Some(self.of.get(group)?.to_wire(*group))).collect()
     }
 
     /// All claims of a peer, for a node that does not hear the peer.
     pub(super) fn hearsay(&self, peer: i32) -> Hearsay {
-        Hearsay { broker: peer as u32, leaderships: self.claims_of(peer, 0) }
+        let claims = self.of.iter().filter(|(_, c)| c.leadership.leader == peer);
+        Hearsay { broker: peer as u32, leaderships: claims.map(|(group, c)| c.to_wire(*group)).collect() }
     }
 
     /// A counter that changes whenever the peer's claims are updated.
     pub(super) fn version_of(&self, peer: i32) -> u64 {
         self.news_of.get(&peer).copied().unwrap_or_default()
-    }
-
-    fn claims_of(&self, leader: i32, since: u64) -> Vec<wire::Leadership> {
-        let is_news = |c: &Claim| leader != self.me || c.version > since;
-        let claims = self.of.iter().filter(|(_, c)| c.leadership.leader == leader && is_news(c));
-        let told = claims.map(|(group, c)| wire::Leadership {
-            group: *group,
-            term: c.leadership.term,
-            isr: c.leadership.isr.iter().map(|b| *b as u32).collect(),
-        });
-        told.collect()
     }
 
     /// Merges the claims of a peer. The first gossip of a session replaces all its earlier claims. Returns the groups that this node
@@ -146,8 +157,7 @@ impl Claims {
             } else if known.is_none_or(|l| l.term <= term) {
                 lost.extend(known.filter(|l| l.leader == self.me && l.term < term).map(|l| (group, l.term)));
                 let isr = isr.into_iter().map(|b| b as i32).collect();
-                let leadership = Leadership { leader: peer, term, isr };
-                self.of.insert(group, Claim { leadership, version: 0 });
+                self.set(group, Leadership { leader: peer, term, isr });
             }
         }
         lost

@@ -11,27 +11,26 @@
 //!
 //! Must never: wait for a peer or for a group. The driver starts what has to be done, and continues.
 
-use std::sync::Arc;
 use std::time::Duration;
 
-use rand::RngExt;
 use tokio::time::Instant;
 use tracing::{info, warn};
 
 use super::Liveness;
 use super::contacts::Contact;
-use super::elections::{Candidacy, rank};
 use super::heartbeats::HeartbeatQueue;
 use super::isr_schedule::IsrSchedule;
 use super::rooms::room_to_wire;
+use super::sleepers::Sleepers;
 use super::sweeps::Sweeps;
 use crate::group::Group;
+use crate::groups::Groups;
 use crate::replication::Replication;
 use crate::transport::link::Link;
 use crate::transport::wire::Gossip;
 use crate::transport::wire::envelope::Body;
 use crate::transport::{Class, Peers};
-use crate::types::{GroupId, METADATA_GROUP, RaftNodeId};
+use crate::types::{GroupId, METADATA_GROUP};
 
 /// How long the driver rests after a check, as a multiple of the time that the check took.
 const REST: u32 = 3;
@@ -52,6 +51,17 @@ impl PauseDetector {
     }
 }
 
+/// What a look at the ISR of a group has found.
+#[derive(Default)]
+struct Look {
+    /// This node has stepped aside just now.
+    has_stepped_aside: bool,
+    /// A follower that is back has not answered yet, or one is behind a sleeper.
+    needs_heartbeat: bool,
+    /// Another look may find something else, even if no peer comes or goes and the group sleeps.
+    may_change: bool,
+}
+
 impl Liveness {
     /// Runs the driver until `stop` resolves.
     pub async fn run(self, peers: Peers, stop: impl Future<Output = ()>) {
@@ -59,6 +69,7 @@ impl Liveness {
             let mut sweeps = Sweeps::default();
             let mut schedule = IsrSchedule::new(self.inner.timing.election * 2);
             let mut heartbeats = HeartbeatQueue::new(self.inner.timing.heartbeat * 2);
+            let mut sleepers = Sleepers::default();
             let mut tick = tokio::time::interval(self.inner.timing.heartbeat / 2);
             tick.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
             let mut rested = Instant::now();
@@ -94,6 +105,7 @@ impl Liveness {
                     let changed = std::mem::take(&mut *self.inner.changed_voters.lock());
                     self.update_isrs(
                         |group| due.includes(group) || changed.contains(&group),
+                        &mut sleepers,
                         &mut heartbeats,
                     );
                     self.gossip_to_all(&peers, true);
@@ -157,38 +169,27 @@ impl Liveness {
         peers.ids().into_iter().map(|peer| contacts.reachable_for(peer, now)).collect()
     }
 
-    /// Computes the ISRs of the groups that this node leads and that are due. Steps aside in groups in which this node
-    /// no longer hears a majority.
-    fn update_isrs(&self, is_due: impl Fn(GroupId) -> bool, heartbeats: &mut HeartbeatQueue) {
+    /// Computes the ISRs of the groups that this node leads: of those that are awake and due, and of the sleepers whose turn it is. Steps
+    /// aside in groups in which this node no longer hears a majority.
+    fn update_isrs(
+        &self,
+        is_due: impl Fn(GroupId) -> bool,
+        sleepers: &mut Sleepers,
+        heartbeats: &mut HeartbeatQueue,
+    ) {
         let Some(groups) = self.groups() else { return };
+        self.note_contacts(&groups, sleepers);
         let (mut unanswered, mut left) = (Vec::new(), 0);
-        for group in groups.all().into_iter().filter(|group| is_due(group.id())) {
-            let Some(term) = group.elected() else { continue };
-            let Some(replication) = group.replication() else { continue };
-            let now = Instant::now();
-            // A new leader gives the other voters an election timeout to be heard.
-            let is_cut_off = group.is_spent(term)
-                || (!self.hears_a_majority(&group) && group.led_for() > self.inner.timing.election);
-            if self.someone_came_back(&replication, now) {
-                unanswered.push(group.id());
-            }
-            let is_news = group.step_aside(is_cut_off.then_some(term));
-            if is_cut_off {
-                if is_news {
-                    self.renounces(group.id(), term);
-                    left += 1;
-                }
+        for group in groups.awake().into_iter().filter(|group| is_due(group.id())) {
+            if groups.note_if_asleep(&group) {
+                sleepers.add(group.id());
                 continue;
             }
-            let reachable_since = |b| self.inner.contacts.lock().reachable_since(b, now);
-            let isr = self.inner.isrs.lock().look(group.id(), term, &replication, now, reachable_since);
-            self.claim(group.id(), term, isr);
-            if group.elected() != Some(term) {
-                // This node has lost the group in the meantime, and renounced it before the claim above.
-                self.inner.claims.write().renounce(group.id(), term);
-                self.wake();
-            }
+            let look = self.update_isr(&group);
+            left += usize::from(look.has_stepped_aside);
+            unanswered.extend(look.needs_heartbeat.then(|| group.id()));
         }
+        left += self.update_isrs_of_sleepers(&groups, sleepers);
         if left > 0 {
             warn!(
                 groups = left,
@@ -202,6 +203,63 @@ impl Liveness {
         }
     }
 
+    fn note_contacts(&self, groups: &Groups, sleepers: &mut Sleepers) {
+        let since = |peer| self.inner.contacts.lock().reachable_since(peer, Instant::now());
+        sleepers.note_contacts(groups.peers().ids().into_iter().map(since).collect(), || groups.ids());
+    }
+
+    /// Returns in how many of them this node has stepped aside.
+    fn update_isrs_of_sleepers(&self, groups: &Groups, sleepers: &mut Sleepers) -> usize {
+        let (mut left, mut kept_waiting) = (0, None);
+        let in_turn = sleepers.take().into_iter().filter_map(|id| groups.get(id));
+        for group in in_turn.filter(|group| group.is_asleep()) {
+            let look = self.update_isr(&group);
+            left += usize::from(look.has_stepped_aside);
+            if look.needs_heartbeat && !group.heartbeat_if_few_wait(groups) {
+                kept_waiting.get_or_insert(group.id());
+            }
+            if look.needs_heartbeat || look.may_change {
+                sleepers.add(group.id());
+            }
+        }
+        if let Some(first) = kept_waiting {
+            sleepers.resume_at(first);
+        }
+        // A peer may have fallen silent during these looks, and be heard again before the next.
+        self.note_contacts(groups, sleepers);
+        left
+    }
+
+    fn update_isr(&self, group: &Group) -> Look {
+        let Some(term) = group.elected() else { return Look::default() };
+        let Some(replication) = group.replication() else { return Look::default() };
+        let now = Instant::now();
+        let is_heard = self.hears_a_majority(group);
+        // A new leader gives the other voters an election timeout to be heard.
+        let is_cut_off = group.is_spent(term) || (!is_heard && group.led_for() > self.inner.timing.election);
+        let in_reach = || replication.followers.iter().filter(|f| self.is_reachable(f.node.broker()));
+        // A sleeper sends nothing else by which a follower could catch up.
+        let needs_heartbeat = self.someone_came_back(&replication, now)
+            || (group.is_asleep() && in_reach().any(|follower| follower.matched != replication.last));
+        let is_news = group.step_aside(is_cut_off.then_some(term));
+        if is_cut_off {
+            if is_news {
+                self.renounces(group.id(), term);
+            }
+            return Look { has_stepped_aside: is_news, needs_heartbeat, may_change: false };
+        }
+        let reachable_since = |b| self.inner.contacts.lock().reachable_since(b, now);
+        let isr = self.inner.isrs.lock().look(group.id(), term, &replication, now, reachable_since);
+        let may_change = !is_heard || in_reach().any(|f| f.votes && !isr.contains(&f.node.broker()));
+        self.claim(group.id(), term, isr);
+        if group.elected() != Some(term) {
+            // This node has lost the group in the meantime, and renounced it before the claim above.
+            self.inner.claims.write().renounce(group.id(), term);
+            self.wake();
+        }
+        Look { has_stepped_aside: false, needs_heartbeat, may_change }
+    }
+
     /// Whether a follower is reachable again, but has not answered any message sent since then.
     fn someone_came_back(&self, replication: &Replication, now: Instant) -> bool {
         let contacts = self.inner.contacts.lock();
@@ -210,60 +268,5 @@ impl Liveness {
                 .reachable_since(follower.node.broker(), now)
                 .is_some_and(|back| follower.acked.is_none_or(|sent| sent < back))
         })
-    }
-
-    /// Starts elections in the groups of this node that have no live leader.
-    fn hold_elections(&self, sweeps: &mut Sweeps) {
-        let Some(groups) = self.groups() else { return };
-        // Read before the groups are checked, so that a change in the meantime leads to another check.
-        let seen = (self.generation(), groups.generation());
-        let some_lack_a_leader = self.inner.elections.lock().any_leaderless();
-        if !sweeps.is_due(seen, some_lack_a_leader) {
-            return;
-        }
-        let now = Instant::now();
-        let lacks_leader =
-            |group: &Arc<Group>| group.elected().is_none() && self.leadership(group.id()).is_none();
-        let mut leaderless: Vec<_> = groups.all().into_iter().filter(lacks_leader).collect();
-        // A newly elected leader takes this lock too, so it is not held during the search through all groups.
-        let mut elections = self.inner.elections.lock();
-        elections.set_leaderless(&leaderless.iter().map(|g| g.id()).collect(), now);
-        let mut free = elections.free(now);
-        leaderless.sort_unstable_by_key(|group| (elections.due(group.id()), group.id()));
-        for group in leaderless {
-            if free == 0 {
-                break;
-            }
-            let voters = group.voters();
-            let rank = rank(&voters, group.me(), |b| self.is_reachable(b));
-            let leader_is_lost = self.leader_is_lost(&group, &voters, now)
-                || (elections.is_overdue(group.id(), now) && self.leader_is_back(&group));
-            let heir = group.voted_for().filter(|(heir, _)| self.is_reachable(heir.broker()));
-            let heir_since = heir.map(|(_, since)| since);
-            let jitter = self.inner.random.lock().random();
-            let candidacy = elections.candidacy(group.id(), rank, leader_is_lost, heir_since, now, jitter);
-            free -= usize::from(candidacy.is_some());
-            match candidacy {
-                Some(Candidacy::TakeOver) => group.take_over(),
-                Some(Candidacy::Elect) => group.elect(),
-                None => {}
-            }
-        }
-    }
-
-    /// Whether the leader that this replica last followed is reachable, although no node claims the group. That leader
-    /// has restarted, or has stepped down or aside without a successor. This is false while this node does not hear a
-    /// majority: no candidate could win then, and the leader continues once it hears a majority again.
-    fn leader_is_back(&self, group: &Group) -> bool {
-        group.last_leader().is_some_and(|leader| self.is_reachable(leader.broker()))
-            && self.hears_a_majority(group)
-    }
-
-    /// Whether a majority of the voters does not hear the leader that this replica last followed. What this node finds
-    /// alone, for example a refused connection, is not enough: it may only be a cut link.
-    fn leader_is_lost(&self, group: &Group, voters: &[RaftNodeId], now: Instant) -> bool {
-        let Some(leader) = group.last_leader().map(RaftNodeId::broker) else { return false };
-        let voters: Vec<i32> = voters.iter().map(|v| v.broker()).collect();
-        self.inner.contacts.lock().is_lost(leader, &voters, self.inner.me, now)
     }
 }

@@ -10,7 +10,8 @@
 //!
 //! When a node that led thousands of groups dies, all of them are without a leader. This node is a candidate in a
 //! limited number of them at a time, first in those that have waited longest. If all elections ran at once, they would
-//! delay each other and the gossip, until the next node would be taken for dead.
+//! delay each other and the gossip, until the next node would be taken for dead. Groups that are awake come first, because somebody uses
+//! them. Sleepers have a smaller number of their own, so that neither kind can keep the other waiting.
 //!
 //! Must never: do I/O, read a clock, or decide who leads. It proposes candidates, and Raft's votes decide.
 
@@ -22,8 +23,29 @@ use tokio::time::Instant;
 use crate::timing::Timing;
 use crate::types::{GroupId, RaftNodeId};
 
-/// The most elections of this node that may be under way at a time.
+/// The most elections of this node that may be under way at a time in groups that were awake.
 const AT_A_TIME: usize = 256;
+/// The same for groups that were woken for the election.
+const SLEEPERS_AT_A_TIME: usize = 128;
+
+/// How many more elections this node may begin.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct Free {
+    awake: usize,
+    asleep: usize,
+}
+
+impl Free {
+    /// Whether one more may begin in a group of that kind.
+    pub(super) fn allows(self, is_asleep: bool) -> bool {
+        0 < if is_asleep { self.asleep } else { self.awake }
+    }
+
+    fn take(&mut self, is_asleep: bool) {
+        let left = if is_asleep { &mut self.asleep } else { &mut self.awake };
+        *left = left.saturating_sub(1);
+    }
+}
 
 /// How this node becomes a candidate.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -48,11 +70,20 @@ struct Leaderless {
     /// The pause before the next election, without its random part.
     pause: Duration,
     took_over: bool,
+    /// Whether the group was woken for its last election.
+    was_asleep: bool,
 }
 
 impl Leaderless {
     fn new(now: Instant, timing: &Timing) -> Self {
-        Self { since: now, last_try: None, next_try: now, pause: timing.heartbeat, took_over: false }
+        Self {
+            since: now,
+            last_try: None,
+            next_try: now,
+            pause: timing.heartbeat,
+            took_over: false,
+            was_asleep: false,
+        }
     }
 
     /// Whether this node's last election in the group may still be won. After half an election timeout it no longer
@@ -77,14 +108,27 @@ impl Elections {
     }
 
     /// How many more elections this node may begin now.
-    pub(super) fn free(&self, now: Instant) -> usize {
-        let under_way = self.leaderless.values().filter(|group| group.has_election(now, &self.timing));
-        AT_A_TIME.saturating_sub(under_way.count())
+    pub(super) fn free(&self, now: Instant) -> Free {
+        let mut free = Free { awake: AT_A_TIME, asleep: SLEEPERS_AT_A_TIME };
+        for group in self.leaderless.values().filter(|group| group.has_election(now, &self.timing)) {
+            free.take(group.was_asleep);
+        }
+        free
     }
 
-    /// When the group's next election is due, which may be in the past. Groups that are due first come first.
-    pub(super) fn due(&self, group: GroupId) -> Option<Instant> {
-        self.leaderless.get(&group).map(|group| group.next_try)
+    /// Counts an election that has begun in the group.
+    pub(super) fn count(&mut self, group: GroupId, was_asleep: bool, free: &mut Free) {
+        free.take(was_asleep);
+        if let Some(group) = self.leaderless.get_mut(&group) {
+            group.was_asleep = was_asleep;
+        }
+    }
+
+    /// The group's place in the order of elections. Of the groups that are awake, those come first whose election is due first. Sleepers may
+    /// wait for long, and each node begins with those in which it has the first [`rank`], so that two nodes do not run for the same ones.
+    pub(super) fn place(&self, group: GroupId, is_asleep: bool, rank: Option<u32>) -> impl Ord + use<> {
+        let due = self.leaderless.get(&group).map(|group| group.next_try);
+        (is_asleep, rank.filter(|_| is_asleep), due, group)
     }
 
     /// Since when the group has lacked a leader, if it does.
@@ -157,8 +201,13 @@ mod tests {
     const ELECT: Option<Candidacy> = Some(Candidacy::Elect);
 
     fn elections() -> (Elections, Instant) {
-        let timing =
-            Timing { heartbeat: HEARTBEAT, election: ELECTION, replica_lag_max: ELECTION, catch_up_rate: 0 };
+        let timing = Timing {
+            heartbeat: HEARTBEAT,
+            election: ELECTION,
+            sleep_after: ELECTION,
+            replica_lag_max: ELECTION,
+            catch_up_rate: 0,
+        };
         (Elections::new(timing), Instant::now())
     }
 
@@ -293,16 +342,39 @@ mod tests {
         for _ in 0..4 {
             elections.set_leaderless(&many, now);
             let mut waiting: Vec<GroupId> = many.iter().copied().collect();
-            waiting.sort_unstable_by_key(|group| (elections.due(*group), *group));
-            let free = elections.free(now);
+            waiting.sort_unstable_by_key(|group| elections.place(*group, false, FIRST));
+            let free = elections.free(now).awake;
             assert_eq!(free, AT_A_TIME);
             let turn = waiting[..free].iter().filter(|g| leader_silent_of(**g, &mut elections, now) == ELECT);
             elected.extend(turn.copied().collect::<Vec<_>>());
-            assert_eq!(elections.free(now), 0);
+            assert_eq!(elections.free(now).awake, 0);
             // No election succeeds, so each of them counts until its next try.
             now += HEARTBEAT + HEARTBEAT / 2;
         }
         assert_eq!(elected, many);
+    }
+
+    #[test]
+    fn groups_that_are_awake_come_first_and_then_the_sleepers_that_this_node_should_lead() {
+        let (mut elections, start) = elections();
+        elections.set_leaderless(&HashSet::from([1, 2, 3]), start);
+        elections.set_leaderless(&HashSet::from([1, 2, 3, 4]), start + HEARTBEAT);
+        let mut groups = [(1, true, Some(1)), (2, true, FIRST), (3, false, Some(1)), (4, false, FIRST)];
+        groups.sort_by_key(|(group, is_asleep, rank)| elections.place(*group, *is_asleep, *rank));
+        assert_eq!(groups.map(|(group, ..)| group), [3, 4, 2, 1]);
+    }
+
+    #[test]
+    fn few_sleepers_are_woken_at_a_time_and_they_take_no_place_from_the_others() {
+        let (mut elections, start) = elections();
+        let mut free = elections.free(start);
+        for group in 0..SLEEPERS_AT_A_TIME as GroupId {
+            assert!(free.allows(true));
+            assert_eq!(leader_silent_of(group, &mut elections, start), ELECT);
+            elections.count(group, true, &mut free);
+        }
+        assert_eq!([free, elections.free(start)], [Free { awake: AT_A_TIME, asleep: 0 }; 2]);
+        assert!(free.allows(false) && !free.allows(true));
     }
 
     #[test]
@@ -312,23 +384,23 @@ mod tests {
         for group in [1, 2] {
             assert_eq!(leader_silent_of(group, &mut elections, start), ELECT);
         }
-        assert_eq!(elections.free(start), AT_A_TIME - 2);
+        assert_eq!(elections.free(start).awake, AT_A_TIME - 2);
         elections.set_leaderless(&HashSet::from([2]), start);
-        assert_eq!(elections.free(start), AT_A_TIME - 1);
+        assert_eq!(elections.free(start).awake, AT_A_TIME - 1);
     }
 
     #[test]
     fn an_election_that_takes_long_keeps_its_place_for_half_an_election_timeout() {
         let (mut elections, start) = elections();
         while elections.leaderless.get(&GROUP).is_none_or(|group| group.pause < ELECTION) {
-            let now = elections.due(GROUP).unwrap_or(start);
+            let now = elections.leaderless.get(&GROUP).map_or(start, |group| group.next_try);
             assert_eq!(leader_silent(&mut elections, FIRST, now), ELECT);
         }
-        let now = elections.due(GROUP).unwrap();
+        let now = elections.leaderless[&GROUP].next_try;
         assert_eq!(leader_silent(&mut elections, FIRST, now), ELECT);
-        assert_eq!(elections.free(now + (ELECTION / 2).saturating_sub(MOMENT)), AT_A_TIME - 1);
-        assert_eq!(elections.free(now + ELECTION / 2), AT_A_TIME);
-        assert!(elections.due(GROUP).unwrap() > now + ELECTION / 2);
+        assert_eq!(elections.free(now + (ELECTION / 2).saturating_sub(MOMENT)).awake, AT_A_TIME - 1);
+        assert_eq!(elections.free(now + ELECTION / 2).awake, AT_A_TIME);
+        assert!(elections.leaderless[&GROUP].next_try > now + ELECTION / 2);
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! The schedule by which a leader computes the ISRs of its groups: all of them at every heartbeat while peers come and
+//! The schedule by which a leader computes the ISRs of its groups that are awake: all of them at every heartbeat while peers come and
 //! go, and otherwise one part of them at each heartbeat.
 //!
 //! Computing an ISR takes microseconds, and nearly always gives the same result as before. With thousands of groups

@@ -8,13 +8,14 @@
 //! The live voters of a group become candidates one after the other, in the order of the group. Pre-vote keeps a
 //! mistaken candidate from disturbing a leader that a quorum still hears.
 //!
-//! This file and the driver's task in [`driver`] deal with the clock, the locks, and the events from streams and
+//! This file and the driver's task in [`driver`] and [`candidacies`] deal with the clock, the locks, and the events from streams and
 //! groups. The decisions are in modules without I/O: [`contacts`] (which nodes are alive), [`claims`] (who leads which
-//! group), [`isr`] (which replicas are in sync), [`isr_schedule`] (when that is computed), [`heartbeats`] (which groups
+//! group), [`isr`] (which replicas are in sync), [`isr_schedule`] and [`sleepers`] (when that is computed), [`heartbeats`] (which groups
 //! send one to a node that is back) and [`elections`] (when this node becomes a candidate).
 //!
 //! Must never: decide who leads. It only proposes candidates; Raft's votes decide.
 
+mod candidacies;
 mod claims;
 mod contacts;
 mod driver;
@@ -23,6 +24,7 @@ mod heartbeats;
 mod isr;
 mod isr_schedule;
 mod rooms;
+mod sleepers;
 mod sweeps;
 
 use std::collections::{HashMap, HashSet};
@@ -136,6 +138,13 @@ impl Liveness {
         let mut led = HashMap::with_capacity(claims.len());
         led.extend(claims.standing().filter(|(_, l)| alive.contains(&l.leader)).map(|(g, l)| (g, l.clone())));
         led
+    }
+
+    /// Those of the groups that have no live leader.
+    fn unclaimed(&self, mut groups: Vec<GroupId>) -> Vec<GroupId> {
+        let (alive, claims) = (self.alive(), self.inner.claims.read());
+        groups.retain(|group| claims.leadership(*group).is_none_or(|l| !alive.contains(&l.leader)));
+        groups
     }
 
     /// The brokers that are alive, this one included. A broker that this node cannot reach counts as alive while other
@@ -292,7 +301,7 @@ impl PeerEvents for Liveness {
     fn link_changed(&self, peer: i32, class: Class, state: LinkState) {
         if let Some(groups) = self.groups().filter(|_| state == LinkState::Up) {
             // This includes groups in which this node has stepped aside: it leads them again once the other voters answer.
-            groups.all().iter().filter(|g| g.elected().is_some()).for_each(|g| g.reachable(peer));
+            groups.awake().iter().filter(|g| g.elected().is_some()).for_each(|g| g.reachable(peer));
         }
         if class == Class::Control {
             self.inner.contacts.lock().link_changed(peer, state, Instant::now());

@@ -8,7 +8,7 @@
 //! Must never: let a change pass without a search.
 
 /// The node searches at least once in this many calls, whatever the counts say.
-const OCCASIONS: u32 = 20;
+const OCCASIONS: u32 = 200;
 
 /// What was known at the last search.
 #[derive(Debug, Default)]

@@ -8,6 +8,7 @@ const PEER: i32 = 2;
 const TIMING: Timing = Timing {
     heartbeat: Duration::from_millis(100),
     election: Duration::from_secs(1),
+    sleep_after: Duration::from_secs(10),
     replica_lag_max: Duration::from_secs(10),
     catch_up_rate: 0,
 };

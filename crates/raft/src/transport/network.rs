@@ -28,6 +28,7 @@ use crate::codec::{entry_to_wire, id_from_wire, id_to_wire, vote_from_wire, vote
 use crate::full_disk::wait_for_room;
 use crate::liveness::Liveness;
 use crate::machine::Learners;
+use crate::placeholders::{self, Placeholders};
 use crate::throttle::Throttle;
 use crate::types::{GroupId, LogId, METADATA_GROUP, RaftNodeId, Snapshot, TypeConfig, Vote};
 
@@ -44,16 +45,13 @@ pub(crate) struct Factory {
     pub(crate) throttle: Arc<Throttle>,
     /// Knows whose disk is full.
     pub(crate) liveness: Liveness,
+    pub(crate) placeholders: Arc<Placeholders>,
 }
 
 /// A group's connection to one member.
 pub(crate) struct Network {
-    group: GroupId,
+    of: Factory,
     target: RaftNodeId,
-    peers: Peers,
-    learners: Learners,
-    throttle: Arc<Throttle>,
-    liveness: Liveness,
     /// The stream for log entries; votes always take the control stream.
     appends: Class,
 }
@@ -72,15 +70,7 @@ impl RaftNetworkFactory<TypeConfig> for Factory {
 
 impl Factory {
     pub(super) fn network(&self, target: u64, appends: Class) -> Network {
-        Network {
-            group: self.group,
-            target: RaftNodeId::from_raw(target),
-            peers: self.peers.clone(),
-            learners: self.learners.clone(),
-            throttle: self.throttle.clone(),
-            liveness: self.liveness.clone(),
-            appends,
-        }
+        Network { of: self.clone(), target: RaftNodeId::from_raw(target), appends }
     }
 }
 
@@ -97,11 +87,11 @@ fn malformed(e: &io::Error) -> RpcError {
 impl Network {
     fn link(&self, class: Class) -> Result<Link, RpcError> {
         let broker = self.target.broker();
-        self.peers.link(broker, class).ok_or_else(|| unreachable_peer(&LinkError::Down(broker)))
+        self.of.peers.link(broker, class).ok_or_else(|| unreachable_peer(&LinkError::Down(broker)))
     }
 
     async fn ask(&self, class: Class, body: Body, option: &RPCOption) -> Result<Body, RpcError> {
-        let answer = self.link(class)?.request(self.group, self.target.raw(), body, None);
+        let answer = self.link(class)?.request(self.of.group, self.target.raw(), body, None);
         match tokio::time::timeout(option.hard_ttl(), answer).await {
             Ok(Ok(Ok(body))) => Ok(body),
             Ok(Ok(Err(e))) => Err(unreachable_peer(&e)),
@@ -177,20 +167,13 @@ impl RaftNetworkV2<TypeConfig> for Network {
     {
         Box::pin(async move {
             let peer = self.target.broker();
-            let Some(link) = self.peers.link(peer, self.appends) else {
+            let Some(link) = self.of.peers.link(peer, self.appends) else {
                 // The peer was removed, or is not known yet. openraft pauses after an error, but only when it is asked for the next
                 // message: an error before that would be followed by the next attempt at once, without end.
                 let down = input.take(1).map(move |_| Err(unreachable_peer(&LinkError::Down(peer))));
                 return Ok(Box::pin(down) as BoxStream<'s, _>);
             };
-            let line = Line {
-                group: self.group,
-                to: self.target.raw(),
-                link,
-                learners: self.learners.clone(),
-                throttle: self.throttle.clone(),
-                liveness: self.liveness.clone(),
-            };
+            let line = Arc::new(Line { of: self.of.clone(), to: self.target.raw(), link });
             let pipeline = Pipeline {
                 peer,
                 line,
@@ -229,7 +212,7 @@ impl RaftNetworkV2<TypeConfig> for Network {
         let message = wire::Snapshot::decode(snapshot.snapshot)
             .map_err(|e| StreamingError::Network(NetworkError::new(&e)))?;
         let message = wire::Snapshot { vote: Some(vote_to_wire(&vote)), ..message };
-        self.throttle.admit(message.encoded_len()).await;
+        self.of.throttle.admit(message.encoded_len()).await;
         let answer = self.ask(self.appends, Body::Snapshot(message), &option);
         let answer = tokio::select! {
             answer = answer => answer.map_err(StreamingError::from)?,
@@ -266,7 +249,7 @@ impl RaftNetworkV2<TypeConfig> for Network {
 /// Sends `Append` messages as they come, without waiting for answers, and yields the answers in order.
 struct Pipeline<S> {
     peer: i32,
-    line: Line,
+    line: Arc<Line>,
     input: Option<Notices<S>>,
     /// A message that waits for room in the link's byte budget.
     admitting: Option<Pin<Box<dyn Future<Output = UnderWay> + Send>>>,
@@ -275,14 +258,10 @@ struct Pipeline<S> {
 }
 
 /// What a pipeline needs to send a message to one member.
-#[derive(Clone)]
 struct Line {
-    group: GroupId,
+    of: Factory,
     to: u64,
     link: Link,
-    learners: Learners,
-    throttle: Arc<Throttle>,
-    liveness: Liveness,
 }
 
 struct UnderWay {
@@ -290,6 +269,8 @@ struct UnderWay {
     last: Option<LogId>,
     /// Whether entries were held back: the peer's disk is full.
     held_back: bool,
+    /// Whether the message had placeholders, and only asks whether the peer has the last of them.
+    only_asks: bool,
     answer: oneshot::Receiver<Result<Body, LinkError>>,
 }
 
@@ -318,13 +299,14 @@ impl<S: Stream<Item = AppendEntriesRequest<TypeConfig>> + Unpin> Pipeline<S> {
 }
 
 fn send(
-    line: Line,
+    line: Arc<Line>,
     mut rpc: AppendEntriesRequest<TypeConfig>,
 ) -> Pin<Box<dyn Future<Output = UnderWay> + Send>> {
     Box::pin(async move {
-        let Line { group, to, link, learners, throttle, liveness } = line;
+        let (Factory { group, learners, throttle, liveness, .. }, to, link) = (&line.of, line.to, &line.link);
+        let only_asks = placeholders::take_out(&mut rpc);
         let peer = RaftNodeId::from_raw(to).broker();
-        let held_back = wait_for_room(&mut rpc.entries, peer, &liveness).await;
+        let held_back = wait_for_room(&mut rpc.entries, peer, liveness).await;
         let prev = rpc.prev_log_id;
         let last = rpc.entries.last().map(|e| e.log_id).or(prev);
         let message = append_to_wire(rpc);
@@ -333,7 +315,8 @@ fn send(
             throttle.admit(size).await;
         }
         let budget = link.reserve(size).await;
-        UnderWay { prev, last, held_back, answer: link.request(group, to, Body::Append(message), budget) }
+        let answer = link.request(*group, to, Body::Append(message), budget);
+        UnderWay { prev, last, held_back, only_asks, answer }
     })
 }
 
@@ -351,7 +334,7 @@ impl<S: Stream<Item = AppendEntriesRequest<TypeConfig>> + Unpin> Stream for Pipe
             return if done { Poll::Ready(None) } else { Poll::Pending };
         };
         let Poll::Ready(answer) = front.answer.poll_unpin(cx) else { return Poll::Pending };
-        let Some(UnderWay { prev, last, held_back, .. }) = this.under_way.pop_front() else {
+        let Some(UnderWay { prev, last, held_back, only_asks, .. }) = this.under_way.pop_front() else {
             return Poll::Ready(None);
         };
         let result = match answer {
@@ -359,6 +342,11 @@ impl<S: Stream<Item = AppendEntriesRequest<TypeConfig>> + Unpin> Stream for Pipe
             Ok(Ok(body)) => append_reply(body)
                 .and_then(|reply| match reply {
                     AppendEntriesResponse::Conflict if prev.is_none() => Err(unexpected()),
+                    // This says nothing of the entry that openraft has asked for, so it has to ask again.
+                    AppendEntriesResponse::Conflict if only_asks => {
+                        this.line.of.placeholders.note_behind();
+                        Err(malformed(&io::Error::other("the follower lacks older entries")))
+                    }
                     reply => Ok(reply),
                 })
                 .map(|reply| {

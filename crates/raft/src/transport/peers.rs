@@ -86,7 +86,7 @@ impl Peers {
         events: Arc<dyn PeerEvents>,
         runtimes: &Runtimes,
     ) -> Self {
-        let (control, bulk) = (runtimes.control().clone(), runtimes.bulk().clone());
+        let (control, bulk) = (runtimes.control().clone(), runtimes.serving().clone());
         let peers = RwLock::default();
         Self { inner: Arc::new(Inner { me, cluster_id, directory_id, dialer, events, control, bulk, peers }) }
     }

@@ -6,7 +6,7 @@
 //! Must never: take more into progress than its bounds, or let calls of higher layers take the room of Raft's messages.
 
 use std::future::Future;
-use std::pin::Pin;
+use std::pin::{Pin, pin};
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
@@ -80,6 +80,22 @@ impl Pending {
         self.work.push(work);
     }
 
+    /// Waits for something else. A request that stood still meanwhile could keep those of other streams from its group.
+    async fn go_on_during<T>(&mut self, other: impl Future<Output = T>) -> T {
+        let (mut other, mut finished) = (pin!(other), Vec::new());
+        let result = loop {
+            tokio::select! {
+                biased;
+                result = &mut other => break result,
+                Some(done) = self.work.next() => finished.push(done),
+            }
+        };
+        for done in finished {
+            self.work.push(Box::pin(std::future::ready(done)));
+        }
+        result
+    }
+
     fn done(&mut self, (answer, load): (Envelope, Load)) -> Envelope {
         self.bytes = self.bytes.saturating_sub(load.bytes);
         if load.is_call {
@@ -115,7 +131,7 @@ impl Session {
             tokio::select! {
                 Some(done) = pending.work.next(), if !pending.work.is_empty() => {
                     let frame = collect_answers(done, &mut pending).await;
-                    if out.send(Ok(frame)).await.is_err() {
+                    if pending.go_on_during(out.send(Ok(frame))).await.is_err() {
                         return;
                     }
                 }

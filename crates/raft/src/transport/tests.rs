@@ -396,6 +396,7 @@ async fn a_node_that_is_not_known_is_tried_no_faster_than_openraft_asks_for() {
     let timing = Timing {
         heartbeat: Duration::from_millis(100),
         election: Duration::from_secs(1),
+        sleep_after: Duration::from_secs(10),
         replica_lag_max: Duration::from_secs(10),
         catch_up_rate: 0,
     };
@@ -405,6 +406,7 @@ async fn a_node_that_is_not_known_is_tried_no_faster_than_openraft_asks_for() {
         learners: Arc::default(),
         throttle: Arc::new(Throttle::new(0)),
         liveness: Liveness::new(ME, timing, &runtimes),
+        placeholders: Arc::default(),
     };
     let mut to_peer = factory.network(RaftNodeId::new(PEER, 1).raw(), Class::Bulk);
     let (messages, input) = futures::channel::mpsc::unbounded();

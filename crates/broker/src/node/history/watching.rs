@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chronik_common::admin::v1::{Event, numbers};
+use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use super::History;
@@ -19,6 +20,8 @@ use chronik_history::{Entry, Gatherer, Glance, Recalled, Wanted};
 
 /// The pause between a change and the comparison.
 const MOMENT: Duration = Duration::from_millis(100);
+/// With very many partitions the pause is longer: so many times as long as the last comparison took.
+const REST: u32 = 10;
 /// How late a change of leadership may be noticed.
 const SOON: Duration = Duration::from_secs(2);
 /// How long events are remembered while another node records them, in milliseconds.
@@ -35,7 +38,7 @@ pub(crate) async fn watch_the_cluster(history: Arc<History>, stop: CancellationT
     let mut before = history.glance();
     let mut lost = Lost::new();
     let mut gatherer = Gatherer::new(history.recorder.ids());
-    let mut is_in_office = false;
+    let (mut is_in_office, mut took) = (false, Duration::ZERO);
     loop {
         let pause = gatherer.due_ms().map_or(SOON, |_| Duration::from_millis(QUIET_MS as u64 / 2));
         let is_changed = tokio::select! {
@@ -47,13 +50,14 @@ pub(crate) async fn watch_the_cluster(history: Arc<History>, stop: CancellationT
         };
         let mut events = Vec::new();
         if is_changed {
-            if stop.run_until_cancelled(tokio::time::sleep(MOMENT)).await.is_none() {
+            if stop.run_until_cancelled(tokio::time::sleep(MOMENT.max(took * REST))).await.is_none() {
                 return;
             }
             generation = history.core.liveness.generation();
-            let after = history.glance();
+            let (began, after) = (Instant::now(), history.glance());
             events = gatherer.take_in(now_ms(), differences(&before, &after, &mut lost));
             before = after;
+            took = began.elapsed();
         }
         events.extend(gatherer.settled(now_ms()));
         is_in_office = history.tell_events(events, is_in_office, &mut gatherer).await;

@@ -11,7 +11,7 @@ use tracing::error;
 
 use super::following::follow_members;
 use super::storage::Storage;
-use super::{StartError, World, bind};
+use super::{StartError, World, bind_on};
 use crate::node::registration::{newcomer, register};
 use chronik_cluster::MetadataLog;
 use chronik_cluster::admission::Doorkeeper;
@@ -137,6 +137,7 @@ impl Member {
 pub(in crate::node) fn timing(config: &NodeConfig) -> Timing {
     Timing {
         heartbeat: config.heartbeat_interval,
+        sleep_after: config.sleep_after,
         election: config.election_timeout,
         replica_lag_max: config.replica_lag_time_max,
         catch_up_rate: config.upkeep.replica_move_rate.unwrap_or(0),
@@ -186,7 +187,7 @@ async fn serve_peers(
     let runtimes = &world.runtimes;
     let mut listeners = vec![(&config.bind.raft, "Raft", runtimes.control())];
     if config.bind.wal != config.bind.raft {
-        listeners.push((&config.bind.wal, "WAL replication", runtimes.bulk()));
+        listeners.push((&config.bind.wal, "WAL replication", runtimes.serving()));
     }
     for (address, purpose, runtime) in listeners {
         let (tls, service, stop) = (tls.cloned(), service.clone(), stop.clone());
@@ -197,8 +198,7 @@ async fn serve_peers(
             tasks.spawn_on(serve_wires(incoming, service, stop.cancelled_owned()), runtime);
             continue;
         }
-        let bound = runtime.spawn(async move { bind(&address, purpose).await }).await;
-        let listener = bound.map_err(|e| StartError::Metadata(std::io::Error::other(e)))??;
+        let listener = bind_on(runtime, address, purpose).await?;
         let serving = async move {
             if let Err(e) = serve(listener, tls, service, stop.cancelled_owned()).await {
                 error!("the peer listener ended: {e}");

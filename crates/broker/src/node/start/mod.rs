@@ -22,6 +22,7 @@ use chronik_common::HostPort;
 use chronik_common::config::{KafkaListener, NodeConfig};
 use futures::future::BoxFuture;
 use tokio::net::TcpListener;
+use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::{AbortOnDropHandle, TaskTracker};
@@ -117,6 +118,16 @@ pub(in crate::node) async fn bind(
     })
 }
 
+/// Binds a listener whose connections are served by that runtime.
+async fn bind_on(
+    runtime: &Handle,
+    address: HostPort,
+    purpose: &'static str,
+) -> Result<TcpListener, StartError> {
+    let bound = runtime.spawn(async move { bind(&address, purpose).await }).await;
+    bound.map_err(|e| StartError::Metadata(std::io::Error::other(e)))?
+}
+
 /// Starts a node, and returns when it serves clients. `world` supplies the disk, threads, time and random ids; the debug bundle
 /// of the node contains `last_lines`.
 ///
@@ -148,7 +159,7 @@ async fn bring_up(config: NodeConfig, world: World, last_lines: LastLines) -> Re
     let node = Node::new(core, ports, last_lines, keeps_notes);
     calls::serve(&node, &handlers);
     node.core.partitions.reconcile(&node.core.metadata.image()).await;
-    begin(&node, &stop, &tasks);
+    begin(&node, runtimes.serving(), &stop, &tasks);
     if let Some(tokens) = node.access.tokens.clone() {
         let (ready, is_ready) = oneshot::channel();
         tasks.spawn(tokens.run(ready, stop.clone()));
@@ -157,7 +168,7 @@ async fn bring_up(config: NodeConfig, world: World, last_lines: LastLines) -> Re
     }
     let has_ports = wires.is_none();
     if has_ports {
-        serve_clients(&node, tls.listeners, &stop, &tasks).await?;
+        serve_clients(&node, tls.listeners, runtimes.serving(), &stop, &tasks).await?;
     }
     node.ports.is_serving.store(true, Ordering::Release);
     tasks.spawn(announce_listeners(node.core.clone(), stop.clone()));
@@ -171,7 +182,7 @@ async fn bring_up(config: NodeConfig, world: World, last_lines: LastLines) -> Re
 }
 
 /// Starts the background tasks of a node.
-fn begin(node: &Node, stop: &CancellationToken, tasks: &TaskTracker) {
+fn begin(node: &Node, serving: &Handle, stop: &CancellationToken, tasks: &TaskTracker) {
     let Core { config, metadata, groups, liveness, caller, .. } = &*node.core;
     let upkeep = &config.upkeep;
     let mover = Mover::new(metadata.clone(), groups.clone(), liveness.clone(), topic_defaults(config));
@@ -193,7 +204,8 @@ fn begin(node: &Node, stop: &CancellationToken, tasks: &TaskTracker) {
     };
     tasks.spawn(leaders.run(stop.clone()));
     tasks.spawn(follow_metadata(node.clone(), stop.clone()));
-    tasks.spawn(follow_leadership(node.clone(), stop.clone()));
+    // It starts the tasks of the coordinators, which belong where their clients are served.
+    tasks.spawn_on(follow_leadership(node.clone(), stop.clone()), serving);
     tasks.spawn(watch_the_cluster(node.history.clone(), stop.clone()));
     tasks.spawn(super::audit::run(node.audit.clone(), stop.clone()));
     tasks.spawn(super::history::record(node.history.clone(), stop.clone()));
@@ -207,6 +219,7 @@ fn begin(node: &Node, stop: &CancellationToken, tasks: &TaskTracker) {
 async fn serve_clients(
     node: &Node,
     listeners: Vec<(KafkaListener, Option<Arc<Tls>>)>,
+    serving: &Handle,
     stop: &CancellationToken,
     tasks: &TaskTracker,
 ) -> Result<(), StartError> {
@@ -228,12 +241,12 @@ async fn serve_clients(
                 listener.name
             );
         }
-        let socket = bind(&listener.bind, "Kafka clients").await?;
+        let socket = bind_on(serving, listener.bind.clone(), "Kafka clients").await?;
         let KafkaListener { name, principal_mapping, sasl, .. } = listener;
         open.push(Listener { name: name.into(), socket, tls, principal_mapping, sasl });
     }
     for listener in open {
-        tasks.spawn(server.clone().serve(listener, stop.clone()));
+        tasks.spawn_on(server.clone().serve(listener, stop.clone()), serving);
     }
     Ok(())
 }

@@ -1,0 +1,143 @@
+//! An *instance* of openraft: the tasks and queues that a group has while it is awake.
+//!
+//! An instance keeps nothing that matters. Vote and log are in the WAL and the state is in the state machine, so a group can end one
+//! instance and start another, as often as it likes ([`sleep`](super::sleep)).
+//!
+//! Must never: resume a leadership from before the group was started. A crash may have cost that leader entries which its followers
+//! have, and it would write others in their place under the same term.
+
+use std::io;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+
+use openraft::async_runtime::WatchReceiver;
+use openraft::{Config, RaftMetrics};
+use tokio::sync::Semaphore;
+use tokio_util::sync::CancellationToken;
+
+use super::group::{Group, Voted, deposed};
+use super::liveness::Liveness;
+use super::placeholders::Placeholders;
+use super::reader::LogReader;
+use super::storage::{LogStore, VoteHook};
+use super::throttle::Throttle;
+use super::timing::Timing;
+use super::transport::{Peers, network::Factory};
+use super::types::{Raft, TypeConfig, Vote};
+
+/// How many sleepers may wait at a time for the answer of a node that is back. Each may have to wake.
+const HEARTBEATS_IN_SLEEP: usize = 128;
+
+/// What the instances of all groups of a node share.
+pub(super) struct Common {
+    pub(super) peers: Peers,
+    pub(super) liveness: Liveness,
+    pub(super) timing: Timing,
+    /// Has a permit for each further heartbeat of a sleeper that may be under way.
+    pub(super) heartbeats: Arc<Semaphore>,
+    throttle: Arc<Throttle>,
+    /// For a replica that does not lead.
+    following: Arc<Config>,
+    /// For a replica that fell asleep as the leader, and goes on in its term.
+    resuming: Arc<Config>,
+}
+
+impl Common {
+    pub(super) fn new(peers: Peers, liveness: Liveness, timing: Timing) -> io::Result<Self> {
+        let following =
+            timing.openraft_config().validate().map_err(|e| io::Error::other(format!("Raft timing: {e}")))?;
+        let resuming = Arc::new(Config { enable_leader_restore: Some(true), ..following.clone() });
+        let throttle = Arc::new(Throttle::new(timing.catch_up_rate));
+        let heartbeats = Arc::new(Semaphore::new(HEARTBEATS_IN_SLEEP));
+        Ok(Self { peers, liveness, timing, heartbeats, throttle, following: Arc::new(following), resuming })
+    }
+}
+
+/// A running openraft. Whoever waits for it holds it, which keeps the group awake.
+pub(super) struct Instance {
+    pub(super) raft: Raft,
+    /// Cancelled when its core ends, for whatever reason.
+    pub(super) end: CancellationToken,
+    /// The index before which it was told to purge the log. It puts that off while it sends these entries to a follower.
+    pub(super) purges_before: AtomicU64,
+    is_used: AtomicBool,
+}
+
+impl Instance {
+    /// Starts openraft on the current runtime. Everything in the group's log must be durable, because openraft assumes so.
+    pub(super) async fn start(group: &Group, common: &Common) -> io::Result<Self> {
+        let end = CancellationToken::new();
+        let placeholders = Arc::new(Placeholders::up_to(group.machine.applied()));
+        let store = LogStore::new(
+            LogReader::new(group.log().clone(), placeholders.clone()),
+            group.flushes.clone(),
+            vote_hook(group, common.liveness.clone()),
+            group.machine.clone(),
+            end.clone().drop_guard(),
+        );
+        let factory = Factory {
+            group: group.id(),
+            peers: common.peers.clone(),
+            learners: group.machine.learners(),
+            throttle: common.throttle.clone(),
+            liveness: common.liveness.clone(),
+            placeholders,
+        };
+        // Only an election since the group was started counts here, not the vote in the log.
+        let resumes = group.elected().is_some();
+        let config = if resumes { &common.resuming } else { &common.following };
+        let raft = Raft::new(group.me().raw(), config.clone(), factory, store, group.machine.clone());
+        let raft = raft.await.map_err(io::Error::other)?;
+        if resumes {
+            // Until then openraft says that it does not lead.
+            let has_begun =
+                |m: &RaftMetrics<TypeConfig>| m.last_log_index.is_some() || m.running_state.is_err();
+            raft.wait(None).metrics(has_begun, "it has begun").await.map_err(io::Error::other)?;
+        }
+        Ok(Self { raft, end, purges_before: AtomicU64::new(0), is_used: AtomicBool::new(true) })
+    }
+
+    /// Notes that somebody has work for the instance.
+    pub(super) fn note_use(&self) {
+        self.is_used.store(true, Ordering::Relaxed);
+    }
+
+    /// Whether somebody has had work for the instance since the last call.
+    pub(super) fn take_use(&self) -> bool {
+        self.is_used.swap(false, Ordering::Relaxed)
+    }
+
+    /// Looks at what openraft has last told of itself.
+    pub(super) fn metrics<T>(&self, look: impl FnOnce(&RaftMetrics<TypeConfig>) -> T) -> T {
+        look(&self.raft.metrics().borrow_watched())
+    }
+
+    /// Why the core has ended.
+    pub(super) fn why_ended(&self) -> String {
+        self.metrics(|metrics| match &metrics.running_state {
+            Err(why) => why.to_string(),
+            Ok(()) => "its task has panicked".into(),
+        })
+    }
+}
+
+/// Tells the group and the liveness driver of each vote that has become durable.
+fn vote_hook(group: &Group, liveness: Liveness) -> VoteHook {
+    let (id, me, patience) = (group.id(), group.me(), group.patience);
+    let (voted, aside, runtime) = (group.voted.clone(), group.aside.clone(), group.runtime.clone());
+    Arc::new(move |vote: &Vote| {
+        let now = Voted::now(vote);
+        let before = voted.lock().replace(now);
+        if now.leads && now.node == me {
+            liveness.leads(id, now.term);
+        } else if let Some(led) = before.filter(|before| before.leads && before.node == me) {
+            liveness.renounces(id, led.term);
+            // Mostly the next leader commits what is outstanding, and says so within this time.
+            let aside = aside.clone();
+            runtime.spawn(async move {
+                tokio::time::sleep(patience).await;
+                deposed(&aside, led.term);
+            });
+        }
+    })
+}

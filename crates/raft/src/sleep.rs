@@ -1,0 +1,189 @@
+//! A group that nobody uses falls asleep: it ends its [`Instance`] of openraft, with all tasks and queues. What stays is its vote and log in
+//! the WAL, its state, its members, and for a leader what it knew of its followers. Whatever needs Raft wakes the group first.
+//!
+//! Each replica decides by itself, and tells nobody. To its peers a sleeper is a replica that is a little slow to answer: it forgets no vote
+//! and no entry, and a leader goes on in its term. Consumers read from a sleeper without waking it, and sleepers exchange
+//! [`heartbeats`] in their sleep.
+//!
+//! Must never: fall asleep while somebody waits for the instance, while an entry is not applied or not durable, or while a follower in reach
+//! lacks one; or run two instances of a group at once.
+
+mod heartbeats;
+
+use std::io;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use futures::FutureExt;
+use futures::future::BoxFuture;
+
+use super::codec::id_from_wal;
+use super::group::Group;
+use super::groups::Groups;
+use super::instance::Instance;
+use super::replication::Replication;
+use super::storage::durable;
+use super::timing::Timing;
+use super::types::{METADATA_GROUP, StoredMembership};
+
+/// Whether a group is awake, and what it remembers of earlier instances.
+pub(super) struct Slumber {
+    phase: Phase,
+    /// The members, from when the group was started or last fell asleep.
+    pub(super) membership: Arc<StoredMembership>,
+    /// The term in which this replica led when it last fell asleep, and how far its followers were.
+    pub(super) led: Option<(u64, Replication)>,
+}
+
+enum Phase {
+    Awake(Arc<Instance>),
+    /// The instance is ending, and the WAL may not have written all that it was given.
+    Dozing,
+    Asleep,
+}
+
+impl Slumber {
+    /// A group that is asleep, with these members.
+    pub(super) fn new(membership: StoredMembership) -> Self {
+        Self { phase: Phase::Asleep, membership: Arc::new(membership), led: None }
+    }
+
+    fn instance(&self) -> Option<Arc<Instance>> {
+        match &self.phase {
+            Phase::Awake(instance) => Some(instance.clone()),
+            Phase::Dozing | Phase::Asleep => None,
+        }
+    }
+}
+
+impl Group {
+    /// Whether the group sleeps. It then has no tasks and no queues, and the next proposal or message wakes it.
+    pub fn is_asleep(&self) -> bool {
+        matches!(self.slumber.lock().phase, Phase::Asleep)
+    }
+
+    /// The instance, if the group is awake. Looking at it does not count as a use.
+    pub(super) fn instance(&self) -> Option<Arc<Instance>> {
+        self.slumber.lock().instance()
+    }
+
+    /// Returns the instance, for which the group is woken if it sleeps. The call does not suspend if the group is awake.
+    ///
+    /// # Errors
+    /// Why the group has ended. One that cannot be woken ends.
+    pub(super) async fn awake(self: &Arc<Self>) -> Result<Arc<Instance>, String> {
+        let instance = match self.instance() {
+            Some(instance) => instance,
+            // In a task, because openraft must start on the group's runtime, and must not be left half started.
+            None => self.runtime.spawn(self.clone().wake()).await.map_err(|e| e.to_string())??,
+        };
+        instance.note_use();
+        Ok(instance)
+    }
+
+    /// Boxed, because the task that this starts may wake the group again.
+    fn wake(self: Arc<Self>) -> BoxFuture<'static, Result<Arc<Instance>, String>> {
+        async move {
+            let _turn = self.turn.lock().await;
+            match (self.instance(), self.why_ended.get()) {
+                (Some(instance), _) => Ok(instance),
+                (None, Some(why)) => Err(why.clone()),
+                (None, None) => {
+                    let started = self.start_instance().await.map_err(|e| e.to_string());
+                    started.inspect_err(|why| self.finish(format!("it could not be woken: {why}")))
+                }
+            }
+        }
+        .boxed()
+    }
+
+    /// Starts an instance on the current runtime, which must be the group's. Nobody else may be starting or ending one.
+    pub(super) async fn start_instance(self: &Arc<Self>) -> io::Result<Arc<Instance>> {
+        let groups = self.groups.upgrade().ok_or_else(|| io::Error::other("the node has stopped"))?;
+        let instance = Arc::new(Instance::start(self, groups.common()).await?);
+        self.slumber.lock().phase = Phase::Awake(instance.clone());
+        groups.note_awake(self.id());
+        self.runtime.spawn(self.clone().attend(
+            instance.clone(),
+            groups.common().timing,
+            self.log().state().end,
+        ));
+        Ok(instance)
+    }
+
+    /// Runs as long as the instance does. `records` is the number of records that the log had when the instance started.
+    async fn attend(self: Arc<Self>, instance: Arc<Instance>, timing: Timing, records: u64) {
+        let (mut idle, look) = (Duration::ZERO, timing.election.min(timing.sleep_after));
+        loop {
+            tokio::select! {
+                biased;
+                () = instance.end.cancelled() => return self.finish(instance.why_ended()),
+                // Every node answers its clients from the metadata, which costs little and must follow at once.
+                () = tokio::time::sleep(look), if self.id() != METADATA_GROUP => {}
+            }
+            idle = if instance.take_use() { Duration::ZERO } else { idle + look };
+            // More records may follow. A group that woke for an election or a purge sleeps again soon, so that few are awake at a time when
+            // thousands have such work.
+            let enough = if self.log().state().end == records { timing.election } else { timing.sleep_after };
+            if idle >= enough && self.fall_asleep(&instance).await {
+                return;
+            }
+        }
+    }
+
+    /// Ends the instance if it has nothing to do, and returns whether it did.
+    async fn fall_asleep(self: &Arc<Self>, instance: &Arc<Instance>) -> bool {
+        let Some(groups) = self.groups.upgrade() else { return false };
+        let turn = self.turn.lock().await;
+        let before = self.log().state();
+        let led = self.elected().zip(self.replication());
+        let has_purged = before.first_index() >= instance.purges_before.load(Ordering::Relaxed);
+        if !has_purged || !self.has_applied_all() || !self.owes_nothing(led.as_ref(), &groups) {
+            return false;
+        }
+        let membership = Arc::new(self.machine.membership());
+        {
+            let mut slumber = self.slumber.lock();
+            // One is the group's own, and one that of the caller.
+            if Arc::strong_count(instance) > 2 || instance.end.is_cancelled() {
+                return false;
+            }
+            *slumber = Slumber { phase: Phase::Dozing, membership, led };
+        }
+        drop(instance.raft.shutdown().await);
+        if let Err(e) = durable(|done| self.log().settle(done)).await {
+            self.finish(e.to_string());
+            return true;
+        }
+        let after = self.log().state();
+        if (after.vote, after.last) == (before.vote, before.last) {
+            self.slumber.lock().phase = Phase::Asleep;
+            // The notice of what was committed last may have ended with the instance.
+            self.runtime.spawn(self.clone().heartbeat_in_sleep(groups));
+        } else {
+            // An answer has come at the last moment, for example the vote that has won an election.
+            drop(turn);
+            drop(self.clone().wake().await);
+        }
+        true
+    }
+
+    /// Whether every entry of the log is applied, and so committed.
+    pub(super) fn has_applied_all(&self) -> bool {
+        let last = self.log().state().last;
+        last.is_some() && self.machine.applied_id() == last.map(id_from_wal)
+    }
+
+    /// Whether this replica does not lead, or every follower in reach has its whole log. The others get a heartbeat when they are back.
+    fn owes_nothing(&self, led: Option<&(u64, Replication)>, groups: &Groups) -> bool {
+        let Some((_, replication)) = led else { return self.elected().is_none() };
+        let liveness = &groups.common().liveness;
+        let last = self.machine.applied();
+        (replication.last, replication.applied) == (last, last)
+            && replication
+                .followers
+                .iter()
+                .all(|f| f.matched == last || !liveness.is_reachable(f.node.broker()))
+    }
+}
