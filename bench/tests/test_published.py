@@ -30,7 +30,7 @@ def row(block, name):
 
 def test_the_page_has_medians_and_says_which_goal_is_missed():
     block = published.block(HEADER, list(lines()))
-    assert row(block, "Throughput") == ["2.00", "8.00", "0.25", "≥ 2 × kafka: MISSED"]
+    assert row(block, "Throughput") == ["2.00", "8.00", "0.25", "≥ 4 × kafka: MISSED"]
     assert block.startswith("**Chronik takes 0.25 times as many records as Kafka as it ships, with 0.25 of the processor time")
     assert len(re.findall("^[|]", block, re.M)) == len(published.ROWS) + 2
     assert "Medians of 3 rounds, 2026-12-17" in block
@@ -40,7 +40,7 @@ def test_the_page_has_medians_and_says_which_goal_is_missed():
 def test_a_failure_is_in_the_page_too():
     block = published.block(HEADER, list(lines(failing=[(1, "kafka"), (2, "kafka"), (3, "kafka"), (3, "chronik")])))
     assert block.startswith("|  | chronik |")
-    assert row(block, "Throughput") == ["1.50 failed 1 of 3", "failed 3 of 3", "", "≥ 2 × kafka: not measured"]
+    assert row(block, "Throughput") == ["1.50 failed 1 of 3", "failed 3 of 3", "", "≥ 4 × kafka: not measured"]
 
 
 def test_results_of_something_else_are_refused():

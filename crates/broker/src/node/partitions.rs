@@ -3,6 +3,7 @@
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use std::time::Duration;
 
 use chronik_common::LatencyHistogram;
 use futures::StreamExt;
@@ -20,6 +21,9 @@ use chronik_raft::{Group, GroupId, GroupSpec, Groups};
 /// How many replicas are started or removed at the same time. Each waits for the disk. A topic may have thousands of partitions, which then
 /// share their flushes.
 const AT_ONCE: usize = 64;
+
+/// Up to this many partitions, background work looks at all of them at its usual pace. One look takes some ten milliseconds then.
+const AT_USUAL_PACE: usize = 16_384;
 
 /// All partitions on this node. Cheap to clone.
 #[derive(Clone)]
@@ -53,6 +57,11 @@ impl Partitions {
     /// All partitions that run on this node.
     pub fn all(&self) -> Vec<Arc<LivePartition>> {
         self.running.read().values().cloned().collect()
+    }
+
+    /// The pause between two looks at all partitions: `usual`, or longer if they are so many that looking would be most of an idle node's work.
+    pub fn pace(&self, usual: Duration) -> Duration {
+        usual * self.running.read().len().div_ceil(AT_USUAL_PACE).max(1) as u32
     }
 
     /// The replicas on this node that are damaged, or have stopped after an error.
@@ -268,7 +277,6 @@ fn has_ended(partition: &Arc<LivePartition>) -> bool {
 #[cfg(test)]
 mod tests {
     use std::path::Path;
-    use std::time::Duration;
 
     use uuid::Uuid;
 

@@ -103,11 +103,14 @@ impl Upkeep {
     fn compacted(&self) -> Vec<(Arc<LivePartition>, Compaction)> {
         let image = self.core.metadata.image();
         let defaults = self.core.topic_defaults().at(&image, Some(self.core.id()));
-        let compacted = |partition: Arc<LivePartition>| {
-            let compaction = compaction(image.topic_by_id(&partition.topic())?, &defaults)?;
-            Some((partition, compaction))
-        };
-        self.core.partitions.all().into_iter().filter_map(compacted).collect()
+        let mut compacted = Vec::new();
+        for topic in image.topics() {
+            let Some(compaction) = compaction(topic, &defaults) else { continue };
+            let here =
+                topic.partitions.iter().filter_map(|partition| self.core.partitions.get(partition.group));
+            compacted.extend(here.map(|partition| (partition, compaction)));
+        }
+        compacted
     }
 
     /// Asks for all cleanings that are due in partitions that this node leads.

@@ -21,7 +21,7 @@ const AT_ONCE: usize = 16;
 
 /// Runs until `stop`.
 pub(crate) async fn run(upkeep: Arc<Upkeep>, stop: CancellationToken) {
-    while stop.run_until_cancelled(tokio::time::sleep(LOOK)).await.is_some() {
+    while stop.run_until_cancelled(tokio::time::sleep(upkeep.core.partitions.pace(LOOK))).await.is_some() {
         let forget = async |partition: Arc<LivePartition>| {
             if let Some(deleted) = partition.deleted().filter(|_| partition.ready_term().is_some())
                 && upkeep.is_over(&partition, deleted)

@@ -13,12 +13,11 @@ const LOOK: Duration = Duration::from_secs(5);
 /// Runs until `stop`.
 pub(crate) async fn run(upkeep: Arc<Upkeep>, stop: CancellationToken) {
     let mut tick = tokio::time::interval(LOOK);
-    tick.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     let mut last = Instant::now();
     loop {
         tokio::select! {
             () = stop.cancelled() => return,
-            _ = tick.tick() => {}
+            _ = tick.tick() => tick.reset_after(upkeep.core.partitions.pace(LOOK)),
         }
         let partitions = upkeep.core.partitions.all();
         let traffic = partitions.iter().map(|p| (p.id(), p.take_traffic()));

@@ -54,13 +54,12 @@ impl Due {
 /// Runs until `stop`.
 pub(crate) async fn run(upkeep: Arc<Upkeep>, stop: CancellationToken) {
     let mut tick = tokio::time::interval(LOOK);
-    tick.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     // The file whose head each log was last purged to.
     let mut tried: HashMap<GroupId, u64> = HashMap::new();
     loop {
         tokio::select! {
             () = stop.cancelled() => return,
-            _ = tick.tick() => {}
+            _ = tick.tick() => tick.reset_after(upkeep.core.partitions.pace(LOOK)),
         }
         let due = upkeep.due_for_purge(&mut tried);
         for (file, logs) in due {

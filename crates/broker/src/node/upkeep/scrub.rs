@@ -58,8 +58,10 @@ const LEAST_PAUSE: Duration = Duration::from_millis(20);
 const LOOK: Duration = Duration::from_secs(10);
 /// How long after their commit entries are compared. Until then all replicas in sync have them on disk.
 const SETTLED: Duration = Duration::from_secs(1);
-/// How many of the groups that are due are chosen at a time.
+/// How many of the groups that are due are chosen at a time, at least.
 const ROUND: usize = 100;
+/// Into how many rounds the groups that are due are divided at most. Choosing a round means looking at all groups.
+const ROUNDS: usize = 20;
 /// How often entries that differ are compared again, unless the interval is shorter.
 const AGAIN: Duration = Duration::from_mins(1);
 /// How long a node may take to read a piece.
@@ -116,8 +118,14 @@ impl Upkeep {
                 let end = group.replication()?.committed? + 1;
                 Some((group, end))
             };
-            let round: Vec<_> = due.into_iter().filter_map(with_end).take(ROUND).collect();
-            tokio::time::sleep(if round.is_empty() { interval.min(LOOK) } else { SETTLED }).await;
+            let most = ROUND.max(due.len() / ROUNDS);
+            let round: Vec<_> = due.into_iter().filter_map(with_end).take(most).collect();
+            tokio::time::sleep(if round.is_empty() {
+                self.core.partitions.pace(interval.min(LOOK))
+            } else {
+                SETTLED
+            })
+            .await;
             for (group, end) in round {
                 self.scrub(&group, end).await;
             }
