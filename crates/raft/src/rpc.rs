@@ -24,6 +24,10 @@ impl Group {
     /// # Errors
     /// Why there is none.
     pub async fn handle(self: &Arc<Self>, message: Body) -> Result<Body, String> {
+        if matches!(&message, Body::Append(append) if append.entries.is_empty()) {
+            // A leader's last heartbeat comes just when its followers fall asleep too, and shall not wake them again.
+            self.finish_dozing().await;
+        }
         match message {
             Body::Append(append) if self.accepts_in_sleep(&append) => {
                 Ok(Body::AppendReply(wire::AppendReply {

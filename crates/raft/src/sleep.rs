@@ -63,6 +63,14 @@ impl Group {
         matches!(self.slumber.lock().phase, Phase::Asleep)
     }
 
+    /// If the group is falling asleep, waits until it has.
+    pub(super) async fn finish_dozing(&self) {
+        let is_dozing = matches!(self.slumber.lock().phase, Phase::Dozing);
+        if is_dozing {
+            drop(self.turn.lock().await);
+        }
+    }
+
     /// The instance, if the group is awake. Looking at it does not count as a use.
     pub(super) fn instance(&self) -> Option<Arc<Instance>> {
         self.slumber.lock().instance()

@@ -69,7 +69,7 @@ async fn a_replica_whose_core_has_ended_is_started_again_in_its_place() {
 #[tokio::test]
 async fn a_follower_that_lacks_what_the_leader_cannot_read_waits_and_all_others_go_on() {
     let needle = "a value that is easily found in a file";
-    let mut cluster = Cluster::start().await;
+    let mut cluster = Cluster::start_sleepy().await;
     let (_, _, late) = cluster.roles().await;
     cluster.kill(late).await;
     assert_eq!(cluster.leader().await.append(&batch(needle)).await, Ok(0));

@@ -29,7 +29,7 @@ pub(crate) const CLUSTER: &str = "test";
 pub(crate) const TIMING: Timing = Timing {
     heartbeat: Duration::from_millis(50),
     election: Duration::from_secs(3),
-    sleep_after: Duration::from_millis(100),
+    sleep_after: Duration::from_hours(1),
     replica_lag_max: Duration::from_secs(10),
     catch_up_rate: 0,
 };
@@ -106,12 +106,13 @@ impl Node {
         dir: PathBuf,
         addresses: Addresses,
         listener: TcpListener,
+        timing: Timing,
     ) -> Self {
         let runtime =
             tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
         let node = async move {
             let runtimes = Runtimes::start().unwrap();
-            Self::bring_up(me, dir, addresses, listener, runtimes).await
+            Self::bring_up(me, dir, addresses, listener, timing, runtimes).await
         };
         let mut node = runtime.spawn(node).await.unwrap();
         node.runtime = Some(runtime);
@@ -123,16 +124,17 @@ impl Node {
         dir: PathBuf,
         addresses: Addresses,
         listener: TcpListener,
+        timing: Timing,
         runtimes: Runtimes,
     ) -> Self {
         let id = me.broker();
         let (wal, recovered) = Wal::open(&dir, Options::with_file_size(1 << 20)).unwrap();
-        let liveness = Liveness::new(id, TIMING, &runtimes);
+        let liveness = Liveness::new(id, timing, &runtimes);
         let events = Arc::new(liveness.clone());
         let peers = Peers::new(id, CLUSTER.into(), Uuid::nil(), Dialer::default(), events, &runtimes);
         let checkpoints = recovered.app_states;
         let groups =
-            Groups::new(wal.clone(), peers.clone(), liveness.clone(), TIMING, &runtimes, checkpoints)
+            Groups::new(wal.clone(), peers.clone(), liveness.clone(), timing, &runtimes, checkpoints)
                 .unwrap();
         let parts =
             Parts { groups: groups.clone(), calls: Arc::new(NoCalls), events: Arc::new(liveness.clone()) };
@@ -255,29 +257,38 @@ pub(crate) struct Cluster {
     pub(crate) dir: TempDir,
     pub(crate) addresses: Addresses,
     pub(crate) nodes: Vec<Node>,
+    timing: Timing,
 }
 
 impl Cluster {
     pub(crate) async fn start() -> Self {
-        Self::found(Node::start).await
+        Self::found(TIMING, Node::start).await
+    }
+
+    /// Starts a cluster whose group falls asleep a moment after a record.
+    pub(crate) async fn start_sleepy() -> Self {
+        Self::found(Timing { sleep_after: Duration::from_millis(100), ..TIMING }, Node::start).await
     }
 
     /// Starts all nodes on the current thread, except for the threads of their WALs, as in a simulation.
     pub(crate) async fn start_on_this_thread() -> Self {
-        let start = async |me: RaftNodeId, dir, addresses, listener| {
+        let start = async |me: RaftNodeId, dir, addresses, listener, timing| {
             let runtimes = Runtimes::current(me.broker() as u64);
-            Node::bring_up(me, dir, addresses, listener, runtimes).await
+            Node::bring_up(me, dir, addresses, listener, timing, runtimes).await
         };
-        Self::found(start).await
+        Self::found(TIMING, start).await
     }
 
-    async fn found(start: impl AsyncFn(RaftNodeId, PathBuf, Addresses, TcpListener) -> Node) -> Self {
+    async fn found(
+        timing: Timing,
+        start: impl AsyncFn(RaftNodeId, PathBuf, Addresses, TcpListener, Timing) -> Node,
+    ) -> Self {
         let listeners = [1, 2, 3].map(|id| (id, TcpListener::bind("127.0.0.1:0").unwrap()));
         let addresses = listeners.iter().map(|(id, l)| (*id, l.local_addr().unwrap())).collect();
-        let mut cluster = Self { dir: tempfile::tempdir().unwrap(), addresses, nodes: Vec::new() };
+        let mut cluster = Self { dir: tempfile::tempdir().unwrap(), addresses, nodes: Vec::new(), timing };
         for (id, listener) in listeners {
             let (me, addresses) = (replica(id), cluster.addresses.clone());
-            cluster.nodes.push(start(me, cluster.directory(me), addresses, listener).await);
+            cluster.nodes.push(start(me, cluster.directory(me), addresses, listener, timing).await);
         }
         until("all are in sync", || cluster.nodes.iter().all(|n| n.isr() == [1, 2, 3])).await;
         until("no election is under way", || cluster.all_follow_one()).await;
@@ -312,7 +323,8 @@ impl Cluster {
     }
 
     pub(crate) async fn start_node(&mut self, me: RaftNodeId, listener: TcpListener) {
-        self.nodes.push(Node::start(me, self.directory(me), self.addresses.clone(), listener).await);
+        self.nodes
+            .push(Node::start(me, self.directory(me), self.addresses.clone(), listener, self.timing).await);
     }
 
     /// Starts a node that is not among the founders; the others learn its address.

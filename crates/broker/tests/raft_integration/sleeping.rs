@@ -10,7 +10,7 @@ use crate::harness::{Cluster, GROUP, answer, batch, replica, until};
 
 /// A cluster that sleeps after one record, and the ids of its leader and followers.
 async fn sleeping() -> (Cluster, (i32, i32, i32)) {
-    let cluster = Cluster::start().await;
+    let cluster = Cluster::start_sleepy().await;
     assert_eq!(cluster.leader().await.append(&batch("a")).await, Ok(0));
     cluster.settle(1).await;
     cluster.all_sleep().await;
@@ -94,17 +94,28 @@ async fn sleepers_elect_another_leader_and_the_old_one_does_not_resume_after_its
 }
 
 #[tokio::test]
-async fn a_follower_that_has_missed_nothing_starts_asleep_and_is_in_sync_without_anybody_waking() {
+async fn a_follower_that_has_missed_nothing_is_in_sync_again_without_waking_the_others() {
     let (mut cluster, (leader, follower, _)) = sleeping().await;
     cluster.kill(follower).await;
     until("it is out of the ISR", || !cluster.node(leader).isr().contains(&follower)).await;
     cluster.revive(follower).await;
     let is_back = || {
-        assert!(cluster.nodes.iter().all(|node| node.group().is_asleep()));
+        // The follower itself may wake for an election, if it hears the other follower before the leader.
+        assert!(cluster.nodes.iter().all(|node| node.id == follower || node.group().is_asleep()));
         cluster.node(leader).isr() == [1, 2, 3]
     };
     until("it is in sync", is_back).await;
-    assert_eq!(cluster.node(follower).high_watermark(), 1);
+}
+
+#[tokio::test]
+async fn a_replica_starts_asleep_with_all_its_records() {
+    let (mut cluster, (leader, follower, third)) = sleeping().await;
+    for id in [follower, third, leader] {
+        cluster.kill(id).await;
+    }
+    cluster.revive(leader).await;
+    let (group, high_watermark) = (cluster.node(leader).group(), cluster.node(leader).high_watermark());
+    assert_eq!((group.is_asleep(), group.leads(), high_watermark), (true, None, 1));
 }
 
 #[tokio::test]

@@ -44,7 +44,7 @@ const GROUP: GroupId = 7;
 const TIMING: Timing = Timing {
     heartbeat: Duration::from_millis(20),
     election: Duration::from_millis(200),
-    sleep_after: Duration::from_millis(20),
+    sleep_after: Duration::from_hours(1),
     replica_lag_max: Duration::from_secs(10),
     catch_up_rate: 0,
 };

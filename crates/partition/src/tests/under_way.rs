@@ -7,7 +7,8 @@ use chronik_log::{Marker, NewMarker, Outcome, ProducerEpoch};
 use super::*;
 
 impl Node {
-    /// Keeps the WAL's writer busy until the result is dropped, so that no round ends.
+    /// Keeps the WAL's writer busy until the result is dropped, so that no round ends. The group must have got a record: otherwise it may
+    /// be falling asleep, which waits for the disk too.
     async fn hold_disk(&self) -> Sender<()> {
         let ((release, released), (holds, is_held)) = (channel(), tokio::sync::oneshot::channel());
         let hold = move |_| {
@@ -29,16 +30,17 @@ impl Node {
 #[tokio::test]
 async fn a_round_does_not_wait_for_the_one_before_it_and_its_answer_does() {
     let node = Node::start().await;
+    assert_eq!(node.append(&batch(1)).await, Ok(0));
     let disk = node.hold_disk().await;
     let mut queued = Vec::new();
     for round in 0..3 {
         queued.push(node.queue(&sequenced(9, 0, 2 * round, 2)));
-        node.until_under_way(2 * round as u64 + 2).await;
+        node.until_under_way(2 * round as u64 + 3).await;
     }
     assert!(queued.iter_mut().all(|queued| queued.try_recv().is_err()), "nothing is on the disk");
     drop(disk);
-    assert_eq!(futures::future::join_all(queued.into_iter().map(answer)).await, [Ok(0), Ok(2), Ok(4)]);
-    assert_eq!(node.entries().len(), 3);
+    assert_eq!(futures::future::join_all(queued.into_iter().map(answer)).await, [Ok(1), Ok(3), Ok(5)]);
+    assert_eq!(node.entries().len(), 4);
 }
 
 #[tokio::test]
