@@ -11,6 +11,7 @@ import random
 import re
 import subprocess
 
+from cluster import Cluster
 from node import Node
 
 numbers = itertools.count(1)
@@ -95,6 +96,18 @@ class Network:
         # A reset that answers what was refused the other way must arrive.
         verdict = f"tcp flags & rst != rst ip saddr {sender} reject with tcp reset" if reset else f"ip saddr {sender} drop"
         run("ip", "netns", "exec", host, "nft", f"add rule ip cuts input {verdict}")
+
+
+@contextlib.contextmanager
+def cluster():
+    """Three nodes that run, each on a host of its own."""
+    with Network() as network, Cluster(3, node_class=network.node) as running:
+        yield running
+
+
+def cut_off(cluster, node):
+    """Around a time in which the node and the others do not hear each other. Clients still reach all of them."""
+    return node.network.cut([way for other in cluster.others(node) for way in ((node, other), (other, node))])
 
 
 class HostedNode(Node):

@@ -2,8 +2,8 @@
 
 The source writes each line exactly once. The sink cannot: its file is no part of a transaction."""
 
-import cluster as clusters
 import connect
+import hosts
 import pytest
 import transactional
 from connect import SECONDS
@@ -45,7 +45,7 @@ class Lines:
 
 @pytest.fixture(scope="module")
 def cluster():
-    with clusters.Cluster(3) as running:
+    with hosts.cluster() as running:
         yield running
 
 
@@ -70,6 +70,9 @@ def test_every_line_is_written_once_and_arrives_in_order_whoever_dies(cluster, w
         lines.write_until_they_arrive()
         cluster.start()
         cluster.wait_in_sync(topic)
+    with hosts.cut_off(cluster, cluster.leader(TOPIC)):
+        lines.write_until_they_arrive()
+    cluster.wait_in_sync(TOPIC)
     workers.running("from-file").kill()
     lines.write_until_they_arrive()
     workers.start()

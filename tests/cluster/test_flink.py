@@ -1,9 +1,10 @@
-"""Apache Flink reads from Chronik and writes to it, exactly once, when nodes are killed and when it is killed itself."""
+"""Apache Flink reads from Chronik and writes to it, exactly once, when nodes are killed and cut off and when it is killed itself."""
 
 import os
 
 import checker
 import clients
+import hosts
 import pytest
 import server
 import transactional
@@ -35,8 +36,9 @@ class Copy(server.Server):
 
 
 @pytest.fixture
-def cluster(fresh_cluster):
-    return fresh_cluster
+def cluster():
+    with hosts.cluster() as running:
+        yield running
 
 
 @pytest.fixture
@@ -74,7 +76,7 @@ def test_flink_copies_each_record_once_whoever_dies(cluster, topics, copy):
     with transactional.Reader(cluster, sink) as reader:
         copy.start()
         goes_on()
-        transactional.kill_each_node(cluster, sink, goes_on)
+        transactional.fail_each_node(cluster, sink, goes_on)
         copy.kill()
         copy.start()
         goes_on()

@@ -1,4 +1,4 @@
-"""Kafka Streams counts exactly once while nodes are killed, and has its tables again when all that it had on its disk is gone."""
+"""Kafka Streams counts exactly once while nodes are killed and cut off, and has its tables again when all that it had on its disk is gone."""
 
 import random
 import shutil
@@ -7,6 +7,7 @@ from collections import Counter
 
 import checker
 import clients
+import hosts
 import pytest
 import server
 import transactional
@@ -35,8 +36,9 @@ class WordCount(server.Server):
 
 
 @pytest.fixture
-def cluster(fresh_cluster):
-    return fresh_cluster
+def cluster():
+    with hosts.cluster() as running:
+        yield running
 
 
 @pytest.fixture
@@ -78,7 +80,7 @@ def test_each_word_counts_once_though_nodes_die_and_the_application_loses_its_di
     with transactional.Reader(cluster, f"{topic}-counts", PARTITIONS) as reader:
         application.start()
         goes_on()
-        transactional.kill_each_node(cluster, f"{topic}-counts", goes_on)
+        transactional.fail_each_node(cluster, f"{topic}-counts", goes_on)
         finish()
         shutil.rmtree(application.data)
         application.start()

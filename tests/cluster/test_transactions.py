@@ -181,7 +181,7 @@ def test_transactions_are_whole_through_kills_cuts_and_pauses(java, topic):
         load.goes_on()
 
     def cut(node):
-        with network.cut([way for other in cluster.others(node) for way in ((node, other), (other, node))]):
+        with hosts.cut_off(cluster, node):
             load.goes_on()
 
     def pause(node):
@@ -196,7 +196,7 @@ def test_transactions_are_whole_through_kills_cuts_and_pauses(java, topic):
             node.kill()
 
     faults = [kill, cut, pause, kill_all]
-    with hosts.Network() as network, clusters.Cluster(3, node_class=network.node) as cluster:
+    with hosts.cluster() as cluster:
         checker.create(cluster, topic, PARTITIONS)
         with logs_if_it_fails(cluster), Load(cluster, java, topic) as load:
             for count in itertools.count():

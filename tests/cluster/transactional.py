@@ -10,6 +10,7 @@ import subprocess
 import sys
 
 import clients
+import hosts
 import server
 from apache_kafka import RUN
 from confluent_kafka import Consumer, KafkaError, KafkaException, TopicPartition
@@ -206,11 +207,16 @@ def values(cluster, topic, isolation="read_committed"):
         return [record.value for record in reader.read_all()]
 
 
-def kill_each_node(cluster, topic, goes_on):
-    """Kills one node after the other, so that each loses what it leads and coordinates. `goes_on` waits for new work to be done."""
+def fail_each_node(cluster, topic, goes_on):
+    """Kills one node after the other, so that each loses what it leads and coordinates, and then cuts off a leader of the topic. `goes_on`
+    waits for new work to be done."""
     for node in cluster.nodes:
         node.kill()
         goes_on()
         cluster.start()
         cluster.wait_in_sync(topic)
         goes_on()
+    with hosts.cut_off(cluster, cluster.leader(topic)):
+        goes_on()
+    cluster.wait_in_sync(topic)
+    goes_on()
