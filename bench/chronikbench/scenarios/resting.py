@@ -82,5 +82,5 @@ def write_to_each(cluster, topic, count):
 
 METRICS = (CREATED, CPU, MEMORY, PER_REPLICA, WOKEN, BUSY_LED, ALL_LED, SERVES, IN_SYNC)
 CASES = [
-    Case("resting", f"{count:,} partitions", METRICS, functools.partial(resting, count), only_chronik=True) for count in (10_000, 100_000)
+    Case("resting", f"{count:,} partitions", METRICS, functools.partial(resting, count), only_chronik=True) for count in (10_000, 40_000, 100_000)
 ]
