@@ -41,8 +41,7 @@ impl Runtimes {
         Self::start_for(std::thread::available_parallelism().map_or(1, usize::from))
     }
 
-    /// Like [`Runtimes::start`], for a machine with so many cores.
-    pub fn start_for(cores: usize) -> io::Result<Self> {
+    fn start_for(cores: usize) -> io::Result<Self> {
         let end = CancellationToken::new();
         let threads = end.clone().drop_guard();
         let control = start_thread("control".into(), end.clone())?;
@@ -137,6 +136,16 @@ mod tests {
         drop((alive, runtimes));
         let outcome = ended.recv_timeout(Duration::from_secs(20));
         assert_eq!(outcome, Err(std::sync::mpsc::RecvTimeoutError::Disconnected), "a thread goes on");
+    }
+
+    #[tokio::test]
+    async fn the_groups_share_the_thread_that_serves_only_on_a_small_machine() {
+        for (cores, expected) in [(1, vec![true]), (2, vec![true]), (3, vec![false; 3])] {
+            let runtimes = Runtimes::start_for(cores).unwrap();
+            let serves = |runtime: &Handle| runtime.id() == runtimes.serving().id();
+            assert_eq!(runtimes.groups().iter().map(serves).collect::<Vec<_>>(), expected);
+            assert!(!serves(runtimes.control()));
+        }
     }
 
     #[tokio::test]
