@@ -6,8 +6,8 @@ use super::facts::Facts;
 
 /// Memory of a node without topics, in bytes.
 const NODE: u64 = 20_000_000;
-/// Memory of a replica, in bytes: when it is created, and once it has been in use.
-const REPLICA: [u64; 2] = [90_000, 900_000];
+/// Memory of a replica, in bytes: while it sleeps, and at most while it gets records.
+const REPLICA: [u64; 2] = [9_000, 900_000];
 /// Bytes on the disk for each hundred bytes of records, in each replica.
 const DISK_PERCENT: [u64; 2] = [101, 123];
 
@@ -17,7 +17,7 @@ pub type Range = [u64; 2];
 /// What the same topics would need with the same number of replicas, on all nodes together.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 pub struct Needs {
-    /// Memory on as many nodes as there are brokers: idle, and once every partition has been in use. Buffers are not
+    /// Memory on as many nodes as there are brokers: idle, and while every partition gets records. Buffers are not
     /// included.
     pub memory_bytes: Range,
     /// Disk space for the records of today; `None` if their size was not reported.
@@ -48,11 +48,8 @@ mod tests {
         let guide = include_str!("../../../../docs/deployment.md");
         for figure in [
             format!("| memory of a node without topics | {} MB |", NODE / 1_000_000),
-            format!(
-                "{} kB when it is made, about {} kB once it has worked",
-                REPLICA[0] / 1000,
-                REPLICA[1] / 1000
-            ),
+            format!("| {} kB while it sleeps;", REPLICA[0] / 1000),
+            format!("up to {} kB as long as it gets records", REPLICA[1] / 1000),
             format!("| 1.{:02} to ", DISK_PERCENT[0] - 100),
             format!("; 1.{:02} with records of 100 bytes", DISK_PERCENT[1] - 100),
         ] {

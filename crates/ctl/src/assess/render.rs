@@ -102,7 +102,7 @@ fn needs(needs: &Needs) -> String {
     });
     format!(
         "as measured (docs/deployment.md, \"Capacity\"), with as many nodes and replicas, all together: {idle} of \
-         memory when idle, {busy} once every partition has worked, and buffers under load{}",
+         memory when idle, {busy} while every partition gets records, and buffers under load{}",
         disk.unwrap_or_default()
     )
 }
