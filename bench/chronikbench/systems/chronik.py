@@ -1,5 +1,7 @@
 """Chronik with the configuration that a user would write: addresses, RF 3 and min ISR 2."""
 
+import os
+
 from chronikbench.systems.cluster import Cluster
 
 from node import Node
@@ -16,3 +18,16 @@ class Chronik(Cluster):
         node = super().make_node(node_id)
         node.program = self.options.server
         return node
+
+
+class PinnedNode(Node):
+    def command(self):
+        return ["taskset", "--cpu-list", min(os.sched_getaffinity(0)), *super().command()]
+
+
+class ChronikPinned(Chronik):
+    """Chronik whose three nodes share one core, so that the load has another to itself."""
+
+    name = "chronik-pinned"
+    told = "as chronik, with all nodes on one core"
+    node_class = PinnedNode

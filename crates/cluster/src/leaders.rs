@@ -14,7 +14,7 @@ use tracing::debug;
 
 use super::MetadataLog;
 use super::view::raft_id;
-use chronik_metadata::{BrokerId, MetadataImage, OperationKind, brokers_of};
+use chronik_metadata::{BrokerId, MetadataImage, OperationKind, Partition, brokers_of};
 use chronik_planner::{Leadership, leadership_moves};
 use chronik_raft::liveness::Liveness;
 use chronik_raft::{Group, GroupId, Groups, METADATA_GROUP, RaftNodeId};
@@ -46,14 +46,14 @@ impl Leaders {
     pub async fn run(self, stop: CancellationToken) {
         let mut tick = tokio::time::interval(LOOK);
         tick.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
-        // The generations of metadata and liveness in which this node was found to stand in for nobody.
+        // The generations of metadata and liveness in which this node was found to stand in for none of these brokers.
         let mut at_rest = None;
         loop {
             tokio::select! {
                 () = stop.cancelled() => return,
                 _ = tick.tick() => {}
             }
-            let generations = Some((self.metadata.generation(), self.liveness.generation()));
+            let generations = (self.metadata.generation(), self.liveness.generation());
             let image = self.metadata.image();
             if !may_lead(&image, &self.liveness, self.liveness.me()) {
                 if self.relieve(&image).await {
@@ -65,10 +65,13 @@ impl Leaders {
                 .running_operation()
                 .is_some_and(|op| matches!(op.kind, OperationKind::Rebalance { .. }));
             let settled = if rebalancing { Some(Duration::ZERO) } else { self.settled };
-            if let Some(settled) = settled.filter(|_| at_rest != generations) {
-                let stand_ins = self.stand_ins(&image);
-                at_rest = generations.filter(|_| stand_ins.is_empty());
-                self.restore(&image, &stand_ins, settled).await;
+            let Some(settled) = settled else { continue };
+            let up_for = self.up_for(&image, settled);
+            let now = Some((generations, up_for.keys().copied().collect::<Vec<_>>()));
+            if at_rest != now {
+                let stand_ins = self.stand_ins(&image, &up_for);
+                at_rest = now.filter(|_| stand_ins.is_empty());
+                self.restore(&image, &stand_ins, &up_for, settled).await;
             }
         }
     }
@@ -96,14 +99,23 @@ impl Leaders {
         false
     }
 
-    /// The partitions that this node leads in place of their preferred leader.
-    fn stand_ins(&self, image: &MetadataImage) -> Vec<Seen> {
-        let led = self.groups.all().into_iter().filter(|group| group.leads().is_some());
-        led.filter_map(|group| self.seen(image, &group)).collect()
+    /// The partitions that this node leads in place of their preferred leader, if that is one of these brokers.
+    fn stand_ins(&self, image: &MetadataImage, brokers: &BTreeMap<BrokerId, Duration>) -> Vec<Seen> {
+        let may_go_back = |partition: &&Partition| {
+            partition.moving.is_none()
+                && partition.replicas.first().is_some_and(|first| brokers.contains_key(&first.broker))
+        };
+        let partitions = image.topics().flat_map(|topic| &topic.partitions);
+        partitions.filter(may_go_back).filter_map(|partition| self.seen(partition)).collect()
     }
 
-    async fn restore(&self, image: &MetadataImage, stand_ins: &[Seen], settled: Duration) {
-        let up_for = self.up_for(image);
+    async fn restore(
+        &self,
+        image: &MetadataImage,
+        stand_ins: &[Seen],
+        up_for: &BTreeMap<BrokerId, Duration>,
+        settled: Duration,
+    ) {
         let moves = [(false, MAX_AT_ONCE), (true, MAX_SLEEPERS_AT_ONCE)].map(|(is_asleep, limit)| {
             let partitions = stand_ins.iter().filter(|s| s.is_asleep == is_asleep).map(|s| Leadership {
                 group: s.group,
@@ -111,7 +123,7 @@ impl Leaders {
                 replicas: &s.replicas,
                 isr: &s.isr,
             });
-            leadership_moves(partitions, &up_for, settled, limit)
+            leadership_moves(partitions, up_for, settled, limit)
         });
         let handing = moves.into_iter().flatten().map(|handover| async move {
             let replica = image.partition(handover.group)?.2.replica_on(handover.to)?;
@@ -133,27 +145,20 @@ impl Leaders {
         futures::future::join_all(handing).await;
     }
 
-    fn seen(&self, image: &MetadataImage, group: &Group) -> Option<Seen> {
-        let (group, is_asleep) = (group.id(), group.is_asleep());
-        let (_, _, partition) = image.partition(group)?;
-        if partition.moving.is_some() {
-            return None;
-        }
-        let replicas: Vec<BrokerId> = brokers_of(&partition.replicas);
-        let leadership = self.liveness.leadership(group)?;
-        (replicas.first() != Some(&leadership.leader)).then_some(Seen {
-            group,
-            leader: leadership.leader,
-            replicas,
-            isr: leadership.isr,
-            is_asleep,
-        })
+    /// The partition, if this node leads it.
+    fn seen(&self, partition: &Partition) -> Option<Seen> {
+        let group = self.groups.get(partition.group).filter(|group| group.leads().is_some())?;
+        let chronik_raft::liveness::Leadership { leader, isr, .. } = self.liveness.leadership(group.id())?;
+        let (replicas, is_asleep) = (brokers_of(&partition.replicas), group.is_asleep());
+        Some(Seen { group: group.id(), leader, replicas, isr, is_asleep })
     }
 
-    fn up_for(&self, image: &MetadataImage) -> BTreeMap<BrokerId, Duration> {
+    /// How long the other brokers that may lead have been up, if that is at least `settled`.
+    fn up_for(&self, image: &MetadataImage, settled: Duration) -> BTreeMap<BrokerId, Duration> {
         let staying =
             image.brokers().values().filter(|b| !b.draining && may_lead(image, &self.liveness, b.id));
-        staying.filter_map(|b| Some((b.id, self.liveness.alive_for(b.id)?))).collect()
+        let up_for = staying.filter_map(|b| Some((b.id, self.liveness.alive_for(b.id)?)));
+        up_for.filter(|(_, up_for)| *up_for >= settled).collect()
     }
 }
 

@@ -119,6 +119,7 @@ pub struct MetadataImage {
     folded_names: RedBlackTreeMapSync<String, Uuid>,
     groups: RedBlackTreeMapSync<GroupId, (Uuid, i32)>,
     moving: RedBlackTreeSetSync<GroupId>,
+    restoring: RedBlackTreeSetSync<GroupId>,
     loads: BTreeMap<BrokerId, Load>,
 }
 
@@ -345,6 +346,11 @@ impl MetadataImage {
         self.moving.iter().copied()
     }
 
+    /// The groups of the partitions that get records from an archive. The cost depends on their number alone.
+    pub fn restores(&self) -> impl Iterator<Item = GroupId> + '_ {
+        self.restoring.iter().copied()
+    }
+
     /// The groups of the partitions that have a lost replica, or are moving to one. Looks at every partition.
     pub fn lost_groups(&self) -> impl Iterator<Item = GroupId> + '_ {
         self.partitions()
@@ -431,11 +437,15 @@ impl MetadataImage {
         if partition.moving.is_some() {
             self.moving.insert_mut(partition.group);
         }
+        if partition.restoring.is_some() {
+            self.restoring.insert_mut(partition.group);
+        }
     }
 
     fn unindex(&mut self, partition: &Partition) {
         self.count(partition, -1);
         self.moving.remove_mut(&partition.group);
+        self.restoring.remove_mut(&partition.group);
     }
 
     fn count(&mut self, partition: &Partition, sign: i64) {
@@ -470,6 +480,7 @@ impl PartialEq for MetadataImage {
             && self.next_incarnation == other.next_incarnation
             && self.next_operation == other.next_operation
             && self.moving == other.moving
+            && self.restoring == other.restoring
             && self.next_group == other.next_group
             && self.next_producer_id == other.next_producer_id
             && self.recovered_from == other.recovered_from

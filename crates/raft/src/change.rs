@@ -91,7 +91,7 @@ impl Group {
             if instance.raft.trigger().transfer_leader(heir.raw()).await.is_err() {
                 return true;
             }
-            let deadline = Instant::now() + self.patience;
+            let deadline = Instant::now() + self.election_timeout;
             while Instant::now() < deadline {
                 if self.elected() != Some(term) {
                     return true;
@@ -121,7 +121,7 @@ impl Group {
         {
             let instance = self.awake().await.map_err(failed)?;
             instance.raft.trigger().snapshot().await.map_err(|e| failed(e.to_string()))?;
-            let wait = instance.raft.wait(Some(self.patience * 10));
+            let wait = instance.raft.wait(Some(self.election_timeout * 10));
             let reached = |m: &openraft::RaftMetrics<_>| m.snapshot.is_some_and(|id| id.index >= index);
             wait.metrics(reached, "the new base is known").await.map_err(|e| failed(e.to_string()))?;
         }

@@ -72,9 +72,9 @@ pub struct Group {
     pub(super) groups: WeakGroups,
     pub(super) slumber: Mutex<Slumber>,
     /// Held by whoever starts or ends an instance.
-    pub(super) turn: tokio::sync::Mutex<()>,
+    pub(super) transition: tokio::sync::Mutex<()>,
     /// Keeps the leader's messages in their order while they wait for the group to wake.
-    pub(super) door: tokio::sync::Mutex<()>,
+    pub(super) appends_in_order: tokio::sync::Mutex<()>,
     pub(super) machine: Machine,
     log: GroupLog,
     pub(super) flushes: Arc<Flushes>,
@@ -90,7 +90,7 @@ pub struct Group {
     damaged: Mutex<BTreeSet<RaftNodeId>>,
     pub(super) runtime: Handle,
     /// The election timeout. A voter that has not taken over the leadership within this time counts as having declined.
-    pub(super) patience: Duration,
+    pub(super) election_timeout: Duration,
     pub(super) started: SharedMoment,
 }
 
@@ -104,21 +104,21 @@ pub(super) struct Parts {
     pub(super) log: GroupLog,
     /// Of the runtime that the group is to run on.
     pub(super) flushes: Arc<Flushes>,
-    pub(super) patience: Duration,
+    pub(super) election_timeout: Duration,
 }
 
 impl Group {
     /// Makes a group that is asleep.
     pub(super) fn new(parts: Parts) -> Self {
-        let Parts { id, me, preference, groups, machine, log, flushes, patience } = parts;
+        let Parts { id, me, preference, groups, machine, log, flushes, election_timeout } = parts;
         Self {
             id,
             me,
             preference: ArcSwap::from_pointee(preference),
             groups,
             slumber: Mutex::new(Slumber::new(machine.membership())),
-            turn: tokio::sync::Mutex::default(),
-            door: tokio::sync::Mutex::default(),
+            transition: tokio::sync::Mutex::default(),
+            appends_in_order: tokio::sync::Mutex::default(),
             machine,
             log,
             runtime: flushes.runtime().clone(),
@@ -129,7 +129,7 @@ impl Group {
             end: CancellationToken::new(),
             why_ended: OnceLock::new(),
             damaged: Mutex::default(),
-            patience,
+            election_timeout,
             started: SharedMoment::now(),
         }
     }
@@ -367,7 +367,7 @@ impl Group {
 
     /// Ends the group's tasks.
     pub async fn shutdown(&self) {
-        let _turn = self.turn.lock().await;
+        let _transition = self.transition.lock().await;
         let Some(instance) = self.instance() else { return self.finish("it was stopped".into()) };
         drop(instance.raft.shutdown().await);
         self.finish(instance.why_ended());

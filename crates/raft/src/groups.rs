@@ -3,14 +3,13 @@
 //! Each group's tasks stay on one of a few single-threaded runtimes ([`Runtimes`]). [`Groups::start`] is the one place that
 //! decides on which.
 
+use std::collections::BTreeSet;
 use std::collections::hash_map::{Entry, HashMap};
-use std::collections::{BTreeMap, BTreeSet};
 use std::io;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Weak};
 
 use bytes::Bytes;
-use openraft::EmptyNode;
 use parking_lot::{Mutex, RwLock};
 use tokio::sync::Notify;
 use tracing::error;
@@ -18,11 +17,11 @@ use tracing::error;
 use super::codec::decode_checkpoint;
 use super::dirty::DirtySet;
 use super::flushes::Flushes;
+use super::founding::{found, found_anew};
 use super::group::{Group, Parts};
 use super::instance::Common;
 use super::liveness::Liveness;
 use super::machine::{Machine, StateMachine};
-use super::quorum_loss::found_anew;
 use super::runtimes::Runtimes;
 use super::storage::durable;
 use super::timing::Timing;
@@ -75,8 +74,6 @@ struct Inner {
     /// The groups that are awake, and those that have fallen asleep since the liveness driver last asked.
     awake: Mutex<BTreeSet<GroupId>>,
     dirty: Arc<DirtySet>,
-    /// Counts groups that started or stopped.
-    generation: AtomicU64,
     /// Woken when the core of a group has ended by itself.
     fallen: Notify,
     has_any_fallen: AtomicBool,
@@ -101,7 +98,6 @@ impl Groups {
             groups: RwLock::default(),
             awake: Mutex::default(),
             dirty: Arc::default(),
-            generation: AtomicU64::new(0),
             fallen: Notify::new(),
             has_any_fallen: AtomicBool::new(false),
             checkpoints: Mutex::new(checkpoints),
@@ -142,7 +138,7 @@ impl Groups {
     }
 
     /// The groups that are awake, and some that have just fallen asleep.
-    pub(super) fn awake(&self) -> Vec<Arc<Group>> {
+    pub(super) fn all_awake(&self) -> Vec<Arc<Group>> {
         let ids = self.inner.awake.lock().clone();
         let groups = self.inner.groups.read();
         ids.iter().filter_map(|id| groups.get(id).cloned()).collect()
@@ -153,7 +149,7 @@ impl Groups {
         self.inner.awake.lock().insert(id);
     }
 
-    /// Takes the group out of those that are [awake](Groups::awake) if it sleeps, and returns whether it does.
+    /// Takes the group out of those that are [awake](Groups::all_awake) if it sleeps, and returns whether it does.
     pub(super) fn note_if_asleep(&self, group: &Group) -> bool {
         // Locked first: a group that wakes meanwhile is noted after this.
         let mut awake = self.inner.awake.lock();
@@ -175,11 +171,6 @@ impl Groups {
         self.inner.dirty.flag(id).raise();
     }
 
-    /// A counter that changes whenever a group starts or stops on this node.
-    pub fn generation(&self) -> u64 {
-        self.inner.generation.load(Ordering::Acquire)
-    }
-
     /// Waits until the core of some group has ended by itself, or returns at once if that has happened since the last
     /// call. Only one task may wait.
     pub async fn fallen(&self) {
@@ -192,7 +183,8 @@ impl Groups {
     }
 
     /// Starts this node's replica of a group. It continues where its log ends; if the log is empty and the replica is a
-    /// founder, it founds the group. A replica that knows its whole log to be committed begins asleep.
+    /// founder, it founds the group. A replica that knows its whole log to be committed begins asleep, as a founder does. The liveness
+    /// driver sees to it that the group gets a leader.
     pub async fn start(&self, spec: GroupSpec) -> io::Result<Arc<Group>> {
         let flushes = self.inner.flushes[spec.id as usize % self.inner.flushes.len()].clone();
         let this = self.clone();
@@ -200,7 +192,8 @@ impl Groups {
         let group = started.await.map_err(io::Error::other)??;
         self.inner.groups.write().insert(group.id(), group.clone());
         self.inner.checkpoints.lock().remove(&group.id());
-        self.inner.generation.fetch_add(1, Ordering::Release);
+        // The driver is not woken. Until its next tick, the other founders of a new group have mostly started too.
+        self.inner.common.liveness.check_leader(group.id());
         self.take_out_if_ended(&group);
         Ok(group)
     }
@@ -222,25 +215,26 @@ impl Groups {
         if is_taken_over || is_ahead || log.state().last.is_none() {
             machine.claim_log().await?;
         }
+        if log.state().last.is_none() && founders.contains(&me) {
+            found(&log, &founders).await?;
+        }
         // An earlier core may have left writes in the WAL's queue, and openraft assumes that everything it finds in the
         // log is durable.
         durable(|done| log.settle(done)).await?;
         machine.replay_if_committed().await?;
-        let (groups, patience) = (self.downgrade(), self.inner.common.timing.election);
-        let group =
-            Arc::new(Group::new(Parts { id, me, preference, groups, machine, log, flushes, patience }));
-        if id != METADATA_GROUP && group.has_applied_all() {
-            return Ok(group);
-        }
-        let instance = group.start_instance().await?;
-        if group.log().state().last.is_none() && founders.contains(&me) {
-            #[allow(clippy::zero_sized_map_values, reason = "openraft asks for this map")]
-            let members: BTreeMap<u64, EmptyNode> =
-                founders.iter().map(|v| (v.raw(), EmptyNode {})).collect();
-            if let Err(e) = instance.raft.initialize(members).await {
-                group.shutdown().await;
-                return Err(io::Error::other(e));
-            }
+        let (groups, election_timeout) = (self.downgrade(), self.inner.common.timing.election);
+        let group = Arc::new(Group::new(Parts {
+            id,
+            me,
+            preference,
+            groups,
+            machine,
+            log,
+            flushes,
+            election_timeout,
+        }));
+        if id == METADATA_GROUP || !group.has_applied_all() {
+            group.start_instance().await?;
         }
         Ok(group)
     }
@@ -381,7 +375,7 @@ impl Inner {
         if let Some(term) = led {
             self.common.liveness.renounces(id, term);
         }
-        self.generation.fetch_add(1, Ordering::Release);
+        self.common.liveness.check_leader(id);
         self.dirty.flag(id).raise();
     }
 }

@@ -123,7 +123,7 @@ impl Instance {
 
 /// Tells the group and the liveness driver of each vote that has become durable.
 fn vote_hook(group: &Group, liveness: Liveness) -> VoteHook {
-    let (id, me, patience) = (group.id(), group.me(), group.patience);
+    let (id, me, election_timeout) = (group.id(), group.me(), group.election_timeout);
     let (voted, aside, runtime) = (group.voted.clone(), group.aside.clone(), group.runtime.clone());
     Arc::new(move |vote: &Vote| {
         let now = Voted::now(vote);
@@ -135,7 +135,7 @@ fn vote_hook(group: &Group, liveness: Liveness) -> VoteHook {
             // Mostly the next leader commits what is outstanding, and says so within this time.
             let aside = aside.clone();
             runtime.spawn(async move {
-                tokio::time::sleep(patience).await;
+                tokio::time::sleep(election_timeout).await;
                 deposed(&aside, led.term);
             });
         }

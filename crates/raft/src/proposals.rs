@@ -77,7 +77,7 @@ impl Group {
         let acked = |m: &openraft::RaftMetrics<TypeConfig>| {
             m.last_quorum_acked.is_some_and(|at| at.into_inner() >= asked)
         };
-        let wait = instance.raft.wait(Some(self.patience));
+        let wait = instance.raft.wait(Some(self.election_timeout));
         match wait.metrics(|m| m.state != ServerState::Leader || acked(m), "a quorum has answered").await {
             Err(WaitError::ShuttingDown) => Err("it shuts down".into()),
             Ok(metrics) => Ok(acked(&metrics)),
@@ -105,6 +105,6 @@ impl Group {
             let last = m.heartbeat.as_ref().and_then(|acked| acked.get(&replica.raw()).copied().flatten());
             last.is_some_and(|at| at.into_inner() >= asked)
         };
-        instance.raft.wait(Some(self.patience)).metrics(answers, "the replica answers").await.is_ok()
+        instance.raft.wait(Some(self.election_timeout)).metrics(answers, "the replica answers").await.is_ok()
     }
 }

@@ -88,12 +88,12 @@ impl Group {
         rpc: AppendEntriesRequest<TypeConfig>,
     ) -> Result<AppendEntriesResponse<TypeConfig>, String> {
         // tokio's mutex is fair.
-        let door = self.door.lock().await;
+        let in_order = self.appends_in_order.lock().await;
         let instance = self.awake().await?;
         let mut answer = pin!(instance.raft.append_entries(rpc));
         // The first poll takes the place in openraft's queue, which tokio's cooperative budget must not put off.
         let first = futures::poll!(tokio::task::unconstrained(&mut answer));
-        drop(door);
+        drop(in_order);
         match first {
             Poll::Ready(answer) => answer.map_err(text),
             Poll::Pending => answer.await.map_err(text),

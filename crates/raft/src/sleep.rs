@@ -67,7 +67,7 @@ impl Group {
     pub(super) async fn finish_dozing(&self) {
         let is_dozing = matches!(self.slumber.lock().phase, Phase::Dozing);
         if is_dozing {
-            drop(self.turn.lock().await);
+            drop(self.transition.lock().await);
         }
     }
 
@@ -93,7 +93,7 @@ impl Group {
     /// Boxed, because the task that this starts may wake the group again.
     fn wake(self: Arc<Self>) -> BoxFuture<'static, Result<Arc<Instance>, String>> {
         async move {
-            let _turn = self.turn.lock().await;
+            let _transition = self.transition.lock().await;
             match (self.instance(), self.why_ended.get()) {
                 (Some(instance), _) => Ok(instance),
                 (None, Some(why)) => Err(why.clone()),
@@ -112,7 +112,7 @@ impl Group {
         let instance = Arc::new(Instance::start(self, groups.common()).await?);
         self.slumber.lock().phase = Phase::Awake(instance.clone());
         groups.note_awake(self.id());
-        self.runtime.spawn(self.clone().attend(
+        self.runtime.spawn(self.clone().sleep_when_idle(
             instance.clone(),
             groups.common().timing,
             self.log().state().end,
@@ -121,7 +121,7 @@ impl Group {
     }
 
     /// Runs as long as the instance does. `records` is the number of records that the log had when the instance started.
-    async fn attend(self: Arc<Self>, instance: Arc<Instance>, timing: Timing, records: u64) {
+    async fn sleep_when_idle(self: Arc<Self>, instance: Arc<Instance>, timing: Timing, records: u64) {
         let (mut idle, look) = (Duration::ZERO, timing.election.min(timing.sleep_after));
         loop {
             tokio::select! {
@@ -143,7 +143,7 @@ impl Group {
     /// Ends the instance if it has nothing to do, and returns whether it did.
     async fn fall_asleep(self: &Arc<Self>, instance: &Arc<Instance>) -> bool {
         let Some(groups) = self.groups.upgrade() else { return false };
-        let turn = self.turn.lock().await;
+        let transition = self.transition.lock().await;
         let before = self.log().state();
         let led = self.elected().zip(self.replication());
         let has_purged = before.first_index() >= instance.purges_before.load(Ordering::Relaxed);
@@ -171,7 +171,7 @@ impl Group {
             self.runtime.spawn(self.clone().heartbeat_in_sleep(groups));
         } else {
             // An answer has come at the last moment, for example the vote that has won an election.
-            drop(turn);
+            drop(transition);
             drop(self.clone().wake().await);
         }
         true

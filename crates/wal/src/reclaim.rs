@@ -50,6 +50,10 @@ use super::{GroupId, Room, Shared, WalError};
 /// The longest sleep before the reclaimer checks again whether the WAL is being closed.
 const NAP: Duration = Duration::from_millis(100);
 
+/// How long the reclaimer rests after a run, as a multiple of the time that its last survey took, and at most. Every purge asks for a run, and
+/// each run goes through all groups.
+const REST: (u32, Duration) = (20, Duration::from_secs(1));
+
 /// Frees disk space, step by step.
 pub struct Reclaimer {
     shared: Arc<Shared>,
@@ -63,6 +67,7 @@ pub struct Reclaimer {
     /// The first WAL file of this process. Groups that were quarantined at start-up have no entries in it or in later
     /// files.
     begun: u64,
+    survey_took: Duration,
 }
 
 impl Reclaimer {
@@ -72,7 +77,12 @@ impl Reclaimer {
         let next_number = newest.map_or(FIRST_SEGMENT, |newest| newest + 1);
         let (dir, directory) = (dir.to_path_buf(), segment::directory(dir));
         let begun = shared.files.read().last_key_value().map_or(0, |(seq, _)| *seq);
-        Self { shared, dir, directory, next_number, unsettled: true, begun }
+        Self { shared, dir, directory, next_number, unsettled: true, begun, survey_took: Duration::ZERO }
+    }
+
+    /// How long the next run should wait.
+    pub fn pause(&self) -> Duration {
+        (self.survey_took * REST.0).min(REST.1)
     }
 
     /// Frees all space that can be freed now. The error is [`WalError::Closed`] if the WAL is closed or has failed.
@@ -96,7 +106,9 @@ impl Reclaimer {
     fn delete_and_move(&mut self) -> Result<bool, WalError> {
         self.check_open()?;
         self.settle()?;
+        let began = self.shared.options.clock.now();
         let mut survey = Survey::take(&self.shared);
+        self.survey_took = self.shared.options.clock.now().duration_since(began);
         self.delete_segments(&mut survey)?;
         self.delete_files(&mut survey)?;
         let slack = self.shared.options.clamped_file_size();

@@ -136,6 +136,8 @@ fn reclaim(shared: &Shared, reclaimer: &Mutex<Reclaimer>) {
         while shared.reclaim.next() {
             // An error means that the WAL is closed or has failed; then there are no more runs.
             let _ = reclaimer.lock().run();
+            let pause = reclaimer.lock().pause();
+            shared.reclaim.rest(pause);
         }
     };
     if catch_unwind(AssertUnwindSafe(work)).is_err() {

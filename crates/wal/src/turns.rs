@@ -1,5 +1,7 @@
 //! Requests for runs of background work.
 
+use std::time::Duration;
+
 use parking_lot::{Condvar, Mutex};
 
 /// Requests for a run. All requests before the next run begins lead to one run.
@@ -36,6 +38,11 @@ impl Turns {
         }
         state.wanted = false;
         !state.over
+    }
+
+    /// Waits for so long, or until there are no more runs. Requests are kept.
+    pub fn rest(&self, pause: Duration) {
+        self.changed.wait_while_for(&mut self.state.lock(), |state| !state.over, pause);
     }
 
     /// Ends the runs: later requests have no effect.

@@ -20,7 +20,7 @@ use chronik_raft::{Group, GroupId, GroupSpec, Groups};
 
 /// How many replicas are started or removed at the same time. Each waits for the disk. A topic may have thousands of partitions, which then
 /// share their flushes.
-const AT_ONCE: usize = 64;
+const AT_ONCE: usize = 256;
 
 /// Up to this many partitions, background work looks at all of them at its usual pace. One look takes some ten milliseconds then.
 const AT_USUAL_PACE: usize = 16_384;
@@ -61,7 +61,7 @@ impl Partitions {
 
     /// The pause between two looks at all partitions: `usual`, or longer if they are so many that looking would be most of an idle node's work.
     pub fn pace(&self, usual: Duration) -> Duration {
-        usual * self.running.read().len().div_ceil(AT_USUAL_PACE).max(1) as u32
+        pace(usual, self.running.read().len())
     }
 
     /// The replicas on this node that are damaged, or have stopped after an error.
@@ -270,6 +270,10 @@ impl Partitions {
     }
 }
 
+fn pace(usual: Duration, partitions: usize) -> Duration {
+    usual * partitions.div_ceil(AT_USUAL_PACE).max(1) as u32
+}
+
 fn has_ended(partition: &Arc<LivePartition>) -> bool {
     partition.group().is_some_and(|group| group.has_ended())
 }
@@ -303,6 +307,13 @@ mod tests {
         let events = Arc::new(liveness.clone());
         let peers = Peers::new(1, "test".into(), Uuid::nil(), Dialer::default(), events, &runtimes);
         Groups::new(wal, peers, liveness, timing, &runtimes, recovered.app_states).unwrap()
+    }
+
+    #[test]
+    fn background_work_slows_down_with_very_many_partitions_and_only_then() {
+        let seconds =
+            [0, 1, 16_384, 16_385, 100_000].map(|count| pace(Duration::from_secs(5), count).as_secs());
+        assert_eq!(seconds, [5, 5, 5, 10, 35]);
     }
 
     #[tokio::test]

@@ -13,6 +13,7 @@
 mod changes;
 mod disk_first;
 mod failing;
+mod founding;
 mod harness;
 mod recovery;
 mod replication;

@@ -117,7 +117,7 @@ const SETTINGS: [Setting; 70] = [
     setting("broker.transaction_max_timeout_ms", Takes::Number(1, 2_147_483_647), None, "900000", "The greatest `transaction.timeout.ms` that a producer may ask for, in ms. So long an open transaction can hold back consumers with `read_committed`."),
     setting("cluster.raft.election_timeout_ms", Takes::Number(50, 60_000), None, "500", "How long a leader may be silent before a follower stands for election, in ms."),
     setting("cluster.raft.heartbeat_interval_ms", Takes::Number(10, 10_000), None, "100", "How often a leader gives a sign of life, in ms."),
-    setting("cluster.raft.sleep_after_ms", Takes::Number(10, 86_400_000), None, "10000", "How long a partition may get no records before it falls asleep and frees its memory, in ms. The next record wakes it."),
+    setting("cluster.raft.sleep_after_ms", Takes::Number(10, 86_400_000), None, "10000", "How long a partition may get no records before it falls asleep and frees its memory, in ms. The next record wakes it. Until its first record since the node started or since it last slept, it does not wait for this time."),
     by("none", setting("cluster.seed_nodes", Takes::List, None, "", "The `[cluster]` form: `\"id@host:port\"` of nodes to join through; empty for the first.")),
     by("`wal` in `data_dir`", setting("cluster.storage.wal_dir", Takes::Text, None, "\"/fast/wal\"", "Where the write-ahead log is.")),
     setting("cluster.storage.wal_segment_size", Takes::Number(1 << 20, 4 << 30), None, "268435456", "Size of a file of the write-ahead log, in bytes. At most a 32nd of the disk. Room for three and a half files is kept free."),

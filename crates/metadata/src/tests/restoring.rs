@@ -43,6 +43,7 @@ fn each_partition_knows_what_it_gets_until_it_has_it() {
     }
     image.apply(restore("a", 1, &[(5, 9), (0, 0)])).expect("a repeated proposal does nothing more");
     assert_eq!(restoring(&image, "a"), [None, Some(0)]);
+    assert_eq!(image.restores().collect::<Vec<_>>(), [image.topic("a").unwrap().partitions[1].group]);
     image.apply(Command::FinishRestore { group: 1000 }).expect("it was deleted");
 }
 

@@ -1,26 +1,23 @@
 //! The part of the driver that looks for groups without a leader, and makes this node a candidate when [`elections`](super::elections) says
 //! so.
 //!
-//! Must never: wait for an election, or look closely at more than a few sleepers at a time.
+//! Must never: wait for an election, or look closely at more than a few of the groups in a line at a time.
 
-use std::collections::HashSet;
 use std::sync::Arc;
 
 use rand::RngExt;
-use rand::seq::IteratorRandom;
 use tokio::time::Instant;
 
 use super::Liveness;
-use super::elections::{Candidacy, rank};
-use super::sweeps::Sweeps;
+use super::elections::{Candidacy, Kind, rank};
+use super::sweeps::Sweep;
 use crate::group::Group;
 use crate::groups::Groups;
 use crate::transport::Peers;
 use crate::types::{GroupId, RaftNodeId};
 
-/// How many sleepers without a leader are looked at in one search. This is several times as many as may be woken, so that this node finds
-/// enough in which it is the first candidate.
-const SLEEPERS_AT_HAND: usize = 1024;
+/// The most groups of a line that are looked at in one go.
+const AT_HAND: usize = 1024;
 
 impl Liveness {
     /// This broker, and those that it reaches.
@@ -29,65 +26,84 @@ impl Liveness {
     }
 
     /// Starts elections in the groups of this node that have no live leader.
-    pub(super) fn hold_elections(&self, sweeps: &mut Sweeps) {
+    pub(super) fn hold_elections(&self) {
         let Some(groups) = self.groups() else { return };
-        // Read before the groups are checked, so that a change in the meantime leads to another check.
-        let seen = (self.generation(), groups.generation());
-        let some_lack_a_leader = self.inner.elections.lock().any_leaderless();
-        if !sweeps.is_due(seen, some_lack_a_leader) {
-            return;
-        }
         let now = Instant::now();
-        let lacks_leader = |id: &GroupId| groups.get(*id).is_some_and(|group| group.elected().is_none());
-        let ids: HashSet<GroupId> = self.unclaimed(groups.ids()).into_iter().filter(lacks_leader).collect();
-        let leaderless = self.at_hand(&groups, &ids);
-        let alive = self.reachable_brokers(groups.peers());
-        let is_alive = |broker| alive.contains(&broker);
-        // A sleeper is not woken for an election that it cannot win.
-        let may_win =
-            |group: &Group| !group.is_asleep() || group.is_majority(|voter| is_alive(voter.broker()));
-        let ranked =
-            |group: Arc<Group>| (group.is_asleep(), rank(&group.voters(), group.me(), is_alive), group);
-        let mut leaderless: Vec<_> =
-            leaderless.into_iter().filter(|group| may_win(group)).map(ranked).collect();
-        // A newly elected leader takes this lock too, so it is not held during the search through all groups.
-        let mut elections = self.inner.elections.lock();
-        elections.set_leaderless(&ids, now);
-        let mut free = elections.free(now);
-        leaderless
-            .sort_by_cached_key(|(is_asleep, rank, group)| elections.place(group.id(), *is_asleep, *rank));
-        for (is_asleep, rank, group) in leaderless {
-            if !free.allows(is_asleep) {
-                continue;
+        self.find_leaderless(&groups, now);
+        let reachable = self.reachable_brokers(groups.peers());
+        let run_for = |id| groups.get(id).is_some_and(|group| self.run_if_due(&group, &reachable, now));
+        // A newly elected leader takes the lock of the elections too, so it is not held while groups are looked at.
+        let elections = || self.inner.elections.lock();
+
+        let free = elections().free(Kind::Busy, now);
+        let busy = elections().busy();
+        busy.into_iter().filter(|id| run_for(*id)).take(free).for_each(drop);
+
+        for kind in [Kind::New, Kind::Sleeper] {
+            let free = elections().free(kind, now);
+            let at_hand = elections().in_line(kind).min(AT_HAND);
+            let in_turn = std::iter::from_fn(|| elections().next_in_line(kind)).take(at_hand);
+            in_turn.filter(|id| run_for(*id)).take(free).for_each(drop);
+        }
+    }
+
+    /// Tells the elections which groups have got or lost their leader.
+    fn find_leaderless(&self, groups: &Groups, now: Instant) {
+        let alive = self.alive();
+        let sweep = self.inner.sweeps.lock().take(&alive);
+        let suspects = match sweep {
+            Sweep::Only(named) => named,
+            Sweep::All => {
+                let mut suspects = self.inner.elections.lock().leaderless();
+                suspects.extend(self.unclaimed(groups.ids(), &alive));
+                suspects
             }
-            let voters = group.voters();
-            let leader_is_lost = self.leader_is_lost(&group, &voters, now)
-                || (elections.is_overdue(group.id(), now) && self.leader_is_back(&group));
-            let heir = group.voted_for().filter(|(heir, _)| self.is_reachable(heir.broker()));
-            let heir_since = heir.map(|(_, since)| since);
-            let jitter = self.inner.random.lock().random();
-            let candidacy = elections.candidacy(group.id(), rank, leader_is_lost, heir_since, now, jitter);
-            if candidacy.is_some() {
-                elections.count(group.id(), is_asleep, &mut free);
-            }
-            match candidacy {
-                Some(Candidacy::TakeOver) => group.take_over(),
-                Some(Candidacy::Elect) => group.elect(),
-                None => {}
+        };
+        for id in suspects {
+            let leader = self.inner.claims.read().leadership(id).map(|claim| claim.leader);
+            let leader = leader.filter(|leader| alive.contains(leader));
+            let group = groups.get(id).map(|group| (group.elected().is_some(), group));
+            let elections = || self.inner.elections.lock();
+            match (group, leader) {
+                (Some((true, _)), _) => elections().is_won(id, now),
+                (Some((false, group)), None) => {
+                    let kind = kind_of(&group);
+                    elections().lacks_leader(id, kind, now);
+                }
+                (Some(_), Some(leader)) if leader != self.inner.me => elections().is_won_by_another(id, now),
+                _ => elections().forget(id),
             }
         }
     }
 
-    /// Those of the `leaderless` groups in which an election may begin now: all that are awake, and some sleepers, drawn by lot.
-    fn at_hand(&self, groups: &Groups, leaderless: &HashSet<GroupId>) -> Vec<Arc<Group>> {
-        if leaderless.is_empty() {
-            return Vec::new();
+    /// Those of the groups that none of the brokers in `alive` claims.
+    fn unclaimed(&self, mut groups: Vec<GroupId>, alive: &[i32]) -> Vec<GroupId> {
+        let claims = self.inner.claims.read();
+        groups.retain(|group| claims.leadership(*group).is_none_or(|l| !alive.contains(&l.leader)));
+        groups
+    }
+
+    /// Makes this node a candidate in a group without a leader, if it is its turn. Returns whether it did.
+    fn run_if_due(&self, group: &Arc<Group>, reachable: &[i32], now: Instant) -> bool {
+        let is_reachable = |broker| reachable.contains(&broker);
+        // A sleeper is not woken for an election that it cannot win.
+        if group.is_asleep() && !group.is_majority(|voter| is_reachable(voter.broker())) {
+            return false;
         }
-        let mut at_hand = groups.awake();
-        at_hand.retain(|group| leaderless.contains(&group.id()) && !group.is_asleep());
-        let drawn = leaderless.iter().sample(&mut *self.inner.random.lock(), SLEEPERS_AT_HAND);
-        at_hand.extend(drawn.into_iter().filter_map(|id| groups.get(*id)).filter(|group| group.is_asleep()));
-        at_hand
+        let (id, voters) = (group.id(), group.voters());
+        let is_overdue = self.inner.elections.lock().is_overdue(id, now);
+        let leader_is_lost =
+            self.leader_is_lost(group, &voters, now) || (is_overdue && self.leader_is_back(group));
+        let heir_since = group.voted_for().filter(|(heir, _)| is_reachable(heir.broker())).map(|(_, at)| at);
+        let (rank, jitter) = (rank(&voters, group.me(), is_reachable), self.inner.random.lock().random());
+        let candidacy =
+            self.inner.elections.lock().candidacy(id, rank, leader_is_lost, heir_since, now, jitter);
+        match candidacy {
+            Some(Candidacy::TakeOver) => group.take_over(),
+            Some(Candidacy::Elect) => group.elect(),
+            None => {}
+        }
+        candidacy.is_some()
     }
 
     /// Whether the leader that this replica last followed is reachable, although no node claims the group. That leader
@@ -104,5 +120,15 @@ impl Liveness {
         let Some(leader) = group.last_leader().map(RaftNodeId::broker) else { return false };
         let voters: Vec<i32> = voters.iter().map(|v| v.broker()).collect();
         self.inner.contacts.lock().is_lost(leader, &voters, self.inner.me, now)
+    }
+}
+
+fn kind_of(group: &Group) -> Kind {
+    if !group.is_asleep() {
+        Kind::Busy
+    } else if group.log().state().vote.is_none() {
+        Kind::New
+    } else {
+        Kind::Sleeper
     }
 }

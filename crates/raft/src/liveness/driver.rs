@@ -5,8 +5,8 @@
 //! new leader. The old leader steps aside, so that its clients turn to the other nodes. If no other replica has taken
 //! over by the time it hears a majority again, it continues to lead.
 //!
-//! The peers' gossip is processed on the same thread. With thousands of groups it takes milliseconds to check all of
-//! them, and each newly elected leader triggers a check. The driver therefore rests after each check, so that the
+//! The peers' gossip is processed on the same thread. While thousands of groups lack a leader a check takes
+//! milliseconds, and each newly elected leader triggers one. The driver therefore rests after each check, so that the
 //! thread is free most of the time.
 //!
 //! Must never: wait for a peer or for a group. The driver starts what has to be done, and continues.
@@ -22,7 +22,6 @@ use super::heartbeats::HeartbeatQueue;
 use super::isr_schedule::IsrSchedule;
 use super::rooms::room_to_wire;
 use super::sleepers::Sleepers;
-use super::sweeps::Sweeps;
 use crate::group::Group;
 use crate::groups::Groups;
 use crate::replication::Replication;
@@ -66,7 +65,6 @@ impl Liveness {
     /// Runs the driver until `stop` resolves.
     pub async fn run(self, peers: Peers, stop: impl Future<Output = ()>) {
         let work = async {
-            let mut sweeps = Sweeps::default();
             let mut schedule = IsrSchedule::new(self.inner.timing.election * 2);
             let mut heartbeats = HeartbeatQueue::new(self.inner.timing.heartbeat * 2);
             let mut sleepers = Sleepers::default();
@@ -86,6 +84,7 @@ impl Liveness {
                 };
                 let beats = tokio::select! { _ = tick.tick() => true, () = called => false };
                 if let Some(pause) = pauses.check(Instant::now()) {
+                    info!(?pause, "this node stood still, and could hear nobody");
                     self.inner.contacts.lock().excuse(pause);
                 }
                 self.notice_changes_of_contact(&peers);
@@ -96,7 +95,7 @@ impl Liveness {
                         // over from a lost leader.
                         self.gossip_to_all(&peers, false);
                     }
-                    self.hold_elections(&mut sweeps);
+                    self.hold_elections();
                     rested = Instant::now() + began.elapsed() * REST;
                 }
                 beat += u64::from(beats);
@@ -180,7 +179,7 @@ impl Liveness {
         let Some(groups) = self.groups() else { return };
         self.note_contacts(&groups, sleepers);
         let (mut unanswered, mut left) = (Vec::new(), 0);
-        for group in groups.awake().into_iter().filter(|group| is_due(group.id())) {
+        for group in groups.all_awake().into_iter().filter(|group| is_due(group.id())) {
             if groups.note_if_asleep(&group) {
                 sleepers.add(group.id());
                 continue;
@@ -254,8 +253,7 @@ impl Liveness {
         self.claim(group.id(), term, isr);
         if group.elected() != Some(term) {
             // This node has lost the group in the meantime, and renounced it before the claim above.
-            self.inner.claims.write().renounce(group.id(), term);
-            self.wake();
+            self.withdraw_claim(group.id(), term);
         }
         Look { has_stepped_aside: false, needs_heartbeat, may_change }
     }

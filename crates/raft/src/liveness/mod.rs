@@ -11,7 +11,7 @@
 //! This file and the driver's task in [`driver`] and [`candidacies`] deal with the clock, the locks, and the events from streams and
 //! groups. The decisions are in modules without I/O: [`contacts`] (which nodes are alive), [`claims`] (who leads which
 //! group), [`isr`] (which replicas are in sync), [`isr_schedule`] and [`sleepers`] (when that is computed), [`heartbeats`] (which groups
-//! send one to a node that is back) and [`elections`] (when this node becomes a candidate).
+//! send one to a node that is back), [`sweeps`] (which may have lost their leader) and [`elections`] (when this node becomes a candidate).
 //!
 //! Must never: decide who leads. It only proposes candidates; Raft's votes decide.
 
@@ -45,15 +45,19 @@ use self::contacts::{Contacts, Hearing};
 use self::elections::Elections;
 use self::isr::IsrRecords;
 use self::rooms::Rooms;
+use self::sweeps::Sweeps;
 use super::group::Group;
 use super::groups::{Groups, WeakGroups};
 use super::runtimes::Runtimes;
 use super::timing::Timing;
 use super::transport::link::LinkState;
-use super::transport::wire::{Gossip, Hearsay};
+use super::transport::wire::{self, Gossip, Hearsay};
 use super::transport::{Class, PeerEvents};
 use super::types::GroupId;
 use chronik_wal::Room;
+
+/// How many claims are copied while the gossip has to wait for their lock.
+const COPIED_AT_A_TIME: usize = 1024;
 
 /// The liveness driver of a node. Cheap to clone.
 #[derive(Clone)]
@@ -67,6 +71,7 @@ struct Inner {
     groups: OnceLock<WeakGroups>,
     contacts: Mutex<Contacts>,
     claims: RwLock<Claims>,
+    sweeps: Mutex<Sweeps>,
     elections: Mutex<Elections>,
     isrs: Mutex<IsrRecords>,
     rooms: Rooms,
@@ -96,6 +101,7 @@ impl Liveness {
             groups: OnceLock::new(),
             contacts: Mutex::new(Contacts::new(timing.election, timing.heartbeat)),
             claims: RwLock::new(Claims::new(me)),
+            sweeps: Mutex::default(),
             elections: Mutex::new(Elections::new(timing)),
             isrs: Mutex::new(IsrRecords::new(me, timing.replica_lag_max, timing.election)),
             rooms: Rooms::default(),
@@ -131,20 +137,16 @@ impl Liveness {
         found.filter(|l| self.is_alive(l.leader))
     }
 
-    /// The leadership of every group that has a live leader.
+    /// The leadership of every group that has a live leader. With very many groups, these are not all of the same moment.
     pub fn leaderships(&self) -> HashMap<GroupId, Leadership> {
-        let alive = self.alive();
-        let claims = self.inner.claims.read();
-        let mut led = HashMap::with_capacity(claims.len());
-        led.extend(claims.standing().filter(|(_, l)| alive.contains(&l.leader)).map(|(g, l)| (g, l.clone())));
+        let (alive, groups) = (self.alive(), self.inner.claims.read().groups());
+        let mut led = HashMap::with_capacity(groups.len());
+        for some in groups.chunks(COPIED_AT_A_TIME) {
+            let claims = self.inner.claims.read();
+            let standing = some.iter().filter_map(|group| Some((*group, claims.leadership(*group)?)));
+            led.extend(standing.filter(|(_, l)| alive.contains(&l.leader)).map(|(g, l)| (g, l.clone())));
+        }
         led
-    }
-
-    /// Those of the groups that have no live leader.
-    fn unclaimed(&self, mut groups: Vec<GroupId>) -> Vec<GroupId> {
-        let (alive, claims) = (self.alive(), self.inner.claims.read());
-        groups.retain(|group| claims.leadership(*group).is_none_or(|l| !alive.contains(&l.leader)));
-        groups
     }
 
     /// The brokers that are alive, this one included. A broker that this node cannot reach counts as alive while other
@@ -234,6 +236,7 @@ impl Liveness {
         let led_before = self.inner.elections.lock().leaderless_since(group).unwrap_or(now);
         self.inner.isrs.lock().begin(group, term, led_before, now);
         self.claim(group, term, self.members_since(group, led_before, now));
+        self.check_leader(group);
         self.inner.elections_won.fetch_add(1, Ordering::Relaxed);
         debug!(group, term, "leads");
     }
@@ -241,10 +244,32 @@ impl Liveness {
     /// Called when this node no longer leads the group.
     pub(super) fn renounces(&self, group: GroupId, term: u64) {
         self.inner.isrs.lock().forget(group);
+        self.withdraw_claim(group, term);
+    }
+
+    fn withdraw_claim(&self, group: GroupId, term: u64) {
         self.inner.claims.write().renounce(group, term);
         // The driver must look even if this node had not claimed the group yet: as far as this node knows, the group
         // has no leader.
+        self.check_leader(group);
         self.wake();
+    }
+
+    /// Has the driver check whether the group has a leader: it has started or stopped here, or its claim has changed.
+    pub(super) fn check_leader(&self, group: GroupId) {
+        self.inner.sweeps.lock().note([group]);
+    }
+
+    /// Takes in the claims of a peer. If they are `complete`, they replace all its earlier ones.
+    fn merge(&self, peer: i32, complete: bool, leaderships: Vec<wire::Leadership>) {
+        let groups: Vec<GroupId> = leaderships.iter().map(|claim| claim.group).collect();
+        let lost = self.inner.claims.write().merge(peer, complete, leaderships);
+        if complete {
+            self.inner.sweeps.lock().note_all();
+        } else {
+            self.inner.sweeps.lock().note(groups);
+        }
+        self.lose(lost);
     }
 
     /// Ends leaderships of this node because others lead those groups in later terms. Raft says so too, but only to members: a node
@@ -269,6 +294,7 @@ impl Liveness {
     fn claim(&self, group: GroupId, term: u64, isr: Vec<i32>) {
         let is_news = self.inner.claims.write().claim(group, term, isr);
         if is_news {
+            self.check_leader(group);
             self.wake();
         }
     }
@@ -301,7 +327,7 @@ impl PeerEvents for Liveness {
     fn link_changed(&self, peer: i32, class: Class, state: LinkState) {
         if let Some(groups) = self.groups().filter(|_| state == LinkState::Up) {
             // This includes groups in which this node has stepped aside: it leads them again once the other voters answer.
-            groups.awake().iter().filter(|g| g.elected().is_some()).for_each(|g| g.reachable(peer));
+            groups.all_awake().iter().filter(|g| g.elected().is_some()).for_each(|g| g.reachable(peer));
         }
         if class == Class::Control {
             self.inner.contacts.lock().link_changed(peer, state, Instant::now());
@@ -341,14 +367,12 @@ impl PeerEvents for Liveness {
         };
         let is_news = first_of_session || !leaderships.is_empty();
         if is_news {
-            let lost = self.inner.claims.write().merge(peer, first_of_session, leaderships);
-            self.lose(lost);
+            self.merge(peer, first_of_session, leaderships);
         }
         for Hearsay { broker, leaderships } in hearsay {
             let of = broker as i32;
             if of != self.inner.me && !self.is_reachable(of) {
-                let lost = self.inner.claims.write().merge(of, true, leaderships);
-                self.lose(lost);
+                self.merge(of, true, leaderships);
                 self.tell();
             }
         }

@@ -1,33 +1,57 @@
-//! Decides when this node searches all of its groups for those without a live leader.
+//! Decides in which of its groups this node checks whether they have a live leader.
 //!
-//! A search through thousands of groups takes milliseconds, and nearly always finds none. A group can only lose its
-//! leader when a claim, the liveness of a peer or the set of groups changes, and each of these changes is counted. The
-//! node therefore searches when a count has changed, and as long as some group has no leader, because the candidates
-//! take turns. As a safeguard it also searches from time to time without a reason.
+//! A search through a hundred thousand groups takes longer than the gossip can wait, and while leaders are elected there is a reason to look
+//! every few milliseconds. So whatever changes a claim, or starts or stops a group, names that group, and only the named ones are checked. All
+//! are checked when a node has died or come back, when a peer has replaced all its claims, and as a safeguard from time to time.
 //!
-//! Must never: let a change pass without a search.
+//! Must never: let a change pass without a check.
 
-/// The node searches at least once in this many calls, whatever the counts say.
-const OCCASIONS: u32 = 200;
+use std::collections::BTreeSet;
 
-/// What was known at the last search.
+use crate::types::GroupId;
+
+/// All groups are checked at least once in this many calls.
+const OCCASIONS: u32 = 1000;
+
+/// The groups to check.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Sweep {
+    All,
+    Only(Vec<GroupId>),
+}
+
+/// What has changed since the last check.
 #[derive(Debug, Default)]
 pub(super) struct Sweeps {
-    /// The counts just before the last search.
-    seen: Option<(u64, u64)>,
+    named: BTreeSet<GroupId>,
+    /// The brokers that were alive at the last check, in ascending order; `None` if all groups are due.
+    alive: Option<Vec<i32>>,
     passed: u32,
 }
 
 impl Sweeps {
-    /// Whether the node searches now. `counts` change with everything that can leave a group without a leader, and
-    /// `some_lack_a_leader` says whether the last search has found such a group.
-    pub(super) fn is_due(&mut self, counts: (u64, u64), some_lack_a_leader: bool) -> bool {
-        self.passed += 1;
-        let due = some_lack_a_leader || self.seen != Some(counts) || self.passed >= OCCASIONS;
-        if due {
-            *self = Self { seen: Some(counts), passed: 0 };
+    /// Notes that the groups may have got or lost a leader. The change itself must be visible to other threads before this call.
+    pub(super) fn note(&mut self, groups: impl IntoIterator<Item = GroupId>) {
+        if self.alive.is_some() {
+            self.named.extend(groups);
         }
-        due
+    }
+
+    /// The same for all groups.
+    pub(super) fn note_all(&mut self) {
+        *self = Self::default();
+    }
+
+    /// Takes the groups that are to be checked now, while these brokers are `alive`.
+    pub(super) fn take(&mut self, alive: &[i32]) -> Sweep {
+        let mut alive = alive.to_vec();
+        alive.sort_unstable();
+        self.passed += 1;
+        if self.alive.as_ref() == Some(&alive) && self.passed < OCCASIONS {
+            return Sweep::Only(std::mem::take(&mut self.named).into_iter().collect());
+        }
+        *self = Self { alive: Some(alive), ..Self::default() };
+        Sweep::All
     }
 }
 
@@ -35,33 +59,35 @@ impl Sweeps {
 mod tests {
     use super::*;
 
+    const NONE: Sweep = Sweep::Only(Vec::new());
+
     #[test]
-    fn the_first_occasion_is_taken() {
-        assert!(Sweeps::default().is_due((0, 0), false));
+    fn all_groups_are_checked_at_first_and_then_each_named_one_once() {
+        let mut sweeps = Sweeps::default();
+        assert_eq!([sweeps.take(&[1]), sweeps.take(&[1])], [Sweep::All, NONE]);
+        sweeps.note([7, 3, 7]);
+        assert_eq!([sweeps.take(&[1]), sweeps.take(&[1])], [Sweep::Only(vec![3, 7]), NONE]);
     }
 
     #[test]
-    fn it_is_looked_once_for_each_change_of_either_count() {
+    fn all_are_checked_when_a_node_dies_or_comes_back() {
         let mut sweeps = Sweeps::default();
-        assert!(sweeps.is_due((1, 1), false));
-        assert!(!sweeps.is_due((1, 1), false));
-        assert!(sweeps.is_due((2, 1), false));
-        assert!(!sweeps.is_due((2, 1), false));
-        assert!(sweeps.is_due((2, 2), false));
-        assert!(!sweeps.is_due((2, 2), false));
+        let taken = [&[1, 2][..], &[2, 1], &[1], &[1], &[1, 2]].map(|alive| sweeps.take(alive));
+        assert_eq!(taken, [Sweep::All, NONE, Sweep::All, NONE, Sweep::All]);
     }
 
     #[test]
-    fn it_is_looked_every_time_while_a_group_lacks_a_leader() {
+    fn all_are_checked_when_any_may_have_changed() {
         let mut sweeps = Sweeps::default();
-        assert!((0..5).all(|_| sweeps.is_due((1, 1), true)));
-        assert!(!sweeps.is_due((1, 1), false));
+        sweeps.take(&[1]);
+        sweeps.note_all();
+        sweeps.note([7]);
+        assert_eq!([sweeps.take(&[1]), sweeps.take(&[1])], [Sweep::All, NONE]);
     }
 
     #[test]
-    fn it_is_looked_now_and_then_although_nothing_changes() {
+    fn all_are_checked_now_and_then_although_nothing_changes() {
         let mut sweeps = Sweeps::default();
-        let looks = (0..OCCASIONS * 3).filter(|_| sweeps.is_due((1, 1), false)).count();
-        assert_eq!(looks, 3);
+        assert_eq!((0..OCCASIONS * 3).filter(|_| sweeps.take(&[1]) == Sweep::All).count(), 3);
     }
 }

@@ -59,7 +59,9 @@ impl Group {
             let sent = Instant::now();
             // Without an answer nothing is known, and the liveness driver asks again.
             let answer = link.request(self.id(), follower.raw(), Body::Append(heartbeat.clone()), None);
-            let Ok(Ok(Ok(Body::AppendReply(reply)))) = timeout(self.patience * PATIENCE, answer).await else {
+            let Ok(Ok(Ok(Body::AppendReply(reply)))) =
+                timeout(self.election_timeout * PATIENCE, answer).await
+            else {
                 return;
             };
             if reply.status() == Status::Success {

@@ -100,7 +100,7 @@ impl Archive {
             let name = format!("{}-{index}", topic.name);
             wanted(&from, partition.bounds().1, follows).then_some(Led { partition, term, name, from })
         };
-        self.core.partitions.all().into_iter().filter_map(led).collect()
+        image.restores().filter_map(|group| self.core.partitions.get(group)).filter_map(led).collect()
     }
 
     /// Returns whether all of them have their records now. `silent` is since when the store has not answered. After a while, partitions of

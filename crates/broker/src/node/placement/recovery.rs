@@ -3,7 +3,7 @@
 //! A partition continues with the log whose last entry is the newest, by the rule that also makes a leader (section 5.4.1 of the
 //! Raft paper). Of all logs that are left, this one has every entry that any of them knows to be committed. Entries that the lost
 //! replicas had acknowledged without it are gone, unless they are in the archive: then the partition gets them before it serves anybody. The other replicas that are left follow with their own logs. The metadata gives
-//! the broker of the chosen log a new Raft id, under which that broker founds the group anew (`raft/quorum_loss`). The lost nodes
+//! the broker of the chosen log a new Raft id, under which that broker founds the group anew (`raft/founding`). The lost nodes
 //! are out of the cluster for good.
 //!
 //! Must never: act unasked, while a majority may be left, or before every log that is not lost has been looked at.

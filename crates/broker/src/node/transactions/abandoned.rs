@@ -55,7 +55,8 @@ pub(crate) async fn watch(service: Arc<Transactions>, stop: CancellationToken) {
     let as_leader = async {
         loop {
             sleep(LOOK).await;
-            let groups = service.core.partitions.all().into_iter().map(|partition| partition.id());
+            let partitions = service.core.partitions.all().into_iter();
+            let groups = partitions.filter(|p| !p.open_transactions().is_empty()).map(|p| p.id());
             let mut open: Vec<Open> = groups.filter_map(|group| service.open_in(group)).flatten().collect();
             service.keep_those_seen_before(&mut open);
             service.abort_abandoned(open).await;

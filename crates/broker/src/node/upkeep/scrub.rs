@@ -24,6 +24,7 @@ mod courses;
 mod reading;
 mod verdict;
 
+use std::collections::HashSet;
 use std::future::{Ready, ready};
 use std::ops::Range;
 use std::sync::Arc;
@@ -52,7 +53,7 @@ use verdict::{Answer, Copies, Verdict, judge};
 const PIECE: usize = 1 << 20;
 /// How many bytes a second a leader compares. Each replica's disk reads as much.
 const RATE: u64 = 4 << 20;
-/// The shortest pause between two comparisons: there may be thousands of small partitions.
+/// The shortest pause between two comparisons: there may be thousands of small partitions. With very many it is longer.
 const LEAST_PAUSE: Duration = Duration::from_millis(20);
 /// How often a leader looks for groups that are due, unless the interval is shorter.
 const LOOK: Duration = Duration::from_secs(10);
@@ -136,10 +137,9 @@ impl Upkeep {
 
     /// The groups that this node leads, but for those that are getting other replicas.
     fn scrubbable(&self) -> Vec<GroupId> {
-        let image = self.core.metadata.image();
-        let moves = |id| image.partition(id).is_some_and(|(_, _, partition)| partition.moving.is_some());
+        let moving: HashSet<GroupId> = self.core.metadata.image().moves().collect();
         let led = self.core.groups.all().into_iter().filter(|group| group.leads().is_some());
-        led.map(|group| group.id()).filter(|id| !moves(*id)).collect()
+        led.map(|group| group.id()).filter(|id| !moving.contains(id)).collect()
     }
 
     /// Compares all entries before `end`, and notes what that has shown.
@@ -164,7 +164,7 @@ impl Upkeep {
                     break;
                 }
             }
-            tokio::time::sleep(pause_after(&piece)).await;
+            tokio::time::sleep(pause_after(&piece).max(self.core.partitions.pace(LEAST_PAUSE))).await;
             next = next.max(first());
         }
         let (before, tried_at_ms) = (self.courses.of(group.id()), now_ms());
@@ -303,8 +303,8 @@ async fn headers(log: &GroupLog, entries: Range<u64>) -> Result<Vec<EntryHeader>
     blocking::run(move || log.headers(entries, PIECE)).await.unwrap_or(Err(WalError::Closed))
 }
 
-/// How long a leader rests after it has compared these entries.
+/// How long it takes to compare these entries at the [`RATE`].
 fn pause_after(entries: &[EntryHeader]) -> Duration {
     let bytes: u64 = entries.iter().map(|entry| u64::from(entry.body_len)).sum();
-    Duration::from_micros(bytes * 1_000_000 / RATE).max(LEAST_PAUSE)
+    Duration::from_micros(bytes * 1_000_000 / RATE)
 }
