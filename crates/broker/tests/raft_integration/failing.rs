@@ -8,7 +8,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use chronik_partition::AppendError;
 use chronik_raft::liveness::Liveness;
-use chronik_raft::transport::{Dialer, Peers};
+use chronik_raft::transport::{Dialer, PeerAddress, Peers};
 use chronik_raft::{Groups, RaftNodeId, Runtimes};
 use chronik_wal::{Entry, LogId, Options, Wal};
 use uuid::Uuid;
@@ -142,4 +142,24 @@ async fn a_damaged_log_is_kept_however_often_its_replica_is_started() {
     }
     open_partition(&groups, RaftNodeId::new(1, 6)).await;
     assert!(!groups.wal().group(GROUP).is_quarantined(), "another replica has taken its place");
+}
+
+/// The others may have had a later leader meanwhile, which claims nothing now. The old one would tell clients where the log ended in its time.
+#[tokio::test]
+async fn a_leader_that_was_cut_off_goes_on_when_replicas_answer_it_and_not_when_it_hears_their_nodes() {
+    let mut cluster = Cluster::start().await;
+    let (leader, silent, dead) = cluster.roles().await;
+    cluster.node(silent).groups.stop(GROUP).await;
+    cluster.kill(dead).await;
+    let (leader, address) = (cluster.node(leader), cluster.addresses[&silent].to_string());
+    leader.peers.disconnect(silent);
+    until("it steps aside", || leader.group().leads().is_none()).await;
+
+    leader.peers.connect(silent, &PeerAddress { raft: address.clone(), wal: address });
+    let has_looked = || leader.liveness.alive_for(silent) > Some(TIMING.heartbeat * 10);
+    until("it has heard the node for some heartbeats", has_looked).await;
+    assert_eq!(leader.group().leads(), None);
+
+    let back = open_partition(&cluster.node(silent).groups, replica(silent)).await;
+    until("one of them leads", || leader.partition.ready_term().or(back.ready_term()).is_some()).await;
 }

@@ -2,8 +2,9 @@
 //! becomes a candidate in groups that have lost their leader, and tells the peers what this node leads.
 //!
 //! A leader that no longer hears a majority of its group's voters cannot commit anything, and the other voters elect a
-//! new leader. The old leader steps aside, so that its clients turn to the other nodes. If no other replica has taken
-//! over by the time it hears a majority again, it continues to lead.
+//! new leader. The old leader steps aside, so that its clients turn to the other nodes. When it hears a majority again, it
+//! asks them with a heartbeat, and continues to lead if they still follow it. Gossip cannot tell: a later leader that is dead, or has stepped
+//! aside too, claims nothing.
 //!
 //! The peers' gossip is processed on the same thread. While thousands of groups lack a leader a check takes
 //! milliseconds, and each newly elected leader triggers one. The driver therefore rests after each check, so that the
@@ -24,7 +25,7 @@ use super::rooms::room_to_wire;
 use super::sleepers::Sleepers;
 use crate::group::Group;
 use crate::groups::Groups;
-use crate::replication::Replication;
+use crate::replication::{Progress, Replication};
 use crate::transport::link::Link;
 use crate::transport::wire::Gossip;
 use crate::transport::wire::envelope::Body;
@@ -55,7 +56,7 @@ impl PauseDetector {
 struct Look {
     /// This node has stepped aside just now.
     has_stepped_aside: bool,
-    /// A follower that is back has not answered yet, or one is behind a sleeper.
+    /// A follower that is back has not answered yet, one is behind a sleeper, or this node asks whether it may lead again.
     needs_heartbeat: bool,
     /// Another look may find something else, even if no peer comes or goes and the group sleeps.
     may_change: bool,
@@ -236,10 +237,16 @@ impl Liveness {
         let is_heard = self.hears_a_majority(group);
         // A new leader gives the other voters an election timeout to be heard.
         let is_cut_off = group.is_spent(term) || (!is_heard && group.led_for() > self.inner.timing.election);
+        let must_ask =
+            !is_cut_off && group.leads().is_none() && !self.is_followed_again(group, &replication, now);
         let in_reach = || replication.followers.iter().filter(|f| self.is_reachable(f.node.broker()));
         // A sleeper sends nothing else by which a follower could catch up.
-        let needs_heartbeat = self.someone_came_back(&replication, now)
+        let needs_heartbeat = must_ask
+            || self.someone_came_back(&replication, now)
             || (group.is_asleep() && in_reach().any(|follower| follower.matched != replication.last));
+        if must_ask {
+            return Look { has_stepped_aside: false, needs_heartbeat, may_change: true };
+        }
         let is_news = group.step_aside(is_cut_off.then_some(term));
         if is_cut_off {
             if is_news {
@@ -256,6 +263,16 @@ impl Liveness {
             self.withdraw_claim(group.id(), term);
         }
         Look { has_stepped_aside: false, needs_heartbeat, may_change }
+    }
+
+    /// Whether a majority of the voters has answered a message of this leader that was sent after the last of them came back.
+    fn is_followed_again(&self, group: &Group, replication: &Replication, now: Instant) -> bool {
+        let voters = || replication.followers.iter().filter(|follower| follower.votes);
+        let back =
+            |follower: &Progress| self.inner.contacts.lock().reachable_since(follower.node.broker(), now);
+        let last_back = voters().filter_map(back).max();
+        let has_answered = |follower: &Progress| last_back.is_some() && follower.acked >= last_back;
+        group.is_majority(|voter| voter == group.me() || voters().any(|f| f.node == voter && has_answered(f)))
     }
 
     /// Whether a follower is reachable again, but has not answered any message sent since then.
