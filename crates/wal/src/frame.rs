@@ -93,6 +93,11 @@ impl FrameType {
         (self as u8) < Self::CheckpointHead as u8
     }
 
+    /// Whether the frame cuts entries off its group's log, so that others may be written at their indexes.
+    pub fn is_cut(self) -> bool {
+        matches!(self, Self::Truncate | Self::Tombstone)
+    }
+
     /// Whether the frame is part of a checkpoint.
     pub fn is_checkpoint(self) -> bool {
         matches!(self, Self::CheckpointHead | Self::CheckpointGroup | Self::CheckpointTail)

@@ -1,4 +1,4 @@
-//! The checkpoint at the head of a WAL file: how it is written, how it is checked, and how application states are read
+//! The checkpoint at the head of a WAL file: how it is written, how it is checked, and how states are read
 //! from it. The state at the head of a segment is read here as well.
 
 use std::collections::{BTreeSet, HashMap, HashSet};
@@ -11,7 +11,7 @@ use super::checkpoint::{self, GroupCheckpoint};
 use super::file::WalFile;
 use super::frame::{FrameType, Header};
 use super::scan::{Found, Rest, Scanner, read_body};
-use super::{GroupId, Shared, WalError};
+use super::{GroupId, GroupState, Shared, WalError};
 
 /// The condition of a file's checkpoint.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -51,6 +51,18 @@ pub fn add_checkpoint(shared: &Shared, batch: &mut Batch) {
 /// Checks whether the checkpoint of a file is complete.
 pub fn head_of(file: &WalFile) -> Result<Head, WalError> {
     walk(file, |_, _| Ok(())).map_err(WalError::io("read", &file.path))
+}
+
+/// The states of the logs in the checkpoint of `file`, as far as it is intact.
+pub fn logs(file: &WalFile) -> Result<Vec<(GroupId, GroupState)>, WalError> {
+    let mut logs = Vec::new();
+    let collect = |offset, header: &Header| {
+        let said = GroupCheckpoint::decode(&read_body(file, offset, header)?);
+        logs.extend(said.map(|said| (header.group, said.state)));
+        Ok(())
+    };
+    walk(file, collect).map_err(WalError::io("read", &file.path))?;
+    Ok(logs)
 }
 
 /// The application states that the checkpoint of `file` holds of `groups`. Groups without one, and

@@ -45,6 +45,7 @@ mod contents;
 mod damage;
 mod digest;
 pub mod disk;
+mod doubts;
 mod error;
 mod file;
 mod footer;

@@ -2,7 +2,10 @@
 //! lately.
 //!
 //! If damage before a mark has destroyed even the headers of frames, nothing in the damaged bytes tells which groups
-//! have lost something. The mark does: exactly those groups whose recovered state differs from the state in the mark.
+//! have lost something. The mark does: those groups whose recovered state differs from the state in the mark, and those
+//! that have lost a *cut* (a truncation or a tombstone). The state alone does not show a lost cut: if the entries that
+//! replaced the old ones are lost with it, the log ends as it should and has the old entries in the middle.
+//!
 //! Each mark lists the groups that have changed since the last mark but one, so that it also makes up for the mark
 //! before it. Pure.
 
@@ -22,10 +25,29 @@ pub struct Changes {
     /// The offsets of the last mark and of the one before it.
     last: u64,
     before_last: u64,
-    /// The groups that have changed since the last mark, and between the last two. True if the application's state has
-    /// changed as well.
-    since_last: BTreeMap<GroupId, bool>,
-    earlier: BTreeMap<GroupId, bool>,
+    /// The groups that have changed since the last mark, and between the last two.
+    since_last: BTreeMap<GroupId, Change>,
+    earlier: BTreeMap<GroupId, Change>,
+}
+
+/// How a group has changed.
+#[derive(Clone, Copy, Debug, Default)]
+struct Change {
+    /// Whether the application's state has changed.
+    app: bool,
+    /// The number of frames that have [cut](FrameType::is_cut) its log.
+    cuts: u32,
+}
+
+/// What a mark says of one group.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Marked {
+    /// The group.
+    pub group: GroupId,
+    /// Its state at the mark.
+    pub standing: Standing,
+    /// How many frames have cut its log behind the offset in the mark's `index`. Older versions wrote 0.
+    pub cuts: u32,
 }
 
 /// The state of a group, as a mark has it.
@@ -44,6 +66,8 @@ pub enum Standing {
 
 const ALIVE: u64 = 1 << 32;
 const WITH_APP: u64 = 1 << 33;
+/// The number of cuts takes the 30 bits from this one on, which are enough to count all frames of the largest file.
+const CUTS_SHIFT: u32 = 34;
 
 impl Changes {
     /// Returns no changes, for a file whose checkpoint ends at `start`.
@@ -51,9 +75,13 @@ impl Changes {
         Self { last: start, before_last: start, ..Self::default() }
     }
 
-    /// Notes that the group has changed, and with `app` also its application state.
-    pub fn note(&mut self, group: GroupId, app: bool) {
-        *self.since_last.entry(group).or_default() |= app;
+    /// Notes that these frames of the group are durable.
+    pub fn note(&mut self, group: GroupId, frames: impl Iterator<Item = FrameType>) {
+        let change = self.since_last.entry(group).or_default();
+        for frame in frames {
+            change.app |= frame == FrameType::AppState;
+            change.cuts += u32::from(frame.is_cut());
+        }
     }
 
     /// The number of bytes since the last mark, if the file ends at `end`.
@@ -70,13 +98,15 @@ impl Changes {
     /// state if its second argument is true.
     pub fn mark(&mut self, offset: u64, standing: impl Fn(GroupId, bool) -> Standing) -> (Header, Body) {
         let mut groups = std::mem::take(&mut self.earlier);
-        for (group, app) in &self.since_last {
-            *groups.entry(*group).or_default() |= app;
+        for (group, later) in &self.since_last {
+            let change = groups.entry(*group).or_default();
+            change.app |= later.app;
+            change.cuts += later.cuts;
         }
         let mut out = BytesMut::with_capacity(groups.len() * 16);
-        for (group, app) in &groups {
+        for (group, change) in &groups {
             out.put_u64_le(*group);
-            out.put_u64_le(standing(*group, *app).encode());
+            out.put_u64_le(standing(*group, change.app).encode() | u64::from(change.cuts) << CUTS_SHIFT);
         }
         let body = Body::from(out.freeze());
         let (len, count) = (body.len() as u32, groups.len() as u32);
@@ -126,9 +156,12 @@ pub fn covers(mark: &Header, offset: u64) -> bool {
 }
 
 /// Reads the body of a mark.
-pub fn decode(body: &Bytes) -> Vec<(GroupId, Standing)> {
+pub fn decode(body: &Bytes) -> Vec<Marked> {
     let mut cursor = Cursor::new(body);
-    let mut next = || Some((cursor.u64()?, Standing::decode(cursor.u64()?)));
+    let mut next = || {
+        let (group, encoded) = (cursor.u64()?, cursor.u64()?);
+        Some(Marked { group, standing: Standing::decode(encoded), cuts: (encoded >> CUTS_SHIFT) as u32 })
+    };
     std::iter::from_fn(&mut next).collect()
 }
 
@@ -146,10 +179,10 @@ mod tests {
         let mut changes = Changes::begin(4096);
         let mut mark = |groups: &[GroupId], offset| {
             for group in groups {
-                changes.note(*group, false);
+                changes.note(*group, [FrameType::Entry].into_iter());
             }
             let (header, body) = changes.mark(offset, |_, _| Standing::Gone);
-            let named: Vec<_> = decode(&body.to_bytes()).iter().map(|(group, _)| *group).collect();
+            let named: Vec<_> = decode(&body.to_bytes()).iter().map(|marked| marked.group).collect();
             assert_eq!(header.count as usize, named.len());
             (header.index, named)
         };
@@ -158,6 +191,23 @@ mod tests {
         assert_eq!(mark(&[5], 7000), (5000, vec![1, 2, 5]));
         assert_eq!(mark(&[], 8000), (6000, vec![5]));
         assert_eq!(mark(&[], 9000), (7000, vec![]));
+    }
+
+    #[test]
+    fn a_mark_counts_the_cuts_since_the_last_but_one() {
+        use FrameType::{Entry, Purge, Tombstone, Truncate};
+        let standing = Standing::Is { app: true, crc: u32::MAX };
+        let mut changes = Changes::begin(4096);
+        let mut cuts = |frames: &[FrameType], offset| {
+            changes.note(1, frames.iter().copied());
+            let [marked] = decode(&changes.mark(offset, |_, _| standing).1.to_bytes())[..] else { panic!() };
+            assert_eq!(marked.standing, standing);
+            marked.cuts
+        };
+        assert_eq!(cuts(&[Truncate, Entry, Tombstone], 5000), 2);
+        assert_eq!(cuts(&[Truncate, Purge], 6000), 3);
+        assert_eq!(cuts(&[Entry], 7000), 1);
+        assert_eq!(cuts(&[Entry], 8000), 0);
     }
 
     #[test]

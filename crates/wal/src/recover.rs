@@ -9,6 +9,7 @@
 //!    written earlier than what is left of the WAL files, or is a copy of it. The copy counts in the end, because it may have a smaller
 //!    body.
 //! 3. The checkpoint says which of these entries are alive. If one of them is in no file, its group is quarantined.
+//!    So is a group whose entries may have been replaced in a part of an older file that is lost ([`doubts`](super::doubts)).
 //! 4. The start and all files behind it (normally there are none) are replayed frame by frame. Bad
 //!    bytes are judged as `scan` says: a torn tail is cut, damage is reported.
 //! 5. A newest file whose checkpoint never became durable holds nothing that was acknowledged: it is
@@ -23,9 +24,10 @@ use std::sync::Arc;
 
 use super::contents::{Contents, in_footer};
 use super::disk::Disk;
+use super::doubts::Doubts;
 use super::file::{Opened, PAGE, WalFile, file_name, is_blank, parse_name};
 use super::group::Durable;
-use super::head::{Head, head_of};
+use super::head::{self, Head, head_of};
 use super::index::LogIndex;
 use super::pages::settle;
 use super::read::Failed;
@@ -101,8 +103,8 @@ impl Image {
 /// Reads the directory.
 pub fn recover(disk: &Arc<dyn Disk>, dir: &Path) -> Result<Image, WalError> {
     let image = Image { next_seq: 1, ..Image::default() };
-    let (segments, lost, unexplained) = Default::default();
-    let mut recovery = Recovery { disk, dir, image, segments, lost, unexplained };
+    let (segments, lost, doubts, unexplained) = Default::default();
+    let mut recovery = Recovery { disk, dir, image, segments, lost, doubts, unexplained };
     recovery.load_segments()?;
     recovery.open_files()?;
     if recovery.image.next_seq > 1 {
@@ -124,6 +126,8 @@ pub struct Recovery<'a> {
     segments: BTreeMap<GroupId, Vec<(LogIndex, u64)>>,
     /// Files that are missing or unreadable.
     lost: BTreeSet<u64>,
+    /// Entries that damage to the files before the start may have brought back.
+    doubts: Doubts,
     /// Indexes in [`Image::corruptions`] of damage behind the start's checkpoint that may have hit any group.
     pub unexplained: BTreeSet<usize>,
 }
@@ -261,17 +265,36 @@ impl Recovery<'_> {
 
     /// Indexes the entries in the files before the start.
     fn load_older(&mut self, start: u64) -> Result<(), WalError> {
-        let older: Vec<_> = self.image.files.range(..start).map(|(_, file)| file.clone()).collect();
-        for file in older {
-            let contents = Contents::of(&file)?;
-            for (offset, what) in contents.damage {
-                self.report(&file.path, offset, what);
+        let files: Vec<_> = self.image.files.range(..=start).map(|(_, file)| file.clone()).collect();
+        let (mut unread, mut was_damaged) = (0, false);
+        for file in files {
+            if was_damaged || self.lost.range(unread..file.seq).next().is_some() {
+                for (group, state) in head::logs(&file)? {
+                    let index = self.image.groups.get(&group).map(|group| &group.index);
+                    self.doubts.compare_end(group, index, &state, file.seq);
+                }
             }
-            for (group, stretch) in contents.stretches {
-                self.group(group).index.extend(stretch);
+            if file.seq < start {
+                was_damaged = self.load_file(&file)?;
+                unread = file.seq + 1;
             }
         }
         Ok(())
+    }
+
+    /// Indexes the entries in one file before the start. Returns whether it is damaged.
+    fn load_file(&mut self, file: &WalFile) -> Result<bool, WalError> {
+        let Contents { stretches, damage, .. } = Contents::of(file)?;
+        for (offset, what) in &damage {
+            self.report(&file.path, *offset, what);
+        }
+        let holes: Vec<u64> = damage.iter().map(|(offset, _)| *offset).collect();
+        for (group, stretch) in stretches {
+            let index = &mut self.image.groups.entry(group).or_default().index;
+            self.doubts.compare_leaders(group, index, &stretch, &holes);
+            index.extend(stretch);
+        }
+        Ok(!holes.is_empty())
     }
 
     /// The group, new if it was not known.
@@ -297,6 +320,8 @@ impl Recovery<'_> {
                 }
             }
         }
+        // This goes by the files in which the entries were found, so it comes before segments take their place.
+        let doubted = self.doubts.remaining(&self.image.groups);
         for (group, segments) in std::mem::take(&mut self.segments) {
             if let Some(group) = self.image.groups.get_mut(&group).filter(|group| !group.quarantined) {
                 // The newest first: no older one counts over it.
@@ -305,7 +330,7 @@ impl Recovery<'_> {
                 }
             }
         }
-        self.find_missing_entries(start, older_damage)?;
+        self.find_missing_entries(start, older_damage, &doubted)?;
         self.suspect_everyone(start);
         self.forget_removed_groups();
         Ok(())
@@ -320,13 +345,18 @@ impl Recovery<'_> {
         self.image.corruptions.retain(|report| report.what != EARLIER || !report.groups.is_empty());
     }
 
-    /// Quarantines the groups that miss entries, and names them in the reports on the older files. Called after the
-    /// replay, since a purge in the last frames may be the reason why a file was deleted.
-    fn find_missing_entries(&mut self, start: u64, older_damage: usize) -> Result<(), WalError> {
+    /// Quarantines the groups that miss entries or are `doubted`, and names them in the reports on the older files.
+    /// Called after the replay, since a purge in the last frames may be the reason why a file was deleted.
+    fn find_missing_entries(
+        &mut self,
+        start: u64,
+        older_damage: usize,
+        doubted: &BTreeSet<GroupId>,
+    ) -> Result<(), WalError> {
         let mut missing = Vec::new();
         for (id, group) in &self.image.groups {
             let base_at = |stretch: &Stretch, index| self.image.base_at(*id, stretch, index);
-            if !group.quarantined && !group.is_complete(base_at)? {
+            if !group.quarantined && (doubted.contains(id) || !group.is_complete(base_at)?) {
                 missing.push(*id);
             }
         }

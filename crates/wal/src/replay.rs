@@ -2,9 +2,9 @@
 //!
 //! Each report of damage names the groups that may have lost something: the group in the frame's header, if the header
 //! is intact or has a single flipped bit; groups that the checkpoint lists and whose frame is missing; groups whose
-//! state differs from what the next [`mark`](super::mark) says; and all groups if no mark follows.
+//! state or number of cuts differs from what the next [`mark`](super::mark) says; and all groups if no mark follows.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -12,7 +12,7 @@ use bytes::Bytes;
 use super::checkpoint::{self, GroupCheckpoint};
 use super::file::{PAGE, WalFile};
 use super::frame::{FrameType, Header, frame_len};
-use super::mark::{self, Standing};
+use super::mark::{self, Marked, Standing};
 use super::recover::{Corruption, EARLIER, Recovery, TornTail};
 use super::scan::{Found, Rest, Scanner, read_body};
 use super::{GroupId, WalError};
@@ -30,13 +30,15 @@ pub struct Replay<'a, 'b> {
     sealed: bool,
     /// Damage whose groups are not known yet: its offset, and the index of its report.
     holes: Vec<(u64, usize)>,
+    /// The offsets of the frames that have cut each group's log.
+    cuts: BTreeMap<GroupId, Vec<u64>>,
 }
 
 impl<'a, 'b> Replay<'a, 'b> {
     /// Prepares the replay of `file` into the state that `recovery` has so far.
     pub fn new(recovery: &'a mut Recovery<'b>, file: &'a Arc<WalFile>, is_start: bool) -> Self {
-        let (listed, seen) = (None, BTreeSet::new());
-        Self { recovery, file, is_start, listed, seen, in_head: true, sealed: false, holes: Vec::new() }
+        let (listed, seen, holes, cuts) = (None, BTreeSet::new(), Vec::new(), BTreeMap::new());
+        Self { recovery, file, is_start, listed, seen, in_head: true, sealed: false, holes, cuts }
     }
 
     /// Replays the file. Returns where its frames end, unless it is sealed and cut.
@@ -74,6 +76,9 @@ impl<'a, 'b> Replay<'a, 'b> {
     fn frame(&mut self, offset: u64, header: &Header) -> Result<(), WalError> {
         if self.in_head && !header.frame.is_checkpoint() {
             self.leave_head();
+        }
+        if header.frame.is_cut() {
+            self.cuts.entry(header.group).or_default().push(offset);
         }
         let body = || read_body(self.file, offset, header).map_err(WalError::io("read", &self.file.path));
         match header.frame {
@@ -150,15 +155,16 @@ impl<'a, 'b> Replay<'a, 'b> {
     }
 
     /// Finds out which groups have lost frames in the damage before the mark: those whose state is not as the mark
-    /// says.
+    /// says, and those that have had more cuts than were found.
     fn mark(&mut self, header: &Header, body: &Bytes) {
         let reports: Vec<usize> = self.holes.iter().map(|(_, report)| *report).collect();
         if reports.is_empty() {
             return;
         }
         self.holes.retain(|(offset, _)| !mark::covers(header, *offset));
-        for (id, standing) in mark::decode(body) {
-            if standing.is_that_of(self.recovery.image.groups.get(&id)) {
+        for Marked { group: id, standing, cuts } in mark::decode(body) {
+            let found = self.cuts.get(&id).into_iter().flatten().filter(|offset| **offset >= header.index);
+            if found.count() >= cuts as usize && standing.is_that_of(self.recovery.image.groups.get(&id)) {
                 continue;
             }
             if standing == Standing::Gone {

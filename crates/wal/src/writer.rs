@@ -241,8 +241,7 @@ impl Writer {
         let mut entry_bytes = 0;
         let mut records = 0;
         let mut upto = 0;
-        let changes_app = |(_, header, _): &(u64, Header, Body)| header.frame == FrameType::AppState;
-        self.changes.note(group.id, frames.iter().any(changes_app));
+        self.changes.note(group.id, frames.iter().map(|(_, header, _)| header.frame));
         let mut log = group.lock();
         for (offset, header, body) in frames {
             if !log.durable.apply(header, self.file.seq, *offset) {
@@ -387,5 +386,5 @@ fn standing(shared: &Shared, group: GroupId, app: bool) -> Standing {
 
 /// Whether a frame can void entries.
 fn may_free(frame: FrameType) -> bool {
-    matches!(frame, FrameType::Truncate | FrameType::Purge | FrameType::Tombstone)
+    frame.is_cut() || frame == FrameType::Purge
 }

@@ -1,5 +1,6 @@
 //! If whole parts of the newest file are destroyed, headers included, exactly those groups are quarantined that have
-//! lost something.
+//! lost something. If an older file loses its footer and more, the groups that are not quarantined are whole.
+//! `revived.rs` has the cases in which a log has lost something and ends as it should.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::OpenOptions;
@@ -17,7 +18,8 @@ use crate::{GroupId, Options, Threads, Vote, Wal};
 /// What the groups held last, and their application states.
 type Expected = (BTreeMap<GroupId, Content>, BTreeMap<GroupId, Bytes>);
 
-fn write(wal: &Wal, ops: &[Op]) -> Expected {
+/// Carries out the requests, with bodies that are smaller by the factor `shrink`.
+fn write(wal: &Wal, ops: &[Op], shrink: usize) -> Expected {
     let mut model = Model::default();
     let mut apps = BTreeMap::new();
     let mut replaces = false;
@@ -26,7 +28,8 @@ fn write(wal: &Wal, ops: &[Op]) -> Expected {
             Op::Append { group, entries, count, size, new_term } => {
                 // An id names one entry: what replaces others has a new term.
                 let new_term = new_term || std::mem::take(&mut replaces);
-                let entries = model.entries(&Op::Append { group, entries, count, size: size / 8, new_term });
+                let entries =
+                    model.entries(&Op::Append { group, entries, count, size: size / shrink, new_term });
                 for entry in &entries {
                     model.append(group, entry);
                 }
@@ -47,6 +50,7 @@ fn write(wal: &Wal, ops: &[Op]) -> Expected {
                 model.groups.remove(&group);
                 apps.remove(&group);
                 durably(|done| wal.group(group).remove(done));
+                replaces = true;
             }
             Op::Vote { group, term } => {
                 let vote = Vote { term, leader: group, committed: false };
@@ -70,7 +74,7 @@ proptest! {
         let quiet = if rests { Duration::ZERO } else { Duration::MAX };
         let options = Options { quiet, threads: Threads::Writer, ..tiny() };
         let (wal, _) = Wal::open(dir.path(), options).unwrap();
-        let (expected, apps) = write(&wal, &ops);
+        let (expected, apps) = write(&wal, &ops, 8);
         drop(wal);
 
         let frames = tail_frames(dir.path()).1;
@@ -105,6 +109,31 @@ proptest! {
         for group in expected.keys() {
             let is_known = marks.len() > 1 || wal.groups().contains(group);
             prop_assert!(is_known, "{group} is forgotten: {recovered:?}");
+        }
+    }
+
+    #[test]
+    fn who_is_not_quarantined_after_the_loss_of_an_older_file_has_lost_nothing(
+        ops in prop::collection::vec(change(), 20..80), which: usize, kept in prop::option::of(0..60_000u64),
+    ) {
+        let dir = scratch();
+        let (expected, _) = write(&by_hand(dir.path()), &ops, 1);
+        drop(by_hand(dir.path()));
+        let files = files(dir.path());
+        let older = &files[which % (files.len() - 1)];
+        match kept {
+            Some(len) => {
+                let raw = OpenOptions::new().write(true).open(older).unwrap();
+                raw.set_len(len % raw.metadata().unwrap().len()).unwrap();
+            }
+            None => std::fs::remove_file(older).unwrap(),
+        }
+
+        let (wal, recovered) = open(dir.path());
+        for (group, content) in expected {
+            let log = wal.group(group);
+            let is_whole = || (log.state(), contents(&log)) == content;
+            prop_assert!(log.is_quarantined() || is_whole(), "group {group}: {recovered:?}");
         }
     }
 }

@@ -11,6 +11,7 @@ mod lookups;
 mod model;
 mod prefix;
 mod relocation;
+mod revived;
 mod rewriting;
 mod segments;
 mod support;
