@@ -21,6 +21,8 @@ pub struct Contents {
     pub stretches: Vec<(GroupId, Stretch)>,
     /// What is wrong with the file, and where.
     pub damage: Vec<Flaw>,
+    /// The damage in which entries may be lost.
+    pub holes: Vec<Hole>,
     /// Of a segment that is intact: [`Segment::origin`](super::segment::Segment::origin).
     pub origin: u64,
 }
@@ -28,18 +30,37 @@ pub struct Contents {
 /// What is wrong with a file, and where.
 type Flaw = (u64, &'static str);
 
+/// A place in a file at which entries may be lost.
+#[derive(Clone, Copy, Debug)]
+pub struct Hole {
+    /// Where it begins.
+    pub offset: u64,
+    /// The group that has lost an entry; `None` if it may be any.
+    pub group: Option<GroupId>,
+}
+
+/// What a scan has found.
+#[derive(Debug, Default)]
+pub struct Scanned {
+    /// The entries of each group.
+    pub groups: BTreeMap<GroupId, LogIndex>,
+    damage: Vec<Flaw>,
+    holes: Vec<Hole>,
+}
+
 impl Contents {
     /// Reads the contents of `file`.
     pub fn of(file: &WalFile) -> Result<Self, WalError> {
         if let Some(stretches) = in_footer(file)? {
             let trailer = read_trailer(file).map_err(WalError::io("read", &file.path))?;
-            return Ok(Self { stretches, damage: vec![], origin: trailer.map_or(0, |trailer| trailer.base) });
+            let origin = trailer.map_or(0, |trailer| trailer.base);
+            return Ok(Self { stretches, origin, ..Self::default() });
         }
-        let (groups, damage) = scan(file)?;
+        let Scanned { groups, damage, holes } = scan(file)?;
         let stretches = groups.into_iter().flat_map(|(group, index)| {
             index.into_stretches().into_iter().map(move |stretch| (group, stretch))
         });
-        Ok(Self { stretches: stretches.collect(), damage, origin: 0 })
+        Ok(Self { stretches: stretches.collect(), damage, holes, origin: 0 })
     }
 }
 
@@ -50,26 +71,38 @@ pub fn in_footer(file: &WalFile) -> Result<Option<Vec<(GroupId, Stretch)>>, WalE
 }
 
 /// Indexes the entries of all groups from their own frames, and lists what is damaged.
-pub fn scan(file: &WalFile) -> Result<(BTreeMap<GroupId, LogIndex>, Vec<Flaw>), WalError> {
+pub fn scan(file: &WalFile) -> Result<Scanned, WalError> {
     tracing::warn!(file = %file.path.display(), "WAL file without an intact footer: scanning it");
-    let mut groups: BTreeMap<GroupId, LogIndex> = BTreeMap::new();
-    let mut damage = Vec::new();
+    let io = |error| WalError::io("read", &file.path)(error);
+    let mut found = Scanned::default();
     let mut scanner = Scanner::new(file);
-    let mut sealed = false;
+    let (mut has_footer, mut has_trailer) = (false, false);
     loop {
-        match scanner.next().map_err(WalError::io("read", &file.path))? {
+        match scanner.next().map_err(io)? {
             Found::Frame { offset, header } if header.frame == FrameType::Entry => {
                 if let Some(entry) = located(&header, file.seq, offset) {
-                    groups.entry(header.group).or_default().push(&entry);
+                    found.groups.entry(header.group).or_default().push(&entry);
                 }
             }
-            Found::Frame { header, .. } => sealed |= header.frame == FrameType::Trailer,
-            Found::Damage { offset, .. } => damage.push((offset, "damaged frames")),
-            Found::End { offset, .. } => {
-                if !sealed {
-                    damage.push((offset, "the footer is damaged or missing"));
+            Found::Frame { header, .. } => {
+                has_footer |= header.frame == FrameType::Footer;
+                has_trailer |= header.frame == FrameType::Trailer;
+            }
+            Found::Damage { offset, header, .. } => {
+                found.damage.push((offset, "damaged frames"));
+                if header.is_none_or(|header| header.frame == FrameType::Entry) {
+                    found.holes.push(Hole { offset, group: header.map(|header| header.group) });
                 }
-                return Ok((groups, damage));
+            }
+            Found::End { offset, .. } => {
+                if !has_trailer {
+                    found.damage.push((offset, "the footer is damaged or missing"));
+                    // No entry is written behind a footer.
+                    has_footer |=
+                        scanner.peek(offset).map_err(io)?.is_some_and(|next| next.frame == FrameType::Footer);
+                    found.holes.extend((!has_footer).then_some(Hole { offset, group: None }));
+                }
+                return Ok(found);
             }
         }
     }

@@ -11,11 +11,14 @@
 //! Where neither holds, the entries before the place are *doubted*. The files that start-up replays need none of this:
 //! their [marks](super::mark) count the truncations.
 //!
-//! Two cases escape this module, and are left to the comparison of the replicas: the checkpoint behind the place is
-//! damaged as well, or the lost file is a segment that had replaced the end of another segment.
+//! Two cases escape this module, and are left to the comparison of the replicas. In one, the checkpoint behind the
+//! place is damaged as well. In the other, the replaced entries had been moved to a segment before they were committed,
+//! and what is lost is another segment or the oldest WAL file. The oldest checkpoint must not be compared with
+//! segments: they lack the entries that were truncated after it, and nothing is wrong with that.
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::contents::Hole;
 use super::group::Durable;
 use super::index::LogIndex;
 use super::segment::is_segment;
@@ -45,8 +48,8 @@ impl Doubts {
     }
 
     /// Doubts the entries before each change of the leader that spans one of the `holes` in the file of `stretch`.
-    /// Holes are given by their offsets. `index` has the entries that were written before the stretch.
-    pub fn compare_leaders(&mut self, group: GroupId, index: &LogIndex, stretch: &Stretch, holes: &[u64]) {
+    /// `index` has the entries that were written before the stretch.
+    pub fn compare_leaders(&mut self, group: GroupId, index: &LogIndex, stretch: &Stretch, holes: &[Hole]) {
         if holes.is_empty() {
             return;
         }
@@ -59,7 +62,9 @@ impl Doubts {
                 holder.id(before).is_some_and(|id| (id.term, id.leader) == (run.term, run.leader));
             let from = holder.get(before).filter(|_| holder.file == stretch.file).map_or(0, |at| at.offset);
             let to = stretch.get(run.first).map_or(u64::MAX, |at| at.offset);
-            if !is_same_leader && holes.iter().any(|hole| (from..to).contains(hole)) {
+            let is_between =
+                |hole: &Hole| (from..to).contains(&hole.offset) && hole.group.is_none_or(|hit| hit == group);
+            if !is_same_leader && holes.iter().any(is_between) {
                 self.0.push(Doubt { group, next: run.first, file: stretch.file + 1 });
             }
         }

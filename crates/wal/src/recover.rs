@@ -266,29 +266,28 @@ impl Recovery<'_> {
     /// Indexes the entries in the files before the start.
     fn load_older(&mut self, start: u64) -> Result<(), WalError> {
         let files: Vec<_> = self.image.files.range(..=start).map(|(_, file)| file.clone()).collect();
-        let (mut unread, mut was_damaged) = (0, false);
+        let (mut unread, mut had_holes) = (files.first().map_or(0, |oldest| oldest.seq), false);
         for file in files {
-            if was_damaged || self.lost.range(unread..file.seq).next().is_some() {
+            if had_holes || self.lost.range(unread..file.seq).next().is_some() {
                 for (group, state) in head::logs(&file)? {
                     let index = self.image.groups.get(&group).map(|group| &group.index);
                     self.doubts.compare_end(group, index, &state, file.seq);
                 }
             }
             if file.seq < start {
-                was_damaged = self.load_file(&file)?;
+                had_holes = self.load_file(&file)?;
                 unread = file.seq + 1;
             }
         }
         Ok(())
     }
 
-    /// Indexes the entries in one file before the start. Returns whether it is damaged.
+    /// Indexes the entries in one file before the start. Returns whether some may be lost.
     fn load_file(&mut self, file: &WalFile) -> Result<bool, WalError> {
-        let Contents { stretches, damage, .. } = Contents::of(file)?;
-        for (offset, what) in &damage {
-            self.report(&file.path, *offset, what);
+        let Contents { stretches, damage, holes, .. } = Contents::of(file)?;
+        for (offset, what) in damage {
+            self.report(&file.path, offset, what);
         }
-        let holes: Vec<u64> = damage.iter().map(|(offset, _)| *offset).collect();
         for (group, stretch) in stretches {
             let index = &mut self.image.groups.entry(group).or_default().index;
             self.doubts.compare_leaders(group, index, &stretch, &holes);

@@ -218,7 +218,7 @@ impl<'a> SlotReader<'a> {
     /// Rebuilds the slots from the entries themselves, because the footer is damaged. Also rebuilds the blocks behind
     /// the wanted one, which the caller will probably need next.
     fn scan(&self, digest: &Digest, wanted: usize) -> Result<Slots, Failed> {
-        let found = scan(self.file).map_err(Failed::Error)?.0.remove(&self.group).unwrap_or_default();
+        let found = scan(self.file).map_err(Failed::Error)?.groups.remove(&self.group).unwrap_or_default();
         let mut slots = Slots::default();
         for number in digest.blocks().skip(wanted).rev() {
             slots = self.found_in(&found, digest, number);

@@ -8,8 +8,13 @@ use std::path::Path;
 
 use tempfile::TempDir;
 
+use super::damage::flip;
+use super::relocation::churn;
 use super::support::*;
-use crate::{GroupId, GroupLog, Wal};
+use crate::file::file_name;
+use crate::frame::HEADER_LEN;
+use crate::segment::is_segment;
+use crate::{GroupId, GroupLog, Options, Threads, Wal};
 
 /// The group whose entries are replaced, and one that only gets a new leader meanwhile.
 const REPLACED: GroupId = 1;
@@ -138,7 +143,40 @@ fn a_hole_in_an_older_file_without_a_footer_does_not_bring_back_what_was_replace
 fn a_log_that_is_made_again_is_not_suspected_of_the_old_damage() {
     let dir = replaced_in_the_second_file();
     std::fs::remove_file(&files(dir.path())[1]).unwrap();
-    let options = crate::Options { threads: crate::Threads::Writer, ..tiny() };
+    let options = Options { threads: Threads::Writer, ..tiny() };
     make_again(&Wal::open(dir.path(), options).unwrap().0);
+    assert_eq!(quarantined(dir.path()), Vec::<GroupId>::new());
+}
+
+#[test]
+fn a_new_leader_is_not_suspected_because_of_the_damaged_entry_of_another_group() {
+    let dir = scratch();
+    let wal = by_hand(dir.path());
+    fill_both(&wal, 1, 3);
+    let entry = place_of_frames(dir.path(), || fill(&wal.group(REPLACED), 1, 1));
+    fill_both(&wal, 2, 1);
+    drop(wal);
+    drop(by_hand(dir.path()));
+    let older = &files(dir.path())[0];
+    flip(older, entry.start + HEADER_LEN as u64, 0);
+    flip(older, std::fs::metadata(older).unwrap().len() - 70, 0);
+    assert_eq!(quarantined(dir.path()), [REPLACED]);
+}
+
+#[test]
+fn a_file_that_was_lost_long_ago_casts_no_doubt_on_what_is_replaced_later() {
+    let dir = scratch();
+    let wal = by_hand(dir.path());
+    fill(&wal.group(REPLACED), 1, 3);
+    wal.group(REPLACED).save_committed(id(1, 0)).unwrap();
+    churn(&wal.group(9), 2);
+    drop(wal);
+    let wal = by_hand(dir.path());
+    replace(&wal.group(REPLACED));
+    wal.reclaim().unwrap();
+    assert!(is_segment(wal.group(REPLACED).file_of(0).unwrap()));
+    drop(wal);
+    // Nothing ever deletes a file whose header page is unreadable.
+    std::fs::write(dir.path().join(file_name(1)), [0x55; 8192]).unwrap();
     assert_eq!(quarantined(dir.path()), Vec::<GroupId>::new());
 }
