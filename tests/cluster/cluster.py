@@ -192,9 +192,6 @@ class Cluster(Operated):
 
     def new_node(self, node_id=None, node_class=None, settings=None):
         """A node that knows of the present ones, with the next id that was never used; not yet added, nor started."""
-        if len(self.nodes) >= 3 and all(node.is_answering() for node in self.nodes):
-            # A cluster makes this topic in its first second. A newcomer that gets its replica is not empty, and no rebalance begins for it.
-            until(lambda: self.partitions("__cluster_history"), "there is a topic of the cluster's history")
         if node_id is None:
             node_id = 1 + max(node.id for node in self.nodes + self.removed)
         node = self.make_node(node_id, node_class, settings)

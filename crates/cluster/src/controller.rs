@@ -14,6 +14,7 @@
 //!
 //! Must never: act when it does not lead the metadata group (its proposals would be passed on, and be made twice).
 
+mod arrivals;
 mod balance;
 mod feature_level;
 mod places;
@@ -22,6 +23,7 @@ mod rhythm;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use arrivals::{Arrivals, Seen};
 use feature_level::Ascent;
 use places::{Absences, Places};
 pub(crate) use places::{is_repair, newcomers};
@@ -39,8 +41,8 @@ use super::view::{condition, plan, requests};
 use super::{MetadataLog, ProposalError, now_ms};
 use chronik_common::config::Upkeep;
 use chronik_metadata::{
-    BrokerId, Command, DeletedTopic, FIRST_INCARNATION, MetadataError, MetadataImage, MoveRequest, Operation,
-    OperationKind, OperationResult, Partition, Replica,
+    Broker, BrokerId, Command, DeletedTopic, FIRST_INCARNATION, MetadataError, MetadataImage, MoveRequest,
+    Operation, OperationKind, OperationResult, Partition, Replica,
 };
 use chronik_planner::{Goal, MAX_METADATA_VOTERS, Plan};
 use chronik_raft::liveness::Liveness;
@@ -82,9 +84,8 @@ pub struct Controller {
     /// The moves of the running rebalance's plan that have not been started, and how many plans there have been.
     agenda: Vec<MoveRequest>,
     plans: u32,
-    /// Brokers, with their incarnation, that hold replicas or were found to need none. If one of them is empty later,
-    /// somebody has emptied it on purpose.
-    welcomed: BTreeSet<(BrokerId, u32)>,
+    /// Which brokers wait for their share of the replicas.
+    arrivals: Arrivals,
 }
 
 impl Controller {
@@ -115,7 +116,7 @@ impl Controller {
             settled: None,
             agenda: Vec::new(),
             plans: 0,
-            welcomed: BTreeSet::new(),
+            arrivals: Arrivals::default(),
         }
     }
 
@@ -134,6 +135,7 @@ impl Controller {
                 self.forget_operation();
                 self.rhythm.forget();
                 self.ascent.forget();
+                self.arrivals.forget();
                 self.absences = Absences::default();
                 continue;
             }
@@ -151,6 +153,7 @@ impl Controller {
     async fn look(&mut self) -> Result<(), ProposalError> {
         let generation = self.metadata.generation();
         let image = self.metadata.image();
+        self.note_arrivals(&image);
         self.go_up(&image).await?;
         self.turn_back(&image).await?;
         self.repair(&image, generation).await?;
@@ -313,19 +316,27 @@ impl Controller {
         self.finish(operation, OperationResult::Done).await
     }
 
-    /// Starts a rebalance if a broker has joined and holds nothing.
+    fn note_arrivals(&mut self, image: &MetadataImage) {
+        let seen = |b: &Broker| Seen {
+            id: b.id,
+            incarnation: b.incarnation,
+            is_empty: image.load(b.id).replicas == 0,
+        };
+        let brokers: Vec<Seen> = image.brokers().values().map(seen).collect();
+        self.arrivals.note(&brokers, image.running_operation().is_some());
+    }
+
+    /// Starts a rebalance if a broker has joined and waits for its share.
     async fn welcome(&mut self, image: &MetadataImage, generation: u64) -> Result<(), ProposalError> {
         if !self.auto_rebalance || image.partition_count() == 0 {
             return Ok(());
         }
-        let busy = image.brokers().values().filter(|b| image.load(b.id).replicas > 0);
-        self.welcomed.extend(busy.map(|b| (b.id, b.incarnation)));
         let newcomer = image.brokers().values().find(|b| {
-            let is_new = !self.welcomed.contains(&(b.id, b.incarnation));
+            let is_new = self.arrivals.waits(b.id, b.incarnation);
             is_new && b.incarnation > FIRST_INCARNATION && !b.draining && self.liveness.is_alive(b.id)
         });
         let Some(newcomer) = newcomer.filter(|b| self.follows_the_metadata(b.id)) else { return Ok(()) };
-        let id = (newcomer.id, newcomer.incarnation);
+        let alive = self.alive(image);
         let reason = format!("node {} joined", newcomer.id);
         let (topics, replication_factor, leaders_only) = (None, None, false);
         let kind =
@@ -334,14 +345,14 @@ impl Controller {
         if self.metadata.generation() != generation {
             return Ok(());
         }
-        self.welcomed.insert(id);
-        if plan.moves.is_empty() {
-            return Ok(());
+        if !plan.moves.is_empty() {
+            info!(moves = plan.moves.len(), bytes = plan.bytes(), "rebalancing: {reason}");
+            let partitions = plan.moves.len() as u64;
+            let command = Command::StartOperation { kind, now_ms: now_ms(), partitions, asked: false };
+            self.metadata.propose(command, PROPOSAL_TIMEOUT).await?;
         }
-        info!(moves = plan.moves.len(), bytes = plan.bytes(), "rebalancing: {reason}");
-        let partitions = plan.moves.len() as u64;
-        let command = Command::StartOperation { kind, now_ms: now_ms(), partitions, asked: false };
-        self.metadata.propose(command, PROPOSAL_TIMEOUT).await.map(drop)
+        self.arrivals.welcome(newcomer.id, newcomer.incarnation, &alive);
+        Ok(())
     }
 
     /// Whether the broker receives the metadata and keeps up, so that it can be told what to hold.
