@@ -13,6 +13,7 @@ from waiting import until
 PER_TOPIC, BUSY = 10_000, 12
 LIMIT = 600
 SETTLE_SECONDS = 15  # until all have fallen asleep, and their memory is given back
+REST_SECONDS = 120  # some background work goes through all partitions once a minute
 CREATED = Metric("until all are created and in sync", "s")
 CPU = Metric("CPU of the busiest node at rest", "% of a core", most=5)
 MEMORY = Metric("memory of the largest node at rest", "MB", most=1000)
@@ -34,9 +35,9 @@ def resting(partitions, run):
             until(lambda name=name: is_led_as_preferred(cluster, name), f"the preferred leaders lead {name}", LIMIT, 2)
         time.sleep(SETTLE_SECONDS)
         before = cluster.usage_of_each()
-        time.sleep(run.settings.idle_seconds)
+        time.sleep(REST_SECONDS)
         used = max(now.since(then).cpu_seconds for now, then in zip(cluster.usage_of_each(), before))
-        values[CPU.name] = 100 * used / run.settings.idle_seconds
+        values[CPU.name] = 100 * used / REST_SECONDS
         values[MEMORY.name] = largest(cluster) / 1e6
         values[PER_REPLICA.name] = (largest(cluster) - empty) / partitions / 1e3
         values[WOKEN.name] = 1000 * sorted(write_to_each(cluster, names[0], 101))[50]
