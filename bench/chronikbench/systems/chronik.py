@@ -26,7 +26,7 @@ class PinnedNode(Node):
 
 
 class ChronikPinned(Chronik):
-    """Chronik whose three nodes share one core, so that the load has another to itself."""
+    """Chronik whose three nodes share one core, which leaves another to the load."""
 
     name = "chronik-pinned"
     told = "as chronik, with all nodes on one core"

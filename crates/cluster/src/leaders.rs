@@ -67,10 +67,10 @@ impl Leaders {
             let settled = if rebalancing { Some(Duration::ZERO) } else { self.settled };
             let Some(settled) = settled else { continue };
             let up_for = self.up_for(&image, settled);
-            let now = Some((generations, up_for.keys().copied().collect::<Vec<_>>()));
-            if at_rest != now {
+            let situation = Some((generations, up_for.keys().copied().collect::<Vec<_>>()));
+            if at_rest != situation {
                 let stand_ins = self.stand_ins(&image, &up_for);
-                at_rest = now.filter(|_| stand_ins.is_empty());
+                at_rest = situation.filter(|_| stand_ins.is_empty());
                 self.restore(&image, &stand_ins, &up_for, settled).await;
             }
         }

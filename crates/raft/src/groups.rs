@@ -183,8 +183,8 @@ impl Groups {
     }
 
     /// Starts this node's replica of a group. It continues where its log ends; if the log is empty and the replica is a
-    /// founder, it founds the group. A replica that knows its whole log to be committed begins asleep, as a founder does. The liveness
-    /// driver sees to it that the group gets a leader.
+    /// founder, it founds the group. A replica that knows its whole log to be committed begins asleep, as the founder of a
+    /// partition does. The liveness driver sees to it that the group gets a leader.
     pub async fn start(&self, spec: GroupSpec) -> io::Result<Arc<Group>> {
         let flushes = self.inner.flushes[spec.id as usize % self.inner.flushes.len()].clone();
         let this = self.clone();

@@ -50,9 +50,10 @@ use super::{GroupId, Room, Shared, WalError};
 /// The longest sleep before the reclaimer checks again whether the WAL is being closed.
 const NAP: Duration = Duration::from_millis(100);
 
-/// How long the reclaimer rests after a run, as a multiple of the time that its last survey took, and at most. Every purge asks for a run, and
-/// each run goes through all groups.
-const REST: (u32, Duration) = (20, Duration::from_secs(1));
+/// How long the reclaimer rests after a run, as a multiple of the time that its last survey took. Every purge asks for a run, and each run goes
+/// through all groups.
+const REST_PER_SURVEY: u32 = 20;
+const MAX_REST: Duration = Duration::from_secs(1);
 
 /// Frees disk space, step by step.
 pub struct Reclaimer {
@@ -82,7 +83,7 @@ impl Reclaimer {
 
     /// How long the next run should wait.
     pub fn pause(&self) -> Duration {
-        (self.survey_took * REST.0).min(REST.1)
+        (self.survey_took * REST_PER_SURVEY).min(MAX_REST)
     }
 
     /// Frees all space that can be freed now. The error is [`WalError::Closed`] if the WAL is closed or has failed.

@@ -23,7 +23,7 @@ async fn found(node: &Node, id: GroupId, founders: [i32; 3]) -> Arc<Group> {
 }
 
 #[tokio::test]
-async fn a_founder_knows_the_voters_and_sleeps_until_a_majority_of_them_is_there() {
+async fn a_founder_knows_the_voters_and_begins_asleep() {
     let cluster = Cluster::start().await;
     let group = found(cluster.node(1), GROUP + 1, [1, 8, 9]).await;
     assert_eq!(group.voters(), [1, 8, 9].map(replica));

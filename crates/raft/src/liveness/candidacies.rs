@@ -42,7 +42,7 @@ impl Liveness {
         for kind in [Kind::New, Kind::Sleeper] {
             let free = elections().free(kind, now);
             let at_hand = elections().in_line(kind).min(AT_HAND);
-            let in_turn = std::iter::from_fn(|| elections().next_in_line(kind)).take(at_hand);
+            let in_turn = std::iter::from_fn(|| elections().take_turn(kind)).take(at_hand);
             in_turn.filter(|id| run_for(*id)).take(free).for_each(drop);
         }
     }
@@ -65,12 +65,14 @@ impl Liveness {
             let group = groups.get(id).map(|group| (group.elected().is_some(), group));
             let elections = || self.inner.elections.lock();
             match (group, leader) {
-                (Some((true, _)), _) => elections().is_won(id, now),
+                (Some((true, _)), _) => elections().note_win(id, now),
                 (Some((false, group)), None) => {
                     let kind = kind_of(&group);
-                    elections().lacks_leader(id, kind, now);
+                    elections().note_leaderless(id, kind, now);
                 }
-                (Some(_), Some(leader)) if leader != self.inner.me => elections().is_won_by_another(id, now),
+                (Some(_), Some(leader)) if leader != self.inner.me => {
+                    elections().note_win_of_another(id, now);
+                }
                 _ => elections().forget(id),
             }
         }

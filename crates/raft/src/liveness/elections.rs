@@ -116,7 +116,7 @@ impl Elections {
     }
 
     /// Notes that the group lacks a leader, unless that is known already.
-    pub(super) fn lacks_leader(&mut self, group: GroupId, kind: Kind, now: Instant) {
+    pub(super) fn note_leaderless(&mut self, group: GroupId, kind: Kind, now: Instant) {
         if let Entry::Vacant(unknown) = self.leaderless.entry(group) {
             unknown.insert(Leaderless::new(kind, now, &self.timing));
             match self.line(kind) {
@@ -127,7 +127,7 @@ impl Elections {
     }
 
     /// Notes that this node leads the group.
-    pub(super) fn is_won(&mut self, group: GroupId, now: Instant) {
+    pub(super) fn note_win(&mut self, group: GroupId, now: Instant) {
         let begun = self.running.get(&group).and_then(|group| self.leaderless[group].last_try);
         let was_quick = begun.map(|begun| now < begun + self.timing.election / 4);
         if let Some((line, was_quick)) = self.line_of(group).zip(was_quick) {
@@ -137,7 +137,7 @@ impl Elections {
     }
 
     /// Notes that another node leads the group.
-    pub(super) fn is_won_by_another(&mut self, group: GroupId, now: Instant) {
+    pub(super) fn note_win_of_another(&mut self, group: GroupId, now: Instant) {
         if let Some(line) = self.line_of(group) {
             line.note_win_of_another(now);
         }
@@ -174,7 +174,7 @@ impl Elections {
     }
 
     /// The group in that line whose turn it is.
-    pub(super) fn next_in_line(&mut self, kind: Kind) -> Option<GroupId> {
+    pub(super) fn take_turn(&mut self, kind: Kind) -> Option<GroupId> {
         self.line(kind)?.take_turn()
     }
 
@@ -200,7 +200,7 @@ impl Elections {
         self.leaderless.get(&group).is_some_and(|group| now >= group.since + self.timing.election / 2)
     }
 
-    /// Decides whether this node becomes a candidate now, in a group that [lacks a leader](Self::lacks_leader). The node has the given
+    /// Decides whether this node becomes a candidate now, in a group that [lacks a leader](Self::note_leaderless). The node has the given
     /// [`rank`] in the group. `heir_since` is when this replica voted for another live replica, if it did. `jitter` (0
     /// to 1) varies the pause between ordinary elections, so that two candidates do not collide again and again.
     pub(super) fn candidacy(

@@ -27,7 +27,7 @@ fn of(groups: impl IntoIterator<Item = GroupId>, kind: Kind) -> (Elections, Inst
         catch_up_rate: 0,
     };
     let (mut elections, now) = (Elections::new(timing), Instant::now());
-    groups.into_iter().for_each(|group| elections.lacks_leader(group, kind, now));
+    groups.into_iter().for_each(|group| elections.note_leaderless(group, kind, now));
     (elections, now)
 }
 
@@ -137,10 +137,10 @@ fn a_take_over_waits_for_its_turn_but_for_no_pause() {
 fn a_group_that_had_a_leader_meanwhile_is_run_for_anew() {
     let (mut elections, start) = elections();
     assert_eq!(leader_lost(&mut elections, FIRST, start), TAKE_OVER);
-    elections.lacks_leader(GROUP, Kind::Busy, start);
+    elections.note_leaderless(GROUP, Kind::Busy, start);
     assert_eq!(leader_lost(&mut elections, FIRST, start), None);
     elections.forget(GROUP);
-    elections.lacks_leader(GROUP, Kind::Busy, start);
+    elections.note_leaderless(GROUP, Kind::Busy, start);
     assert_eq!(leader_lost(&mut elections, FIRST, start), TAKE_OVER);
 }
 
@@ -171,15 +171,15 @@ fn some_are_run_for_at_a_time_and_who_has_waited_longest_comes_first() {
 #[test]
 fn sleepers_take_turns() {
     let (mut elections, _) = of([1, 2, 3], Kind::Sleeper);
-    assert_eq!([(); 2].map(|()| elections.next_in_line(Kind::Sleeper)), [Some(1), Some(2)]);
+    assert_eq!([(); 2].map(|()| elections.take_turn(Kind::Sleeper)), [Some(1), Some(2)]);
     elections.forget(1);
-    assert_eq!([(); 2].map(|()| elections.next_in_line(Kind::Sleeper)), [Some(3), Some(2)]);
+    assert_eq!([(); 2].map(|()| elections.take_turn(Kind::Sleeper)), [Some(3), Some(2)]);
 }
 
 /// Begins as many elections among the sleepers as may begin, and returns their groups.
 fn fill(elections: &mut Elections, now: Instant) -> Vec<GroupId> {
     let free = elections.free(Kind::Sleeper, now);
-    let groups: Vec<_> = (0..free).filter_map(|_| elections.next_in_line(Kind::Sleeper)).collect();
+    let groups: Vec<_> = (0..free).filter_map(|_| elections.take_turn(Kind::Sleeper)).collect();
     assert!(groups.iter().all(|group| leader_silent_of(*group, elections, now) == ELECT));
     groups
 }
@@ -188,12 +188,12 @@ fn fill(elections: &mut Elections, now: Instant) -> Vec<GroupId> {
 fn few_sleepers_are_woken_at_a_time_and_they_take_no_place_from_the_others() {
     let (mut elections, start) = of(0..1000, Kind::Sleeper);
     for woken in fill(&mut elections, start) {
-        elections.lacks_leader(woken, Kind::Busy, start);
+        elections.note_leaderless(woken, Kind::Busy, start);
     }
-    elections.lacks_leader(1000, Kind::New, start);
+    elections.note_leaderless(1000, Kind::New, start);
     let free = [Kind::Busy, Kind::New, Kind::Sleeper].map(|kind| elections.free(kind, start));
     assert_eq!(free, [AT_A_TIME, FIRST_WINDOW, 0]);
-    assert_eq!((elections.busy(), elections.next_in_line(Kind::New)), (vec![], Some(1000)));
+    assert_eq!((elections.busy(), elections.take_turn(Kind::New)), (vec![], Some(1000)));
 }
 
 #[test]
@@ -211,7 +211,7 @@ fn more_sleepers_are_woken_while_elections_are_quick_and_fewer_while_they_are_sl
         let woken = fill(&mut elections, now);
         now += time;
         for group in &woken {
-            elections.is_won(*group, now);
+            elections.note_win(*group, now);
         }
         woken.len()
     };
@@ -224,8 +224,8 @@ fn more_sleepers_are_woken_while_elections_are_quick_and_fewer_while_they_are_sl
 fn among_many_sleepers_a_later_candidate_waits_as_long_as_others_win_elections() {
     let (mut elections, start) = of(0..1000, Kind::Sleeper);
     let (won, busy) = (start + ELECTION * 5, 1000);
-    elections.lacks_leader(busy, Kind::Busy, start);
-    elections.is_won_by_another(0, won);
+    elections.note_leaderless(busy, Kind::Busy, start);
+    elections.note_win_of_another(0, won);
     let mut runs = |group, rank, now| elections.candidacy(group, Some(rank), false, None, now, 0.5).is_some();
     assert!(runs(1, 0, won) && runs(busy, 1, won));
     assert!(!runs(2, 1, won + HEARTBEAT) && runs(2, 1, won + ELECTION / 2));
@@ -234,10 +234,10 @@ fn among_many_sleepers_a_later_candidate_waits_as_long_as_others_win_elections()
 #[test]
 fn neither_its_own_wins_nor_those_among_few_sleepers_hold_a_candidate_up() {
     let (mut many, start) = of(0..1000, Kind::Sleeper);
-    many.forget(0);
+    many.note_win(0, start + ELECTION);
     assert_eq!(leader_silent(&mut many, Some(1), start + ELECTION), ELECT);
     let (mut few, start) = of(0..10, Kind::Sleeper);
-    few.is_won_by_another(0, start + ELECTION);
+    few.note_win_of_another(0, start + ELECTION);
     assert_eq!(leader_silent(&mut few, Some(1), start + ELECTION), ELECT);
 }
 
