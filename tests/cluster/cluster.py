@@ -6,6 +6,7 @@ a failure shows what the nodes logged.
 
 import contextlib
 import itertools
+import os
 import shutil
 
 import wire
@@ -23,6 +24,8 @@ ANY_DISK = {"health": {"disk_low_percent": 0}, "cluster.storage": {"wal_segment_
 SMALL_FILES = {"cluster.storage": {"wal_segment_size": 4 << 20}}
 # For what is not about failures: where the machine is busy, no node shall be taken for dead.
 UNHURRIED = {"cluster.raft": {"election_timeout_ms": 3000}}
+# More than two threads give the layout of production machines, whatever the number of cores here.
+THREADS = int(os.environ.get("CHRONIK_THREADS", 4))
 
 
 class Cluster(Operated):
@@ -33,13 +36,15 @@ class Cluster(Operated):
 
     living = []  # for the report of a failed test
 
-    def __init__(self, size=3, node_class=Node, settings=None, first_id=1):
+    def __init__(self, size=3, node_class=Node, settings=None, first_id=1, threads=THREADS):
         super().__init__()
+        self.threads = threads
         self.node_class, self.settings, self.removed = node_class, settings, []
         self.prepare(size, first_id)
 
     def make_node(self, node_id, node_class=None, settings=None):
         node = super().make_node(node_id, node_class)
+        node.threads = self.threads
         node.settings = merged(ANY_DISK, node.settings, self.settings, settings)
         return node
 

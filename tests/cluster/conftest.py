@@ -16,8 +16,8 @@ def pytest_collection_modifyitems(items):
 
 @pytest.fixture(scope="session")
 def cluster():
-    """Three nodes for all tests that leave them alive."""
-    with clusters.Cluster(3, settings=clusters.UNHURRIED) as running:
+    """Three nodes for all tests that leave them alive. They have the thread layout of a small machine."""
+    with clusters.Cluster(3, settings=clusters.UNHURRIED, threads=2) as running:
         yield running
 
 

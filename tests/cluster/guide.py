@@ -12,6 +12,7 @@ import subprocess
 import sys
 import tempfile
 
+from cluster import THREADS
 from node import REPOSITORY, server_binary
 from waiting import until
 
@@ -73,7 +74,7 @@ def environment(home):
     programs = pathlib.Path(server_binary()).parent
     ours = [REPOSITORY / "tests" / "bin", REPOSITORY / "deploy" / "migration", pathlib.Path(sys.executable).parent]
     path = [programs, *ours, os.environ["PATH"]]
-    return inherited | {"PATH": ":".join(map(str, path)), "HOME": str(home)}
+    return inherited | {"PATH": ":".join(map(str, path)), "HOME": str(home), "CHRONIK_THREADS": str(THREADS)}
 
 
 class Shell:

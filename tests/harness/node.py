@@ -78,6 +78,7 @@ class Node(Server):
     """One chronik-server process."""
 
     services = (*PEER_SERVICES, "admin")
+    threads = 0  # one per core; set by a variable, which releases without the setting ignore
 
     def __init__(self, node_id, directory):
         super().__init__(node_id, directory)
@@ -104,7 +105,7 @@ class Node(Server):
     def environment(self):
         """What was inherited, less what would configure a node behind the back of its file."""
         inherited = {name: value for name, value in os.environ.items() if not name.startswith("CHRONIK_")}
-        return inherited | {"CHRONIK_ADMIN_API_KEY": ADMIN_KEY, "CHRONIK_INSECURE": "true"}
+        return inherited | {"CHRONIK_ADMIN_API_KEY": ADMIN_KEY, "CHRONIK_INSECURE": "true", "CHRONIK_THREADS": str(self.threads)}
 
     def is_ready(self):
         """Whether GET /admin/health says 200; Failed if the process has ended."""

@@ -20,6 +20,18 @@ class Chronik(Cluster):
         return node
 
 
+class ThreadedNode(Node):
+    threads = 4
+
+
+class ChronikThreads(Chronik):
+    """Chronik with the thread layout of a machine with four cores, however many this one has."""
+
+    name = "chronik-threads"
+    told = "as chronik, with threads = 4"
+    node_class = ThreadedNode
+
+
 class PinnedNode(Node):
     def command(self):
         return ["taskset", "--cpu-list", min(os.sched_getaffinity(0)), *super().command()]

@@ -2,6 +2,7 @@
 
 mod logging;
 
+use std::num::NonZeroUsize;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
@@ -74,27 +75,29 @@ struct StartArgs {
 }
 
 fn main() -> ExitCode {
-    let runtime = match tokio::runtime::Builder::new_multi_thread().enable_all().build() {
-        Ok(runtime) => runtime,
-        Err(e) => return fail(1, &format!("cannot start the runtime: {e}")),
-    };
-    runtime.block_on(run(Cli::parse().command))
-}
-
-async fn run(command: Command) -> ExitCode {
-    match command {
+    match Cli::parse().command {
         Command::Version => {
             println!("chronik-server {}", env!("CARGO_PKG_VERSION"));
             ExitCode::SUCCESS
         }
-        Command::Start(args) => start(args, None).await,
-        Command::RecoverMetadata(args) => recover_metadata(args).await,
-        Command::Cluster { command: None } => {
-            start(StartArgs::default(), Some(CLUSTER_CONFIG_FILE.into())).await
-        }
+        Command::Start(args) => start(args, None),
+        Command::RecoverMetadata(args) => block_on(None, recover_metadata(args)),
+        Command::Cluster { command: None } => start(StartArgs::default(), Some(CLUSTER_CONFIG_FILE.into())),
         Command::Cluster { command: Some(command) } => {
-            command.run("chronik-server cluster", &Environment::of_process()).await
+            block_on(None, command.run("chronik-server cluster", &Environment::of_process()))
         }
+    }
+}
+
+/// Runs `task` on the main runtime, which has this many worker threads, or else one per core.
+fn block_on(threads: Option<NonZeroUsize>, task: impl Future<Output = ExitCode>) -> ExitCode {
+    let mut builder = tokio::runtime::Builder::new_multi_thread();
+    if let Some(threads) = threads {
+        builder.worker_threads(threads.get());
+    }
+    match builder.enable_all().build() {
+        Ok(runtime) => runtime.block_on(task),
+        Err(e) => fail(1, &format!("cannot start the runtime: {e}")),
     }
 }
 
@@ -103,9 +106,9 @@ fn fail(code: u8, message: &str) -> ExitCode {
     ExitCode::from(code)
 }
 
-async fn start(args: StartArgs, default_config: Option<PathBuf>) -> ExitCode {
+fn start(args: StartArgs, default_config: Option<PathBuf>) -> ExitCode {
     match args.load(default_config) {
-        Ok(config) => serve(config).await,
+        Ok(config) => block_on(config.threads, serve(config)),
         Err(e) => fail(e.exit_code(), &e.to_string()),
     }
 }
@@ -134,13 +137,14 @@ async fn recover_metadata(args: RecoverArgs) -> ExitCode {
 
 async fn serve(config: NodeConfig) -> ExitCode {
     let last_lines = logging::begin(config.log_format);
-    info!(node = config.node_id, data_dir = %config.data_dir.display(), "chronik-server {}", env!("CARGO_PKG_VERSION"));
+    let threads = config.thread_count();
+    info!(node = config.node_id, threads, data_dir = %config.data_dir.display(), "chronik-server {}", env!("CARGO_PKG_VERSION"));
     for port in config.open_ports() {
         info!(
             "open to other hosts: {port}; if that is intended, set insecure = true; else see security.md in the guide"
         );
     }
-    let start = async { node::start(config, World::real()?, last_lines).await };
+    let start = async { node::start(config, World::real(threads)?, last_lines).await };
     let running = tokio::select! {
         started = start => match started {
             Ok(running) => running,

@@ -5,9 +5,9 @@
 //! single-threaded runtimes: measured, a group costs half as much there as on a work-stealing runtime at low load, and its batches are
 //! larger.
 //!
-//! To wake another thread costs more than most steps of a round do. So on a small machine one thread *serves*: it has the connections of
-//! clients, the groups and the bulk streams, and a record leaves it only for the WAL's writer. A larger machine has a thread per core for the
-//! groups, and serves on the runtime of the rest of the node.
+//! To wake another thread costs more than most steps of a round do. So with `threads` at 1 or 2, one thread *serves*: it has the
+//! connections of clients, the groups and the bulk streams, and a record leaves it only for the WAL's writer. With more, the groups get
+//! that many threads, and the node serves on its main runtime.
 //!
 //! A test or a simulation can run all of this on the current runtime instead ([`Runtimes::current`]). Then all time
 //! comes from tokio's clock, which can be paused, and all random numbers follow from a seed.
@@ -15,12 +15,13 @@
 //! Must never: be kept in a static, or leave a thread behind. One process may run several nodes, one after the other or at once.
 
 use std::io;
+use std::num::NonZeroUsize;
 
 use tokio::runtime::{Builder, Handle};
 use tokio_util::sync::{CancellationToken, DropGuard};
 
-/// With up to this many cores, one thread serves. The WAL's writer and the kernel need about as much again.
-const SMALL_MACHINE: usize = 2;
+/// Up to this number of threads, one thread serves. The WAL's writer and the kernel need about as much again.
+const SINGLE_THREAD_UP_TO: usize = 2;
 
 /// The runtimes of one node. Whatever runs on threads of their own ends when this value is dropped.
 #[derive(Debug)]
@@ -33,26 +34,22 @@ pub struct Runtimes {
 }
 
 impl Runtimes {
-    /// Starts the threads that suit this machine.
+    /// Starts the runtimes of a node that has this many threads.
     ///
     /// # Errors
     /// There is no current runtime, or the system gives no more threads.
-    pub fn start() -> io::Result<Self> {
-        Self::start_for(std::thread::available_parallelism().map_or(1, usize::from))
-    }
-
-    fn start_for(cores: usize) -> io::Result<Self> {
+    pub fn start(threads: NonZeroUsize) -> io::Result<Self> {
         let end = CancellationToken::new();
-        let threads = end.clone().drop_guard();
+        let guard = end.clone().drop_guard();
         let control = start_thread("control".into(), end.clone())?;
-        let (serving, groups) = if cores <= SMALL_MACHINE {
+        let (serving, groups) = if threads.get() <= SINGLE_THREAD_UP_TO {
             let serving = start_thread("serving".into(), end)?;
             (serving.clone(), vec![serving])
         } else {
-            let groups = (0..cores).map(|core| start_thread(format!("raft-{core}"), end.clone()));
+            let groups = (0..threads.get()).map(|n| start_thread(format!("raft-{n}"), end.clone()));
             (Handle::try_current().map_err(io::Error::other)?, groups.collect::<io::Result<_>>()?)
         };
-        Ok(Self { control, serving, groups, seed: rand::random(), _threads: Some(threads) })
+        Ok(Self { control, serving, groups, seed: rand::random(), _threads: Some(guard) })
     }
 
     /// Runs everything on the current runtime: for tests and simulations. All random numbers follow from `seed`, so nodes that
@@ -119,9 +116,13 @@ mod tests {
         static ALIVE: Cell<Option<Sender<()>>> = const { Cell::new(None) };
     }
 
+    fn start(threads: usize) -> Runtimes {
+        Runtimes::start(threads.try_into().unwrap()).unwrap()
+    }
+
     #[tokio::test]
     async fn the_threads_end_with_the_value() {
-        let runtimes = Runtimes::start().unwrap();
+        let runtimes = start(4);
         let here = thread::current().id();
         let (alive, ended): (Sender<()>, Receiver<()>) = channel();
         for runtime in runtimes.groups().iter().chain([runtimes.control()]) {
@@ -139,9 +140,9 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn the_groups_share_the_thread_that_serves_only_on_a_small_machine() {
-        for (cores, expected) in [(1, vec![true]), (2, vec![true]), (3, vec![false; 3])] {
-            let runtimes = Runtimes::start_for(cores).unwrap();
+    async fn the_groups_share_the_thread_that_serves_only_with_one_or_two_threads() {
+        for (threads, expected) in [(1, vec![true]), (2, vec![true]), (3, vec![false; 3])] {
+            let runtimes = start(threads);
             let serves = |runtime: &Handle| runtime.id() == runtimes.serving().id();
             assert_eq!(runtimes.groups().iter().map(serves).collect::<Vec<_>>(), expected);
             assert!(!serves(runtimes.control()));

@@ -1,5 +1,6 @@
 //! A node that runs alone in a test, on free ports, with a data directory of its own.
 
+use std::num::NonZeroUsize;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -26,7 +27,7 @@ pub(super) struct Alone {
 impl Alone {
     /// Starts a node with the default configuration as changed by `change`.
     pub(super) async fn start(change: impl FnOnce(&mut NodeConfig)) -> Self {
-        Self::start_in(World::real().unwrap(), change).await
+        Self::start_in(World::real(NonZeroUsize::MIN).unwrap(), change).await
     }
 
     /// Like `start`, in the given world.

@@ -80,7 +80,8 @@ pub async fn recover_metadata(
     let dialer = Dialer::new(open_node_tls(config)?);
     let (wal, recovered) = Wal::open(&config.wal_dir, Options::with_file_size(config.wal_file_size))?;
     let last = wal.group(METADATA_GROUP).state().last.ok_or_else(no_metadata)?;
-    let (timing, runtimes) = (timing(config), Runtimes::start().map_err(StartError::Metadata)?);
+    let runtimes = Runtimes::start(config.thread_count()).map_err(StartError::Metadata)?;
+    let timing = timing(config);
     let liveness = Liveness::new(identity.node_id, timing, &runtimes);
     let (cluster, directory, events) =
         (identity.cluster_id.clone(), identity.directory_id, Arc::new(liveness.clone()));

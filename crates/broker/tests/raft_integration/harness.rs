@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 use std::io;
 use std::net::{SocketAddr, TcpListener};
+use std::num::NonZeroUsize;
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
@@ -34,6 +35,8 @@ pub(crate) const TIMING: Timing = Timing {
     catch_up_rate: 0,
 };
 pub(crate) const PATIENCE: Duration = Duration::from_secs(20);
+/// With more than two, the groups run on threads of their own, as on production machines.
+const THREADS: NonZeroUsize = NonZeroUsize::new(3).unwrap();
 
 /// Calls `look` until it returns something.
 pub(crate) async fn wait_for<T>(what: &str, look: impl Fn() -> Option<T>) -> T {
@@ -111,7 +114,7 @@ impl Node {
         let runtime =
             tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
         let node = async move {
-            let runtimes = Runtimes::start().unwrap();
+            let runtimes = Runtimes::start(THREADS).unwrap();
             Self::bring_up(me, dir, addresses, listener, timing, runtimes).await
         };
         let mut node = runtime.spawn(node).await.unwrap();

@@ -19,7 +19,7 @@ use super::object_store::ObjectStoreSettings;
 use super::section::{Section, SourceFile, parse};
 use super::tls::TlsSettings;
 use super::upkeep::UpkeepSettings;
-use super::{MAX_MESSAGE_BYTES_LIMIT, MAX_REAUTH_MS, MAX_RETENTION_MINUTES, NODE_IDS, Peer, Seed};
+use super::{MAX_MESSAGE_BYTES_LIMIT, MAX_REAUTH_MS, MAX_RETENTION_MINUTES, NODE_IDS, Peer, Seed, THREADS};
 
 const DAY_MS: i64 = 24 * 60 * 60 * 1000;
 const REMOVE: &str = "remove it";
@@ -43,6 +43,7 @@ pub(super) fn parse_file(file: &SourceFile) -> Result<Layer, ConfigError> {
         data_dir: path(&mut root, "data_dir")?,
         replication_factor: root.number("replication_factor", 1..=255)?,
         min_insync_replicas: root.number("min_insync_replicas", 1..=255)?,
+        threads: root.number("threads", THREADS)?,
         log_format: log_format(root.text("log_format")?)?,
         insecure: root.boolean("insecure")?,
         upkeep: UpkeepSettings::from_section(&mut root)?,

@@ -120,6 +120,7 @@ pub(super) struct Layer {
     pub node_tls: NodeTlsSettings,
     pub insecure: Setting<bool>,
     pub upkeep: UpkeepSettings,
+    pub threads: Setting<usize>,
     pub log_format: Setting<LogFormat>,
     pub object_store: ObjectStoreSettings,
     pub oauthbearer: OAuthBearerSettings,
@@ -169,6 +170,7 @@ impl Layer {
             admin_tls: self.admin_tls.over(lower.admin_tls),
             insecure: self.insecure.or(lower.insecure),
             upkeep: self.upkeep.over(lower.upkeep),
+            threads: self.threads.or(lower.threads),
             log_format: self.log_format.or(lower.log_format),
             object_store: self.object_store.over(lower.object_store),
             // Only files can have these tables.

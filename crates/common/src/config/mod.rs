@@ -30,6 +30,7 @@ mod tls;
 mod upkeep;
 
 use std::fmt;
+use std::num::NonZeroUsize;
 use std::ops::RangeInclusive;
 use std::path::PathBuf;
 use std::str::FromStr;
@@ -64,6 +65,8 @@ pub const MAX_MESSAGE_BYTES_LIMIT: i32 = 64 * 1024 * 1024;
 const MAX_RETENTION_MINUTES: i64 = i32::MAX as i64;
 /// The longest time after which a Kafka client has to log in again, in milliseconds: a year.
 const MAX_REAUTH_MS: i64 = 365 * 24 * 60 * 60 * 1000;
+/// The values of `threads`; 0 stands for the number of cores.
+const THREADS: RangeInclusive<i64> = 0..=1024;
 /// By convention a node's admin API listens on this port plus the node's id.
 pub const ADMIN_PORT_BASE: u16 = 10_000;
 /// The port on which nodes of the `[cluster]` form serve the admin API as well.
@@ -123,6 +126,8 @@ pub struct NodeConfig {
     pub group_initial_rebalance_delay: Duration,
     /// Retention, moves of replicas, and the spreading of leadership.
     pub upkeep: Upkeep,
+    /// The configured number of threads; `None`: one for each core. See [`NodeConfig::thread_count`].
+    pub threads: Option<NonZeroUsize>,
     /// Whether the node writes its log for people or for programs.
     pub log_format: LogFormat,
     /// The object store in which the cluster is archived, if any.
@@ -227,6 +232,12 @@ impl FromStr for Seed {
 }
 
 impl NodeConfig {
+    /// Returns the number of threads that the node serves with: `threads`, or else the number of cores available to
+    /// this process.
+    pub fn thread_count(&self) -> NonZeroUsize {
+        self.threads.or_else(|| std::thread::available_parallelism().ok()).unwrap_or(NonZeroUsize::MIN)
+    }
+
     /// Returns the admin API addresses that the known nodes have by convention, this node's first. With `--config`,
     /// `chronikctl` asks them in this order.
     pub fn admin_addresses(&self) -> Vec<HostPort> {

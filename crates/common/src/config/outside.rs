@@ -12,7 +12,7 @@ use super::object_store::ObjectStoreSettings;
 use super::section::parse;
 use super::tls::TlsSettings;
 use super::upkeep::UpkeepSettings;
-use super::{ApiKey, NODE_IDS, Peer};
+use super::{ApiKey, NODE_IDS, Peer, THREADS};
 use crate::HostPort;
 
 /// Environment variables by name. An empty one counts as unset.
@@ -108,6 +108,7 @@ pub(super) fn from_environment(environment: &Environment) -> Result<Layer, Confi
         bind: host_for_all(environment.setting("CHRONIK_BIND"))?,
         advertise: host_for_all(environment.setting("CHRONIK_ADVERTISE"))?,
         peers: environment.setting("CHRONIK_CLUSTER_PEERS").map(peers).transpose()?,
+        threads: whole_number(environment.setting("CHRONIK_THREADS"), THREADS)?,
         log_format: log_format(environment.setting("CHRONIK_LOG_FORMAT"))?,
         upkeep: UpkeepSettings::from_environment(environment)?,
         admin_api_key: environment.setting("CHRONIK_ADMIN_API_KEY").map(api_key).transpose()?,

@@ -87,7 +87,7 @@ const PORT_FOR_NODES: &str = "the port of this node in `peers`, on every interfa
 const ITSELF: &str = "this node in `peers`";
 
 #[rustfmt::skip]
-const SETTINGS: [Setting; 70] = [
+const SETTINGS: [Setting; 71] = [
     setting("acl.allow_everyone_if_no_acl_found", Takes::Boolean, None, "true", "Everybody may do everything with what no access control list names."),
     setting("acl.enabled", Takes::Boolean, None, "true", "Access control lists decide what Kafka clients may do. Without them everybody may do everything. Set it alike on all nodes."),
     by("none", setting("acl.super_users", Takes::List, None, "[\"User:admin\"]", "Who may do everything, whatever the lists say: `\"User:NAME\"`.")),
@@ -157,6 +157,7 @@ const SETTINGS: [Setting; 70] = [
     by("3, or the number of nodes if fewer", setting("replication_factor", Takes::Number(1, 255), Some("CHRONIK_REPLICATION_FACTOR"), "1", "Replicas of topics that do not say.")),
     setting("retention_check_interval_ms", Takes::Number(100, DAY_MS), Some("CHRONIK_RETENTION_CHECK_INTERVAL_MS"), "300000", "How often a leader looks for records to delete, in ms."),
     setting("scrub_interval_ms", Takes::Number(0, 366 * DAY_MS), Some("CHRONIK_SCRUB_INTERVAL_MS"), "604800000", "How often all replicas of a partition are read through and compared with each other, in ms; 0 for never. A leader reads at most 4 MiB/s for that."),
+    setting("threads", Takes::Number(0, 1024), Some("CHRONIK_THREADS"), "4", "How many threads serve clients and run the Raft groups; 0 for one per core that the process may use. With 1 or 2, one thread does both, which costs the least CPU time per record. With more, each of the two jobs has this many threads."),
     setting("undelete_within_ms", Takes::Number(0, 366 * DAY_MS), Some("CHRONIK_UNDELETE_WITHIN_MS"), "86400000", "How long a deleted topic, or the records that were deleted last from one that exists, can be brought back by `chronikctl topic undelete`, in ms; 0: they are deleted for good at once. If a disk runs low, they are gone earlier."),
 ];
 

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
+use std::num::NonZeroUsize;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -85,6 +86,7 @@ pub(super) fn resolve(layer: Layer) -> Result<NodeConfig> {
             .filter(|set| set.value > 0)
             .map(|set| Duration::from_millis(set.value)),
         upkeep: layer.upkeep.resolve(),
+        threads: NonZeroUsize::new(value(&layer.threads, 0)),
         log_format: value(&layer.log_format, LogFormat::default()),
         object_store: layer.object_store.resolve()?,
         health: layer.health.resolve()?,

@@ -4,6 +4,7 @@
 //! Must never: show a secret.
 
 use std::collections::BTreeMap;
+use std::num::NonZeroUsize;
 use std::time::Duration;
 
 use super::layer::{Layer, Setting};
@@ -46,6 +47,7 @@ impl Origins {
             ("cluster.raft.heartbeat_interval_ms", at(&layer.heartbeat_interval_ms)),
             ("cluster.raft.sleep_after_ms", at(&layer.sleep_after_ms)),
             ("admin_api_key", at(&layer.admin_api_key)),
+            ("threads", at(&layer.threads)),
             ("log_format", at(&layer.log_format)),
             ("insecure", at(&layer.insecure)),
             ("broker.rack", at(&broker.rack)),
@@ -130,6 +132,7 @@ impl NodeConfig {
             ("broker.transaction_max_timeout_ms", set(&self.transaction_max_timeout_ms)),
             ("broker.group_initial_rebalance_delay_ms", ms(self.group_initial_rebalance_delay)),
             ("broker.connections_max_reauth_ms", ms(self.connections_max_reauth.unwrap_or_default())),
+            ("threads", set(&self.threads.map_or(0, NonZeroUsize::get))),
             ("log_format", set(&self.log_format)),
             ("insecure", set(&self.insecure)),
             ("acl.enabled", set(&self.acl.enabled)),

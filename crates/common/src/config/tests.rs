@@ -261,6 +261,15 @@ fn a_log_is_for_people_unless_programs_read_it() {
 }
 
 #[test]
+fn a_node_has_a_thread_per_core_unless_threads_is_set() {
+    let cores = std::thread::available_parallelism().unwrap();
+    assert_eq!(from_file("").thread_count(), cores);
+    assert_eq!(from_file("threads = 37\n").thread_count().get(), 37);
+    let config = settle("threads = 37\n", &[("CHRONIK_THREADS", "0")], &Flags::default()).unwrap();
+    assert_eq!(config.thread_count(), cores);
+}
+
+#[test]
 fn a_flag_beats_the_environment_which_beats_the_file() {
     let file = flat("node_id = 1\ndata_dir = \"/file\"\nreplication_factor = 1\n");
     let environment =

@@ -37,7 +37,8 @@ pub(crate) struct Records {
 
 impl Records {
     pub(crate) fn new(core: Arc<Core>, registrar: Arc<Registrar>) -> Self {
-        Self { core, preparing: Arc::new(Preparing::new()), registrar }
+        let preparing = Arc::new(Preparing::new(core.config.thread_count().get()));
+        Self { core, preparing, registrar }
     }
 
     /// The group's leader, for a client that has asked the wrong node.

@@ -1,6 +1,6 @@
 //! Prepares batches whose topics ask for much work: compressing records anew, or decompressing them to look at their keys.
 //!
-//! That work is done beside the threads that serve requests, on as many batches at a time as there are processors. The batches of
+//! That work is done beside the threads that serve requests, on as many batches at a time as the node has `threads`. The batches of
 //! a producer then go on to their partition in the order in which they came, whichever was ready first. They wait in the same line behind
 //! one whose transaction is being registered.
 //!
@@ -53,8 +53,8 @@ pub(super) struct Turn {
 }
 
 impl Preparing {
-    pub(super) fn new() -> Self {
-        let workers = std::thread::available_parallelism().map_or(1, usize::from);
+    /// Creates the queue. At most `workers` batches are prepared at a time.
+    pub(super) fn new(workers: usize) -> Self {
         Self { lines: Mutex::default(), total: AtomicUsize::new(0), workers: Semaphore::new(workers) }
     }
 
@@ -125,7 +125,7 @@ mod tests {
 
     #[test]
     fn only_so_many_bytes_wait() {
-        let preparing = Arc::new(Preparing::new());
+        let preparing = Arc::new(Preparing::new(2));
         let first = preparing.queue((7, 1), MAX_BYTES / 2).unwrap();
         assert!(preparing.queue((8, 2), MAX_BYTES / 2).is_none());
         drop(first);
@@ -134,7 +134,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_small_batch_does_not_pass_the_large_one_before_it() {
-        let preparing = Arc::new(Preparing::new());
+        let preparing = Arc::new(Preparing::new(2));
         let rules =
             || Rules { compression: Some(Compression { codec: Codec::Gzip, level: 9 }), ..Rules::default() };
         let (gone_on, order) = std::sync::mpsc::channel();

@@ -4,6 +4,7 @@
 //! Must never: draw secrets. Keys, and the salts of passwords, are truly random in every world.
 
 use std::fmt;
+use std::num::NonZeroUsize;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -47,9 +48,9 @@ pub struct World {
 }
 
 impl World {
-    /// The real world: this machine. Call it on the runtime that the node is to run on.
-    pub fn real() -> Result<Self, StartError> {
-        let runtimes = Runtimes::start().map_err(StartError::Metadata)?;
+    /// The real world: this machine, with the node's number of threads. Call it on the runtime that the node is to run on.
+    pub fn real(threads: NonZeroUsize) -> Result<Self, StartError> {
+        let runtimes = Runtimes::start(threads).map_err(StartError::Metadata)?;
         let new_id = Arc::new(Uuid::new_v4);
         let rest = Arc::new(|| REST);
         Ok(Self { wal: Options::default(), rest, runtimes, new_id, wires: None, keeps_notes: true })
