@@ -84,7 +84,7 @@ class KeylessNode(clusters.Node):
 
 
 def test_a_key_is_made_once_kept_privately_and_logged():
-    """Without a configured key the seeds' recipe works: grep the log for it."""
+    """Without a configured key, grep finds the generated one in the log."""
     with clusters.Cluster(1, KeylessNode) as alone:
         (node,) = alone.nodes
         key = logged_key(node)

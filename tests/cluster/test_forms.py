@@ -1,4 +1,4 @@
-"""A node without any configuration, and the version. For the older [cluster] form see test_older_guides.py."""
+"""A node without any configuration, and the version. For the older [cluster] form see test_installations.py."""
 
 import socket
 import subprocess

@@ -175,7 +175,7 @@ def test_a_removed_node_hands_over_everything_ends_by_itself_and_says_why(four, 
     checker.verify(load)
 
 
-def test_the_command_of_the_seeds_removes_a_node_and_waits(four, topic):
+def test_the_command_of_the_server_removes_a_node_and_waits(four, topic):
     create(four, topic)
     leaving, asked = four.node(4), four.node(1)
     done = asked.cli("remove-node", 4, "--yes")

@@ -1,4 +1,4 @@
-//! The status of a cluster as text: the seeds' layout, word for word, with notes in parentheses where something is going on.
+//! The status of a cluster as text: a fixed layout that scripts read, with notes in parentheses where something is going on.
 //!
 //! Each list begins with what is not healthy. The problems stand at the end, where they are seen however long the lists
 //! are.

@@ -46,7 +46,7 @@ fn partition(index: i32, leader: Option<i32>, replicas: &[i32], isr: &[i32]) -> 
     }
 }
 
-/// The cluster of the seeds' manual.
+/// A healthy cluster of three nodes.
 fn healthy() -> Status {
     Status {
         node_id: 1,

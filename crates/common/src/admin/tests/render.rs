@@ -105,7 +105,7 @@ fn what_many_partitions_have_in_common_is_told_once() {
 }
 
 #[test]
-fn json_keeps_the_shape_of_the_seeds_and_large_integers_whole() {
+fn json_keeps_its_released_shape_and_large_integers_whole() {
     let json = serde_json::to_value(healthy()).unwrap();
     for key in ["node_id", "leader_id", "is_leader", "nodes", "partitions"] {
         assert!(json.get(key).is_some(), "{key}");
