@@ -121,6 +121,8 @@ def test_a_topic_comes_back_beside_the_living_one_as_it_was_at_a_time(store, tmp
             keep("backup verify", [terminal.run("chronikctl backup verify orders")], known)
             lines = ("orders --as orders-copy --dry-run", "orders", "ordres", "--all")
             keep("restore", [terminal.run(f"chronikctl restore {line}") for line in lines], known)
+        verified = json.loads(cluster.nodes[0].ctl("backup", "verify", "orders", "-o", "json").stdout)
+        assert [(entry["topic"], entry["missing"]) for entry in verified["topics"]] == [("orders", 0)]
         assert restore(cluster, "orders", "--as", "now")["topics"][0]["records"] == 700
         assert restore(cluster, "orders", "--as", "then", "--at", moment)["topics"][0]["records"] == 500
         assert committed(cluster, "billing", "now", 1) == offset

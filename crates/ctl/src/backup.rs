@@ -88,6 +88,12 @@ fn render_clusters(found: &ArchivedClusters, width: Option<u16>) -> String {
     render(&CLUSTERS, &found.clusters.iter().map(row).collect::<Vec<_>>(), width)
 }
 
+/// The output of `backup verify`, which must be an object.
+#[derive(Debug, Serialize)]
+struct VerifiedTopics<'t> {
+    topics: &'t [VerifiedTopic],
+}
+
 /// What was read back of a topic.
 #[derive(Debug, Serialize)]
 struct VerifiedTopic {
@@ -122,7 +128,9 @@ impl VerifyArgs {
         }
         let is_bad = |topic: &&VerifiedTopic| topic.found.missing > 0 || !topic.found.damaged.is_empty();
         let bad = || all.iter().filter(is_bad).map(|topic| topic.topic.clone()).collect::<Vec<_>>();
-        let report = answer(&self.common, "VerifiedTopics", &all, |width| render_verified(&all, width), bad)?;
+        let body = VerifiedTopics { topics: &all };
+        let report =
+            answer(&self.common, "VerifiedTopics", &body, |width| render_verified(&all, width), bad)?;
         Ok(Report { exit_code: if bad().is_empty() { 0 } else { BLOCKED }, ..report })
     }
 }
