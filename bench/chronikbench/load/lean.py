@@ -73,7 +73,7 @@ class Leader:
         return len(answers) // ANSWER.size, self.under_way.popleft()
 
 
-def produce(cluster, topic, seconds, rate=None):
+def produce(cluster, topic, seconds, rate=None, batch=None):
     """Sends batches to one partition after the other for so long: `rate` bytes a second, or as many as are taken."""
     led = collections.defaultdict(list)
     for index, partition in calls.metadata(cluster.nodes[0], topic).partitions.items():
@@ -82,11 +82,11 @@ def produce(cluster, topic, seconds, rate=None):
         leaders = [Leader(node.address, topic, led[node.id]) for node in cluster.nodes if led[node.id]]
         for leader in leaders:
             open_connections.enter_context(leader.connection)
-        return converse(leaders, seconds, rate)
+        return converse(leaders, seconds, rate, batch or wire.record_batch([b"x" * SIZE] * RECORDS))
 
 
-def converse(leaders, seconds, rate):
-    batch, turns = wire.record_batch([b"x" * SIZE] * RECORDS), itertools.cycle(leaders)
+def converse(leaders, seconds, rate, batch):
+    turns = itertools.cycle(leaders)
     batches, latencies = 0, []
     cpu = time.process_time()
     began = due = time.monotonic()

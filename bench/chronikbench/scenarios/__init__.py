@@ -1,6 +1,6 @@
 """What is measured, in the order of the table. Each scenario is a list of cases; what loads a cluster finds it warm."""
 
-from chronikbench.scenarios import active, archive, catch_up, compaction, failover, floor, idle, latency, moves, page, resting, rounds, silence, startup, tail, throughput, transactions
+from chronikbench.scenarios import active, archive, catch_up, compaction, compression, failover, floor, idle, latency, moves, page, resting, rounds, silence, startup, tail, throughput, transactions
 
 SCENARIOS = {
     "floor": floor.CASES,
@@ -11,6 +11,7 @@ SCENARIOS = {
     "idle": idle.CASES,
     "resting": resting.CASES,
     "rounds": rounds.CASES,
+    "compression": compression.CASES,
     "record-sizes": throughput.RECORD_SIZES,
     "partitions": throughput.PARTITIONS,
     "producers": throughput.PRODUCERS,

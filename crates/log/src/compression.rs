@@ -1,14 +1,16 @@
-//! Decompresses the records of a batch, for the few callers that must read them: `ListOffsets` by timestamp, the
-//! loading of `__consumer_offsets`, and topics that ask for it.
+//! Decompresses the records of a batch: step by step to validate a Produce request, or as a whole for the callers
+//! that read keys and values.
 //!
-//! Records usually stay compressed from the producer to the consumer: nothing here runs on the path of an ordinary Produce
-//! or Fetch. The output is always bounded, since a few bytes of input can claim gigabytes.
+//! The output is always bounded, since a few bytes of input can claim gigabytes.
 
 use std::borrow::Cow;
 use std::fmt;
 use std::io::Read;
 
+use flate2::bufread::GzDecoder;
+
 use super::error::BatchError;
+use super::lz4;
 
 /// A compression codec, by its number in the attributes of a batch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -59,49 +61,111 @@ impl fmt::Display for Codec {
 /// # Errors
 /// [`BatchError::Expanded`] beyond `max`, [`BatchError::Decompress`] if the bytes are not of that codec.
 pub fn expand(codec: Codec, payload: &[u8], max: usize) -> Result<Cow<'_, [u8]>, BatchError> {
-    let expanded = match codec {
-        Codec::None => return Ok(Cow::Borrowed(payload)),
-        Codec::Gzip => read_all(codec, flate2::read::GzDecoder::new(payload), max),
-        Codec::Snappy => expand_snappy(payload, max),
-        Codec::Lz4 => read_all(codec, lz4_flex::frame::FrameDecoder::new(payload), max),
-        Codec::Zstd => {
-            // libzstd bounds its window to 128 MiB, and writes no further than it is asked to. A decoder that
-            // expands a whole block or window first could be made to fill gigabytes by a few bytes.
-            let decoder = zstd::stream::read::Decoder::with_buffer(payload);
-            read_all(codec, decoder.map_err(|error| unreadable(codec, error))?, max)
-        }
-    };
-    expanded.map(Cow::Owned)
-}
-
-fn read_all(codec: Codec, decoder: impl Read, max: usize) -> Result<Vec<u8>, BatchError> {
+    if codec == Codec::None {
+        return Ok(Cow::Borrowed(payload));
+    }
     let mut expanded = Vec::new();
-    let beyond = (max as u64).saturating_add(1);
-    decoder.take(beyond).read_to_end(&mut expanded).map_err(|error| unreadable(codec, error))?;
-    if expanded.len() > max { Err(BatchError::Expanded { codec, max }) } else { Ok(expanded) }
+    Decoder::new(codec, payload)?.fill(&mut expanded, max.saturating_add(1), max)?;
+    Ok(Cow::Owned(expanded))
 }
 
+const GZIP_MAGIC: &[u8] = &[0x1f, 0x8b];
 /// snappy-java's stream header: its magic, then two 4-byte versions, then blocks of (4-byte length, raw
 /// Snappy).
 pub(super) const XERIAL_MAGIC: &[u8] = b"\x82SNAPPY\0";
 const XERIAL_VERSIONS: usize = 8;
 
-fn expand_snappy(payload: &[u8], max: usize) -> Result<Vec<u8>, BatchError> {
-    let mut expanded = Vec::new();
-    let Some(stream) = payload.strip_prefix(XERIAL_MAGIC) else {
-        append_snappy_block(payload, max, &mut expanded)?;
-        return Ok(expanded);
-    };
-    let cut_off = || unreadable(Codec::Snappy, "the stream is cut off");
-    let mut blocks = stream.get(XERIAL_VERSIONS..).ok_or_else(cut_off)?;
-    while !blocks.is_empty() {
-        let (length, rest) = blocks.split_first_chunk::<4>().ok_or_else(cut_off)?;
-        let length = u32::from_be_bytes(*length) as usize;
-        let (block, rest) = rest.split_at_checked(length).ok_or_else(cut_off)?;
-        append_snappy_block(block, max, &mut expanded)?;
-        blocks = rest;
+/// The compressed bytes that have not been read yet.
+pub(super) enum Decoder<'a> {
+    Gzip(Box<GzDecoder<&'a [u8]>>),
+    RawSnappy(&'a [u8]),
+    Xerial(&'a [u8]),
+    Lz4(lz4::Frame<'a>),
+    Zstd(zstd::stream::read::Decoder<'static, &'a [u8]>),
+    Ended,
+}
+
+impl<'a> Decoder<'a> {
+    fn new(codec: Codec, payload: &'a [u8]) -> Result<Self, BatchError> {
+        Ok(match codec {
+            Codec::None => return Err(unreadable(codec, "they are not compressed")),
+            Codec::Gzip => Self::Gzip(Box::new(GzDecoder::new(payload))),
+            Codec::Snappy if payload.starts_with(XERIAL_MAGIC) => Self::Xerial(payload),
+            Codec::Snappy => Self::RawSnappy(payload),
+            Codec::Lz4 => Self::Lz4(lz4::Frame::open(payload)?),
+            // libzstd bounds its window to 128 MiB, and writes no further than it is asked to. A decoder that
+            // expands a whole block or window first could be made to fill gigabytes by a few bytes.
+            Codec::Zstd => Self::Zstd(
+                zstd::stream::read::Decoder::with_buffer(payload)
+                    .map_err(|error| unreadable(codec, error))?,
+            ),
+        })
     }
-    Ok(expanded)
+
+    /// Returns a decoder for the payload of a Produce request, which every consumer must be able to read.
+    pub(super) fn for_producer(codec: Codec, payload: &'a [u8]) -> Result<Self, BatchError> {
+        match Self::new(codec, payload)? {
+            Self::Lz4(frame) if frame.is_linked() => {
+                Err(unreadable(codec, "its blocks are linked; compress with independent blocks"))
+            }
+            decoder => Ok(decoder),
+        }
+    }
+
+    /// Appends to `out` until it has at least `wanted` bytes or the stream ends. Fails if `out` would exceed `max` bytes.
+    pub(super) fn fill(&mut self, out: &mut Vec<u8>, wanted: usize, max: usize) -> Result<(), BatchError> {
+        while out.len() < wanted {
+            let missing = (wanted - out.len()) as u64;
+            let (codec, has_more) = match self {
+                Self::Ended => break,
+                Self::Gzip(member) => {
+                    let has_more = read_up_to(Codec::Gzip, member.as_mut(), missing, out)?;
+                    // As in Java, another member may follow, and other trailing bytes are ignored.
+                    let rest: &[u8] = member.get_ref();
+                    let is_followed = !has_more && rest.starts_with(GZIP_MAGIC);
+                    if is_followed {
+                        **member = GzDecoder::new(rest);
+                    }
+                    (Codec::Gzip, has_more || is_followed)
+                }
+                Self::RawSnappy(block) => {
+                    (Codec::Snappy, append_snappy_block(block, max, out).map(|()| false)?)
+                }
+                Self::Xerial(rest) => (Codec::Snappy, read_xerial(rest, max, out)?),
+                Self::Lz4(frame) => (Codec::Lz4, frame.read_block(out, max)?),
+                Self::Zstd(frames) => (Codec::Zstd, read_up_to(Codec::Zstd, frames, missing, out)?),
+            };
+            if out.len() > max {
+                return Err(BatchError::Expanded { codec, max });
+            }
+            if !has_more {
+                *self = Self::Ended;
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Appends at most `size` bytes to `out`. Returns `false` if the decoder ended first.
+fn read_up_to(codec: Codec, decoder: impl Read, size: u64, out: &mut Vec<u8>) -> Result<bool, BatchError> {
+    let read = decoder.take(size).read_to_end(out).map_err(|error| unreadable(codec, error))?;
+    Ok(read as u64 == size)
+}
+
+/// Reads the next header or block of snappy-java's format, in which streams may be concatenated. Returns whether
+/// more follows.
+fn read_xerial(rest: &mut &[u8], max: usize, out: &mut Vec<u8>) -> Result<bool, BatchError> {
+    let cut_off = || unreadable(Codec::Snappy, "the stream is cut off");
+    if let Some(stream) = rest.strip_prefix(XERIAL_MAGIC) {
+        *rest = stream.get(XERIAL_VERSIONS..).ok_or_else(cut_off)?;
+    } else {
+        let (length, behind) = rest.split_first_chunk::<4>().ok_or_else(cut_off)?;
+        let (block, behind) =
+            behind.split_at_checked(u32::from_be_bytes(*length) as usize).ok_or_else(cut_off)?;
+        append_snappy_block(block, max, out)?;
+        *rest = behind;
+    }
+    Ok(!rest.is_empty())
 }
 
 fn append_snappy_block(block: &[u8], max: usize, expanded: &mut Vec<u8>) -> Result<(), BatchError> {
@@ -123,7 +187,7 @@ fn append_snappy_block(block: &[u8], max: usize, expanded: &mut Vec<u8>) -> Resu
     Ok(())
 }
 
-fn unreadable(codec: Codec, error: impl fmt::Display) -> BatchError {
+pub(super) fn unreadable(codec: Codec, error: impl fmt::Display) -> BatchError {
     BatchError::Decompress { codec, what: error.to_string() }
 }
 
@@ -188,6 +252,18 @@ pub(super) mod tests {
         let mut cut = xerial(&text, 512);
         cut.pop();
         assert!(matches!(expand(Codec::Snappy, &cut, text.len()), Err(BatchError::Decompress { .. })));
+    }
+
+    #[test]
+    fn concatenated_streams_are_read_to_the_end() {
+        let parts = [b"first ".as_slice(), b"", b"second"];
+        for (codec, streams) in [
+            (Codec::Gzip, parts.map(|part| compress(Codec::Gzip, part))),
+            (Codec::Snappy, parts.map(|part| xerial(part, 4))),
+            (Codec::Zstd, parts.map(|part| compress(Codec::Zstd, part))),
+        ] {
+            assert_eq!(expand(codec, &streams.concat(), 100).unwrap(), parts.concat(), "{codec}");
+        }
     }
 
     #[test]

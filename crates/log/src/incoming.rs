@@ -1,7 +1,8 @@
 //! What becomes of a producer's batch before it enters the log: it is checked, and changed if the topic asks for that.
 //!
-//! Of most topics batches enter the log as they came, and nothing is copied. A batch is written anew only if it is to have another
-//! codec (`compression.type`) or the leader's timestamp (`message.timestamp.type=LogAppendTime`).
+//! Most batches enter the log as they came, and nothing is copied. A batch is rewritten only if it is to have another codec
+//! (`compression.type`) or the leader's timestamp (`message.timestamp.type=LogAppendTime`), or if the greatest
+//! timestamp in its header is not that of its records.
 //!
 //! Must never: change a record's key, value or headers, or what the batch says about its producer, by which a repetition is
 //! recognised.
@@ -12,7 +13,13 @@ use super::batch::{BatchHeader, CRC_START, HEADER_LEN, LENGTH_OVERHEAD, LOG_APPE
 use super::compressing::{Compression, compress};
 use super::compression::{Codec, expand};
 use super::error::BatchError;
-use super::validate::{BatchSummary, Limits, validate_produce};
+use super::outline::Bounds;
+use super::validate::{BatchSummary, Limits, validate_produce, validate_within};
+
+/// Up to this many decompressed bytes, checking a batch takes about as long as handing it to another thread.
+const CHEAP_BYTES: usize = 128 << 10;
+/// A cheap batch expands to at most this many times its size, so that a request with many batches is cheap too.
+const CHEAP_RATIO: usize = 16;
 
 /// What a topic asks of a batch that arrives now.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -26,14 +33,6 @@ pub struct Rules {
 }
 
 impl Rules {
-    /// Whether it takes long to [`prepare`] this batch, because its records are compressed or decompressed.
-    pub fn are_costly(&self, batch: &[u8]) -> bool {
-        let codec = BatchHeader::parse(batch).and_then(|header| header.codec());
-        codec.is_ok_and(|codec| {
-            self.recompresses(codec) || (codec != Codec::None && self.limits.look_inside())
-        })
-    }
-
     fn recompresses(&self, codec: Codec) -> bool {
         self.compression.is_some_and(|wanted| wanted.codec != codec)
     }
@@ -45,16 +44,50 @@ impl Rules {
 /// The first violation found; [`BatchError::kafka_code`] is the answer to the client.
 pub fn prepare(batch: Bytes, rules: &Rules) -> Result<(Bytes, BatchSummary), BatchError> {
     let summary = validate_produce(&batch, &rules.limits)?;
+    normalize(batch, summary, rules)
+}
+
+/// Like [`prepare`], for the thread that serves requests. Returns `None` if the batch has to be compressed, or takes
+/// long to decompress.
+pub fn prepare_if_cheap(batch: &Bytes, rules: &Rules) -> Option<Result<(Bytes, BatchSummary), BatchError>> {
+    let codec = BatchHeader::parse(batch).and_then(|header| header.codec());
+    if codec.as_ref().is_ok_and(|codec| rules.recompresses(*codec)) {
+        return None;
+    }
+    if matches!(codec, Ok(Codec::None) | Err(_)) {
+        return Some(prepare(batch.clone(), rules));
+    }
+    // The time of gzip and zstd is not bounded by their output: a few bytes can make them build a table of codes. And
+    // most records compress to a quarter or less, so the attempt would be wasted on a larger batch.
+    if matches!(codec, Ok(Codec::Gzip | Codec::Zstd)) || batch.len() > CHEAP_BYTES / 4 {
+        return None;
+    }
+    let bytes = CHEAP_BYTES.min(CHEAP_RATIO * batch.len()).min(rules.limits.max_expanded_bytes);
+    match validate_within(batch, &rules.limits, Bounds { block: bytes, total: bytes }) {
+        Err(BatchError::Expanded { .. }) => None,
+        summary => Some(summary.and_then(|summary| normalize(batch.clone(), summary, rules))),
+    }
+}
+
+/// Gives a valid batch the codec and the timestamps that it is stored with.
+fn normalize(
+    batch: Bytes,
+    summary: BatchSummary,
+    rules: &Rules,
+) -> Result<(Bytes, BatchSummary), BatchError> {
     let compression = rules.compression.filter(|_| rules.recompresses(summary.codec));
-    if compression.is_none() && rules.stamp.is_none() {
+    let is_header_right = BatchHeader::parse(&batch)?.max_timestamp == summary.max_timestamp;
+    if compression.is_none() && rules.stamp.is_none() && is_header_right {
         return Ok((batch, summary));
     }
     let payload = batch.get(HEADER_LEN..).unwrap_or_default();
+    let timestamps =
+        rules.stamp.map_or(Timestamps::Greatest(summary.max_timestamp), Timestamps::LogAppendTime);
     let written = match compression {
-        None => write(&batch, payload, summary.codec, rules.stamp),
+        None => write(&batch, payload, summary.codec, timestamps),
         Some(compression) => {
             let records = expand(summary.codec, payload, rules.limits.max_expanded_bytes)?;
-            write(&batch, &compress(&records, compression)?, compression.codec, rules.stamp)
+            write(&batch, &compress(&records, compression)?, compression.codec, timestamps)
         }
     };
     let header = BatchHeader::parse(&written)?;
@@ -62,12 +95,19 @@ pub fn prepare(batch: Bytes, rules: &Rules) -> Result<(Bytes, BatchSummary), Bat
     if header.size > max {
         return Err(BatchError::TooLarge { size: header.size, max });
     }
-    let BatchHeader { size, base_timestamp, max_timestamp, .. } = header;
-    Ok((written, BatchSummary { size, base_timestamp, max_timestamp, codec: header.codec()?, ..summary }))
+    Ok((written, BatchSummary::of(&header)?))
+}
+
+/// What the header of a rewritten batch says about time, in ms since the epoch.
+enum Timestamps {
+    /// The records keep their timestamps, and this is the greatest.
+    Greatest(i64),
+    /// All records get this one.
+    LogAppendTime(i64),
 }
 
 /// Returns the batch with these records in the place of its own.
-fn write(batch: &[u8], payload: &[u8], codec: Codec, stamp: Option<i64>) -> Bytes {
+fn write(batch: &[u8], payload: &[u8], codec: Codec, timestamps: Timestamps) -> Bytes {
     const ATTRIBUTES: usize = 21;
     const TIMESTAMPS: usize = 27;
     const CODEC_MASK: u8 = 0x07;
@@ -79,12 +119,16 @@ fn write(batch: &[u8], payload: &[u8], codec: Codec, stamp: Option<i64>) -> Byte
     // All flags that producers may set are in the low byte.
     let attributes = &mut written[ATTRIBUTES + 1];
     *attributes = *attributes & !CODEC_MASK | codec as u8;
-    if let Some(stamp) = stamp {
-        *attributes |= LOG_APPEND_TIME as u8;
-        // The base too: clients that do not know the flag add the records' differences to it.
-        written[TIMESTAMPS..TIMESTAMPS + 8].copy_from_slice(&stamp.to_be_bytes());
-        written[TIMESTAMPS + 8..TIMESTAMPS + 16].copy_from_slice(&stamp.to_be_bytes());
-    }
+    let greatest = match timestamps {
+        Timestamps::Greatest(greatest) => greatest,
+        Timestamps::LogAppendTime(now) => {
+            *attributes |= LOG_APPEND_TIME as u8;
+            // The base too: clients that do not know the flag add the records' differences to it.
+            written[TIMESTAMPS..TIMESTAMPS + 8].copy_from_slice(&now.to_be_bytes());
+            now
+        }
+    };
+    written[TIMESTAMPS + 8..TIMESTAMPS + 16].copy_from_slice(&greatest.to_be_bytes());
     let crc = crc32c::crc32c(&written[CRC_START..]);
     written[CRC_START - 4..CRC_START].copy_from_slice(&crc.to_be_bytes());
     written.freeze()
@@ -132,7 +176,70 @@ mod tests {
         assert_eq!((stored.as_ptr(), stored.len()), (batch.as_ptr(), batch.len()));
         let (stored, _) = prepare(batch.clone(), &to(Codec::None)).unwrap();
         assert_eq!(stored.as_ptr(), batch.as_ptr(), "it has that codec");
-        assert!(!to(Codec::None).are_costly(&batch) && to(Codec::Zstd).are_costly(&batch));
+        assert!(prepare_if_cheap(&batch, &to(Codec::None)).is_some());
+        assert!(prepare_if_cheap(&batch, &to(Codec::Zstd)).is_none());
+    }
+
+    /// The batch as a client with this codec sends it, with this greatest timestamp in the header.
+    fn as_sent(plain: &[u8], codec: Codec, greatest: i64) -> Bytes {
+        let payload = compress(&plain[HEADER_LEN..], Compression::usual(codec)).unwrap();
+        write(plain, &payload, codec, Timestamps::Greatest(greatest))
+    }
+
+    #[test]
+    fn the_greatest_timestamp_is_that_of_the_records_whatever_the_header_says() {
+        let limits = Limits { timestamps: 0..=2_000, ..Limits::default() };
+        let rules = Rules { limits, ..Rules::default() };
+        for codec in [Codec::None].into_iter().chain(COMPRESSED) {
+            let right = as_sent(&sent(), codec, 1_005);
+            for claimed in [-1, 1_000, i64::MAX] {
+                let (stored, summary) = prepare(as_sent(&sent(), codec, claimed), &rules).unwrap();
+                assert_eq!((&stored, summary.max_timestamp), (&right, 1_005), "{codec} {claimed}");
+            }
+            assert_eq!(
+                prepare(right.clone(), &rules).unwrap().0.as_ptr(),
+                right.as_ptr(),
+                "{codec} is not copied"
+            );
+        }
+    }
+
+    #[test]
+    fn compressed_records_must_be_as_many_as_the_header_says() {
+        for (codec, count) in COMPRESSED.into_iter().flat_map(|codec| [(codec, 1), (codec, 3)]) {
+            let mut plain = sent().to_vec();
+            (plain[26], plain[60]) = (count - 1, count);
+            let rejected = prepare(as_sent(&plain, codec, 1_005), &Rules::default()).unwrap_err();
+            assert!(matches!(rejected, BatchError::Record { .. }), "{codec} {count}: {rejected}");
+        }
+    }
+
+    #[test]
+    fn compressed_records_must_be_numbered_from_zero() {
+        let mut plain = sent().to_vec();
+        plain[HEADER_LEN + 4] = 2; // behind the first record's length, attributes and timestamp delta
+        for codec in COMPRESSED {
+            let rejected = prepare(as_sent(&plain, codec, 1_005), &Rules::default()).unwrap_err();
+            assert!(rejected.to_string().contains("offset delta"), "{codec}: {rejected}");
+        }
+    }
+
+    #[test]
+    fn only_snappy_and_lz4_batches_that_expand_to_little_are_cheap() {
+        for codec in COMPRESSED {
+            for (size, is_cheap) in [(500, matches!(codec, Codec::Snappy | Codec::Lz4)), (100_000, false)] {
+                let mut builder = BatchBuilder::new();
+                builder.push(1_000, None, Some(&vec![7; size]));
+                let batch = as_sent(&builder.finish().unwrap(), codec, -1);
+                let prepared = prepare(batch.clone(), &Rules::default());
+                assert!(prepared.is_ok(), "{codec} {size}");
+                assert_eq!(
+                    prepare_if_cheap(&batch, &Rules::default()),
+                    is_cheap.then_some(prepared),
+                    "{codec} {size}"
+                );
+            }
+        }
     }
 
     #[test]

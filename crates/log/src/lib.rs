@@ -36,7 +36,9 @@ pub mod error;
 pub mod incoming;
 #[cfg(test)]
 mod interop;
+mod lz4;
 pub mod marker;
+mod outline;
 pub mod producers;
 pub mod records;
 pub mod retention;
@@ -55,7 +57,7 @@ pub use compression::Codec;
 pub use control::{Control, ControlError};
 pub use epochs::EpochTable;
 pub use error::BatchError;
-pub use incoming::{Rules, prepare};
+pub use incoming::{Rules, prepare, prepare_if_cheap};
 pub use marker::{Marker, NewMarker, Outcome, ProducerEpoch};
 pub use producers::{Producers, Sequenced, Verdict};
 pub use records::{Record, RecordSet};

@@ -113,13 +113,6 @@ pub struct Records<'a> {
     next: i32,
 }
 
-impl Records<'_> {
-    /// The bytes of the records that are still to come.
-    pub(super) fn remaining(&self) -> usize {
-        self.rest.len()
-    }
-}
-
 impl<'a> Iterator for Records<'a> {
     type Item = Result<Record<'a>, BatchError>;
 
@@ -195,11 +188,11 @@ fn take_byte(bytes: &mut &[u8]) -> Result<u8, &'static str> {
     Ok(*first)
 }
 
-fn read_varint(bytes: &mut &[u8]) -> Result<i32, &'static str> {
+pub(super) fn read_varint(bytes: &mut &[u8]) -> Result<i32, &'static str> {
     i32::try_from(read_zigzag(bytes, 5)?).map_err(|_| "a 32-bit number in it is too large")
 }
 
-fn read_varlong(bytes: &mut &[u8]) -> Result<i64, &'static str> {
+pub(super) fn read_varlong(bytes: &mut &[u8]) -> Result<i64, &'static str> {
     read_zigzag(bytes, 10)
 }
 

@@ -5,24 +5,27 @@
 
 use std::ops::RangeInclusive;
 
-use super::batch::BatchHeader;
+use super::batch::{BatchHeader, HEADER_LEN};
 use super::compression::Codec;
 use super::error::BatchError;
+use super::outline::{self, Bounds, Outline};
 use super::producers::Sequenced;
-use super::records::RecordSet;
 
 /// "No timestamp"; exempt from timestamp bounds, as in Kafka.
 const NO_TIMESTAMP: i64 = -1;
 /// The most records without a key that an error names: as many as librdkafka puts into a batch unless it is told otherwise.
 const MOST_NAMED: usize = 10_000;
+/// A batch may expand to this many times its size, which keeps the time linear in the size of the request. Only zstd
+/// can exceed this ratio.
+const MAX_RATIO: usize = 1_100;
 
 /// What the topic allows.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Limits {
     /// `max.message.bytes`: the greatest batch, as it is sent, in bytes.
     pub max_message_bytes: usize,
-    /// The greatest size of the records of a compressed batch after decompression, in bytes. Only batches that must be
-    /// decompressed for the check are measured.
+    /// The most decompressed bytes of a batch that are held in memory. This limits a batch only if it must be
+    /// recompressed, if its topic is compacted, or if it is one raw Snappy block.
     pub max_expanded_bytes: usize,
     /// Allowed timestamps in ms since the epoch: the broker's clock less `message.timestamp.before.max.ms` to
     /// the clock plus `message.timestamp.after.max.ms` (1 h by default).
@@ -31,14 +34,17 @@ pub struct Limits {
     pub require_keys: bool,
     /// `max.decompressed.message.bytes`: the largest record of a compressed batch, in bytes; `None`: no limit.
     pub max_record_bytes: Option<usize>,
-    /// Whether to check compressed records as well, since they are to be stored otherwise.
-    pub check_compressed: bool,
 }
 
 impl Limits {
-    /// Whether compressed batches must be decompressed for the check.
-    pub(super) fn look_inside(&self) -> bool {
-        self.require_keys || self.max_record_bytes.is_some() || self.check_compressed
+    /// Returns the bounds on the decompression of a batch of this size.
+    pub(super) fn bounds(&self, size: usize) -> Bounds {
+        let block = self.max_expanded_bytes;
+        // Compaction has to open the batch as a whole.
+        Bounds {
+            block,
+            total: if self.require_keys { block } else { block.max(size.saturating_mul(MAX_RATIO)) },
+        }
     }
 }
 
@@ -50,7 +56,6 @@ impl Default for Limits {
             timestamps: i64::MIN..=i64::MAX,
             require_keys: false,
             max_record_bytes: None,
-            check_compressed: false,
         }
     }
 }
@@ -64,7 +69,7 @@ pub struct BatchSummary {
     pub count: u32,
     /// Timestamp of the first record, in ms since the epoch; −1: none.
     pub base_timestamp: i64,
-    /// Greatest timestamp, in ms since the epoch, as the header says; −1: none.
+    /// Greatest timestamp of its records, in ms since the epoch; −1: none.
     pub max_timestamp: i64,
     /// The compression codec. Refuse [`Codec::Zstd`] below Produce 7 (KIP-110).
     pub codec: Codec,
@@ -81,7 +86,7 @@ pub struct BatchSummary {
 }
 
 impl BatchSummary {
-    /// Sums up a batch that is valid, or that the broker has built itself.
+    /// Sums up a batch whose header is known to be right, such as one that the broker has built itself.
     ///
     /// # Errors
     /// [`BatchError::Count`] and [`BatchError::Codec`].
@@ -113,12 +118,21 @@ impl BatchSummary {
 
 /// Judges the record set that a Produce request (version 3 or newer) carries for one partition.
 ///
-/// The cheap checks come first, and the CRC is checked before any record is read. The records of an uncompressed batch
-/// are always checked, as in Kafka; those of a compressed one only if the topic asks for something that needs it.
+/// The cheap checks come first, and the CRC is checked before any record is read. As in Kafka, all records are checked,
+/// compressed or not, and the greatest timestamp is computed from them: some clients put another one into the header.
 ///
 /// # Errors
 /// The first violation found; [`BatchError::kafka_code`] is the answer to the client.
 pub fn validate_produce(bytes: &[u8], limits: &Limits) -> Result<BatchSummary, BatchError> {
+    validate_within(bytes, limits, limits.bounds(bytes.len()))
+}
+
+/// Like [`validate_produce`], with other bounds on decompression.
+pub(super) fn validate_within(
+    bytes: &[u8],
+    limits: &Limits,
+    bounds: Bounds,
+) -> Result<BatchSummary, BatchError> {
     if bytes.is_empty() {
         return Err(BatchError::Empty);
     }
@@ -138,16 +152,12 @@ pub fn validate_produce(bytes: &[u8], limits: &Limits) -> Result<BatchSummary, B
     if header.is_control() {
         return Err(BatchError::Control);
     }
-    let codec = header.codec()?;
+    let summary = BatchSummary::of(&header)?;
     check_producer(&header)?;
     if header.is_log_append_time() {
         return Err(BatchError::LogAppendTime);
     }
-    check_timestamp(header.max_timestamp, limits)?;
-    if codec == Codec::None || limits.look_inside() {
-        check_records(bytes, limits)?;
-    }
-    BatchSummary::of(&header)
+    Ok(BatchSummary { max_timestamp: check_records(bytes, &header, limits, bounds)?, ..summary })
 }
 
 fn check_producer(header: &BatchHeader) -> Result<(), BatchError> {
@@ -168,32 +178,40 @@ fn check_timestamp(timestamp: i64, limits: &Limits) -> Result<(), BatchError> {
     Err(BatchError::Timestamp { timestamp, min, max })
 }
 
-fn check_records(batch: &[u8], limits: &Limits) -> Result<(), BatchError> {
-    let set = RecordSet::open(batch, limits.max_expanded_bytes)?;
+/// Returns the greatest timestamp of the records.
+fn check_records(
+    batch: &[u8],
+    header: &BatchHeader,
+    limits: &Limits,
+    bounds: Bounds,
+) -> Result<i64, BatchError> {
+    let is_compressed = header.codec()? != Codec::None;
     // As in Kafka, uncompressed records are limited by the size of their batch alone.
-    let max = limits.max_record_bytes.filter(|_| set.header().codec() != Ok(Codec::None));
-    let mut records = set.iter();
-    for index in 0.. {
-        let before = records.remaining();
-        let Some(record) = records.next() else { break };
-        let record = record?;
-        let size = before - records.remaining();
-        if let Some(max) = max.filter(|max| size > *max) {
+    let max = limits.max_record_bytes.filter(|_| is_compressed).unwrap_or(usize::MAX);
+    let (mut greatest, mut keyless) = (NO_TIMESTAMP, Vec::new());
+    let visit = |Outline { index, size, offset_delta, timestamp, has_key }| {
+        if size > max {
             return Err(BatchError::RecordTooLarge { index, size, max });
         }
-        if record.offset_delta != index {
+        if offset_delta != index {
             return Err(BatchError::Record { index, what: "its offset delta is not its place in the batch" });
         }
-        if limits.require_keys && record.key.is_none() {
-            // Records without keys compress to next to nothing, and the answer must not outgrow the request by far.
-            let most = MOST_NAMED.min(batch.len());
-            let rest = (index + 1..).zip(records.map_while(Result::ok));
-            let others = rest.filter(|(_, record)| record.key.is_none()).map(|(index, _)| index);
-            return Err(BatchError::MissingKey { index, others: others.take(most - 1).collect() });
+        // Records without keys compress to next to nothing, and the response must not outgrow the request by far.
+        if limits.require_keys && !has_key && keyless.len() < MOST_NAMED.min(batch.len()) {
+            keyless.push(index);
         }
-        check_timestamp(record.timestamp, limits)?;
+        greatest = greatest.max(timestamp);
+        if keyless.is_empty() { check_timestamp(timestamp, limits) } else { Ok(()) }
+    };
+    let checked = if is_compressed {
+        outline::of_compressed(header, batch.get(HEADER_LEN..).unwrap_or_default(), bounds, visit)
+    } else {
+        outline::of_plain(batch, visit)
+    };
+    match (checked, keyless.split_first()) {
+        (Ok(()), Some((&index, others))) => Err(BatchError::MissingKey { index, others: others.to_vec() }),
+        (checked, _) => checked.map(|()| greatest),
     }
-    Ok(())
 }
 
 #[cfg(test)]

@@ -101,8 +101,7 @@ pub(super) const DEFINITIONS: [Definition; 37] = [
         .on_compacted("On compacted topics: a record that a newer one replaces is gone after this time, in ms."),
     Definition::int(MAX_RECORD_BYTES, Accepts::Number { min: 1, max: 2_147_483_639 }, "2147483639")
         .of_brokers(MAX_RECORD_BYTES)
-        .says("The largest record in a compressed batch, in bytes after decompression. Any value but the default makes \
-               the leader decompress each batch to look."),
+        .says("The largest record in a compressed batch, in bytes after decompression."),
     Definition::int(MAX_MESSAGE_BYTES, Accepts::Number { min: 0, max: MAX_MESSAGE_BYTES_LIMIT as i64 }, "1048588")
         .of_brokers("message.max.bytes")
         .says("The largest record batch that is accepted, in bytes, after compression."),

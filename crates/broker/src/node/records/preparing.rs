@@ -1,4 +1,4 @@
-//! Prepares batches whose topics ask for much work: compressing records anew, or decompressing them to look at their keys.
+//! Prepares batches that take much work: those that are compressed again, and those that are slow to decompress for validation.
 //!
 //! That work is done beside the threads that serve requests, on as many batches at a time as the node has `threads`. The batches of
 //! a producer then go on to their partition in the order in which they came, whichever was ready first. They wait in the same line behind
@@ -80,20 +80,19 @@ impl Preparing {
 }
 
 impl Turn {
-    /// Prepares a batch, and waits until those before it have gone on.
-    pub(super) async fn prepare(&mut self, batch: Bytes, rules: Rules) -> Option<Prepared> {
-        let prepared = if rules.are_costly(&batch) {
-            // The semaphore is never closed.
-            let _worker = self.preparing.workers.acquire().await.ok()?;
-            blocking::run(move || prepare(batch, &rules)).await
-        } else {
-            Some(prepare(batch, &rules))
-        };
+    /// Prepares a batch on a thread that serves no requests.
+    pub(super) async fn prepare(&self, batch: Bytes, rules: Rules) -> Option<Prepared> {
+        // The semaphore is never closed.
+        let _worker = self.preparing.workers.acquire().await.ok()?;
+        blocking::run(move || prepare(batch, &rules)).await
+    }
+
+    /// Waits until the batches before this one have gone on.
+    pub(super) async fn wait(&mut self) {
         if let Some(before) = self.before.take() {
             // An error says that it is gone, which is what this waits for.
             drop(before.await);
         }
-        prepared
     }
 }
 
@@ -142,6 +141,7 @@ mod tests {
             let (mut turn, gone_on) = (preparing.queue((7, -1), bytes).unwrap(), gone_on.clone());
             tokio::spawn(async move {
                 let prepared = turn.prepare(batch(bytes), rules()).await.unwrap();
+                turn.wait().await;
                 gone_on.send((number, prepared.is_ok())).unwrap();
             })
         });

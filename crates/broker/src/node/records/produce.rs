@@ -17,7 +17,7 @@ use super::{Pipeline, Records};
 use crate::node::transactions::Writer;
 use chronik_cluster::now_ms;
 use chronik_kafka::backend::{Appended, Failure, InTransaction, ProduceOptions, ProduceOutcome, TopicInfo};
-use chronik_log::{BatchHeader, Codec, Compression, Limits, Rules, prepare};
+use chronik_log::{BatchHeader, Codec, Compression, Limits, Rules, prepare_if_cheap};
 use chronik_metadata::{Topic, incoming, max_message_bytes, min_insync_replicas};
 use chronik_partition::{AppendError, AppendedAt, Appending, LivePartition, NewBatch};
 use chronik_raft::GroupId;
@@ -190,16 +190,23 @@ impl Records {
         let Arrival { partition, records, rules, insists, writer } = arrival;
         let source = (group, BatchHeader::parse(&records).map_or(-1, |header| header.producer_id));
         let newcomer = writer.filter(|writer| !partition.is_in_transaction(writer.producer));
-        if newcomer.is_none() && !rules.are_costly(&records) && !self.preparing.is_busy(source) {
-            return Either::Left(answer(append(&partition, prepare(records, &rules), insists, None)));
-        }
+        let ready = match prepare_if_cheap(&records, &rules) {
+            Some(batch) if newcomer.is_none() && !self.preparing.is_busy(source) => {
+                return Either::Left(answer(append(&partition, batch, insists, None)));
+            }
+            ready => ready,
+        };
         let Some(mut turn) = self.preparing.queue(source, records.len()) else {
             return Either::Left(answer(Err(append_failure(AppendError::Overloaded))));
         };
         let registering = newcomer.map(|writer| self.registrar.register(writer, group));
         // A task of its own: the batch has its place in the partition, also if the producer does not wait for an answer.
         let queued = tokio::spawn(async move {
-            let prepared = turn.prepare(records, rules).await;
+            let prepared = match ready {
+                None => turn.prepare(records, rules).await,
+                ready => ready,
+            };
+            turn.wait().await;
             let registered = OptionFuture::from(registering).await.transpose().map_err(not_registered)?;
             let lost = || failed(ResponseError::UnknownServerError, "the batch could not be prepared");
             prepared.ok_or_else(lost).and_then(|batch| append(&partition, batch, insists, registered))
@@ -281,7 +288,6 @@ impl Records {
             timestamps,
             require_keys: incoming.requires_keys,
             max_record_bytes: incoming.max_record_bytes,
-            check_compressed: compression.is_some(),
             ..Limits::default()
         };
         Rules { limits, compression, stamp: incoming.stamps.then_some(now_ms) }
