@@ -219,9 +219,18 @@ impl LivePartition {
     }
 
     /// The largest leader epoch at or below `epoch` and the offset where it ends (KIP-101); `None` if unknown.
+    ///
+    /// No record has epoch 0, since Raft's first term is 1. Clients that do not track epochs commit 0 all the same, and a
+    /// consumer that starts from such a commit asks whether the log was truncated. It never is, so epoch 0 reaches to the end.
     pub fn end_offset_for(&self, epoch: i32) -> Option<(i32, i64)> {
         let state = self.state.lock();
-        state.epochs().end_offset_for(epoch, state.high_watermark())
+        let end = state.high_watermark();
+        if epoch == 0 { Some((0, end)) } else { state.epochs().end_offset_for(epoch, end) }
+    }
+
+    /// The leader epoch of the record at `offset`; `None` if it is forgotten.
+    pub fn epoch_of(&self, offset: i64) -> Option<i32> {
+        self.state.lock().epochs().epoch_of(offset)
     }
 
     /// Lets go of the Raft group and wakes all waiting fetches, because the partition is leaving this node.

@@ -151,7 +151,7 @@ families! {
         "Members of a consumer group, told by the node that coordinates it";
     GROUP_OFFSET: Gauge "chronik_consumer_group_committed_offset" ["group", "topic", "partition"],
         "Offset that a consumer group has committed, told by the node that coordinates it; chronik_high_watermark minus \
-         this is its lag in records";
+         this is its lag in records, deleted ones included";
     GROUP_LAG: Gauge "chronik_consumer_group_lag_records" ["group", "topic"],
         "Records of a topic that a consumer group has not read, over all partitions of which it has committed an offset; like the \
          two that follow told by the node that coordinates the group, at most 5 seconds later, and absent while a leader does not \

@@ -12,7 +12,7 @@ use super::{
         request::Envelope,
         session::Session,
     },
-    Pending, failed, later, millis, next_result, unknown_partition,
+    Pending, failed, later, next_result, unknown_partition, write_timeout,
 };
 
 pub(super) fn start<B: Backend>(
@@ -38,7 +38,7 @@ pub(super) fn start<B: Backend>(
         }
         checked.push((topic.name, partitions));
     }
-    let timeout = millis(request.timeout_ms);
+    let timeout = write_timeout(request.timeout_ms);
     let altered =
         session.node.alter_reassignments(session.identity.clone(), changes, may_change_factor, timeout);
     later(

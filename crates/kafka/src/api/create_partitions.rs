@@ -17,9 +17,9 @@ use super::{
         rights::Rights,
         session::Session,
     },
-    Pending, failed, later, millis,
+    Pending, failed, later,
     mutations::Mutations,
-    next_result,
+    next_result, write_timeout,
 };
 
 pub(super) fn start<B: Backend>(
@@ -44,7 +44,7 @@ pub(super) fn start<B: Backend>(
         };
         judged.push((name, result));
     }
-    let timeout = millis(request.timeout_ms);
+    let timeout = write_timeout(request.timeout_ms);
     let created =
         session.node.create_partitions(session.identity.clone(), allowed, request.validate_only, timeout);
     later(

@@ -21,9 +21,9 @@ use super::{
         rights::Rights,
         session::Session,
     },
-    Pending, failed, later, millis,
+    Pending, failed, later,
     mutations::Mutations,
-    text,
+    text, write_timeout,
 };
 
 pub(super) fn start<B: Backend>(
@@ -59,7 +59,7 @@ pub(super) fn start<B: Backend>(
         checked.push((name, result));
     }
     let rights = rights.clone();
-    let timeout = millis(request.timeout_ms);
+    let timeout = write_timeout(request.timeout_ms);
     let created = session.node.create_topics(session.identity.clone(), sound, request.validate_only, timeout);
     later(
         envelope,

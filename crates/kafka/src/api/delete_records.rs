@@ -23,7 +23,7 @@ use super::{
         rights::Rights,
         session::Session,
     },
-    Pending, later, millis,
+    Pending, later, write_timeout,
 };
 
 /// The offset that stands for the high watermark.
@@ -35,7 +35,7 @@ pub(super) fn start<B: Backend>(
     envelope: Envelope,
     request: DeleteRecordsRequest,
 ) -> Pending {
-    let timeout = millis(request.timeout_ms);
+    let timeout = write_timeout(request.timeout_ms);
     let (asked, refused) =
         rights.divide(Operation::Delete, ResourceType::Topic, request.topics, |topic| &topic.name);
     let refused: Vec<_> = refused.into_iter().map(refuse).collect();

@@ -20,9 +20,9 @@ use super::{
         rights::{Rights, refusal},
         session::Session,
     },
-    Pending, failed, later, millis,
+    Pending, failed, later,
     mutations::Mutations,
-    next_result, text,
+    next_result, text, write_timeout,
 };
 
 pub(super) fn start<B: Backend>(
@@ -50,7 +50,8 @@ pub(super) fn start<B: Backend>(
         })
         .collect();
     let sound = refs.iter().flatten().map(|(topic, _)| topic.clone()).collect();
-    let deleted = session.node.delete_topics(session.identity.clone(), sound, millis(request.timeout_ms));
+    let deleted =
+        session.node.delete_topics(session.identity.clone(), sound, write_timeout(request.timeout_ms));
     later(
         envelope,
         deleted.map(move |deleted| {

@@ -300,6 +300,12 @@ fn millis(timeout_ms: i32) -> Duration {
     Duration::from_millis(u64::try_from(timeout_ms).unwrap_or(0))
 }
 
+/// Converts the timeout of a write. Some clients send 0 when none was chosen. Every write waits for a quorum, so it
+/// could never succeed within that time.
+fn write_timeout(timeout_ms: i32) -> Duration {
+    if timeout_ms > 0 { millis(timeout_ms) } else { Duration::from_secs(30) }
+}
+
 /// Converts a leader epoch from the wire, which is negative if the client does not know it.
 fn epoch(epoch: i32) -> Option<i32> {
     (epoch >= 0).then_some(epoch)

@@ -35,9 +35,9 @@ use super::{
         session::Session,
         throttle::Quota,
     },
-    Pending, failed, millis,
+    Pending, failed,
     named::{Named, usable_topic},
-    text,
+    text, write_timeout,
 };
 
 /// Leader hints (KIP-951) are understood from this version on.
@@ -63,7 +63,7 @@ pub(super) fn start<B: Backend>(
     let refusal = refuse(acks);
     let is_version_2 = envelope.version >= TRANSACTIONS_2;
     let transaction = transactional_id.map(|id| Arc::new(InTransaction { id: id.to_string(), is_version_2 }));
-    let options = ProduceOptions { acks, timeout: millis(timeout_ms), transaction };
+    let options = ProduceOptions { acks, timeout: write_timeout(timeout_ms), transaction };
     let topics: Vec<_> = topic_data
         .into_iter()
         .map(|TopicProduceData { name, topic_id, partition_data, .. }| {

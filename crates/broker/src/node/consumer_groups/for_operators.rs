@@ -24,7 +24,7 @@ use tracing::warn;
 
 use super::ConsumerGroups;
 use super::lags::Unread;
-use super::offsets::{Bounds, Destination, destination, lag, lags, stuck_on, unread};
+use super::offsets::{Bounds, Destination, destination, lags, stuck_on, unread};
 use crate::node::core::LOOK;
 use crate::node::records::Pipeline;
 use crate::node::refusals::{
@@ -308,7 +308,7 @@ impl ConsumerGroups {
         let read: BTreeSet<GroupId> = at.iter().map(|(group, _)| *group).collect();
         let bounds = self.gather_bounds(&read.into_iter().collect::<Vec<_>>()).await;
         let is_behind = |(group, offset): &(GroupId, i64)| {
-            bounds.get(group).is_some_and(|known| lag(*offset, known.high_watermark) > 0)
+            bounds.get(group).is_some_and(|known| unread(*offset, known.log_start, known.high_watermark) > 0)
         };
         let behind = at.into_iter().filter(is_behind);
         let mut unread = HashMap::new();
@@ -493,16 +493,17 @@ fn partitions(image: &MetadataImage, report: &GroupReport, told: &PartitionState
         let high_watermark = bounds.map(|b| b.high_watermark);
         // A group without members that has already lost records will not read the next ones either: no warning is needed.
         let is_abandoned = report.members.is_empty() && bounds.is_some_and(|b| *committed < b.log_start);
-        let unread = group.and_then(|group| told.unread.get(&(group, *committed)));
+        let found = group.and_then(|group| told.unread.get(&(group, *committed)));
+        let markers = found.map_or(0, |found| found.markers);
         GroupPartition {
             topic: topic.clone(),
             partition: *partition,
             committed: *committed,
             high_watermark,
-            lag: high_watermark.map(|end| lag(*committed, end - unread.map_or(0, |unread| unread.markers))),
-            first_unread_ms: unread.and_then(|unread| unread.written_ms),
+            lag: bounds.map(|b| unread(*committed, b.log_start, b.high_watermark - markers)),
+            first_unread_ms: found.and_then(|found| found.written_ms),
             committed_since_ms: report.since_ms.get(index).copied(),
-            expiring: unread.and_then(|unread| unread.expiring).filter(|_| !is_abandoned),
+            expiring: found.and_then(|found| found.expiring).filter(|_| !is_abandoned),
             member_id: readers.get(&(topic.as_str(), *partition)).map(ToString::to_string),
         }
     });

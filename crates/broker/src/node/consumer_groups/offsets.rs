@@ -47,14 +47,9 @@ pub(crate) fn destination(
     Some(Destination { offset, out_of_range: Some(asked).filter(|asked| *asked != offset) })
 }
 
-/// The number of records between a committed offset and the high watermark.
-pub(crate) fn lag(committed: i64, high_watermark: i64) -> i64 {
-    high_watermark.saturating_sub(committed).max(0)
-}
-
 /// The records between the log start and `until` that are not consumed yet.
 pub(crate) fn unread(committed: i64, log_start: i64, until: i64) -> i64 {
-    lag(committed.max(log_start), until)
+    until.saturating_sub(committed.max(log_start)).max(0)
 }
 
 /// The lag of all partitions together, and the largest lag of one partition. Both are `None` if the lag of any partition is not
@@ -159,7 +154,7 @@ mod tests {
 
     #[test]
     fn lag_is_never_negative_and_never_a_guess() {
-        assert_eq!((lag(3, 10), lag(10, 3)), (7, 0));
+        assert_eq!((unread(3, 0, 10), unread(10, 0, 3)), (7, 0));
         assert_eq!(lags(&[partition(Some(3)), partition(Some(9))]), (Some(12), Some(9)));
         assert_eq!(lags(&[partition(Some(3)), partition(None)]), (None, None));
         assert_eq!(lags(&[]), (None, None));

@@ -64,7 +64,10 @@ impl Records {
             }
             Ok(slice) => {
                 partition.count_traffic(slice.size);
-                outcome(slice)
+                let readable =
+                    if request.read_committed { slice.last_stable_offset } else { slice.high_watermark };
+                let has_more = slice.size > 0 && slice.offsets.end < readable;
+                ReadOutcome { has_more, ..outcome(slice) }
             }
             Err(e) => read_failure(&partition, request.offset, &e),
         }
@@ -160,15 +163,21 @@ impl Records {
         let (log_start, high_watermark) = partition.bounds();
         let readable = if read_committed { partition.last_stable_offset() } else { high_watermark };
         let end = |offset| FoundOffset { timestamp: -1, offset, leader_epoch: leader_epoch(term) };
+        let record = |offset| match partition.epoch_of(offset) {
+            Some(leader_epoch) => FoundOffset { leader_epoch, ..end(offset) },
+            None => end(offset),
+        };
         let found = match spec {
-            OffsetSpec::Earliest => return Ok(end(log_start)),
+            OffsetSpec::Earliest => return Ok(record(log_start)),
             OffsetSpec::Latest => return Ok(end(readable)),
-            OffsetSpec::EarliestLocal => return Ok(end(partition.local_log_start_offset().max(log_start))),
+            OffsetSpec::EarliestLocal => {
+                return Ok(record(partition.local_log_start_offset().max(log_start)));
+            }
             OffsetSpec::LatestTiered => {
                 let image = self.core.metadata.image();
                 let is_tiered = image.topic_by_id(&partition.topic()).is_some_and(|topic| is_tiered(topic));
                 let archived = partition.archived_below().filter(|offset| is_tiered && *offset > log_start);
-                return Ok(archived.map_or(NOTHING, |offset| end(offset - 1)));
+                return Ok(archived.map_or(NOTHING, |offset| record(offset - 1)));
             }
             OffsetSpec::MaxTimestamp => partition.newest().await,
             OffsetSpec::Timestamp(target) => partition.first_not_before(target).await,

@@ -249,8 +249,14 @@ impl<B: Backend> Fetch<B> {
     }
 
     /// Whether the response need not wait: it has enough bytes, or something that the client must know now.
+    ///
+    /// As in Kafka, a partition with more records than fit counts with its whole limit. Only whole batches are sent, so its
+    /// bytes stay below that limit however long the request waits.
     fn is_enough(&self, outcomes: &[ReadOutcome]) -> bool {
-        let total: usize = outcomes.iter().map(ReadOutcome::size).sum();
+        let available = |(partition, outcome): (&Partition, &ReadOutcome)| {
+            if outcome.has_more { outcome.size().max(partition.read.max_bytes) } else { outcome.size() }
+        };
+        let total = self.partitions.iter().zip(outcomes).map(available).fold(0, usize::saturating_add);
         outcomes.is_empty()
             || total >= self.min_bytes
             || outcomes.iter().any(|outcome| outcome.error.is_some() || outcome.diverging.is_some())
