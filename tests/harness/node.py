@@ -82,7 +82,7 @@ class Node(Server):
 
     def __init__(self, node_id, directory):
         super().__init__(node_id, directory)
-        self.program = server_binary()
+        self.program, self.ctl_program = server_binary(), ctl_binary()
         self.config = self.directory / "node.toml"
 
     def write_config(self, peers):
@@ -150,7 +150,7 @@ class Node(Server):
 
     def ctl(self, *arguments, seconds=OPERATION_SECONDS):
         """Runs `chronikctl ARGUMENTS --admin URL` against this node; the finished process."""
-        return self._run([ctl_binary(), *map(str, arguments), "--admin", f"http://{self.at('admin')}"], seconds)
+        return self._run([self.ctl_program, *map(str, arguments), "--admin", f"http://{self.at('admin')}"], seconds)
 
     def _run(self, command, seconds):
         return subprocess.run(

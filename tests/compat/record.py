@@ -1,0 +1,49 @@
+"""Records what a released commit promises: `tests/compat/record.sh COMMIT [data] [interface] [rust]`, by default all three.
+
+data       releases/COMMIT.tar.xz: data directories and an archive that the commit's server has written
+interface  releases/COMMIT.txt: commands, routes, JSON fields, settings, variables, metrics and Kafka APIs
+rust       crates/common/tests/api_COMMIT.rs: a user of every public item of chronik-common
+"""
+
+import argparse
+import re
+
+import builds
+import interface
+import rust_api
+import stored
+from command_facts import output_facts
+
+
+def record_interface(commit: str, build: builds.Build) -> None:
+    """Output counts as a fact only if each of several clusters shows it each time.
+
+    The optional fields of the admin API depend on the state of a cluster, so they are facts of its routes alone."""
+    rounds = []
+    for _ in range(3):
+        with interface.sample_cluster(build) as cluster:
+            declared = interface.declared_facts(build, cluster)
+            stored.wait_archived(cluster, stored.SAMPLES[commit], stored.SAMPLES[commit].read(cluster))
+            rounds += [declared | set(output_facts(cluster)) for _ in range(2)]
+            schemas = cluster.request("/admin/v1/openapi.json")["components"]["schemas"].values()
+    optional = {name for schema in schemas for name in schema.get("properties", {}) if name not in schema.get("required", [])}
+    unstable = re.compile(rf"output [^*].*: \$\.({'|'.join(optional)}) is ")
+    kept = sorted(fact for fact in set.intersection(*rounds) if not unstable.match(fact))
+    (stored.FOLDER / f"{commit}.txt").write_text("".join(f"{fact}\n" for fact in kept))
+
+
+def main() -> None:
+    parts = {"data": stored.record, "interface": record_interface, "rust": rust_api.record}
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("commit", choices=stored.SAMPLES)
+    parser.add_argument("parts", nargs="*", default=list(parts))
+    arguments = parser.parse_args()
+    if unknown := set(arguments.parts) - set(parts):
+        parser.error(f"unknown parts {sorted(unknown)}; choose from {', '.join(parts)}")
+    build = builds.build(arguments.commit)
+    for part in arguments.parts:
+        parts[part](arguments.commit, build)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,92 @@
+"""The data directories and the archive that a release has written, as one file in releases/."""
+
+import contextlib
+import json
+import pathlib
+import tarfile
+from collections.abc import Iterator
+from typing import Any
+
+import sample
+from builds import Build
+from sample import Json, LoginNode, Sample
+from waiting import until
+
+FOLDER = pathlib.Path(__file__).with_name("releases")
+# The commits whose data must open, oldest first: WAL 3, and WAL 4 with the first archive format.
+SAMPLES = {"f62583f": Sample(full=False), "3a3cd8e": Sample(full=True)}
+EXPECTED = "expected.json"
+
+
+class StoredNode(LoginNode):
+    """A node on fixed ports, below those of the other tests: the stored metadata holds its addresses."""
+
+    def __init__(self, node_id: int, directory: pathlib.Path) -> None:
+        super().__init__(node_id, directory)
+        self.ports = {service: 19000 + 10 * node_id + n for n, service in enumerate(self.services)}
+
+
+def file_of(commit: str) -> pathlib.Path:
+    return FOLDER / f"{commit}.tar.xz"
+
+
+def read_cluster(cluster: Any, content: Sample) -> Json:
+    """Returns what belongs to this very cluster, and so does not come back from an archive."""
+    keys = cluster.request("/admin/v1/keys")["keys"]
+    return {
+        "cluster_id": cluster.status()["cluster_id"],
+        "replicas": {topic: [at.replicas for _, at in sorted(cluster.partitions(topic).items())] for topic in content.topics},
+        "keys": sorted([key["id"], key["name"], key["role"]] for key in keys),
+    }
+
+
+def wait_archived(cluster: Any, content: Sample, expected: Json) -> None:
+    """Waits until a restore of each topic would bring back its last record and the offsets of its groups."""
+
+    def is_archived(topic: str) -> bool:
+        done = cluster.nodes[0].ctl("restore", topic, "--as", "copy", "--dry-run", "-o", "json")
+        groups = sum(any(name.startswith(f"{topic}-") for name in offsets) for offsets in expected["offsets"].values())
+        return bool(done.returncode == 0 and json.loads(done.stdout)["groups"] == groups)
+
+    def has_everything() -> bool:
+        settings = b"".join(path.read_bytes() for path in sample.archive_of(cluster).glob("*/settings/*"))
+        is_behind = cluster.request("/admin/v1/backup")["behind_ms"] != 0
+        return not is_behind and b"producer_byte_rate" in settings and all(map(is_archived, content.topics))
+
+    until(has_everything, "the archive has the whole sample", sample.SECONDS, 0.5)
+
+
+def record(commit: str, build: Build) -> None:
+    """Writes the sample with the programs of a release, and stores its files with what that release reads of them."""
+    content = SAMPLES[commit]
+    cluster = content.cluster(StoredNode)
+    for node in cluster.nodes:
+        node.program, node.ctl_program = build.server, build.ctl
+    with cluster:
+        secrets = content.write(cluster)
+        if content.full:
+            sample.open_transaction(cluster)
+        expected = {"content": content.read(cluster), "cluster": read_cluster(cluster, content), "secrets": secrets}
+        if content.full:
+            wait_archived(cluster, content, expected["content"])
+        # One directory is that of an orderly stop, two are those of a crash.
+        stopped, *killed = cluster.nodes
+        for node in killed:
+            node.kill()
+        stopped.stop()
+        (cluster.directory / EXPECTED).write_text(json.dumps(expected, indent=1))
+        paths = [cluster.directory / EXPECTED, *(node.data for node in cluster.nodes), sample.archive_of(cluster)]
+        with tarfile.open(file_of(commit), "w:xz") as archive:
+            for path in filter(pathlib.Path.exists, paths):
+                archive.add(path, path.relative_to(cluster.directory))
+
+
+@contextlib.contextmanager
+def opened(commit: str, only_archive: bool = False) -> Iterator[tuple[Any, Json]]:
+    """Yields today's nodes, running on the files of a release, and what that release read of them."""
+    cluster = SAMPLES[commit].cluster(LoginNode if only_archive else StoredNode)
+    with tarfile.open(file_of(commit)) as archive:
+        members = [member for member in archive if not (only_archive and member.name.startswith("node"))]
+        archive.extractall(cluster.directory, members, filter="data")
+    with cluster:
+        yield cluster, json.loads((cluster.directory / EXPECTED).read_text())

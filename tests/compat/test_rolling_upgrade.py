@@ -1,0 +1,63 @@
+"""A cluster of the newest release is upgraded node by node under load, and its chronikctl operates the new nodes."""
+
+import builds
+import checker
+import facts
+import interface
+import pytest
+import stored
+import transaction_load
+import transactional
+from command_facts import output_facts
+from node import server_binary
+from waiting import until
+
+# The time limit includes the build of the release.
+pytestmark = [pytest.mark.slow, pytest.mark.kills, pytest.mark.timeout(1800)]
+
+RELEASE = list(stored.SAMPLES)[-1]
+PARTITIONS = 3
+
+
+def test_nodes_are_upgraded_one_by_one_while_clients_work(tmp_path):
+    content = stored.SAMPLES[RELEASE]
+    with interface.sample_cluster(builds.build(RELEASE)) as cluster, transactional.Java(tmp_path) as java:
+        before = content.read(cluster)
+        checker.create(cluster, "plain", PARTITIONS)
+        checker.create(cluster, "transactional", transaction_load.PARTITIONS)
+        with (
+            checker.Load(cluster, "plain", PARTITIONS, records_per_second=300) as load,
+            transaction_load.Load(cluster, java, "transactional") as transactions,
+        ):
+            for node in cluster.nodes:
+                transactions.goes_on()
+                assert node.stop() == 0
+                node.program = server_binary()
+                cluster.start()
+                cluster.wait_settled()
+                # Each version leads some partitions while the other one follows.
+                for index in range(PARTITIONS):
+                    lead(cluster, "plain", index, cluster.nodes[index])
+                load.wait_for_every_partition()
+            transactions.goes_on()
+        assert checker.verify(load) > 0
+        print(transactions.judge())
+        assert content.read(cluster) == before
+
+        # The nodes are new now, and chronikctl is still that of the release.
+        released = [fact for fact in (stored.FOLDER / f"{RELEASE}.txt").read_text().splitlines() if fact.startswith("output ")]
+        seen = set()
+
+        def holds():
+            seen.update(output_facts(cluster))
+            return not facts.broken(released, seen)
+
+        until(holds, lambda: f"the old chronikctl shows {facts.broken(released, seen)}", 120, 1)
+
+
+def lead(cluster, topic, index, node):
+    def leads():
+        node.ctl("partition", "transfer-leader", f"{topic}-{index}", "--to", node.id)
+        return cluster.leader(topic, index) is node
+
+    until(leads, f"{node} leads {topic}-{index}", 60)

@@ -1,0 +1,102 @@
+"""Data directories and archives that released versions have written open with all of their content."""
+
+import json
+import urllib.error
+
+import checker
+import messages
+import pytest
+import sample
+import stored
+import wire
+from waiting import until
+
+pytestmark = [pytest.mark.kills, pytest.mark.timeout(300)]
+
+WITH_ARCHIVE = [commit for commit, content in stored.SAMPLES.items() if content.full]
+TOPIC_AUTHORIZATION_FAILED = 29
+
+
+def assert_content(cluster, content, expected, is_restored=False):
+    """The transaction that was open may have timed out by now, so it is aborted before the comparison."""
+    if content.full:
+        sample.abort_open_transaction(cluster)
+        payments = expected["records"]["payments"][1]
+        marker = payments["end"]
+        until(lambda: checker.wait_for_equal_bounds(cluster, "payments", 1)[1] > marker, "the abort marker is written")
+    found = content.read(cluster, is_restored)
+    if content.full:
+        last = found["records"]["payments"][1]["records"][-1]
+        assert (last[0], last[2]) == (marker, "\0\0\0\0"), "the last record is an abort marker"
+        payments["records"].append(last)
+        payments["committed"].append(marker - 1)  # the record that the open transaction held back
+        payments["end"] += 1
+    assert_contains(found, expected)
+
+
+def assert_contains(found, expected):
+    """Like equality, except that users, ACLs and quotas may have gained fields."""
+    for name in ("records", "offsets", "settings"):
+        assert found[name] == expected[name]
+    for name in expected.keys() & {"users", "acls", "quotas"}:
+        pairs = zip(found[name], expected[name], strict=True)
+        assert [{field: entry[field] for field in old} for entry, old in pairs] == expected[name]
+
+
+def assert_user_has_the_same_rights(cluster):
+    with messages.Connection(cluster.any_node().at("login")) as connection:
+        connection.log_in(sample.USER, sample.PASSWORD)
+        assert len(connection.metadata("orders").partitions) == 3
+        with pytest.raises(wire.KafkaError) as denied:
+            connection.metadata("payments")
+        assert denied.value.code == TOPIC_AUTHORIZATION_FAILED
+
+
+@pytest.mark.parametrize("commit", stored.SAMPLES)
+def test_data_directories_open_whole_and_take_more_records(commit):
+    content = stored.SAMPLES[commit]
+    with stored.opened(commit) as (cluster, expected):
+        assert_content(cluster, content, expected["content"])
+        assert stored.read_cluster(cluster, content) == expected["cluster"]
+        node, secrets = cluster.any_node(), expected["secrets"]
+        assert node.admin("/admin/status", key=secrets["read"])["node_id"] == node.id
+        with pytest.raises(urllib.error.HTTPError, match="403"):
+            node.admin("/admin/v1/topics", key=secrets["read"], body={"topic": "new"})
+        node.admin("/admin/v1/topics", key=secrets["operator"], body={"topic": "new"}, timeout=30)
+        if content.full:
+            assert_user_has_the_same_rights(cluster)
+
+        # A reused producer id would make the partition drop this record as a duplicate.
+        with sample.producing(cluster) as producer:
+            producer.produce("orders", "after the upgrade", partition=0)
+        upgraded = content.read(cluster)
+        before, after = expected["content"]["records"]["orders"][0], upgraded["records"]["orders"][0]
+        assert after["records"][:-1] == before["records"]
+        assert (after["records"][-1][0], after["records"][-1][3]) == (before["end"], "after the upgrade")
+
+        for node in cluster.nodes:
+            node.kill()
+        cluster.start()
+        assert content.read(cluster) == upgraded
+        assert not [node for node in cluster.nodes if "damage" in node.log_text()]
+
+
+@pytest.mark.parametrize("commit", WITH_ARCHIVE)
+def test_an_archive_restores_into_a_new_cluster(commit):
+    content = stored.SAMPLES[commit]
+    with stored.opened(commit, only_archive=True) as (cluster, expected):
+        done = cluster.nodes[0].ctl("restore", "--all", "--cluster", expected["cluster"]["cluster_id"], "-o", "json")
+        assert done.returncode == 0, done.stderr
+        assert {entry["topic"]: entry["missing"] for entry in json.loads(done.stdout)["topics"]} == dict.fromkeys(
+            content.topics, 0
+        )
+
+        def has_ended():
+            return "restoring" not in {finding["code"] for finding in cluster.request("/admin/v1/health")["findings"]}
+
+        until(has_ended, "all records are restored", sample.SECONDS)
+        # A restore drops the metadata that a consumer commits with an offset, although the archive has it (docs/backup.md).
+        for offsets in expected["content"]["offsets"].values():
+            offsets.update({partition: [offset, None] for partition, (offset, _) in offsets.items()})
+        assert_content(cluster, content, expected["content"], is_restored=True)
+        assert_user_has_the_same_rights(cluster)
