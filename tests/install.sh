@@ -1,7 +1,9 @@
 #!/usr/bin/env bash
 # Installs what the tests of real clients need, by package name and only what is missing:
 # Debian packages, and in tests/ a Python environment, kafkajs, franz-go, and Kafka's own tools and programs.
+# install.sh --all: also Kafka Connect and Apache Flink, for the slow tests.
 # install.sh python: only the Python environment.
+# Without root it cannot install Debian packages: if clients are missing, it names them and exits with 77.
 set -euo pipefail
 cd "$(dirname "$0")"
 
@@ -24,26 +26,33 @@ once() { # TARGET FILES -- COMMAND...
 debian_packages() {
     local missing=()
     have() { command -v "$1" >/dev/null || missing+=("$2"); }
-    have adduser adduser
     have curl curl
+    have javac openjdk-17-jdk-headless
+    have kcat kcat
+    have mvn maven
+    have node nodejs
+    have npm npm
+    have openssl openssl
+    have python3 python3
+    have tmux tmux
+    python3 -c 'import ensurepip, venv' 2>/dev/null || missing+=(python3-venv)
+    [ -e /etc/ssl/certs/ca-certificates.crt ] || missing+=(ca-certificates)
+    if [ "$EUID" -ne 0 ]; then
+        if [ ${#missing[@]} -eq 0 ]; then return; fi
+        echo "Packages are missing. Install them as root: apt-get install ${missing[*]}" >&2
+        exit 77
+    fi
+    # Without root, the tests that need these are skipped.
+    have adduser adduser
     have dpkg-shlibdeps dpkg-dev
     have fish fish
     have ip iproute2
-    have javac openjdk-17-jdk-headless
-    have kcat kcat
     have logrotate logrotate
-    have mvn maven
     have nft nftables
-    have node nodejs
-    have npm npm
-    have python3 python3
     have sudo sudo
     have systemctl systemd
     have telnet telnet
-    have tmux tmux
     have zsh zsh
-    python3 -c 'import ensurepip, venv' 2>/dev/null || missing+=(python3-venv)
-    [ -e /etc/ssl/certs/ca-certificates.crt ] || missing+=(ca-certificates)
     if [ ${#missing[@]} -eq 0 ]; then return; fi
     apt-get update -qq
     DEBIAN_FRONTEND=noninteractive apt-get install -qq -y --no-install-recommends "${missing[@]}" >/dev/null
@@ -82,6 +91,15 @@ copy_java_packages() {
     mvn --quiet --batch-mode -Dstyle.color=never --file "$1" dependency:copy-dependencies "-DoutputDirectory=$PWD/$2"
 }
 
+# The classes that Kafka's tools load, already parsed: the tests start a JVM some hundred times. The tool gets no answer on this
+# port and fails, after it has loaded the client.
+class_archive() {
+    rm -f .deps/kafka.jsa
+    printf 'request.timeout.ms=300\ndefault.api.timeout.ms=300\n' >.deps/impatient.properties
+    JAVA_TOOL_OPTIONS=-XX:ArchiveClassesAtExit=.deps/kafka.jsa bin/kafka-topics --bootstrap-server 127.0.0.1:1 --list \
+        --command-config .deps/impatient.properties >/dev/null 2>&1 || true
+}
+
 kafkajs() {
     npm ci --prefix clients/js --silent --no-fund --no-audit
 }
@@ -96,5 +114,8 @@ once .venv clients/requirements.txt -- python_environment
 once clients/js/node_modules clients/js/package.json clients/js/package-lock.json -- kafkajs
 once .deps/franz-go clients/go/main.go clients/go/go.mod clients/go/go.sum -- franz_go
 java_packages clients/java/pom.xml .deps/kafka
-java_packages clients/java/connect/pom.xml .deps/connect
-java_packages clients/java/flink/pom.xml .deps/flink
+once .deps/kafka.jsa clients/java/pom.xml clients/java/run -- class_archive
+if [ "${1:-}" = --all ]; then
+    java_packages clients/java/connect/pom.xml .deps/connect
+    java_packages clients/java/flink/pom.xml .deps/flink
+fi

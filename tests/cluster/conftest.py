@@ -1,5 +1,6 @@
 """What the tests here share: clusters, and names of topics."""
 
+import fcntl
 import itertools
 import os
 
@@ -34,6 +35,14 @@ def four():
     with clusters.Cluster(4) as running:
         running.wait_settled()
         yield running
+
+
+@pytest.fixture
+def default_ports():
+    """A lock for the tests whose nodes listen on this machine's default ports, such as 9092: one of them runs at a time."""
+    with open(__file__) as file:
+        fcntl.flock(file, fcntl.LOCK_EX)
+        yield
 
 
 @pytest.fixture

@@ -83,6 +83,7 @@ def refusal(code, address, *flags, **environment):
     return done.stderr
 
 
+@pytest.mark.slow
 @session("assess")
 def test_one_page_says_what_would_work_and_what_not(old, tmp_path):
     environment = os.environ | {"PATH": f"{pathlib.Path(ctl_binary()).parent}:{os.environ['PATH']}"}
@@ -91,6 +92,7 @@ def test_one_page_says_what_would_work_and_what_not(old, tmp_path):
     keep("assess", [shot], {old.address: "127.0.0.1:19091"})
 
 
+@pytest.mark.slow
 def test_programs_get_a_verdict_for_each_topic_and_nothing_is_changed(old):
     done = assess(old.address, "-o", "json")
     assert done.returncode == 10, done.stderr
@@ -102,6 +104,7 @@ def test_programs_get_a_verdict_for_each_topic_and_nothing_is_changed(old):
     assert {name for name in listed if not name.startswith("__")} == set(TOPICS)
 
 
+@pytest.mark.slow
 def test_a_secured_kafka_is_assessed_by_whom_it_lets_in(old):
     tls = ["--tls", "--ca-file", old.certificate]
     assert "give --tls" in refusal(4, old.secured)

@@ -1,7 +1,9 @@
 """What a shell offers when somebody presses Tab: names of what is in the cluster."""
 
 import itertools
+import os
 import pathlib
+import shutil
 import socket
 import subprocess
 
@@ -80,6 +82,8 @@ def test_names_of_topics_and_groups_are_offered(cluster, topic):
 
 @pytest.mark.parametrize("shell", SHELLS)
 def test_tab_and_enter_run_nothing_that_somebody_called_a_group(cluster, topic, tmp_path, shell):
+    if os.geteuid() != 0 and not shutil.which(shell):
+        pytest.skip(f"{shell} is missing, and only root can install it")
     clients.CONFLUENT.produce(cluster, topic, [(None, "one")])
     for group in (f"{topic}-good", f"{topic}-hostile;touch harmed"):
         clients.CONFLUENT.consume(cluster, topic, 1, group=group)

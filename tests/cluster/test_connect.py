@@ -9,7 +9,7 @@ import transactional
 from connect import SECONDS
 from waiting import until
 
-pytestmark = [pytest.mark.kills, pytest.mark.timeout(400)]
+pytestmark = [pytest.mark.slow, pytest.mark.root, pytest.mark.kills, pytest.mark.timeout(400)]
 TOPIC = "lines"
 
 

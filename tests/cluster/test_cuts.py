@@ -33,7 +33,7 @@ SHAPES = {
 }
 ALONE = ("island", "deaf", "mute")
 
-pytestmark = [pytest.mark.kills, pytest.mark.timeout(300)]
+pytestmark = [pytest.mark.root, pytest.mark.kills, pytest.mark.timeout(300)]
 
 
 @pytest.fixture(scope="module")

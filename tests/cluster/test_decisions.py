@@ -12,7 +12,7 @@ import wire
 from apache_kafka import ApacheKafka
 from decisions import ALL, ANY, CLUSTER, DENY, GROUP, LITERAL, MATCH, PREFIXED, READ, TOPIC, WRITE
 
-pytestmark = pytest.mark.timeout(300)
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
 
 # Who comes by the plain port is a super user, on both sides. The others log in.
 SETTINGS = {"acl": {"enabled": True, "super_users": ["User:ANONYMOUS", "User:root"]}}

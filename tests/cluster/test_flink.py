@@ -12,7 +12,7 @@ from apache_kafka import RUN
 from confluent_kafka import Producer
 from waiting import until
 
-pytestmark = [pytest.mark.kills, pytest.mark.timeout(400)]
+pytestmark = [pytest.mark.slow, pytest.mark.root, pytest.mark.kills, pytest.mark.timeout(400)]
 
 SECONDS = 120
 

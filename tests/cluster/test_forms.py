@@ -32,7 +32,7 @@ def test_the_version_is_one_line():
     assert shown.startswith("chronik-server ") and len(shown.splitlines()) == 1
 
 
-def test_a_standalone_node_needs_no_configuration(topic):
+def test_a_standalone_node_needs_no_configuration(topic, default_ports):
     with clusters.Cluster(1, StandaloneNode) as alone:
         clients.KCAT.produce(alone, topic, [(None, "one"), (None, "two")])
         (node,) = alone.nodes

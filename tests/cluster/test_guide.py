@@ -61,7 +61,7 @@ def taken():
 
 
 @pytest.fixture
-def shell():
+def shell(default_ports):
     until(lambda: not taken(), lambda: f"nothing else of this machine listens on {taken()}")
     with Shell() as running:
         yield running

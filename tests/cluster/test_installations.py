@@ -96,7 +96,7 @@ def test_environment_variables_configure_a_single_node(machines):
     key = '-H "X-API-Key: key-from-the-environment"'
     assert curl(shell, f"http://localhost:10001/admin/status {key}")["node_id"] == 1
     entries = curl(shell, f"http://localhost:10001/admin/v1/nodes/1/config {key}")["entries"]
-    values = {entry["origin"]: entry["value"] for entry in entries}
+    values = {entry["origin"]: entry.get("value") for entry in entries}
     for name in ("CHRONIK_DATA_DIR", "OBJECT_STORE_BACKEND", "S3_BUCKET", "S3_REGION"):
         assert values[name] == variables[name]
     shell.type("ls /var/lib/chronik/wal")

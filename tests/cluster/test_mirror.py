@@ -14,7 +14,7 @@ SECONDS = 120
 PARTITIONS = 2
 SETTINGS = {"cleanup.policy": "compact", "max.message.bytes": "200000", "retention.ms": "86400000"}
 
-pytestmark = pytest.mark.timeout(400)
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(400)]
 
 # Topics keep their names; and what MirrorMaker does each minute by default, it does each second.
 PROPERTIES = """\

@@ -11,7 +11,7 @@ from node import REPOSITORY, server_binary
 from waiting import until
 
 # The package is made first, and cargo, which knows the licences, waits while others use its cache.
-pytestmark = pytest.mark.timeout(600)
+pytestmark = [pytest.mark.slow, pytest.mark.root, pytest.mark.timeout(600)]
 
 SETTINGS = "/etc/chronik/chronik.toml"
 READY = "curl --fail --silent http://localhost:10001/admin/health"

@@ -10,7 +10,7 @@ import wire
 from apache_kafka import ApacheKafka
 from waiting import until
 
-pytestmark = pytest.mark.timeout(300)
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
 
 TOPIC, BROKER, ALL_BROKERS = 2, 4, ""
 SET, DELETE = 0, 1

@@ -173,6 +173,7 @@ def logs_if_it_fails(cluster):
         raise
 
 
+@pytest.mark.root
 @pytest.mark.kills
 @pytest.mark.timeout(400 + TRANSACTIONS // 2)
 def test_transactions_are_whole_through_kills_cuts_and_pauses(java, topic):

@@ -16,6 +16,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chronik_common::config::NodeConfig;
+use futures::future::LocalBoxFuture;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 use uuid::Uuid;
@@ -65,13 +66,19 @@ pub enum RecoveryError {
 /// Describes this node's copy of the metadata. If `accept_loss` is set, the cluster continues with this copy and without the
 /// `lost` nodes. Returns the text to show to the operator.
 ///
+/// The future is boxed for the same reason as that of [`start`](super::start()).
+///
 /// # Errors
 /// Nothing was changed, unless the error says so.
-pub async fn recover_metadata(
-    config: &NodeConfig,
-    lost: &[BrokerId],
+pub fn recover_metadata<'a>(
+    config: &'a NodeConfig,
+    lost: &'a [BrokerId],
     accept_loss: bool,
-) -> Result<String, RecoveryError> {
+) -> LocalBoxFuture<'a, Result<String, RecoveryError>> {
+    Box::pin(recover(config, lost, accept_loss))
+}
+
+async fn recover(config: &NodeConfig, lost: &[BrokerId], accept_loss: bool) -> Result<String, RecoveryError> {
     let no_metadata = || RecoveryError::NoMetadata(config.data_dir.clone());
     let identity = DataDir::new(Arc::new(LocalDisk), &config.data_dir)
         .identity(config.node_id)?
