@@ -10,7 +10,7 @@
 //!
 //! The audit takes the caller from the running handler ([`caller::current`]).
 
-use std::collections::BTreeMap;
+use std::collections::HashSet;
 
 use axum::Json;
 use axum::extract::rejection::QueryRejection;
@@ -137,18 +137,38 @@ pub(super) async fn audit(
     let fits = move |entry: &Entry| matches!(entry, Entry::Change(change) if wanted.matches(change));
     let recalled = backend.recall(chronik_history::Wanted { since_ms, limit, fits: Box::new(fits) }).await;
     let waiting = gathered.answers.into_iter().flat_map(|(_, log)| log.entries);
-    // Nodes of earlier versions return everything that they remember, without ids.
-    let id = |index: usize, change: &AuditEntry| {
-        if change.id.is_empty() { format!("{}-{index}", change.node_id) } else { change.id.clone() }
-    };
-    let mut entries: BTreeMap<String, AuditEntry> =
-        waiting.enumerate().map(|(index, change)| (id(index, &change), change)).collect();
     let recorded = recalled.entries.into_iter().filter_map(Entry::into_change);
-    entries.extend(recorded.map(|change| (change.id.clone(), change)));
-    let mut entries: Vec<AuditEntry> = entries.into_values().collect();
-    entries.sort_by_key(|entry| std::cmp::Reverse(entry.at_ms));
+    let mut entries = newest_first(recorded.chain(waiting));
     entries.truncate(limit);
     // If the topic can be read, it also has the entries of nodes that are down, so no node is missing.
     let missing_nodes = if recalled.end.is_some() { Vec::new() } else { gathered.missing };
     Ok(Json(AuditLog { entries, missing_nodes }))
+}
+
+/// Sorts changes that are given in the order of their recording, and drops repetitions. Changes within one millisecond
+/// are sorted by that order.
+fn newest_first(changes: impl Iterator<Item = AuditEntry>) -> Vec<AuditEntry> {
+    let mut ids = HashSet::new();
+    // Nodes of earlier versions return everything that they remember, without ids.
+    let mut changes: Vec<_> =
+        changes.filter(|change| change.id.is_empty() || ids.insert(change.id.clone())).collect();
+    changes.sort_by_key(|change| change.at_ms);
+    changes.reverse();
+    changes
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn changes_within_one_millisecond_are_shown_newest_first_and_once() {
+        let change = |(id, at_ms): (&str, i64)| AuditEntry { id: id.into(), at_ms, ..AuditEntry::default() };
+        let recorded = [("b", 5), ("c", 5), ("a", 5), ("early", 4), ("c", 5)];
+        let shown = newest_first(recorded.into_iter().map(change));
+        assert_eq!(
+            shown.iter().map(|change| change.id.as_str()).collect::<Vec<_>>(),
+            ["a", "c", "b", "early"]
+        );
+    }
 }
