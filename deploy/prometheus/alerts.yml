@@ -163,3 +163,12 @@ groups:
         annotations:
           summary: "the nodes know different numbers of members"
           next: "chronikctl node list; a node that is cut off knows nothing new"
+
+      - alert: ChronikUnsupportedRequests
+        expr: sum by (api, version, client_id) (rate(chronik_kafka_unsupported_requests_total[5m])) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "client {{ $labels.client_id }} sends {{ $labels.api }} version {{ $labels.version }}, which is not served"
+          next: "upgrade the client, or raise the Kafka version that it is configured for"

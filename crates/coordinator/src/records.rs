@@ -1,7 +1,6 @@
 //! The records of `__consumer_offsets`, in Kafka's own formats: `OffsetCommitKey` 0–1 with `OffsetCommitValue` 0–4,
-//! `GroupMetadataKey` 2 with `GroupMetadataValue` 0–4. This broker writes the versions that Kafka 4 writes: key 1
-//! with value 4, which contains the topic id (value 1 if the client set a retention time), and key 2 with value 3. A
-//! record without a value is a tombstone.
+//! `GroupMetadataKey` 2 with `GroupMetadataValue` 0–4. This broker writes key 1 with the value that [`OffsetFormat`]
+//! names (value 1 if the client set a retention time), and key 2 with value 3. A record without a value is a tombstone.
 //!
 //! Must never panic on what it reads, and must never take a record that it does not understand for one that it does.
 
@@ -58,8 +57,18 @@ pub struct CommittedOffset {
     /// When it expires, if the client said so (`OffsetCommit` 2–4), in milliseconds since 1970.
     pub expire_timestamp_ms: Option<i64>,
     /// The id of the topic that the offset was committed for: a later topic of the same name has other records. Nil
-    /// if unknown, because the version of the record has no field for it.
+    /// if the record does not have it.
     pub topic_id: Uuid,
+}
+
+/// The version of `OffsetCommitValue` that is written.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum OffsetFormat {
+    /// Version 3, as in Kafka 3.9, which lag monitors such as Burrow can read. It has no field for the topic id, so the id follows
+    /// the last field, where other readers ignore it.
+    Version3,
+    /// Version 4, as in Kafka 4. Brokers before feature level 11 find the topic id only in this version.
+    Version4,
 }
 
 /// The tag of the topic's id in `OffsetCommitValue`.
@@ -148,24 +157,32 @@ impl CommittedOffset {
     ///
     /// # Errors
     /// Metadata that is longer than 32,767 bytes.
-    pub fn encode(&self) -> Result<Bytes, RecordError> {
+    pub fn encode(&self, format: OffsetFormat) -> Result<Bytes, RecordError> {
+        let version = match format {
+            _ if self.expire_timestamp_ms.is_some() => 1,
+            OffsetFormat::Version3 => 3,
+            OffsetFormat::Version4 => 4,
+        };
         let mut writer = Writer::default();
-        if let Some(expire) = self.expire_timestamp_ms {
-            writer.i16(1);
-            writer.i64(self.offset);
-            writer.string(&self.metadata, "metadata")?;
-            writer.i64(self.commit_timestamp_ms);
-            writer.i64(expire);
-            return Ok(writer.finish());
+        writer.i16(version);
+        if version == 4 {
+            writer.set_compact();
         }
-        writer.i16(4);
-        writer.set_compact();
         writer.i64(self.offset);
-        writer.i32(self.leader_epoch);
+        if version >= 3 {
+            writer.i32(self.leader_epoch);
+        }
         writer.string(&self.metadata, "metadata")?;
         writer.i64(self.commit_timestamp_ms);
-        let topic_id: (u32, &[u8]) = (TOPIC_ID, self.topic_id.as_bytes());
-        writer.tags(if self.topic_id.is_nil() { &[] } else { std::slice::from_ref(&topic_id) });
+        if let Some(expire) = self.expire_timestamp_ms {
+            writer.i64(expire);
+        }
+        let topic_id = Some(self.topic_id.as_bytes().as_slice()).filter(|_| !self.topic_id.is_nil());
+        if version == 4 {
+            writer.tags(topic_id.map(|id| (TOPIC_ID, id)).as_slice());
+        } else {
+            writer.raw(topic_id.unwrap_or_default());
+        }
         Ok(writer.finish())
     }
 
@@ -187,7 +204,7 @@ impl CommittedOffset {
         let expire = if version == 1 { reader.i64("expireTimestamp")? } else { -1 };
         let topic_id = match reader.tagged(Some(TOPIC_ID), "topicId")? {
             Some(id) => Uuid::from_slice(&id).map_err(|_| WireError::Truncated("topicId"))?,
-            None => Uuid::nil(),
+            None => Uuid::from_slice(reader.rest()).unwrap_or_default(),
         };
         Ok(Self {
             offset,
@@ -350,7 +367,9 @@ mod tests {
             let value = CommittedOffset {
                 offset, leader_epoch, metadata, commit_timestamp_ms, expire_timestamp_ms: None, topic_id,
             };
-            prop_assert_eq!(CommittedOffset::decode(value.encode().unwrap()).unwrap(), value);
+            for format in [OffsetFormat::Version3, OffsetFormat::Version4] {
+                prop_assert_eq!(&CommittedOffset::decode(value.encode(format).unwrap()).unwrap(), &value);
+            }
         }
 
         #[test]
@@ -384,9 +403,9 @@ mod tests {
             metadata: StrBytes::from_static_str("m"),
             commit_timestamp_ms: 5,
             expire_timestamp_ms: Some(9),
-            topic_id: Uuid::nil(),
+            topic_id: Uuid::from_u128(3),
         };
-        let bytes = value.encode().unwrap();
+        let bytes = value.encode(OffsetFormat::Version3).unwrap();
         assert_eq!(&bytes[..2], [0, 1]);
         assert_eq!(CommittedOffset::decode(bytes).unwrap(), value);
     }
@@ -413,7 +432,9 @@ mod tests {
         };
         let (offset, epoch, time) = (1i64.to_be_bytes(), 2i32.to_be_bytes(), 3i64.to_be_bytes());
         let parts: [&[u8]; 7] = [&[0, 4], &offset, &epoch, &[1], &time, &[1, 0, 16], &[7; 16]];
-        assert_eq!(&value.encode().unwrap()[..], parts.concat());
+        assert_eq!(&value.encode(OffsetFormat::Version4).unwrap()[..], parts.concat());
+        let parts: [&[u8]; 6] = [&[0, 3], &offset, &epoch, &[0, 0], &time, &[7; 16]];
+        assert_eq!(&value.encode(OffsetFormat::Version3).unwrap()[..], parts.concat());
     }
 
     #[test]

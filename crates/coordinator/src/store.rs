@@ -4,6 +4,8 @@ use bytes::Bytes;
 use chronik_log::{NewMarker, Outcome, ProducerEpoch};
 use uuid::Uuid;
 
+use crate::records::OffsetFormat;
+
 /// A record of an internal topic: its key and its value. `None` in place of the value is a tombstone.
 pub type StateRecord = (Bytes, Option<Bytes>);
 
@@ -102,6 +104,11 @@ pub trait OffsetStore: StateLog {
     /// Whether the topic was deleted and can be brought back. Offsets that were committed for it are kept.
     fn can_return(&self, _topic: Uuid) -> bool {
         false
+    }
+
+    /// The format of new offset records, which every node must be able to read.
+    fn offset_format(&self) -> OffsetFormat {
+        OffsetFormat::Version3
     }
 
     /// Appends each step as a batch of its own, in order. Returns, once all have ended, the offset of each; `None` for a marker that

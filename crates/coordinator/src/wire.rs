@@ -129,6 +129,11 @@ impl Reader {
         self.array_length(field)?.ok_or(WireError::NegativeLength(field))
     }
 
+    /// The bytes that have not been read.
+    pub fn rest(&self) -> &[u8] {
+        &self.bytes
+    }
+
     /// Skips the tagged fields at the end of a struct; there are none in the fixed form.
     pub fn skip_tags(&mut self, field: &'static str) -> Result<(), WireError> {
         self.tagged(None, field).map(drop)
@@ -166,6 +171,11 @@ impl Writer {
     /// Returns the bytes written so far.
     pub fn finish(self) -> Bytes {
         self.bytes.freeze()
+    }
+
+    /// Bytes without a length.
+    pub fn raw(&mut self, bytes: &[u8]) {
+        self.bytes.put_slice(bytes);
     }
 
     /// An 8-bit integer.

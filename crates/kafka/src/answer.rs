@@ -63,9 +63,9 @@ impl Answer {
     /// Encodes a response. If it cannot be encoded in its version, the handler has a bug: the error is
     /// logged, and the connection is closed rather than the client misled.
     pub(crate) fn encode<M: Encodable>(envelope: Envelope, response: &M) -> Self {
-        let size = response.compute_size(envelope.version).unwrap_or(0);
+        let size = response.compute_size(envelope.native_version()).unwrap_or(0);
         let mut frame = start_frame(envelope, size);
-        if let Err(error) = response.encode(&mut frame, envelope.version) {
+        if let Err(error) = encode_body(envelope, response, &mut frame) {
             tracing::error!(api = ?envelope.api(), version = envelope.version, %error, "response cannot be encoded");
             return Self::Close;
         }
@@ -74,6 +74,16 @@ impl Answer {
             None => Self::Close,
         }
     }
+}
+
+fn encode_body<M: Encodable>(envelope: Envelope, response: &M, frame: &mut BytesMut) -> Result<(), String> {
+    let (version, native) = (envelope.version, envelope.native_version());
+    let Some(schema) = envelope.served.old_response.filter(|_| version != native) else {
+        return response.encode(frame, native).map_err(|error| error.to_string());
+    };
+    let mut body = BytesMut::new();
+    response.encode(&mut body, native).map_err(|error| error.to_string())?;
+    schema.transcode(&body, native, version, frame).map_err(|error| error.to_string())
 }
 
 /// Whether the body of the response begins with `throttle_time_ms`. In other responses the field comes later
@@ -85,10 +95,16 @@ fn begins_with_throttle_time(envelope: Envelope) -> bool {
         | ApiKey::SaslHandshake
         | ApiKey::SaslAuthenticate
         | ApiKey::WriteTxnMarkers
+        | ApiKey::CreateDelegationToken
+        | ApiKey::RenewDelegationToken
+        | ApiKey::ExpireDelegationToken
+        | ApiKey::DescribeDelegationToken
+        | ApiKey::DescribeQuorum
         | ApiKey::OffsetDelete => return false,
         ApiKey::Metadata | ApiKey::OffsetCommit | ApiKey::OffsetFetch => 3,
-        ApiKey::ListOffsets | ApiKey::JoinGroup => 2,
+        ApiKey::ListOffsets | ApiKey::JoinGroup | ApiKey::CreateTopics | ApiKey::OffsetForLeaderEpoch => 2,
         ApiKey::FindCoordinator
+        | ApiKey::DeleteTopics
         | ApiKey::Heartbeat
         | ApiKey::LeaveGroup
         | ApiKey::SyncGroup

@@ -33,6 +33,7 @@ mod tally;
 pub mod testing;
 mod throttle;
 pub mod traffic;
+mod unsupported;
 pub(crate) mod versions;
 
 #[cfg(test)]
@@ -44,4 +45,5 @@ pub use listener::{Limits, Listener, Server};
 pub use quiet::Quiet;
 pub use tally::{Counted, Deed, Tally};
 pub use traffic::{Traffic, TrafficReport};
+pub use unsupported::{Unsupported, UnsupportedCount};
 pub use versions::served_versions;

@@ -17,6 +17,7 @@ use tokio::{
 use tokio_util::sync::CancellationToken;
 
 use super::{
+    Unsupported,
     backend::Backend,
     budget::{Account, Budget},
     connection::{self, Again, Closed},
@@ -25,6 +26,7 @@ use super::{
     quiet::Quiet,
     request::Incoming,
     session::{ANONYMOUS, Session},
+    shape::Malformed,
     socket::Socket,
     throttle::Throttle,
     traffic::Traffic,
@@ -232,6 +234,13 @@ impl<B: Backend> Server<B> {
         };
         match closed {
             Closed::ByClient | Closed::Idle | Closed::Shutdown => {}
+            Closed::Malformed(Malformed::NotServed(request)) if request.is_plausible() => {
+                let (listener, api, Unsupported { version, client_id, .. }) =
+                    (&*listener.name, request.api(), request);
+                self.tell(|held_back| {
+                    tracing::warn!(%peer, listener, api, version, ?client_id, held_back, "connection closed: unsupported request");
+                });
+            }
             closed => {
                 let listener = &*listener.name;
                 self.tell(
@@ -303,7 +312,14 @@ impl<B: Backend> Server<B> {
             let until = login.as_ref().and_then(|login| login.until);
             let serving =
                 connection::serve(reader, writing, socket, &session, until, &self.limits, &self.traffic);
-            let Again { handshake, reader: back } = serving.await?;
+            let Again { handshake, reader: back } = serving.await.inspect_err(|closed| {
+                // Counted here and not before the log-in, so that an unauthenticated connection cannot degrade health.
+                if let Closed::Malformed(Malformed::NotServed(request)) = closed
+                    && request.is_plausible()
+                {
+                    self.traffic.unsupported.count(request, Instant::now());
+                }
+            })?;
             reader = back;
             let again = login.map(|login| (handshake, login));
             login = Some(self.log_in(listener, &mut reader, writing, &session.shutdown, again).await?);

@@ -7,6 +7,7 @@ use kafka_protocol::{
 };
 
 use super::{
+    Unsupported,
     shape::{Checked, Malformed, Reader, make_legible},
     versions::{Served, served},
 };
@@ -22,6 +23,11 @@ pub(crate) struct Envelope {
 impl Envelope {
     pub(crate) fn api(&self) -> ApiKey {
         self.served.api
+    }
+
+    /// The version in which `kafka-protocol` decodes the request and encodes the response.
+    pub(crate) fn native_version(&self) -> i16 {
+        self.version.max(self.served.min_native)
     }
 }
 
@@ -68,19 +74,16 @@ impl Incoming {
         let api_key = reader.i16("request_api_key")?;
         let version = reader.i16("request_api_version")?;
         let correlation = reader.i32("correlation_id")?;
-        let served = served(api_key).ok_or(Malformed::NotServed { api_key, version })?;
-        if !served.has(version) {
-            return match served.api {
-                ApiKey::ApiVersions => Ok(Self::ApiVersionsTooNew { correlation }),
-                _ => Err(Malformed::NotServed { api_key, version }),
-            };
+        let served = served(api_key).filter(|served| served.has(version));
+        if served.is_none() && api_key == ApiKey::ApiVersions as i16 {
+            return Ok(Self::ApiVersionsTooNew { correlation });
         }
-        let client_id_length = reader.i16_length("client_id")?;
-        let client_id_at = frame.len() - reader.left();
-        if let Some(length) = client_id_length {
-            reader.skip("client_id", length)?;
-        }
-        let client_id_end = frame.len() - reader.left();
+        let client_id = client_id(&frame, &mut reader);
+        let Some(served) = served else {
+            let client_id = client_id.ok().flatten().unwrap_or_default();
+            return Err(Malformed::NotServed(Unsupported::new(api_key, version, &client_id)));
+        };
+        let client_id = client_id?;
         let unknown_tags =
             if served.schema.is_flexible(version) { reader.skip_tagged_fields("header tags")? } else { 0 };
         let mut body = frame.clone();
@@ -89,11 +92,16 @@ impl Incoming {
         Ok(Self::Request(Request {
             envelope: Envelope { served, version, correlation },
             bytes: frame.len(),
-            client_id: client_id_length.map(|_| legible(frame.slice(client_id_at..client_id_end))),
+            client_id,
             elements: elements.saturating_add(unknown_tags),
             body,
         }))
     }
+}
+
+fn client_id(frame: &Bytes, reader: &mut Reader<'_>) -> Result<Option<StrBytes>, Malformed> {
+    let Some(length) = reader.i16_length("client_id")? else { return Ok(None) };
+    Ok(Some(legible(frame.slice_ref(reader.bytes("client_id", length)?))))
 }
 
 /// Reads text as Kafka does: bytes that are not UTF-8 are replaced, not refused.
@@ -106,12 +114,18 @@ fn legible(text: Bytes) -> StrBytes {
 }
 
 impl Request {
-    /// Decodes the body. Strings and record batches stay slices of the frame.
+    /// Decodes the body. Strings and record batches stay slices of the frame, unless the version has to be transcoded.
     ///
     /// # Errors
     /// If the content is not valid for the message. Its lengths have already been checked.
     pub(crate) fn decode<M: Decodable>(&self) -> Result<M, Malformed> {
+        let (version, native) = (self.envelope.version, self.envelope.native_version());
         let mut body = self.body.clone();
-        M::decode(&mut body, self.envelope.version).map_err(|error| Malformed::Body(error.to_string()))
+        if version != native {
+            let mut transcoded = BytesMut::with_capacity(body.len() + 16);
+            self.envelope.served.schema.transcode(&body, version, native, &mut transcoded)?;
+            body = transcoded.freeze();
+        }
+        M::decode(&mut body, native).map_err(|error| Malformed::Body(error.to_string()))
     }
 }

@@ -11,6 +11,7 @@ use kafka_protocol::messages::ApiKey;
 use tokio::time::Instant;
 
 use super::answer::Answer;
+use super::unsupported::{UnsupportedCount, UnsupportedRequests};
 use super::versions::SERVED;
 
 /// The position of each API in the table of served APIs, by API key.
@@ -30,6 +31,7 @@ pub struct Traffic {
     throttled_ms: AtomicU64,
     /// One histogram for each API, in the order of the table of served APIs.
     requests: Vec<LatencyHistogram>,
+    pub(crate) unsupported: UnsupportedRequests,
 }
 
 impl Default for Traffic {
@@ -41,6 +43,7 @@ impl Default for Traffic {
             records: AtomicU64::new(0),
             throttled_ms: AtomicU64::new(0),
             requests: SERVED.iter().map(|_| LatencyHistogram::default()).collect(),
+            unsupported: UnsupportedRequests::default(),
         }
     }
 }
@@ -60,6 +63,8 @@ pub struct TrafficReport {
     pub throttled_ms: u64,
     /// How long the requests of each API took, from arrival to response. APIs without requests are left out.
     pub requests: Vec<(String, Latency)>,
+    /// Requests of APIs and versions that are not served.
+    pub unsupported: Vec<UnsupportedCount>,
 }
 
 /// A connection that is open until this is dropped.
@@ -127,6 +132,11 @@ impl Traffic {
         self.records.load(Relaxed)
     }
 
+    /// The requests of APIs and versions that are not served.
+    pub fn unsupported(&self) -> Vec<UnsupportedCount> {
+        self.unsupported.counts(Instant::now())
+    }
+
     /// What has been counted so far.
     pub fn report(&self) -> TrafficReport {
         let requests = SERVED
@@ -140,6 +150,7 @@ impl Traffic {
             records_bytes: self.records_bytes(),
             throttled_ms: self.throttled_ms.load(Relaxed),
             requests: requests.filter(|(_, taken)| taken.count > 0).collect(),
+            unsupported: self.unsupported(),
         }
     }
 }

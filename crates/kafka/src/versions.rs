@@ -2,8 +2,8 @@
 //! dispatcher.
 //!
 //! The table has only what works. The highest versions are those of Kafka 4.3 or, where lower, the highest
-//! that `kafka-protocol` can decode. A line added here needs an arm in [`super::api::start`], and says who
-//! may use the API.
+//! that `kafka-protocol` can decode. The lowest are those of Kafka 3.9, except for Fetch. A line added here needs
+//! an arm in [`super::api::start`], and says who may use the API.
 
 use std::ops::RangeInclusive;
 
@@ -11,7 +11,7 @@ use chronik_acl::Operation::{self, Alter, AlterConfigs, Describe, DescribeConfig
 use kafka_protocol::messages::ApiKey;
 
 use self::Access::{ByHandler, Cluster, Everybody};
-use super::shape::{Schema, admin, data, groups, login, quotas, transactions};
+use super::shape::{Schema, admin, cluster, data, groups, login, quotas, responses, transactions};
 
 /// One API and its versions.
 #[derive(Debug, Clone, Copy)]
@@ -19,6 +19,10 @@ pub(crate) struct Served {
     pub(crate) api: ApiKey,
     /// Lowest version that is served.
     pub(crate) min: i16,
+    /// Lowest version that `kafka-protocol` has. Lower ones are [transcoded](Schema::transcode) to and from it.
+    pub(crate) min_native: i16,
+    /// The fields of its response, if they differ between `min` and `min_native`.
+    pub(crate) old_response: Option<&'static Schema>,
     /// Highest version that is served.
     pub(crate) max: i16,
     /// The fields of its request.
@@ -40,18 +44,25 @@ pub(crate) enum Access {
     ByHandler,
 }
 
-const fn serve(api: ApiKey, min: i16, max: i16, schema: &'static Schema, access: Access) -> Served {
-    Served { api, min, max, schema, access }
+pub(crate) const fn serve(
+    api: ApiKey,
+    min: i16,
+    max: i16,
+    schema: &'static Schema,
+    access: Access,
+) -> Served {
+    Served { api, min, min_native: min, old_response: None, max, schema, access }
 }
 
 /// All APIs that are served.
 pub(crate) const SERVED: &[Served] = &[
-    serve(ApiKey::Produce, 3, 13, &data::PRODUCE, ByHandler),
+    serve(ApiKey::Produce, 3, 13, &data::PRODUCE, ByHandler).and_older(Some(&responses::PRODUCE)),
     serve(ApiKey::Fetch, 4, 18, &data::FETCH, ByHandler),
-    serve(ApiKey::ListOffsets, 1, 10, &data::LIST_OFFSETS, ByHandler),
+    serve(ApiKey::ListOffsets, 1, 10, &data::LIST_OFFSETS, ByHandler)
+        .and_older(Some(&responses::LIST_OFFSETS)),
     serve(ApiKey::Metadata, 0, 13, &data::METADATA, ByHandler),
-    serve(ApiKey::OffsetCommit, 2, 9, &groups::OFFSET_COMMIT, ByHandler),
-    serve(ApiKey::OffsetFetch, 1, 9, &groups::OFFSET_FETCH, ByHandler),
+    serve(ApiKey::OffsetCommit, 2, 9, &groups::OFFSET_COMMIT, ByHandler).and_older(None),
+    serve(ApiKey::OffsetFetch, 1, 9, &groups::OFFSET_FETCH, ByHandler).and_older(None),
     serve(ApiKey::FindCoordinator, 0, 6, &groups::FIND_COORDINATOR, ByHandler),
     serve(ApiKey::JoinGroup, 0, 9, &groups::JOIN_GROUP, ByHandler),
     serve(ApiKey::Heartbeat, 0, 4, &groups::HEARTBEAT, ByHandler),
@@ -61,25 +72,37 @@ pub(crate) const SERVED: &[Served] = &[
     serve(ApiKey::ListGroups, 0, 5, &groups::LIST_GROUPS, ByHandler),
     serve(ApiKey::SaslHandshake, 0, 1, &login::SASL_HANDSHAKE, Everybody),
     serve(ApiKey::ApiVersions, 0, 4, &data::API_VERSIONS, Everybody),
-    serve(ApiKey::CreateTopics, 2, 7, &admin::CREATE_TOPICS, ByHandler),
-    serve(ApiKey::DeleteTopics, 1, 6, &admin::DELETE_TOPICS, ByHandler),
+    serve(ApiKey::CreateTopics, 2, 7, &admin::CREATE_TOPICS, ByHandler)
+        .and_older(Some(&responses::CREATE_TOPICS)),
+    serve(ApiKey::DeleteTopics, 1, 6, &admin::DELETE_TOPICS, ByHandler)
+        .and_older(Some(&responses::DELETE_TOPICS)),
     serve(ApiKey::DeleteRecords, 0, 2, &admin::DELETE_RECORDS, ByHandler),
     serve(ApiKey::InitProducerId, 0, 5, &data::INIT_PRODUCER_ID, ByHandler),
-    serve(ApiKey::OffsetForLeaderEpoch, 2, 4, &data::OFFSET_FOR_LEADER_EPOCH, ByHandler),
+    serve(ApiKey::OffsetForLeaderEpoch, 2, 4, &data::OFFSET_FOR_LEADER_EPOCH, ByHandler)
+        .and_older(Some(&responses::OFFSET_FOR_LEADER_EPOCH)),
     serve(ApiKey::AddPartitionsToTxn, 0, 3, &transactions::ADD_PARTITIONS_TO_TXN, ByHandler),
     serve(ApiKey::AddOffsetsToTxn, 0, 4, &transactions::ADD_OFFSETS_TO_TXN, ByHandler),
     serve(ApiKey::EndTxn, 0, 5, &transactions::END_TXN, ByHandler),
-    serve(ApiKey::WriteTxnMarkers, 1, 1, &transactions::WRITE_TXN_MARKERS, ByHandler),
+    serve(ApiKey::WriteTxnMarkers, 1, 1, &transactions::WRITE_TXN_MARKERS, ByHandler)
+        .and_older(Some(&responses::WRITE_TXN_MARKERS)),
     serve(ApiKey::TxnOffsetCommit, 0, 5, &transactions::TXN_OFFSET_COMMIT, ByHandler),
-    serve(ApiKey::DescribeAcls, 1, 3, &admin::DESCRIBE_ACLS, Cluster(Describe)),
-    serve(ApiKey::CreateAcls, 1, 3, &admin::CREATE_ACLS, Cluster(Alter)),
-    serve(ApiKey::DeleteAcls, 1, 3, &admin::DELETE_ACLS, Cluster(Alter)),
-    serve(ApiKey::DescribeConfigs, 1, 4, &admin::DESCRIBE_CONFIGS, ByHandler),
+    serve(ApiKey::DescribeAcls, 1, 3, &admin::DESCRIBE_ACLS, Cluster(Describe))
+        .and_older(Some(&responses::DESCRIBE_ACLS)),
+    serve(ApiKey::CreateAcls, 1, 3, &admin::CREATE_ACLS, Cluster(Alter)).and_older(None),
+    serve(ApiKey::DeleteAcls, 1, 3, &admin::DELETE_ACLS, Cluster(Alter))
+        .and_older(Some(&responses::DELETE_ACLS)),
+    serve(ApiKey::DescribeConfigs, 1, 4, &admin::DESCRIBE_CONFIGS, ByHandler)
+        .and_older(Some(&responses::DESCRIBE_CONFIGS)),
     serve(ApiKey::AlterConfigs, 0, 2, &admin::ALTER_CONFIGS, ByHandler),
-    serve(ApiKey::AlterReplicaLogDirs, 1, 2, &admin::ALTER_REPLICA_LOG_DIRS, Cluster(Alter)),
-    serve(ApiKey::DescribeLogDirs, 1, 4, &admin::DESCRIBE_LOG_DIRS, Cluster(Describe)),
+    serve(ApiKey::AlterReplicaLogDirs, 1, 2, &admin::ALTER_REPLICA_LOG_DIRS, Cluster(Alter)).and_older(None),
+    serve(ApiKey::DescribeLogDirs, 1, 4, &admin::DESCRIBE_LOG_DIRS, Cluster(Describe)).and_older(None),
     serve(ApiKey::SaslAuthenticate, 0, 2, &login::SASL_AUTHENTICATE, Everybody),
     serve(ApiKey::CreatePartitions, 0, 3, &admin::CREATE_PARTITIONS, ByHandler),
+    serve(ApiKey::CreateDelegationToken, 1, 3, &cluster::CREATE_DELEGATION_TOKEN, Everybody).and_older(None),
+    serve(ApiKey::RenewDelegationToken, 1, 2, &cluster::CHANGE_DELEGATION_TOKEN, Everybody).and_older(None),
+    serve(ApiKey::ExpireDelegationToken, 1, 2, &cluster::CHANGE_DELEGATION_TOKEN, Everybody).and_older(None),
+    serve(ApiKey::DescribeDelegationToken, 1, 3, &cluster::DESCRIBE_DELEGATION_TOKEN, Everybody)
+        .and_older(None),
     serve(ApiKey::DeleteGroups, 0, 2, &groups::DELETE_GROUPS, ByHandler),
     serve(ApiKey::ElectLeaders, 0, 2, &admin::ELECT_LEADERS, Cluster(Alter)),
     serve(ApiKey::IncrementalAlterConfigs, 0, 1, &admin::INCREMENTAL_ALTER_CONFIGS, ByHandler),
@@ -96,19 +119,21 @@ pub(crate) const SERVED: &[Served] = &[
         Cluster(Describe),
     ),
     serve(ApiKey::AlterUserScramCredentials, 0, 0, &login::ALTER_USER_SCRAM_CREDENTIALS, Cluster(Alter)),
+    serve(ApiKey::DescribeQuorum, 0, 2, &cluster::DESCRIBE_QUORUM, Cluster(Describe)),
+    serve(ApiKey::UpdateFeatures, 0, 2, &cluster::UPDATE_FEATURES, Cluster(Alter)),
     serve(ApiKey::DescribeCluster, 0, 2, &admin::DESCRIBE_CLUSTER, ByHandler),
     serve(ApiKey::DescribeProducers, 0, 0, &transactions::DESCRIBE_PRODUCERS, ByHandler),
+    serve(ApiKey::UnregisterBroker, 0, 0, &cluster::UNREGISTER_BROKER, Cluster(Alter)),
     serve(ApiKey::DescribeTransactions, 0, 0, &transactions::DESCRIBE_TRANSACTIONS, ByHandler),
     serve(ApiKey::ListTransactions, 0, 2, &transactions::LIST_TRANSACTIONS, ByHandler),
+    serve(ApiKey::ListConfigResources, 0, 1, &cluster::LIST_CONFIG_RESOURCES, Cluster(DescribeConfigs)),
     serve(ApiKey::DescribeTopicPartitions, 0, 0, &admin::DESCRIBE_TOPIC_PARTITIONS, ByHandler),
 ];
 
 impl Served {
-    /// The lowest version that `ApiVersions` reports. For Produce that is 0, although only versions from 3 on
-    /// are served, as in Kafka 4: librdkafka before 2.8 concludes from a higher minimum that the broker does
-    /// not support compression (KAFKA-18659).
-    pub(crate) fn advertised_min(&self) -> i16 {
-        if matches!(self.api, ApiKey::Produce) { 0 } else { self.min }
+    /// Also serves the versions from 0 on, which Kafka 4 removed.
+    const fn and_older(self, old_response: Option<&'static Schema>) -> Self {
+        Self { min: 0, old_response, ..self }
     }
 
     /// Whether this version is served.

@@ -25,8 +25,8 @@ pub const CRC_START: usize = 21;
 /// The only batch format that is stored.
 pub const MAGIC: u8 = 2;
 
-const MAGIC_AT: usize = 16;
-const CODEC_MASK: i16 = 0x07;
+pub(super) const MAGIC_AT: usize = 16;
+pub(super) const CODEC_MASK: i16 = 0x07;
 pub(super) const LOG_APPEND_TIME: i16 = 0x08;
 pub(super) const TRANSACTIONAL: i16 = 0x10;
 pub(super) const CONTROL: i16 = 0x20;

@@ -1,6 +1,6 @@
 //! Builds the record batches that the broker itself writes, such as those of `__consumer_offsets`.
 //!
-//! These batches are small, uncompressed, and their records have no headers. Batches of clients are never rebuilt.
+//! These batches are uncompressed, and their records have no headers.
 
 use bytes::{BufMut, Bytes, BytesMut};
 

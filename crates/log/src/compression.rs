@@ -86,7 +86,7 @@ pub(super) enum Decoder<'a> {
 }
 
 impl<'a> Decoder<'a> {
-    fn new(codec: Codec, payload: &'a [u8]) -> Result<Self, BatchError> {
+    pub(super) fn new(codec: Codec, payload: &'a [u8]) -> Result<Self, BatchError> {
         Ok(match codec {
             Codec::None => return Err(unreadable(codec, "they are not compressed")),
             Codec::Gzip => Self::Gzip(Box::new(GzDecoder::new(payload))),

@@ -18,6 +18,7 @@ const SET_ASIDE: u8 = 4;
 const UNDELETE: u8 = 5;
 const FORGET_DELETED: u8 = 6;
 const CLEAN: u8 = 7;
+const VALIDATED: u8 = 8;
 
 /// What a control entry says.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -50,6 +51,8 @@ pub enum Control {
         /// When this was asked for, in ms since the epoch, by the leader's clock.
         at_ms: i64,
     },
+    /// Every later batch has the greatest timestamp of its records in its header, because all brokers correct that field.
+    Validated,
 }
 
 /// Why a body is not a control entry that this version understands.
@@ -87,6 +90,7 @@ impl Control {
                 out.put_i64(at_ms);
             }
             Self::ForgetProducers => out.put_u8(FORGET_PRODUCERS),
+            Self::Validated => out.put_u8(VALIDATED),
             Self::Undelete => out.put_u8(UNDELETE),
             Self::ForgetDeleted => out.put_u8(FORGET_DELETED),
             Self::Clean { below, tombstones, at_ms } => {
@@ -126,7 +130,8 @@ impl Control {
             Some((&FORGET_PRODUCERS, [])) => Ok(Self::ForgetProducers),
             Some((&UNDELETE, [])) => Ok(Self::Undelete),
             Some((&FORGET_DELETED, [])) => Ok(Self::ForgetDeleted),
-            Some((&kind @ (FORGET_PRODUCERS | UNDELETE | FORGET_DELETED), _)) => {
+            Some((&VALIDATED, [])) => Ok(Self::Validated),
+            Some((&kind @ (FORGET_PRODUCERS | UNDELETE | FORGET_DELETED | VALIDATED), _)) => {
                 Err(ControlError::Malformed { kind, length })
             }
             Some((&kind, _)) => Err(ControlError::Unknown(kind)),
@@ -159,7 +164,7 @@ mod tests {
 
     #[test]
     fn what_a_newer_version_wrote_is_named_and_not_guessed_at() {
-        assert_eq!(Control::decode(&[8, 0]), Err(ControlError::Unknown(8)));
+        assert_eq!(Control::decode(&[99, 0]), Err(ControlError::Unknown(99)));
         assert_eq!(Control::decode(&[]), Err(ControlError::Malformed { kind: 0, length: 0 }));
         let negative = Control::LogStart(-1).encode();
         assert_eq!(Control::decode(&negative), Err(ControlError::Malformed { kind: 1, length: 9 }));

@@ -25,8 +25,8 @@ pub enum BatchError {
     /// The length field cannot be that of a batch.
     #[error("the record batch claims a length of {0} bytes, less than its own header; send it again")]
     Length(i32),
-    /// A message format other than v2.
-    #[error("message format {0} is not supported; use a client that writes format 2 (Kafka 0.11 or newer)")]
+    /// A message format that does not exist, or an old one where a record batch is expected.
+    #[error("message format {0} is not valid here; use a client that writes format 2 (Kafka 0.11 or newer)")]
     Magic(u8),
     /// More bytes than one batch.
     #[error("{0} bytes follow the record batch; send exactly one record batch per partition")]
@@ -41,7 +41,7 @@ pub enum BatchError {
     },
     /// The bytes are not those that the producer wrote.
     #[error(
-        "the record batch is corrupt: CRC-32C {computed:#010x}, header says {stored:#010x}; send it again"
+        "the record batch is corrupt: checksum {computed:#010x}, header says {stored:#010x}; send it again"
     )]
     Crc {
         /// What the header says.

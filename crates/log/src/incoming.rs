@@ -1,8 +1,8 @@
 //! What becomes of a producer's batch before it enters the log: it is checked, and changed if the topic asks for that.
 //!
 //! Most batches enter the log as they came, and nothing is copied. A batch is rewritten only if it is to have another codec
-//! (`compression.type`) or the leader's timestamp (`message.timestamp.type=LogAppendTime`), or if the greatest
-//! timestamp in its header is not that of its records.
+//! (`compression.type`) or the leader's timestamp (`message.timestamp.type=LogAppendTime`), if the greatest
+//! timestamp in its header is not that of its records, or if it has an old message format.
 //!
 //! Must never: change a record's key, value or headers, or what the batch says about its producer, by which a repetition is
 //! recognised.
@@ -13,6 +13,7 @@ use super::batch::{BatchHeader, CRC_START, HEADER_LEN, LENGTH_OVERHEAD, LOG_APPE
 use super::compressing::{Compression, compress};
 use super::compression::{Codec, expand};
 use super::error::BatchError;
+use super::message_set;
 use super::outline::Bounds;
 use super::validate::{BatchSummary, Limits, validate_produce, validate_within};
 
@@ -30,11 +31,17 @@ pub struct Rules {
     pub compression: Option<Compression>,
     /// The timestamp that its records get, in ms since the epoch; `None`: they keep theirs.
     pub stamp: Option<i64>,
+    /// The leader's clock, in ms since the epoch.
+    pub now_ms: i64,
 }
 
 impl Rules {
     fn recompresses(&self, codec: Codec) -> bool {
         self.compression.is_some_and(|wanted| wanted.codec != codec)
+    }
+
+    fn timestamps(&self, greatest: i64) -> Timestamps {
+        self.stamp.map_or(Timestamps::Greatest(greatest), Timestamps::LogAppendTime)
     }
 }
 
@@ -43,14 +50,31 @@ impl Rules {
 /// # Errors
 /// The first violation found; [`BatchError::kafka_code`] is the answer to the client.
 pub fn prepare(batch: Bytes, rules: &Rules) -> Result<(Bytes, BatchSummary), BatchError> {
+    if let Some(codec) = message_set::codec(&batch) {
+        return convert(&batch, codec?, rules);
+    }
     let summary = validate_produce(&batch, &rules.limits)?;
     normalize(batch, summary, rules)
+}
+
+/// Prepares messages of the formats 0 and 1.
+fn convert(set: &[u8], codec: Codec, rules: &Rules) -> Result<(Bytes, BatchSummary), BatchError> {
+    let plain = message_set::convert(set, &rules.limits)?;
+    let summary =
+        validate_produce(&plain, &Limits { max_message_bytes: usize::MAX, ..rules.limits.clone() })?;
+    // Format 0 has no timestamps. Retention by time then uses the header's, as Kafka uses the time of the segment file.
+    let greatest = if summary.max_timestamp < 0 { rules.now_ms } else { summary.max_timestamp };
+    let compression = rules.compression.unwrap_or(Compression::usual(codec));
+    let payload = compress(&plain[HEADER_LEN..], compression)?;
+    within_limit(write(&plain, &payload, compression.codec, rules.timestamps(greatest)), rules)
 }
 
 /// Like [`prepare`], for the thread that serves requests. Returns `None` if the batch has to be compressed, or takes
 /// long to decompress.
 pub fn prepare_if_cheap(batch: &Bytes, rules: &Rules) -> Option<Result<(Bytes, BatchSummary), BatchError>> {
-    let codec = BatchHeader::parse(batch).and_then(|header| header.codec());
+    let old_codec = message_set::codec(batch);
+    let is_old = old_codec.is_some();
+    let codec = old_codec.unwrap_or_else(|| BatchHeader::parse(batch)?.codec());
     if codec.as_ref().is_ok_and(|codec| rules.recompresses(*codec)) {
         return None;
     }
@@ -59,7 +83,7 @@ pub fn prepare_if_cheap(batch: &Bytes, rules: &Rules) -> Option<Result<(Bytes, B
     }
     // The time of gzip and zstd is not bounded by their output: a few bytes can make them build a table of codes. And
     // most records compress to a quarter or less, so the attempt would be wasted on a larger batch.
-    if matches!(codec, Ok(Codec::Gzip | Codec::Zstd)) || batch.len() > CHEAP_BYTES / 4 {
+    if is_old || matches!(codec, Ok(Codec::Gzip | Codec::Zstd)) || batch.len() > CHEAP_BYTES / 4 {
         return None;
     }
     let bytes = CHEAP_BYTES.min(CHEAP_RATIO * batch.len()).min(rules.limits.max_expanded_bytes);
@@ -81,8 +105,7 @@ fn normalize(
         return Ok((batch, summary));
     }
     let payload = batch.get(HEADER_LEN..).unwrap_or_default();
-    let timestamps =
-        rules.stamp.map_or(Timestamps::Greatest(summary.max_timestamp), Timestamps::LogAppendTime);
+    let timestamps = rules.timestamps(summary.max_timestamp);
     let written = match compression {
         None => write(&batch, payload, summary.codec, timestamps),
         Some(compression) => {
@@ -90,6 +113,11 @@ fn normalize(
             write(&batch, &compress(&records, compression)?, compression.codec, timestamps)
         }
     };
+    within_limit(written, rules)
+}
+
+/// Checks the size of a rewritten batch.
+fn within_limit(written: Bytes, rules: &Rules) -> Result<(Bytes, BatchSummary), BatchError> {
     let header = BatchHeader::parse(&written)?;
     let max = rules.limits.max_message_bytes;
     if header.size > max {

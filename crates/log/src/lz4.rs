@@ -42,7 +42,7 @@ impl<'a> Frame<'a> {
         let max_block = 1 << (8 + 2 * (sizes >> 4));
         let mut frame = Self { rest: descriptor, flags, max_block, history: Vec::new() };
         let descriptor = frame.take(if frame.has(CONTENT_SIZE) { 10 } else { 2 })?;
-        if frame.take(1)? != [(XxHash32::oneshot(0, descriptor) >> 8) as u8] {
+        if frame.take(1)? != [descriptor_checksum(descriptor)] {
             return Err(invalid("the checksum of the frame descriptor is wrong"));
         }
         Ok(frame)
@@ -121,6 +121,19 @@ impl<'a> Frame<'a> {
     fn number(&mut self) -> Result<u32, BatchError> {
         self.take(4)?.try_into().map(u32::from_le_bytes).map_err(|_| cut_off())
     }
+}
+
+/// Overwrites the checksum of the frame descriptor with the right one. Does nothing if the frame is too short.
+pub(super) fn correct_descriptor_checksum(frame: &mut [u8]) {
+    let has_size = frame.get(MAGIC.len()).is_some_and(|flags| flags & CONTENT_SIZE != 0);
+    let end = MAGIC.len() + if has_size { 10 } else { 2 };
+    if end < frame.len() {
+        frame[end] = descriptor_checksum(&frame[MAGIC.len()..end]);
+    }
+}
+
+fn descriptor_checksum(descriptor: &[u8]) -> u8 {
+    (XxHash32::oneshot(0, descriptor) >> 8) as u8
 }
 
 fn invalid(what: &str) -> BatchError {

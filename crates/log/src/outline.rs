@@ -46,15 +46,14 @@ pub(super) fn of_plain(
     Ok(())
 }
 
-/// Calls `visit` for each record in the compressed `payload`. Accepts the same records as [`RecordSet`].
+/// Calls `visit` for each record that `decoder` returns. Accepts the same records as [`RecordSet`].
 pub(super) fn of_compressed(
     header: &BatchHeader,
-    payload: &[u8],
+    decoder: Decoder<'_>,
     bounds: Bounds,
     mut visit: impl FnMut(Outline) -> Result<(), BatchError>,
 ) -> Result<(), BatchError> {
     let codec = header.codec()?;
-    let decoder = Decoder::for_producer(codec, payload)?;
     let mut stream = Stream { codec, decoder, bounds, window: Vec::new(), at: 0, dropped: 0, index: 0 };
     while stream.index < header.count {
         visit(stream.record(header.base_timestamp)?)?;
@@ -192,7 +191,8 @@ mod tests {
         let mut header = batch[..HEADER_LEN].to_vec();
         header[22] |= codec as u8;
         let header = BatchHeader::parse(&[&header, &batch[HEADER_LEN..]].concat()).unwrap();
-        of_compressed(&header, &compress(codec, &batch[HEADER_LEN..]), bounds, visit).ok().map(|()| found)
+        let payload = compress(codec, &batch[HEADER_LEN..]);
+        of_compressed(&header, Decoder::new(codec, &payload).ok()?, bounds, visit).ok().map(|()| found)
     }
 
     fn batch(sizes: &[usize]) -> Vec<u8> {

@@ -72,6 +72,8 @@ pub enum Verdict {
     DuplicateInFlight {
         /// The base offset that it will have.
         base_offset: i64,
+        /// Its greatest timestamp, in ms since the epoch.
+        timestamp: i64,
     },
     /// Batches before this one are missing: `OUT_OF_ORDER_SEQUENCE_NUMBER` (45).
     OutOfOrder {

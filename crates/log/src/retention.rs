@@ -64,6 +64,11 @@ impl Retention {
         None
     }
 
+    /// The timestamp of the oldest record that is not deleted for its age at the time `now_ms`; `None` if age deletes nothing.
+    pub fn oldest_kept(&self, now_ms: i64) -> Option<i64> {
+        self.ms.map(|ms| now_ms.saturating_sub_unsigned(ms))
+    }
+
     /// Whether this deletes records that `other` would keep.
     pub fn is_shorter_than(&self, other: &Self) -> bool {
         let is_less =

@@ -30,6 +30,8 @@ const WITH_DIFFERENCE: u8 = 3;
 const WITH_CLEANING: u8 = 4;
 /// Version 5 also has the transactions. It is written only if there were any.
 const WITH_TRANSACTIONS: u8 = 5;
+/// Version 6 also has the offset from which batches are validated. It is written only if there is one.
+const WITH_VALIDATION: u8 = 6;
 
 /// The position of an entry in the Raft log. Only the term has a meaning here: it is the leader epoch.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -129,6 +131,7 @@ pub struct PartitionState {
     end: i64,
     out_of_sequence: u64,
     cleaning: Option<Cleaning>,
+    validated_from: Option<i64>,
     epochs: EpochTable,
     producers: Producers,
     transactions: Transactions,
@@ -186,6 +189,12 @@ impl PartitionState {
     /// What is to be cleaned; `None` if nothing ever was.
     pub fn cleaning(&self) -> Option<Cleaning> {
         self.cleaning
+    }
+
+    /// The offset from which the timestamps in batch headers, and so the time index, are reliable; `None` if there is none yet.
+    /// Earlier batches may have a record that is newer than their header says.
+    pub fn validated_from(&self) -> Option<i64> {
+        self.validated_from
     }
 
     /// Takes note that the records before `below` have only this many bytes left on this replica. This is the one part of the state that is
@@ -262,7 +271,10 @@ impl PartitionState {
             Control::ForgetProducers => {
                 self.producers = Producers::default();
                 self.transactions.forget_participants(self.end);
+                // The restored batches were appended without validation.
+                self.validated_from = None;
             }
+            Control::Validated => self.validated_from = self.validated_from.or(Some(self.end)),
             Control::Clean { below, tombstones, at_ms } => {
                 let before = self.cleaning.unwrap_or_default();
                 self.cleaning = Some(before.extend(below.min(self.end), tombstones, at_ms));
@@ -369,6 +381,7 @@ impl PartitionState {
         let mut out = BytesMut::new();
         let differs = self.local_log_start != self.log_start || self.deleted.is_some();
         let version = match self.cleaning {
+            _ if self.validated_from.is_some() => WITH_VALIDATION,
             _ if !self.transactions.is_empty() => WITH_TRANSACTIONS,
             Some(_) => WITH_CLEANING,
             None if differs => WITH_DIFFERENCE,
@@ -387,7 +400,7 @@ impl PartitionState {
                 put_i64(&mut out, value);
             }
         }
-        if version == WITH_TRANSACTIONS {
+        if version >= WITH_TRANSACTIONS {
             out.put_u8(self.cleaning.is_some().into());
         }
         if let Some(cleaning) = self.cleaning {
@@ -398,8 +411,11 @@ impl PartitionState {
         self.epochs.encode(&mut out);
         self.producers.encode(&mut out);
         self.times.encode(&mut out);
-        if version == WITH_TRANSACTIONS {
+        if version >= WITH_TRANSACTIONS {
             self.transactions.encode(&mut out);
+        }
+        if let Some(offset) = self.validated_from {
+            put_i64(&mut out, offset);
         }
         out.freeze()
     }
@@ -413,7 +429,7 @@ impl PartitionState {
         let version = reader.u8()?;
         let times = match version {
             1 => TimeIndex::decode_v1,
-            VERSION..=WITH_TRANSACTIONS => TimeIndex::decode,
+            VERSION..=WITH_VALIDATION => TimeIndex::decode,
             _ => return Err(DecodeError::Version(version)),
         };
         let applied = Position { term: reader.u64()?, leader: reader.u64()?, index: reader.u64()? };
@@ -424,7 +440,7 @@ impl PartitionState {
             let kept = Deleted { from: reader.i64()?, until: reader.i64()?, at_ms: reader.i64()? };
             deleted = Some(kept).filter(|kept| kept.from != log_start);
         }
-        let is_cleaned = version == WITH_CLEANING || (version == WITH_TRANSACTIONS && reader.u8()? != 0);
+        let is_cleaned = version == WITH_CLEANING || (version >= WITH_TRANSACTIONS && reader.u8()? != 0);
         let cleaning = is_cleaned.then(|| Cleaning::decode(&mut reader)).transpose()?;
         let first = deleted.map_or(log_start, |deleted| deleted.from);
         let end = reader.i64()?;
@@ -442,10 +458,12 @@ impl PartitionState {
             producers: Producers::decode(&mut reader)?,
             times: times(&mut reader)?,
             transactions: match version {
-                WITH_TRANSACTIONS => Transactions::decode(&mut reader, end)?,
+                WITH_TRANSACTIONS.. => Transactions::decode(&mut reader, end)?,
                 _ => Transactions::default(),
             },
+            validated_from: (version == WITH_VALIDATION).then(|| reader.i64()).transpose()?,
         };
+        reader.ensure(state.validated_from.is_none_or(|offset| (0..=end).contains(&offset)))?;
         // Lookups by timestamp and by epoch, and retention, rely on this.
         reader.ensure(state.times.starts().is_none_or(|(earliest, last)| earliest >= first && last < end))?;
         reader.ensure(state.epochs.latest().is_none_or(|latest| latest.offset <= end))?;

@@ -21,6 +21,7 @@ pub struct Tail {
 struct InFlight {
     batch: Sequenced,
     base_offset: i64,
+    timestamp: i64,
 }
 
 impl Tail {
@@ -34,8 +35,10 @@ impl Tail {
         };
         // An older epoch is fenced even if it repeats something that was accepted: as in Kafka.
         if batch.epoch == newest.batch.epoch {
-            if let Some(original) = in_flight.iter().find(|known| known.batch == *batch) {
-                return Verdict::DuplicateInFlight { base_offset: original.base_offset };
+            if let Some(&InFlight { base_offset, timestamp, .. }) =
+                in_flight.iter().find(|known| known.batch == *batch)
+            {
+                return Verdict::DuplicateInFlight { base_offset, timestamp };
             }
             if let Some(original) = applied.duplicate_of(batch) {
                 let (base_offset, timestamp) = (original.base_offset, original.timestamp);
@@ -46,9 +49,13 @@ impl Tail {
     }
 
     /// Adds a batch that was accepted and proposed. Its offset must be greater than that of the last call.
-    pub fn push(&mut self, batch: Sequenced, base_offset: i64) {
+    pub fn push(&mut self, batch: Sequenced, base_offset: i64, timestamp: i64) {
         debug_assert!(self.order.back().is_none_or(|(newest, _)| *newest < base_offset), "offsets rise");
-        self.producers.entry(batch.producer_id).or_default().push_back(InFlight { batch, base_offset });
+        self.producers.entry(batch.producer_id).or_default().push_back(InFlight {
+            batch,
+            base_offset,
+            timestamp,
+        });
         self.order.push_back((base_offset, batch.producer_id));
     }
 
@@ -97,7 +104,7 @@ mod tests {
     #[test]
     fn batches_in_flight_follow_one_another_before_any_is_applied() {
         let (applied, mut tail) = (Producers::default(), Tail::default());
-        tail.push(batch(0, 0, 4), 10);
+        tail.push(batch(0, 0, 4), 10, 77);
         assert_eq!(tail.check(&applied, &batch(0, 5, 6)), Verdict::Accept);
         assert_eq!(tail.check(&applied, &batch(0, 7, 7)), Verdict::OutOfOrder { expected: 5 });
     }
@@ -105,8 +112,11 @@ mod tests {
     #[test]
     fn a_retry_of_a_batch_in_flight_waits_for_it_and_later_gets_its_offset() {
         let (mut applied, mut tail) = (Producers::default(), Tail::default());
-        tail.push(batch(0, 0, 4), 10);
-        assert_eq!(tail.check(&applied, &batch(0, 0, 4)), Verdict::DuplicateInFlight { base_offset: 10 });
+        tail.push(batch(0, 0, 4), 10, 77);
+        assert_eq!(
+            tail.check(&applied, &batch(0, 0, 4)),
+            Verdict::DuplicateInFlight { base_offset: 10, timestamp: 77 }
+        );
         applied.record(&batch(0, 0, 4), 10, 99, &Transactions::default());
         tail.applied(15);
         assert!(tail.is_empty());
@@ -117,19 +127,19 @@ mod tests {
     #[test]
     fn what_begins_at_the_end_of_the_applied_entry_is_still_in_flight() {
         let mut tail = Tail::default();
-        tail.push(batch(0, 0, 4), 10);
-        tail.push(batch(0, 5, 5), 15);
+        tail.push(batch(0, 0, 4), 10, 77);
+        tail.push(batch(0, 5, 5), 15, 77);
         tail.applied(15);
         assert_eq!(tail.len(), 1);
         let retry = tail.check(&Producers::default(), &batch(0, 5, 5));
-        assert_eq!(retry, Verdict::DuplicateInFlight { base_offset: 15 });
+        assert_eq!(retry, Verdict::DuplicateInFlight { base_offset: 15, timestamp: 77 });
     }
 
     #[test]
     fn an_epoch_in_flight_fences_already() {
         let (mut applied, mut tail) = (Producers::default(), Tail::default());
         applied.record(&batch(0, 0, 4), 10, 99, &Transactions::default());
-        tail.push(batch(1, 0, 0), 15);
+        tail.push(batch(1, 0, 0), 15, 77);
         assert_eq!(tail.check(&applied, &batch(0, 5, 5)), Verdict::Fenced { epoch: 1 });
         assert_eq!(tail.check(&applied, &batch(0, 0, 4)), Verdict::Fenced { epoch: 1 });
     }
@@ -138,7 +148,7 @@ mod tests {
     fn after_a_reset_only_the_applied_state_counts() {
         let (mut applied, mut tail) = (Producers::default(), Tail::default());
         applied.record(&batch(0, 0, 4), 10, 99, &Transactions::default());
-        tail.push(batch(0, 5, 5), 15);
+        tail.push(batch(0, 5, 5), 15, 77);
         tail.reset();
         assert_eq!(tail.check(&applied, &batch(0, 5, 5)), Verdict::Accept);
         assert_eq!(tail.check(&applied, &batch(0, 6, 6)), Verdict::OutOfOrder { expected: 5 });
@@ -163,7 +173,7 @@ mod tests {
             }
             let (applied, in_flight) = self.accepted.split_at(self.applied);
             if let Some((_, base_offset)) = in_flight.iter().find(|(known, _)| known == batch) {
-                return Verdict::DuplicateInFlight { base_offset: *base_offset };
+                return Verdict::DuplicateInFlight { base_offset: *base_offset, timestamp: 77 };
             }
             let mut last_five = applied.iter().rev().filter(of_producer).take(5);
             if let Some((_, base_offset)) = last_five.find(|(known, _)| known == batch) {
@@ -256,7 +266,7 @@ mod tests {
                 let verdict = tail.check(&applied, &batch);
                 prop_assert_eq!(verdict, model.check(&batch), "{:?}", batch);
                 if verdict == Verdict::Accept {
-                    tail.push(batch, end_offset);
+                    tail.push(batch, end_offset, 77);
                     model.accepted.push((batch, end_offset));
                     end_offset += 10;
                     let next = super::super::producers::next_sequence(batch.last);

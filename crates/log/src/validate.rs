@@ -6,7 +6,7 @@
 use std::ops::RangeInclusive;
 
 use super::batch::{BatchHeader, HEADER_LEN};
-use super::compression::Codec;
+use super::compression::{Codec, Decoder};
 use super::error::BatchError;
 use super::outline::{self, Bounds, Outline};
 use super::producers::Sequenced;
@@ -160,6 +160,25 @@ pub(super) fn validate_within(
     Ok(BatchSummary { max_timestamp: check_records(bytes, &header, limits, bounds)?, ..summary })
 }
 
+/// Returns the greatest timestamp of a stored batch whose header may be wrong: that of the header, or that of a record if it
+/// is greater. Records that cannot be read are left out.
+pub fn greatest_timestamp(header: &BatchHeader, batch: &[u8]) -> i64 {
+    let mut greatest = header.max_timestamp;
+    let visit = |record: Outline| {
+        greatest = greatest.max(record.timestamp);
+        Ok(())
+    };
+    let payload = batch.get(HEADER_LEN..).unwrap_or_default();
+    let _ = match header.codec() {
+        _ if header.is_log_append_time() => Ok(()),
+        Ok(Codec::None) => outline::of_plain(batch, visit),
+        codec => codec.and_then(|codec| Decoder::new(codec, payload)).and_then(|decoder| {
+            outline::of_compressed(header, decoder, Limits::default().bounds(batch.len()), visit)
+        }),
+    };
+    greatest
+}
+
 fn check_producer(header: &BatchHeader) -> Result<(), BatchError> {
     let (id, epoch, sequence) = (header.producer_id, header.producer_epoch, header.base_sequence);
     let coherent = if header.has_producer() {
@@ -204,7 +223,8 @@ fn check_records(
         if keyless.is_empty() { check_timestamp(timestamp, limits) } else { Ok(()) }
     };
     let checked = if is_compressed {
-        outline::of_compressed(header, batch.get(HEADER_LEN..).unwrap_or_default(), bounds, visit)
+        let decoder = Decoder::for_producer(header.codec()?, batch.get(HEADER_LEN..).unwrap_or_default())?;
+        outline::of_compressed(header, decoder, bounds, visit)
     } else {
         outline::of_plain(batch, visit)
     };

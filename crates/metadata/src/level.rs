@@ -12,7 +12,8 @@ use chronik_sasl::UserChange;
 use super::command::Command;
 use super::topic_config::{
     CLEANUP_POLICY, COMPRESSION_TYPE, CREATE_TIME, LOCAL_RETENTION_BYTES, LOCAL_RETENTION_MS,
-    MAX_TIMESTAMP_AHEAD, PRODUCER, REMOTE_STORAGE_ENABLE, RETENTION_BYTES, TIMESTAMP_TYPE, is_compacted,
+    MAX_MESSAGE_BYTES, MAX_MESSAGE_BYTES_LIMIT, MAX_TIMESTAMP_AHEAD, PRODUCER, REMOTE_STORAGE_ENABLE,
+    RETENTION_BYTES, THROTTLES, TIMESTAMP_TYPE, is_compacted,
 };
 use super::topic_name::CLUSTER_HISTORY;
 
@@ -37,7 +38,9 @@ pub const FIRST_LEVEL: Level = 1;
 /// cluster can follow another one ([`Command::Follow`]); partitions are recovered with what the archive has.
 /// 10: topics can be compacted (`cleanup.policy`), and have every setting that Kafka knows; their defaults can be changed at run
 /// time ([`Command::AlterBrokerConfig`]); partitions know transactions.
-pub const LEVELS: VersionRange = VersionRange { oldest: FIRST_LEVEL, newest: 10 };
+/// 11: every leader corrects the timestamp in batch headers, and partitions record from which offset on; offset records have
+/// version 3; `max.message.bytes` can be any number; replication throttles can be set on brokers.
+pub const LEVELS: VersionRange = VersionRange { oldest: FIRST_LEVEL, newest: 11 };
 
 /// The level that brought [`Command::Recover`].
 pub(super) const RECOVERY_LEVEL: Level = 2;
@@ -69,6 +72,12 @@ const SETTINGS_LEVEL: Level = 10;
 pub const TRANSACTION_LEVEL: Level = 10;
 /// The level that brought standby clusters.
 pub(super) const STANDBY_LEVEL: Level = 9;
+/// The level from which every leader corrects the timestamp in batch headers.
+pub const VALIDATION_LEVEL: Level = 11;
+/// The level from which every coordinator finds the topic id in offset records of version 3.
+pub const OFFSET_RECORD_LEVEL: Level = 11;
+/// The level that brought `max.message.bytes` above [`MAX_MESSAGE_BYTES_LIMIT`], and replication throttles on brokers.
+const WIDER_SETTINGS_LEVEL: Level = 11;
 
 /// The levels of a broker that registered without naming any.
 pub(super) fn first_level_only() -> VersionRange {
@@ -107,7 +116,13 @@ pub fn level_of(command: &Command) -> Level {
         | Command::CreateAcls { bindings: _ }
         | Command::DeleteAcls { bindings: _ } => ACCESS_LEVEL,
         Command::AlterQuotas { changes: _ } => QUOTA_LEVEL,
-        Command::AlterBrokerConfig { broker: _, changes: _ } => SETTINGS_LEVEL,
+        Command::AlterBrokerConfig { changes, broker: _ } => {
+            let is_new = |(name, value): (&String, &Option<String>)| {
+                THROTTLES.contains(&name.as_str())
+                    || (name == "message.max.bytes" && value.as_deref().is_some_and(is_above_limit))
+            };
+            if changes.iter().any(is_new) { WIDER_SETTINGS_LEVEL } else { SETTINGS_LEVEL }
+        }
         Command::NoteProgress { id: _, progress: _ } => PROGRESS_LEVEL,
         Command::SetTopicAside { id: _, now_ms: _ }
         | Command::ForgetTopics { topics: _ }
@@ -184,6 +199,10 @@ const NEW_SETTINGS: [&str; 12] = [
     "remote.log.delete.on.disable",
 ];
 
+fn is_above_limit(max_message_bytes: &str) -> bool {
+    max_message_bytes.trim().parse::<i32>().is_ok_and(|bytes| bytes > MAX_MESSAGE_BYTES_LIMIT)
+}
+
 /// Returns the level that brought the newest of these topic settings, or of their values. Older builds refuse them.
 fn level_of_settings<'a>(settings: impl Iterator<Item = (&'a String, &'a str)>) -> Level {
     let level = |(name, value): (&String, &str)| match name.as_str() {
@@ -192,6 +211,7 @@ fn level_of_settings<'a>(settings: impl Iterator<Item = (&'a String, &'a str)>) 
         COMPRESSION_TYPE if value != PRODUCER => SETTINGS_LEVEL,
         TIMESTAMP_TYPE if value != CREATE_TIME => SETTINGS_LEVEL,
         RETENTION_BYTES if value.parse::<i64>().is_ok_and(|bytes| bytes < -1) => SETTINGS_LEVEL,
+        MAX_MESSAGE_BYTES if is_above_limit(value) => WIDER_SETTINGS_LEVEL,
         MAX_TIMESTAMP_AHEAD => 2,
         REMOTE_STORAGE_ENABLE | LOCAL_RETENTION_MS | LOCAL_RETENTION_BYTES => TIERING_LEVEL,
         name if NEW_SETTINGS.contains(&name) => SETTINGS_LEVEL,

@@ -37,8 +37,9 @@ pub use error::{MetadataError, listed};
 pub use image::{AclEntries, AdminKey, MetadataImage, PartitionRef, Topic};
 pub use key::{AccessKey, FIRST_KEY, MAX_KEYS};
 pub use level::{
-    ACCESS_LEVEL, COMPACTION_LEVEL, FIRST_LEVEL, HISTORY_LEVEL, LEVELS, Level, PROGRESS_LEVEL,
-    RECOVER_FROM_ARCHIVE_LEVEL, TRANSACTION_LEVEL, UNDELETE_LEVEL, UNDELETE_RECORDS_LEVEL, level_of,
+    ACCESS_LEVEL, COMPACTION_LEVEL, FIRST_LEVEL, HISTORY_LEVEL, LEVELS, Level, OFFSET_RECORD_LEVEL,
+    PROGRESS_LEVEL, RECOVER_FROM_ARCHIVE_LEVEL, TRANSACTION_LEVEL, UNDELETE_LEVEL, UNDELETE_RECORDS_LEVEL,
+    VALIDATION_LEVEL, level_of,
 };
 pub use operation::{Operation, OperationKind, OperationResult, OperationState, Progress};
 pub use partition::{
@@ -48,10 +49,10 @@ pub use placement::{Candidate, Load, place};
 pub use snapshot::level_of_snapshot;
 pub use topic_config::{
     AtRunTime, BrokerSettings, Compaction, ConfigEntry, ConfigError, ConfigSource, ConfigType, Effect,
-    Incoming, MAX_MESSAGE_BYTES_LIMIT, REMOTE_STORAGE_ENABLE, Synonym, TopicDefaults, built_in, compaction,
-    deletes_records, describe, describe_defaults, effect, incoming, is_tiered, local_retention_bytes,
-    local_retention_ms, max_message_bytes, min_insync_replicas, retention_bytes, retention_ms, tidy,
-    validate_config,
+    Incoming, MAX_MESSAGE_BYTES_LIMIT, REMOTE_STORAGE_ENABLE, Synonym, THROTTLES, TopicDefaults, built_in,
+    check_compaction_lags, compaction, deletes_records, describe, describe_defaults, effect, incoming,
+    is_tiered, local_retention_bytes, local_retention_ms, max_message_bytes, min_insync_replicas,
+    retention_bytes, retention_ms, tidy, validate_config,
 };
 pub use topic_name::{
     CLUSTER_HISTORY, CONSUMER_OFFSETS, MAX_TOPIC_NAME, TRANSACTION_STATE, is_internal, validate_name,

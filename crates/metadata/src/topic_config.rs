@@ -1,8 +1,8 @@
 //! The settings of a topic: their names, types, defaults and valid values.
 //!
 //! Every setting that Kafka describes is accepted, since programs copy them from other clusters and set them when they
-//! create topics. One that can have no effect here says so in its documentation. Only what would break a promise or the
-//! bounds of a node is refused (`unclean.leader.election.enable=true`, batches of gigabytes).
+//! create topics. One that can have no effect here says so in its documentation. Only what would break a promise is
+//! refused (`unclean.leader.election.enable=true`).
 //!
 //! - [`definitions`]: the table; [`kinds`]: what it consists of;
 //! - [`mod@describe`]: how settings are shown, with the values in force and where they come from;
@@ -24,13 +24,14 @@ use std::collections::BTreeMap;
 pub use chronik_common::config::MAX_MESSAGE_BYTES_LIMIT;
 use serde::{Deserialize, Serialize};
 
+pub use self::brokers::THROTTLES;
 pub use self::brokers::{AtRunTime, BrokerSettings};
 pub(super) use self::compaction::is_compacted;
-pub use self::compaction::{Compaction, compaction};
+pub use self::compaction::{Compaction, check_compaction_lags, compaction};
 pub use self::definitions::REMOTE_STORAGE_ENABLE;
 pub(super) use self::definitions::{
     CLEANUP_POLICY, COMPRESSION_TYPE, CREATE_TIME, LOCAL_RETENTION_BYTES, LOCAL_RETENTION_MS,
-    MAX_TIMESTAMP_AHEAD, PRODUCER, RETENTION_BYTES, TIMESTAMP_TYPE,
+    MAX_MESSAGE_BYTES, MAX_TIMESTAMP_AHEAD, PRODUCER, RETENTION_BYTES, TIMESTAMP_TYPE,
 };
 use self::definitions::{DEFINITIONS, definition};
 pub use self::describe::{ConfigEntry, ConfigSource, Synonym, describe, describe_defaults};

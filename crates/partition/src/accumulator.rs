@@ -51,6 +51,8 @@ pub struct AppendedAt {
     pub base_offset: i64,
     /// The partition's log start offset.
     pub log_start_offset: i64,
+    /// If the log had the batch already: the greatest timestamp that it was stored with, in ms since the epoch.
+    pub original_timestamp: Option<i64>,
 }
 
 /// Why a batch was not appended, as far as this node knows.

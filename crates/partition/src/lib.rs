@@ -30,6 +30,7 @@ mod rounds;
 mod tests;
 mod transactions;
 mod undeletion;
+mod unvalidated;
 mod waiters;
 
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, AtomicUsize, Ordering};
@@ -53,6 +54,7 @@ pub use offsets::Found;
 pub use older::OlderRecords;
 pub use reader::{Isolation, ReadError, Slice};
 pub use transactions::{ActiveProducer, OpenTransaction};
+pub use unvalidated::Checked;
 pub use waiters::{Waiter, Waiting};
 
 /// A partition on this node.

@@ -44,8 +44,16 @@ impl Uncommitted {
 pub(super) struct Answers {
     /// The offset at which the entry is expected to begin.
     base: i64,
-    /// Each with what it hears once the entry is committed: the offset at which its first record is expected.
-    waiting: Vec<(Result<i64, AppendError>, Responder)>,
+    /// Each with what it hears once the entry is committed.
+    waiting: Vec<(Result<Expected, AppendError>, Responder)>,
+}
+
+/// The place of a batch that is not committed yet.
+struct Expected {
+    /// The offset at which its first record is expected.
+    base_offset: i64,
+    /// See [`AppendedAt::original_timestamp`].
+    original_timestamp: Option<i64>,
 }
 
 impl Answers {
@@ -57,8 +65,14 @@ impl Answers {
     /// Tells all what has become of the entry.
     pub(super) fn give(self, entry: Result<AppendedAt, AppendError>) {
         for (expected, answer) in self.waiting {
-            let at =
-                |at: AppendedAt| Ok(AppendedAt { base_offset: at.base_offset + expected? - self.base, ..at });
+            let at = |at: AppendedAt| {
+                let Expected { base_offset, original_timestamp } = expected?;
+                Ok(AppendedAt {
+                    base_offset: at.base_offset + base_offset - self.base,
+                    original_timestamp,
+                    ..at
+                })
+            };
             reply(answer, entry.and_then(at));
         }
     }
@@ -151,18 +165,23 @@ impl<'a> Round<'a> {
             Verdict::Accept | Verdict::UnknownProducer => {
                 let base = self.take(state, bytes, summary.count, answer);
                 if let Some(sequenced) = sequenced {
-                    self.before.tail.push(sequenced, base);
+                    self.before.tail.push(sequenced, base, summary.max_timestamp);
                 }
                 if summary.transactional {
                     self.participant_mut(state, id, base).record_batch(summary.producer_epoch, base);
                 }
             }
-            Verdict::Duplicate { base_offset, .. } => {
+            Verdict::Duplicate { base_offset, timestamp } => {
                 let log_start_offset = state.log_start_offset();
-                reply(answer, Ok(AppendedAt { base_offset, log_start_offset }));
+                reply(
+                    answer,
+                    Ok(AppendedAt { base_offset, log_start_offset, original_timestamp: Some(timestamp) }),
+                );
             }
-            Verdict::DuplicateInFlight { base_offset } => {
-                self.answers.waiting.push((Ok(base_offset), answer));
+            Verdict::DuplicateInFlight { base_offset, timestamp } => {
+                self.answers
+                    .waiting
+                    .push((Ok(Expected { base_offset, original_timestamp: Some(timestamp) }), answer));
             }
             Verdict::OutOfOrder { expected } => {
                 reply(answer, Err(AppendError::OutOfOrderSequence { expected }));
@@ -190,7 +209,7 @@ impl<'a> Round<'a> {
         let base = self.before.end.unwrap_or_else(|| state.high_watermark());
         self.before.end = Some(base + i64::from(count));
         self.answers.base = base - i64::from(self.count);
-        self.answers.waiting.push((Ok(base), answer));
+        self.answers.waiting.push((Ok(Expected { base_offset: base, original_timestamp: None }), answer));
         self.count += count;
         self.chunks.push(batch);
         base

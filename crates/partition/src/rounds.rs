@@ -161,7 +161,8 @@ impl<'a> Rounds<'a> {
                 partition.node.commits.record(proposed.elapsed());
                 partition.node.appended.fetch_add(bytes as u64, Ordering::Relaxed);
                 partition.count_traffic(bytes);
-                Ok(AppendedAt { base_offset: base as i64, log_start_offset: partition.bounds().0 })
+                let log_start_offset = partition.bounds().0;
+                Ok(AppendedAt { base_offset: base as i64, log_start_offset, original_timestamp: None })
             }
             Ok(_) => Err(AppendError::Unavailable),
             // A group also stops when its replica has moved away. Then another node leads it.

@@ -4,8 +4,8 @@
 //! The client sends two messages. [`ClientFirst`] is the first one. The answer to it is a [`Challenge`], which the
 //! second message must meet.
 //!
-//! Every message that Apache Kafka accepts is accepted. In addition, user names need not be ASCII, and a client may
-//! declare that it supports channel binding (`y`), as the RFC allows.
+//! Every message that Apache Kafka 4 accepts is accepted, and so is the repeated nonce of old librdkafka versions.
+//! In addition, user names need not be ASCII, and a client may declare that it supports channel binding (`y`), as the RFC allows.
 //!
 //! Must never: answer differently for a user that does not exist, before the proof turns out to be wrong.
 
@@ -150,7 +150,9 @@ impl Challenge {
             return Err(SaslError::Malformed("the channel binding (c=) is not that of the first message"));
         }
         let nonce = attributes.next().and_then(|attribute| attribute.strip_prefix("r="));
-        if nonce != Some(self.nonce.as_str()) {
+        // librdkafka before 2.6.1 puts its own nonce in front once more. The proof covers the message as it was sent.
+        let repeated = nonce.and_then(|nonce| nonce.strip_prefix(&self.first.nonce));
+        if ![nonce, repeated].contains(&Some(self.nonce.as_str())) {
             return Err(SaslError::Malformed("the nonce (r=) is not the one that the broker sent"));
         }
         for extension in attributes {

@@ -99,6 +99,10 @@ pub struct NodeSurvey {
     /// [`LONG_TRANSACTION`](crate::views::LONG_TRANSACTION).
     #[prost(uint64, repeated, tag = "32")]
     pub held_back: Vec<u64>,
+    /// The requests of unsupported APIs and versions that clients sent within
+    /// [`UNSUPPORTED_REPORTED`](crate::views::UNSUPPORTED_REPORTED); each in words.
+    #[prost(string, repeated, tag = "33")]
+    pub unsupported_requests: Vec<String>,
     /// The Raft groups that the node leads: all of them, or those that changed after version `since`.
     #[prost(message, repeated, tag = "12")]
     pub groups: Vec<GroupSurvey>,

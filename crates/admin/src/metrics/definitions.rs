@@ -141,6 +141,8 @@ families! {
     CONSUMED: Counter "chronik_records_consumed_bytes_total" [], "Bytes of record batches that this node sent to consumers";
     THROTTLED: Counter "chronik_kafka_throttled_ms_total" [],
         "Milliseconds that Kafka clients were told to wait because they had used up a quota";
+    UNSUPPORTED: Counter "chronik_kafka_unsupported_requests_total" ["api", "version", "client_id"],
+        "Requests of an API or version that this node does not serve; only the 100 most recent label sets are kept";
     REQUEST_LATENCY: Histogram "chronik_kafka_request_latency_ms" ["api"],
         "Milliseconds from the arrival of a request of this API until its answer is ready, the time that a fetch waits \
          for records or a member for its group included";

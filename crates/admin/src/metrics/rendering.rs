@@ -114,6 +114,11 @@ impl MetricsSnapshot {
         sheet.one(&table::APPENDED, self.appended_bytes)?;
         sheet.one(&table::CONSUMED, kafka.map(|k| k.records_bytes))?;
         sheet.one(&table::THROTTLED, kafka.map(|k| k.throttled_ms))?;
+        let unsupported = kafka.into_iter().flat_map(|k| &k.unsupported).map(|counted| {
+            let request = &counted.request;
+            ([request.api(), request.version.to_string(), request.client_id.clone()], counted.count)
+        });
+        sheet.each(&table::UNSUPPORTED, unsupported)?;
         let requests = kafka.into_iter().flat_map(|k| &k.requests);
         sheet.histograms(&table::REQUEST_LATENCY, requests.map(|(api, taken)| ([api.clone()], taken.into())))
     }

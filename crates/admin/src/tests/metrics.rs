@@ -49,6 +49,11 @@ fn everything() -> MetricsSnapshot {
             records_bytes: 44,
             throttled_ms: 38,
             requests: vec![("Fetch".into(), latency.snapshot())],
+            unsupported: vec![chronik_kafka::UnsupportedCount {
+                request: chronik_kafka::Unsupported::new(1, 2, "old \"one\""),
+                count: 3,
+                age: std::time::Duration::ZERO,
+            }],
         }),
         consumer_groups: vec![GroupMetrics {
             group: "billing".into(),
@@ -142,6 +147,7 @@ fn everything_measured_has_the_name_that_dashboards_know() {
         "chronik_records_appended_bytes_total 45",
         "chronik_records_consumed_bytes_total 44",
         "chronik_kafka_throttled_ms_total 38",
+        r#"chronik_kafka_unsupported_requests_total{api="Fetch",version="2",client_id="old \"one\""} 3"#,
         "chronik_kafka_request_latency_ms_count{api=\"Fetch\"} 1",
         "chronik_consumer_group_members{group=\"billing\"} 34",
         "chronik_consumer_group_committed_offset{group=\"billing\",topic=\"orders\",partition=\"2\"} 35",

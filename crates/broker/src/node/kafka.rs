@@ -21,8 +21,8 @@ use chronik_coordinator::GroupRequest;
 use chronik_kafka::backend::{
     AlterConfig, Backend, BrokerInfo, Client, ClusterInfo, ConfigChange, ConfigEntry, ConfigResource,
     Coordinated, CreatedTopic, DeletedTopic, EpochEnd, Failure, FoundOffset, GroupApi, Identity, LogDir,
-    MorePartitions, NewTopic, OffsetQuery, ProduceOptions, ProduceOutcome, ProducerIdentity, ReadOutcome,
-    ReadRequest, Reassign, Reassignment, Settings, TopicInfo, TopicRef, WatchPoint,
+    MorePartitions, NewTopic, OffsetQuery, ProduceOptions, ProduceOutcome, ProducerIdentity, Quorum,
+    ReadOutcome, ReadRequest, Reassign, Reassignment, Settings, TopicInfo, TopicRef, WatchPoint,
 };
 use chronik_kafka::{Clients, Tally};
 
@@ -32,6 +32,15 @@ impl Backend for Node {
 
     fn cluster(&self, listener: &str) -> Arc<ClusterInfo> {
         Arc::new(self.topics.cluster_info(listener))
+    }
+
+    fn is_registered(&self, broker: i32) -> bool {
+        self.core.metadata.image().broker(broker).is_some()
+    }
+
+    fn describe_quorum(&self) -> impl Future<Output = Option<Quorum>> + Send + 'static {
+        let observatory = self.observatory.clone();
+        async move { observatory.quorum().await }
     }
 
     fn is_cut_off(&self) -> bool {

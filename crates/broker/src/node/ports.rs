@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
 use chronik_kafka::Traffic;
+use chronik_survey::views::UNSUPPORTED_REPORTED;
 use chronik_tls::{NodeTls, Tls};
 
 /// The counters and certificates that belong to this node's ports.
@@ -20,6 +21,13 @@ pub(crate) struct Ports {
 }
 
 impl Ports {
+    /// Describes the unsupported requests that health reports, each with its API, version and client id.
+    pub(crate) fn recent_unsupported_requests(&self) -> Vec<String> {
+        let recent =
+            self.traffic.unsupported().into_iter().filter(|counted| counted.age < UNSUPPORTED_REPORTED);
+        recent.map(|counted| counted.request.to_string()).collect()
+    }
+
     /// When the first of this node's certificates runs out, in milliseconds since 1970.
     pub(crate) fn certificate_expires_ms(&self) -> Option<i64> {
         let ports = self.tls.iter().map(|tls| tls.expires_ms());

@@ -12,8 +12,10 @@ use uuid::Uuid;
 use super::Partitions;
 use super::core::Core;
 use chronik_cluster::{MetadataLog, now_ms};
+use chronik_coordinator::records::OffsetFormat;
 use chronik_coordinator::{KnownTopic, Logged, OffsetStore, StateLog, StateRecord, TransactionStep};
 use chronik_log::{BatchBuilder, BatchHeader, BatchSummary, Marker, RecordSet, batches};
+use chronik_metadata::OFFSET_RECORD_LEVEL;
 use chronik_partition::{AppendError, Appending, DeleteError, LivePartition, NewBatch};
 
 /// One of the two topics.
@@ -79,6 +81,14 @@ impl OffsetStore for StateTopic {
 
     fn can_return(&self, topic: Uuid) -> bool {
         self.metadata.image().deleted_topics().contains_key(&topic)
+    }
+
+    fn offset_format(&self) -> OffsetFormat {
+        if self.metadata.image().level() >= OFFSET_RECORD_LEVEL {
+            OffsetFormat::Version3
+        } else {
+            OffsetFormat::Version4
+        }
     }
 
     async fn append_steps(

@@ -31,7 +31,7 @@ use super::group::{
     AfterAppend, Effects, Group, GroupLimits, Join, JoinReply, Leave, LeaveResults, Now, Sync, Synced, Ticket,
 };
 use super::offsets::Offsets;
-use super::records::Key;
+use super::records::{Key, OffsetFormat};
 use super::room::{Room, Share};
 use crate::{CoordinatorConfig, StateRecord};
 pub use offsets::{Commit, FetchedTopic, Selection};
@@ -68,6 +68,7 @@ pub struct Shard {
     pending: PendingOffsets,
     queue: AppendQueue,
     rewriting: Rewriting,
+    offset_format: OffsetFormat,
 }
 
 impl Shard {
@@ -84,6 +85,7 @@ impl Shard {
             pending: PendingOffsets::default(),
             queue: AppendQueue::default(),
             rewriting,
+            offset_format: OffsetFormat::Version4,
         }
     }
 

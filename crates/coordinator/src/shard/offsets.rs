@@ -11,7 +11,7 @@ use super::{Responder, Shard};
 use crate::StateRecord;
 use crate::group::{Group, State};
 use crate::offsets::{Offsets, TopicPartition, Topics};
-use crate::records::{CommittedOffset, Key, RecordError, subscribed_topics};
+use crate::records::{CommittedOffset, Key, OffsetFormat, RecordError, subscribed_topics};
 
 /// An `OffsetCommit`, without the partitions that were refused already.
 pub struct Commit {
@@ -84,7 +84,7 @@ impl Shard {
             let _ = answer.send(Ok(()));
             return;
         }
-        match records_of(group, &changes) {
+        match records_of(group, &changes, self.offset_format) {
             Ok(records) => {
                 self.queue.push(records, Then::Offsets { group: group.clone(), changes, reply: answer });
             }
@@ -205,10 +205,11 @@ impl Shard {
 pub(super) fn records_of(
     group: &StrBytes,
     changes: &[OffsetChange],
+    format: OffsetFormat,
 ) -> Result<Vec<StateRecord>, ResponseError> {
     let record = |((topic, partition), offset): &OffsetChange| {
         let key = Key::Offset { group: group.clone(), topic: topic.clone(), partition: *partition };
-        Ok((key.encode()?, offset.as_ref().map(CommittedOffset::encode).transpose()?))
+        Ok((key.encode()?, offset.as_ref().map(|offset| offset.encode(format)).transpose()?))
     };
     changes.iter().map(record).collect::<Result<_, RecordError>>().map_err(|error| {
         tracing::warn!(%group, %error, "offsets cannot be stored");

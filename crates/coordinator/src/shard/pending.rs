@@ -63,7 +63,7 @@ impl Shard {
         reply: Responder<()>,
     ) {
         let changes = self.prepare_commit(group, commit, true);
-        match changes.and_then(|changes| Ok((records_of(group, &changes)?, changes))) {
+        match changes.and_then(|changes| Ok((records_of(group, &changes, self.offset_format)?, changes))) {
             Ok((records, changes)) if !changes.is_empty() => {
                 let then = Then::Pending { group: group.clone(), producer_id: producer.id, changes, reply };
                 self.queue.push_step(TransactionStep::Offsets { producer, registered, records }, then);

@@ -24,7 +24,7 @@ use super::queue::BATCH_BYTES;
 use super::{Entry, Shard};
 use crate::StateRecord;
 use crate::offsets::TopicPartition;
-use crate::records::{Key, RecordError};
+use crate::records::{Key, OffsetFormat, RecordError};
 
 /// How long the log is, and what is being written anew.
 #[derive(Debug)]
@@ -147,7 +147,7 @@ impl Shard {
         while let Some(id) = pass.groups.last().cloned() {
             if let Some(entry) = self.groups.get(&id) {
                 let after = pass.after.take();
-                for (place, record) in live(&id, entry, after.as_ref()) {
+                for (place, record) in live(&id, entry, after.as_ref(), self.offset_format) {
                     let (key, value) = record?;
                     bytes += key.len() + value.len();
                     records.push((key, Some(value)));
@@ -178,6 +178,7 @@ fn live<'a>(
     id: &'a StrBytes,
     entry: &'a Entry,
     after: Option<&'a TopicPartition>,
+    format: OffsetFormat,
 ) -> impl Iterator<Item = Live> + 'a {
     let generation = entry.stored.as_ref().filter(|_| after.is_none()).map(|stored| {
         let key = Key::Group { group: id.clone() }.encode();
@@ -189,7 +190,7 @@ fn live<'a>(
     let offsets = entry.offsets.iter().filter(move |(topic, partition, _)| !is_written(topic, *partition));
     let offsets = offsets.map(move |(topic, partition, offset)| {
         let key = Key::Offset { group: id.clone(), topic: topic.clone(), partition };
-        let record = key.encode().and_then(|key| Ok((key, offset.encode()?)));
+        let record = key.encode().and_then(|key| Ok((key, offset.encode(format)?)));
         ((topic.clone(), partition), record)
     });
     generation.into_iter().chain(offsets)

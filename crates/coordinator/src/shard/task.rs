@@ -54,6 +54,7 @@ pub async fn run<S: OffsetStore>(
     let retention_ms = i64::try_from(config.offsets_retention.as_millis()).unwrap_or(i64::MAX);
     let mut expire_at = Instant::now() + config.retention_check_interval;
     loop {
+        shard.offset_format = store.offset_format();
         if append.is_none() {
             append = start_append(store.clone(), partition, term, &mut shard);
             late_at = Instant::now() + config.append_timeout;

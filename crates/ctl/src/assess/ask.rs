@@ -53,6 +53,7 @@ pub async fn ask(address: &str, entry: &Entry) -> Result<Facts, Failure> {
         brokers: metadata.brokers.len(),
         silent: Vec::new(),
         oldest_fetch: first.oldest(ApiKey::Fetch),
+        requests: None,
         topics: topics.into_iter().map(topic).collect(),
         defaults: Settings::new(),
         bytes: Ok(0),

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use super::request_log::LoggedRequests;
+
 /// Settings by name.
 pub type Settings = BTreeMap<String, String>;
 /// A fact, or the reason why it is not known.
@@ -18,6 +20,8 @@ pub struct Facts {
     pub silent: Vec<String>,
     /// The oldest version of Fetch that the brokers serve, which tells how old their clients may be.
     pub oldest_fetch: i16,
+    /// What its request logs contain; `None` if none was given.
+    pub requests: Option<LoggedRequests>,
     /// All topics except Kafka's own.
     pub topics: Vec<Topic>,
     /// The settings of topics that have none of their own: those of the brokers, or Kafka's defaults.

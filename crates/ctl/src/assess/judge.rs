@@ -14,7 +14,7 @@ use super::needs::{Needs, needs};
 use super::topics::{TopicView, defaults, topics};
 
 /// The key of `StreamsGroupHeartbeat`, which `kafka-protocol` does not have.
-const STREAMS_GROUP_HEARTBEAT: i16 = 88;
+pub(super) const STREAMS_GROUP_HEARTBEAT: i16 = 88;
 
 /// How well something would work.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -99,6 +99,7 @@ pub fn assess(facts: &Facts) -> Assessment {
     let (topics, mut findings) = topics(facts);
     findings.extend(transactions(facts));
     findings.extend(groups(facts));
+    findings.extend(unsupported_requests(facts));
     findings.extend(security(facts));
     findings.extend(two_replicas(facts));
     findings.extend(defaults(facts));
@@ -159,6 +160,13 @@ fn groups(facts: &Facts) -> Vec<Finding> {
     .collect()
 }
 
+fn unsupported_requests(facts: &Facts) -> Option<Finding> {
+    let requests: Vec<_> = facts.requests.as_ref()?.unsupported.iter().map(ToString::to_string).collect();
+    let finding = Finding::new(Verdict::Change, "clients send requests that Chronik does not support")
+        .instead("upgrade them, or set a Kafka version from 0.11 on and group.protocol=classic in them");
+    (!requests.is_empty()).then(|| finding.about("requests", requests))
+}
+
 /// Judges what keeps clients apart: who may log in, who may do what, and how much.
 fn security(facts: &Facts) -> Vec<Finding> {
     let count = |told: &Fact<usize>| told.as_ref().ok().copied().filter(|count| *count > 0);
@@ -190,7 +198,7 @@ fn two_replicas(facts: &Facts) -> Option<Finding> {
 }
 
 fn unseen(facts: &Facts) -> Vec<Unseen> {
-    let mut unseen = vec![Unseen { what: "versions of clients", why: clients(facts) }];
+    let mut unseen = Vec::from_iter(clients(facts).map(|why| Unseen { what: "versions of clients", why }));
     let silent = facts.silent.iter().cloned();
     unseen.extend(silent.map(|why| Unseen { what: "groups, transactions and sizes of a broker", why }));
     let untold = facts.topics.iter().filter(|topic| topic.settings.is_none()).count();
@@ -207,16 +215,18 @@ fn unseen(facts: &Facts) -> Vec<Unseen> {
     unseen
 }
 
-/// Says what is known of the clients. No Kafka request lists the clients that are connected.
-fn clients(facts: &Facts) -> String {
+/// Says why the clients could not be judged. No Kafka request lists the clients that are connected.
+fn clients(facts: &Facts) -> Option<String> {
     let oldest = served_versions(ApiKey::Fetch as i16).map_or(0, |served| *served.start());
     let floor = if facts.oldest_fetch < oldest {
-        "; those older than Kafka 0.11, which this Kafka still serves, would not work"
+        "; consumers older than Kafka 0.11, which this Kafka still serves, would not work"
     } else {
         ""
     };
-    format!(
-        "since Kafka 2.4 brokers tell them, by JMX alone: clientSoftwareVersion in \
-         kafka.server:type=socket-server-metrics{floor}"
-    )
+    let why = match &facts.requests {
+        None => "give the brokers' kafka-request.log with --request-log",
+        Some(requests) if requests.count == 0 => "the request log has no requests",
+        Some(_) => return None,
+    };
+    Some(format!("{why} (set the logger kafka.request.logger to DEBUG for a minute){floor}"))
 }

@@ -12,9 +12,14 @@ mod judge;
 mod listeners;
 mod needs;
 mod render;
+mod request_log;
 #[cfg(test)]
 mod tests;
 mod topics;
+
+use std::fs::File;
+use std::io::BufReader;
+use std::path::PathBuf;
 
 use chronik_common::HostPort;
 use chronik_common::admin::command::{CommandError, Output, Report, present};
@@ -23,6 +28,8 @@ use clap::Args;
 use crate::call::Call;
 use crate::kafka::Failure;
 use crate::kafka::entry::{EntryArgs, PASSWORD};
+use facts::Facts;
+use request_log::LoggedRequests;
 
 /// The exit code if something would not work as it is.
 const NOT_AS_IT_IS: u8 = 10;
@@ -33,6 +40,7 @@ It only reads. The user must be allowed to describe everything: what the user ma
 Examples:
   chronikctl assess --bootstrap old-kafka:9092
   chronikctl assess --bootstrap old-kafka:9093 --tls --user admin --password-file admin.password
+  chronikctl assess --bootstrap old-kafka:9092 --request-log logs/kafka-request.log
   chronikctl assess --bootstrap old-kafka:9092 -o json | jq '.findings[]'
 
 Environment:
@@ -58,6 +66,10 @@ pub struct AssessArgs {
     #[command(flatten)]
     pub entry: EntryArgs,
 
+    /// A request log of that Kafka (kafka-request.log), to find clients that would not work; can be repeated
+    #[arg(long, value_name = "FILE")]
+    pub request_log: Vec<PathBuf>,
+
     /// Output format; name: the topics that would work as they are
     #[arg(short, long, value_enum, default_value_t)]
     pub output: Output,
@@ -66,12 +78,25 @@ pub struct AssessArgs {
 impl AssessArgs {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let address = self.bootstrap.to_string();
-        let entry = self.entry.read(call.session.environment.get(PASSWORD)).map_err(CommandError::Usage)?;
+        let entry =
+            self.entry.clone().read(call.session.environment.get(PASSWORD)).map_err(CommandError::Usage)?;
+        let requests = self.read_request_logs()?;
         let facts = ask::ask(&address, &entry).await.map_err(|failure| error(&address, &failure))?;
-        let assessment = judge::assess(&facts);
+        let assessment = judge::assess(&Facts { requests, ..facts });
         let page = |width| render::render(&assessment, width);
         let text = present(self.output, "Assessment", &assessment, page, || assessment.working_topics())?;
         Ok(Report { text, exit_code: if assessment.is_clear() { 0 } else { NOT_AS_IT_IS } })
+    }
+
+    fn read_request_logs(&self) -> Result<Option<LoggedRequests>, CommandError> {
+        let mut requests = LoggedRequests::default();
+        for path in &self.request_log {
+            let read = File::open(path).and_then(|file| requests.read(BufReader::new(file)));
+            read.map_err(|error| {
+                CommandError::Usage(format!("cannot read --request-log {}: {error}", path.display()))
+            })?;
+        }
+        Ok(Some(requests).filter(|_| !self.request_log.is_empty()))
     }
 }
 

@@ -20,6 +20,7 @@ fn plain() -> Facts {
         brokers: 3,
         silent: vec![],
         oldest_fetch: 4,
+        requests: None,
         topics: vec![topic("orders", &[("retention.ms", "86400000")]), topic("payments", &[])],
         defaults: Settings::new(),
         bytes: Ok(3 << 40),

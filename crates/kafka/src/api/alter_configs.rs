@@ -1,10 +1,5 @@
 //! `IncrementalAlterConfigs` (KIP-339), and `AlterConfigs`, with which older clients replace whole
 //! configurations.
-//!
-//! Kafka's replication throttles do not exist here. Kafka's reassignment tool removes those of all brokers after every
-//! reassignment, whether they were set or not. Removing them therefore succeeds without asking the node. Setting them is
-//! refused, since whoever does so relies on them. The topic settings that name the throttled replicas are as harmless as
-//! others.
 
 use std::collections::HashSet;
 
@@ -31,13 +26,6 @@ use super::{
     config_resource::{config_resource, judge},
     each_once, failed, later, next_result, repeated,
 };
-
-/// Settings of brokers that would throttle replication.
-const THROTTLES: [&str; 3] = [
-    "leader.replication.throttled.rate",
-    "follower.replication.throttled.rate",
-    "replica.alter.log.dirs.io.max.bytes.per.second",
-];
 
 /// A resource, by its type and name on the wire, and the change of its configuration.
 struct Asked {
@@ -181,22 +169,16 @@ fn operations(
                 return Err(invalid(&format!("unknown operation {other} on '{name}': 0 to 3 are known")));
             }
         };
-        match operation {
-            // Throttles are never set, so there is nothing to remove.
-            ConfigOp::Delete | ConfigOp::Subtract(_) if is_throttle(&name) => {}
-            operation => operations.push((name, operation)),
-        }
+        operations.push((name, operation));
     }
-    operations.iter().try_for_each(|(name, _)| check_throttle(name))?;
     Ok(ConfigChange::Incremental(operations))
 }
 
 fn entries(configs: Vec<alter_configs_request::AlterableConfig>) -> Result<ConfigChange, Failure> {
     check_keys(configs.iter().map(|config| &config.name))?;
-    let entries = configs.into_iter().map(|config| {
-        check_throttle(&config.name)?;
-        Ok((config.name.to_string(), value_of(&config.name, config.value)?))
-    });
+    let entries = configs
+        .into_iter()
+        .map(|config| Ok((config.name.to_string(), value_of(&config.name, config.value)?)));
     entries.collect::<Result<_, _>>().map(ConfigChange::Replace)
 }
 
@@ -213,18 +195,6 @@ fn check_keys<'a>(names: impl Iterator<Item = &'a StrBytes>) -> Result<(), Failu
 fn value_of(name: &str, value: Option<StrBytes>) -> Result<String, Failure> {
     let value = value.ok_or_else(|| invalid(&format!("'{name}' cannot be null: delete it instead")))?;
     Ok(value.to_string())
-}
-
-fn is_throttle(name: &str) -> bool {
-    THROTTLES.contains(&name)
-}
-
-fn check_throttle(name: &str) -> Result<(), Failure> {
-    if is_throttle(name) {
-        let message = format!("there are no replication throttles here: leave out '{name}' (or --throttle)");
-        return Err(Failure::new(ResponseError::InvalidConfig, message));
-    }
-    Ok(())
 }
 
 fn invalid(message: &str) -> Failure {

@@ -9,7 +9,7 @@
 use kafka_protocol::{
     error::ResponseError,
     messages::{
-        ApiVersionsRequest, ApiVersionsResponse,
+        ApiKey, ApiVersionsRequest, ApiVersionsResponse,
         api_versions_response::{ApiVersion, FinalizedFeatureKey, SupportedFeatureKey},
     },
     protocol::StrBytes,
@@ -19,11 +19,11 @@ use super::super::{
     answer::Answer,
     request::Envelope,
     shape::data,
-    versions::{Access, SERVED, Served},
+    versions::{Access, SERVED, Served, serve},
 };
 
 /// The features and their levels. 25 is what Kafka 4.0 calls 4.0-IV3.
-const FEATURES: [(&str, i16); 2] = [("metadata.version", 25), ("transaction.version", 2)];
+pub(super) const FEATURES: [(&str, i16); 2] = [("metadata.version", 25), ("transaction.version", 2)];
 /// The features never change.
 const FEATURES_EPOCH: i64 = 0;
 
@@ -65,13 +65,7 @@ pub(super) fn answer(envelope: Envelope, request: &ApiVersionsRequest) -> Answer
 /// Answers a request in a version that is too new. The response has version 0, which every client can read,
 /// and lists all served versions, so that the client can ask again.
 pub(super) fn too_new(correlation: i32) -> Answer {
-    const API_VERSIONS: Served = Served {
-        api: kafka_protocol::messages::ApiKey::ApiVersions,
-        min: 0,
-        max: 0,
-        schema: &data::API_VERSIONS,
-        access: Access::Everybody,
-    };
+    const API_VERSIONS: Served = serve(ApiKey::ApiVersions, 0, 0, &data::API_VERSIONS, Access::Everybody);
     let envelope = Envelope { served: &API_VERSIONS, version: 0, correlation };
     let response = ApiVersionsResponse::default()
         .with_error_code(ResponseError::UnsupportedVersion.code())
@@ -83,7 +77,7 @@ fn served() -> Vec<ApiVersion> {
     let line = |served: &Served| {
         ApiVersion::default()
             .with_api_key(served.api as i16)
-            .with_min_version(served.advertised_min())
+            .with_min_version(served.min)
             .with_max_version(served.max)
     };
     SERVED.iter().map(line).collect()

@@ -8,13 +8,14 @@ use super::super::{
     rights::{Rights, refusal},
 };
 
+pub(super) const TOPIC: i8 = 2;
+pub(super) const BROKER: i8 = 4;
+
 /// Converts a resource from its type (a code of `ConfigResource.Type`) and its name on the wire.
 ///
 /// # Errors
 /// For anything but topics and brokers.
 pub(super) fn config_resource(kind: i8, name: &str) -> Result<ConfigResource, Failure> {
-    const TOPIC: i8 = 2;
-    const BROKER: i8 = 4;
     match kind {
         TOPIC => Ok(ConfigResource::Topic(name.to_owned())),
         BROKER if name.is_empty() => Ok(ConfigResource::Broker(None)),

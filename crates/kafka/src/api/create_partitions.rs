@@ -17,9 +17,9 @@ use super::{
         rights::Rights,
         session::Session,
     },
-    Pending, failed, later,
+    Pending, each_once, failed, later,
     mutations::Mutations,
-    next_result, write_timeout,
+    next_result, repeated, write_timeout,
 };
 
 pub(super) fn start<B: Backend>(
@@ -31,10 +31,13 @@ pub(super) fn start<B: Backend>(
 ) -> Pending {
     let mut allowed = Vec::with_capacity(request.topics.len());
     let mut judged = Vec::with_capacity(request.topics.len());
-    for topic in request.topics {
+    let twice = repeated(request.topics.iter().map(|topic| topic.name.clone()));
+    for topic in each_once(request.topics, |topic| topic.name.clone()) {
         let name = topic.name.clone();
         let more = if request.validate_only { 0 } else { more(&*session.node, &topic) };
-        let result = if rights.may_topic(Operation::Alter, &name) {
+        let result = if twice.contains(&name) {
+            Err(Failure::new(ResponseError::InvalidRequest, "each topic must appear at most once"))
+        } else if rights.may_topic(Operation::Alter, &name) {
             mutations.take(more).map(|()| {
                 allowed.push(more_partitions(topic));
                 more

@@ -1,7 +1,5 @@
 //! `CreateTopics`: checks each topic, and has the node create those that are valid.
 
-use std::collections::HashMap;
-
 use chronik_acl::Operation;
 use futures::FutureExt;
 use kafka_protocol::{
@@ -21,9 +19,9 @@ use super::{
         rights::Rights,
         session::Session,
     },
-    Pending, failed, later,
+    Pending, each_once, failed, later,
     mutations::Mutations,
-    text, write_timeout,
+    repeated, text, write_timeout,
 };
 
 pub(super) fn start<B: Backend>(
@@ -34,23 +32,15 @@ pub(super) fn start<B: Backend>(
     request: CreateTopicsRequest,
 ) -> Pending {
     let version = envelope.version;
-    let mut times: HashMap<TopicName, usize> = HashMap::new();
-    for topic in &request.topics {
-        *times.entry(topic.name.clone()).or_default() += 1;
-    }
+    let twice = repeated(request.topics.iter().map(|topic| topic.name.clone()));
     let may_create_all = rights.could_cluster(Operation::Create);
     let usual = session.node.settings().num_partitions;
     let mut sound = Vec::new();
     let mut checked = Vec::new();
-    for topic in request.topics {
+    for topic in each_once(request.topics, |topic| topic.name.clone()) {
         let name = topic.name.clone();
-        let occurrences = times.get(&name).copied().unwrap_or(1);
-        // A topic named twice is answered once, as in Kafka.
-        if occurrences > 1 && checked.iter().any(|(other, _)| *other == name) {
-            continue;
-        }
         let may_create = may_create_all || rights.may_topic(Operation::Create, &name);
-        let result = check(topic, occurrences, may_create).and_then(|topic| {
+        let result = check(topic, twice.contains(&name), may_create).and_then(|topic| {
             let partitions = if request.validate_only { 0 } else { partitions(&topic, usual) };
             mutations.take(partitions)?;
             sound.push(topic);
@@ -90,9 +80,9 @@ fn partitions(topic: &NewTopic, usual: i32) -> usize {
 }
 
 /// Checks everything that does not depend on the state of the cluster.
-fn check(topic: CreatableTopic, occurrences: usize, may_create: bool) -> Result<NewTopic, Failure> {
+fn check(topic: CreatableTopic, is_repeated: bool, may_create: bool) -> Result<NewTopic, Failure> {
     let invalid = |message: &str| Failure::new(ResponseError::InvalidRequest, message);
-    if occurrences > 1 {
+    if is_repeated {
         return Err(invalid("Duplicate topic name: name each topic once per request"));
     }
     if !may_create {

@@ -20,9 +20,9 @@ use super::{
         rights::{Rights, refusal},
         session::Session,
     },
-    Pending, failed, later,
+    Pending, each_once, failed, later,
     mutations::Mutations,
-    next_result, text, write_timeout,
+    next_result, repeated, text, write_timeout,
 };
 
 pub(super) fn start<B: Backend>(
@@ -35,12 +35,21 @@ pub(super) fn start<B: Backend>(
     let version = envelope.version;
     let by_name =
         request.topic_names.into_iter().map(|name| DeleteTopicState::default().with_name(Some(name)));
-    let mut asked: Vec<DeleteTopicState> = by_name.chain(request.topics).collect();
+    let asked: Vec<DeleteTopicState> = by_name.chain(request.topics).collect();
+    let key = |topic: &DeleteTopicState| (topic.name.clone(), topic.topic_id);
+    let twice = repeated(asked.iter().map(key));
+    let mut asked = each_once(asked, key);
     let may_delete_all = rights.could_cluster(Operation::Delete);
     let refs: Vec<Result<(TopicRef, usize), Failure>> = asked
         .iter_mut()
         .map(|asked| {
             let topic = topic_ref(asked)?;
+            if twice.contains(&key(asked)) {
+                return Err(Failure::new(
+                    ResponseError::InvalidRequest,
+                    "each topic must appear at most once",
+                ));
+            }
             if !may_delete_all {
                 judge(&*session.node, rights, asked)?;
             }

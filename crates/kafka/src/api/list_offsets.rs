@@ -65,9 +65,12 @@ pub(super) fn start<B: Backend>(
                     match (spec(version, partition.timestamp), found.clone()) {
                         (Err(error), _) => Either::Right(ready(Err(error))),
                         (Ok(_), None) => Either::Right(ready(Err(ResponseError::UnknownTopicOrPartition))),
-                        (Ok(spec), Some(found)) => {
-                            Either::Left(look_up(session, found, query(&partition, spec, read_committed)))
-                        }
+                        (Ok(spec), Some(found)) => Either::Left(look_up(
+                            session,
+                            version,
+                            found,
+                            query(&partition, spec, read_committed),
+                        )),
                     }
                 };
                 looked_up.map(move |result| respond(version, index, result))
@@ -92,6 +95,7 @@ fn refuse(version: i16, topic: ListOffsetsTopic) -> ListOffsetsTopicResponse {
 
 fn look_up<B: Backend>(
     session: &Arc<Session<B>>,
+    version: i16,
     topic: Arc<TopicInfo>,
     query: OffsetQuery,
 ) -> impl Future<Output = Result<FoundOffset, ResponseError>> + Send + 'static {
@@ -104,7 +108,15 @@ fn look_up<B: Backend>(
             | OffsetSpec::LatestTiered => None,
             OffsetSpec::MaxTimestamp | OffsetSpec::Timestamp(_) => Some(session.account.search().await),
         };
-        session.node.list_offset(&session.conn, topic, query).await
+        let found = session.node.list_offset(&session.conn, Arc::clone(&topic), query).await?;
+        if version > 0 || found.offset >= 0 {
+            return Ok(found);
+        }
+        // In version 0, a time after the last record stands for the end of the log.
+        session
+            .node
+            .list_offset(&session.conn, topic, OffsetQuery { spec: OffsetSpec::Latest, ..query })
+            .await
     }
 }
 

@@ -12,12 +12,14 @@ mod config_resource;
 mod create_acls;
 mod create_partitions;
 mod create_topics;
+mod delegation_tokens;
 mod delete_acls;
 mod delete_records;
 mod delete_topics;
 mod describe_acls;
 mod describe_cluster;
 mod describe_configs;
+mod describe_quorum;
 mod describe_topic_partitions;
 mod elect_leaders;
 mod fetch;
@@ -26,6 +28,7 @@ mod group_administration;
 mod group_offsets;
 mod groups;
 mod init_producer_id;
+mod list_config_resources;
 mod list_offsets;
 mod list_partition_reassignments;
 mod log_dirs;
@@ -40,6 +43,8 @@ mod refused;
 mod sasl;
 mod transaction_administration;
 mod transactions;
+mod unregister_broker;
+mod update_features;
 mod user_credentials;
 
 use std::{collections::HashSet, hash::Hash, sync::Arc, time::Duration};
@@ -53,6 +58,7 @@ use kafka_protocol::{
 };
 
 use super::{
+    Unsupported,
     answer::Answer,
     backend::{Backend, Failure},
     budget::Held,
@@ -214,6 +220,30 @@ fn begin<B: Backend>(
         }
         ApiKey::CreateAcls => create_acls::start(session, &rights, envelope, request.decode()?),
         ApiKey::DeleteAcls => delete_acls::start(session, &rights, envelope, request.decode()?),
+        _ => return begin_cluster_request(session, rights, request),
+    })
+}
+
+fn begin_cluster_request<B: Backend>(
+    session: &Arc<Session<B>>,
+    rights: Rights,
+    request: &Request,
+) -> Result<Pending, Malformed> {
+    let envelope = request.envelope;
+    Ok(match envelope.api() {
+        ApiKey::DescribeQuorum => describe_quorum::start(session, envelope, request.decode()?),
+        ApiKey::UpdateFeatures => now(update_features::answer(envelope, request.decode()?)),
+        ApiKey::UnregisterBroker => now(unregister_broker::answer(session, envelope, &request.decode()?)),
+        ApiKey::ListConfigResources => {
+            let request = request.decode()?;
+            question::ask(session, move |session| {
+                now(list_config_resources::answer(session, envelope, &request))
+            })
+        }
+        ApiKey::CreateDelegationToken
+        | ApiKey::RenewDelegationToken
+        | ApiKey::ExpireDelegationToken
+        | ApiKey::DescribeDelegationToken => now(delegation_tokens::answer(session, request)?),
         _ => return transactions::start(session, rights, request),
     })
 }
@@ -247,7 +277,8 @@ fn later<R: Encodable + Send>(
 
 fn not_served(request: &Request) -> Malformed {
     let envelope = request.envelope;
-    Malformed::NotServed { api_key: envelope.api() as i16, version: envelope.version }
+    let client_id = request.client_id.as_deref().unwrap_or_default();
+    Malformed::NotServed(Unsupported::new(envelope.api() as i16, envelope.version, client_id))
 }
 
 /// Keeps the first item of each key. A request that names the same thing a thousand times gets one answer for

@@ -2,7 +2,7 @@
 //! the frame that they came in.
 //!
 //! The log checks the batches that it stores. This handler refuses only what depends on the protocol: unknown
-//! and internal topics, unknown acks, and compression that the request's version does not have.
+//! and internal topics, unknown acks, and formats or compression that the request's version does not have.
 
 use std::sync::Arc;
 
@@ -46,6 +46,8 @@ const LEADER_HINTS: i16 = 10;
 const TRANSACTIONS_2: i16 = 12;
 /// Topics are named by id from this version on (KIP-516).
 const TOPIC_IDS: i16 = 13;
+/// Only record batches (magic 2) may be sent from this version on (KIP-98).
+const BATCHES_ONLY: i16 = 3;
 /// Zstandard may be used from this version on (KIP-110).
 const ZSTD: i16 = 7;
 
@@ -139,6 +141,8 @@ fn find<B: Backend>(
 
 /// Kafka's `ProduceRequest.validateRecords`, as far as it depends on the version.
 fn check_records(version: i16, records: Option<Bytes>) -> Result<Bytes, Failure> {
+    /// Position of the magic byte in all formats.
+    const MAGIC: usize = 16;
     /// Position of the low byte of a batch's attributes (magic 2). Its lowest bits are the codec.
     const ATTRIBUTES_LOW: usize = 22;
     const CODEC: u8 = 0x07;
@@ -146,7 +150,13 @@ fn check_records(version: i16, records: Option<Bytes>) -> Result<Bytes, Failure>
     let records = records.filter(|records| !records.is_empty()).ok_or_else(|| {
         Failure::new(ResponseError::InvalidRecord, "a partition needs at least one record batch")
     })?;
-    if version < ZSTD && records.get(ATTRIBUTES_LOW).is_some_and(|low| low & CODEC == CODEC_ZSTD) {
+    let is_old_format = matches!(records.get(MAGIC), Some(0 | 1));
+    if is_old_format && version >= BATCHES_ONLY {
+        let what = format!("Produce version {version} may only carry record batches of format 2");
+        return Err(Failure::new(ResponseError::InvalidRecord, what));
+    }
+    let is_zstd = !is_old_format && records.get(ATTRIBUTES_LOW).is_some_and(|low| low & CODEC == CODEC_ZSTD);
+    if version < ZSTD && is_zstd {
         return Err(Failure::new(
             ResponseError::UnsupportedCompressionType,
             format!("Produce version {version} may not carry zstd: it needs version {ZSTD}"),
@@ -201,6 +211,9 @@ fn respond_partition(version: i16, index: i32, outcome: ProduceOutcome) -> Parti
     /// Errors have a message from this version on (KIP-467).
     const ERROR_MESSAGES: i16 = 8;
     const STORAGE_ERRORS: i16 = 4;
+    /// In this version, a write to a partition outside the transaction only aborts the transaction (KIP-890). In later
+    /// versions, the write adds the partition.
+    const ABORTABLE_ERRORS: i16 = 11;
     let partition = PartitionProduceResponse::default().with_index(index);
     match outcome.result {
         Ok(appended) => partition
@@ -221,6 +234,8 @@ fn respond_partition(version: i16, index: i32, outcome: ProduceOutcome) -> Parti
             // As in Kafka: older clients do not know that a storage error can be retried.
             let is_unknown = version < STORAGE_ERRORS && code == ResponseError::KafkaStorageError.code();
             let code = if is_unknown { ResponseError::NotLeaderOrFollower.code() } else { code };
+            let can_abort = version == ABORTABLE_ERRORS && code == ResponseError::InvalidTxnState.code();
+            let code = if can_abort { ResponseError::TransactionAbortable.code() } else { code };
             partition
                 .with_error_code(code)
                 .with_base_offset(-1)

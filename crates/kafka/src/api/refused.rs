@@ -12,9 +12,11 @@ use kafka_protocol::{
         AlterPartitionReassignmentsResponse, AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse,
         AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse, ApiKey, CreateAclsRequest,
         CreateAclsResponse, DeleteAclsRequest, DeleteAclsResponse, DescribeAclsResponse,
-        DescribeClientQuotasResponse, DescribeLogDirsResponse, DescribeUserScramCredentialsRequest,
-        DescribeUserScramCredentialsResponse, ElectLeadersRequest, ElectLeadersResponse,
-        ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse, alter_client_quotas_response,
+        DescribeClientQuotasResponse, DescribeLogDirsResponse, DescribeQuorumResponse,
+        DescribeUserScramCredentialsRequest, DescribeUserScramCredentialsResponse, ElectLeadersRequest,
+        ElectLeadersResponse, ListConfigResourcesResponse, ListPartitionReassignmentsRequest,
+        ListPartitionReassignmentsResponse, UnregisterBrokerResponse, UpdateFeaturesResponse,
+        alter_client_quotas_response,
         alter_partition_reassignments_response::{ReassignablePartitionResponse, ReassignableTopicResponse},
         alter_replica_log_dirs_response::{AlterReplicaLogDirPartitionResult, AlterReplicaLogDirTopicResult},
         alter_user_scram_credentials_response::AlterUserScramCredentialsResult,
@@ -91,6 +93,20 @@ pub(super) fn answer(request: &Request, operation: Operation) -> Result<Answer, 
         ApiKey::AlterUserScramCredentials => {
             Answer::encode(envelope, &passwords(request.decode()?, code, message.as_ref()))
         }
+        ApiKey::DescribeQuorum => {
+            Answer::encode(envelope, &DescribeQuorumResponse::default().with_error_code(code))
+        }
+        ApiKey::ListConfigResources => {
+            Answer::encode(envelope, &ListConfigResourcesResponse::default().with_error_code(code))
+        }
+        ApiKey::UpdateFeatures => Answer::encode(
+            envelope,
+            &UpdateFeaturesResponse::default().with_error_code(code).with_error_message(message),
+        ),
+        ApiKey::UnregisterBroker => Answer::encode(
+            envelope,
+            &UnregisterBrokerResponse::default().with_error_code(code).with_error_message(message),
+        ),
         _ => return Err(not_served(request)),
     })
 }

@@ -16,6 +16,7 @@ mod admin;
 mod configs;
 mod groups;
 mod log_dir;
+mod quorum;
 mod reassignment;
 mod records;
 mod transactions;
@@ -44,6 +45,7 @@ pub use configs::{
 };
 pub use groups::{Client, Coordinated, GroupApi};
 pub use log_dir::{HeldReplica, LogDir};
+pub use quorum::{Quorum, QuorumMember};
 pub use reassignment::{Reassign, Reassignment};
 pub use records::{
     Appended, EpochEnd, FoundOffset, LeaderHint, OffsetQuery, OffsetSpec, ProduceOptions, ProduceOutcome,
@@ -104,6 +106,10 @@ pub trait Backend:
     /// Returns the controller and the live brokers that have this listener, with the addresses for its
     /// clients.
     fn cluster(&self, listener: &str) -> Arc<ClusterInfo>;
+    /// Whether a broker of this id is a member of the cluster, alive or not.
+    fn is_registered(&self, broker: i32) -> bool;
+    /// Describes the Raft group of the metadata; `None` if it has no leader that responds.
+    fn describe_quorum(&self) -> impl Future<Output = Option<Quorum>> + Send + 'static;
     /// Whether this node hears no majority of the metadata's voters. Others may then know leaders that it does
     /// not. Called for every Metadata request, so it must be cheap.
     fn is_cut_off(&self) -> bool;

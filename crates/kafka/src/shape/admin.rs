@@ -3,11 +3,14 @@
 //! Transcribed from Kafka 4.3.1's message definitions (`common/message/*.json` in kafka-clients).
 
 use super::{
-    BOOL, INT8, INT16, INT32, INT64, PARTITION, STRING, Schema, UUID, array, between, field, nullable_struct,
+    BOOL, FALSE, INT8, INT16, INT32, INT64, PARTITION, STRING, Schema, UUID, array, between, field, nullable_struct,
     schema, since, structs,
 };
 
-/// `CreateTopicsRequest.json`, versions 2 to 7.
+/// The pattern type of all ACLs in version 0.
+const LITERAL: &[u8] = &[3];
+
+/// `CreateTopicsRequest.json`, versions 0 to 7.
 pub(crate) const CREATE_TOPICS: Schema = schema(5, &[
     field("topics", structs(&[
         field("name", STRING),
@@ -23,10 +26,10 @@ pub(crate) const CREATE_TOPICS: Schema = schema(5, &[
         ])),
     ])),
     field("timeout_ms", INT32),
-    field("validate_only", BOOL),
+    since(1, "validate_only", BOOL).or(FALSE),
 ]);
 
-/// `DeleteTopicsRequest.json`, versions 1 to 6.
+/// `DeleteTopicsRequest.json`, versions 0 to 6.
 pub(crate) const DELETE_TOPICS: Schema = schema(4, &[
     since(6, "topics", structs(&[
         since(6, "name", STRING),
@@ -49,14 +52,14 @@ pub(crate) const CREATE_PARTITIONS: Schema = schema(2, &[
     field("validate_only", BOOL),
 ]);
 
-/// `DescribeConfigsRequest.json`, versions 1 to 4.
+/// `DescribeConfigsRequest.json`, versions 0 to 4.
 pub(crate) const DESCRIBE_CONFIGS: Schema = schema(4, &[
     field("resources", structs(&[
         field("resource_type", INT8),
         field("resource_name", STRING),
         field("configuration_keys", array(&STRING)),
     ])),
-    field("include_synonyms", BOOL),
+    since(1, "include_synonyms", BOOL).or(FALSE),
     since(3, "include_documentation", BOOL),
 ]);
 
@@ -150,7 +153,7 @@ pub(crate) const ALTER_CONFIGS: Schema = schema(2, &[
     field("validate_only", BOOL),
 ]);
 
-/// `AlterReplicaLogDirsRequest.json`, versions 1 to 2.
+/// `AlterReplicaLogDirsRequest.json`, versions 0 to 2.
 pub(crate) const ALTER_REPLICA_LOG_DIRS: Schema = schema(2, &[
     field("dirs", structs(&[
         field("path", STRING),
@@ -161,7 +164,7 @@ pub(crate) const ALTER_REPLICA_LOG_DIRS: Schema = schema(2, &[
     ])),
 ]);
 
-/// `DescribeLogDirsRequest.json`, versions 1 to 4.
+/// `DescribeLogDirsRequest.json`, versions 0 to 4.
 pub(crate) const DESCRIBE_LOG_DIRS: Schema = schema(2, &[
     field("topics", structs(&[
         field("topic", STRING),
@@ -169,23 +172,23 @@ pub(crate) const DESCRIBE_LOG_DIRS: Schema = schema(2, &[
     ])),
 ]);
 
-/// `DescribeAclsRequest.json`, versions 1 to 3.
+/// `DescribeAclsRequest.json`, versions 0 to 3.
 pub(crate) const DESCRIBE_ACLS: Schema = schema(2, &[
     field("resource_type_filter", INT8),
     field("resource_name_filter", STRING),
-    field("pattern_type_filter", INT8),
+    since(1, "pattern_type_filter", INT8).or(LITERAL),
     field("principal_filter", STRING),
     field("host_filter", STRING),
     field("operation", INT8),
     field("permission_type", INT8),
 ]);
 
-/// `CreateAclsRequest.json`, versions 1 to 3.
+/// `CreateAclsRequest.json`, versions 0 to 3.
 pub(crate) const CREATE_ACLS: Schema = schema(2, &[
     field("creations", structs(&[
         field("resource_type", INT8),
         field("resource_name", STRING),
-        field("resource_pattern_type", INT8),
+        since(1, "resource_pattern_type", INT8).or(LITERAL),
         field("principal", STRING),
         field("host", STRING),
         field("operation", INT8),
@@ -193,12 +196,12 @@ pub(crate) const CREATE_ACLS: Schema = schema(2, &[
     ])),
 ]);
 
-/// `DeleteAclsRequest.json`, versions 1 to 3.
+/// `DeleteAclsRequest.json`, versions 0 to 3.
 pub(crate) const DELETE_ACLS: Schema = schema(2, &[
     field("filters", structs(&[
         field("resource_type_filter", INT8),
         field("resource_name_filter", STRING),
-        field("pattern_type_filter", INT8),
+        since(1, "pattern_type_filter", INT8).or(LITERAL),
         field("principal_filter", STRING),
         field("host_filter", STRING),
         field("operation", INT8),

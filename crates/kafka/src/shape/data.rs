@@ -3,13 +3,13 @@
 //! Transcribed from Kafka 4.3.1's message definitions (`common/message/*.json` in kafka-clients).
 
 use super::{
-    BOOL, BYTES, INT8, INT16, INT32, INT64, Kind, STRING, Schema, UUID, array, between, field, schema, since,
-    structs, tagged,
+    BOOL, BYTES, INT8, INT16, INT32, INT64, Kind, NO_INT32, NULL_STRING, STRING, Schema, UUID, array,
+    between, field, schema, since, structs, tagged,
 };
 
-/// `ProduceRequest.json`, versions 3 to 13.
+/// `ProduceRequest.json`, versions 0 to 13.
 pub(crate) const PRODUCE: Schema = schema(9, &[
-    field("transactional_id", STRING),
+    since(3, "transactional_id", STRING).or(NULL_STRING),
     field("acks", INT16),
     field("timeout_ms", INT32),
     field("topic_data", structs(&[
@@ -58,7 +58,7 @@ pub(crate) const FETCH: Schema = schema(12, &[
     ])),
 ]);
 
-/// `ListOffsetsRequest.json`, versions 1 to 10.
+/// `ListOffsetsRequest.json`, versions 0 to 10.
 pub(crate) const LIST_OFFSETS: Schema = schema(6, &[
     field("replica_id", INT32),
     since(2, "isolation_level", INT8),
@@ -68,19 +68,20 @@ pub(crate) const LIST_OFFSETS: Schema = schema(6, &[
             field("partition_index", INT32),
             since(4, "current_leader_epoch", INT32),
             field("timestamp", INT64),
+            between(0, 0, "max_num_offsets", INT32).or(&[0, 0, 0, 1]),
         ])),
     ])),
     since(10, "timeout_ms", INT32),
 ]);
 
-/// `OffsetForLeaderEpochRequest.json`, versions 2 to 4.
+/// `OffsetForLeaderEpochRequest.json`, versions 0 to 4.
 pub(crate) const OFFSET_FOR_LEADER_EPOCH: Schema = schema(4, &[
     since(3, "replica_id", INT32),
     field("topics", structs(&[
         field("topic", STRING),
         field("partitions", structs(&[
             field("partition", INT32),
-            field("current_leader_epoch", INT32),
+            since(2, "current_leader_epoch", INT32).or(NO_INT32),
             field("leader_epoch", INT32),
         ])),
     ])),

@@ -3,8 +3,8 @@
 //! Transcribed from Kafka 4.3.1's message definitions (`common/message/*.json` in kafka-clients).
 
 use super::{
-    BOOL, BYTES, INT8, INT32, INT64, NEVER_FLEXIBLE, PARTITION, STRING, Schema, array, between, field, schema, since,
-    structs,
+    BOOL, BYTES, EMPTY_STRING, INT8, INT32, INT64, NEVER_FLEXIBLE, NO_INT32, NO_INT64, PARTITION, STRING, Schema, array,
+    between, field, schema, since, structs,
 };
 
 /// `FindCoordinatorRequest.json`, versions 0 to 6.
@@ -62,25 +62,26 @@ pub(crate) const LEAVE_GROUP: Schema = schema(4, &[
     ])),
 ]);
 
-/// `OffsetCommitRequest.json`, versions 2 to 9.
+/// `OffsetCommitRequest.json`, versions 0 to 9.
 pub(crate) const OFFSET_COMMIT: Schema = schema(8, &[
     field("group_id", STRING),
-    field("generation_id_or_member_epoch", INT32),
-    field("member_id", STRING),
+    since(1, "generation_id_or_member_epoch", INT32).or(NO_INT32),
+    since(1, "member_id", STRING).or(EMPTY_STRING),
     since(7, "group_instance_id", STRING),
-    between(2, 4, "retention_time_ms", INT64),
+    between(2, 4, "retention_time_ms", INT64).or(NO_INT64),
     field("topics", structs(&[
         field("name", STRING),
         field("partitions", structs(&[
             field("partition_index", INT32),
             field("committed_offset", INT64),
             since(6, "committed_leader_epoch", INT32),
+            between(1, 1, "commit_timestamp", INT64).or(NO_INT64),
             field("committed_metadata", STRING),
         ])),
     ])),
 ]);
 
-/// `OffsetFetchRequest.json`, versions 1 to 9.
+/// `OffsetFetchRequest.json`, versions 0 to 9.
 pub(crate) const OFFSET_FETCH: Schema = schema(6, &[
     between(0, 7, "group_id", STRING),
     between(0, 7, "topics", structs(&[

@@ -13,6 +13,8 @@
 #[rustfmt::skip]
 pub(crate) mod admin;
 #[rustfmt::skip]
+pub(crate) mod cluster;
+#[rustfmt::skip]
 pub(crate) mod data;
 #[rustfmt::skip]
 pub(crate) mod groups;
@@ -22,7 +24,10 @@ pub(crate) mod login;
 pub(crate) mod quotas;
 mod reader;
 #[rustfmt::skip]
+pub(crate) mod responses;
+#[rustfmt::skip]
 pub(crate) mod transactions;
+mod transcode;
 
 #[cfg(test)]
 mod tests;
@@ -30,6 +35,8 @@ mod tests;
 use bytes::{Bytes, BytesMut};
 
 pub(crate) use reader::Reader;
+
+use crate::Unsupported;
 
 /// Why bytes are not a valid request. The connection that sent them is closed.
 #[derive(Debug, thiserror::Error, PartialEq, Eq)]
@@ -57,13 +64,8 @@ pub enum Malformed {
         limit: u32,
     },
     /// An API or version that is not served. The client can know that from `ApiVersions`.
-    #[error("API {api_key} version {version} is not served")]
-    NotServed {
-        /// API key.
-        api_key: i16,
-        /// API version.
-        version: i16,
-    },
+    #[error("{0} is not supported")]
+    NotServed(Unsupported),
     /// The lengths are right, but the decoder refuses the content, such as a null where none is allowed.
     #[error("not a valid request body: {0}")]
     Body(String),
@@ -73,7 +75,7 @@ pub enum Malformed {
 /// decoded than on the wire. A request with 100,000 partitions is within the limit.
 pub(crate) const MAX_ELEMENTS: u32 = 1 << 18;
 
-/// A request's fields over all its versions.
+/// A message's fields over all its versions.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Schema {
     flexible_since: i16,
@@ -88,6 +90,20 @@ pub(crate) struct Field {
     max: i16,
     tag: Option<u32>,
     kind: Kind,
+    /// The encoded value that [`Schema::transcode`] writes for a version that lacks the field.
+    default: &'static [u8],
+    /// Writes the field that versions without this one have in its place, from this field's encoded value.
+    converted: Option<fn(&[u8], &mut BytesMut)>,
+}
+
+impl Field {
+    const fn or(self, default: &'static [u8]) -> Self {
+        Self { default, ..self }
+    }
+
+    const fn or_converted(self, convert: fn(&[u8], &mut BytesMut)) -> Self {
+        Self { converted: Some(convert), ..self }
+    }
 }
 
 /// The format of a field on the wire. The check accepts null for all strings, bytes and arrays: the decoder
@@ -125,6 +141,12 @@ const UUID: Kind = Kind::Fixed(16);
 const STRING: Kind = Kind::String;
 const BYTES: Kind = Kind::Bytes;
 const NEVER_FLEXIBLE: i16 = i16::MAX;
+// Encoded default values.
+const FALSE: &[u8] = &[0];
+const NULL_STRING: &[u8] = &[0xFF; 2];
+const EMPTY_STRING: &[u8] = &[0; 2];
+const NO_INT32: &[u8] = &[0xFF; 4];
+const NO_INT64: &[u8] = &[0xFF; 8];
 
 /// A request whose versions from `flexible_since` on use compact lengths and tagged fields.
 const fn schema(flexible_since: i16, fields: &'static [Field]) -> Schema {
@@ -143,12 +165,12 @@ const fn since(min: i16, name: &'static str, kind: Kind) -> Field {
 
 /// A field of versions `min` to `max`.
 const fn between(min: i16, max: i16, name: &'static str, kind: Kind) -> Field {
-    Field { name, min, max, tag: None, kind }
+    Field { name, min, max, tag: None, kind, default: &[], converted: None }
 }
 
 /// A tagged field of version `min` and all later ones.
 const fn tagged(tag: u32, min: i16, name: &'static str, kind: Kind) -> Field {
-    Field { name, min, max: i16::MAX, tag: Some(tag), kind }
+    Field { tag: Some(tag), ..since(min, name, kind) }
 }
 
 const fn array(of: &'static Kind) -> Kind {

@@ -19,10 +19,13 @@ impl<'a> Reader<'a> {
     }
 
     pub(crate) fn skip(&mut self, field: &'static str, size: u64) -> Result<(), Malformed> {
+        self.bytes(field, size).map(drop)
+    }
+
+    pub(crate) fn bytes(&mut self, field: &'static str, size: u64) -> Result<&'a [u8], Malformed> {
         let left = self.left();
-        let rest = usize::try_from(size).ok().and_then(|size| self.bytes.get(size..));
-        self.bytes = rest.ok_or(Malformed::Truncated { field, needed: size, left })?;
-        Ok(())
+        let taken = usize::try_from(size).ok().and_then(|size| self.bytes.split_off(..size));
+        taken.ok_or(Malformed::Truncated { field, needed: size, left })
     }
 
     pub(crate) fn i8(&mut self, field: &'static str) -> Result<i8, Malformed> {

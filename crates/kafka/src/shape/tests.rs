@@ -1,7 +1,7 @@
 //! Whatever a correct client sends passes the check, and nothing else makes the decoder panic or take much
 //! memory.
 
-use bytes::Bytes;
+use bytes::{Bytes, BytesMut};
 use kafka_protocol::messages::{ApiKey, RequestKind};
 use proptest::prelude::*;
 
@@ -21,10 +21,21 @@ fn check(api: ApiKey, version: i16, body: &[u8]) -> Result<u32, Malformed> {
 /// Decodes a body after the check.
 fn decode(api: ApiKey, version: i16, body: &[u8]) -> RequestKind {
     let checked = served(api as i16).unwrap().schema.check(version, Bytes::copy_from_slice(body));
-    let mut rest = checked.unwrap().body;
+    let (mut rest, version) = native(api, version, checked.unwrap().body);
     let request = RequestKind::decode(api, &mut rest, version).unwrap();
     assert!(rest.is_empty());
     request
+}
+
+/// Returns a checked body in a version that the decoder has.
+fn native(api: ApiKey, version: i16, body: Bytes) -> (Bytes, i16) {
+    let served = served(api as i16).unwrap();
+    if version >= served.min_native {
+        return (body, version);
+    }
+    let mut out = BytesMut::new();
+    served.schema.transcode(&body, version, served.min_native, &mut out).unwrap();
+    (out.freeze(), served.min_native)
 }
 
 #[test]
@@ -77,7 +88,7 @@ fn every_api_that_is_served_has_samples_and_a_schema_as_flexible_as_the_decoder_
     for served in SERVED {
         for version in served.min..=served.max {
             assert!(SAMPLES.iter().any(|s| s.served.api == served.api && s.version == version));
-            let flexible = served.api.request_header_version(version) == 2;
+            let flexible = version >= served.min_native && served.api.request_header_version(version) == 2;
             assert_eq!(served.schema.is_flexible(version), flexible, "{:?} v{version}", served.api);
         }
     }
@@ -177,7 +188,8 @@ fn mutated() -> impl Strategy<Value = (ApiKey, i16, Vec<u8>)> {
 fn survives(api: ApiKey, version: i16, body: Vec<u8>) {
     let size = body.len();
     let served = served(api as i16).unwrap();
-    if let Ok(Checked { body: mut rest, elements }) = served.schema.check(version, body.into()) {
+    if let Ok(Checked { body, elements }) = served.schema.check(version, body.into()) {
+        let (mut rest, version) = native(api, version, body);
         assert!(elements as usize <= size);
         if RequestKind::decode(api, &mut rest, version).is_ok() {
             // The guard and the decoder agree on where the request ends, hence on every length in it.

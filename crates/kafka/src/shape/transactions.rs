@@ -33,7 +33,7 @@ pub(crate) const END_TXN: Schema = schema(3, &[
     field("committed", BOOL),
 ]);
 
-/// `WriteTxnMarkersRequest.json`, version 1.
+/// `WriteTxnMarkersRequest.json`, versions 0 and 1.
 pub(crate) const WRITE_TXN_MARKERS: Schema = schema(1, &[
     field("markers", structs(&[
         field("producer_id", INT64),

@@ -254,6 +254,18 @@ async fn each_api_is_answered_by_what_the_client_may_do() {
     spec.answers(1, moves, &[("", &[CLUSTER, CLUSTER]), ("ALTER CLUSTER", &[])]).await;
     spec.answers(0, list_partition_reassignments(0), &[("", &[CLUSTER]), ("DESCRIBE CLUSTER", &[])]).await;
 
+    spec.answers(2, describe_quorum(2), &[("", &[CLUSTER]), ("DESCRIBE CLUSTER", &[])]).await;
+    spec.answers(2, update_features(2), &[("DESCRIBE CLUSTER", &[CLUSTER]), ("ALTER CLUSTER", &[])]).await;
+    spec.answers(0, unregister_broker(0), &[("", &[CLUSTER]), ("ALTER CLUSTER", &[INVALID_REQUEST])]).await;
+    spec.answers(1, list_config_resources(1), &[("", &[CLUSTER]), ("DESCRIBE_CONFIGS CLUSTER", &[])]).await;
+
+    // Delegation tokens: an anonymous client may not ask for them.
+    let not_allowed: &[(&str, &[i16])] = &[("ALTER CLUSTER", &[64])];
+    spec.answers(3, create_delegation_token(3), not_allowed).await;
+    spec.answers(2, renew_delegation_token(2), not_allowed).await;
+    spec.answers(2, expire_delegation_token(2), not_allowed).await;
+    spec.answers(3, describe_delegation_token(3), not_allowed).await;
+
     // Access control lists: one entry or filter that is sound, and one that is not.
     spec.answers(3, describe_acls(3), &[("", &[CLUSTER]), ("DESCRIBE CLUSTER", &[])]).await;
     let changes: &[(&str, &[i16])] =

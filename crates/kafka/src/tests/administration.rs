@@ -232,25 +232,6 @@ async fn changes_that_contradict_themselves_are_refused() {
 }
 
 #[tokio::test]
-async fn throttles_of_brokers_are_removed_without_a_word_and_never_set() {
-    let running = Running::new().await;
-    let mut connection = running.connect().await;
-    let rates = [
-        ("leader.replication.throttled.rate", 1, None),
-        ("follower.replication.throttled.rate", 1, None),
-        ("replica.alter.log.dirs.io.max.bytes.per.second", 1, None),
-    ];
-    // As `kafka-reassign-partitions --verify` does, also for brokers that are gone.
-    let removing: [Operations; 2] = [(4, "1", &rates), (4, "9", &rates)];
-    assert_eq!(alter(&mut connection, 1, &removing).await, [0; 2]);
-    let setting: Operations = (4, "1", &[("leader.replication.throttled.rate", 0, Some("1"))]);
-    let response = connection.call(1, &alter_incrementally(&[setting])).await;
-    assert_eq!(response.responses[0].error_code, INVALID_CONFIG);
-    assert!(response.responses[0].error_message.as_ref().unwrap().contains("--throttle"));
-    assert!(running.node.admin().altered.is_empty());
-}
-
-#[tokio::test]
 async fn older_clients_replace_a_configuration_as_a_whole() {
     let running = Running::new().await;
     let mut connection = running.connect().await;

@@ -6,11 +6,15 @@ use super::{
     client::{Connection, Running},
     samples::*,
 };
-use crate::versions::served;
+use crate::{
+    answer::Answer,
+    testing::{Conversation, fake::Fake},
+    versions::served,
+};
 
 async fn in_every_version<R: Request>(connection: &mut Connection, make: fn(i16) -> R, asked: &mut usize) {
     let served = served(R::KEY).unwrap();
-    for version in served.min..=served.max {
+    for version in served.min_native..=served.max {
         connection.call(version, &make(version)).await;
     }
     *asked += 1;
@@ -28,6 +32,17 @@ async fn every_api_answers_in_every_version_to_who_may_do_nothing() {
     running.node.acls().allow("");
     ask_everything(&running).await;
     assert!(running.node.produced().is_empty());
+}
+
+/// `kafka-protocol` cannot read these responses. The comparison with Kafka 3.9 in `tests/cluster` checks their content.
+#[tokio::test]
+async fn every_version_that_kafka_4_removed_gets_a_response() {
+    let old: Vec<_> = SAMPLES.iter().filter(|sample| !sample.is_native()).collect();
+    assert_eq!(old.len(), 23);
+    for sample in old {
+        let answer = Conversation::with(Fake::new()).answer(sample.frame(&sample.body).freeze()).await;
+        assert!(matches!(answer, Ok(Answer::Frame { .. })), "{:?} v{}", sample.served.api, sample.version);
+    }
 }
 
 async fn ask_everything(running: &Running) {
@@ -82,5 +97,13 @@ async fn ask_everything(running: &Running) {
     in_every_version(&mut c, describe_producers, &mut asked).await;
     in_every_version(&mut c, describe_transactions, &mut asked).await;
     in_every_version(&mut c, list_transactions, &mut asked).await;
+    in_every_version(&mut c, describe_quorum, &mut asked).await;
+    in_every_version(&mut c, update_features, &mut asked).await;
+    in_every_version(&mut c, unregister_broker, &mut asked).await;
+    in_every_version(&mut c, list_config_resources, &mut asked).await;
+    in_every_version(&mut c, create_delegation_token, &mut asked).await;
+    in_every_version(&mut c, renew_delegation_token, &mut asked).await;
+    in_every_version(&mut c, expire_delegation_token, &mut asked).await;
+    in_every_version(&mut c, describe_delegation_token, &mut asked).await;
     assert_eq!(asked, crate::versions::SERVED.len());
 }

@@ -55,7 +55,7 @@ async fn malformed_frames_end_the_connection_and_leave_the_server_running() {
         ("an unknown API", &raw(999, 0, &[])),
         ("an unknown version", &raw(metadata, 14, &[])),
         ("a negative version", &raw(metadata, -1, &[])),
-        ("Produce below the versions served", &raw(ApiKey::Produce as i16, 2, &[0; 10])),
+        ("Fetch below the versions served", &raw(ApiKey::Fetch as i16, 3, &[0; 20])),
         ("an API that is not served", &raw(ApiKey::EndTxn as i16, 4, &[])),
         ("two billion topics", &raw(metadata, 0, &[0x7F, 0xFF, 0xFF, 0xFF, 0])),
         ("minus two topics", &raw(metadata, 0, &[0xFF, 0xFF, 0xFF, 0xFE])),
@@ -290,8 +290,7 @@ async fn api_versions_names_the_table_in_every_version_and_one_feature() {
         assert_eq!(response.api_keys.len(), SERVED.len());
         for line in &response.api_keys {
             let served = served(line.api_key).unwrap();
-            let min = if line.api_key == ApiKey::Produce as i16 { 0 } else { served.min };
-            assert_eq!((line.min_version, line.max_version), (min, served.max));
+            assert_eq!((line.min_version, line.max_version), (served.min, served.max));
         }
         let features: Vec<_> = response.finalized_features.iter().map(|f| &*f.name).collect();
         if version < 3 {

@@ -167,7 +167,7 @@ async fn who_is_limited_in_processor_time_is_told_by_every_response_that_begins_
     let everybody = set_quota(&[("user", None)], "request_percentage", Some(1e-6));
     assert_eq!(running.connect().await.call(1, &everybody).await.entries[0].error_code, 0);
     let mut untold: BTreeMap<String, Vec<i16>> = BTreeMap::new();
-    for sample in SAMPLES.iter() {
+    for sample in SAMPLES.iter().filter(|sample| sample.is_native()) {
         let frame = sample.frame(&sample.body);
         let mut connection = running.connect().await;
         connection.send_bytes(&(frame.len() as i32).to_be_bytes()).await;
@@ -180,7 +180,10 @@ async fn who_is_limited_in_processor_time_is_told_by_every_response_that_begins_
             untold.entry(format!("{:?}", sample.served.api)).or_default().push(sample.version);
         }
     }
-    untold.retain(|api, _| !["ApiVersions", "OffsetDelete", "Produce"].contains(&api.as_str()));
+    untold.retain(|api, _| {
+        !["ApiVersions", "OffsetDelete", "Produce"].contains(&api.as_str())
+            && !api.ends_with("DelegationToken")
+    });
     let without_the_time = [
         ("DescribeGroups", vec![0]),
         ("FindCoordinator", vec![0]),

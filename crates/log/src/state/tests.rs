@@ -306,3 +306,15 @@ proptest! {
         let _ = PartitionState::decode(&bytes);
     }
 }
+
+#[test]
+fn the_first_validation_mark_counts_and_is_stored() {
+    let mut state = PartitionState::new();
+    state.apply(&entry(at(1, 1), 0, 2, &[batch(&[10, 20], None)])).unwrap();
+    assert_eq!((state.validated_from(), state.encode()[0]), (None, VERSION));
+    state.control(at(1, 2), &Control::Validated.encode()).unwrap();
+    state.apply(&entry(at(1, 3), 2, 1, &[batch(&[30], None)])).unwrap();
+    state.control(at(1, 4), &Control::Validated.encode()).unwrap();
+    assert_eq!(state.validated_from(), Some(2));
+    assert_eq!(PartitionState::decode(&state.encode()), Ok(state));
+}

@@ -110,10 +110,10 @@ fn this_build_knows_the_level_of_everything_that_it_writes() {
     assert_eq!(level_of(&Command::FinishRestore { group: 1 }), 8);
     assert_eq!(level_of(&set(1, "remote.storage.enable", Some("true"))), 9);
     assert_eq!(level_of(&set(1, "cleanup.policy", Some("delete"))), FIRST_LEVEL);
-    assert_eq!(level_of(&set(1, "cleanup.policy", Some("compact,delete"))), LEVELS.newest);
+    assert_eq!(level_of(&set(1, "cleanup.policy", Some("compact,delete"))), 10);
     assert_eq!(level_of(&set(1, "compression.type", Some("producer"))), FIRST_LEVEL);
-    assert_eq!(level_of(&set(1, "compression.type", Some("zstd"))), LEVELS.newest);
-    assert_eq!(level_of(&set(1, "message.timestamp.before.max.ms", Some("1"))), LEVELS.newest);
+    assert_eq!(level_of(&set(1, "compression.type", Some("zstd"))), 10);
+    assert_eq!(level_of(&set(1, "message.timestamp.before.max.ms", Some("1"))), 10);
     assert_eq!(
         level_of(&set(1, "message.timestamp.before.max.ms", None)),
         FIRST_LEVEL,

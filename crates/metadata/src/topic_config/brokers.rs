@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::compaction::is_compacted;
 use super::definitions::{
-    CLEANUP_POLICY, DEFINITIONS, MIN_INSYNC_REPLICAS, REMOTE_STORAGE_ENABLE, definition,
+    CLEANUP_POLICY, DEFINITIONS, MIN_INSYNC_REPLICAS, ON_THROTTLING, REMOTE_STORAGE_ENABLE, definition,
 };
 use super::describe::ConfigSource;
 use super::kinds::{Accepts, Definition};
@@ -27,8 +27,18 @@ const MS: Accepts = Accepts::Number { min: 0, max: i64::MAX };
 const ON_THREADS: &str =
     "Accepted and without effect: it sizes a pool of threads that only Kafka's brokers have.";
 
+/// The rates that `kafka-reassign-partitions` sets on brokers, in bytes per second.
+pub const THROTTLES: [&str; 3] = [
+    "follower.replication.throttled.rate",
+    "leader.replication.throttled.rate",
+    "replica.alter.log.dirs.io.max.bytes.per.second",
+];
+
 /// Settings that are no defaults of topics, and that scripts for Kafka change at run time. Nobody relies on them for records.
-static IDLE: [Definition; 7] = [
+static IDLE: [Definition; 10] = [
+    throttle(THROTTLES[0]),
+    throttle(THROTTLES[1]),
+    throttle(THROTTLES[2]),
     idle(Definition::int("background.threads", COUNT, "10"), ON_THREADS),
     idle(Definition::int("log.cleaner.threads", COUNT, "1"), ON_THREADS),
     idle(Definition::int("num.io.threads", COUNT, "8"), ON_THREADS),
@@ -40,6 +50,13 @@ static IDLE: [Definition; 7] = [
         "Accepted and without effect: nobody logs in by Kerberos here.",
     ),
 ];
+
+const fn throttle(name: &'static str) -> Definition {
+    idle(
+        Definition::long(name, Accepts::Number { min: 0, max: i64::MAX }, "9223372036854775807"),
+        ON_THROTTLING,
+    )
+}
 
 const fn idle(definition: Definition, documentation: &'static str) -> Definition {
     let name = definition.name;

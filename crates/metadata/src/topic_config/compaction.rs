@@ -1,11 +1,11 @@
 //! When a compacted topic is cleaned, and what may go.
 
-use super::TopicDefaults;
 use super::definitions::{
     DELETE_RETENTION_MS, MAX_COMPACTION_LAG_MS, MIN_CLEANABLE_DIRTY_RATIO, MIN_COMPACTION_LAG_MS,
     SEGMENT_BYTES, SEGMENT_MS,
 };
 use super::in_force::{in_force, is_compacted_topic};
+use super::{ConfigError, TopicDefaults};
 use crate::image::Topic;
 
 const COMPACT: &str = "compact";
@@ -36,6 +36,25 @@ pub fn compaction(topic: &Topic, defaults: &TopicDefaults) -> Option<Compaction>
         tombstones_ms: in_force(topic, defaults, DELETE_RETENTION_MS),
         segment_bytes: in_force(topic, defaults, SEGMENT_BYTES),
         segment_ms: in_force(topic, defaults, SEGMENT_MS),
+    })
+}
+
+/// Rejects a topic whose `min.compaction.lag.ms` is above its `max.compaction.lag.ms`.
+///
+/// This is checked before a change is proposed, not when it is applied: the metadata log may have such topics already.
+///
+/// # Errors
+/// [`ConfigError::BadValue`].
+pub fn check_compaction_lags(topic: &Topic, defaults: &TopicDefaults) -> Result<(), ConfigError> {
+    let min: i64 = in_force(topic, defaults, MIN_COMPACTION_LAG_MS);
+    let max: i64 = in_force(topic, defaults, MAX_COMPACTION_LAG_MS);
+    if min <= max {
+        return Ok(());
+    }
+    Err(ConfigError::BadValue {
+        name: MIN_COMPACTION_LAG_MS.to_owned(),
+        value: min.to_string(),
+        remedy: format!("it may not be above {MAX_COMPACTION_LAG_MS}, which is {max}"),
     })
 }
 

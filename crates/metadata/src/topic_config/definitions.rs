@@ -2,11 +2,10 @@
 //!
 //! Must never: be ordered otherwise than by name, or refuse a value that an older build has accepted. Topics have it.
 
-use super::MAX_MESSAGE_BYTES_LIMIT;
 use super::kinds::{Accepts, Definition};
 
 pub(super) const MIN_INSYNC_REPLICAS: &str = "min.insync.replicas";
-pub(super) const MAX_MESSAGE_BYTES: &str = "max.message.bytes";
+pub(crate) const MAX_MESSAGE_BYTES: &str = "max.message.bytes";
 pub(super) const MAX_RECORD_BYTES: &str = "max.decompressed.message.bytes";
 pub(crate) const MAX_TIMESTAMP_AHEAD: &str = "message.timestamp.after.max.ms";
 pub(super) const MAX_TIMESTAMP_BEHIND: &str = "message.timestamp.before.max.ms";
@@ -47,7 +46,7 @@ const ON_FILES: &str =
     "Accepted and without effect: it tunes the segment files of a Kafka broker, and this one has none.";
 const ON_FLUSHING: &str =
     "Accepted and without effect: every record is on the disks of a quorum before it is acknowledged.";
-const ON_THROTTLING: &str = "Accepted and without effect: replicas that catch up are sent no more than replica_move_rate of each node.";
+pub(super) const ON_THROTTLING: &str = "Accepted and without effect: replicas that catch up are sent no more than replica_move_rate of each node.";
 const ON_COPYING: &str = "Accepted and without effect: records are copied to the object store within seconds, whatever their number.";
 
 /// Every setting of a topic, in the order of their names.
@@ -102,9 +101,9 @@ pub(super) const DEFINITIONS: [Definition; 37] = [
     Definition::int(MAX_RECORD_BYTES, Accepts::Number { min: 1, max: 2_147_483_639 }, "2147483639")
         .of_brokers(MAX_RECORD_BYTES)
         .says("The largest record in a compressed batch, in bytes after decompression."),
-    Definition::int(MAX_MESSAGE_BYTES, Accepts::Number { min: 0, max: MAX_MESSAGE_BYTES_LIMIT as i64 }, "1048588")
+    Definition::int(MAX_MESSAGE_BYTES, Accepts::Number { min: 0, max: I32_MAX }, "1048588")
         .of_brokers("message.max.bytes")
-        .says("The largest record batch that is accepted, in bytes, after compression."),
+        .says("The largest record batch that is accepted, in bytes, after compression. A value above 64 MiB acts as 64 MiB."),
     Definition::long(MAX_TIMESTAMP_AHEAD, FROM_0, "3600000")
         .of_brokers("log.message.timestamp.after.max.ms")
         .says("How far a record's timestamp may be ahead of the leader's clock, in ms. Age deletes nothing that is \

@@ -2,13 +2,13 @@
 
 use std::str::FromStr;
 
-use super::TopicDefaults;
 use super::compaction::is_compacted;
 use super::definitions::{
     CLEANUP_POLICY, DELETE, LOCAL_RETENTION_BYTES, LOCAL_RETENTION_MS, MAX_MESSAGE_BYTES,
     MIN_INSYNC_REPLICAS, REMOTE_COPY_DISABLE, REMOTE_STORAGE_ENABLE, RETENTION_BYTES, RETENTION_MS,
     definition,
 };
+use super::{MAX_MESSAGE_BYTES_LIMIT, TopicDefaults};
 use crate::image::Topic;
 use crate::topic_name::CLUSTER_HISTORY;
 
@@ -87,9 +87,11 @@ pub fn min_insync_replicas(topic: &Topic, defaults: &TopicDefaults) -> i32 {
     wanted.clamp(1, i32::from(topic.replication_factor()).max(1))
 }
 
-/// `max.message.bytes` in force for the topic, in bytes.
+/// `max.message.bytes` in force for the topic, in bytes. It is never above [`MAX_MESSAGE_BYTES_LIMIT`].
 pub fn max_message_bytes(topic: &Topic, defaults: &TopicDefaults) -> i32 {
-    number(topic, defaults, MAX_MESSAGE_BYTES).unwrap_or(defaults.max_message_bytes)
+    number(topic, defaults, MAX_MESSAGE_BYTES)
+        .unwrap_or(defaults.max_message_bytes)
+        .min(MAX_MESSAGE_BYTES_LIMIT)
 }
 
 /// Returns the value that is set on the topic, or else on the brokers at run time. The brokers' own topics do not follow the latter:

@@ -238,7 +238,7 @@ fn numbers_have_ranges() {
         ("min.insync.replicas", "0"),
         ("min.insync.replicas", "two"),
         ("max.message.bytes", "-1"),
-        ("max.message.bytes", "67108865"),
+        ("max.message.bytes", "2147483648"),
         ("max.message.bytes", "99999999999999999999"),
         ("retention.ms", "-2"),
         ("retention.bytes", "1 GB"),

@@ -202,6 +202,13 @@ fn delegation_tokens_are_refused_and_other_extensions_ignored() {
 }
 
 #[test]
+fn a_repeated_client_nonce_passes_the_nonce_check() {
+    let message = format!("c=biws,r=rOprNGfwEbeRWgbNEkqOrOprNGfwEbeRWgbNEkqO{SERVER_NONCE},p=AAAA");
+    let result = challenge(ScramMechanism::Sha256, "n,,").finish(message.as_bytes(), 0);
+    assert_eq!(result, Err(SaslError::wrong_proof(ScramMechanism::Sha256)));
+}
+
+#[test]
 fn final_messages_of_another_form_are_refused() {
     const NONCE: &str = "r=rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0";
     let malformed = [
@@ -215,6 +222,7 @@ fn final_messages_of_another_form_are_refused() {
         format!("c=biws,{NONCE}x,p=AAAA"),
         // It is not enough that the nonce ends as it should (CVE-2024-56128).
         format!("c=biws,r=x{},p=AAAA", &NONCE[2..]),
+        format!("c=biws,r=rOprNGfwEbeRWgbNEkqOrOprNGfwEbeRWgbNEkqO{},p=AAAA", &NONCE[2..]),
         "c=biws,r=rOprNGfwEbeRWgbNEkqO,p=AAAA".to_owned(),
         format!("c=biws,{NONCE},extension,p=AAAA"),
     ];

@@ -10,6 +10,7 @@ use chronik_common::admin::{NodeState, OperationView};
 use chronik_common::config::HealthLimits;
 
 use super::backup::about_the_archive;
+use super::clients::about_clients;
 use super::differences::about_differences;
 use super::partitions::name;
 use super::raft::METADATA_NAME;
@@ -52,6 +53,7 @@ pub fn health(
     about_nodes(&mut findings, picture, nodes);
     about_groups(&mut findings, picture);
     about_transactions(&mut findings, picture);
+    about_clients(&mut findings, picture);
     if let Some(operation) = running.filter(|op| !op.blocked_on.is_empty()) {
         let objects = operation.blocked_on.iter().map(|b| b.object.clone()).collect();
         let next =
@@ -97,6 +99,7 @@ pub(crate) fn is_told_by_nodes(code: &str) -> bool {
         "unread_records_expire",
         "replicas_differ",
         "long_transactions",
+        "unsupported_requests",
     ]
     .contains(&code)
 }

@@ -1,6 +1,7 @@
 //! The views of a [`Picture`](super::Picture) that the admin API returns.
 
 mod backup;
+mod clients;
 mod differences;
 mod health;
 mod nodes;
@@ -13,6 +14,7 @@ mod topics;
 mod transactions;
 
 pub use backup::backup;
+pub use clients::UNSUPPORTED_REPORTED;
 pub use health::health;
 pub(super) use health::{is_told_by_nodes, verdict};
 pub use nodes::nodes;

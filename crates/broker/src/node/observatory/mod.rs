@@ -13,6 +13,7 @@ mod hour;
 mod machine;
 mod metrics;
 mod past;
+mod quorum;
 mod status;
 mod storage;
 
@@ -277,6 +278,7 @@ impl Observatory {
             certificate_expires_ms: self.ports.certificate_expires_ms(),
             expiring: lags.map(|lags| expiring(&lags)).unwrap_or_default(),
             held_back: self.transactions.held_back(),
+            unsupported_requests: self.ports.recent_unsupported_requests(),
             ..of_groups
         }
     }

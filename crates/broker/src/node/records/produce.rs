@@ -160,13 +160,13 @@ impl Records {
             Ok(arrival) => arrival,
             Err(refused) => return std::future::ready(Err(refused)).boxed(),
         };
-        let log_append_time = arrival.rules.stamp.unwrap_or(-1);
+        let stamp = arrival.rules.stamp;
         let appended = self.append_prepared(group, arrival);
         async move {
             match tokio::time::timeout(timeout, appended).await {
                 Ok(appended) => appended.map(|at| Appended {
                     base_offset: at.base_offset,
-                    log_append_time,
+                    log_append_time: stamp.map_or(-1, |now| at.original_timestamp.unwrap_or(now)),
                     log_start_offset: at.log_start_offset,
                 }),
                 Err(_) => Err(failed(
@@ -290,7 +290,7 @@ impl Records {
             max_record_bytes: incoming.max_record_bytes,
             ..Limits::default()
         };
-        Rules { limits, compression, stamp: incoming.stamps.then_some(now_ms) }
+        Rules { limits, compression, stamp: incoming.stamps.then_some(now_ms), now_ms }
     }
 
     fn forward(

@@ -5,12 +5,13 @@
 use kafka_protocol::error::ResponseError;
 use tokio::time::Instant;
 
+use super::static_configs::static_configs;
 use super::{METADATA_TIMEOUT, Topics, another_outcome};
 use crate::node::refusals::failure;
 use chronik_kafka::backend::{
     AlterConfig, ConfigChange, ConfigEntry, ConfigKind, ConfigResource, ConfigSource, Failure,
 };
-use chronik_metadata::{BrokerId, Command, Outcome, Topic, describe_defaults};
+use chronik_metadata::{BrokerId, Command, Outcome, THROTTLES, Topic, describe_defaults};
 
 impl Topics {
     pub(crate) fn describe_config(&self, resource: &ConfigResource) -> Result<Vec<ConfigEntry>, Failure> {
@@ -49,7 +50,14 @@ impl Topics {
         validate_only: bool,
     ) -> Result<(), Failure> {
         let own = broker.map_or(ConfigSource::DynamicDefaultBroker, |_| ConfigSource::DynamicBroker);
-        let changes = change.settings(&self.changeable(broker), own)?;
+        let mut changes = change.settings(&self.changeable(broker), own)?;
+        // Kafka's reassignment tool removes the throttles whether or not they are set, which must work at every feature level.
+        let (image, asked) = (self.core.metadata.image(), changes.len());
+        let is_set = |name: &String| image.broker_settings().of(broker).contains_key(name);
+        changes.retain(|name, value| value.is_some() || is_set(name) || !THROTTLES.contains(&name.as_str()));
+        if changes.is_empty() && asked > 0 {
+            return Ok(());
+        }
         let command = Command::AlterBrokerConfig { broker, changes };
         let outcome = self.carry_out(command, validate_only, METADATA_TIMEOUT).await.map_err(failure)?;
         let Outcome::BrokerConfigAltered { values } = outcome else { return Err(failure(another_outcome())) };
@@ -84,64 +92,12 @@ impl Topics {
     }
 
     fn broker_configs(&self) -> Vec<ConfigEntry> {
-        let config = &self.core.config;
-        let entries = [
-            ("broker.id", self.core.id().to_string(), ConfigKind::Int),
-            ("node.id", self.core.id().to_string(), ConfigKind::Int),
-            ("auto.create.topics.enable", config.auto_create_topics.to_string(), ConfigKind::Boolean),
-            (
-                "auto.leader.rebalance.enable",
-                config.upkeep.auto_leader_rebalance.to_string(),
-                ConfigKind::Boolean,
-            ),
-            (
-                "connections.max.reauth.ms",
-                config.connections_max_reauth.unwrap_or_default().as_millis().to_string(),
-                ConfigKind::Long,
-            ),
-            ("default.replication.factor", config.replication_factor.to_string(), ConfigKind::Int),
-            ("log.dirs", config.data_dir.display().to_string(), ConfigKind::String),
-            (
-                "log.retention.check.interval.ms",
-                config.upkeep.retention_check_interval.as_millis().to_string(),
-                ConfigKind::Long,
-            ),
-            ("num.partitions", config.num_partitions.to_string(), ConfigKind::Int),
-            (
-                "offsets.retention.minutes",
-                (config.offsets_retention.as_secs() / 60).to_string(),
-                ConfigKind::Int,
-            ),
-            ("offsets.topic.num.partitions", config.offsets_topic_partitions.to_string(), ConfigKind::Int),
-            (
-                "replica.lag.time.max.ms",
-                config.replica_lag_time_max.as_millis().to_string(),
-                ConfigKind::Long,
-            ),
-            ("transaction.max.timeout.ms", config.transaction_max_timeout_ms.to_string(), ConfigKind::Int),
-        ];
-        // Tools offer to delete topics only where this is shown. Nothing switches it off; access control lists say who may.
-        let deletion =
-            plain("delete.topic.enable", true.to_string(), ConfigKind::Boolean, ConfigSource::Default);
+        let (id, changeable) = (self.core.id(), self.changeable(Some(self.core.id())));
+        let retention = changeable.iter().find(|entry| entry.name == "log.retention.ms");
+        let retention_ms = retention.and_then(|entry| entry.value.as_ref()?.parse().ok());
+        let mut entries = static_configs(id, &self.core.config, &self.core.metadata.image(), retention_ms);
+        entries.extend(changeable);
         entries
-            .into_iter()
-            .map(|(name, value, kind)| plain(name, value, kind, ConfigSource::StaticBroker))
-            .chain([deletion])
-            .chain(self.changeable(Some(self.core.id())))
-            .collect()
-    }
-}
-
-fn plain(name: &str, value: String, kind: ConfigKind, source: ConfigSource) -> ConfigEntry {
-    ConfigEntry {
-        name: name.to_owned(),
-        value: Some(value.clone()),
-        read_only: true,
-        sensitive: false,
-        source,
-        kind,
-        documentation: None,
-        synonyms: vec![(name.to_owned(), Some(value), source)],
     }
 }
 

@@ -13,6 +13,7 @@ mod coordinators;
 mod effect;
 mod for_kafka;
 mod internal;
+mod static_configs;
 #[cfg(test)]
 mod tests;
 mod view;
@@ -35,7 +36,7 @@ use chronik_kafka::Quiet;
 use chronik_kafka::backend::ProducerIdentity;
 use chronik_metadata::{
     Assignment, BrokerId, Command, ConfigError, MetadataError, MetadataImage, Outcome, REMOTE_STORAGE_ENABLE,
-    Topic, UNDELETE_LEVEL, is_internal, tidy,
+    Topic, UNDELETE_LEVEL, check_compaction_lags, is_internal, tidy,
 };
 use internal::{check_creation, check_deletion, check_growth, check_settings, usual_partitions};
 
@@ -142,10 +143,31 @@ impl Topics {
         validate_only: bool,
         timeout: Duration,
     ) -> Result<Outcome, ProposalError> {
+        self.check_compaction_lags(&command)?;
         if validate_only {
             return Ok((*self.core.metadata.image()).clone().apply(command)?);
         }
         self.core.metadata.propose(command, timeout).await
+    }
+
+    /// Rejects a command that sets one of the two compaction lags so that they contradict each other.
+    fn check_compaction_lags(&self, command: &Command) -> Result<(), MetadataError> {
+        let is_lag = |name: &String| name.ends_with(".compaction.lag.ms");
+        let sets_lag = match command {
+            Command::CreateTopic { config, .. } => config.keys().any(is_lag),
+            Command::AlterTopicConfig { changes, .. } | Command::AlterTopic { changes, .. } => {
+                changes.keys().any(is_lag)
+            }
+            _ => false,
+        };
+        match sets_lag.then(|| (*self.core.metadata.image()).clone().apply(command.clone())) {
+            Some(Ok(
+                Outcome::TopicCreated(topic)
+                | Outcome::TopicConfigAltered(topic)
+                | Outcome::TopicAltered(topic),
+            )) => Ok(check_compaction_lags(&topic, &self.core.topic_defaults())?),
+            _ => Ok(()),
+        }
     }
 
     /// Waits until this node knows the topic and every partition has a leader, so that a client can use the topic at once. The
@@ -263,7 +285,8 @@ impl Topics {
             match self.core.metadata.propose(command, METADATA_TIMEOUT).await {
                 Ok(Outcome::ProducerIds { first, count }) => *range = first..first + i64::from(count),
                 Ok(_) => return Err(ResponseError::UnknownServerError),
-                Err(_) => return Err(ResponseError::CoordinatorNotAvailable),
+                // As in Kafka. After COORDINATOR_NOT_AVAILABLE, Java looks for the coordinator of a transactional id.
+                Err(_) => return Err(ResponseError::CoordinatorLoadInProgress),
             }
         }
         let id = range.next().ok_or(ResponseError::UnknownServerError)?;

@@ -28,7 +28,7 @@ use chronik_cluster::now_ms;
 use chronik_cluster::view::{raft_id, replica};
 use chronik_log::Cleaning;
 use chronik_metadata::{Compaction, Replica, compaction};
-use chronik_partition::{Cleanable, CleanedLog, LivePartition};
+use chronik_partition::{Checked, Cleanable, CleanedLog, LivePartition};
 use chronik_raft::GroupId;
 
 /// The name of the file that says how far each log is clean.
@@ -143,7 +143,16 @@ impl Upkeep {
         let cleanable =
             partition.cleanable(archived, closed_ms, compaction.segment_bytes, compaction.min_lag_ms, now_ms);
         let due = cleanable.filter(|cleanable| is_due(cleanable, compaction, now_ms));
-        let below = due.map_or(before.below, |due| due.until);
+        let mut below = due.map_or(before.below, |due| due.until);
+        if compaction.min_lag_ms > 0 {
+            let dirty = before.below.max(partition.bounds().0)..below;
+            let oldest_kept = now_ms.saturating_sub(compaction.min_lag_ms).saturating_add(1);
+            if let Checked::NewerAt(offset) | Checked::Below(offset) =
+                self.check_age(partition, dirty, oldest_kept).await
+            {
+                below = offset;
+            }
+        }
         let has_tombstones = || self.progress(partition).is_some_and(|log| log.tombstones > 0);
         let may_go = before.next_tombstones > before.tombstones
             && now_ms.saturating_sub(before.since_ms) >= compaction.tombstones_ms

@@ -3,6 +3,7 @@
 //! - [`retention`]: deleting old records; [`forgetting`]: deleting those for good that could be undeleted; [`purge`]: giving their disk
 //!   space back;
 //! - [`cleaning`]: keeping the last record of each key, in compacted topics;
+//! - [`unvalidated`]: checking the age of records whose batch header may be wrong, before either of these removes them;
 //! - [`repair`]: replacing damaged replicas; [`vouching`]: making sure that another replica has what the damaged one has lost;
 //!   [`scrub`]: finding damage and differences before somebody reads them;
 //! - [`loads`]: measuring how busy partitions are;
@@ -17,6 +18,7 @@ mod purge;
 mod repair;
 mod retention;
 mod scrub;
+mod unvalidated;
 mod vouching;
 
 use std::collections::HashMap;

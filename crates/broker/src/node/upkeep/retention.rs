@@ -20,7 +20,7 @@ use tracing::{debug, warn};
 use super::Upkeep;
 use chronik_cluster::now_ms;
 use chronik_log::Retention;
-use chronik_partition::{DeleteError, LivePartition};
+use chronik_partition::{Checked, DeleteError, LivePartition};
 
 /// The most partitions whose log start offset is proposed at the same time.
 const AT_ONCE: usize = 16;
@@ -72,6 +72,7 @@ impl Upkeep {
         let apply = async |partition: Arc<LivePartition>| {
             // Most partitions have nothing to delete and never wait: a round over thousands of them would block the thread.
             tokio::task::yield_now().await;
+            self.mark_validated(&partition).await;
             self.delete_expired(&partition).await;
             self.free_disks(&partition).await;
         };
@@ -112,6 +113,21 @@ impl Upkeep {
         Some(self.archive.settled(partition.id()).min(partition.expired_locally(retention, now_ms())?))
     }
 
+    /// Returns the offset below which records may be deleted now, and whether that includes all expired records. It does not if
+    /// some are not archived yet, or if their age could not be checked.
+    async fn deletable(&self, partition: &LivePartition, retention: Retention) -> (i64, bool) {
+        let (now_ms, (first, _)) = (now_ms(), partition.bounds());
+        let Some(expired) = partition.expired(retention, now_ms) else { return (first, true) };
+        let archived = self.archive.may_delete(partition.id(), expired);
+        let Some(oldest_kept) = retention.oldest_kept(now_ms) else { return (archived, archived == expired) };
+        let surplus = partition.expired(Retention { ms: None, ..retention }, now_ms).unwrap_or(first);
+        match self.check_age(partition, surplus.min(archived)..archived, oldest_kept).await {
+            Checked::AllOlder => (archived, archived == expired),
+            Checked::NewerAt(offset) => (offset, true),
+            Checked::Below(offset) => (offset, false),
+        }
+    }
+
     async fn delete_expired(&self, partition: &LivePartition) {
         let image = self.core.metadata.image();
         let Some(topic) = image.topic_by_id(&partition.topic()) else { return };
@@ -121,14 +137,13 @@ impl Upkeep {
             self.retentions.lock().insert(group, Applied::all(retention));
             return;
         }
-        let Some(expired) = partition.expired(retention, now_ms()) else {
-            self.retentions.lock().insert(group, Applied::all(retention));
-            return;
-        };
-        let offset = self.archive.may_delete(group, expired);
+        let (offset, is_done) = self.deletable(partition, retention).await;
         let (topic, index) = (&topic.name, partition.index());
         let (first, _) = partition.bounds();
         if offset <= first {
+            if is_done {
+                self.retentions.lock().insert(group, Applied::all(retention));
+            }
             return;
         }
         let before = self.retentions.lock().get(&group).copied().unwrap_or(Applied::all(retention));
@@ -142,8 +157,6 @@ impl Upkeep {
         };
         match tokio::time::timeout(PATIENCE, deletion).await {
             Ok(Ok(log_start)) => {
-                // The archive may not have let go of everything yet.
-                let is_done = offset == expired;
                 let after = if is_done {
                     Applied::all(retention)
                 } else {

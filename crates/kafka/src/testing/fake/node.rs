@@ -53,6 +53,24 @@ impl Backend for Node {
         })
     }
 
+    fn is_registered(&self, broker: i32) -> bool {
+        matches!(broker, 1 | 2)
+    }
+
+    fn describe_quorum(&self) -> impl Future<Output = Option<Quorum>> + Send + 'static {
+        let member = |id| QuorumMember {
+            id,
+            directory_id: Uuid::from_u128(9),
+            host: format!("host{id}"),
+            port: 5001,
+            votes: id == 2,
+            log_end_offset: 40,
+            last_contact_ms: Some(1_000),
+            last_caught_up_ms: None,
+        };
+        ready(Some(Quorum { leader: 2, epoch: 3, high_watermark: 40, members: vec![member(1), member(2)] }))
+    }
+
     fn is_cut_off(&self) -> bool {
         self.0.is_cut_off.load(Ordering::Relaxed)
     }

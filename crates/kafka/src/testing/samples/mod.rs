@@ -1,6 +1,7 @@
 //! One request of every API, with every field set that its version has.
 
 mod admin;
+mod cluster;
 mod login;
 mod quotas;
 mod transactions;
@@ -22,7 +23,7 @@ use kafka_protocol::{
 };
 use uuid::Uuid;
 
-pub(crate) use self::{admin::*, login::*, quotas::*, transactions::*};
+pub(crate) use self::{admin::*, cluster::*, login::*, quotas::*, transactions::*};
 use super::fake::TOPIC_ID;
 use crate::versions::{Served, served};
 
@@ -51,6 +52,11 @@ pub(crate) struct Sample {
 }
 
 impl Sample {
+    /// Whether `kafka-protocol` has this version.
+    pub(crate) fn is_native(&self) -> bool {
+        self.version >= self.served.min_native
+    }
+
     /// The frame of a request with this body, without its length.
     pub(crate) fn frame(&self, body: &[u8]) -> BytesMut {
         let mut frame = BytesMut::new();
@@ -118,6 +124,14 @@ pub(crate) static SAMPLES: LazyLock<Vec<Sample>> = LazyLock::new(|| {
     add(&mut all, describe_producers);
     add(&mut all, describe_transactions);
     add(&mut all, list_transactions);
+    add(&mut all, describe_quorum);
+    add(&mut all, update_features);
+    add(&mut all, unregister_broker);
+    add(&mut all, list_config_resources);
+    add(&mut all, create_delegation_token);
+    add(&mut all, renew_delegation_token);
+    add(&mut all, expire_delegation_token);
+    add(&mut all, describe_delegation_token);
     all
 });
 
@@ -125,7 +139,11 @@ fn add<R: Request>(all: &mut Vec<Sample>, make: fn(i16) -> R) {
     let served = served(R::KEY).unwrap();
     for version in served.min..=served.max {
         let mut body = BytesMut::new();
-        make(version).encode(&mut body, version).unwrap();
+        let native = version.max(served.min_native);
+        make(native).encode(&mut body, native).unwrap();
+        if version != native {
+            served.schema.transcode(&body.split(), native, version, &mut body).unwrap();
+        }
         all.push(Sample { served, version, body: body.freeze() });
     }
 }

@@ -7,11 +7,13 @@ use chronik_common::admin::v1::UndeleteTopicRequest;
 use kafka_protocol::error::ResponseError;
 
 use super::*;
-use crate::node::alone::{Alone, PATIENTLY};
+use crate::node::alone::{Alone, PATIENTLY, one_record};
 use crate::node::state_topic::StateTopic;
 use chronik_coordinator::{Logged, StateLog};
 use chronik_kafka::backend::Failure;
+use chronik_log::{BatchHeader, BatchSummary, Codec, Compression, Rules, prepare};
 use chronik_metadata::{CONSUMER_OFFSETS, Command};
+use chronik_partition::NewBatch;
 
 async fn alone(retention_check_interval: Duration) -> Alone {
     Alone::start(|config| config.upkeep.retention_check_interval = retention_check_interval).await
@@ -149,5 +151,67 @@ async fn the_last_deletion_of_records_can_be_taken_back() {
     alone.append(topic, 4).await;
     node.upkeep.enforce_retention().await;
     assert_eq!((partition.bounds(), partition.deleted()), ((4, 4), None));
+    alone.stop().await;
+}
+
+/// A batch as brokers before feature level 11 stored it: its header has `claimed` for the greatest timestamp.
+async fn append_unvalidated(partition: &Arc<LivePartition>, codec: Codec, timestamp: i64, claimed: i64) {
+    let rules = Rules { compression: Some(Compression::usual(codec)), ..Rules::default() };
+    let mut bytes = prepare(one_record(timestamp), &rules).unwrap().0.to_vec();
+    bytes[35..43].copy_from_slice(&claimed.to_be_bytes());
+    let summary = BatchSummary::of(&BatchHeader::parse(&bytes).unwrap()).unwrap();
+    let batch = NewBatch { bytes: bytes.into(), summary, only_in_term: None, insists: false };
+    partition.append(batch).await.unwrap().unwrap();
+}
+
+#[tokio::test]
+async fn stored_records_are_kept_although_their_header_says_that_they_are_old() {
+    let alone = alone(Duration::from_hours(1)).await;
+    let node = alone.node();
+    for (codec, claimed) in [(Codec::None, -1), (Codec::None, 1_000), (Codec::Gzip, -1), (Codec::Zstd, 1_000)]
+    {
+        let topic = alone.topic(&format!("{codec}{claimed}"), "3600000").await;
+        let partition = alone.partition(topic);
+        append_unvalidated(&partition, codec, 1_000, 1_000).await;
+        append_unvalidated(&partition, codec, now_ms() - 60_000, claimed).await;
+        append_unvalidated(&partition, codec, 1_000, 1_000).await;
+        for _ in 0..2 {
+            node.upkeep.enforce_retention().await;
+            assert_eq!(partition.bounds(), (1, 3), "{codec}, {claimed}");
+        }
+        assert!(partition.has_validation_mark());
+
+        let changes = [("retention.ms".to_owned(), Some("1000".to_owned()))].into();
+        node.topics.change(Command::AlterTopicConfig { topic, changes }, false, PATIENTLY).await.unwrap();
+        node.upkeep.enforce_retention().await;
+        assert_eq!(partition.bounds(), (3, 3));
+    }
+    alone.stop().await;
+}
+
+#[tokio::test]
+async fn retention_by_size_does_not_depend_on_timestamps() {
+    let alone = alone(Duration::from_hours(1)).await;
+    let topic =
+        alone.topic_with("small", &[("retention.ms", "3600000"), ("retention.bytes", "100000")]).await;
+    let partition = alone.partition(topic);
+    for _ in 0..4 {
+        append_unvalidated(&partition, Codec::None, now_ms(), 1_000).await;
+    }
+    alone.node().upkeep.enforce_retention().await;
+    assert_eq!(partition.bounds(), (2, 4));
+    alone.stop().await;
+}
+
+#[tokio::test]
+async fn records_after_the_mark_are_not_read_until_a_restore_removes_the_mark() {
+    let alone = alone(Duration::from_hours(1)).await;
+    let partition = alone.partition(alone.topic("orders", "3600000").await);
+    partition.propose_validation_mark().await.unwrap();
+    append_unvalidated(&partition, Codec::None, now_ms(), 1_000).await;
+    let upkeep = &alone.node().upkeep;
+    assert_eq!(upkeep.check_age(&partition, 0..1, 2_000).await, Checked::AllOlder);
+    partition.forget_producers(partition.ready_term().unwrap()).await.unwrap();
+    assert_eq!(upkeep.check_age(&partition, 0..1, 2_000).await, Checked::NewerAt(0));
     alone.stop().await;
 }

@@ -1,0 +1,67 @@
+//! The delegation-token APIs (KIP-48). Chronik issues no tokens, and responds like a Kafka broker without
+//! `delegation.token.secret.key`.
+
+use kafka_protocol::{
+    error::ResponseError,
+    messages::{
+        ApiKey, CreateDelegationTokenRequest, CreateDelegationTokenResponse, DescribeDelegationTokenResponse,
+        ExpireDelegationTokenResponse, RenewDelegationTokenResponse,
+    },
+};
+
+use super::{
+    super::{
+        answer::Answer,
+        backend::{Backend, Identity},
+        request::Request,
+        session::{ANONYMOUS, Session},
+        shape::Malformed,
+    },
+    not_served, text,
+};
+
+/// Kafka's value for a time in a response with an error.
+const NO_TIME: i64 = -1;
+
+pub(super) fn answer<B: Backend>(session: &Session<B>, request: &Request) -> Result<Answer, Malformed> {
+    let envelope = request.envelope;
+    let Identity { principal, .. } = &session.identity;
+    let (kind, name) = principal.split_once(':').unwrap_or_default();
+    let error = if name == ANONYMOUS {
+        ResponseError::DelegationTokenRequestNotAllowed
+    } else {
+        ResponseError::DelegationTokenAuthDisabled
+    };
+    Ok(match envelope.api() {
+        ApiKey::CreateDelegationToken => {
+            let asked: CreateDelegationTokenRequest = request.decode()?;
+            let owner = asked.owner_principal_name.filter(|owner| !owner.is_empty());
+            let owner_kind = asked.owner_principal_type.filter(|_| owner.is_some());
+            let mut response = CreateDelegationTokenResponse::default()
+                .with_error_code(error.code())
+                .with_principal_type(owner_kind.unwrap_or_else(|| text(kind)))
+                .with_principal_name(owner.unwrap_or_else(|| text(name)))
+                .with_issue_timestamp_ms(NO_TIME)
+                .with_expiry_timestamp_ms(NO_TIME)
+                .with_max_timestamp_ms(NO_TIME);
+            if envelope.version >= 3 {
+                response.token_requester_principal_type = text(kind);
+                response.token_requester_principal_name = text(name);
+            }
+            Answer::encode(envelope, &response)
+        }
+        ApiKey::RenewDelegationToken => {
+            let response = RenewDelegationTokenResponse::default().with_error_code(error.code());
+            Answer::encode(envelope, &response.with_expiry_timestamp_ms(NO_TIME))
+        }
+        ApiKey::ExpireDelegationToken => {
+            let response = ExpireDelegationTokenResponse::default().with_error_code(error.code());
+            Answer::encode(envelope, &response.with_expiry_timestamp_ms(NO_TIME))
+        }
+        ApiKey::DescribeDelegationToken => Answer::encode(
+            envelope,
+            &DescribeDelegationTokenResponse::default().with_error_code(error.code()),
+        ),
+        _ => return Err(not_served(request)),
+    })
+}

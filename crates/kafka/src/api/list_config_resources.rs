@@ -1,0 +1,45 @@
+//! `ListConfigResources` (KIP-1142): the topics and brokers that have a configuration.
+//!
+//! Version 0 lists subscriptions to client metrics (KIP-1000). There are none here, nor configurations of groups or loggers.
+
+use kafka_protocol::{
+    error::ResponseError,
+    messages::{
+        ListConfigResourcesRequest, ListConfigResourcesResponse,
+        list_config_resources_response::ConfigResource,
+    },
+};
+
+use super::{
+    super::{answer::Answer, backend::Backend, request::Envelope, session::Session},
+    config_resource::{BROKER, TOPIC},
+    text,
+};
+
+/// The codes of all resource types: topic, broker, broker logger, client metrics and group.
+const TYPES: [i8; 5] = [TOPIC, BROKER, 8, 16, 32];
+
+pub(super) fn answer<B: Backend>(
+    session: &Session<B>,
+    envelope: Envelope,
+    request: &ListConfigResourcesRequest,
+) -> Answer {
+    let response = ListConfigResourcesResponse::default();
+    let types = &request.resource_types;
+    if !types.iter().all(|kind| TYPES.contains(kind)) {
+        return Answer::encode(envelope, &response.with_error_code(ResponseError::UnsupportedVersion.code()));
+    }
+    let is_wanted = |kind| envelope.version >= 1 && (types.is_empty() || types.contains(&kind));
+    let resource = |kind, name: String| {
+        ConfigResource::default().with_resource_type(kind).with_resource_name(text(name))
+    };
+    let mut resources = Vec::new();
+    if is_wanted(BROKER) {
+        let cluster = session.node.cluster(&session.listener);
+        resources.extend(cluster.brokers.iter().map(|broker| resource(BROKER, broker.id.to_string())));
+    }
+    if is_wanted(TOPIC) {
+        resources.extend(session.node.topics().iter().map(|topic| resource(TOPIC, topic.name.clone())));
+    }
+    Answer::encode(envelope, &response.with_config_resources(resources))
+}

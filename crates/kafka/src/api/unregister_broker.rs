@@ -1,0 +1,28 @@
+//! `UnregisterBroker` (KIP-631). It never removes a node: `chronikctl remove-node` does, after it has moved the replicas.
+
+use kafka_protocol::{
+    error::ResponseError,
+    messages::{UnregisterBrokerRequest, UnregisterBrokerResponse},
+};
+
+use super::{
+    super::{answer::Answer, backend::Backend, request::Envelope, session::Session},
+    text,
+};
+
+pub(super) fn answer<B: Backend>(
+    session: &Session<B>,
+    envelope: Envelope,
+    request: &UnregisterBrokerRequest,
+) -> Answer {
+    let id = request.broker_id.0;
+    let (error, message) = if session.node.is_registered(id) {
+        let message =
+            format!("broker {id} is a member of Raft groups; remove it with: chronikctl remove-node {id}");
+        (ResponseError::InvalidRequest, message)
+    } else {
+        (ResponseError::BrokerIdNotRegistered, format!("broker {id} is not registered"))
+    };
+    let response = UnregisterBrokerResponse::default().with_error_code(error.code());
+    Answer::encode(envelope, &response.with_error_message(Some(text(message))))
+}

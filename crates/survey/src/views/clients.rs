@@ -1,0 +1,26 @@
+//! Clients that fail because they send requests that the nodes do not serve.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use chronik_common::admin::units::duration;
+use chronik_common::admin::v1::Severity;
+
+use super::health::Findings;
+use crate::Picture;
+
+/// How long health reports an unsupported request after it last came.
+pub const UNSUPPORTED_REPORTED: Duration = Duration::from_mins(5);
+
+pub(super) fn about_clients(findings: &mut Findings, picture: &Picture) {
+    let requests: BTreeSet<_> =
+        picture.surveys.values().flat_map(|known| &known.node.unsupported_requests).collect();
+    let within = duration(UNSUPPORTED_REPORTED.as_secs());
+    findings.add(
+        "unsupported_requests",
+        Severity::Warning,
+        requests.into_iter().cloned().collect(),
+        |_| format!("clients sent unsupported requests in the last {within}: upgrade them, or set a newer Kafka version in them"),
+        "health -o wide",
+    );
+}
