@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Installs what the tests of real clients need, by package name and only what is missing:
 # Debian packages, and in tests/ a Python environment, kafkajs, franz-go, and Kafka's own tools and programs.
-# install.sh --all: also Kafka Connect and Apache Flink, for the slow tests.
+# install.sh --all: also Kafka 3.9, Kafka Connect, Apache Flink, sarama, kafka-go, Burrow and Faust, for the slow tests.
 # install.sh python: only the Python environment.
 # Without root it cannot install Debian packages: if clients are missing, it names them and exits with 77.
 set -euo pipefail
@@ -76,10 +76,30 @@ go_command() {
     fi
 }
 
-franz_go() {
-    local go
+go_build() { # DIRECTORY PROGRAM ARGUMENT...
+    local go target=$PWD/.deps/$2
     go=$(go_command)
-    (cd clients/go && GOTOOLCHAIN=local CGO_ENABLED=0 "$go" build -o ../../.deps/franz-go .)
+    (cd "$1" && GOTOOLCHAIN=local CGO_ENABLED=0 "$go" build -o "$target" "${@:3}")
+}
+
+other_go_clients() {
+    go_build clients/go/others kafka-go ./kafka-go
+    go_build clients/go/others sarama ./sarama
+    go_build clients/go/others sarama-1.38 -modfile=sarama-1.38.mod ./sarama
+}
+
+# Unpacked and not installed, so that no service is started.
+burrow() {
+    rm -rf .deps/burrow
+    mkdir .deps/burrow
+    if [ "$EUID" -eq 0 ]; then apt-get update -qq; fi
+    (cd .deps/burrow && apt-get download -qq burrow 2>/dev/null && dpkg-deb --extract burrow_*.deb .)
+}
+
+faust() {
+    rm -rf .deps/faust
+    python3 -m venv .deps/faust
+    .deps/faust/bin/pip install --quiet --disable-pip-version-check -r clients/faust/requirements.txt
 }
 
 java_packages() { # POM TARGET
@@ -112,10 +132,14 @@ fi
 debian_packages
 once .venv clients/requirements.txt -- python_environment
 once clients/js/node_modules clients/js/package.json clients/js/package-lock.json -- kafkajs
-once .deps/franz-go clients/go/main.go clients/go/go.mod clients/go/go.sum -- franz_go
+once .deps/franz-go clients/go/main.go clients/go/go.mod clients/go/go.sum -- go_build clients/go franz-go .
 java_packages clients/java/pom.xml .deps/kafka
 once .deps/kafka.jsa clients/java/pom.xml clients/java/run -- class_archive
 if [ "${1:-}" = --all ]; then
     java_packages clients/java/connect/pom.xml .deps/connect
     java_packages clients/java/flink/pom.xml .deps/flink
+    java_packages clients/java/kafka3/pom.xml .deps/kafka3
+    once .deps/sarama-1.38 clients/go/others/{*.mod,*.sum,*/*.go} -- other_go_clients
+    once .deps/burrow install.sh -- burrow
+    once .deps/faust clients/faust/requirements.txt -- faust
 fi

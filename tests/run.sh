@@ -108,7 +108,7 @@ else
     if [ "$all" ]; then
         # Alone, since it builds the last release first.
         step "rolling upgrade" pytest tests/compat/test_rolling_upgrade.py
-        step "cluster tests" pytest "${parallel[@]}" tests/cluster tests/compat --ignore tests/compat/test_rolling_upgrade.py
+        step "cluster tests" pytest "${parallel[@]}" tests/{cluster,compat,differential} --ignore tests/compat/test_rolling_upgrade.py
         CHRONIK_THREADS=2 step "faults with two threads" pytest "${parallel[@]}" tests/cluster/test_{kill,cuts,handover,restart}.py
         # Not librdkafka's: to build them takes minutes.
         step "franz-go's suite" pytest tests/suites --quick -k franz_go

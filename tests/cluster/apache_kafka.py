@@ -1,5 +1,6 @@
 """One node of Apache Kafka itself, for what is tested against the original. It starts in a few seconds."""
 
+import os
 import subprocess
 
 import wire
@@ -47,8 +48,10 @@ class ApacheKafka(Server):
 
     services = ("kafka", "secured", "login", "controller")
 
-    def __init__(self, directory):
+    def __init__(self, directory, packages="kafka"):
+        """`packages` is "kafka" for Kafka 4.4, or "kafka3" for Kafka 3.9."""
         super().__init__(1, directory)
+        self.packages = packages
         self.secured, self.login = self.at("secured"), self.at("login")
         self.certificate, self.config = directory / "certificate.pem", directory / "server.properties"
 
@@ -59,12 +62,16 @@ class ApacheKafka(Server):
     def command(self):
         return [RUN, "kafka.Kafka", self.config]
 
+    def environment(self):
+        return os.environ | {"PACKAGES": self.packages}
+
     def __enter__(self):
         self.certify()
         self.config.write_text(PROPERTIES.format(directory=self.directory, user=USER, password=PASSWORD, **self.ports))
         scram = f"SCRAM-SHA-512=[name={USER},password={PASSWORD}]"
         arguments = ["format", "--cluster-id", "cluster-of-the-tests--", "--config", self.config, "--add-scram", scram]
-        subprocess.run([RUN, "kafka.tools.StorageTool", *arguments], check=True, capture_output=True, timeout=READY_SECONDS)
+        command = [RUN, "kafka.tools.StorageTool", *arguments]
+        subprocess.run(command, check=True, capture_output=True, timeout=READY_SECONDS, env=self.environment())
         self.start()
         try:
             until(self.answers, lambda: f"Kafka answers:\n{self.log_tail()}", READY_SECONDS)

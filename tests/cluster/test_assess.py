@@ -3,10 +3,12 @@
 import json
 import os
 import pathlib
+import struct
 import subprocess
 import time
 
 import pytest
+import wire
 from apache_kafka import PASSWORD, USER, ApacheKafka
 from cluster import ctl_binary
 from confluent_kafka import Consumer, Producer
@@ -22,6 +24,7 @@ from confluent_kafka.admin import (
 from server import free_ports
 from sessions import keep, session
 from terminal import Prompt
+from waiting import until
 
 pytestmark = pytest.mark.timeout(300)
 
@@ -115,6 +118,20 @@ def test_a_secured_kafka_is_assessed_by_whom_it_lets_in(old):
         login = [*tls, "--user", USER, "--sasl", mechanism]
         done = assess(old.secured, *login, "-o", "name", CHRONIK_KAFKA_PASSWORD=PASSWORD)
         assert done.stdout.split() == list(TOPICS), done.stderr
+
+
+@pytest.mark.slow
+def test_the_request_log_of_kafka_3_9_shows_the_clients_that_would_fail(tmp_path):
+    old = ApacheKafka(tmp_path, "kafka3")
+    with old, wire.Connection(old.address) as connection:
+        assert AdminClient({"bootstrap.servers": old.address}).list_topics(timeout=SECONDS)
+        # Kafka logs a deprecated version, such as this Fetch 2 without topics, at level INFO.
+        connection.send_frame(struct.pack(">hhih3siiii", 1, 2, 1, 3, b"old", -1, 0, 0, 0))
+        connection.receive_frame()
+        until(lambda: '"clientId":"old"' in old.log.read_text(), lambda: f"Kafka logs the request:\n{old.log_tail()}")
+        done = assess(old.address, "--request-log", old.log)
+    assert done.returncode == 10, done.stdout + done.stderr
+    assert 'Fetch version 2 from client "old"' in done.stdout
 
 
 def test_all_of_a_chronik_would_work_on_chronik(cluster, topic):

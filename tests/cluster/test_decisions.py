@@ -38,7 +38,8 @@ def test_each_api_answers_each_user_as_kafka_does(kafka, chronik):
         ours = both.submit(decisions.decide, chronik.address, chronik.at(security.LOGIN), newest)
         theirs, ours = theirs.result(), ours.result()
     asked = {messages.REQUESTS[title.split()[0]].API_KEY for title, _ in ours}
-    assert asked == newest.keys(), "each API that is served has a request in decisions.py"
+    # kafka-python lacks the delegation tokens and UnregisterBroker. crates/kafka/src/tests/acls.rs covers them.
+    assert asked == newest.keys() - {38, 39, 40, 41, 64}, "each API that is served has a request in decisions.py"
 
     found = {}
     for (title, version), answers in theirs.items():

@@ -146,10 +146,20 @@ def test_what_cannot_be_is_refused_and_moves_nothing(four, topic, reassign):
     assert "Unknown broker id 9" in reassign(four, "--execute", on(topic, 1, 2, 9), expect=refused)
     fewer = reassign(four, "--execute", on(topic, 1, 2), "--disallow-replication-factor-change", expect=refused)
     assert f"Error reassigning partition(s):\n{topic}-0: " in fewer
-    throttled = reassign(four, "--execute", on(topic, 4, 2, 1), "--throttle", 1_000_000, expect=refused)
-    assert "there are no replication throttles here" in throttled
     assert NOTHING_MOVES in listed(four)
     assert four.partitions(topic)[0].replicas == [1, 2, 3]
+
+
+def test_a_throttle_is_accepted_and_removed(four, topic, reassign):
+    def rates():
+        return tool(four, "kafka-configs", "--describe", "--entity-type", "brokers", "--entity-name", 4)
+
+    on_123(four, topic)
+    reassign(four, "--execute", on(topic, 4, 2, 1), "--throttle", 1_000_000)
+    assert "follower.replication.throttled.rate=1000000" in rates()
+    four.wait_moved(topic, 0, [4, 2, 1])
+    assert "Clearing broker-level throttles" in reassign(four, "--verify", on(topic, 4, 2, 1))
+    assert "throttled.rate" not in rates()
 
 
 def test_the_replication_factor_is_changed(four, topic, reassign):

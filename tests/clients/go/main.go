@@ -54,6 +54,7 @@ func main() {
 	check(json.Unmarshal([]byte(os.Args[3]), &args))
 	commands := map[string]func(context.Context, []kgo.Opt, arguments) error{
 		"create": create, "delete": remove, "produce": produce, "consume": consume, "offset": offset, "join": join,
+		"version": version,
 	}
 	ctx := context.Background()
 	if command != "join" {
@@ -200,6 +201,21 @@ func offset(ctx context.Context, common []kgo.Opt, args arguments) error {
 	}
 	found, _ := listed.Lookup(args.Topic, args.Partition)
 	say(map[string]any{"offset": found.Offset})
+	return nil
+}
+
+// Prints the Kafka version that franz-go concludes from ApiVersions.
+func version(ctx context.Context, common []kgo.Opt, _ arguments) error {
+	client, err := kadm.NewOptClient(common...)
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	brokers, err := client.ApiVersions(ctx)
+	if err != nil {
+		return err
+	}
+	say(map[string]any{"version": brokers.Sorted()[0].VersionGuess()})
 	return nil
 }
 

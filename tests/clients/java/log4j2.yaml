@@ -6,6 +6,9 @@ Configuration:
       PatternLayout:
         pattern: "[%d] %p %m (%c)%n"
   Loggers:
+    Logger:
+      - name: kafka.request.logger
+        level: info
     Root:
       level: warn
       AppenderRef:

@@ -1,0 +1,58 @@
+"""The differences from Kafka that are intended, by their name in docs/compatibility.md, which gives the reasons.
+
+Each pattern matches lines of the form `API vN case: title .path: Kafka value, Chronik value`.
+"""
+
+KNOWN: dict[str, list[str]] = {
+    "apis": [r"^ApiVersions .* \.(api_keys|finalized_features|supported_features)"],
+    "leader-epoch": [r"^(ListOffsets|Metadata|DescribeTopicPartitions) .*\.leader_epoch: Kafka 0, Chronik 1$"],
+    "sequence-gap": [
+        r"^Produce .*\.error_code: Kafka 45, Chronik 6$",
+        r"^Produce .* (idempotence|random\d+): .*\.node_endpoints: Kafka None",
+    ],
+    "duplicate-time": [r"^Produce .* (transactions|random\d+): .*\.log_append_time_ms: Kafka 'start\+\d+', Chronik -1$"],
+    "cut-off": [r"^Produce .*cut off .*\.error_code: Kafka (87|0), Chronik 2$"],
+    "timestamp-type": [r"^Produce .*'LogAppendTime'\}, marked LogAppendTime .*\.error_code: Kafka 32, Chronik 0$"],
+    "producer-epoch": [
+        r"^(InitProducerId|Fetch) v\d+ random\d+: .*\.producer_epoch: ",
+        r"^Fetch .*after WriteTxnMarkers .*\.producer_epoch: Kafka 0, Chronik 1$",
+    ],
+    "offset-order": [r"^OffsetFetch v\d+ random\d+: .*\.committed_offset: "],
+    "stable-offset": [r"^Fetch v\d+ random\d+: .*\.last_stable_offset: Kafka 0, Chronik 2$"],
+    "fetch-sessions": [r"^Fetch .*new session \.session_id: Kafka 'a session', Chronik 0$"],
+    "offsets-in-zookeeper": [r"^Offset(Commit|Fetch) v0 .*\.error_code: Kafka 35, "],
+    "offsets-by-segment": [r"^ListOffsets v0 .*\.old_style_offsets: ", r"^ListOffsets v0 list_offsets: twice "],
+    "topic-creation": [
+        r"^Metadata .*created on demand \.topics\.error_code: Kafka 3, Chronik 0$",
+        r"^CreateTopics .*no timeout \.topics\.error_code: Kafka 7, Chronik 0$",
+    ],
+    "unclean-election": [r"unclean\.leader\.election\.enable.*\.error_code: Kafka 0, Chronik 40$"],
+    "lenient-settings": [r"(\{'segment\.bytes': '1000'\}|\{'retention\.ms': None\}) .*\.error_code: Kafka 40, Chronik 0$"],
+    "broker-settings": [
+        r"'1' \{'no\.such\.setting'.*\.error_code: Kafka 0, Chronik 42$",
+        r"^AlterConfigs .*'' \{'log\.retention\.ms'.*\.error_code: Kafka 40, Chronik 0$",
+        r"^ListConfigResources .*\[8\] ",
+    ],
+    "setting-descriptions": [
+        r"^(CreateTopics|DescribeConfigs) .*\.(config_source|config_type|is_default|read_only|synonyms): ",
+        r"^CreateTopics .*\.value: Kafka ' 1000 ', Chronik '1000'$",
+        r"^DescribeConfigs .*listeners\]\.value: ",
+        r"^DescribeConfigs .*broker '', all keys \.results\.configs\[min\.insync\.replicas\]: ",
+        r"^DescribeConfigs v0 .*(Kafka None, .*|Chronik None|after\.max\.ms\]\.value: .*)$",
+    ],
+    "error-details": [
+        r"^Fetch .*\.(high_watermark|last_stable_offset|log_start_offset): Kafka -1, ",
+        r"^Fetch .*future epoch .*\.(node_endpoints|current_leader): Kafka None, ",
+        r"^Produce .*\.log_start_offset: Kafka 0, Chronik -1$",
+        r"^Produce .*from the future .*\.record_errors: ",
+        r"^CreateTopics .*\.configs: Kafka \[\], Chronik None$",
+        r"^CreateTopics v7 .*\.topic_id: Kafka 'id', Chronik 0$",
+        r"^(ListOffsets .* twice|OffsetDelete .*) \.topics: ",
+    ],
+    "invalid-requests": [
+        r"^DescribeConfigs .*topic 'a b'.*\.error_code: Kafka 17, Chronik 3$",
+        r"^DescribeTopicPartitions .*'topic_name': 'z'",
+        r"throttled\.rate': '-1'.*\.error_code: Kafka 42, Chronik 40$",
+    ],
+    "storage": [r"^DescribeLogDirs .*\.partition_size: ", r"^DescribeQuorum .*\.(log_end_offset|high_watermark): "],
+}
