@@ -4,6 +4,7 @@ import contextlib
 import json
 import os
 import re
+import socket
 import subprocess
 import time
 import urllib.request
@@ -110,11 +111,14 @@ def test_debians_burrow_reports_the_lag_of_a_group(cluster, topic, tmp_path):
     checker.create(cluster, topic)
     clients.CONFLUENT.produce(cluster, topic, RECORDS)
     clients.CONFLUENT.consume(cluster, topic, 4, topic)
-    servers, (port, nobody) = json.dumps(cluster.bootstrap.split(",")), free_ports(2)
-    # Burrow wants a ZooKeeper address, and uses it only for notifiers.
+    servers, (port, zookeeper) = json.dumps(cluster.bootstrap.split(",")), free_ports(2)
+    # Burrow does not start without ZooKeeper, which is among the packages of Kafka 3.9.
+    settings = f"dataDir={tmp_path}/zoo\nclientPortAddress=127.0.0.1\nclientPort={zookeeper}\nadmin.enableServer=false\n"
+    (tmp_path / "zoo.cfg").write_text(settings)
+    keeper = [clients.TESTS / "clients/java/run", "org.apache.zookeeper.server.ZooKeeperServerMain", tmp_path / "zoo.cfg"]
     (tmp_path / "burrow.toml").write_text(f"""
         [zookeeper]
-        servers = ["127.0.0.1:{nobody}"]
+        servers = ["127.0.0.1:{zookeeper}"]
         [client-profile.test]
         kafka-version = "2.0.0"
         [cluster.test]
@@ -144,8 +148,15 @@ def test_debians_burrow_reports_the_lag_of_a_group(cluster, topic, tmp_path):
         ):
             return json.load(page)["topics"][topic][0]["current-lag"]
 
-    with running([DEPS / "burrow/usr/bin/Burrow", "-config-dir", tmp_path], tmp_path / "burrow.log", cwd=tmp_path):
-        assert until(lag, "Burrow reports a lag", 60, pause=0.5) == 6
+    def listens():
+        with contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", zookeeper), timeout=10) as probe:
+            probe.sendall(b"srvr")
+            return probe.recv(100).startswith(b"Zookeeper version")
+
+    with running(keeper, tmp_path / "zookeeper.log", env=os.environ | {"PACKAGES": "kafka3"}):
+        until(listens, "ZooKeeper listens")
+        with running([DEPS / "burrow/usr/bin/Burrow", "-config-dir", tmp_path], tmp_path / "burrow.log", cwd=tmp_path):
+            assert until(lag, "Burrow reports a lag", 60, pause=0.5) == 6
 
 
 @pytest.mark.slow
@@ -156,15 +167,16 @@ def test_faust_counts_words_and_recovers_its_table(cluster, topic, tmp_path):
     command = [DEPS / "faust/bin/python", program, "worker", "--without-web", "-l", "info"]
     environment = os.environ | {"BOOTSTRAP": cluster.bootstrap, "NAME": topic}
 
-    def is_committed():
+    def committed():
         done = cluster.any_node().ctl("group", "describe", topic, "-o", "json")
-        return done.returncode == 0 and json.loads(done.stdout)["lag"] == 0
+        read = [one for one in json.loads(done.stdout or "{}").get("partitions", []) if one["topic"] == topic]
+        return sum(one["committed"] or 0 for one in read)
 
     for words, total in (("aba", 3), ("ab", 5)):
         clients.CONFLUENT.produce(cluster, topic, [(word, word) for word in words])
         with running(command, tmp_path / "faust.log", cwd=tmp_path, env=environment):
             counts = pairs(clients.CONFLUENT.consume(cluster, f"{topic}-counts", total))
-            until(is_committed, "Faust has committed its offsets")
+            until(lambda total=total: committed() == total, "Faust has committed its offsets")
             # The worker is killed, and the next one would wait for the end of its session.
             with messages.Connection(cluster.any_node().address) as connection:
                 coordinator = cluster.node(connection.ask("FindCoordinator", 3, key=topic)["node_id"])

@@ -10,7 +10,7 @@ from transcript import Client
 TOPIC, BROKER = 2, 4
 SOON = {"timeout_ms": 30_000}
 INVALID_NAMES = ("", ".", "a b", "x" * 250)
-SETTINGS = [
+SETTINGS: list[dict[str, Any]] = [
     {"retention.ms": "1000"},
     {"retention.ms": " 1000 "},
     {"retention.ms": "-2"},
@@ -88,7 +88,7 @@ def topics(c: Client) -> None:
         topic = c.topic(2)
         growths = [(1, None), (2, None), (4, [[1]]), (3, [[7]]), (3, [[1, 1]]), (3, [[1]]), (5, None)]
         for count, brokers in growths:
-            more = {"name": topic, "count": count, "assignments": brokers and [{"broker_ids": ids} for ids in brokers]}
+            more = {"name": topic, "count": count, "assignments": [{"broker_ids": ids} for ids in brokers] if brokers else None}
             c.ask(f"{count} on {brokers}", "CreatePartitions", version, topics=[more], **SOON)
         c.ask("absent", "CreatePartitions", version, topics=[{"name": ABSENT, "count": 2, "assignments": None}], **SOON)
         c.ask("twice", "CreatePartitions", version, topics=2 * [{"name": topic, "count": 9, "assignments": None}], **SOON)
@@ -97,8 +97,8 @@ def topics(c: Client) -> None:
             c.ask(title, "DeleteTopics", version, topic_names=names, topics=[{"name": name} for name in names], **SOON)
         if version >= 6:
             both = c.named(c.topic())
-            for title, topic in {"name and id": both, "id": both | {"name": None}, "neither": {"name": None}}.items():
-                c.ask(title, "DeleteTopics", version, topics=[topic], **SOON)
+            for title, named in {"name and id": both, "id": both | {"name": None}, "neither": {"name": None}}.items():
+                c.ask(title, "DeleteTopics", version, topics=[named], **SOON)
 
 
 def configs(c: Client) -> None:

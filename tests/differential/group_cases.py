@@ -103,7 +103,7 @@ def membership(c: Client) -> None:
     for api in ("SyncGroup", "Heartbeat", "LeaveGroup"):
         for version in c.versions(api):
             member = stable_member(c, topic) | {"protocol_type": "consumer", "protocol_name": "range"}
-            for title, change in {
+            cases: dict[str, Message] = {
                 "absent group": {"group_id": ABSENT},
                 "empty group id": {"group_id": ""},
                 "unknown member": {"member_id": "other"},
@@ -111,7 +111,8 @@ def membership(c: Client) -> None:
                 "member": {},
                 "old generation": {"generation_id": 0},
                 "another protocol": {"protocol_name": "sticky"},
-            }.items():
+            }
+            for title, change in cases.items():
                 c.ask(title, api, version, members=[member | change], **(member | change))
 
 
@@ -164,14 +165,15 @@ def transactions(c: Client) -> None:
             topic, group, producer = c.topic(), c.name(), begin(c)
             if api in ("TxnOffsetCommit", "EndTxn"):
                 c.succeed("AddOffsetsToTxn", group_id=group, **producer)
-            for title, change in {
+            cases: dict[str, Message] = {
                 "unknown id": {"transactional_id": ABSENT},
                 "empty id": {"transactional_id": ""},
                 "other producer": {"producer_id": 1 << 40},
                 "future epoch": {"producer_epoch": 9},
                 "right": {},
                 "again": {},
-            }.items():
+            }
+            for title, change in cases.items():
                 fields = commit_fields(group, topic) | adding_fields(producer | change, topic, [0]) | producer | change
                 c.ask(title, api, version, committed=True, **fields)
                 wait_for_markers(c, producer)
@@ -205,7 +207,7 @@ def transaction_administration(c: Client) -> None:
     producer = begin(c)
     c.succeed("AddPartitionsToTxn", **adding_fields(producer, c.topic(), [0]))
     for version in c.versions("ListTransactions"):
-        for title, fields in {
+        cases: dict[str, Message] = {
             "all": {},
             "ongoing": {"state_filters": ["Ongoing"]},
             "other states": {"state_filters": ["Empty", "nonsense"]},
@@ -213,7 +215,8 @@ def transaction_administration(c: Client) -> None:
             "matching": {"transactional_id_pattern": "trans.*"},
             "not matching": {"transactional_id_pattern": "trans"},
             "invalid pattern": {"transactional_id_pattern": "("},
-        }.items():
+        }
+        for title, fields in cases.items():
             c.ask(title, "ListTransactions", version, producer_id_filters=[producer["producer_id"]], **fields)
 
 

@@ -52,7 +52,6 @@ KNOWN: dict[str, list[str]] = {
     "invalid-requests": [
         r"^DescribeConfigs .*topic 'a b'.*\.error_code: Kafka 17, Chronik 3$",
         r"^DescribeTopicPartitions .*'topic_name': 'z'",
-        r"throttled\.rate': '-1'.*\.error_code: Kafka 42, Chronik 40$",
     ],
     "storage": [r"^DescribeLogDirs .*\.partition_size: ", r"^DescribeQuorum .*\.(log_end_offset|high_watermark): "],
 }

@@ -7,6 +7,7 @@ from record_sets import GZIP, LZ4, NONE, SNAPPY, START, THREE, ZSTD, batch, mess
 from transcript import Client
 
 ABSENT = "absent"
+TOPICS = [{}, {"cleanup.policy": "compact"}, {"message.timestamp.type": "LogAppendTime"}, {"compression.type": "lz4"}]
 
 
 def produce_fields(c: Client, topic: str, records: bytes | None, partition: int = 0, **others: Any) -> Message:
@@ -82,13 +83,7 @@ def old_formats(c: Client) -> None:
                 "too large": message(magic, (b"k", bytes(3000), 0)),
                 "too large together": 30 * message(magic, (b"k", bytes(100), 0)),
             }
-            settings = (
-                {},
-                {"cleanup.policy": "compact"},
-                {"message.timestamp.type": "LogAppendTime"},
-                {"compression.type": "lz4"},
-            )
-            for config in settings:
+            for config in TOPICS:
                 topic = c.topic(config={"max.message.bytes": "2000"} | config)
                 for title, records in sets.items():
                     c.ask(f"format {magic}, {config}, {title}", "Produce", version, **produce_fields(c, topic, records))
@@ -113,7 +108,7 @@ def idempotence(c: Client) -> None:
         c.responses[f"Produce v{version}: a duplicate has the original time"] = times[0] == times[1] == times[4]
         c.ask(f"after Produce {version}", "DescribeProducers", topics=[{"name": topic, "partition_indexes": [0, 1]}])
     for version in c.versions("InitProducerId"):
-        for title, fields in {
+        cases: dict[str, Message] = {
             "idempotent": {"transactional_id": None},
             "with an old id": {"transactional_id": None, "producer_id": 5, "producer_epoch": 1},
             "empty id": {"transactional_id": ""},
@@ -121,7 +116,8 @@ def idempotence(c: Client) -> None:
             "no timeout": {"transactional_id": c.name(), "transaction_timeout_ms": 0},
             "long timeout": {"transactional_id": c.name(), "transaction_timeout_ms": 900_001},
             "id without an epoch": {"transactional_id": c.name(), "producer_id": 5},
-        }.items():
+        }
+        for title, fields in cases.items():
             c.send("FindCoordinator", key_type=1, coordinator_keys=["any"])
             c.ask(title, "InitProducerId", version, **({"transaction_timeout_ms": 60_000} | fields))
 

@@ -4,6 +4,7 @@ import gzip
 import struct
 import time
 import zlib
+from collections.abc import Sequence
 from typing import Any
 
 import lz4.frame
@@ -23,7 +24,7 @@ THREE: list[Record] = [(b"a", b"one", 10), (b"b", b"two", 30), (b"a", None, 20)]
 
 
 def batch(
-    records: list[Record], codec: int = NONE, producer: tuple[int, int, int] = NO_PRODUCER, transactional: bool = False
+    records: Sequence[Record], codec: int = NONE, producer: tuple[int, int, int] = NO_PRODUCER, transactional: bool = False
 ) -> bytes:
     """Returns a record batch (format 2). `producer` is the id, the epoch and the first sequence number."""
     builder = DefaultRecordBatchBuilder(2, codec, transactional, *producer, batch_size=1 << 30)
@@ -41,7 +42,7 @@ def message(magic: int, record: Record, attributes: int = NONE, offset: int = 0)
     return struct.pack(">qiI", offset, len(body) + 4, zlib.crc32(body)) + body
 
 
-def message_set(magic: int, records: list[Record], codec: int = NONE) -> bytes:
+def message_set(magic: int, records: Sequence[Record], codec: int = NONE) -> bytes:
     plain = b"".join(message(magic, record, offset=offset) for offset, record in enumerate(records))
     return plain if codec == NONE else wrapper(magic, codec, plain)
 
