@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Installs what the tests of real clients need, by package name and only what is missing:
 # Debian packages, and in tests/ a Python environment, kafkajs, franz-go, and Kafka's own tools and programs.
-# install.sh --all: also Kafka 3.9, Kafka Connect, Apache Flink, sarama, kafka-go, Burrow and Faust, for the slow tests.
+# install.sh --all: also Kafka 3.9, Kafka Connect, Apache Flink, sarama, kafka-go, Burrow, Faust and MinIO, for the slow tests.
 # install.sh python: only the Python environment.
 # Without root it cannot install Debian packages: if clients are missing, it names them and exits with 77.
 set -euo pipefail
@@ -96,6 +96,15 @@ burrow() {
     (cd .deps/burrow && apt-get download -qq burrow 2>/dev/null && dpkg-deb --extract burrow_*.deb .)
 }
 
+minio() {
+    if ! command -v micromamba >/dev/null; then
+        echo "The slow tests need MinIO from conda-forge. Install micromamba first." >&2
+        exit 1
+    fi
+    rm -rf .deps/minio
+    micromamba create --quiet --yes --prefix "$PWD/.deps/minio" --override-channels --channel conda-forge minio-server >/dev/null
+}
+
 faust() {
     rm -rf .deps/faust
     python3 -m venv .deps/faust
@@ -141,5 +150,6 @@ if [ "${1:-}" = --all ]; then
     java_packages clients/java/kafka3/pom.xml .deps/kafka3
     once .deps/sarama-1.38 clients/go/others/{*.mod,*.sum,*/*.go} -- other_go_clients
     once .deps/burrow install.sh -- burrow
+    once .deps/minio install.sh -- minio
     once .deps/faust clients/faust/requirements.txt -- faust
 fi

@@ -172,3 +172,30 @@ groups:
         annotations:
           summary: "client {{ $labels.client_id }} sends {{ $labels.api }} version {{ $labels.version }}, which is not served"
           next: "upgrade the client, or raise the Kafka version that it is configured for"
+
+      - alert: ChronikBackupBehind
+        expr: chronik_archive_lag_seconds > 60 or chronik_archive_failing == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} does not archive all records; retention waits, so its disk will fill"
+          next: "chronikctl backup status"
+
+      - alert: ChronikArchiveIncomplete
+        expr: chronik_archive_lost_records > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "the object store has lost {{ $value }} records of tiered partitions that {{ $labels.instance }} leads"
+          next: "chronikctl backup verify"
+
+      - alert: ChronikStandbyBehind
+        expr: chronik_standby_lag_seconds > 60 or chronik_standby_failing == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "the standby node {{ $labels.instance }} does not follow the other cluster"
+          next: "chronikctl backup status"

@@ -19,15 +19,17 @@ PAGE = 100  # fewer than S3's, so that lists are read in pages
 class Store:
     """Use as a context manager. `objects` are {name: (bytes, when they were written)}."""
 
-    def __init__(self):
+    def __init__(self, handler=None):
+        self.handler = handler
         self.objects, self.lock = {}, threading.Lock()
         self.refuses = None  # an HTTP status for every request
         self.cuts_uploads = False  # the connection ends in the middle of a body
         self.uploads = 0  # how many were taken
+        self.latency = 0  # seconds before each answer
 
     def __enter__(self):
-        handler = type("Handler", (Handler,), {"store": self})
-        self.server = ThreadingHTTPServer(("127.0.0.1", 0), handler)
+        handler = type("Handler", (self.handler or Handler,), {"store": self})
+        self.server = type("Server", (ThreadingHTTPServer,), {"request_queue_size": 512})(("127.0.0.1", 0), handler)
         self.server.daemon_threads = True
         threading.Thread(target=self.server.serve_forever, daemon=True).start()
         return self
@@ -56,6 +58,7 @@ class Store:
 class Handler(BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
     store = None
+    credential = f"Credential={ACCESS_KEY}/"
 
     def log_message(self, *_):
         pass
@@ -84,11 +87,12 @@ class Handler(BaseHTTPRequestHandler):
         _, bucket, name = urllib.parse.unquote(path + "/").split("/", 2)
         if self.store.refuses:
             return self.refuse(self.store.refuses, "Refused")
-        if f"Credential={ACCESS_KEY}/" not in self.headers.get("Authorization", ""):
+        time.sleep(self.store.latency)
+        if self.credential not in self.headers.get("Authorization", ""):
             return self.refuse(403, "AccessDenied")
         if bucket != BUCKET:
             return self.refuse(404, "NoSuchBucket")
-        if hashlib.sha256(body).hexdigest() != self.headers["x-amz-content-sha256"]:
+        if self.credential == Handler.credential and hashlib.sha256(body).hexdigest() != self.headers["x-amz-content-sha256"]:
             return self.refuse(400, "XAmzContentSHA256Mismatch")
         return name.rstrip("/"), dict(urllib.parse.parse_qsl(query, keep_blank_values=True)), body
 

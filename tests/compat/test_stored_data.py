@@ -95,8 +95,5 @@ def test_an_archive_restores_into_a_new_cluster(commit):
             return "restoring" not in {finding["code"] for finding in cluster.request("/admin/v1/health")["findings"]}
 
         until(has_ended, "all records are restored", sample.SECONDS)
-        # A restore drops the metadata that a consumer commits with an offset, although the archive has it (docs/backup.md).
-        for offsets in expected["content"]["offsets"].values():
-            offsets.update({partition: [offset, None] for partition, (offset, _) in offsets.items()})
         assert_content(cluster, content, expected["content"], is_restored=True)
         assert_user_has_the_same_rights(cluster)

@@ -72,7 +72,7 @@ pub use api::Api;
 pub use forward::Neighbours;
 pub use keys::{FirstKey, KeyStore, StoredKey, key_with_secret};
 pub use metrics::{
-    FAMILIES, Family, FollowerLag, FsyncTimes, GroupLag, GroupMetrics, Kind, MetricsSnapshot,
+    ArchiveMetrics, FAMILIES, Family, FollowerLag, FsyncTimes, GroupLag, GroupMetrics, Kind, MetricsSnapshot,
     PartitionCounts, PartitionMetrics, PeerRpc, ProcessMetrics, WalMetrics, render_metrics,
 };
 pub use quotas::QuotaStore;

@@ -26,7 +26,12 @@ pub struct Coverage(pub Vec<(usize, Range<i64>)>);
 impl Coverage {
     /// Chooses among parts, which are numbered in the order in which they are given.
     pub fn of(parts: impl IntoIterator<Item = Part>) -> Self {
-        let mut order: Vec<(usize, Part)> = parts.into_iter().enumerate().collect();
+        Self::of_numbered(parts.into_iter().enumerate())
+    }
+
+    /// Chooses among parts that have their numbers.
+    pub fn of_numbered(parts: impl IntoIterator<Item = (usize, Part)>) -> Self {
+        let mut order: Vec<(usize, Part)> = parts.into_iter().collect();
         order.sort_by_key(|(_, part)| (part.term, part.first, std::cmp::Reverse(part.end)));
         let mut chosen: Vec<(usize, Range<i64>, u64)> = Vec::new();
         for (number, part) in order {

@@ -20,9 +20,11 @@ pub struct Moment(pub i64, pub i64);
 pub struct Moments(VecDeque<Moment>);
 
 impl Moments {
-    /// Notes where the log ends now. Nothing happens if it has not grown, or if the clock was set back.
+    /// Notes where the log ends now. Nothing happens if it has not grown. If the clock was set back, the moments that are now in the
+    /// future are dropped.
     pub fn note(&mut self, now_ms: i64, end: i64) {
-        if self.0.back().is_some_and(|last| end <= last.1 || now_ms <= last.0) {
+        while self.0.pop_back_if(|last| last.0 > now_ms).is_some() {}
+        if self.0.back().is_some_and(|last| end <= last.1 || now_ms == last.0) {
             return;
         }
         if self.0.len() >= MOST {
@@ -54,6 +56,11 @@ impl Moments {
         }
         found.push(Moment(now_ms, end));
         found
+    }
+
+    /// Where the log ended at a time, as far as that is known.
+    pub fn end_at(&self, at_ms: i64) -> Option<i64> {
+        self.0.iter().rfind(|moment| moment.0 <= at_ms).map(|moment| moment.1)
     }
 
     /// When the record at `offset` was there; `None` if that is not known.

@@ -1,11 +1,15 @@
-//! The names of objects. What they say needs no other index: the list of a folder is the list of what is archived.
+//! The names of objects. The list of a folder is the list of what is archived.
 //!
 //! | Name | What it holds |
 //! |---|---|
 //! | `CLUSTER/log/TOPIC/PARTITION/FIRST-END-TERM` | a stretch of one partition's log, for good |
-//! | `CLUSTER/tail/TIME-NODE` | what one node's partitions got within a few seconds, until their stretches are there; and which stretches are new |
-//! | `CLUSTER/settings/TIME` | topics, users, access control lists and quotas from then on |
-//! | `CLUSTER/starts/TIME-NODE` | where the partitions began that a node led then: what is older was deleted |
+//! | `CLUSTER/log/TOPIC/PARTITION/cTIME-TERM-START-END-CLEANED-TOMBSTONES-FIRST-END` | a part of a [compacted copy](crate::layout) |
+//! | `CLUSTER/tail/TIME-NODE-RANDOM` | what one node's partitions got within a few seconds, until their stretches are there; which stretches are new; and where logs begin |
+//! | `CLUSTER/index/NUMBER-FIRST-LAST-NODE` | the [history](crate::history) of deleted tails, from the time FIRST to LAST |
+//! | `CLUSTER/settings/ORDER` or `ORDER-TIME` | topics, users, access control lists and quotas. ORDER is the time, unless an earlier name has a later one |
+//! | `CLUSTER/store/RANDOM` | nothing: nodes that list the same name use the same store |
+//! | `CLUSTER/clock/RANDOM` | nothing: it is written and deleted to read the store's clock |
+//! | `CLUSTER/starts/TIME-NODE` | log start offsets in the first archive format; no longer written |
 //!
 //! Offsets and times are padded with zeros, so that the order of the names is that of the log.
 //!
@@ -14,6 +18,7 @@
 use uuid::Uuid;
 
 use crate::coverage::Part;
+use crate::layout::CompactedCopy;
 
 /// The folder of a cluster's logs, a folder for each topic.
 pub fn log_folder(cluster: &str) -> String {
@@ -32,11 +37,73 @@ pub fn stretch(cluster: &str, topic: Uuid, partition: i32, term: u64, first: i64
 
 /// Reads the last piece of a stretch's name.
 pub fn read_stretch(name: &str) -> Option<Part> {
-    let mut numbers = name.rsplit('/').next()?.split('-');
-    let mut number = || numbers.next()?.parse().ok();
-    let (first, end, term): (i64, i64, i64) = (number()?, number()?, number()?);
-    let is_read = numbers.next().is_none() && (0..end).contains(&first);
-    is_read.then(|| Part { term: term.unsigned_abs(), first, end })
+    let [first, end, term] = numbers(name)?;
+    (0..end).contains(&first).then(|| Part { term: term.unsigned_abs(), first, end })
+}
+
+/// The name of the object of a compacted copy that has the offsets from `first` to `end`.
+pub fn copy_part(
+    cluster: &str,
+    topic: Uuid,
+    partition: i32,
+    copy: &CompactedCopy,
+    first: i64,
+    end: i64,
+) -> String {
+    let CompactedCopy { term, ms, start, end: copy_end, cleaned, tombstones } = copy;
+    let folder = partition_folder(cluster, topic, partition);
+    format!("{folder}/c{ms:015}-{term}-{start}-{copy_end}-{cleaned}-{tombstones}-{first:020}-{end:020}")
+}
+
+/// Reads a name that [`copy_part`] has returned.
+pub fn read_copy_part(name: &str) -> Option<(Part, CompactedCopy)> {
+    let [ms, term, start, copy_end, cleaned, tombstones, first, end] =
+        numbers(name.rsplit('/').next()?.strip_prefix('c')?)?;
+    let copy = CompactedCopy { term: term.unsigned_abs(), ms, start, end: copy_end, cleaned, tombstones };
+    (first < end && end <= copy_end).then_some((Part { term: copy.term, first, end }, copy))
+}
+
+/// Reads the last piece of a name, which must consist of `N` numbers.
+fn numbers<const N: usize>(name: &str) -> Option<[i64; N]> {
+    let all: Option<Vec<i64>> =
+        name.rsplit('/').next()?.split('-').map(|number| number.parse().ok()).collect();
+    all?.try_into().ok()
+}
+
+/// What the name of an index says.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Index {
+    /// One more than the greatest number that its writer has found.
+    pub number: i64,
+    /// The time of the first fact that is new in it, in milliseconds since 1970.
+    pub first_ms: i64,
+    /// The time of the last one.
+    pub last_ms: i64,
+}
+
+/// The folder of the indexes.
+pub fn index_folder(cluster: &str) -> String {
+    format!("{cluster}/index")
+}
+
+/// The name of an index.
+pub fn index(cluster: &str, Index { number, first_ms, last_ms }: Index, node: i32) -> String {
+    format!("{}/{number:010}-{first_ms:015}-{last_ms:015}-{node}", index_folder(cluster))
+}
+
+/// Reads the name of an index.
+pub fn read_index(name: &str) -> Option<Index> {
+    numbers(name).map(|[number, first_ms, last_ms, _node]| Index { number, first_ms, last_ms })
+}
+
+/// The folder of the objects that identify the store.
+pub fn identity_folder(cluster: &str) -> String {
+    format!("{cluster}/store")
+}
+
+/// The folder of the objects by which the store's clock is read.
+pub fn clock_folder(cluster: &str) -> String {
+    format!("{cluster}/clock")
 }
 
 /// The folder of what is not in stretches yet.
@@ -44,9 +111,9 @@ pub fn tail_folder(cluster: &str) -> String {
     format!("{cluster}/tail")
 }
 
-/// The name of an object with what a node's partitions got until `now_ms`.
-pub fn tail(cluster: &str, now_ms: i64, node: i32) -> String {
-    format!("{}/{now_ms:015}-{node}", tail_folder(cluster))
+/// The name of an object with what a node's partitions got until `now_ms`. `random` keeps it unique if the clock is set back.
+pub fn tail(cluster: &str, now_ms: i64, node: i32, random: u32) -> String {
+    format!("{}/{now_ms:015}-{node}-{random:08x}", tail_folder(cluster))
 }
 
 /// The folder of a cluster's settings.
@@ -54,19 +121,22 @@ pub fn settings_folder(cluster: &str) -> String {
     format!("{cluster}/settings")
 }
 
-/// The name of the settings that hold from `now_ms` on.
-pub fn settings(cluster: &str, now_ms: i64) -> String {
-    format!("{}/{now_ms:015}", settings_folder(cluster))
+/// The name of the settings that hold from `now_ms` on. It sorts after `newest`, the last name in the folder.
+pub fn settings(cluster: &str, now_ms: i64, newest: Option<&str>) -> String {
+    match newest.and_then(read_time).filter(|order| *order >= now_ms) {
+        Some(order) => format!("{}/{:015}-{now_ms:015}", settings_folder(cluster), order.saturating_add(1)),
+        None => format!("{}/{now_ms:015}", settings_folder(cluster)),
+    }
+}
+
+/// Reads the time from which settings hold, by the clock of the node that wrote them.
+pub fn read_settings_time(name: &str) -> Option<i64> {
+    numbers(name).map(|[_order, time]| time).or_else(|| numbers(name).map(|[time]| time))
 }
 
 /// The folder of notes that say where partitions began.
 pub fn starts_folder(cluster: &str) -> String {
     format!("{cluster}/starts")
-}
-
-/// The name of the note that a node makes at `now_ms` of where its partitions begin.
-pub fn starts(cluster: &str, now_ms: i64, node: i32) -> String {
-    format!("{}/{now_ms:015}-{node}", starts_folder(cluster))
 }
 
 /// Reads the time at the beginning of a name's last piece, in milliseconds since 1970.
@@ -93,11 +163,25 @@ mod tests {
 
     #[test]
     fn times_are_read_from_names_and_sorted_by_them() {
-        let early = tail("c1", 999, 2);
-        assert!(early < tail("c1", 1_800_000_000_000, 1));
-        assert_eq!(
-            (read_time(&early), read_time(&settings("c1", 12)), read_time("c1/x")),
-            (Some(999), Some(12), None)
-        );
+        let early = tail("c1", 999, 2, 7);
+        assert!(early < tail("c1", 1_800_000_000_000, 1, 0));
+        assert_eq!((read_time(&early), read_time("c1/x")), (Some(999), None));
+    }
+
+    #[test]
+    fn later_settings_sort_later_even_if_the_clock_was_set_back() {
+        let ahead = settings("c1", 5_000, None);
+        let later = settings("c1", 12, Some(&ahead));
+        let last = settings("c1", 6_000, Some(&later));
+        assert!(ahead < later && later < last);
+        assert_eq!([ahead, later, last].map(|name| read_settings_time(&name)), [5_000, 12, 6_000].map(Some));
+    }
+
+    #[test]
+    fn a_part_of_a_compacted_copy_is_not_taken_for_a_stretch() {
+        let copy = CompactedCopy { term: 7, ms: 5, start: 1, end: 90, cleaned: 80, tombstones: 3 };
+        let name = copy_part("c1", Uuid::nil(), 3, &copy, 0, 40);
+        assert_eq!(read_copy_part(&name), Some((Part { term: 7, first: 0, end: 40 }, copy)));
+        assert_eq!(read_stretch(&name), None);
     }
 }

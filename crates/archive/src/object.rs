@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 use thiserror::Error;
 use uuid::Uuid;
 
+use crate::history::{History, PartitionKey};
 use crate::moments::Moment;
 
 const MAGIC: &[u8; 8] = b"CHRONIK1";
@@ -46,6 +47,20 @@ pub struct Run {
 }
 
 impl Run {
+    /// The partition.
+    pub fn key(&self) -> PartitionKey {
+        (self.topic, self.partition)
+    }
+
+    /// The note that says that this run has become a stretch. It keeps the first and the last moment.
+    #[must_use]
+    pub fn note(&self) -> Self {
+        let mut moments: Vec<Moment> =
+            self.moments.first().into_iter().chain(self.moments.last()).copied().collect();
+        moments.dedup();
+        Self { moments, at: 0, bytes: 0, crc: 0, ..*self }
+    }
+
     /// The bytes of the object that are its batches.
     pub fn range(&self) -> Range<u64> {
         self.at..self.at.saturating_add(self.bytes)
@@ -67,9 +82,14 @@ impl Run {
     }
 }
 
-#[derive(Serialize, Deserialize)]
-struct Footer {
-    runs: Vec<Run>,
+/// What an object says that it has.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Footer {
+    /// Its records.
+    pub runs: Vec<Run>,
+    /// Where partitions began and ended. Only tails and indexes have these.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub histories: Vec<History>,
 }
 
 /// An object in the making.
@@ -77,7 +97,7 @@ struct Footer {
 pub struct ObjectBuilder {
     pieces: Vec<Bytes>,
     bytes: u64,
-    runs: Vec<Run>,
+    footer: Footer,
 }
 
 impl ObjectBuilder {
@@ -88,7 +108,12 @@ impl ObjectBuilder {
         run.bytes = pieces.iter().map(|piece| piece.len() as u64).sum();
         self.bytes += run.bytes;
         self.pieces.extend(pieces);
-        self.runs.push(run);
+        self.footer.runs.push(run);
+    }
+
+    /// Adds facts about a partition.
+    pub fn push_history(&mut self, history: History) {
+        self.footer.histories.push(history);
     }
 
     /// The size of all batches in bytes.
@@ -96,21 +121,21 @@ impl ObjectBuilder {
         self.bytes
     }
 
-    /// What is in the object.
-    pub fn runs(&self) -> &[Run] {
-        &self.runs
+    /// Whether nothing was added.
+    pub fn is_empty(&self) -> bool {
+        self.footer == Footer::default()
     }
 
     /// Returns the object in pieces, and its runs.
     pub fn finish(mut self) -> (Vec<Bytes>, Vec<Run>) {
-        let footer = serde_json::to_vec(&Footer { runs: self.runs.clone() }).unwrap_or_default();
+        let footer = serde_json::to_vec(&self.footer).unwrap_or_default();
         let mut end = BytesMut::with_capacity(footer.len() + TRAILER);
         end.put_slice(&footer);
         end.put_u32_le(footer.len() as u32);
         end.put_u32_le(crc32c::crc32c(&footer));
         end.put_slice(MAGIC);
         self.pieces.push(end.freeze());
-        (self.pieces, self.runs)
+        (self.pieces, self.footer.runs)
     }
 }
 
@@ -125,11 +150,11 @@ pub enum FooterError {
     Damaged,
 }
 
-/// Reads the runs of an object of `size` bytes, of which `tail` are the last.
+/// Reads the footer of an object of `size` bytes, of which `tail` are the last.
 ///
 /// # Errors
 /// [`FooterError::Longer`] if `tail` is too short.
-pub fn read_runs(tail: &[u8], size: u64) -> Result<Vec<Run>, FooterError> {
+pub fn read_footer(tail: &[u8], size: u64) -> Result<Footer, FooterError> {
     let (before, trailer) = tail.split_last_chunk::<TRAILER>().ok_or(FooterError::Damaged)?;
     let number = |at: usize| trailer.get(at..at + 4).and_then(|n| n.try_into().ok()).map(u32::from_le_bytes);
     let (Some(length), Some(crc)) = (number(0), number(4)) else { return Err(FooterError::Damaged) };
@@ -140,9 +165,9 @@ pub fn read_runs(tail: &[u8], size: u64) -> Result<Vec<Run>, FooterError> {
     let start = before.len().checked_sub(length as usize).ok_or(FooterError::Longer(needed))?;
     let footer =
         before.get(start..).filter(|footer| crc32c::crc32c(footer) == crc).ok_or(FooterError::Damaged)?;
-    let Footer { runs } = serde_json::from_slice(footer).map_err(|_| FooterError::Damaged)?;
+    let footer: Footer = serde_json::from_slice(footer).map_err(|_| FooterError::Damaged)?;
     let is_sound = |run: &Run| (0..run.end).contains(&run.first) && run.range().end <= size - needed;
-    if runs.iter().all(is_sound) { Ok(runs) } else { Err(FooterError::Damaged) }
+    if footer.runs.iter().all(is_sound) { Ok(footer) } else { Err(FooterError::Damaged) }
 }
 
 #[cfg(test)]
@@ -150,6 +175,10 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
+
+    fn runs_of(tail: &[u8], size: u64) -> Result<Vec<Run>, FooterError> {
+        read_footer(tail, size).map(|footer| footer.runs)
+    }
 
     fn run(first: i64, end: i64) -> Run {
         let (topic, moments) = (Uuid::from_u128(7), vec![Moment(1000, end)]);
@@ -160,7 +189,7 @@ mod tests {
         let mut builder = ObjectBuilder::default();
         builder.push(run(0, 5), vec![Bytes::from_static(b"first"), Bytes::from_static(b" run")]);
         builder.push(run(5, 9), vec![Bytes::from_static(b"second")]);
-        assert_eq!((builder.bytes(), builder.runs().len()), (15, 2));
+        assert_eq!((builder.bytes(), builder.footer.runs.len()), (15, 2));
         builder.finish().0.concat()
     }
 
@@ -168,7 +197,7 @@ mod tests {
     fn the_footer_says_where_each_run_is() {
         let object = object();
         let size = object.len() as u64;
-        let runs = read_runs(&object, size).unwrap();
+        let runs = runs_of(&object, size).unwrap();
         let records: Vec<&[u8]> =
             runs.iter().map(|run| &object[run.at as usize..run.range().end as usize]).collect();
         assert_eq!(records, [&b"first run"[..], b"second"]);
@@ -177,23 +206,21 @@ mod tests {
                 && !runs[0].is_intact(b"first ruin")
                 && !runs[1].is_intact(records[0])
         );
-        let Err(FooterError::Longer(needed)) = read_runs(&object[object.len() - 20..], size) else {
-            panic!()
-        };
-        assert_eq!(read_runs(&object[object.len() - needed as usize..], size), Ok(runs));
+        let Err(FooterError::Longer(needed)) = runs_of(&object[object.len() - 20..], size) else { panic!() };
+        assert_eq!(runs_of(&object[object.len() - needed as usize..], size), Ok(runs));
     }
 
     proptest! {
         #[test]
         fn damage_is_found_and_never_a_panic(at in any::<prop::sample::Index>(), bit in 0u8..8, cut in 0usize..40) {
             let mut object = object();
-            let (intact, size) = (read_runs(&object, object.len() as u64), object.len());
+            let (intact, size) = (runs_of(&object, object.len() as u64), object.len());
             let at = at.index(size);
             object[at] ^= 1 << bit;
-            let read = read_runs(&object, size as u64);
+            let read = runs_of(&object, size as u64);
             prop_assert_eq!(read == intact, at < 15, "only the records are not covered by the footer's checksum");
             object.truncate(size - cut);
-            drop(read_runs(&object, object.len() as u64));
+            drop(runs_of(&object, object.len() as u64));
         }
     }
 }

@@ -5,36 +5,28 @@
 //!
 //! Must never: wait for ever, or change an object.
 
+use std::fmt;
 use std::ops::Range;
+use std::path::PathBuf;
 use std::sync::Arc;
-use std::time::Duration;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use bytes::Bytes;
-use chronik_common::config::{ObjectStoreConfig, Secret, StoreKind};
+use chronik_common::blocking;
+use chronik_common::config::{ObjectStoreConfig, StoreKind};
+use futures::future::BoxFuture;
 use futures::stream::BoxStream;
 use futures::{StreamExt, TryStreamExt};
-use object_store::aws::AmazonS3Builder;
-use object_store::azure::MicrosoftAzureBuilder;
-use object_store::gcp::GoogleCloudStorageBuilder;
-use object_store::local::LocalFileSystem;
+use object_store::memory::InMemory;
 use object_store::path::Path;
-use object_store::{ClientOptions, ObjectMeta, ObjectStore, ObjectStoreExt, RetryConfig};
+use object_store::{ObjectMeta, ObjectStore, ObjectStoreExt};
 use thiserror::Error;
 
-use crate::object::{FooterError, Run, read_runs};
+use crate::object::{Footer, FooterError, Run, read_footer};
+use crate::providers;
 
-/// How long one request may take. An object has at most a few dozen MB.
-const PATIENCE: Duration = Duration::from_mins(1);
-/// How long requests that fail are repeated before the caller is told.
-const RETRIES: RetryConfig = RetryConfig {
-    backoff: object_store::BackoffConfig {
-        init_backoff: Duration::from_millis(100),
-        max_backoff: Duration::from_secs(2),
-        base: 2.0,
-    },
-    max_retries: 3,
-    retry_timeout: Duration::from_secs(10),
-};
+/// How many objects a store lists or deletes in one request.
+const PAGE: usize = 1000;
 /// How many bytes of the end of an object are read at first. Most footers are shorter.
 const TAIL: u64 = 64 << 10;
 /// How many objects are asked for at the same time.
@@ -78,12 +70,39 @@ pub struct Object {
     pub written_ms: i64,
 }
 
+/// The connection to a simulated store, which can be slow and can fail.
+pub trait Link: fmt::Debug + Send + Sync {
+    /// Carries a request or its response.
+    fn carry(&self) -> BoxFuture<'static, Result<(), StoreError>>;
+}
+
+/// What a node has asked of the store. Retries within the client are not counted.
+#[derive(Debug, Default)]
+pub struct Usage {
+    /// Uploads.
+    pub puts: AtomicU64,
+    /// Downloads.
+    pub gets: AtomicU64,
+    /// Pages of listings.
+    pub lists: AtomicU64,
+    /// Requests that delete objects.
+    pub deletes: AtomicU64,
+    /// Requests that have failed, other than for a missing object.
+    pub failures: AtomicU64,
+    /// Bytes that were uploaded.
+    pub uploaded_bytes: AtomicU64,
+}
+
 /// An object store.
 #[derive(Debug, Clone)]
 pub struct Store {
     inner: Arc<dyn ObjectStore>,
     prefix: Path,
     name: String,
+    /// The directory, if the store is one.
+    directory: Option<PathBuf>,
+    link: Option<Arc<dyn Link>>,
+    usage: Arc<Usage>,
 }
 
 impl Store {
@@ -93,62 +112,56 @@ impl Store {
     /// The configuration makes no sense to the store's library, or there is no such directory: it may be on a disk that is not
     /// mounted, so it is not created.
     pub fn open(config: &ObjectStoreConfig) -> Result<Self, StoreError> {
-        // The HTTP client is built without a crypto provider. One that the process has installed already stays.
-        let _ = rustls::crypto::ring::default_provider().install_default();
-        let ObjectStoreConfig {
-            backend,
-            bucket,
-            region,
-            endpoint,
-            access_key,
-            secret_key,
-            path_style,
-            prefix,
-            cache_bytes: _,
-            keep_deleted: _,
-        } = config;
-        let plain = endpoint.as_ref().is_some_and(|endpoint| endpoint.starts_with("http://"));
-        let options = ClientOptions::new()
-            .with_timeout(PATIENCE)
-            .with_connect_timeout(Duration::from_secs(5))
-            .with_allow_http(plain);
-        let secret_key = secret_key.as_ref().map(Secret::reveal);
-        let inner: Arc<dyn ObjectStore> = match backend {
-            StoreKind::S3 => {
-                let mut store = AmazonS3Builder::from_env()
-                    .with_bucket_name(bucket)
-                    .with_region(region)
-                    .with_virtual_hosted_style_request(!path_style)
-                    .with_client_options(options)
-                    .with_retry(RETRIES);
-                if let Some(endpoint) = endpoint {
-                    store = store.with_endpoint(endpoint);
+        let prefix = config.prefix.as_deref().unwrap_or_default().trim_matches('/');
+        Ok(Self {
+            inner: providers::client(config).map_err(refused)?,
+            prefix: Path::parse(prefix).map_err(refused)?,
+            name: format!("{} {}", config.backend, config.bucket),
+            directory: (config.backend == StoreKind::Local).then(|| config.bucket.clone().into()),
+            link: None,
+            usage: Arc::default(),
+        })
+    }
+
+    /// An empty store in memory, for simulations.
+    pub fn in_memory() -> Self {
+        let (inner, name) = (Arc::new(InMemory::new()), "memory".to_owned());
+        Self { inner, prefix: Path::default(), name, directory: None, link: None, usage: Arc::default() }
+    }
+
+    /// The same store, reached through `link`, with counters of its own.
+    #[must_use]
+    pub fn through(&self, link: Arc<dyn Link>) -> Self {
+        Self { link: Some(link), usage: Arc::default(), ..self.clone() }
+    }
+
+    /// The requests so far.
+    pub fn usage(&self) -> &Usage {
+        &self.usage
+    }
+
+    /// Sends a request, and counts it.
+    async fn request<T>(
+        &self,
+        counter: &AtomicU64,
+        request: impl Future<Output = Result<T, StoreError>>,
+    ) -> Result<T, StoreError> {
+        counter.fetch_add(1, Ordering::Relaxed);
+        let result = match &self.link {
+            None => request.await,
+            Some(link) => {
+                async {
+                    link.carry().await?;
+                    let response = request.await;
+                    link.carry().await.and(response)
                 }
-                if let (Some(id), Some(key)) = (access_key, secret_key) {
-                    store = store.with_access_key_id(id).with_secret_access_key(key);
-                }
-                Arc::new(store.build().map_err(refused)?)
-            }
-            StoreKind::Gcs => {
-                let store = GoogleCloudStorageBuilder::from_env().with_bucket_name(bucket);
-                Arc::new(store.with_client_options(options).with_retry(RETRIES).build().map_err(refused)?)
-            }
-            StoreKind::Azure => {
-                let mut store = MicrosoftAzureBuilder::from_env().with_container_name(bucket);
-                if let Some(endpoint) = endpoint {
-                    store = store.with_endpoint(endpoint.clone());
-                }
-                if let (Some(account), Some(key)) = (access_key, secret_key) {
-                    store = store.with_account(account).with_access_key(key);
-                }
-                Arc::new(store.with_client_options(options).with_retry(RETRIES).build().map_err(refused)?)
-            }
-            StoreKind::Local => {
-                Arc::new(LocalFileSystem::new_with_prefix(bucket).map_err(refused)?.with_fsync(true))
+                .await
             }
         };
-        let prefix = Path::parse(prefix.as_deref().unwrap_or_default().trim_matches('/')).map_err(refused)?;
-        Ok(Self { inner, prefix, name: format!("{backend} {bucket}") })
+        if matches!(result, Err(StoreError::Refused(_))) {
+            self.usage.failures.fetch_add(1, Ordering::Relaxed);
+        }
+        result
     }
 
     /// The store as people know it: `s3 backups`.
@@ -173,7 +186,39 @@ impl Store {
     /// # Errors
     /// It may be there all the same.
     pub async fn write(&self, name: &str, pieces: Vec<Bytes>) -> Result<(), StoreError> {
-        self.inner.put(&self.path(name), pieces.into_iter().collect()).await.map(drop).map_err(refused)
+        let (path, bytes) = (self.path(name), pieces.iter().map(|piece| piece.len() as u64).sum());
+        let put = async {
+            self.prepare_folder(name).await?;
+            self.inner.put(&path, pieces.into_iter().collect()).await.map_err(refused)
+        };
+        self.request(&self.usage.puts, put).await.map_err(|error| self.with_remedy(error))?;
+        self.usage.uploaded_bytes.fetch_add(bytes, Ordering::Relaxed);
+        if let Some(file) = self.directory.as_ref().map(|root| root.join(path.as_ref())) {
+            blocking::run(move || providers::hide_from_others(&file)).await;
+        }
+        Ok(())
+    }
+
+    /// In a directory, closes the first folder of `name` to other users before a file is written below it.
+    async fn prepare_folder(&self, name: &str) -> Result<(), StoreError> {
+        let Some((root, (first, _))) = self.directory.clone().zip(name.split_once('/')) else {
+            return Ok(());
+        };
+        let folder = PathBuf::from(self.path(first).as_ref());
+        let made = blocking::run(move || providers::make_private_folder(&root, &folder)).await;
+        made.unwrap_or(Ok(())).map_err(refused)
+    }
+
+    fn with_remedy(&self, error: StoreError) -> StoreError {
+        match (error, &self.directory) {
+            (StoreError::Refused(cause), Some(root)) if cause.contains("Read-only file system") => {
+                StoreError::Refused(format!(
+                    "{cause}; under systemd, add ReadWritePaths={} to the unit",
+                    root.display()
+                ))
+            }
+            (error, _) => error,
+        }
     }
 
     /// Reads a part of an object.
@@ -184,7 +229,10 @@ impl Store {
         if range.is_empty() {
             return Ok(Bytes::new());
         }
-        self.inner.get_range(&self.path(name), range).await.map_err(|error| self.lost(name, error))
+        let get = async {
+            self.inner.get_range(&self.path(name), range).await.map_err(|error| self.lost(name, error))
+        };
+        self.request(&self.usage.gets, get).await
     }
 
     /// Reads an object as a whole.
@@ -192,8 +240,11 @@ impl Store {
     /// # Errors
     /// As [`Self::read`].
     pub async fn read_all(&self, name: &str) -> Result<Bytes, StoreError> {
-        let found = self.inner.get(&self.path(name)).await.map_err(|error| self.lost(name, error))?;
-        found.bytes().await.map_err(refused)
+        let get = async {
+            let found = self.inner.get(&self.path(name)).await.map_err(|error| self.lost(name, error))?;
+            found.bytes().await.map_err(refused)
+        };
+        self.request(&self.usage.gets, get).await
     }
 
     fn lost(&self, name: &str, error: object_store::Error) -> StoreError {
@@ -208,6 +259,13 @@ impl Store {
     /// # Errors
     /// Some of them may be gone then.
     pub async fn delete(&self, names: Vec<String>) -> Result<(), StoreError> {
+        for page in names.chunks(PAGE) {
+            self.request(&self.usage.deletes, self.delete_page(page)).await?;
+        }
+        Ok(())
+    }
+
+    async fn delete_page(&self, names: &[String]) -> Result<(), StoreError> {
         let paths: Vec<_> = names.iter().map(|name| Ok(self.path(name))).collect();
         let mut deleted = self.inner.delete_stream(futures::stream::iter(paths).boxed());
         while let Some(result) = deleted.next().await {
@@ -224,7 +282,7 @@ impl Store {
     /// # Errors
     /// The store does not answer.
     pub async fn list(&self, folder: &str) -> Result<Vec<Object>, StoreError> {
-        self.sorted(self.inner.list(Some(&self.path(folder)))).await
+        self.sorted(|| self.inner.list(Some(&self.path(folder)))).await
     }
 
     /// Like [`Self::list`], without the objects whose name is `after` or before it.
@@ -232,18 +290,20 @@ impl Store {
     /// # Errors
     /// The store does not answer.
     pub async fn list_after(&self, folder: &str, after: &str) -> Result<Vec<Object>, StoreError> {
-        self.sorted(self.inner.list_with_offset(Some(&self.path(folder)), &self.path(after))).await
+        self.sorted(|| self.inner.list_with_offset(Some(&self.path(folder)), &self.path(after))).await
     }
 
     async fn sorted(
         &self,
-        listed: BoxStream<'static, object_store::Result<ObjectMeta>>,
+        list: impl FnOnce() -> BoxStream<'static, object_store::Result<ObjectMeta>>,
     ) -> Result<Vec<Object>, StoreError> {
         let object = |meta: ObjectMeta| {
             let name = self.name_of(&meta.location)?;
             Some(Object { name, size: meta.size, written_ms: meta.last_modified.timestamp_millis() })
         };
-        let found: Vec<ObjectMeta> = listed.try_collect().await.map_err(refused)?;
+        let listed = async { list().try_collect().await.map_err(refused) };
+        let found: Vec<ObjectMeta> = self.request(&self.usage.lists, listed).await?;
+        self.usage.lists.fetch_add((found.len() / PAGE) as u64, Ordering::Relaxed);
         let mut objects: Vec<Object> = found.into_iter().filter_map(object).collect();
         objects.sort_by(|a, b| a.name.cmp(&b.name));
         Ok(objects)
@@ -256,7 +316,8 @@ impl Store {
     pub async fn folders(&self, folder: &str) -> Result<Vec<String>, StoreError> {
         let path = self.path(folder);
         let within = if path.as_ref().is_empty() { None } else { Some(&path) };
-        let found = self.inner.list_with_delimiter(within).await.map_err(refused)?;
+        let listed = async { self.inner.list_with_delimiter(within).await.map_err(refused) };
+        let found = self.request(&self.usage.lists, listed).await?;
         Ok(found.common_prefixes.iter().filter_map(|path| path.filename().map(ToOwned::to_owned)).collect())
     }
 
@@ -264,12 +325,12 @@ impl Store {
     ///
     /// # Errors
     /// [`StoreError::Damaged`] if it says nothing that makes sense.
-    pub async fn runs(&self, object: &Object) -> Result<Vec<Run>, StoreError> {
+    pub async fn footer(&self, object: &Object) -> Result<Footer, StoreError> {
         let mut length = TAIL.min(object.size);
         loop {
             let tail = self.read(&object.name, object.size - length..object.size).await?;
-            match read_runs(&tail, object.size) {
-                Ok(runs) => return Ok(runs),
+            match read_footer(&tail, object.size) {
+                Ok(footer) => return Ok(footer),
                 Err(FooterError::Longer(needed)) if needed > length => length = needed,
                 Err(_) => return Err(StoreError::Damaged(object.name.clone())),
             }
@@ -280,20 +341,20 @@ impl Store {
     ///
     /// # Errors
     /// The store does not answer.
-    pub async fn visit_runs(
+    pub async fn visit_footers(
         &self,
         objects: Vec<Object>,
-        mut visit: impl FnMut(&Arc<Object>, Run),
+        mut visit: impl FnMut(Object, Footer),
     ) -> Result<(), StoreError> {
-        let read = async |object: Object| match self.runs(&object).await {
-            Ok(runs) => Ok((Arc::new(object), runs)),
-            Err(StoreError::Missing(_) | StoreError::Damaged(_)) => Ok((Arc::new(object), Vec::new())),
+        let read = async |object: Object| match self.footer(&object).await {
+            Ok(footer) => Ok(Some((object, footer))),
+            Err(StoreError::Missing(_) | StoreError::Damaged(_)) => Ok(None),
             Err(error) => Err(error),
         };
         let mut all = futures::stream::iter(objects).map(read).buffered(AT_ONCE);
-        while let Some((object, runs)) = all.try_next().await? {
-            for run in runs {
-                visit(&object, run);
+        while let Some(found) = all.try_next().await? {
+            if let Some((object, footer)) = found {
+                visit(object, footer);
             }
         }
         Ok(())
@@ -331,7 +392,10 @@ mod tests {
         for name in ["c1/x/2", "c1/x/1", "c2/y"] {
             store.write(name, vec![Bytes::from_static(b"hel"), Bytes::from_static(b"lo")]).await.unwrap();
         }
-        assert!(dir.path().join("archive/a/b/c1/x/1").exists());
+        for private in ["archive/a/b/c1", "archive/a/b/c1/x/1"] {
+            let permissions = std::fs::metadata(dir.path().join(private)).unwrap().permissions();
+            assert_eq!(std::os::unix::fs::PermissionsExt::mode(&permissions) & 0o007, 0, "{private}");
+        }
         let listed = store.list("c1").await.unwrap();
         assert_eq!(
             listed.iter().map(|object| (&*object.name, object.size)).collect::<Vec<_>>(),
@@ -366,7 +430,7 @@ mod tests {
         let (pieces, runs) = builder.finish();
         store.write("object", pieces).await.unwrap();
         let object = store.list("").await.unwrap().remove(0);
-        assert_eq!(store.runs(&object).await.as_ref(), Ok(&runs), "its footer is long");
+        assert_eq!(store.footer(&object).await.unwrap().runs, runs, "its footer is long");
         assert_eq!(store.records("object", &runs[0]).await, Ok(Bytes::from_static(b"records")));
         let path = dir.path().join("archive/object");
         let mut damaged = std::fs::read(&path).unwrap();

@@ -6,6 +6,7 @@ use bytes::Bytes;
 use uuid::Uuid;
 
 use crate::coverage::Part;
+use crate::layout::{CompactedCopy, Layout};
 use crate::names;
 use crate::object::{ObjectBuilder, Run};
 use crate::store::{Object, Store, StoreError};
@@ -15,12 +16,30 @@ use crate::store::{Object, Store, StoreError};
 pub struct Stretch {
     /// What its name says of it.
     pub part: Part,
+    /// The compacted copy that it belongs to; `None` if it has the records as they were written.
+    pub copy: Option<CompactedCopy>,
     /// The object.
     pub object: Object,
 }
 
+impl Stretch {
+    fn of(object: Object) -> Option<Self> {
+        if let Some((part, copy)) = names::read_copy_part(&object.name) {
+            return Some(Self { part, copy: Some(copy), object });
+        }
+        Some(Self { part: names::read_stretch(&object.name)?, copy: None, object })
+    }
+}
+
+impl Layout {
+    /// The layout of these stretches, in their order.
+    pub fn of(stretches: &[Stretch]) -> Self {
+        Self(stretches.iter().map(|stretch| (stretch.part, stretch.copy)).collect())
+    }
+}
+
 impl Store {
-    /// Lists the stretches of a partition's log, by their first offsets.
+    /// Lists the stretches of a partition's log, by their first offsets, and then the parts of its compacted copies.
     ///
     /// # Errors
     /// The store does not answer.
@@ -33,7 +52,7 @@ impl Store {
         self.stretches_after(cluster, topic, partition, None).await
     }
 
-    /// Like [`Self::stretches`], without this one and those before it.
+    /// Like [`Self::stretches`], without this original and those before it.
     ///
     /// # Errors
     /// The store does not answer.
@@ -52,8 +71,7 @@ impl Store {
             }
             None => self.list(&folder).await?,
         };
-        let stretch = |object: Object| Some(Stretch { part: names::read_stretch(&object.name)?, object });
-        Ok(listed.into_iter().filter_map(stretch).collect())
+        Ok(listed.into_iter().filter_map(Stretch::of).collect())
     }
 
     /// Writes records, whose batches are in these pieces, as a stretch. Once this returns, the store has it for good.
@@ -62,8 +80,16 @@ impl Store {
     /// It may be there all the same.
     pub async fn write_stretch(&self, cluster: &str, run: Run, pieces: Vec<Bytes>) -> Result<(), StoreError> {
         let name = names::stretch(cluster, run.topic, run.partition, run.term, run.first, run.end);
+        self.write_run(&name, run, pieces).await
+    }
+
+    /// Writes an object with one run.
+    ///
+    /// # Errors
+    /// It may be there all the same.
+    pub async fn write_run(&self, name: &str, run: Run, pieces: Vec<Bytes>) -> Result<(), StoreError> {
         let mut object = ObjectBuilder::default();
         object.push(run, pieces);
-        self.write(&name, object.finish().0).await
+        self.write(name, object.finish().0).await
     }
 }

@@ -131,8 +131,13 @@ impl VerifyArgs {
         let body = VerifiedTopics { topics: &all };
         let report =
             answer(&self.common, "VerifiedTopics", &body, |width| render_verified(&all, width), bad)?;
-        Ok(Report { exit_code: if bad().is_empty() { 0 } else { BLOCKED }, ..report })
+        Ok(Report { exit_code: if bad().is_empty() && !is_empty(&all) { 0 } else { BLOCKED }, ..report })
     }
+}
+
+/// Whether no record was read, so that nothing is verified.
+fn is_empty(topics: &[VerifiedTopic]) -> bool {
+    topics.iter().all(|topic| topic.found.records == 0)
 }
 
 const VERIFIED: [Column; 5] = [
@@ -157,7 +162,11 @@ fn render_verified(topics: &[VerifiedTopic], width: Option<u16>) -> String {
     hanging(
         &mut out,
         "",
-        "What was written in the last quarter of an hour may not have been looked at.",
+        if is_empty(topics) {
+            "Nothing was verified: the archive has no intact record of these topics."
+        } else {
+            "Records of the last minute may not be archived yet."
+        },
         width,
     );
     out

@@ -7,7 +7,8 @@
 //! stay whose idempotent producer may send them again: a replica that is made of the cleaned log must know them.
 //!
 //! Only what is below the last stable offset is cleaned. The records of aborted transactions go, and replace nothing. Markers stay: a
-//! replica may have got the records of a transaction before they were cleaned, and must learn how it ended.
+//! replica may have got the records of a transaction before they were cleaned, and must learn how it ended. They go, with the empty
+//! batches, when the [prefix](super::prefix) is rewritten.
 //!
 //! Must never: leave out the last record of a key, unless it is a tombstone whose time is over; or anything that it cannot read.
 
@@ -91,7 +92,7 @@ impl AbortedRecords {
     }
 
     /// Whether the batch at the offset `base` is among them.
-    fn contains(&self, header: &BatchHeader, base: i64) -> bool {
+    pub(super) fn contains(&self, header: &BatchHeader, base: i64) -> bool {
         let mut later = self.first.range((header.producer_id, base)..=(header.producer_id, i64::MAX));
         header.is_transactional()
             && (base >= self.stable || later.next().is_some_and(|(_, first)| *first <= base))
@@ -294,7 +295,7 @@ fn close_gap(out: &mut BytesMut, offsets: &mut u32) {
 
 /// The batch with other records. It forgets its producer if nobody can send it again: then a new replica need not wonder about
 /// the sequence numbers that are missing.
-fn rebuilt(
+pub(super) fn rebuilt(
     header: &BatchHeader,
     batch: &[u8],
     payload: &[u8],

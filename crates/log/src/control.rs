@@ -11,6 +11,8 @@
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use thiserror::Error;
 
+use super::prefix::{CHUNK, Chunk};
+
 const LOG_START: u8 = 1;
 const FORGET_PRODUCERS: u8 = 2;
 const LOCAL_LOG_START: u8 = 3;
@@ -53,6 +55,8 @@ pub enum Control {
     },
     /// Every later batch has the greatest timestamp of its records in its header, because all brokers correct that field.
     Validated,
+    /// A part of the [compacted prefix](super::prefix). Its batches follow this header in the entry.
+    Chunk(Chunk),
 }
 
 /// Why a body is not a control entry that this version understands.
@@ -91,6 +95,7 @@ impl Control {
             }
             Self::ForgetProducers => out.put_u8(FORGET_PRODUCERS),
             Self::Validated => out.put_u8(VALIDATED),
+            Self::Chunk(chunk) => chunk.encode(&mut out),
             Self::Undelete => out.put_u8(UNDELETE),
             Self::ForgetDeleted => out.put_u8(FORGET_DELETED),
             Self::Clean { below, tombstones, at_ms } => {
@@ -126,6 +131,9 @@ impl Control {
                 let values = values.filter(|(below, tombstones, _)| 0 <= *tombstones && tombstones <= below);
                 let control = |(below, tombstones, at_ms)| Self::Clean { below, tombstones, at_ms };
                 values.map(control).ok_or(ControlError::Malformed { kind, length })
+            }
+            Some((&kind @ CHUNK, _)) => {
+                Chunk::decode(body).map(Self::Chunk).ok_or(ControlError::Malformed { kind, length })
             }
             Some((&FORGET_PRODUCERS, [])) => Ok(Self::ForgetProducers),
             Some((&UNDELETE, [])) => Ok(Self::Undelete),

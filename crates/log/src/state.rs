@@ -16,6 +16,7 @@ use super::control::{Control, ControlError};
 use super::epochs::{EpochTable, leader_epoch};
 use super::error::BatchError;
 use super::marker::Marker;
+use super::prefix::{Chunk, Prefix};
 use super::producers::Producers;
 use super::times::TimeIndex;
 use super::transactions::Transactions;
@@ -32,6 +33,8 @@ const WITH_CLEANING: u8 = 4;
 const WITH_TRANSACTIONS: u8 = 5;
 /// Version 6 also has the offset from which batches are validated. It is written only if there is one.
 const WITH_VALIDATION: u8 = 6;
+/// Version 7 also has the chunks of the compacted prefix. It is written only if there are any.
+const WITH_PREFIX: u8 = 7;
 
 /// The position of an entry in the Raft log. Only the term has a meaning here: it is the leader epoch.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -132,6 +135,9 @@ pub struct PartitionState {
     out_of_sequence: u64,
     cleaning: Option<Cleaning>,
     validated_from: Option<i64>,
+    prefix: Prefix,
+    /// The chunks of the prefix that the leader is writing.
+    next_prefix: Prefix,
     epochs: EpochTable,
     producers: Producers,
     transactions: Transactions,
@@ -197,6 +203,11 @@ impl PartitionState {
         self.validated_from
     }
 
+    /// The chunks from which the first records are read.
+    pub fn prefix(&self) -> &Prefix {
+        &self.prefix
+    }
+
     /// Takes note that the records before `below` have only this many bytes left on this replica. This is the one part of the state that is
     /// not the same on all replicas.
     pub fn note_cleaned(&mut self, below: i64, bytes: u64) {
@@ -255,7 +266,9 @@ impl PartitionState {
             Control::LogStart(offset) => drop(self.advance_log_start(offset)),
             Control::LocalLogStart(offset) => {
                 self.local_log_start = self.local_log_start.max(offset.min(self.end));
+                self.drop_unused_prefix();
             }
+            Control::Chunk(chunk) => self.add_chunk(chunk, index),
             Control::SetAside { below, at_ms } if below.min(self.end) > self.log_start => {
                 self.forget_deleted();
                 let (from, until) = (self.log_start, below.min(self.end));
@@ -278,9 +291,23 @@ impl PartitionState {
             Control::Clean { below, tombstones, at_ms } => {
                 let before = self.cleaning.unwrap_or_default();
                 self.cleaning = Some(before.extend(below.min(self.end), tombstones, at_ms));
+                if below > before.below {
+                    self.next_prefix = Prefix::default();
+                }
             }
         }
         Ok(())
+    }
+
+    /// Applies a chunk. Its `position` is its Raft index plus one.
+    fn add_chunk(&mut self, chunk: Chunk, position: u64) {
+        let (is_current, first) =
+            (self.cleaning.is_some_and(|order| order.below == chunk.below), self.first_kept());
+        if is_current && self.next_prefix.add(chunk, position - 1, first) {
+            self.prefix = std::mem::take(&mut self.next_prefix);
+            self.transactions.forget_aborted(chunk.below);
+            self.drop_unused_prefix();
+        }
     }
 
     /// Applies an entry with records, and returns how many of its batches were out of sequence.
@@ -373,6 +400,13 @@ impl PartitionState {
         self.local_log_start = self.local_log_start.max(first);
         self.times.truncate_prefix(first, self.end);
         self.transactions.forget_aborted(first);
+        self.drop_unused_prefix();
+    }
+
+    fn drop_unused_prefix(&mut self) {
+        if self.prefix.end() <= self.local_log_start {
+            self.prefix = Prefix::default();
+        }
     }
 
     /// Encodes the state for a Raft snapshot or a WAL checkpoint. Equal states give equal bytes. There is no checksum,
@@ -381,6 +415,7 @@ impl PartitionState {
         let mut out = BytesMut::new();
         let differs = self.local_log_start != self.log_start || self.deleted.is_some();
         let version = match self.cleaning {
+            _ if self.prefix.end() > 0 || self.next_prefix.end() > 0 => WITH_PREFIX,
             _ if self.validated_from.is_some() => WITH_VALIDATION,
             _ if !self.transactions.is_empty() => WITH_TRANSACTIONS,
             Some(_) => WITH_CLEANING,
@@ -414,8 +449,12 @@ impl PartitionState {
         if version >= WITH_TRANSACTIONS {
             self.transactions.encode(&mut out);
         }
-        if let Some(offset) = self.validated_from {
-            put_i64(&mut out, offset);
+        if version >= WITH_VALIDATION {
+            put_i64(&mut out, self.validated_from.unwrap_or(-1));
+        }
+        if version >= WITH_PREFIX {
+            self.prefix.encode(&mut out);
+            self.next_prefix.encode(&mut out);
         }
         out.freeze()
     }
@@ -429,7 +468,7 @@ impl PartitionState {
         let version = reader.u8()?;
         let times = match version {
             1 => TimeIndex::decode_v1,
-            VERSION..=WITH_VALIDATION => TimeIndex::decode,
+            VERSION..=WITH_PREFIX => TimeIndex::decode,
             _ => return Err(DecodeError::Version(version)),
         };
         let applied = Position { term: reader.u64()?, leader: reader.u64()?, index: reader.u64()? };
@@ -461,9 +500,21 @@ impl PartitionState {
                 WITH_TRANSACTIONS.. => Transactions::decode(&mut reader, end)?,
                 _ => Transactions::default(),
             },
-            validated_from: (version == WITH_VALIDATION).then(|| reader.i64()).transpose()?,
+            validated_from: (version >= WITH_VALIDATION)
+                .then(|| reader.i64())
+                .transpose()?
+                .filter(|offset| *offset != -1),
+            prefix: (version >= WITH_PREFIX)
+                .then(|| Prefix::decode(&mut reader))
+                .transpose()?
+                .unwrap_or_default(),
+            next_prefix: (version >= WITH_PREFIX)
+                .then(|| Prefix::decode(&mut reader))
+                .transpose()?
+                .unwrap_or_default(),
         };
         reader.ensure(state.validated_from.is_none_or(|offset| (0..=end).contains(&offset)))?;
+        reader.ensure(state.prefix.end().max(state.next_prefix.end()) <= end)?;
         // Lookups by timestamp and by epoch, and retention, rely on this.
         reader.ensure(state.times.starts().is_none_or(|(earliest, last)| earliest >= first && last < end))?;
         reader.ensure(state.epochs.latest().is_none_or(|latest| latest.offset <= end))?;

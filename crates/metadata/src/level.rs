@@ -39,7 +39,8 @@ pub const FIRST_LEVEL: Level = 1;
 /// 10: topics can be compacted (`cleanup.policy`), and have every setting that Kafka knows; their defaults can be changed at run
 /// time ([`Command::AlterBrokerConfig`]); partitions know transactions.
 /// 11: every leader corrects the timestamp in batch headers, and partitions record from which offset on; offset records have
-/// version 3; `max.message.bytes` can be any number; replication throttles can be set on brokers.
+/// version 3; `max.message.bytes` can be any number; replication throttles can be set on brokers; compacted logs have a
+/// rewritten prefix, and a compacted copy in the archive; producer ids differ from those of other clusters.
 pub const LEVELS: VersionRange = VersionRange { oldest: FIRST_LEVEL, newest: 11 };
 
 /// The level that brought [`Command::Recover`].
@@ -76,6 +77,12 @@ pub(super) const STANDBY_LEVEL: Level = 9;
 pub const VALIDATION_LEVEL: Level = 11;
 /// The level from which every coordinator finds the topic id in offset records of version 3.
 pub const OFFSET_RECORD_LEVEL: Level = 11;
+/// The level that brought the compacted prefix of a log.
+pub const PREFIX_LEVEL: Level = 11;
+/// The level that brought compacted copies in the archive.
+pub const COMPACTED_COPY_LEVEL: Level = 11;
+/// The level from which producer ids begin at a number that depends on the cluster id.
+pub(super) const PRODUCER_IDS_LEVEL: Level = 11;
 /// The level that brought `max.message.bytes` above [`MAX_MESSAGE_BYTES_LIMIT`], and replication throttles on brokers.
 const WIDER_SETTINGS_LEVEL: Level = 11;
 
@@ -136,11 +143,15 @@ pub fn level_of(command: &Command) -> Level {
             unavailable: _,
         } => {
             let follows = partitions.iter().any(|from| from.follows);
-            level_of_settings(config.iter().map(|(name, value)| (name, value.as_str()))).max(if follows {
-                STANDBY_LEVEL
-            } else {
-                RESTORE_LEVEL
-            })
+            level_of_settings(config.iter().map(|(name, value)| (name, value.as_str()))).max(
+                if partitions.iter().any(|from| from.copy_ms.is_some()) {
+                    COMPACTED_COPY_LEVEL
+                } else if follows {
+                    STANDBY_LEVEL
+                } else {
+                    RESTORE_LEVEL
+                },
+            )
         }
         Command::Follow { cluster: _ } => STANDBY_LEVEL,
         Command::FinishRestore { group: _ } => RESTORE_LEVEL,

@@ -37,9 +37,9 @@ pub use error::{MetadataError, listed};
 pub use image::{AclEntries, AdminKey, MetadataImage, PartitionRef, Topic};
 pub use key::{AccessKey, FIRST_KEY, MAX_KEYS};
 pub use level::{
-    ACCESS_LEVEL, COMPACTION_LEVEL, FIRST_LEVEL, HISTORY_LEVEL, LEVELS, Level, OFFSET_RECORD_LEVEL,
-    PROGRESS_LEVEL, RECOVER_FROM_ARCHIVE_LEVEL, TRANSACTION_LEVEL, UNDELETE_LEVEL, UNDELETE_RECORDS_LEVEL,
-    VALIDATION_LEVEL, level_of,
+    ACCESS_LEVEL, COMPACTED_COPY_LEVEL, COMPACTION_LEVEL, FIRST_LEVEL, HISTORY_LEVEL, LEVELS, Level,
+    OFFSET_RECORD_LEVEL, PREFIX_LEVEL, PROGRESS_LEVEL, RECOVER_FROM_ARCHIVE_LEVEL, TRANSACTION_LEVEL,
+    UNDELETE_LEVEL, UNDELETE_RECORDS_LEVEL, VALIDATION_LEVEL, level_of,
 };
 pub use operation::{Operation, OperationKind, OperationResult, OperationState, Progress};
 pub use partition::{

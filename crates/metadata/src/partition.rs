@@ -67,6 +67,9 @@ pub struct Restoring {
     /// The cluster is a standby: the partition also gets what is archived later, until the cluster goes on by itself.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub follows: bool,
+    /// The time in the name of the compacted copy that has the first records; `None` if they come from the original objects.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub copy_ms: Option<i64>,
 }
 
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes references")]

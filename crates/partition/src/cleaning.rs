@@ -10,14 +10,13 @@
 use std::collections::HashSet;
 use std::ops::Range;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 
 use chronik_common::blocking;
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
 use super::{AppendError, LivePartition, ReadError};
-use chronik_log::{AbortedRecords, Cleaning, Control, LastOffsets, Retention, Sieve};
+use chronik_log::{AbortedRecords, Chunk, Cleaning, Control, LastOffsets, Retention, Sieve};
 use chronik_wal::{GroupLog, Wal, WalError};
 
 /// The most keys in memory, which take some 100 MB. If there are more, the log is gone through several times.
@@ -92,7 +91,8 @@ impl LivePartition {
         now_ms: i64,
     ) -> Option<Cleanable> {
         let state = self.state.lock();
-        let (times, log) = (state.times(), state.log_start_offset()..state.high_watermark());
+        let first = state.log_start_offset().max(state.local_log_start_offset());
+        let (times, log) = (state.times(), first..state.high_watermark());
         let older = |ms: i64, bytes| {
             let retention = Retention { ms: Some(ms.unsigned_abs()), bytes };
             retention.log_start(&times, log.clone(), now_ms)
@@ -109,19 +109,33 @@ impl LivePartition {
         (until > from).then_some(Cleanable { until, bytes, dirty_bytes, since_ms })
     }
 
-    /// Whether the record at `offset` is in the file that the WAL is writing, so that it cannot be cleaned yet.
+    /// Whether the record at `offset`, or a chunk of the prefix, is in the file that the WAL is writing, so that it cannot be cleaned yet.
     pub fn is_being_written(&self, wal: &Wal, offset: i64) -> bool {
-        self.group().and_then(|group| group.log().file_with(offset as u64)) == Some(wal.tail_file())
+        let after_chunks = self.after_chunks();
+        self.group().is_some_and(|group| {
+            group.log().file_with(offset as u64) == Some(wal.tail_file())
+                || after_chunks > group.log().sealed_next()
+        })
+    }
+
+    /// The Raft index after the last chunk of the prefix; 0 if there is none.
+    fn after_chunks(&self) -> u64 {
+        self.state.lock().prefix().indexes().next_back().map_or(0, |index| index + 1)
+    }
+
+    /// How far this replica is known to be clean.
+    pub fn cleaned(&self) -> CleanedLog {
+        *self.cleaned.lock()
     }
 
     /// The size in bytes of the records that this replica has not cleaned yet, whether it was asked to or not.
     pub fn uncompacted_bytes(&self) -> u64 {
-        self.bytes_from(self.clean_below.load(Ordering::Relaxed).max(self.bounds().0))
+        self.bytes_from(self.cleaned().below.max(self.bounds().0))
     }
 
     /// Notes how far this replica is clean, for [`Self::uncompacted_bytes`]. After a start it does not know by itself.
     pub fn note_clean(&self, log: &CleanedLog) {
-        self.clean_below.store(log.below, Ordering::Relaxed);
+        *self.cleaned.lock() = *log;
     }
 
     /// Asks all replicas to clean the log below an offset, and to remove the tombstones below another one. On return, a quorum knows.
@@ -144,16 +158,29 @@ impl LivePartition {
         // There is nothing before that, and it cannot come back.
         (done.below, done.no_tombstones) = (done.below.max(first), done.no_tombstones.max(first));
         while let Some(order) = self.cleaning().filter(|order| !done.fulfils(order)) {
-            let (last, below, end) = self.last_offsets(log, done.below, order.below).await?;
+            let (prefix, local_start) = {
+                let state = self.state.lock();
+                (state.prefix().clone(), state.local_log_start_offset())
+            };
+            let after_chunks = prefix.indexes().next_back().map_or(0, |index| index + 1);
+            if after_chunks > log.sealed_next() {
+                break;
+            }
+            // The prefix has one record of each key already.
+            let from = done.below.max(prefix.end()).max(local_start);
+            let (last, below, end) = self.last_offsets(log, from, order.below).await?;
             let tombstones = order.tombstones.min(below);
             if (below, tombstones) <= (done.below, done.no_tombstones) {
                 break;
             }
             let remembered = self.state.lock().producers().remembered().collect();
             let work = Arc::new(Work { last, first, below, tombstones, remembered });
-            let Left { tombstones: left, unreadable } = sift(wal, log, end, &work).await?;
+            let Left { tombstones: left, unreadable } = sift(wal, log, end.max(after_chunks), &work).await?;
             done = CleanedLog { below, no_tombstones: tombstones, tombstones: left, unreadable };
-            self.state.lock().note_cleaned(below, log.bytes(0..end));
+            let later_chunks = prefix.indexes().filter(|index| *index >= end);
+            let bytes =
+                log.bytes(0..end) + later_chunks.map(|index| log.bytes(index..index + 1)).sum::<u64>();
+            self.state.lock().note_cleaned(below, bytes);
             self.note_clean(&done);
         }
         Ok(done)
@@ -221,20 +248,24 @@ impl Work {
         let sieve = Sieve { last, first: *first, below: *below, tombstones: *tombstones, remembered };
         let mut left = Left::default();
         let reached = wal.rewrite(group, entries, &mut |entry, body| {
-            if entry.count == 0 {
-                return None;
-            }
-            let cleaned = sieve.clean(body, entry.base as i64);
+            let (header_len, base) = match entry.count {
+                0 => (Chunk::HEADER_LEN, Chunk::decode(body)?.first),
+                _ => (0, entry.base as i64),
+            };
+            let (header, records) = body.split_at(header_len);
+            let cleaned = sieve.clean(records, base);
             left.tombstones += cleaned.tombstones;
             left.unreadable += cleaned.unreadable;
-            cleaned.body
+            cleaned
+                .body
+                .map(|records| if header.is_empty() { records } else { [header, &records].concat().into() })
         })?;
         Ok((reached, left))
     }
 }
 
 /// Runs work that waits for the disk.
-async fn apart<T: Send + 'static>(
+pub(super) async fn apart<T: Send + 'static>(
     log: &GroupLog,
     work: impl FnOnce(&GroupLog) -> Result<T, WalError> + Send + 'static,
 ) -> Result<T, ReadError> {

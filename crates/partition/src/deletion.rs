@@ -13,6 +13,7 @@
 use super::{AppendError, LivePartition};
 use chronik_log::{Control, Retention};
 use chronik_raft::{Command, ProposeError};
+use chronik_wal::Body;
 
 /// Why records were not deleted, as far as this node knows.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
@@ -124,8 +125,13 @@ impl LivePartition {
     /// Sends a control entry to all replicas. On return, a quorum has it, and this one has applied it; after an error it may still come to
     /// that.
     pub(super) async fn propose(&self, term: u64, control: Control) -> Result<(), AppendError> {
+        self.propose_body(term, control.encode().into()).await
+    }
+
+    /// Like [`Self::propose`], for an encoded control entry.
+    pub(super) async fn propose_body(&self, term: u64, body: Body) -> Result<(), AppendError> {
         let group = self.group().ok_or(AppendError::NotLeader)?;
-        let command = Command { count: 0, base: 0, body: control.encode().into() };
+        let command = Command { count: 0, base: 0, body };
         let result = tokio::select! {
             result = group.propose(term, command) => result,
             () = group.steps_aside(term) => return Err(AppendError::NotLeader),

@@ -22,6 +22,7 @@ mod deletion;
 mod machine;
 mod offsets;
 mod older;
+mod prefix;
 mod reader;
 mod restoring;
 mod round;
@@ -43,7 +44,7 @@ use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 use uuid::Uuid;
 
-use chronik_log::PartitionState;
+use chronik_log::{PartitionState, Position};
 use chronik_raft::{Group, GroupId};
 
 pub use accumulator::{AppendError, AppendedAt, Appending, NewBatch};
@@ -52,6 +53,7 @@ pub use deletion::{DeleteError, Expiring};
 pub use machine::PartitionMachine;
 pub use offsets::Found;
 pub use older::OlderRecords;
+pub use prefix::PrefixError;
 pub use reader::{Isolation, ReadError, Slice};
 pub use transactions::{ActiveProducer, OpenTransaction};
 pub use unvalidated::Checked;
@@ -77,8 +79,14 @@ pub struct LivePartition {
     traffic: AtomicU64,
     /// See [`LivePartition::archived_below`]; −1 if that is not known.
     archived_below: AtomicI64,
-    /// The offset up to which this replica is known to be compacted.
-    clean_below: AtomicI64,
+    /// How far this replica is known to be compacted.
+    cleaned: Mutex<CleanedLog>,
+    /// See [`LivePartition::try_lock_log`].
+    log_lock: tokio::sync::Mutex<()>,
+    /// The offset up to which a rewrite of the prefix was last found not to be worthwhile.
+    prefix_considered: AtomicI64,
+    /// The end of the prefix for which the log was last purged.
+    prefix_purged: AtomicI64,
     node: Arc<NodeWide>,
 }
 
@@ -141,7 +149,10 @@ impl LivePartition {
             applied: tokio::sync::Notify::new(),
             traffic: AtomicU64::new(0),
             archived_below: AtomicI64::new(-1),
-            clean_below: AtomicI64::new(0),
+            cleaned: Mutex::default(),
+            log_lock: tokio::sync::Mutex::default(),
+            prefix_considered: AtomicI64::new(0),
+            prefix_purged: AtomicI64::new(0),
             node,
         })
     }
@@ -213,6 +224,12 @@ impl LivePartition {
     /// The term of the newest entry applied here: the leader epoch that a follower can vouch for.
     pub fn applied_term(&self) -> u64 {
         self.state.lock().applied().term
+    }
+
+    /// The last applied entry, with the log start offset and the first offset that can be undeleted after it.
+    pub fn start_position(&self) -> (Position, i64, i64) {
+        let state = self.state.lock();
+        (state.applied(), state.log_start_offset(), state.first_kept())
     }
 
     /// The encoded state after the last applied entry. It is equal on all replicas that have applied the same entries.

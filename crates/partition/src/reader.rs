@@ -129,6 +129,15 @@ impl LivePartition {
         self.read_isolated(offset, max_bytes, at_least_one, Isolation::ReadUncommitted).await
     }
 
+    /// Reads whole batches of these offsets, at least one, even if they are deleted and can still be undeleted.
+    pub async fn read_kept(&self, offsets: Range<i64>, max_bytes: usize) -> Result<Slice, ReadError> {
+        if let Some(why) = self.broken() {
+            return Err(ReadError::Unavailable(why.to_owned()));
+        }
+        let pieces = self.pieces(offsets.clone(), max_bytes).await?;
+        Ok(slice(pieces, &offsets, max_bytes, true, self.empty_slice()))
+    }
+
     /// A slice without batches: the offsets of the partition at one moment.
     pub fn empty_slice(&self) -> Slice {
         let state = self.state.lock();
@@ -174,6 +183,7 @@ impl LivePartition {
     ) -> Result<Slice, ReadError> {
         let mut from = offset;
         loop {
+            let prefix_end = self.state.lock().prefix().end();
             let mut slice = self.read_isolated(from, max_bytes, at_least_one, isolation).await?;
             if !slice.leave_out_empty() && slice.offsets.end < slice.readable(isolation) {
                 from = slice.offsets.end;
@@ -181,8 +191,8 @@ impl LivePartition {
                 return Ok(slice);
             } else {
                 let state = self.state.lock();
-                // If records were deleted during the read, it may be forgotten which of them were aborted.
-                if state.log_start_offset() <= from {
+                // If records were deleted or rewritten during the read, it may be forgotten which of them were aborted.
+                if state.log_start_offset() <= from && state.prefix().end() == prefix_end {
                     slice.aborted = state.transactions().aborted(slice.offsets.clone()).copied().collect();
                     return Ok(slice);
                 }
@@ -192,30 +202,35 @@ impl LivePartition {
 
     /// Returns the pieces of the log that contain these offsets: about `max_bytes` of them, from the first on.
     ///
-    /// If the first records were deleted during the read, the result is [`ReadError::OutOfRange`], whatever the log has returned.
+    /// If the first records were deleted for good during the read, the result is [`ReadError::OutOfRange`], whatever the log has returned.
     pub(super) async fn pieces(
         &self,
         offsets: Range<i64>,
         max_bytes: usize,
     ) -> Result<Vec<Piece>, ReadError> {
         loop {
-            let local_start = self.local_log_start_offset();
+            let place = || {
+                let state = self.state.lock();
+                (state.local_log_start_offset(), state.prefix().find(offsets.start))
+            };
+            let (local_start, chunk) = place();
             let is_older = offsets.start < local_start;
-            let read = if is_older {
-                self.older(offsets.start..offsets.end.min(local_start), max_bytes).await
-            } else {
-                self.local(&offsets, max_bytes).await
+            let read = match chunk {
+                _ if is_older => self.older(offsets.start..offsets.end.min(local_start), max_bytes).await,
+                Some(index) => self.chunk(index, offsets.start).await,
+                None => self.local(&offsets, max_bytes).await,
             };
             let (log_start_offset, high_watermark) = self.bounds();
-            if offsets.start < log_start_offset {
+            if offsets.start < self.first_kept() {
                 return Err(ReadError::OutOfRange {
                     offset: offsets.start,
                     log_start_offset,
                     high_watermark,
                 });
             }
-            // The disk may have let go of the records during the read. They are in the archive then.
-            if is_older || offsets.start >= self.local_log_start_offset() {
+            // The disk may have let go of the records during the read. They are in the archive or in another chunk then.
+            let (local_start, chunk_now) = place();
+            if is_older || (offsets.start >= local_start && chunk_now == chunk) {
                 return read;
             }
         }

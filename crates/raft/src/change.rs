@@ -14,6 +14,7 @@ use openraft::{ChangeMembers, EmptyNode};
 use tokio::time::Instant;
 
 use super::group::Group;
+use super::machine::StateMachine;
 use super::types::{GroupId, RaftNodeId};
 
 /// Why a change of a group has failed. The change may have begun, and another leader may still complete it.
@@ -134,5 +135,17 @@ impl Group {
         instance.purges_before.fetch_max(base + 1, Ordering::Relaxed);
         instance.raft.trigger().purge_log(base).await.map_err(|e| failed(e.to_string()))?;
         Ok(Some(base))
+    }
+
+    /// Purges the log up to and including the applied entry at `index`, wherever in a file it is. This reads all entries up to
+    /// there, and applies them to `scratch`, an empty state machine.
+    pub async fn purge_through(
+        self: &Arc<Self>,
+        index: u64,
+        scratch: Arc<dyn StateMachine>,
+    ) -> Result<Option<u64>, ChangeError> {
+        let checkpoint = self.machine.checkpoint_at(index, scratch).await;
+        let checkpoint = checkpoint.map_err(|e| ChangeError { group: self.id(), why: e.to_string() })?;
+        self.purge_up_to(&checkpoint, index).await
     }
 }

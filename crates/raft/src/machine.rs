@@ -201,6 +201,33 @@ impl Machine {
         Ok(())
     }
 
+    /// Returns the checkpoint of the state after the entry at `index`, which must have been applied. It is computed by applying the
+    /// log from the base on to `scratch`.
+    pub(super) async fn checkpoint_at(
+        &self,
+        index: u64,
+        scratch: Arc<dyn StateMachine>,
+    ) -> io::Result<Bytes> {
+        let position = Position { last: None, membership: StoredMembership::default(), base: None };
+        let position = Arc::new(Mutex::new(position));
+        let copy = Self { position, learners: Learners::default(), app: scratch, ..self.clone() };
+        let base = self.position.lock().base.clone();
+        if let Some(base) = base {
+            copy.become_state(*base, None)?;
+        }
+        let mut reader = LogReader::new(self.log.clone(), Arc::default());
+        let next = copy.applied().map_or(0, |applied| applied + 1);
+        let mut entries = pin!(reader.entries_stream(next..(index + 1).max(next)).await);
+        while let Some(entry) = entries.try_next().await? {
+            if entry.log_id.index != copy.applied().map_or(0, |applied| applied + 1) {
+                return Err(invalid(format!("the entry before {} cannot be applied", entry.log_id.index)));
+            }
+            copy.apply_one(entry.log_id, &entry.payload);
+            tokio::task::coop::consume_budget().await;
+        }
+        Ok(copy.checkpoint())
+    }
+
     /// The index of the base, if there is one.
     pub(super) fn base(&self) -> Option<u64> {
         self.position.lock().base.as_deref().and_then(|b| b.last).map(|id| id.index)

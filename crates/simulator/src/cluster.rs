@@ -9,7 +9,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chronik_common::HostPort;
-use chronik_common::config::{Environment, Flags, Formation, NodeConfig, Peer, Seed, load};
+use chronik_common::config::{
+    Environment, Flags, Formation, NodeConfig, ObjectStoreConfig, Peer, Seed, load,
+};
 use chronik_metadata::LEVELS;
 use parking_lot::Mutex;
 use rand::rngs::StdRng;
@@ -18,6 +20,7 @@ use rand::{Rng, RngExt, SeedableRng};
 
 use crate::machine::{Door, Ending, Machine, STARTED_AGAIN_AFTER};
 use crate::network::{MachineId, Network};
+use crate::store::{KEEP_DELETED, SharedStore};
 use crate::system;
 use crate::trace::Trace;
 
@@ -36,12 +39,13 @@ pub struct Cluster {
     pub trace: Trace,
     /// What should not have happened, in whole sentences.
     pub findings: Vec<String>,
+    store: Option<SharedStore>,
     random: StdRng,
 }
 
 impl Cluster {
-    /// Starts a cluster of so many nodes, which found it together. In every third cluster they run an older version.
-    pub fn new(size: MachineId, seed: u64, trace: Trace) -> Self {
+    /// Starts a cluster of so many nodes, which found it together. In every third cluster without a store they run an older version.
+    pub fn new(size: MachineId, seed: u64, trace: Trace, store: Option<SharedStore>) -> Self {
         let mut random = StdRng::seed_from_u64(seed);
         let network = Network::new(random.next_u64());
         let peer =
@@ -54,9 +58,11 @@ impl Cluster {
             doors: Doors::default(),
             trace,
             findings: Vec::new(),
+            store,
             random,
         };
         let older = cluster.random.random_ratio(1, 3).then(|| cluster.random.random_range(1..LEVELS.newest));
+        let older = older.filter(|_| cluster.store.is_none());
         for id in 1..=size {
             cluster.add(id, formation.clone(), older);
         }
@@ -90,8 +96,17 @@ impl Cluster {
     }
 
     fn add(&mut self, id: MachineId, formation: Formation, newest_feature_level: Option<u32>) {
-        let config = NodeConfig { newest_feature_level, ..configuration(id, formation) };
+        let mut config = NodeConfig { newest_feature_level, ..configuration(id, formation) };
+        if self.store.is_some() {
+            config.object_store = Some(ObjectStoreConfig {
+                keep_deleted: KEEP_DELETED,
+                ..ObjectStoreConfig::directory("memory".as_ref())
+            });
+            config.upkeep.undelete_within = Some(KEEP_DELETED);
+            config.upkeep.retention_check_interval = Duration::from_secs(20);
+        }
         let mut machine = Machine::new(id, config, self.network.clone(), self.random.next_u64());
+        machine.store.clone_from(&self.store);
         machine.start();
         self.machines.insert(id, machine);
     }

@@ -10,12 +10,19 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use chronik_checker::history::{Action, Operation, Outcome};
-use chronik_log::{Control, RecordSet, batches};
+use chronik_log::{Chunk, Control, RecordSet, batches};
 use chronik_wal::{Entry, GroupLog, Options, Threads, Wal};
 
 use crate::cluster::Cluster;
 use crate::machine::Machine;
 use crate::network::MachineId;
+
+/// The key that the archive's workload writes once to its table.
+pub const PERMANENT_KEY: u8 = 255;
+/// The most entries without records that the log of that table may have. It is rewritten when it has 128.
+const MOST_DEAD_ENTRIES: usize = 400;
+
+type Records = BTreeMap<i64, (Bytes, Option<u32>)>;
 
 /// How the log of one group looks on one node.
 #[derive(Default)]
@@ -29,7 +36,13 @@ struct Log {
     /// The offset of the records behind the log.
     end: i64,
     /// Offset, key and checksum of the value of each record, if the log may have been cleaned. Tombstones have no value.
-    records: Vec<(i64, Bytes, Option<u32>)>,
+    records: Records,
+    /// The records of the chunks of a compacted prefix that is not complete yet.
+    chunks: Records,
+    /// The number of entries of which cleaning has left no record.
+    dead_entries: usize,
+    /// Whether the log has the key [`PERMANENT_KEY`].
+    has_permanent_key: bool,
 }
 
 /// The last value of each key.
@@ -38,7 +51,7 @@ type Table<'a> = BTreeMap<&'a Bytes, u32>;
 impl Log {
     fn table(&self, end: i64) -> Table<'_> {
         let mut table = Table::new();
-        for (_, key, value) in self.records.iter().take_while(|(offset, ..)| *offset < end) {
+        for (_, (key, value)) in self.records.range(..end) {
             match value {
                 Some(value) => drop(table.insert(key, *value)),
                 None => drop(table.remove(key)),
@@ -108,6 +121,19 @@ impl Replicas {
         findings
     }
 
+    /// Returns, in whole sentences, where the log of the archive workload's table has grown with the updates and not with the keys.
+    pub fn overgrown_tables(&self) -> Vec<String> {
+        let logs = self
+            .groups
+            .values()
+            .flatten()
+            .filter(|(_, log)| log.has_permanent_key && log.dead_entries > MOST_DEAD_ENTRIES);
+        logs.map(|(node, log)| {
+            format!("The table has {} entries without a record on node {node}.", log.dead_entries)
+        })
+        .collect()
+    }
+
     /// What the replicas hold, as operations that the checker compares.
     pub fn readings(&self, now: Duration) -> Vec<Operation> {
         let mut readings = Vec::new();
@@ -148,24 +174,44 @@ fn cleaned_below(logs: &BTreeMap<MachineId, Log>) -> i64 {
 }
 
 fn read_records(entry: &Entry, log: &mut Log) {
-    let mut base = entry.base as i64;
     let body = entry.body.to_bytes();
-    if entry.count == 0 {
-        if let Ok(Control::Clean { below, .. }) = Control::decode(&body) {
-            log.cleaned_below = log.cleaned_below.max(below);
+    if entry.count > 0 {
+        let records = records_of(&body, entry.base as i64);
+        log.dead_entries += usize::from(records.is_empty());
+        log.records.extend(records);
+        log.end = entry.base as i64 + i64::from(entry.count);
+    } else if let Ok(Control::Clean { below, .. }) = Control::decode(&body) {
+        log.cleaned_below = log.cleaned_below.max(below);
+    } else if let Some(Chunk { first, end, below }) = Chunk::decode(&body) {
+        log.chunks.retain(|offset, _| *offset < first);
+        log.chunks.extend(
+            records_of(&body[Chunk::HEADER_LEN..], first).into_iter().filter(|(offset, _)| *offset < end),
+        );
+        if end == below && below >= log.cleaned_below {
+            log.records = log.records.split_off(&below);
+            log.records.append(&mut log.chunks);
+            log.cleaned_below = below;
         }
-        return;
     }
-    for (header, range) in batches(&body).flatten() {
-        let Ok(records) = RecordSet::open(&body[range], usize::MAX) else { continue };
-        for record in records.iter().flatten() {
+    log.has_permanent_key |=
+        log.records.first_key_value().is_some_and(|(_, (key, _))| **key == [PERMANENT_KEY]);
+}
+
+/// The records with keys in batches that begin at the offset `base`, other than markers.
+fn records_of(body: &[u8], mut base: i64) -> Records {
+    let mut all = Records::new();
+    for (header, range) in batches(body).flatten() {
+        let records = RecordSet::open(&body[range], usize::MAX).ok().filter(|_| !header.is_control());
+        for record in records.iter().flat_map(RecordSet::iter).flatten() {
             let Some(key) = record.key else { continue };
-            let offset = base + i64::from(record.offset_delta);
-            log.records.push((offset, Bytes::copy_from_slice(key), record.value.map(crc32c::crc32c)));
+            all.insert(
+                base + i64::from(record.offset_delta),
+                (Bytes::copy_from_slice(key), record.value.map(crc32c::crc32c)),
+            );
         }
         base += header.offsets().map_or(0, i64::from);
     }
-    log.end = base;
+    all
 }
 
 /// Reads a log as far as that is possible.

@@ -21,6 +21,7 @@ use tokio::sync::Notify;
 use tokio::time::Instant;
 
 use crate::network::{MachineId, Network};
+use crate::store::SharedStore;
 use crate::system;
 
 /// How long the service manager waits before it starts a process again.
@@ -53,6 +54,8 @@ pub struct Machine {
     disk_rests: Arc<AtomicU64>,
     /// The cluster does not want this node any more.
     pub is_retired: bool,
+    /// The object store, if the node has one.
+    pub store: Option<SharedStore>,
 }
 
 /// The process of a node.
@@ -142,6 +145,7 @@ impl Machine {
             date_is_off_by: 0,
             disk_rests: Arc::new(AtomicU64::new(QUICK_DISK)),
             is_retired: false,
+            store: None,
         }
     }
 
@@ -193,6 +197,7 @@ impl Machine {
         let sleep_after = SLEEPS_AFTER[self.random.random_range(0..SLEEPS_AFTER.len())];
         let (config, about, rests) =
             (NodeConfig { sleep_after, ..self.config.clone() }, life.clone(), self.disk_rests.clone());
+        let store = self.store.as_ref().map(SharedStore::for_node);
         let ran_until = runtime.block_on(async move {
             let mut world = World::simulated(disk, seed);
             let dying = about.clone();
@@ -200,7 +205,7 @@ impl Machine {
                 dying.is_over.store(true, Ordering::Relaxed);
                 *dying.ending.lock() = Some(Ending::Failed(why.to_owned()));
             });
-            world.wires = Some(wires);
+            (world.wires, world.store) = (Some(wires), store);
             world.rest = Arc::new(move || Duration::from_millis(rests.load(Ordering::Relaxed)));
             tokio::spawn(run(config, world, about));
             Instant::now()

@@ -7,11 +7,13 @@
 //! - [`run`]: a run from its beginning to its judgement.
 //! - [`clients`]: what clients do, and the history that they write. [`nemesis`]: what breaks. [`judge`]: what must hold.
 //! - [`ambush`]: faults in the middle of each step of a transaction.
+//! - [`archive`]: a run of a cluster and its standby; [`store`]: their object store.
 //! - [`system`]: the clock and the random numbers of everything else in this process.
 
 #![allow(clippy::expect_used, clippy::panic, reason = "whoever simulates wants to know at once")]
 
 mod ambush;
+mod archive;
 mod clients;
 mod cluster;
 mod judge;
@@ -19,6 +21,7 @@ mod machine;
 mod nemesis;
 mod network;
 mod run;
+mod store;
 mod system;
 mod trace;
 
@@ -46,6 +49,7 @@ static HAS_PANICKED: AtomicBool = AtomicBool::new(false);
 /// Runs a cluster in virtual time, breaks it, and judges what its clients were told
 #[derive(Parser)]
 #[command(version)]
+#[expect(clippy::struct_excessive_bools, reason = "they are flags")]
 struct Args {
     /// What everything follows from
     #[arg(long, default_value_t = 1)]
@@ -65,6 +69,9 @@ struct Args {
     /// At first, let each step of a transaction meet each failure, however many minutes that takes
     #[arg(long)]
     ambush: bool,
+    /// Run a cluster and its standby with an object store, and check restores and promotions
+    #[arg(long, conflicts_with_all = ["beyond", "ambush"])]
+    archive: bool,
     /// The number of transactional producers
     #[arg(long, default_value_t = 2, value_parser = clap::value_parser!(u16).range(2..))]
     transactional: u16,
@@ -107,11 +114,18 @@ fn simulate(args: &Args) -> ExitCode {
         ambush: args.ambush,
         transactional: args.transactional.into(),
     };
-    let outcome = run(plan, &Trace::new(file));
-    let is_good = outcome.is_good() && !HAS_PANICKED.load(Ordering::Relaxed);
-    println!("{outcome}");
+    let trace = Trace::new(file);
+    let (line, details, is_good) = if args.archive {
+        let (line, findings) = archive::run(plan, &trace);
+        (line, findings.join("\n"), findings.is_empty())
+    } else {
+        let outcome = run(plan, &trace);
+        (outcome.to_string(), outcome.tell().to_string(), outcome.is_good())
+    };
+    let is_good = is_good && !HAS_PANICKED.load(Ordering::Relaxed);
+    println!("{line}");
     if !is_good || !args.quiet {
-        println!("{}", outcome.tell());
+        println!("{details}");
     }
     if !is_good {
         tell_how_to_repeat();

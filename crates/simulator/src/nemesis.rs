@@ -107,6 +107,8 @@ pub struct Nemesis {
     unlucky_until: Duration,
     /// How often each fault was caused.
     caused: BTreeMap<Fault, u64>,
+    /// The faults that are not caused.
+    pub spared: Vec<Fault>,
 }
 
 enum End {
@@ -121,7 +123,21 @@ impl Nemesis {
         let mut random = StdRng::seed_from_u64(seed);
         let (next, unlucky) = (Duration::from_secs(20), random.random_range(1..=3));
         let caused = BTreeMap::new();
-        Self { random, pause, next, ends: Vec::new(), unlucky, unlucky_until: SAME_DISK, caused }
+        Self {
+            random,
+            pause,
+            next,
+            ends: Vec::new(),
+            unlucky,
+            unlucky_until: SAME_DISK,
+            caused,
+            spared: Vec::new(),
+        }
+    }
+
+    /// Lets a cluster that is founded at `now` start before anything breaks.
+    pub fn begin_at(&mut self, now: Duration) {
+        self.next += now;
     }
 
     /// Breaks something if it is time to, and mends what was broken for long enough.
@@ -200,7 +216,7 @@ impl Nemesis {
         let (one, other) = (ids[cluster.draw(ids.len())], ids[cluster.draw(ids.len())]);
         let time = self.while_();
         let one = if fault.loses_synced_data() { self.unlucky } else { one };
-        if *fault == Fault::Join && cluster.members().len() >= MOST_NODES {
+        if self.spared.contains(fault) || (*fault == Fault::Join && cluster.members().len() >= MOST_NODES) {
             return;
         }
         self.cause(cluster, *fault, [one, other], time);

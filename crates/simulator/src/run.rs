@@ -59,7 +59,7 @@ pub struct Outcome {
 /// Runs a cluster and judges it.
 pub fn run(plan: Plan, trace: &Trace) -> Outcome {
     let began = processor_time();
-    let mut cluster = Cluster::new(plan.nodes, plan.seed, trace.clone());
+    let mut cluster = Cluster::new(plan.nodes, plan.seed, trace.clone(), None);
     let mut clients = Clients::new();
     let load =
         Load { topics: 3, clients: 4, transactional: plan.transactional, rest: Duration::from_millis(500) };
@@ -170,7 +170,7 @@ impl fmt::Display for Outcome {
 }
 
 /// The processor time that this process has taken.
-fn processor_time() -> Duration {
+pub fn processor_time() -> Duration {
     let time = clock_gettime(ClockId::ProcessCPUTime);
     Duration::new(time.tv_sec as u64, time.tv_nsec as u32)
 }

@@ -138,6 +138,12 @@ pub struct ArchiveSurvey {
     /// Of a standby: what keeps it from following; empty if nothing does.
     #[prost(string, tag = "5")]
     pub follow_trouble: String,
+    /// The names of the objects that identify the store. Nodes with the same store have one in common.
+    #[prost(string, repeated, tag = "6")]
+    pub store_ids: Vec<String>,
+    /// The groups of the partitions that the node leads and of which records are neither in the store nor on the disks.
+    #[prost(uint64, repeated, tag = "7")]
+    pub incomplete: Vec<u64>,
 }
 
 /// Records of a topic that a consumer group has not read and that retention will delete soon, reported by the group's

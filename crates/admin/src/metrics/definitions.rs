@@ -107,6 +107,18 @@ families! {
         "Partitions that this node leads whose last stable offset one open transaction has held back for more than 5 minutes";
     UNCOMPACTED: Gauge "chronik_uncompacted_bytes" [],
         "Bytes in compacted topics that were never cleaned, in the partitions that this node leads";
+    ARCHIVE_LAG: Gauge "chronik_archive_lag_seconds" [],
+        "Age of the oldest record that is not in the object store, in the partitions that this node leads";
+    ARCHIVE_FAILING: Gauge "chronik_archive_failing" [], "1 if this node's last attempt to archive has failed";
+    ARCHIVE_LOST: Gauge "chronik_archive_lost_records" [],
+        "Records of tiered partitions that this node leads which are neither in the object store nor on the disks";
+    STORE_REQUESTS: Counter "chronik_object_store_requests_total" ["operation"],
+        "Requests to the object store, without the retries of its client: put, get, list or delete";
+    STORE_FAILURES: Counter "chronik_object_store_failed_requests_total" [], "Requests to the object store that have failed";
+    STORE_UPLOADED: Counter "chronik_object_store_uploaded_bytes_total" [], "Bytes uploaded to the object store";
+    STANDBY_LAG: Gauge "chronik_standby_lag_seconds" [],
+        "On a standby, the time since the partitions that this node leads last had all that the other cluster had archived";
+    STANDBY_FAILING: Gauge "chronik_standby_failing" [], "On a standby, 1 if a topic or a partition cannot follow";
     WAL_FLUSHES: Counter "chronik_wal_flushes_total" [], "Flushes of the WAL to disk";
     WAL_FRAMES: Counter "chronik_wal_frames_total" [], "Frames written to the WAL";
     WAL_WRITTEN: Counter "chronik_wal_written_bytes_total" [], "Bytes written to the WAL";

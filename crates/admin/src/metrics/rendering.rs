@@ -37,6 +37,7 @@ impl Collector for MetricsSnapshot {
         let mut sheet = Sheet(encoder);
         self.raft(&mut sheet)?;
         self.cluster(&mut sheet)?;
+        self.archive(&mut sheet)?;
         self.wal(&mut sheet)?;
         self.machine(&mut sheet)?;
         self.rpc(&mut sheet)?;
@@ -68,6 +69,21 @@ impl MetricsSnapshot {
         sheet.one(&table::SCRUB_READ, self.scrub_read_bytes)?;
         sheet.one(&table::HELD_BACK, self.held_back)?;
         sheet.one(&table::UNCOMPACTED, self.uncompacted_bytes)
+    }
+
+    fn archive(&self, sheet: &mut Sheet<'_>) -> fmt::Result {
+        let Some(archive) = &self.archive else { return Ok(()) };
+        sheet.one(&table::ARCHIVE_LAG, Some(archive.lag_seconds))?;
+        sheet.one(&table::ARCHIVE_FAILING, Some(u64::from(archive.is_failing)))?;
+        sheet.one(&table::ARCHIVE_LOST, Some(archive.lost_records))?;
+        sheet.each(
+            &table::STORE_REQUESTS,
+            archive.requests.map(|(operation, count)| ([operation.to_owned()], count)),
+        )?;
+        sheet.one(&table::STORE_FAILURES, Some(archive.failed_requests))?;
+        sheet.one(&table::STORE_UPLOADED, Some(archive.uploaded_bytes))?;
+        sheet.one(&table::STANDBY_LAG, archive.standby_lag_seconds)?;
+        sheet.one(&table::STANDBY_FAILING, archive.is_standby_failing.map(u64::from))
     }
 
     fn wal(&self, sheet: &mut Sheet<'_>) -> fmt::Result {

@@ -48,6 +48,8 @@ pub struct MetricsSnapshot {
     pub uncompacted_bytes: Option<u64>,
     /// Partitions that this node leads in which a transaction has been open for long.
     pub held_back: Option<u64>,
+    /// The archive, if the node has an object store.
+    pub archive: Option<ArchiveMetrics>,
     /// Bytes that are free for this node on the file system of the WAL.
     pub disk_free_bytes: Option<u64>,
     /// Whether this node takes no records because its disk is nearly full.
@@ -190,4 +192,25 @@ pub struct FollowerLag {
     pub entries: Option<u64>,
     /// Milliseconds since the follower last had the leader's whole log.
     pub ms: Option<u64>,
+}
+
+/// What a node has archived, and how far a standby has followed.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct ArchiveMetrics {
+    /// The age of the oldest record that the node leads and has not archived.
+    pub lag_seconds: u64,
+    /// Whether the last attempt to archive has failed.
+    pub is_failing: bool,
+    /// Records that are neither in the store nor on the disks.
+    pub lost_records: u64,
+    /// Requests to the store, by operation.
+    pub requests: [(&'static str, u64); 4],
+    /// Those that have failed.
+    pub failed_requests: u64,
+    /// Bytes that were uploaded.
+    pub uploaded_bytes: u64,
+    /// Of a standby: the time since it last had all that the other cluster had archived.
+    pub standby_lag_seconds: Option<u64>,
+    /// Of a standby: whether something keeps it from following.
+    pub is_standby_failing: Option<bool>,
 }

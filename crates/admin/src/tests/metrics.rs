@@ -15,6 +15,12 @@ fn everything() -> MetricsSnapshot {
     let latency = LatencyHistogram::default();
     latency.record(Duration::from_millis(3));
     MetricsSnapshot {
+        archive: Some(crate::ArchiveMetrics {
+            requests: [("put", 4), ("get", 3), ("list", 2), ("delete", 1)],
+            standby_lag_seconds: Some(7),
+            is_standby_failing: Some(false),
+            ..crate::ArchiveMetrics::default()
+        }),
         cluster_nodes: Some(3),
         leader_count: Some(1),
         follower_count: Some(2),

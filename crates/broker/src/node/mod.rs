@@ -90,7 +90,13 @@ pub struct Node {
 
 impl Node {
     /// Creates the services and gives each of them the ones that it needs. No service does anything before it is called.
-    fn new(core: Core, ports: Ports, last_lines: LastLines, keeps_notes: bool) -> Self {
+    fn new(
+        core: Core,
+        ports: Ports,
+        last_lines: LastLines,
+        keeps_notes: bool,
+        store: Option<chronik_archive::Store>,
+    ) -> Self {
         let (core, ports, clients, loads) =
             (Arc::new(core), Arc::new(ports), Arc::new(Clients::default()), Loads::default());
         let (known, defaults) = (core.metadata.clone(), topic_defaults(&core.config));
@@ -111,7 +117,7 @@ impl Node {
             Arc::new(ConsumerGroups::new(core.clone(), audit.clone(), topics.clone(), records.clone()));
         let transactions =
             Transactions::new(core.clone(), topics.clone(), consumer_groups.clone(), registrar);
-        let archive = Arc::new(Archive::new(core.clone(), consumer_groups.clone()));
+        let archive = Arc::new(Archive::new(core.clone(), consumer_groups.clone(), store, kept_in.clone()));
         let placement = Arc::new(Placement::new(core.clone(), audit.clone(), loads.clone(), archive.clone()));
         let (groups, moves) = (consumer_groups.clone(), placement.clone());
         Self {

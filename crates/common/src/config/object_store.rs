@@ -106,6 +106,8 @@ pub(super) struct ObjectStoreSettings {
     backend: Setting<StoreKind>,
     bucket: Setting<String>,
     region: Setting<String>,
+    /// The region in the variables of AWS, which counts if no source sets `region`.
+    aws_region: Setting<String>,
     endpoint: Setting<String>,
     access_key: Setting<String>,
     secret_key: Setting<Secret>,
@@ -131,6 +133,7 @@ impl ObjectStoreSettings {
             backend: Some(section.required("backend", backend)?),
             bucket: section.text("bucket")?,
             region: section.text("region")?,
+            aws_region: None,
             endpoint: section.text("endpoint")?,
             access_key: section.text("access_key")?,
             secret_key: secret(section.text("secret_key")?),
@@ -148,6 +151,9 @@ impl ObjectStoreSettings {
             backend: backend(environment.setting("OBJECT_STORE_BACKEND"))?,
             bucket: environment.setting("S3_BUCKET"),
             region: environment.setting("S3_REGION"),
+            aws_region: environment
+                .setting("AWS_REGION")
+                .or_else(|| environment.setting("AWS_DEFAULT_REGION")),
             endpoint: environment.setting("S3_ENDPOINT"),
             access_key: environment.setting("S3_ACCESS_KEY"),
             secret_key: secret(environment.setting("S3_SECRET_KEY")),
@@ -164,6 +170,7 @@ impl ObjectStoreSettings {
             backend: self.backend.or(lower.backend),
             bucket: self.bucket.or(lower.bucket),
             region: self.region.or(lower.region),
+            aws_region: self.aws_region.or(lower.aws_region),
             endpoint: self.endpoint.or(lower.endpoint),
             access_key: self.access_key.or(lower.access_key),
             secret_key: self.secret_key.or(lower.secret_key),
@@ -206,11 +213,19 @@ impl ObjectStoreSettings {
             let remedy = "set S3_SECRET_KEY too, or neither of the two";
             return Err(ConfigError::new(Kind::Missing, &key.origin, "the secret key is missing", remedy));
         }
+        if let Some(key) = self
+            .secret_key
+            .as_ref()
+            .filter(|_| self.access_key.is_none() && backend.value != StoreKind::Local)
+        {
+            let remedy = "set S3_ACCESS_KEY too, or neither of the two";
+            return Err(ConfigError::new(Kind::Missing, &key.origin, "the access key is missing", remedy));
+        }
         let endpoint = self.endpoint.map(|endpoint| endpoint.value);
         Ok(Some(ObjectStoreConfig {
             backend: backend.value,
             bucket: bucket.value,
-            region: self.region.map_or_else(|| REGION.into(), |region| region.value),
+            region: self.region.or(self.aws_region).map_or_else(|| REGION.into(), |region| region.value),
             // Stores with an address of their own seldom have a host name for each bucket.
             path_style: self.path_style.map_or(endpoint.is_some(), |set| set.value),
             endpoint,

@@ -449,8 +449,12 @@ fn the_data_of_a_service_is_in_the_folder_that_systemd_made_for_it_unless_somebo
 
 #[test]
 fn an_object_store_is_named_by_the_file_or_by_variables_or_by_both() {
-    let variables =
-        [("S3_BUCKET", "backups"), ("S3_REGION", "us-west-2"), ("S3_SECRET_KEY", "correct-horse")];
+    let variables = [
+        ("S3_BUCKET", "backups"),
+        ("S3_REGION", "us-west-2"),
+        ("S3_SECRET_KEY", "correct-horse"),
+        ("S3_ACCESS_KEY", "chronik"),
+    ];
     let settled =
         |file, variables: &[_]| settle(file, variables, &Flags::default()).map(|config| config.object_store);
     assert_eq!(settled("", &variables).unwrap(), None, "these may be meant for others");
@@ -461,6 +465,11 @@ fn an_object_store_is_named_by_the_file_or_by_variables_or_by_both() {
     let file = "[object_store]\nbackend = \"s3\"\nendpoint = \"http://s3.local:9000\"\nbucket = \"a\"\nregion = \"b\"\n";
     let by_both = settled(file, &variables[..1]).unwrap().unwrap();
     assert_eq!((&*by_both.bucket, &*by_both.region, by_both.path_style), ("backups", "b", true));
+
+    let of_aws = [("OBJECT_STORE_BACKEND", "s3"), ("S3_BUCKET", "backups"), ("AWS_REGION", "eu-north-1")];
+    assert_eq!(["", file].map(|file| settled(file, &of_aws).unwrap().unwrap().region), ["eu-north-1", "b"]);
+    let error = settled(file, &variables[..3]).unwrap_err().to_string();
+    assert!(error.contains("S3_ACCESS_KEY") && !error.contains("horse"), "{error}");
 }
 
 #[test]

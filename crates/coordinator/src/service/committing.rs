@@ -144,19 +144,19 @@ impl<S: OffsetStore> Coordinator<S> {
     pub async fn set_offsets(
         &self,
         group: String,
-        offsets: Vec<(String, i32, i64)>,
+        offsets: Vec<(String, i32, i64, String)>,
     ) -> Result<(), ResponseError> {
         let group = StrBytes::from_string(group);
-        let committed = |topic: &str, offset| CommittedOffset {
+        let committed = |topic: &str, offset, metadata| CommittedOffset {
             offset,
             leader_epoch: -1,
-            metadata: StrBytes::new(),
+            metadata: StrBytes::from_string(metadata),
             commit_timestamp_ms: 0,
             expire_timestamp_ms: None,
             topic_id: self.store.topic(topic).map(|topic| topic.id).unwrap_or_default(),
         };
-        let offsets = offsets.into_iter().map(|(topic, partition, offset)| {
-            let committed = committed(&topic, offset);
+        let offsets = offsets.into_iter().map(|(topic, partition, offset, metadata)| {
+            let committed = committed(&topic, offset, metadata);
             ((StrBytes::from_string(topic), partition), committed)
         });
         let commit = Commit {

@@ -121,7 +121,7 @@ impl MetadataImage {
     }
 
     fn allocate_producer_ids(&mut self, count: u32) -> Applied {
-        let first = self.next_producer_id;
+        let first = self.next_producer_id.max(self.lowest_producer_id());
         if !(1..=MAX_PRODUCER_ID_RANGE).contains(&count) {
             return Err(MetadataError::InvalidRequest {
                 reason: format!("{count} producer ids asked for, not 1 to {MAX_PRODUCER_ID_RANGE}"),

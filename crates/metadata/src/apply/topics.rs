@@ -324,6 +324,7 @@ impl MetadataImage {
         topic.partitions.extend(more.map(|(index, mut partition)| {
             partition.restoring = followed.clone().map(|from| Restoring {
                 partition: index,
+                copy_ms: None,
                 start: 0,
                 end: 0,
                 missing: 0,

@@ -3,6 +3,7 @@
 //! Clients run on a machine of their own that nothing ever happens to. They ask the nodes by the interface that the Kafka
 //! listeners use, so all is simulated but the encoding of requests.
 
+pub mod archive;
 mod consumer;
 mod finale;
 mod member;
@@ -141,6 +142,23 @@ impl Clients {
     ) -> JoinHandle<Vec<String>> {
         let session = self.session("patient".into(), load, doors, trace, 0);
         self.runtime.spawn(patient::run(session, patience))
+    }
+
+    /// Starts the workload of the archive on a cluster and its standby. It ends when the cluster is to be lost, or the run is over.
+    pub fn archive(
+        &self,
+        mut workload: archive::Workload,
+        [primary, standby]: [&Doors; 2],
+        trace: &Trace,
+    ) -> JoinHandle<(archive::Workload, Result<(), String>)> {
+        let load = Load { topics: 0, clients: 1, transactional: 1, rest: Duration::from_millis(300) };
+        let mut session =
+            |name: &str, doors| self.session(name.to_owned(), load, doors, trace, workload.seed());
+        let (mut primary, mut standby) = (session("primary", primary), session("standby", standby));
+        self.runtime.spawn(async move {
+            let result = workload.run(&mut primary, &mut standby).await;
+            (workload, result)
+        })
     }
 
     /// Returns the result of a client that has ended.

@@ -128,7 +128,7 @@ async fn delete_records(session: &mut Session, name: &str) {
     session.end(begun, outcome, |_| {});
 }
 
-async fn move_replicas(session: &mut Session, name: &str) {
+pub async fn move_replicas(session: &mut Session, name: &str) {
     let Some(topic) = session.topic(name).await else { return };
     let brokers = session.some_nodes(3);
     if brokers.len() < 3 {

@@ -62,6 +62,7 @@ fn restoring(picture: &Picture) -> Option<RestoreProgress> {
 
 /// Adds what keeps records out of the archive, and partitions that wait for records from there.
 pub(super) fn about_the_archive(findings: &mut Findings, picture: &Picture) {
+    about_losses(findings, picture);
     let nodes = backup(picture).nodes;
     let is_archived = nodes.iter().any(|node| node.store.is_some());
     let problem = |node: &NodeBackup| match (&node.store, node.behind_ms, &node.trouble) {
@@ -106,6 +107,37 @@ pub(super) fn about_the_archive(findings: &mut Findings, picture: &Picture) {
         Severity::Info,
         followed.into_iter().collect(),
         |other| format!("this is the standby of {other}: producers are refused until it is promoted"),
+        "backup status",
+    );
+}
+
+/// Adds the partitions of which the store has lost records, and the nodes that do not use the store of the most nodes.
+fn about_losses(findings: &mut Findings, picture: &Picture) {
+    let archives =
+        || picture.surveys.iter().filter_map(|(id, known)| Some((*id, known.node.archive.as_ref()?)));
+    let incomplete = archives()
+        .flat_map(|(_, archive)| &archive.incomplete)
+        .filter_map(|group| picture.image.partition(*group));
+    findings.add(
+        "archive_incomplete",
+        Severity::Critical,
+        incomplete.map(|(topic, index, _)| name(&topic.name, index)).collect(),
+        |n| format!("records of {n} are missing in the object store, which had the only copy: consumers stop there"),
+        "backup verify",
+    );
+    let stores: Vec<_> =
+        archives().map(|(id, archive)| (id, &archive.store_ids)).filter(|(_, ids)| !ids.is_empty()).collect();
+    let is_same = |one: &[String], other: &[String]| one.iter().any(|id| other.contains(id));
+    let usual = stores
+        .iter()
+        .rev()
+        .max_by_key(|(_, one)| stores.iter().filter(|(_, other)| is_same(one, other)).count());
+    let apart = stores.iter().filter(|(_, ids)| usual.is_some_and(|(_, usual)| !is_same(ids, usual)));
+    findings.add(
+        "archive_split",
+        Severity::Critical,
+        apart.map(|(id, _)| format!("node {id}")).collect(),
+        |n| format!("the object store of {n} is not that of the other nodes: no store has a complete backup"),
         "backup status",
     );
 }

@@ -89,6 +89,8 @@ pub(crate) fn is_told_by_nodes(code: &str) -> bool {
         "damaged_replicas",
         "records_refused",
         "archive_behind",
+        "archive_incomplete",
+        "archive_split",
         "disk_full",
         "disk_low",
         "clock_skew",

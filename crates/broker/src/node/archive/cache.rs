@@ -38,7 +38,8 @@ pub(super) type Fetched = Begun<Result<Arc<Local>, StoreError>>;
 /// The objects on the disk. Those that were used last stay.
 #[derive(Debug)]
 pub(super) struct Cache {
-    dir: PathBuf,
+    /// `None` if the node has no real disk. The objects are then kept in memory.
+    dir: Option<PathBuf>,
     most_bytes: u64,
     slots: Mutex<HashMap<String, Slot>>,
     turns: Arc<Semaphore>,
@@ -52,7 +53,7 @@ struct Slot {
 }
 
 impl Cache {
-    pub(super) fn new(dir: PathBuf, most_bytes: u64) -> Self {
+    pub(super) fn new(dir: Option<PathBuf>, most_bytes: u64) -> Self {
         Self { dir, most_bytes, slots: Mutex::default(), turns: Arc::new(Semaphore::new(AT_ONCE)) }
     }
 
@@ -67,7 +68,11 @@ impl Cache {
             return slot.fetched.clone();
         }
         slots.remove(name);
-        let free = rustix::fs::statvfs(&self.dir).map_or(0, |disk| disk.f_bavail * disk.f_frsize);
+        let free = self
+            .dir
+            .as_ref()
+            .and_then(|dir| rustix::fs::statvfs(dir).ok())
+            .map_or(0, |disk| disk.f_bavail * disk.f_frsize);
         let room = (free + slots.values().map(|slot| slot.bytes).sum::<u64>()) / PART_OF_FREE;
         shrink(&mut slots, self.most_bytes.min(room).saturating_sub(bytes));
         let work = fetch(store.clone(), name.to_owned(), self.dir.clone(), self.turns.clone());
@@ -109,12 +114,12 @@ fn shrink(slots: &mut HashMap<String, Slot>, most_bytes: u64) {
 async fn fetch(
     store: Store,
     name: String,
-    dir: PathBuf,
+    dir: Option<PathBuf>,
     turns: Arc<Semaphore>,
 ) -> Result<Arc<Local>, StoreError> {
     let _turn = turns.acquire_owned().await;
     let all = store.read_all(&name).await?;
-    let runs = object::read_runs(&all, all.len() as u64).unwrap_or_default();
+    let runs = object::read_footer(&all, all.len() as u64).unwrap_or_default().runs;
     let damaged = || StoreError::Damaged(name.clone());
     let run = runs.first().ok_or_else(damaged)?;
     let range = run.range();
@@ -122,7 +127,7 @@ async fn fetch(
     if !run.is_intact(&records) {
         return Err(damaged());
     }
-    let kept = blocking::run(move || Local::keep(&dir, &records)).await;
+    let kept = blocking::run(move || Local::keep(dir.as_deref(), &records)).await;
     kept.map(Arc::new).ok_or_else(|| StoreError::Refused("the node is stopping".to_owned()))
 }
 
@@ -142,9 +147,9 @@ enum Records {
 }
 
 impl Local {
-    fn keep(dir: &std::path::Path, records: &Bytes) -> Self {
+    fn keep(dir: Option<&std::path::Path>, records: &Bytes) -> Self {
         let write = || {
-            let file = tempfile::tempfile_in(dir)?;
+            let file = tempfile::tempfile_in(dir.ok_or(std::io::ErrorKind::NotFound)?)?;
             file.write_all_at(records, 0)?;
             Ok::<_, std::io::Error>(file)
         };

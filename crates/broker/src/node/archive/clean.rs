@@ -1,122 +1,106 @@
 //! Deletes from the store what was deleted in the cluster some time ago, so that the store does not grow for ever. Until then topics
 //! can be restored as they were.
 //!
-//! Once a day each leader notes in the store where its partitions begin, with what can still be undeleted. What is older than the offset that was noted a week ago (or
-//! whatever the configuration says) goes. Topics that were deleted by then go as a whole; the leader of the metadata does that.
+//! Once a day each leader lists the objects of its partitions, which also shows whether one is missing. It deletes those below the log
+//! start of a week ago (`keep_deleted`), and those that a [compacted copy](super::compacted) of that age replaces. The leader of the
+//! metadata deletes the topics that were deleted by then. Ages are measured by the store's clock if the node's is ahead of it.
 //!
 //! Must never: delete what the cluster still has, what somebody is restoring, or what another cluster has written.
 
-use std::collections::{BTreeMap, HashSet};
+use std::collections::HashSet;
 use std::sync::Arc;
-use std::time::Duration;
 
-use bytes::Bytes;
+use futures::{StreamExt, TryStreamExt};
 use tokio_util::sync::CancellationToken;
 use tracing::{info, warn};
 use uuid::Uuid;
 
-use super::{Archive, settings};
-use chronik_archive::{Object, Store, StoreError, names};
+use super::schedule::millis;
+use super::search::Search;
+use super::upload::Led;
+use super::{Archive, index, settings};
+use chronik_archive::{Layout, Object, Store, StoreError, Stretch, names};
 use chronik_cluster::now_ms;
 use chronik_metadata::MetadataImage;
 
-/// How often the store is cleaned. The first time is this long after a start, or a failure.
-const INTERVAL: Duration = Duration::from_hours(24);
-const SOON: Duration = Duration::from_hours(1);
-/// How far apart two notes of the same partition are at most, in milliseconds: a leader may be away on a day.
-const NOTES_MS: i64 = 3 * 24 * 60 * 60 * 1000;
-
-/// Where partitions begin, by topic.
-type Starts = BTreeMap<Uuid, BTreeMap<i32, i64>>;
+/// How many partitions are cleaned at the same time.
+const AT_ONCE: usize = 8;
 
 /// Cleans again and again until `stop`.
 pub(super) async fn run(archive: Arc<Archive>, stop: CancellationToken) {
-    let mut pause = SOON;
-    while stop.run_until_cancelled(tokio::time::sleep(pause)).await.is_some() {
-        pause = match archive.clean(now_ms()).await {
-            Ok(objects) => {
-                info!(objects, "deleted from the archive what the cluster deleted long ago");
-                INTERVAL
-            }
-            Err(e) => {
-                warn!("cannot clean the archive, and tries again in an hour: {e}");
-                SOON
-            }
-        };
-    }
+    let clean = async || archive.clean(archive.safe_now_ms().await?).await;
+    let passes = async {
+        let mut pause = archive.schedule.sweeps;
+        loop {
+            tokio::time::sleep(pause).await;
+            pause = match clean().await {
+                Ok(objects) => {
+                    info!(objects, "deleted from the archive what the cluster deleted long ago");
+                    archive.schedule.daily
+                }
+                Err(e) => {
+                    warn!("cannot clean the archive, and tries again in an hour: {e}");
+                    archive.schedule.sweeps
+                }
+            };
+        }
+    };
+    stop.run_until_cancelled(passes).await;
 }
 
 impl Archive {
-    /// Cleans the store of what had been deleted for long at `now_ms`. Returns how many objects are gone.
+    /// The time by this node's clock or by the store's, whichever is earlier.
+    async fn safe_now_ms(&self) -> Result<i64, StoreError> {
+        let (store, image) = (self.store().await?, self.core.metadata.image());
+        let Some(folder) = image.cluster_id().map(names::clock_folder) else { return Ok(0) };
+        store.write(&format!("{folder}/{}", (self.core.new_id)()), Vec::new()).await?;
+        let written = store.list(&folder).await?;
+        let newest = written.iter().map(|object| object.written_ms).max();
+        store.delete(written.into_iter().map(|object| object.name).collect()).await?;
+        // Another node may have deleted the object first.
+        newest.map(|ms| ms.min(now_ms())).ok_or(StoreError::Missing(folder))
+    }
+
+    /// Cleans the store of what had been deleted for long at `now_ms`. Returns how many objects with records are gone.
     pub(super) async fn clean(&self, now_ms: i64) -> Result<usize, StoreError> {
         let store = self.store().await?;
         let image = self.core.metadata.image();
         let (Some(cluster), Some(config)) = (image.cluster_id(), &self.core.config.object_store) else {
             return Ok(0);
         };
-        let until_ms = now_ms - i64::try_from(config.keep_deleted.as_millis()).unwrap_or(i64::MAX);
-        self.note_starts(&store, cluster, now_ms).await?;
-        let mut count = self.clean_partitions(&store, cluster, until_ms, &being_restored(&image)).await?;
+        let until_ms = now_ms.saturating_sub(millis(config.keep_deleted));
+        let then = Search::begin(store.clone(), cluster, &HashSet::new(), Some(until_ms)).await?;
+        let needed = being_restored(&self.core.metadata.image());
+        let clean = async |Led { partition, course }: Led| {
+            let stretches = self.list_objects(&store, cluster, &partition, course.term).await?;
+            if needed.contains(&partition.topic()) {
+                return Ok(0);
+            }
+            let start = then.bounds(partition.topic(), partition.index()).start;
+            let kept = start.map_or(0, |start| start.kept).min(partition.first_kept());
+            delete(&store, unneeded(stretches, kept, until_ms).into_iter(), until_ms).await
+        };
+        let counts = futures::stream::iter(self.with_courses()).map(clean).buffer_unordered(AT_ONCE);
+        let mut count = counts.try_fold(0, async |sum, count| Ok(sum + count)).await?;
         if self.core.metadata.leader() == Some(self.core.id()) {
-            count += clean_topics(&store, cluster, &image, until_ms).await?;
+            count += clean_topics(&store, cluster, &self.core.metadata.image(), until_ms).await?;
         }
         Ok(count)
     }
+}
 
-    async fn note_starts(&self, store: &Store, cluster: &str, now_ms: i64) -> Result<(), StoreError> {
-        let mut starts = Starts::new();
-        for partition in self.core.partitions.all() {
-            let start = partition.first_kept();
-            if start > 0 && partition.ready_term().is_some() {
-                starts.entry(partition.topic()).or_default().insert(partition.index(), start);
-            }
-        }
-        if starts.is_empty() {
-            return Ok(());
-        }
-        let starts = serde_json::to_vec(&starts).map_err(|e| StoreError::Refused(e.to_string()))?;
-        store.write(&names::starts(cluster, now_ms, self.core.id()), vec![Bytes::from(starts)]).await
-    }
-
-    /// Deletes the stretches of this node's partitions that had been deleted from the log at `until_ms`.
-    async fn clean_partitions(
-        &self,
-        store: &Store,
-        cluster: &str,
-        until_ms: i64,
-        needed: &HashSet<Uuid>,
-    ) -> Result<usize, StoreError> {
-        let (mut noted, mut count) = (Starts::new(), 0);
-        for object in store.list(&names::starts_folder(cluster)).await? {
-            if !names::read_time(&object.name)
-                .is_some_and(|time| (until_ms - NOTES_MS..=until_ms).contains(&time))
-            {
-                continue;
-            }
-            // A note that cannot be read is missed by nobody: the next day has another.
-            let starts: Starts =
-                serde_json::from_slice(&store.read_all(&object.name).await?).unwrap_or_default();
-            for (topic, starts) in starts {
-                for (partition, start) in starts {
-                    let known = noted.entry(topic).or_default().entry(partition).or_default();
-                    *known = start.max(*known);
-                }
-            }
-        }
-        for partition in self.core.partitions.all() {
-            let (topic, index) = (partition.topic(), partition.index());
-            let start = noted.get(&topic).and_then(|starts| starts.get(&index));
-            let Some(start) = start.filter(|_| partition.ready_term().is_some() && !needed.contains(&topic))
-            else {
-                continue;
-            };
-            let start = partition.first_kept().min(*start);
-            let stretches = store.stretches(cluster, topic, index).await?;
-            let old = stretches.into_iter().filter(|stretch| stretch.part.end <= start);
-            count += delete(store, old.map(|stretch| stretch.object), until_ms).await?;
-        }
-        Ok(count)
-    }
+/// The objects that no restore to `until_ms` or later reads, if the log began at `kept` then.
+fn unneeded(stretches: Vec<Stretch>, kept: i64, until_ms: i64) -> Vec<Object> {
+    let layout = Layout::of(&stretches);
+    let is_old = |copy| {
+        stretches.iter().all(|stretch| stretch.copy != Some(copy) || stretch.object.written_ms <= until_ms)
+    };
+    let base = layout.copies(Some(until_ms)).into_iter().find(|copy| layout.is_whole(*copy) && is_old(*copy));
+    let is_unneeded = |stretch: &Stretch| match stretch.copy {
+        Some(copy) => copy.end <= kept || Some(copy) < base,
+        None => stretch.part.end <= base.map_or(kept, |base| base.end.max(kept)),
+    };
+    stretches.into_iter().filter(is_unneeded).map(|stretch| stretch.object).collect()
 }
 
 /// Deletes topics that did not exist any more at `until_ms`, and settings and notes that nobody needs to know what was there then.
@@ -126,9 +110,18 @@ async fn clean_topics(
     image: &MetadataImage,
     until_ms: i64,
 ) -> Result<usize, StoreError> {
-    let Some(settings) = settings::read(store, cluster, Some(until_ms)).await? else { return Ok(0) };
+    let mut old = store.list(&names::settings_folder(cluster)).await?;
+    let is_early = |object: &Object| {
+        object.written_ms <= until_ms
+            && names::read_settings_time(&object.name).is_some_and(|ms| ms <= until_ms)
+    };
+    let Some(in_force) = old.iter().rposition(is_early) else { return Ok(0) };
+    let needed = old.split_off(in_force);
     let mut stays = being_restored(image);
-    stays.extend(settings.topics.iter().map(|topic| topic.id));
+    // Later settings count too: a topic may have been undeleted since, and deleted again.
+    for object in needed {
+        stays.extend(settings::read_object(store, object.name).await?.topics.iter().map(|topic| topic.id));
+    }
     stays.extend(image.topics().map(|topic| topic.id));
     stays.extend(image.deleted_topics().keys());
     let mut count = 0;
@@ -138,21 +131,24 @@ async fn clean_topics(
             count += delete(store, all.into_iter(), until_ms).await?;
         }
     }
-    let is_early = |object: &Object, time: i64| names::read_time(&object.name).is_some_and(|at| at < time);
-    let mut old = store.list(&names::settings_folder(cluster)).await?;
-    old.retain(|object| is_early(object, until_ms + 1));
-    // These were in force then.
-    old.pop();
-    let notes = store.list(&names::starts_folder(cluster)).await?;
-    old.extend(notes.into_iter().filter(|object| is_early(object, until_ms - NOTES_MS)));
+    let indexes = index::list(store, cluster).await?;
+    let first_needed = index::needed(&indexes, Some(until_ms)).first().copied().unwrap_or(0);
+    old.extend(
+        indexes
+            .into_iter()
+            .filter(|(index, _)| index.number < first_needed && index.last_ms <= until_ms)
+            .map(|(_, object)| object),
+    );
+    old.extend(store.list(&names::starts_folder(cluster)).await?);
+    old.retain(|object| object.written_ms <= until_ms);
     store.delete(old.into_iter().map(|object| object.name).collect()).await?;
     Ok(count)
 }
 
 /// Topics of which somebody still gets the records.
 fn being_restored(image: &MetadataImage) -> HashSet<Uuid> {
-    let partitions = image.topics().flat_map(|topic| &topic.partitions);
-    partitions.filter_map(|partition| Some(partition.restoring.as_ref()?.topic)).collect()
+    let source = |group| Some(image.partition(group)?.2.restoring.as_ref()?.topic);
+    image.restores().filter_map(source).collect()
 }
 
 /// Deletes those of these objects that were written before `until_ms`. Returns how many.

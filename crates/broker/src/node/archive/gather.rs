@@ -2,7 +2,7 @@
 //!
 //! Must never: copy them.
 
-use std::sync::Arc;
+use std::ops::Range;
 
 use bytes::Bytes;
 
@@ -19,21 +19,23 @@ pub(super) struct Gathered {
 }
 
 impl Archive {
-    /// Reads batches from `from` on, until they are at least `enough` bytes or the log ends. `None`: there are none.
+    /// Reads batches of these offsets, until they are at least `enough` bytes. Records that can be undeleted are among them. `None`:
+    /// there are none, or the first has just been deleted.
     pub(super) async fn gather(
         &self,
-        partition: &Arc<LivePartition>,
+        partition: &LivePartition,
         term: u64,
-        from: i64,
+        Range { start: from, end: until }: Range<i64>,
         enough: usize,
     ) -> Result<Option<Gathered>, ReadError> {
-        let (log_start, until) = partition.bounds();
+        let log_start = partition.bounds().0;
         let (mut pieces, mut bytes, mut first, mut end) = (Vec::new(), 0, None, from);
         while end < until && bytes < enough {
-            let slice = partition.read(end, enough - bytes, true).await?;
-            if slice.offsets.is_empty() {
-                break;
-            }
+            let slice = match partition.read_kept(end..until, enough - bytes).await {
+                Ok(slice) if !slice.offsets.is_empty() => slice,
+                Ok(_) | Err(ReadError::OutOfRange { .. }) => break,
+                Err(error) => return Err(error),
+            };
             first.get_or_insert(slice.offsets.start);
             end = slice.offsets.end;
             bytes += slice.size;

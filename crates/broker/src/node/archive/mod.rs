@@ -1,8 +1,10 @@
 //! The archive of the cluster: what is committed here goes to an object store, and comes back from there.
 //!
-//! - [`upload`]: the leader of each partition archives its records, once for all replicas; [`gather`]: reading them for that;
+//! - [`upload`] and [`settle`]: the leader of each partition archives its records, once for all replicas; [`gather`]: reading them for
+//!   that; [`course`]: how far it is; [`compacted`]: copies of cleaned logs;
 //! - [`settings`]: topics, users, access control lists and quotas, archived by the leader of the metadata;
-//! - [`sweep`]: tidying up what was only written to be safe within seconds;
+//! - [`sweep`]: tidying up what was only written to be safe within seconds; [`index`]: what is kept of it;
+//! - [`identity`]: whether all nodes use the same store; [`schedule`]: how often the slow tasks run;
 //! - [`search`]: what the store has of a partition;
 //! - [`follow`]: a standby cluster;
 //! - [`recovery`]: what is there of partitions that have lost their disks;
@@ -21,16 +23,22 @@ mod access;
 mod begun;
 mod cache;
 mod clean;
+mod compacted;
+mod course;
 mod follow;
 mod gather;
+mod identity;
+mod index;
 mod offsets;
 mod older;
 mod opening;
 mod recovery;
 mod refill;
 mod restore;
+mod schedule;
 mod search;
 mod settings;
+mod settle;
 mod sweep;
 #[cfg(test)]
 mod tests;
@@ -38,23 +46,31 @@ mod underway;
 mod upload;
 mod verify;
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, HashMap, HashSet};
+use std::path::PathBuf;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
 
 use parking_lot::Mutex;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
+use tracing::{info, warn};
 
 use super::consumer_groups::ConsumerGroups;
 use super::core::Core;
-use chronik_archive::{Moments, Run, Store, StoreError};
+use chronik_admin::ArchiveMetrics;
+use chronik_archive::{Moments, Run, Starts, Store, StoreError};
 use chronik_cluster::now_ms;
 use chronik_common::admin::v1::{PromoteRequest, Promoted, RestoreAnswer, RestoreRequest};
 use chronik_metadata::Partition;
+use chronik_partition::{LivePartition, ReadError};
 use chronik_raft::GroupId;
 use chronik_survey::ArchiveSurvey;
+use course::Course;
 use older::Older;
 use opening::Opening;
+use schedule::{Schedule, millis};
 use underway::Underway;
 
 /// The service that archives this node's partitions and restores topics.
@@ -63,14 +79,21 @@ pub(crate) struct Archive {
     consumer_groups: Arc<ConsumerGroups>,
     opening: Arc<Opening>,
     older: Arc<Older>,
+    schedule: Schedule,
+    identity: Mutex<identity::Identity>,
+    /// Where the logs on this node began recently, whether it leads them or not.
+    starts: Mutex<HashMap<GroupId, Starts>>,
     /// When the logs on this node had which end, whether it leads them or not.
     moments: Mutex<HashMap<GroupId, Moments>>,
     /// How far the partitions are archived that this node leads.
     courses: Mutex<HashMap<GroupId, Course>>,
     /// What has become a stretch since the last tail: it tells a standby where to look.
     notes: Mutex<Vec<Run>>,
-    /// What went wrong in the last round; empty if nothing did.
-    trouble: Mutex<String>,
+    /// What went wrong in the last round of each task.
+    trouble: Mutex<BTreeMap<&'static str, String>>,
+    verified: Mutex<Option<verify::Verified>>,
+    /// Of a standby: the partitions whose log start the other cluster does not archive, because it runs an older version.
+    expiring_here: Mutex<HashSet<GroupId>>,
     restoring: Underway<RestoreRequest, RestoreAnswer>,
     promoting: Underway<PromoteRequest, Promoted>,
     /// Held by whoever takes over topics, settings or offsets of the cluster that is followed.
@@ -81,29 +104,38 @@ pub(crate) struct Archive {
     follow_trouble: Mutex<BTreeMap<&'static str, String>>,
 }
 
-/// How far a partition is archived.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-struct Course {
-    /// The term in which this node found that out. In another one, others may have led meanwhile.
-    term: u64,
-    /// Where the log began then. It goes back when records are undeleted, of which the archive may not have all.
-    log_start: i64,
-    /// The records below this offset are in stretches of their own, for good.
-    settled: i64,
-    /// The records below this offset are in the archive.
-    safe: i64,
+/// Why records were not archived now.
+#[derive(Debug, thiserror::Error)]
+enum Trouble {
+    #[error(transparent)]
+    Store(#[from] StoreError),
+    #[error("a partition cannot be read: {0}")]
+    Log(#[from] ReadError),
 }
 
 impl Archive {
-    pub(crate) fn new(core: Arc<Core>, consumer_groups: Arc<ConsumerGroups>) -> Self {
-        let opening = Arc::new(Opening::new(core.config.object_store.clone()));
-        let older = Arc::new(Older::new(&core, opening.clone()));
+    /// `store` is that of a simulation. Fetched objects are kept in `cache_dir`, or in memory.
+    pub(crate) fn new(
+        core: Arc<Core>,
+        consumer_groups: Arc<ConsumerGroups>,
+        store: Option<Store>,
+        cache_dir: Option<PathBuf>,
+    ) -> Self {
+        let config = core.config.object_store.clone();
+        let schedule = Schedule::of(config.as_ref().map_or(Duration::MAX, |config| config.keep_deleted));
+        let opening = Arc::new(Opening::new(config, store));
+        let older = Arc::new(Older::new(&core, opening.clone(), cache_dir));
         core.partitions.set_older(older.clone());
         Self {
             core,
             consumer_groups,
             opening,
             older,
+            schedule,
+            identity: Mutex::default(),
+            starts: Mutex::default(),
+            verified: Mutex::default(),
+            expiring_here: Mutex::default(),
             moments: Mutex::default(),
             courses: Mutex::default(),
             notes: Mutex::default(),
@@ -121,6 +153,8 @@ impl Archive {
         if self.core.config.object_store.is_some() {
             tasks.spawn(upload::note_moments(self.clone(), stop.clone()));
             tasks.spawn(upload::run(self.clone(), stop.clone()));
+            tasks.spawn(settle::run(self.clone(), stop.clone()));
+            tasks.spawn(compacted::run(self.clone(), stop.clone()));
             tasks.spawn(sweep::run(self.clone(), stop.clone()));
             tasks.spawn(clean::run(self.clone(), stop.clone()));
             tasks.spawn(refill::run(self.clone(), stop.clone()));
@@ -132,7 +166,32 @@ impl Archive {
         self.opening.store().await
     }
 
-    /// Returns the offset below which retention may delete records: `wanted`, or less if not all of them are archived for good.
+    /// Remembers the outcome of a round of a task. The log tells when the archive stops and starts working.
+    fn tell(&self, task: &'static str, result: Result<(), Trouble>) {
+        let mut known = self.trouble.lock();
+        match result {
+            Ok(()) => {
+                if known.remove(task).is_some() && known.is_empty() {
+                    info!("the archive works again");
+                }
+            }
+            Err(trouble) => {
+                if known.is_empty() {
+                    warn!("cannot archive, and tries again every {} s: {trouble}", upload::ROUND.as_secs());
+                }
+                known.insert(task, trouble.to_string());
+            }
+        }
+    }
+
+    /// Whether the log start of a partition follows that of another cluster, so that retention must not move it.
+    pub(crate) fn follows_log_start(&self, group: GroupId) -> bool {
+        let image = self.core.metadata.image();
+        let restoring = image.partition(group).and_then(|(_, _, partition)| partition.restoring.as_ref());
+        restoring.is_some_and(|from| from.follows) && !self.expiring_here.lock().contains(&group)
+    }
+
+    /// Returns the offset below which retention or compaction may remove records: `wanted`, or less if not all of them are archived for good.
     pub(crate) fn may_delete(&self, group: GroupId, wanted: i64) -> i64 {
         if self.core.config.object_store.is_none() {
             return wanted;
@@ -146,10 +205,60 @@ impl Archive {
     }
 
     /// Returns the offset below which this cluster has archived all records of a partition that this node leads, for good.
-    pub(crate) fn settled(&self, group: GroupId) -> i64 {
-        let log_start = self.core.partitions.get(group).map_or(0, |partition| partition.bounds().0);
-        let known = self.courses.lock().get(&group).copied().filter(|course| course.log_start <= log_start);
-        known.map_or(0, |course| course.settled)
+    fn settled(&self, group: GroupId) -> i64 {
+        self.courses.lock().get(&group).filter(|course| !course.needs_copy).map_or(0, |course| course.settled)
+    }
+
+    /// Returns the offset below which consumers can read a partition from the archive. If its log was cleaned, that needs a compacted
+    /// copy: the stretches have erased records, and aborted ones of which the replicas no longer know.
+    pub(crate) fn readable_below(&self, partition: &LivePartition) -> i64 {
+        let cleaned = partition.cleaning().map_or(0, |order| order.below);
+        let copied = self
+            .courses
+            .lock()
+            .get(&partition.id())
+            .and_then(|course| course.copy)
+            .map_or(0, |copy| copy.cleaned);
+        if cleaned > copied.max(partition.first_kept()) { 0 } else { self.settled(partition.id()) }
+    }
+
+    /// The partitions that this node leads of which records are lost in the store, with their number.
+    fn lost(&self) -> Vec<(GroupId, i64)> {
+        let mut lost: Vec<_> = self
+            .courses
+            .lock()
+            .iter()
+            .filter(|(_, course)| course.lost > 0)
+            .map(|(group, course)| (*group, course.lost))
+            .collect();
+        lost.sort_unstable();
+        lost
+    }
+
+    /// The metrics of the archive; `None` if there is none.
+    pub(crate) fn metrics(&self) -> Option<ArchiveMetrics> {
+        self.core.config.object_store.as_ref()?;
+        let (store, now_ms) = (self.opening.opened(), now_ms());
+        let count = |counter: fn(&chronik_archive::Usage) -> &AtomicU64| {
+            store.as_ref().map_or(0, |store| counter(store.usage()).load(Ordering::Relaxed))
+        };
+        let age = |since_ms: i64| (now_ms - since_ms).max(0).unsigned_abs() / 1000;
+        let is_standby = self.core.metadata.image().following().is_some();
+        Some(ArchiveMetrics {
+            lag_seconds: self.behind_since_ms().map_or(0, age),
+            is_failing: !self.trouble.lock().is_empty(),
+            lost_records: self.lost().iter().map(|(_, records)| records.unsigned_abs()).sum(),
+            requests: [
+                ("put", count(|usage| &usage.puts)),
+                ("get", count(|usage| &usage.gets)),
+                ("list", count(|usage| &usage.lists)),
+                ("delete", count(|usage| &usage.deletes)),
+            ],
+            failed_requests: count(|usage| &usage.failures),
+            uploaded_bytes: count(|usage| &usage.uploaded_bytes),
+            standby_lag_seconds: self.followed_ms.lock().map(age),
+            is_standby_failing: is_standby.then(|| !self.follow_trouble.lock().is_empty()),
+        })
     }
 
     /// What this node tells the others of its archive.
@@ -158,7 +267,9 @@ impl Archive {
         Some(ArchiveSurvey {
             store: format!("{} {}", config.backend, config.bucket),
             behind_since_ms: self.behind_since_ms(),
-            trouble: self.trouble.lock().clone(),
+            trouble: self.trouble.lock().values().next_back().cloned().unwrap_or_default(),
+            store_ids: self.identity.lock().as_ref().map(|(names, _)| names.clone()).unwrap_or_default(),
+            incomplete: self.lost().into_iter().map(|(group, _)| group).collect(),
             followed_ms: *self.followed_ms.lock(),
             follow_trouble: self.follow_trouble.lock().values().cloned().collect::<Vec<_>>().join("; "),
         })
@@ -166,7 +277,8 @@ impl Archive {
 
     /// When the oldest record was written that is not in the archive yet, in milliseconds since 1970.
     fn behind_since_ms(&self) -> Option<i64> {
-        let (courses, moments) = (self.courses.lock().clone(), self.moments.lock());
+        let courses = self.courses.lock().clone();
+        let (moments, starts) = (self.moments.lock(), self.starts.lock());
         let image = self.core.metadata.image();
         let oldest = self.core.partitions.all().into_iter().filter_map(|partition| {
             partition.ready_term()?;
@@ -175,10 +287,18 @@ impl Archive {
             if image.partition(partition.id()).is_some_and(is_copy) {
                 return None;
             }
-            let safe = courses.get(&partition.id()).map_or(0, |course| course.safe);
-            let (log_start, end) = partition.bounds();
-            let written_ms = || moments.get(&partition.id())?.written_ms(safe.max(log_start));
-            (safe < end && log_start < end).then(|| written_ms().unwrap_or_else(now_ms))
+            let course = courses.get(&partition.id());
+            let end = partition.bounds().1;
+            let safe = course.map_or(0, |course| course.safe).max(partition.first_kept());
+            let written_ms = || moments.get(&partition.id())?.written_ms(safe);
+            let of_records = (safe < end).then(|| written_ms().unwrap_or_else(now_ms));
+            let starts =
+                starts.get(&partition.id()).map(|all| all.after(course.and_then(|course| course.start)));
+            let of_start = starts.and_then(|starts| Some(starts.first()?.ms));
+            let of_gap = course
+                .filter(|course| course.has_gap())
+                .map(|course| now_ms() - millis(course.listed.elapsed()));
+            [of_records, of_start, of_gap].into_iter().flatten().min()
         });
         oldest.min()
     }

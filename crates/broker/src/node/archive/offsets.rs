@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use super::search::Search;
+use super::search::{Copies, Search};
 use super::settings::TopicSettings;
 use chronik_archive::StoreError;
 use chronik_coordinator::records::{CommittedOffset, Key};
@@ -11,15 +11,14 @@ use chronik_log::Outcome;
 
 use crate::node::state_topic::visit_batch;
 
-/// By group, and by topic and partition there.
-pub(super) type Committed = BTreeMap<String, BTreeMap<(String, i32), i64>>;
+/// Offsets with their metadata strings: by group, and by topic and partition there.
+pub(super) type Committed = BTreeMap<String, BTreeMap<(String, i32), (i64, String)>>;
 
-/// Reads what groups had committed for these topics, at `at_ms` or last.
+/// Reads what groups had committed for these topics, at the time of the search.
 pub(super) async fn committed(
     search: &Search,
     offsets: &TopicSettings,
     topics: &[&TopicSettings],
-    at_ms: Option<i64>,
 ) -> Result<Committed, StoreError> {
     let known: HashMap<&str, &TopicSettings> =
         topics.iter().map(|topic| (topic.name.as_str(), *topic)).collect();
@@ -30,7 +29,9 @@ pub(super) async fn committed(
         let at = (topic.to_string(), partition);
         match value.map(CommittedOffset::decode) {
             Some(Ok(committed)) if committed.is_of(wanted.id) => {
-                all.entry(group.to_string()).or_default().insert(at, committed.offset);
+                all.entry(group.to_string())
+                    .or_default()
+                    .insert(at, (committed.offset, committed.metadata.to_string()));
             }
             // What was committed for an earlier topic of this name says nothing of this one.
             Some(_) => {}
@@ -49,8 +50,8 @@ pub(super) async fn committed(
                 committed.into_iter().flatten().for_each(&mut apply);
             }
         };
-        let log = search.log(offsets.id, partition).await?;
-        let Some(extent) = log.extent(&search.store, at_ms).await? else { continue };
+        let log = search.log(offsets.id, partition, Copies::Only(None)).await?;
+        let Some(extent) = log.extent(&search.store).await? else { continue };
         let mut at = extent.start;
         while let Some(found) = log.read(&search.store, at).await?.filter(|_| at < extent.end) {
             for (_, batch) in

@@ -5,8 +5,9 @@
 //!
 //! Must never: pass over a record that should be there.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::ops::Range;
+use std::path::PathBuf;
 use std::sync::{Arc, Weak};
 
 use bytes::Bytes;
@@ -20,7 +21,7 @@ use super::begun::{Begun, begin};
 use super::cache::{Cache, Local};
 use super::opening::Opening;
 use crate::node::core::Core;
-use chronik_archive::{Coverage, Part, Store, StoreError, names};
+use chronik_archive::{Coverage, Layout, Part, Store, StoreError, names};
 use chronik_common::blocking;
 use chronik_log::batches;
 use chronik_partition::OlderRecords;
@@ -30,7 +31,7 @@ const AHEAD_BYTES: u64 = 32 << 20;
 /// The most objects that are fetched ahead.
 const AHEAD: usize = 16;
 /// How many stretches are remembered over all partitions, some 50 MB of memory, and of the partition that was read last.
-const MOST_STRETCHES: usize = 1 << 20;
+const MOST_STRETCHES: usize = 1 << 19;
 
 type Key = (Uuid, i32);
 type Listed = Begun<Result<Arc<Log>, StoreError>>;
@@ -42,14 +43,29 @@ pub(super) struct Older {
     opening: Arc<Opening>,
     cache: Cache,
     logs: Mutex<HashMap<Key, (Instant, Listed)>>,
+    /// The partitions of which a record was not found.
+    doubted: Mutex<HashSet<Key>>,
+}
+
+/// The state of a partition that decides which objects are read.
+#[derive(Debug, Clone, Copy, Default)]
+struct Seen {
+    /// When it was recovered with losses: the store may have other records at these offsets since.
+    recovered_ms: Option<i64>,
+    first_kept: i64,
+    local_start: i64,
+    /// Whether it was ever cleaned. Then a compacted copy is written before more records leave the disks.
+    is_cleaned: bool,
 }
 
 /// What the store has of a partition for good, when it was listed last.
 struct Log {
-    stretches: Vec<(Part, u64)>,
+    layout: Layout,
+    /// The size of each object of the layout, in bytes.
+    sizes: Vec<u64>,
     coverage: Coverage,
-    /// When the partition was recovered with losses before that: the store may have other records at these offsets since.
-    recovered_ms: Option<i64>,
+    /// The partition before the listing.
+    seen: Seen,
 }
 
 impl Log {
@@ -62,8 +78,12 @@ impl Log {
     /// An object, by its place in `coverage`.
     fn object(&self, cluster: &str, (topic, partition): Key, at: usize) -> Option<Wanted> {
         let (stretch, offsets) = self.coverage.0.get(at)?;
-        let (Part { term, first, end }, bytes) = self.stretches.get(*stretch)?;
-        let name = names::stretch(cluster, topic, partition, *term, *first, *end);
+        let ((Part { term, first, end }, copy), bytes) =
+            self.layout.0.get(*stretch).zip(self.sizes.get(*stretch))?;
+        let name = match copy {
+            Some(copy) => names::copy_part(cluster, topic, partition, copy, *first, *end),
+            None => names::stretch(cluster, topic, partition, *term, *first, *end),
+        };
         Some(Wanted { name, bytes: *bytes, offsets: offsets.clone() })
     }
 }
@@ -84,7 +104,11 @@ impl OlderRecords for Older {
         max_bytes: usize,
     ) -> BoxFuture<'_, Result<Bytes, String>> {
         let read = async move {
-            let (local, until) = self.fetch((topic, partition), offset).await.map_err(|e| e.to_string())?;
+            let fetched = self.fetch((topic, partition), offset).await;
+            if matches!(fetched, Err(StoreError::Missing(_))) {
+                self.doubted.lock().insert((topic, partition));
+            }
+            let (local, until) = fetched.map_err(|e| e.to_string())?;
             let records = blocking::run(move || local.read(offset, max_bytes)).await;
             let mut records = records.ok_or("the node is stopping")?.map_err(|e| e.to_string())?;
             let (mut has, mut end) = (false, 0);
@@ -104,10 +128,15 @@ impl OlderRecords for Older {
 }
 
 impl Older {
-    pub(super) fn new(core: &Arc<Core>, opening: Arc<Opening>) -> Self {
+    pub(super) fn new(core: &Arc<Core>, opening: Arc<Opening>, dir: Option<PathBuf>) -> Self {
         let cache_bytes = core.config.object_store.as_ref().map_or(0, |config| config.cache_bytes);
-        let cache = Cache::new(core.config.data_dir.clone(), cache_bytes);
-        Self { core: Arc::downgrade(core), opening, cache, logs: Mutex::default() }
+        let cache = Cache::new(dir, cache_bytes);
+        Self { core: Arc::downgrade(core), opening, cache, logs: Mutex::default(), doubted: Mutex::default() }
+    }
+
+    /// Returns the partitions of which a record was not found since the last call.
+    pub(super) fn take_doubted(&self) -> HashSet<Key> {
+        std::mem::take(&mut *self.doubted.lock())
     }
 
     /// Gives the disk back what fetched objects take up.
@@ -126,13 +155,21 @@ impl Older {
     async fn fetch(&self, key: Key, offset: i64) -> Result<(Arc<Local>, i64), StoreError> {
         let store = self.opening.store().await?;
         let stopping = || StoreError::Refused("the node is stopping".to_owned());
-        let image = self.core.upgrade().ok_or_else(stopping)?.metadata.image();
+        let core = self.core.upgrade().ok_or_else(stopping)?;
+        let image = core.metadata.image();
         let cluster = image.cluster_id().unwrap_or_default();
         let partition = image.topic_by_id(&key.0).and_then(|topic| topic.partitions.get(key.1 as usize));
         let recovered_ms = partition.and_then(|partition| Some(partition.recovery.as_ref()?.at_ms));
-        let list = |known| self.list(&store, cluster, key, recovered_ms, known);
+        let live =
+            partition.and_then(|partition| core.partitions.get(partition.group)).ok_or_else(stopping)?;
+        let (first_kept, local_start) = (live.first_kept(), live.local_log_start_offset());
+        let seen = Seen { recovered_ms, first_kept, local_start, is_cleaned: live.cleaning().is_some() };
+        let list = |known| self.list(&store, cluster, key, seen, known);
         let mut log = list(None).await?;
-        if log.recovered_ms != recovered_ms {
+        if log.seen.recovered_ms != recovered_ms {
+            log = list(Some((log, false))).await?;
+        }
+        while seen.is_cleaned && log.seen.local_start < local_start {
             log = list(Some((log, false))).await?;
         }
         if log.find(offset).is_none() {
@@ -180,7 +217,7 @@ impl Older {
         store: &Store,
         cluster: &str,
         key: Key,
-        recovered_ms: Option<i64>,
+        seen: Seen,
         outdated: Option<(Arc<Log>, bool)>,
     ) -> Result<Arc<Log>, StoreError> {
         let listed = {
@@ -195,7 +232,7 @@ impl Older {
                 listed.clone()
             } else {
                 let known = outdated.and_then(|(log, counts)| counts.then_some(log));
-                let work = list(store.clone(), cluster.to_owned(), key, recovered_ms, known);
+                let work = list(store.clone(), cluster.to_owned(), key, seen, known);
                 let listed = begin(work, || Err(StoreError::Refused("the node is stopping".to_owned())));
                 logs.insert(key, (Instant::now(), listed.clone()));
                 listed
@@ -204,7 +241,7 @@ impl Older {
         let log = listed.await;
         let mut logs = self.logs.lock();
         let size = |listed: &Listed| {
-            listed.peek().and_then(|log| log.as_ref().ok()).map_or(0, |log| log.stretches.len())
+            listed.peek().and_then(|log| log.as_ref().ok()).map_or(0, |log| log.sizes.len())
         };
         while logs.values().map(|(_, listed)| size(listed)).sum::<usize>() > MOST_STRETCHES {
             let others = logs.iter().filter(|(other, (_, listed))| **other != key && size(listed) > 0);
@@ -220,13 +257,18 @@ async fn list(
     store: Store,
     cluster: String,
     (topic, partition): Key,
-    recovered_ms: Option<i64>,
+    seen: Seen,
     known: Option<Arc<Log>>,
 ) -> Result<Arc<Log>, StoreError> {
-    let mut stretches = known.map_or_else(Vec::new, |log| log.stretches.clone());
-    let last = stretches.last().map(|(part, _)| *part);
-    let found = store.stretches_after(&cluster, topic, partition, last).await?;
-    stretches.extend(found.into_iter().map(|stretch| (stretch.part, stretch.object.size)));
-    let coverage = Coverage::of(stretches.iter().map(|(part, _)| *part));
-    Ok(Arc::new(Log { stretches, coverage, recovered_ms }))
+    // The parts of compacted copies are listed again, because their names come after those of all originals.
+    let all = known.iter().flat_map(|log| log.layout.0.iter().copied().zip(log.sizes.iter().copied()));
+    let (mut parts, mut sizes): (Vec<_>, Vec<_>) = all.filter(|((_, copy), _)| copy.is_none()).unzip();
+    let last = parts.last().map(|(part, _)| *part);
+    for stretch in store.stretches_after(&cluster, topic, partition, last).await? {
+        parts.push((stretch.part, stretch.copy));
+        sizes.push(stretch.object.size);
+    }
+    let layout = Layout(parts);
+    let coverage = layout.coverage(layout.choose(None, seen.first_kept));
+    Ok(Arc::new(Log { layout, sizes, coverage, seen }))
 }

@@ -15,14 +15,19 @@ pub(super) struct Opening {
 }
 
 impl Opening {
-    pub(super) fn new(config: Option<ObjectStoreConfig>) -> Self {
-        Self { config, store: Mutex::default() }
+    /// A simulation passes the `store` itself.
+    pub(super) fn new(config: Option<ObjectStoreConfig>, store: Option<Store>) -> Self {
+        Self { config, store: Mutex::new(store) }
+    }
+
+    /// The store, if it has been opened.
+    pub(super) fn opened(&self) -> Option<Store> {
+        self.store.lock().clone()
     }
 
     /// Returns the object store. If it could not be opened before, another attempt is made.
     pub(super) async fn store(&self) -> Result<Store, StoreError> {
-        let known = self.store.lock().clone();
-        if let Some(store) = known {
+        if let Some(store) = self.opened() {
             return Ok(store);
         }
         let failed = |what: &str| StoreError::Refused(what.to_owned());
@@ -31,6 +36,6 @@ impl Opening {
             config.ok_or_else(|| failed("none is configured: set OBJECT_STORE_BACKEND and S3_BUCKET"))?;
         let opened = blocking::run(move || Store::open(&config)).await;
         let store = opened.ok_or_else(|| failed("the node is stopping"))??;
-        Ok(self.store.lock().insert(store).clone())
+        Ok(self.store.lock().get_or_insert(store).clone())
     }
 }

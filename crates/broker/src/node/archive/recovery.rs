@@ -11,7 +11,7 @@ use chronik_metadata::{MetadataImage, RECOVER_FROM_ARCHIVE_LEVEL, Restoring};
 use chronik_raft::GroupId;
 
 use super::Archive;
-use super::search::Search;
+use super::search::{Copies, Search};
 
 impl Archive {
     /// What partitions can get from the archive whose logs end at these offsets. Nothing if there is none.
@@ -29,13 +29,22 @@ impl Archive {
         let partitions: Vec<_> =
             ends.iter().filter_map(|(group, end)| Some((image.partition(*group)?, *end))).collect();
         let topics = partitions.iter().map(|((topic, ..), _)| topic.id).collect();
-        let search = Search::begin(self.store().await?, cluster, &topics).await?;
+        let search = Search::begin(self.store().await?, cluster, &topics, None).await?;
         for ((topic, index, partition), start) in partitions {
-            let log = search.log(topic.id, index).await?;
+            let log = search.log(topic.id, index, Copies::Only(None)).await?;
             let Some(end) = log.end().filter(|end| *end > start) else { continue };
             let missing = log.lacks(&(start..end));
             let (cluster, topic) = (cluster.to_owned(), topic.id);
-            let from = Restoring { cluster, topic, partition: index, start: 0, end, missing, follows: false };
+            let from = Restoring {
+                cluster,
+                topic,
+                partition: index,
+                start: 0,
+                end,
+                missing,
+                follows: false,
+                copy_ms: None,
+            };
             found.insert(partition.group, from);
         }
         Ok(found)

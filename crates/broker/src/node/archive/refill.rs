@@ -19,7 +19,8 @@ use tracing::{info, warn};
 
 use super::Archive;
 use super::follow::records::Followed;
-use super::search::{ArchivedLog, Search};
+use super::follow::start::follow_start;
+use super::search::{ArchivedLog, Copies, Search};
 use chronik_archive::{Store, StoreError};
 use chronik_metadata::{Command, Restoring};
 use chronik_partition::{AppendError, DeleteError, LivePartition};
@@ -54,6 +55,10 @@ pub(super) enum Trouble {
     Damaged(i64),
     #[error("the records from offset {0} on are not in the archive, and later ones are")]
     Missing(i64),
+    #[error(
+        "the records from offset {0} on were undeleted in the other cluster, and are gone here; delete the topic here to copy it again"
+    )]
+    Undeleted(i64),
     #[error("it goes on by itself already")]
     Over,
     #[error("{0}")]
@@ -114,7 +119,7 @@ impl Archive {
         for (cluster, wanted) in by_cluster {
             let topics = wanted.iter().map(|one| one.from.topic).collect();
             let search = match self.store().await {
-                Ok(store) => Search::begin(store, &cluster, &topics).await,
+                Ok(store) => Search::begin(store, &cluster, &topics, None).await,
                 Err(e) => Err(e),
             };
             let search = match search {
@@ -154,7 +159,7 @@ impl Archive {
 
     async fn refill(&self, search: &Search, one: &Led) -> Result<(), Trouble> {
         let Led { partition, from, .. } = one;
-        let log = search.log(from.topic, from.partition).await?;
+        let log = search.log(from.topic, from.partition, Copies::Only(from.copy_ms)).await?;
         let at = partition.bounds().1.max(from.start);
         // What is here already need not be there any more.
         let gone = if at < from.end { log.lacks(&(at..from.end)) - from.missing } else { 0 };
@@ -163,6 +168,15 @@ impl Archive {
         }
         let end = log.end().filter(|_| self.is_promoted(one)).map_or(from.end, |end| end.max(from.end));
         self.copy(&search.store, &log, one, at..end, true).await?;
+        Self::complete(one).await?;
+        if from.follows
+            && let Some(start) = search.bounds(from.topic, from.partition).current_start()
+        {
+            match follow_start(one, start.offset, start.kept).await {
+                Err(error @ Trouble::Undeleted(_)) => warn!(partition = one.name, "{error}"),
+                other => other?,
+            }
+        }
         self.finish(one).await
     }
 
@@ -212,7 +226,12 @@ impl Archive {
     /// Lets a partition of a promoted cluster go on with what it has: the archive may be lost.
     async fn go_on_without(&self, one: &Led) {
         let (end, lacks) = (one.partition.bounds().1, (one.from.end - one.partition.bounds().1).max(0));
-        match self.finish(one).await {
+        match async {
+            Self::complete(one).await?;
+            self.finish(one).await
+        }
+        .await
+        {
             Ok(()) => warn!(
                 partition = one.name,
                 end, lacks, "it goes on without its last records from the archive"
@@ -221,13 +240,18 @@ impl Archive {
         }
     }
 
-    /// Lets a partition that has its records go on by itself, unless the cluster is a standby.
-    async fn finish(&self, Led { partition, term, from, .. }: &Led) -> Result<(), Trouble> {
+    /// Gives a partition that has its records the planned start and end.
+    async fn complete(Led { partition, term, from, .. }: &Led) -> Result<(), Trouble> {
         // What the archive lacks at the end takes up its offsets too: those that groups have committed stay right.
         partition.skip_to(*term, from.end).await?;
         if from.start > 0 {
             partition.propose_log_start(from.start).await?;
         }
+        Ok(())
+    }
+
+    /// Lets a complete partition go on by itself, unless the cluster is a standby.
+    async fn finish(&self, Led { partition, term, from, .. }: &Led) -> Result<(), Trouble> {
         if from.follows && self.core.metadata.image().following().is_some() {
             return Ok(());
         }

@@ -19,12 +19,12 @@ use uuid::{Builder, Uuid};
 use super::Archive;
 use super::access::{self, Way};
 use super::offsets::{Committed, committed};
-use super::search::{Extent, Search};
+use super::search::{Copies, Extent, Search};
 use super::settings::{self, Settings, TopicSettings};
 use crate::node::refusals::{conflict, problem, shortened, unavailable, unknown};
 use chronik_archive::{Store, StoreError};
 use chronik_cluster::ProposalError;
-use chronik_metadata::{CONSUMER_OFFSETS, Command, MetadataError, Restoring};
+use chronik_metadata::{COMPACTED_COPY_LEVEL, CONSUMER_OFFSETS, Command, MetadataError, Restoring};
 
 /// How long the metadata may take for each topic.
 const PATIENCE: Duration = Duration::from_secs(10);
@@ -67,9 +67,9 @@ impl Archive {
         let chosen = choose(&settings, &cluster, topic.as_deref())?;
         let offsets = settings.topics.iter().find(|topic| topic.name == CONSUMER_OFFSETS);
         let wanted = chosen.iter().copied().chain(offsets).map(|topic| topic.id).collect();
-        let search = Search::begin(store, &cluster, &wanted).await.map_err(|e| lost(&e))?;
+        let search = Search::begin(store, &cluster, &wanted, at_ms).await.map_err(|e| lost(&e))?;
         let groups = match offsets {
-            Some(offsets) => committed(&search, offsets, &chosen, at_ms).await.map_err(|e| lost(&e))?,
+            Some(offsets) => committed(&search, offsets, &chosen).await.map_err(|e| lost(&e))?,
             None => Committed::new(),
         };
         // A single topic, or an earlier time: whoever asks for old records wants to look at them, and not to see them expire.
@@ -78,7 +78,7 @@ impl Archive {
         let mut with_offsets = BTreeSet::new();
         for from in &chosen {
             let name = new_name.as_ref().unwrap_or(&from.name);
-            let partitions = extents(&search, &cluster, from, at_ms, follows).await.map_err(|e| lost(&e))?;
+            let partitions = self.extents(&search, &cluster, from, follows).await.map_err(|e| lost(&e))?;
             let records = partitions.iter().map(|from| from.end - from.start - from.missing).sum();
             let missing = partitions.iter().map(|from| from.missing).sum();
             let ends: Vec<i64> = partitions.iter().map(|from| from.end).collect();
@@ -137,20 +137,41 @@ impl Archive {
         }
     }
 
-    /// The id of a restored topic. The same request gives it the same one, so that a topic is known that was created before an
-    /// interruption. A topic that was deleted since keeps its id to itself.
+    /// The id of a restored topic. Its first half follows from the request, so that a topic is recognized that the same request has
+    /// created before an interruption. The second half is random, so that no later topic shares its folder in the archive.
     pub(super) fn new_id(&self, cluster: &str, from: &TopicSettings, name: &str, at_ms: Option<i64>) -> Uuid {
-        let image = self.core.metadata.image();
-        let text = format!("{cluster} {} {name} {at_ms:?}", from.id);
-        let id = |seed| {
-            let half = |seed| XxHash3_64::oneshot_with_seed(seed, text.as_bytes());
-            Builder::from_random_bytes(u128::to_be_bytes(
-                u128::from(half(seed)) << 64 | u128::from(half(seed + 1)),
-            ))
-            .into_uuid()
+        let request = XxHash3_64::oneshot(format!("{cluster} {} {name} {at_ms:?}", from.id).as_bytes());
+        let random = (self.core.new_id)().as_u64_pair().1;
+        let new = Builder::from_random_bytes(Uuid::from_u64_pair(request, random).into_bytes()).into_uuid();
+        let existing = self.core.metadata.image().topic(name).map(|topic| topic.id);
+        existing.filter(|id| id.as_u64_pair().0 == new.as_u64_pair().0).unwrap_or(new)
+    }
+
+    /// What each partition of the topic gets. One that `follows` gets what is there without a gap, since the rest may only be late,
+    /// and also the records that can be undeleted.
+    pub(super) async fn extents(
+        &self,
+        search: &Search,
+        cluster: &str,
+        topic: &TopicSettings,
+        follows: bool,
+    ) -> Result<Vec<Restoring>, StoreError> {
+        let has_copies = self.core.metadata.image().level() >= COMPACTED_COPY_LEVEL;
+        let extent = async |partition| {
+            let log = search
+                .log(topic.id, partition, if has_copies { Copies::Best } else { Copies::Only(None) })
+                .await?;
+            let Extent { mut start, mut end, mut missing } =
+                log.extent(&search.store).await?.unwrap_or_default();
+            if follows {
+                let kept = search.bounds(topic.id, partition).current_start().map(|start| start.kept);
+                start = kept.filter(|kept| log.reaches(*kept) >= start).unwrap_or(start);
+                (end, missing) = (log.reaches(start), 0);
+            }
+            let (cluster, topic, copy_ms) = (cluster.to_owned(), topic.id, log.copy.map(|copy| copy.ms));
+            Ok(Restoring { cluster, topic, partition, start, end, missing, follows, copy_ms })
         };
-        let mut ids = (0..).step_by(2).map(id);
-        ids.find(|id| !image.deleted_topics().contains_key(id)).unwrap_or_else(&*self.core.new_id)
+        futures::stream::iter(0..topic.partitions).map(extent).buffered(AT_ONCE).try_collect().await
     }
 
     /// Creates a topic that is to get records. Returns why it was not created.
@@ -222,7 +243,9 @@ impl Archive {
             let here = offsets.iter().filter(|((name, _), _)| name == from);
             let end = |partition: i32| ends.get(partition as usize).copied().unwrap_or(i64::MAX);
             let offsets: Vec<_> = here
-                .map(|((_, partition), offset)| (topic.to_owned(), *partition, end(*partition).min(*offset)))
+                .map(|((_, partition), (offset, metadata))| {
+                    (topic.to_owned(), *partition, end(*partition).min(*offset), metadata.clone())
+                })
                 .collect();
             if !offsets.is_empty()
                 && (dry_run || self.consumer_groups.put_offsets(group, offsets, false).await)
@@ -240,27 +263,6 @@ impl Archive {
         }
         Ok(())
     }
-}
-
-/// What each partition of the topic gets. One that `follows` gets what is there without a gap: the rest may only be late.
-pub(super) async fn extents(
-    search: &Search,
-    cluster: &str,
-    topic: &TopicSettings,
-    at_ms: Option<i64>,
-    follows: bool,
-) -> Result<Vec<Restoring>, StoreError> {
-    let extent = async |partition| {
-        let log = search.log(topic.id, partition).await?;
-        let Extent { start, mut end, mut missing } =
-            log.extent(&search.store, at_ms).await?.unwrap_or_default();
-        if follows {
-            (end, missing) = (log.reaches(start), 0);
-        }
-        let (cluster, topic) = (cluster.to_owned(), topic.id);
-        Ok(Restoring { cluster, topic, partition, start, end, missing, follows })
-    };
-    futures::stream::iter(0..topic.partitions).map(extent).buffered(AT_ONCE).try_collect().await
 }
 
 /// The topics to restore: the one that is named, or all that are not the brokers' own.

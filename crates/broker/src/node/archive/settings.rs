@@ -3,9 +3,11 @@
 //! Must never: contain a password or an API key. It has what passwords are checked by, as the nodes do.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
+use tokio::time::Instant;
 use uuid::Uuid;
 
 use super::Archive;
@@ -56,15 +58,21 @@ impl Settings {
     }
 }
 
-/// How long settings count in the store, in milliseconds, before they are written again though they are the same: older ones are
-/// deleted one day.
-const COUNT_MS: i64 = 24 * 60 * 60 * 1000;
+/// How often the leader checks that its settings are the newest in the store. A deposed leader may have written after it, and the
+/// object may be lost.
+const CHECKED: Duration = Duration::from_secs(30);
+/// How long the leader waits for the confirmation that its metadata is current.
+const PATIENCE: Duration = Duration::from_secs(2);
 
-/// The settings that were archived last, and when, in milliseconds since 1970.
-pub(super) struct Written(i64, Vec<u8>);
+/// The settings that this node has archived last.
+pub(super) struct Written {
+    name: String,
+    json: Vec<u8>,
+    checked: Instant,
+}
 
 impl Archive {
-    /// Archives the settings if this node leads the metadata, and they have changed since it last did or a day has passed.
+    /// Archives the settings if this node leads the metadata, unless the newest ones in the store are those that it wrote last.
     pub(super) async fn archive_settings(
         &self,
         store: &Store,
@@ -75,15 +83,39 @@ impl Archive {
             *last = None;
             return Ok(());
         }
-        let settings = Settings::of(&self.core.metadata.image());
-        let settings = serde_json::to_vec(&settings).map_err(|e| StoreError::Refused(e.to_string()))?;
-        let now_ms = now_ms();
-        if last.as_ref().is_none_or(|last| last.1 != settings || now_ms - last.0 >= COUNT_MS) {
-            store.write(&names::settings(cluster, now_ms), vec![Bytes::from(settings.clone())]).await?;
-            *last = Some(Written(now_ms, settings));
+        let current = || {
+            serde_json::to_vec(&Settings::of(&self.core.metadata.image()))
+                .map_err(|e| StoreError::Refused(e.to_string()))
+        };
+        let json = current()?;
+        let same = last.as_mut().filter(|last| last.json == json);
+        if same.as_ref().is_some_and(|same| same.checked.elapsed() < CHECKED) {
+            return Ok(());
+        }
+        let newest = newest(store, cluster, None).await?;
+        if let Some(same) = same.filter(|same| newest.as_ref() == Some(&same.name)) {
+            same.checked = Instant::now();
+        } else if self.core.metadata.catch_up(PATIENCE).await.is_ok() {
+            let (json, name) = (current()?, names::settings(cluster, now_ms(), newest.as_deref()));
+            // If the upload fails, the object may be there all the same.
+            *last = None;
+            store.write(&name, vec![Bytes::from(json.clone())]).await?;
+            *last = Some(Written { name, json, checked: Instant::now() });
         }
         Ok(())
     }
+}
+
+/// The name of the settings that a cluster had at `at_ms`, or of its last ones.
+pub(super) async fn newest(
+    store: &Store,
+    cluster: &str,
+    at_ms: Option<i64>,
+) -> Result<Option<String>, StoreError> {
+    let is_early =
+        |name: &String| names::read_settings_time(name).is_some_and(|time| at_ms.is_none_or(|at| time <= at));
+    let all = store.list(&names::settings_folder(cluster)).await?;
+    Ok(all.into_iter().map(|object| object.name).rfind(is_early))
 }
 
 /// Reads the settings that a cluster had at `at_ms`, or its last ones. `None`: it was not archived then.
@@ -92,9 +124,11 @@ pub(super) async fn read(
     cluster: &str,
     at_ms: Option<i64>,
 ) -> Result<Option<Settings>, StoreError> {
-    let is_early = |name: &str| at_ms.is_none_or(|at| names::read_time(name).is_some_and(|time| time <= at));
-    let all = store.list(&names::settings_folder(cluster)).await?;
-    let Some(found) = all.into_iter().rfind(|object| is_early(&object.name)) else { return Ok(None) };
-    let settings = store.read_all(&found.name).await?;
-    serde_json::from_slice(&settings).map(Some).map_err(|_| StoreError::Damaged(found.name))
+    let Some(name) = newest(store, cluster, at_ms).await? else { return Ok(None) };
+    read_object(store, name).await.map(Some)
+}
+
+/// Reads the settings in an object.
+pub(super) async fn read_object(store: &Store, name: String) -> Result<Settings, StoreError> {
+    serde_json::from_slice(&store.read_all(&name).await?).map_err(|_| StoreError::Damaged(name))
 }

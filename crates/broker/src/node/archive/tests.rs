@@ -8,15 +8,16 @@ use chronik_common::config::{NodeConfig, ObjectStoreConfig};
 use uuid::Uuid;
 
 use super::access::{self, Way};
-use super::search::{Extent, Search};
+use super::search::{Copies, Extent, Search};
 use super::settings::{self, Settings};
-use super::upload::SETTLES_MS;
 use crate::node::alone::{Alone, PATIENTLY};
 use chronik_archive::{Run, names};
 use chronik_cluster::now_ms;
 use chronik_log::BatchHeader;
 use chronik_metadata::{Command, HidingKey};
 use chronik_sasl::{ScramCredential, ScramMechanism, UserChange};
+
+const SETTLES_MS: i64 = 15 * 60 * 1000;
 
 pub(super) fn archived_in(dir: &Path) -> impl FnOnce(&mut NodeConfig) {
     let store = ObjectStoreConfig::directory(dir);
@@ -32,8 +33,8 @@ pub(super) async fn archive(alone: &Alone) -> bool {
 async fn extent(alone: &Alone, topic: Uuid, at_ms: Option<i64>) -> Option<Extent> {
     let image = alone.node().core.metadata.image();
     let store = alone.node().archive.store().await.unwrap();
-    let search = Search::begin(store, image.cluster_id().unwrap(), &[topic].into()).await.unwrap();
-    search.log(topic, 0).await.unwrap().extent(&search.store, at_ms).await.unwrap()
+    let search = Search::begin(store, image.cluster_id().unwrap(), &[topic].into(), at_ms).await.unwrap();
+    search.log(topic, 0, Copies::Best).await.unwrap().extent(&search.store).await.unwrap()
 }
 
 fn all(end: i64) -> Extent {
@@ -75,7 +76,11 @@ async fn a_topic_comes_back_beside_the_living_one_with_its_offsets_and_those_of_
         alone.append(topic, timestamp).await;
     }
     alone.partition(topic).propose_log_start(2).await.unwrap();
-    assert!(node.consumer_groups.put_offsets("billing", vec![("orders".into(), 0, 4)], false).await);
+    assert!(
+        node.consumer_groups
+            .put_offsets("billing", vec![("orders".into(), 0, 4, String::new())], false)
+            .await
+    );
     until("the settings and the offsets are archived", async || archive(&alone).await).await;
 
     let request = |name: &str, dry_run| RestoreRequest {
@@ -283,7 +288,7 @@ async fn of_a_log_that_was_recovered_with_losses_the_records_that_count_are_read
     assert_eq!(alone.partition(lost).local_log_start_offset(), 3);
     // What a later leader wrote from offset 1 on, after it had gone on with an older log.
     let archived = &alone.node().archive;
-    let others = archived.gather(&alone.partition(found), 99, 1, usize::MAX).await.unwrap().unwrap();
+    let others = archived.gather(&alone.partition(found), 99, 1..3, usize::MAX).await.unwrap().unwrap();
     let image = alone.node().core.metadata.image();
     let run = Run { topic: lost, ..others.run };
     archived
@@ -325,7 +330,7 @@ async fn the_archive_goes_on_after_a_deletion_and_after_it_was_taken_back() {
     };
     archived(2, 3).await;
     partition.undelete().await.unwrap();
-    assert_eq!(alone.node().archive.settled(partition.id()), 0, "the archive may lack what is back");
+    archived(0, 3).await;
     alone.append(topic, 4).await;
     archived(0, 4).await;
     assert_eq!(extent(&alone, topic, None).await, Some(all(4)));

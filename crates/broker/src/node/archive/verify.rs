@@ -2,20 +2,35 @@
 //!
 //! Must never: change anything in the store.
 
+use std::ops::Range;
 use std::time::Duration;
 
 use chronik_common::admin::Problem;
 use chronik_common::admin::v1::{ArchivedCluster, ArchivedClusters, VerifiedLog};
 use tokio::time::Instant;
+use uuid::Uuid;
 
 use super::Archive;
 use super::restore::{lost, no_archive};
+use super::search::{ArchivedLog, Copies, Extent, Search};
 use super::settings;
 use crate::node::refusals::partition_named;
-use chronik_archive::{Coverage, Object, Run, Store, StoreError, Stretch, names};
+use chronik_archive::{Store, StoreError, names};
+use chronik_cluster::now_ms;
 
 /// How long records are read for one answer. One object more at most.
 const READS_FOR: Duration = Duration::from_secs(2);
+/// A record of this age, in milliseconds, counts as missing if it is not in the archive.
+const LATE_MS: i64 = 60_000;
+/// How long the tails are remembered after a request.
+const REMEMBERED: Duration = Duration::from_mins(1);
+
+/// The tails of the topic that was verified last.
+pub(super) struct Verified {
+    topic: Uuid,
+    search: Search,
+    used: Instant,
+}
 
 impl Archive {
     /// The clusters in the store.
@@ -26,7 +41,8 @@ impl Archive {
         for cluster in store.folders("").await.map_err(|e| lost(&e))? {
             let times = async |folder: String| {
                 let found = store.list(&folder).await.map_err(|e| lost(&e))?;
-                let mut times = found.iter().filter_map(|object| names::read_time(&object.name));
+                let time = |name: &str| names::read_settings_time(name).or_else(|| names::read_time(name));
+                let mut times = found.iter().filter_map(|object| time(&object.name));
                 Ok::<_, Problem>((times.next(), times.next_back()))
             };
             let (first_ms, changed_ms) = times(names::settings_folder(&cluster)).await?;
@@ -47,7 +63,7 @@ impl Archive {
         Ok(ArchivedClusters { clusters })
     }
 
-    /// Reads back what is in stretches of a partition of this cluster, from an offset on.
+    /// Reads back what a restore would get of a partition of this cluster, from an offset on.
     pub(crate) async fn verify(
         &self,
         topic: &str,
@@ -57,32 +73,49 @@ impl Archive {
         let image = self.core.metadata.image();
         partition_named(&image, topic, partition)?;
         let store = self.store_for_operators().await?;
-        let (Some(cluster), Some(topic)) = (image.cluster_id(), image.topic(topic)) else {
+        let Some((cluster, topic)) = image.cluster_id().zip(image.topic(topic)) else {
             return Ok(VerifiedLog::default());
         };
-        let stretches = store.stretches(cluster, topic.id, partition).await.map_err(|e| lost(&e))?;
-        let coverage = Coverage::of(stretches.iter().map(|stretch| stretch.part));
-        let (mut told, began, mut end) = (VerifiedLog::default(), Instant::now(), None);
-        for (number, offsets) in coverage.0.into_iter().filter(|(_, offsets)| offsets.end > from) {
-            if began.elapsed() >= READS_FOR {
-                told.next_offset = end;
-                break;
-            }
-            let Some(Stretch { object, .. }) = stretches.get(number) else { continue };
-            let before = end.or(Some(from).filter(|from| *from > 0)).unwrap_or(offsets.start);
-            match read_back(&store, object).await {
-                Ok(run) => {
-                    told.records += offsets.end - offsets.start.max(from);
-                    told.bytes += run.bytes;
-                    // Records that had been deleted by then are not missed.
-                    told.missing += (offsets.start - before.max(run.log_start)).max(0);
-                }
-                Err(StoreError::Damaged(name) | StoreError::Missing(name)) => told.damaged.push(name),
-                Err(error) => return Err(lost(&error)),
-            }
-            end = Some(offsets.end);
+        let log = self.log_to_verify(&store, cluster, topic.id, partition).await.map_err(|e| lost(&e))?;
+        let Extent { mut start, mut end, .. } =
+            log.extent(&store).await.map_err(|e| lost(&e))?.unwrap_or_default();
+        let assigned =
+            topic.partitions.get(partition as usize).filter(|assigned| assigned.restoring.is_none());
+        let live = assigned.and_then(|assigned| self.core.partitions.get(assigned.group));
+        if let Some(live) = &live {
+            // The replica also knows of records that never reached the store.
+            let late =
+                self.moments.lock().get(&live.id()).and_then(|moments| moments.end_at(now_ms() - LATE_MS));
+            (start, end) = (start.max(live.bounds().0), end.max(late.unwrap_or(0)));
+        }
+        let told = read_back(&store, &log, start.max(from)..end).await.map_err(|e| lost(&e))?;
+        if let Some((live, term)) =
+            live.filter(|_| told.missing > 0).and_then(|live| Some((live.clone(), live.ready_term()?)))
+        {
+            self.update(&live, term, |course| course.is_doubted = true);
         }
         Ok(told)
+    }
+
+    /// The log of a partition. The tails are read once for all partitions of a topic that are verified one after the other.
+    async fn log_to_verify(
+        &self,
+        store: &Store,
+        cluster: &str,
+        topic: Uuid,
+        partition: i32,
+    ) -> Result<ArchivedLog, StoreError> {
+        let known = self.verified.lock().take().filter(|known| known.topic == topic);
+        let mut search = known.map_or_else(|| Search::new(store.clone(), cluster), |known| known.search);
+        search.refresh(|of, _| of == topic).await?;
+        let log = search.log(topic, partition, Copies::Best).await;
+        *self.verified.lock() = Some(Verified { topic, search, used: Instant::now() });
+        log
+    }
+
+    /// Frees the memory of a verification that has ended.
+    pub(super) fn forget_verified(&self) {
+        self.verified.lock().take_if(|known| known.used.elapsed() >= REMEMBERED);
     }
 
     async fn store_for_operators(&self) -> Result<Store, Problem> {
@@ -93,9 +126,32 @@ impl Archive {
     }
 }
 
-async fn read_back(store: &Store, object: &Object) -> Result<Run, StoreError> {
-    let run = store.runs(object).await?.into_iter().next();
-    let run = run.ok_or_else(|| StoreError::Damaged(object.name.clone()))?;
-    store.records(&object.name, &run).await?;
-    Ok(run)
+/// Reads objects with these offsets, until the time for one response is over.
+async fn read_back(store: &Store, log: &ArchivedLog, offsets: Range<i64>) -> Result<VerifiedLog, StoreError> {
+    let (mut told, began, mut at) = (VerifiedLog::default(), Instant::now(), offsets.start);
+    while at < offsets.end {
+        let found = match log.read(store, at).await {
+            Ok(Some(found)) => found,
+            Ok(None) => break,
+            // A tail was deleted after it was listed. The next request lists the objects again.
+            Err(StoreError::Missing(_)) if at > offsets.start => {
+                return Ok(VerifiedLog { next_offset: Some(at), ..told });
+            }
+            Err(error) => return Err(error),
+        };
+        let (first, end) = (found.offsets.start.min(offsets.end), found.offsets.end.min(offsets.end));
+        told.missing += first - at;
+        if found.is_intact {
+            told.records += end - first;
+            told.bytes += found.records.len() as u64;
+        } else {
+            told.damaged.push(found.name);
+        }
+        at = end;
+        if at < offsets.end && began.elapsed() >= READS_FOR {
+            return Ok(VerifiedLog { next_offset: Some(at), ..told });
+        }
+    }
+    told.missing += (offsets.end - at).max(0);
+    Ok(told)
 }

@@ -51,6 +51,8 @@ pub(crate) enum GroupQuestion {
     Describe(String),
     /// Set offsets of a group: topic, partition, offset.
     SetOffsets(String, Vec<(String, i32, i64)>),
+    /// Like `SetOffsets`, with a metadata string for each offset. Nodes below feature level 11 do not understand this question.
+    RestoreOffsets(String, Vec<(String, i32, i64, String)>),
     /// Delete a group.
     Delete(String),
     /// The log start offset and the high watermark of these partitions, as far as the node leads them.
@@ -192,12 +194,12 @@ impl ConsumerGroups {
         Ok(ResetOffsetsAnswer { group, changes })
     }
 
-    /// Sets offsets of a group, which need not exist: topic, partition, offset. Those that it has committed already stay, unless they are
+    /// Sets offsets of a group, which need not exist: topic, partition, offset, metadata. Those that it has committed already stay, unless they are
     /// to be replaced. Returns whether it has all of them: one with members takes none.
     pub(crate) async fn put_offsets(
         &self,
         group: &str,
-        mut offsets: Vec<(String, i32, i64)>,
+        mut offsets: Vec<(String, i32, i64, String)>,
         replaces: bool,
     ) -> bool {
         if let Err(error) = self.topics.ensure_state_topic(CONSUMER_OFFSETS).await {
@@ -212,14 +214,22 @@ impl ConsumerGroups {
                         let committed = known.iter().flat_map(|report| &report.offsets);
                         let has: HashMap<_, _> =
                             committed.map(|(topic, partition, at)| ((topic, *partition), *at)).collect();
-                        let is_new = |(topic, partition, offset): &(String, i32, i64)| {
+                        let is_new = |(topic, partition, offset, _): &(String, i32, i64, String)| {
                             has.get(&(topic, *partition)).is_none_or(|known| replaces && known != offset)
                         };
                         offsets.retain(is_new);
                         if offsets.is_empty() {
                             return true;
                         }
-                        let call = GroupQuestion::SetOffsets(group.to_owned(), offsets.clone());
+                        let call =
+                            if self.core.metadata.image().level() >= chronik_metadata::OFFSET_RECORD_LEVEL {
+                                GroupQuestion::RestoreOffsets(group.to_owned(), offsets.clone())
+                            } else {
+                                let plain = offsets.iter().map(|(topic, partition, offset, _)| {
+                                    (topic.clone(), *partition, *offset)
+                                });
+                                GroupQuestion::SetOffsets(group.to_owned(), plain.collect())
+                            };
                         match self.ask_about_groups(coordinator, call).await {
                             Some(GroupReply::Changed) => return true,
                             Some(GroupReply::Refused(code)) if !is_retriable(code) => return false,
@@ -400,6 +410,12 @@ impl ConsumerGroups {
                 .await
                 .map(|found| GroupReply::Groups(found.into_iter().collect())),
             GroupQuestion::SetOffsets(group, offsets) => {
+                let offsets = offsets
+                    .into_iter()
+                    .map(|(topic, partition, offset)| (topic, partition, offset, String::new()));
+                coordinator.set_offsets(group, offsets.collect()).await.map(|()| GroupReply::Changed)
+            }
+            GroupQuestion::RestoreOffsets(group, offsets) => {
                 coordinator.set_offsets(group, offsets).await.map(|()| GroupReply::Changed)
             }
             GroupQuestion::Delete(group) => {

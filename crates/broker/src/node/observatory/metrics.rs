@@ -74,6 +74,7 @@ impl Observatory {
             partition_counts: Some(self.partition_counts()),
             damaged: Some(self.core.partitions.unsound().len() as u64),
             differing: Some(self.courses.differing(led.clone()).len() as u64),
+            archive: self.archive.metrics(),
             held_back: Some(self.transactions.held_back().len() as u64),
             scrub_read_bytes: Some(self.courses.read_bytes()),
             uncompacted_bytes: Some(led.iter().filter_map(|id| self.uncompacted_bytes(*id)).sum()),

@@ -154,9 +154,9 @@ async fn bring_up(config: NodeConfig, world: World, last_lines: LastLines) -> Re
     let ports = Ports { tls: tls.shown(), node_tls: tls.nodes, ..Ports::default() };
     let Member { identity, liveness, peers, groups, handlers, .. } = member;
     let (partitions, caller) = (Partitions::new(config.node_id, groups.clone()), Caller::new(peers));
-    let World { runtimes, new_id, wires, keeps_notes, .. } = world;
+    let World { runtimes, new_id, wires, keeps_notes, store, .. } = world;
     let core = Core { config, metadata, groups, liveness, partitions, caller, new_id };
-    let node = Node::new(core, ports, last_lines, keeps_notes);
+    let node = Node::new(core, ports, last_lines, keeps_notes, store);
     calls::serve(&node, &handlers);
     node.core.partitions.reconcile(&node.core.metadata.image()).await;
     begin(&node, runtimes.serving(), &stop, &tasks);

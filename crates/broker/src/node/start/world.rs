@@ -14,6 +14,7 @@ use rand::{RngExt, SeedableRng};
 use uuid::{Builder, Uuid};
 
 use super::StartError;
+use chronik_archive::Store;
 use chronik_raft::Runtimes;
 use chronik_raft::transport::Wires;
 use chronik_wal::disk::MemoryDisk;
@@ -45,6 +46,8 @@ pub struct World {
     /// Whether files of this machine keep the node's notes: what it has not written into the cluster's history yet, and when it
     /// has scrubbed which partition. If not, they are lost with the process.
     pub keeps_notes: bool,
+    /// The object store, in place of the configured one.
+    pub store: Option<Store>,
 }
 
 impl World {
@@ -53,7 +56,15 @@ impl World {
         let runtimes = Runtimes::start(threads).map_err(StartError::Metadata)?;
         let new_id = Arc::new(Uuid::new_v4);
         let rest = Arc::new(|| REST);
-        Ok(Self { wal: Options::default(), rest, runtimes, new_id, wires: None, keeps_notes: true })
+        Ok(Self {
+            wal: Options::default(),
+            rest,
+            runtimes,
+            new_id,
+            wires: None,
+            keeps_notes: true,
+            store: None,
+        })
     }
 
     /// A simulated world. Its time is tokio's clock, which can be paused. Raft and the WAL run on the current runtime. Random
@@ -76,7 +87,15 @@ impl World {
         };
         let new_id = Arc::new(move || Builder::from_random_bytes(draw()).into_uuid());
         let rest = Arc::new(|| REST);
-        Self { wal, rest, runtimes: Runtimes::current(seed), new_id, wires: None, keeps_notes: false }
+        Self {
+            wal,
+            rest,
+            runtimes: Runtimes::current(seed),
+            new_id,
+            wires: None,
+            keeps_notes: false,
+            store: None,
+        }
     }
 }
 

@@ -280,7 +280,7 @@ impl Topics {
     /// A producer id that no one else has or had.
     pub(crate) async fn next_producer_id(&self) -> Result<ProducerIdentity, ResponseError> {
         let mut range = self.producer_ids.lock().await;
-        if range.is_empty() {
+        if range.is_empty() || range.start < self.core.metadata.image().lowest_producer_id() {
             let command = Command::AllocateProducerIds { count: PRODUCER_ID_RANGE };
             match self.core.metadata.propose(command, METADATA_TIMEOUT).await {
                 Ok(Outcome::ProducerIds { first, count }) => *range = first..first + i64::from(count),

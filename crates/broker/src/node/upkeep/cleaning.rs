@@ -6,6 +6,8 @@
 //! 2. Each replica cleans its own log up to there, when it has time ([`chronik_partition::CleanedLog`]), one partition after the other.
 //! 3. Tombstones go with a later cleaning: after `delete.retention.ms`, and once every replica has removed what they delete. A replica
 //!    that is away, and would bring deleted records back, holds them up. Kafka would let them go.
+//! 4. When many entries are left with few records, the leader rewrites these as a [compacted prefix](chronik_log::prefix), and each
+//!    replica purges the entries.
 //!
 //! With an archive, only what is in it is cleaned, so that it can tell what was there at any moment.
 //!
@@ -27,9 +29,10 @@ use chronik_cluster::calls::{JsonCall, Method};
 use chronik_cluster::now_ms;
 use chronik_cluster::view::{raft_id, replica};
 use chronik_log::Cleaning;
-use chronik_metadata::{Compaction, Replica, compaction};
-use chronik_partition::{Checked, Cleanable, CleanedLog, LivePartition};
+use chronik_metadata::{Compaction, PREFIX_LEVEL, Replica, compaction};
+use chronik_partition::{Checked, Cleanable, CleanedLog, LivePartition, PrefixError};
 use chronik_raft::GroupId;
+use chronik_wal::Room;
 
 /// The name of the file that says how far each log is clean.
 pub(super) const FILE: &str = "cleaning.json";
@@ -98,6 +101,11 @@ fn is_due(cleanable: &Cleanable, compaction: &Compaction, now_ms: i64) -> bool {
     ratio >= compaction.min_dirty_ratio || waited_ms >= compaction.max_lag_ms
 }
 
+/// Whether the replicas have all records on their disks.
+fn is_all_local(partition: &LivePartition) -> bool {
+    partition.local_log_start_offset() <= partition.first_kept()
+}
+
 impl Upkeep {
     /// The partitions of compacted topics on this node.
     fn compacted(&self) -> Vec<(Arc<LivePartition>, Compaction)> {
@@ -124,16 +132,19 @@ impl Upkeep {
     /// Cleans what this node's replicas were asked to clean, one after the other.
     pub(crate) async fn clean_all(&self) {
         for (partition, compaction) in self.compacted() {
+            let Some(_lock) = partition.try_lock_log() else { continue };
             self.clean(&partition, &compaction).await;
+            if let Err(e) = self.remove_dead_entries(&partition).await {
+                info!(group = partition.id(), "cannot remove the entries of replaced records now: {e}");
+            }
         }
         self.cleaned.retain(|group| self.core.partitions.get(group).is_some());
     }
 
     /// If this node leads the partition, asks all replicas to clean what is due.
     async fn ask_for_cleaning(&self, partition: &LivePartition, compaction: &Compaction) {
-        // Where old records are in the archive alone, nobody can clean them. A tombstone that deletes one of them has to stay.
-        let is_whole = partition.local_log_start_offset() <= partition.bounds().0;
-        if partition.ready_term().is_none() || !is_whole {
+        // A new order would void the chunks of a prefix that is being written.
+        if partition.ready_term().is_none() || partition.try_lock_log().is_none() {
             return;
         }
         let (id, now_ms) = (partition.id(), now_ms());
@@ -154,7 +165,9 @@ impl Upkeep {
             }
         }
         let has_tombstones = || self.progress(partition).is_some_and(|log| log.tombstones > 0);
+        // Records that are only in the archive cannot be cleaned, so the tombstones that delete them have to stay.
         let may_go = before.next_tombstones > before.tombstones
+            && is_all_local(partition)
             && now_ms.saturating_sub(before.since_ms) >= compaction.tombstones_ms
             && (below > before.below || has_tombstones())
             && self.is_clean_everywhere(partition, before.next_tombstones).await;
@@ -203,6 +216,21 @@ impl Upkeep {
         ready(
             progress.ok_or_else(|| "the replica does not run on this node, or was never cleaned".to_owned()),
         )
+    }
+
+    /// Rewrites the compacted prefix if this node leads and that is worthwhile, and purges what a prefix replaces.
+    async fn remove_dead_entries(&self, partition: &LivePartition) -> Result<(), PrefixError> {
+        let is_possible = self.core.metadata.image().level() >= PREFIX_LEVEL && is_all_local(partition);
+        let order = partition.cleaning().filter(|order| is_possible && partition.cleaned().fulfils(order));
+        if let Some((order, term)) = order.zip(partition.ready_term()) {
+            // A replica with a full disk accepts control entries, and chunks are large ones.
+            let has_room = |broker| self.core.liveness.room(broker) == Room::Ample;
+            let voters = partition.group().map(|group| group.voters()).unwrap_or_default();
+            let all_have_room =
+                || self.core.has_room() && voters.iter().all(|voter| has_room(voter.broker()));
+            partition.rewrite_prefix(term, order.below, all_have_room).await?;
+        }
+        partition.purge_before_prefix(self.core.groups.wal()).await
     }
 
     /// Cleans this node's replica as far as its leader has asked for.

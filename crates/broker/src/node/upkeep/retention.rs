@@ -110,7 +110,7 @@ impl Upkeep {
     pub(super) fn archived_alone(&self, partition: &LivePartition) -> Option<i64> {
         let image = self.core.metadata.image();
         let retention = self.core.local_retention(image.topic_by_id(&partition.topic())?)?;
-        Some(self.archive.settled(partition.id()).min(partition.expired_locally(retention, now_ms())?))
+        Some(partition.expired_locally(retention, now_ms())?.min(self.archive.readable_below(partition)))
     }
 
     /// Returns the offset below which records may be deleted now, and whether that includes all expired records. It does not if
@@ -132,8 +132,8 @@ impl Upkeep {
         let image = self.core.metadata.image();
         let Some(topic) = image.topic_by_id(&partition.topic()) else { return };
         let (group, retention) = (partition.id(), self.core.retention(topic));
-        if partition.ready_term().is_none() {
-            // Its leader deletes what has expired.
+        if partition.ready_term().is_none() || self.archive.follows_log_start(group) {
+            // Its leader, or the cluster that this one follows, deletes what has expired.
             self.retentions.lock().insert(group, Applied::all(retention));
             return;
         }

@@ -76,15 +76,14 @@ pub struct ArchivedCluster {
     pub last_ms: Option<i64>,
 }
 
-/// `GET /admin/v1/backup/verify/{topic}/{partition}/{offset}`: what was read back of a partition, from an offset on. Records that are not
-/// in objects of their partition alone yet, which takes up to a quarter of an hour, are not looked at.
+/// `GET /admin/v1/backup/verify/{topic}/{partition}/{offset}`: what was read back of a partition, from an offset on.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct VerifiedLog {
     /// How many records are as they were written.
     pub records: i64,
     /// The size of their batches in bytes.
     pub bytes: u64,
-    /// How many records are missing between others, although they had not been deleted.
+    /// How many records are missing, although they had not been deleted.
     pub missing: i64,
     /// The objects that are damaged.
     pub damaged: Vec<String>,

@@ -2,13 +2,14 @@
 //! operator promotes this cluster.
 //!
 //! - [`topics`]: the leader of the metadata keeps topics, their settings, users, access control lists and quotas as they are there;
-//! - [`records`]: the leader of each partition appends what is new.
+//! - [`records`]: the leader of each partition appends what is new, and moves the log [`start`].
 //!
 //! Offsets that groups have committed there are taken over every few minutes, and when the cluster is promoted.
 //!
 //! Must never: go on following once the cluster is promoted.
 
 pub(super) mod records;
+pub(super) mod start;
 #[cfg(test)]
 mod tests;
 pub(super) mod topics;
@@ -25,7 +26,7 @@ use tracing::info;
 
 use super::Archive;
 use super::offsets::committed;
-use super::search::Search;
+use super::search::{Copies, Search};
 use super::settings::{self, TopicSettings};
 use crate::node::refusals::{conflict, problem, unavailable};
 use chronik_archive::StoreError;
@@ -81,18 +82,18 @@ impl Archive {
             return Ok(0);
         };
         let topics: Vec<_> = settings.topics.iter().filter(|topic| !topic.internal).collect();
-        let search = Search::begin(store, cluster, &[offsets.id].into()).await?;
+        let search = Search::begin(store, cluster, &[offsets.id].into(), None).await?;
         let (mut ends, mut count) = (HashMap::new(), 0);
-        for (group, offsets) in committed(&search, offsets, &topics, None).await? {
+        for (group, offsets) in committed(&search, offsets, &topics).await? {
             let mut here = Vec::new();
-            for ((topic, partition), offset) in offsets {
+            for ((topic, partition), (offset, metadata)) in offsets {
                 let Some(from) = topics.iter().find(|from| from.name == topic) else { continue };
                 let key = (from.id, partition);
                 if let Entry::Vacant(unknown) = ends.entry(key) {
                     unknown.insert(self.end_of(&search, from, partition).await?);
                 }
                 let end = ends.get(&key).copied().unwrap_or_default();
-                here.push((topic, partition, offset.min(end)));
+                here.push((topic, partition, offset.min(end), metadata));
             }
             if !self.follows(cluster) {
                 break;
@@ -111,7 +112,7 @@ impl Archive {
         if known > 0 {
             return Ok(known);
         }
-        Ok(search.log(from.id, partition).await?.end().unwrap_or_default())
+        Ok(search.log(from.id, partition, Copies::Only(None)).await?.end().unwrap_or_default())
     }
 }
 

@@ -12,19 +12,21 @@ use std::collections::{HashMap, HashSet};
 use std::time::Duration;
 
 use futures::StreamExt;
+use futures::future::OptionFuture;
 use tokio::sync::Semaphore;
 use tokio::time::Instant;
 use tracing::warn;
 
 use super::PATIENCE;
+use super::start::follow_start;
 use crate::node::archive::Archive;
 use crate::node::archive::refill::{Led, Trouble};
-use crate::node::archive::search::Search;
+use crate::node::archive::search::{Copies, Search};
 use crate::node::archive::upload::ROUND;
 use chronik_cluster::now_ms;
 use chronik_raft::GroupId;
 
-/// How often a partition is asked about although no tail hints at it.
+/// How often a partition is listed although no tail hints at it, if the other cluster writes no indexes. Otherwise that is done daily.
 const LOOK: Duration = Duration::from_mins(10);
 /// How long records are waited for that are missing while later ones are there. By then they have become a stretch, if they can.
 const MISSED_FOR: Duration = Duration::from_mins(20);
@@ -103,10 +105,19 @@ impl Archive {
         let Some(Known { search, looks, .. }) = known else { return Ok(Vec::new()) };
         let wanted: HashSet<_> = followers.iter().map(|one| (one.from.topic, one.from.partition)).collect();
         search.refresh(|topic, partition| wanted.contains(&(topic, partition))).await?;
+        let has_no_start = |one: &&Led| {
+            let bounds = search.bounds(one.from.topic, one.from.partition);
+            bounds.start.is_none() && one.partition.bounds().1 > 0
+        };
+        *self.expiring_here.lock() =
+            followers.iter().filter(has_no_start).map(|one| one.partition.id()).collect();
         let (all, turns) = (&*search, Semaphore::new(STRETCHES_AT_ONCE));
         let follow = async |one: &Led| {
             let mut look = looks.get(&one.partition.id()).copied().unwrap_or_default();
             let result = self.follow(all, one, &mut look, &turns).await;
+            let start = all.bounds(one.from.topic, one.from.partition).start;
+            let moved =
+                OptionFuture::from(start.map(|start| follow_start(one, start.offset, start.kept))).await;
             match &result {
                 Ok(()) => look.stuck = None,
                 Err(Trouble::Missing(_) | Trouble::Damaged(_)) => {
@@ -115,7 +126,11 @@ impl Archive {
                 // That says nothing of the records.
                 Err(_) => {}
             }
-            (one.partition.id(), look, result.map_err(|e| format!("{}: {e}", one.name)))
+            (
+                one.partition.id(),
+                look,
+                result.and(moved.unwrap_or(Ok(()))).map_err(|e| format!("{}: {e}", one.name)),
+            )
         };
         let done: Vec<_> =
             futures::stream::iter(&followers).map(follow).buffer_unordered(AT_ONCE).collect().await;
@@ -140,18 +155,22 @@ impl Archive {
         turns: &Semaphore,
     ) -> Result<(), Trouble> {
         let Led { partition, term, name, from } = one;
-        let end = partition.bounds().1;
+        let (end, start) = (partition.bounds().1, search.bounds(from.topic, from.partition).start);
         let (mut log, mut _turn) = (search.tail(from.topic, from.partition), None);
         if log.next(end) != Some(end) {
-            let is_due = look.at.is_none_or(|at| at.elapsed() >= LOOK);
+            let is_due = look.at.is_none_or(|at| {
+                at.elapsed() >= if start.is_some() || end == 0 { self.schedule.daily } else { LOOK }
+            });
             if log.next(end).is_none() && search.noted(from.topic, from.partition) <= end && !is_due {
                 return Ok(());
             }
             _turn = turns.acquire().await.ok();
-            log = search.log(from.topic, from.partition).await?;
+            log = search.log(from.topic, from.partition, Copies::Only(None)).await?;
             look.at = Some(Instant::now());
         }
-        let Some(next) = log.next(end) else { return Ok(()) };
+        // Records that were deleted before they were archived take up their offsets too.
+        let noted = search.noted(from.topic, from.partition).max(start.map_or(0, |start| start.kept));
+        let Some(next) = log.next(end).or((noted > end).then_some(noted)) else { return Ok(()) };
         let gives_up = look.stuck.is_some_and(|since| since.elapsed() >= MISSED_FOR);
         if next > end && log.began(&search.store, next).await? < next {
             if !gives_up {
@@ -166,8 +185,11 @@ impl Archive {
         }
         partition.skip_to(*term, next).await?;
         let reached = self.copy(&search.store, &log, one, next..log.reaches(next), gives_up).await?;
-        if let Some(start) = log.log_start().filter(|start| *start > partition.bounds().0) {
-            partition.propose_log_start(start.min(reached)).await?;
+        // An archive of the first format has the log start only in its runs.
+        if let Some(theirs) =
+            log.log_start().filter(|theirs| start.is_none() && *theirs > partition.bounds().0)
+        {
+            partition.propose_log_start(theirs.min(reached)).await?;
         }
         Ok(())
     }

@@ -69,7 +69,10 @@ async fn a_standby_follows_until_it_is_promoted_and_goes_on_from_there() {
     let orders = lead.topic("orders", "-1").await;
     lead.append(orders, 1).await;
     assert!(
-        lead.node().consumer_groups.put_offsets("billing", vec![("orders".into(), 0, 1000)], false).await
+        lead.node()
+            .consumer_groups
+            .put_offsets("billing", vec![("orders".into(), 0, 1000, String::new())], false)
+            .await
     );
     until("it is archived", async || archive(&lead).await && lead.node().archive.behind_since_ms().is_none())
         .await;

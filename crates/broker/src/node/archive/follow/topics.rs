@@ -14,11 +14,10 @@ use uuid::Uuid;
 use super::PATIENCE;
 use crate::node::archive::Archive;
 use crate::node::archive::access::{self, Way};
-use crate::node::archive::restore::extents;
 use crate::node::archive::search::Search;
 use crate::node::archive::settings::{self, TopicSettings};
 use crate::node::archive::upload::ROUND;
-use chronik_archive::{Store, StoreError, names};
+use chronik_archive::{Store, StoreError};
 use chronik_cluster::now_ms;
 use chronik_metadata::{Command, MetadataImage, Topic};
 
@@ -50,7 +49,7 @@ pub(in crate::node::archive) async fn run(archive: Arc<Archive>, stop: Cancellat
             if is_due {
                 archive.follow_offsets(cluster).await?;
             }
-            Ok::<_, StoreError>((known != seen).then_some(obstacles))
+            Ok::<_, StoreError>((known != seen || seen.is_none()).then_some(obstacles))
         };
         let trouble = match stop.run_until_cancelled(follow).await {
             // What was in the way is still there if nothing was compared.
@@ -60,12 +59,11 @@ pub(in crate::node::archive) async fn run(archive: Arc<Archive>, stop: Cancellat
         };
         if trouble.is_empty() {
             archive.follow_trouble.lock().remove(TOPICS);
-        } else {
+        } else if archive.follow_trouble.lock().insert(TOPICS, trouble.clone()).as_ref() != Some(&trouble) {
             warn!(
                 cluster,
                 "does not follow all topics and settings of the cluster, and tries again: {trouble}"
             );
-            archive.follow_trouble.lock().insert(TOPICS, trouble);
         }
     }
 }
@@ -80,13 +78,10 @@ impl Archive {
     ) -> Result<Vec<String>, StoreError> {
         let _alone = self.following.lock().await;
         let store = self.store().await?;
-        let listed = store.list(&names::settings_folder(cluster)).await?;
-        let newest = listed.into_iter().next_back().map(|object| object.name);
-        if newest <= *seen {
-            return Ok(Vec::new());
-        }
+        let newest = settings::newest(&store, cluster, None).await?;
         // Without any, somebody is deleting the archive.
-        let Some(theirs) = settings::read(&store, cluster, None).await? else { return Ok(Vec::new()) };
+        let Some(name) = newest.clone().filter(|_| newest > *seen) else { return Ok(Vec::new()) };
+        let theirs = settings::read_object(&store, name).await?;
         let image = self.core.metadata.image();
         let followed = followed(&image, cluster);
         let new: Vec<_> = theirs
@@ -111,7 +106,8 @@ impl Archive {
             obstacles.extend(done.err().map(|e| e.to_string()));
         }
         obstacles.extend(self.create_followed(store, cluster, new).await?);
-        *seen = newest;
+        // What has failed is tried again in the next round.
+        *seen = newest.filter(|_| obstacles.is_empty());
         Ok(obstacles)
     }
 
@@ -132,9 +128,9 @@ impl Archive {
             return Ok(obstacles);
         }
         let ids = new.iter().map(|topic| topic.id).collect();
-        let search = Search::begin(store, cluster, &ids).await?;
+        let search = Search::begin(store, cluster, &ids, None).await?;
         for from in new {
-            let partitions = extents(&search, cluster, from, None, true).await?;
+            let partitions = self.extents(&search, cluster, from, true).await?;
             let id = self.new_id(cluster, from, &from.name, None);
             let created = self.create(&from.name, id, from, partitions, false, false).await;
             match created {

@@ -83,7 +83,7 @@ async fn a_group_that_has_only_a_marker_before_it_is_not_behind() {
     let groups = &alone.node().consumer_groups;
     produce(&alone, "a", producer, Some(tx(true))).await.unwrap();
     alone.node().end_transaction(tx(true), producer, true).await.unwrap();
-    assert!(groups.put_offsets("g", vec![("a".into(), 0, 1)], true).await);
+    assert!(groups.put_offsets("g", vec![("a".into(), 0, 1, String::new())], true).await);
     sleep(PATIENTLY).await;
     let behind = async || {
         let shown = groups.describe_group("g").await.unwrap().partitions.remove(0);

@@ -12,6 +12,7 @@ use twox_hash::XxHash3_64;
 
 use super::PIECE;
 use super::verdict::Answer;
+use chronik_log::Chunk;
 use chronik_wal::{Entry, EntryHeader, GroupLog, LogId, WalError};
 
 /// Reads these entries, and returns what this replica answers about them, and how many bytes of bodies it has read.
@@ -23,7 +24,7 @@ pub(super) fn read(log: &GroupLog, entries: Range<u64>, cleaned_below: u64) -> (
             Ok(piece) if piece.is_empty() => return (Answer::Missing, bytes),
             Ok(piece) => {
                 for entry in &piece {
-                    if entry.base >= cleaned_below {
+                    if entry.base >= cleaned_below && !(cleaned_below > 0 && is_chunk(entry)) {
                         add(&mut sum, entry);
                     }
                     bytes += entry.body.len() as u64;
@@ -36,6 +37,11 @@ pub(super) fn read(log: &GroupLog, entries: Range<u64>, cleaned_below: u64) -> (
         }
     }
     (Answer::Sum(sum.finish()), bytes)
+}
+
+/// Whether the entry has a part of a compacted prefix, which each replica cleans in its own time.
+fn is_chunk(entry: &Entry) -> bool {
+    entry.count == 0 && Chunk::decode(&entry.body.to_bytes()).is_some()
 }
 
 fn add(sum: &mut XxHash3_64, entry: &Entry) {

@@ -1,0 +1,152 @@
+//! Builds the client of each kind of object store from the configuration.
+
+use std::fs::{DirBuilder, Permissions};
+use std::io;
+use std::os::unix::fs::{DirBuilderExt, PermissionsExt};
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
+use chronik_common::config::{ObjectStoreConfig, Secret, StoreKind};
+use object_store::aws::{AmazonS3Builder, AmazonS3ConfigKey, Checksum};
+use object_store::azure::MicrosoftAzureBuilder;
+use object_store::gcp::GoogleCloudStorageBuilder;
+use object_store::local::LocalFileSystem;
+use object_store::{BackoffConfig, ClientOptions, ObjectStore, RetryConfig};
+
+/// How long one request may take. An object has at most a few dozen MB.
+const TIMEOUT: Duration = Duration::from_mins(1);
+/// How long requests that fail are repeated before the caller gets an error.
+const RETRIES: RetryConfig = RetryConfig {
+    backoff: BackoffConfig {
+        init_backoff: Duration::from_millis(100),
+        max_backoff: Duration::from_secs(2),
+        base: 2.0,
+    },
+    max_retries: 3,
+    retry_timeout: Duration::from_secs(10),
+};
+const GCS_ENDPOINT: &str = "https://storage.googleapis.com";
+
+/// Returns the client. No request is sent, but a directory is looked for, which may block the thread.
+pub(crate) fn client(config: &ObjectStoreConfig) -> object_store::Result<Arc<dyn ObjectStore>> {
+    // The HTTP client is built without a crypto provider. One that the process has installed already stays.
+    let _ = rustls::crypto::ring::default_provider().install_default();
+    let ObjectStoreConfig { bucket, endpoint, .. } = config;
+    let plain = endpoint.as_ref().is_some_and(|endpoint| endpoint.starts_with("http://"));
+    let options = ClientOptions::new()
+        .with_timeout(TIMEOUT)
+        .with_connect_timeout(Duration::from_secs(5))
+        .with_allow_http(plain);
+    let keys = config.access_key.as_deref().zip(config.secret_key.as_ref().map(Secret::reveal));
+    let s3 = |builder: AmazonS3Builder| {
+        let builder =
+            builder.with_bucket_name(bucket).with_client_options(options.clone()).with_retry(RETRIES);
+        match keys {
+            Some((id, key)) => builder.with_access_key_id(id).with_secret_access_key(key),
+            None => builder,
+        }
+    };
+    Ok(match config.backend {
+        StoreKind::S3 => {
+            // Buckets with Object Lock reject uploads without a checksum.
+            let mut store = s3(AmazonS3Builder::from_env())
+                .with_region(&config.region)
+                .with_checksum_algorithm(Checksum::SHA256)
+                .with_virtual_hosted_style_request(!config.path_style);
+            if let Some(endpoint) = endpoint {
+                store = store.with_endpoint(if config.path_style {
+                    endpoint.clone()
+                } else {
+                    with_bucket(endpoint, bucket)
+                });
+            }
+            Arc::new(store.build()?)
+        }
+        // The keys of Google Cloud Storage are HMAC keys for its S3 protocol, which deletes one object per request.
+        StoreKind::Gcs if keys.is_some() => Arc::new(
+            s3(AmazonS3Builder::new())
+                .with_region("auto")
+                .with_endpoint(endpoint.as_deref().unwrap_or(GCS_ENDPOINT))
+                .with_config(AmazonS3ConfigKey::DisableBulkDelete, "true")
+                .build()?,
+        ),
+        StoreKind::Gcs => {
+            let mut store = GoogleCloudStorageBuilder::from_env().with_bucket_name(bucket);
+            if let Some(endpoint) = endpoint {
+                store = store.with_base_url(endpoint.trim_end_matches('/'));
+            }
+            Arc::new(store.with_client_options(options).with_retry(RETRIES).build()?)
+        }
+        StoreKind::Azure => {
+            let mut store = MicrosoftAzureBuilder::from_env().with_container_name(bucket);
+            if let Some(endpoint) = endpoint {
+                store = store.with_endpoint(endpoint.clone());
+            }
+            if let Some((account, key)) = keys {
+                store = store.with_account(account).with_access_key(key);
+            }
+            Arc::new(store.with_client_options(options).with_retry(RETRIES).build()?)
+        }
+        StoreKind::Local => Arc::new(LocalFileSystem::new_with_prefix(bucket)?.with_fsync(true)),
+    })
+}
+
+/// The address of a bucket whose name is in the host name. An endpoint that has the name already, in its host or as its path, stays.
+fn with_bucket(endpoint: &str, bucket: &str) -> String {
+    let endpoint = endpoint.trim_end_matches('/');
+    let (scheme, rest) = endpoint.split_once("://").unwrap_or(("https", endpoint));
+    let (authority, path) = rest.split_once('/').unwrap_or((rest, ""));
+    let host = authority.rsplit_once(':').map_or(authority, |(host, _)| host);
+    if host == bucket || host.starts_with(&format!("{bucket}.")) || !path.is_empty() {
+        endpoint.to_owned()
+    } else if authority.starts_with('[') || host.parse::<std::net::IpAddr>().is_ok() {
+        // No name can be put before an IP address.
+        format!("{endpoint}/{bucket}")
+    } else {
+        format!("{scheme}://{bucket}.{rest}")
+    }
+}
+
+/// Creates `folder` below `root` without permissions for other users, or takes these away. `root` is not created.
+pub(crate) fn make_private_folder(root: &Path, folder: &Path) -> io::Result<()> {
+    std::fs::metadata(root)?;
+    let path = root.join(folder);
+    if !path.exists() {
+        DirBuilder::new().recursive(true).mode(0o770).create(&path)?;
+        for created in path.ancestors().take_while(|above| above.starts_with(root)) {
+            std::fs::File::open(created)?.sync_all()?;
+        }
+    }
+    hide_from_others(&path);
+    Ok(())
+}
+
+/// Takes the permissions of other users away. A file system without permissions, or a file of another user, stays as it is.
+pub(crate) fn hide_from_others(path: &Path) {
+    if let Ok(mode) = std::fs::metadata(path).map(|found| found.permissions().mode())
+        && mode & 0o007 != 0
+    {
+        let _ = std::fs::set_permissions(path, Permissions::from_mode(mode & !0o007));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_endpoint_gets_the_name_of_the_bucket_once() {
+        for (endpoint, expected) in [
+            ("https://s3.example.com/", "https://backups.s3.example.com"),
+            ("http://minio:9000", "http://backups.minio:9000"),
+            ("https://backups.s3.example.com", "https://backups.s3.example.com"),
+            ("https://backups-eu.example.com", "https://backups.backups-eu.example.com"),
+            ("http://minio:9000/backups", "http://minio:9000/backups"),
+            ("http://127.0.0.1:9000", "http://127.0.0.1:9000/backups"),
+            ("http://[::1]:9000", "http://[::1]:9000/backups"),
+        ] {
+            assert_eq!(with_bucket(endpoint, "backups"), expected);
+        }
+    }
+}

@@ -1,0 +1,168 @@
+//! Rewrites the cleaned part of a log as a [compacted prefix](chronik_log::prefix), and purges the entries that it replaces.
+//!
+//! 1. The leader reads the live records from its own cleaned log, and proposes them in chunks. Each chunk is on the disks of a quorum
+//!    before the next one is read. Until the last one is applied, all reads go to the old entries.
+//! 2. Each replica that has applied the last chunk has all chunks on its disk. It saves the state before the first entry that is still
+//!    needed as its Raft snapshot, and then purges the log up to there.
+
+use std::ops::Range;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use bytes::Bytes;
+use chronik_common::blocking;
+use tokio::sync::MutexGuard;
+
+use super::cleaning::apart;
+use super::reader::Piece;
+use super::{AppendError, LivePartition, PartitionMachine, ReadError};
+use chronik_log::{AbortedRecords, Chunk, Condenser, Control, batches};
+use chronik_wal::{Body, GroupLog, Wal};
+
+/// The size from which batches make a chunk, in bytes.
+const CHUNK_BYTES: usize = 1 << 20;
+/// What an entry without live records takes on the disk, in bytes: its frame and an empty batch.
+const DEAD_ENTRY_BYTES: u64 = 139;
+/// Fewer entries than this are not worth a rewrite.
+const FEWEST_ENTRIES: u64 = 128;
+/// How long a purge may take to reach the WAL.
+const PURGED_WITHIN: Duration = Duration::from_secs(5);
+
+/// Why the prefix was not rewritten or the log not purged.
+#[derive(Debug, thiserror::Error)]
+pub enum PrefixError {
+    /// The log cannot be read or purged.
+    #[error(transparent)]
+    Read(#[from] ReadError),
+    /// A chunk was not committed.
+    #[error(transparent)]
+    Append(#[from] AppendError),
+}
+
+impl LivePartition {
+    /// Keeps other tasks from cleaning or rewriting this replica's log until the guard is dropped; `None` if one is doing so.
+    pub fn try_lock_log(&self) -> Option<MutexGuard<'_, ()>> {
+        self.log_lock.try_lock().ok()
+    }
+
+    /// Like [`Self::try_lock_log`], and waits.
+    pub async fn lock_log(&self) -> MutexGuard<'_, ()> {
+        self.log_lock.lock().await
+    }
+
+    /// Reads about `enough` bytes of these offsets through a [`Condenser`]. Returns the batches and their offsets.
+    pub async fn read_condensed(
+        &self,
+        offsets: Range<i64>,
+        enough: usize,
+        keeps_markers: bool,
+    ) -> Result<(Range<i64>, Bytes), ReadError> {
+        let mut copy = {
+            let state = self.state.lock();
+            let below = state.cleaning().map_or(0, |order| order.below);
+            Condenser::new(
+                offsets.clone(),
+                below,
+                AbortedRecords::new(state.transactions(), below),
+                keeps_markers,
+            )
+        };
+        while copy.next() < offsets.end && copy.bytes() < enough {
+            let from = copy.next();
+            let slice = self.read_kept(from..offsets.end, CHUNK_BYTES).await?;
+            let condense = move || {
+                let bytes = slice.pieces.concat();
+                batches(&bytes).flatten().for_each(|(header, range)| copy.push(&header, &bytes[range]));
+                copy
+            };
+            let condensed = blocking::run(condense).await.filter(|copy| copy.next() > from);
+            copy =
+                condensed.ok_or_else(|| ReadError::Unavailable(format!("offset {from} cannot be read")))?;
+        }
+        Ok(copy.finish())
+    }
+
+    /// Rewrites the prefix up to `below` if the entries that it replaces are at least half as large as its batches. This node must
+    /// lead in `term`, and must have cleaned its log up to that offset. `has_room` says whether another chunk may be appended.
+    pub async fn rewrite_prefix(
+        &self,
+        term: u64,
+        below: i64,
+        has_room: impl Fn() -> bool,
+    ) -> Result<(), PrefixError> {
+        let (mut next, prefix_end) = (self.first_kept(), self.state.lock().prefix().end());
+        let from = next.max(prefix_end);
+        if below - from < FEWEST_ENTRIES as i64 || self.prefix_considered.load(Ordering::Relaxed) == below {
+            return Ok(());
+        }
+        let group = self.group().ok_or(AppendError::NotLeader)?;
+        let count = move |log: &GroupLog| Ok(log.locate(from as u64)?.zip(log.locate(below as u64)?));
+        let entries = apart(group.log(), count).await?.map_or(0, |(first, last)| last - first);
+        let bytes = self.bytes_from(next) - self.bytes_from(below).min(self.bytes_from(next));
+        if entries < FEWEST_ENTRIES || 2 * entries * DEAD_ENTRY_BYTES < bytes {
+            self.prefix_considered.store(below, Ordering::Relaxed);
+            return Ok(());
+        }
+        while next < below && has_room() && self.cleaning().is_some_and(|order| order.below == below) {
+            let began = tokio::time::Instant::now();
+            let (offsets, records) = self.read_condensed(next..below, CHUNK_BYTES, false).await?;
+            // The last batch may reach beyond the prefix. Its later offsets are read from its own entry.
+            let header =
+                Control::Chunk(Chunk { first: offsets.start, end: offsets.end.min(below), below }).encode();
+            self.propose_body(term, Body::Many([header, records].into())).await?;
+            next = offsets.end;
+            if next < below {
+                tokio::time::sleep(began.elapsed()).await;
+            }
+        }
+        Ok(())
+    }
+
+    /// Purges the entries that the prefix replaces, and frees their space.
+    pub async fn purge_before_prefix(&self, wal: &Wal) -> Result<(), PrefixError> {
+        let end = self.state.lock().prefix().end();
+        let Some(group) = self.group().filter(|_| self.prefix_purged.load(Ordering::Relaxed) < end) else {
+            return Ok(());
+        };
+        let log = group.log();
+        let first = apart(log, move |log| log.locate(end as u64)).await?;
+        // The entries must not be purged before the chunks are on this disk: a leader applies what others have stored.
+        let last_chunk = self.state.lock().prefix().indexes().next_back().unwrap_or(0);
+        if apart(log, move |log| log.examine(last_chunk..last_chunk + 1, 1)).await?.is_empty() {
+            return Ok(());
+        }
+        if let Some(first) = first.filter(|first| *first > log.state().first_index()) {
+            let scratch = Self::new(self.id, self.topic, self.index, Arc::default());
+            let purged = group.purge_through(first - 1, Arc::new(PartitionMachine(scratch))).await;
+            purged.map_err(|e| ReadError::Unavailable(e.to_string()))?;
+            let began = tokio::time::Instant::now();
+            while log.state().first_index() < first && began.elapsed() < PURGED_WITHIN {
+                tokio::time::sleep(Duration::from_millis(10)).await;
+            }
+            // A segment is deleted only when all its entries are purged, so the live ones move to a new segment.
+            let (wal, id) = (wal.clone(), self.id);
+            apart(log, move |_| wal.rewrite(id, first..first + 1, &mut |_, _| None)).await?;
+        }
+        self.prefix_purged.store(end, Ordering::Relaxed);
+        Ok(())
+    }
+
+    /// Reads the batches from `offset` on of the chunk at a Raft index.
+    pub(super) async fn chunk(&self, index: u64, offset: i64) -> Result<Vec<Piece>, ReadError> {
+        let missing = || ReadError::Unavailable(format!("entry {index} with compacted records is missing"));
+        let group = self.group().ok_or_else(missing)?;
+        let entry = apart(group.log(), move |log| log.read(index..index + 1, 1)).await?.pop();
+        let body = entry.ok_or_else(missing)?.body.to_bytes();
+        let (mut next, records) =
+            (Chunk::decode(&body).ok_or_else(missing)?.first, body.slice(Chunk::HEADER_LEN..));
+        let epochs = self.state.lock().epochs().clone();
+        let pieces = batches(&records).flatten().map(|(header, range)| {
+            let first = next;
+            next += header.offsets().map_or(0, i64::from);
+            let leader_epoch = epochs.epoch_of(first).unwrap_or(header.leader_epoch);
+            Piece { first, end: next, leader_epoch, body: Body::One(records.slice(range)) }
+        });
+        Ok(pieces.filter(|piece| piece.end > offset).collect())
+    }
+}

@@ -1,0 +1,103 @@
+//! A run of a cluster with an object store, and of its standby. Faults hit both clusters and the store.
+//!
+//! From time to time the first cluster is lost. The standby is then promoted, and a new cluster becomes its standby. The
+//! [workload](crate::clients::archive) checks what restores, standbys and promoted clusters have.
+
+use rand::rngs::StdRng;
+use rand::{Rng, SeedableRng};
+
+use crate::clients::Clients;
+use crate::clients::archive::Workload;
+use crate::cluster::{Cluster, STEP};
+use crate::judge::Replicas;
+use crate::nemesis::{Fault, Nemesis};
+use crate::run::{Plan, processor_time};
+use crate::store::SharedStore;
+use crate::trace::Trace;
+
+/// A cluster with what breaks it.
+struct Region {
+    cluster: Cluster,
+    nemesis: Option<Nemesis>,
+}
+
+impl Region {
+    fn step(&mut self) {
+        self.cluster.step();
+        if let Some(nemesis) = &mut self.nemesis {
+            // More machines would make the run slower, and the workload moves replicas among four as well.
+            if self.cluster.machines.len() > 3 && !nemesis.spared.contains(&Fault::Join) {
+                nemesis.spared.push(Fault::Join);
+            }
+            nemesis.act(&mut self.cluster);
+        }
+    }
+
+    fn faults(&self) -> u64 {
+        self.nemesis.iter().flat_map(|nemesis| nemesis.caused().values()).sum()
+    }
+}
+
+/// Runs the clusters. Returns a summary in one line, and what was wrong, in whole sentences.
+pub fn run(plan: Plan, trace: &Trace) -> (String, Vec<String>) {
+    let (began, mut random) = (processor_time(), StdRng::seed_from_u64(plan.seed));
+    let store = SharedStore::new(random.next_u64());
+    // A restore to a time goes by the clocks of the nodes. So runs in which dates jump restore only the latest state.
+    let has_true_clocks = !plan.seed.is_multiple_of(3);
+    let mut found = |now| {
+        let mut cluster = Cluster::new(plan.nodes, random.next_u64(), trace.clone(), Some(store.clone()));
+        cluster.now = now;
+        let mut nemesis = plan.faults_every.map(|pause| Nemesis::new(random.next_u64(), pause));
+        if let Some(nemesis) = &mut nemesis {
+            nemesis.spared.extend(has_true_clocks.then_some(Fault::DateJumps));
+            nemesis.begin_at(now);
+        }
+        Region { cluster, nemesis }
+    };
+    let mut clients = Clients::new();
+    let (mut primary, mut standby) = (found(std::time::Duration::ZERO), found(std::time::Duration::ZERO));
+    let mut workload = Workload::new(plan.seed, store.objects.clone(), has_true_clocks, plan.time);
+    let (mut findings, mut faults) = (Vec::new(), 0);
+    loop {
+        let task = clients.archive(workload, [&primary.cluster.doors, &standby.cluster.doors], trace);
+        while !task.is_finished() {
+            clients.run(STEP);
+            if let Some(conditions) = plan.faults_every.and_then(|_| store.act(primary.cluster.now)) {
+                trace.line(primary.cluster.now, format_args!("{conditions}"));
+            }
+            primary.step();
+            standby.step();
+        }
+        let result;
+        (workload, result) = clients.result(task);
+        let now = primary.cluster.now;
+        let replicas = Replicas::read(&primary.cluster);
+        findings.extend(result.err().into_iter().chain(replicas.overgrown_tables()).chain(replicas.findings));
+        findings.append(&mut primary.cluster.findings);
+        faults += primary.faults();
+        if !findings.is_empty() || now >= plan.time {
+            break;
+        }
+        trace.line(now, format_args!("the cluster is lost"));
+        primary.cluster.machines.values_mut().for_each(|machine| {
+            machine.cut_power();
+            machine.lose_disk();
+        });
+        primary = std::mem::replace(&mut standby, found(now));
+    }
+    findings.append(&mut standby.cluster.findings);
+    let (virtually, really) =
+        (primary.cluster.now.as_secs_f64(), processor_time().saturating_sub(began).as_secs_f64());
+    let line = format!(
+        "seed {}: {}, {} restores, {} promotions and {} faults in {:.0} virtual minutes, {:.0} times as fast as the clock, trace {:08x}",
+        plan.seed,
+        if findings.is_empty() { "good" } else { "BAD" },
+        workload.restores,
+        workload.promotions,
+        faults + standby.faults() + store.faults() + workload.lost_objects,
+        virtually / 60.0,
+        virtually / really,
+        trace.checksum()
+    );
+    (line, findings)
+}

@@ -1,0 +1,332 @@
+//! The rules of the archive.
+//!
+//! 1. A restore has the offsets and records that the topic had at its moment: nothing aborted, and nothing deleted by then.
+//! 2. So has a standby once it has caught up, and a promoted cluster.
+//! 3. If an object is lost, the restore plan and `backup verify` both report missing records, or a restore is complete all the same.
+//! 4. Old objects exist only for records that the cluster still has, and not for replaced records of the table.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use chronik_admin::Act;
+use chronik_archive::names;
+use chronik_broker::node::Node;
+use chronik_common::admin::v1::{PromoteRequest, RestoreRequest, RestoredTopic};
+use rand::RngExt;
+use rand::seq::{IndexedRandom, IteratorRandom};
+use tokio::time::sleep;
+
+use super::super::session::Session;
+use super::model::Topic;
+use super::requests::until;
+use super::{TABLE, Workload};
+use crate::store::KEEP_DELETED;
+use crate::system::date_ms;
+
+/// How long the cluster must report that all is archived. It is longer than a round of the archive.
+const STEADILY: Duration = Duration::from_secs(7);
+/// The precision of a restore to a time.
+const PRECISION: Duration = Duration::from_secs(3);
+/// After this time, in milliseconds, all tasks that remove an object have run, even with faults.
+const REMOVED_WITHIN_MS: i64 = 5 * KEEP_DELETED.as_millis() as i64;
+
+/// What the topics had at a time at which all of it was archived.
+pub struct Checkpoint {
+    at_ms: i64,
+    cluster: String,
+    topics: BTreeMap<&'static str, Topic>,
+}
+
+impl Workload {
+    /// Waits until all is archived and no offset has moved for a while, and notes what the topics have.
+    pub(super) async fn checkpoint(&mut self, session: &mut Session) -> Result<(), String> {
+        let (at_ms, offsets) = until!("the cluster reports that all is archived", {
+            let before = self.offsets_if_archived(session).await?;
+            sleep(STEADILY.saturating_sub(PRECISION)).await;
+            let at_ms = date_ms();
+            sleep(PRECISION).await;
+            (self.offsets_if_archived(session).await? == before).then_some((at_ms, before))
+        });
+        session.tell(format_args!("has a checkpoint at {at_ms}: {:?} have {offsets:?}", self.topics.keys()));
+        for (topic, offsets) in self.topics.values_mut().zip(offsets) {
+            topic.offsets = offsets;
+        }
+        self.checkpoints.retain(|old| at_ms - old.at_ms < 2 * REMOVED_WITHIN_MS);
+        self.checkpoints.push(Checkpoint {
+            at_ms,
+            cluster: self.cluster.clone(),
+            topics: self.topics.clone(),
+        });
+        Ok(())
+    }
+
+    async fn offsets_if_archived(&self, session: &mut Session) -> Option<Vec<std::ops::Range<i64>>> {
+        let mut all = Vec::new();
+        for (name, topic) in &self.topics {
+            all.push(session.offsets(name, Some(topic.id)).await?.1);
+        }
+        let backup = session.backup().await?;
+        (backup.behind_ms == Some(0) && backup.nodes.iter().all(|node| node.trouble.is_none())).then_some(all)
+    }
+
+    /// Makes `standby` follow `primary`.
+    pub(super) async fn follow(
+        &mut self,
+        primary: &mut Session,
+        standby: &mut Session,
+    ) -> Result<(), String> {
+        self.cluster = until!("the cluster is in the store", {
+            let all = primary.ask_any(async |node| node.archived_clusters().await).await?.ok()?.clusters;
+            all.into_iter()
+                .find(|cluster| cluster.own && cluster.first_ms.is_some())
+                .map(|cluster| cluster.cluster)
+        });
+        let request =
+            RestoreRequest { cluster: Some(self.cluster.clone()), follow: true, ..RestoreRequest::default() };
+        until!("the standby follows", {
+            let request = request.clone();
+            let told = standby.ask_any(async move |node| node.restore(request).await).await?;
+            told.err().is_none_or(|problem| problem.code == "standby").then_some(())
+        });
+        Ok(())
+    }
+
+    /// Waits until each topic of the standby has the offsets of the primary's, and checks the records of both.
+    pub(super) async fn check_standby(
+        &mut self,
+        primary: &mut Session,
+        standby: &mut Session,
+    ) -> Result<(), String> {
+        for (name, topic) in &self.topics {
+            let (offsets, found) = until!(format!("{name} is read"), primary.read_all(name, topic.id).await);
+            topic.check(offsets, &found).map_err(|wrong| format!("In {name}, {wrong}."))?;
+            let mut seen = None;
+            let (offsets, found) = until!(format!("the standby has the offsets of {name}: {seen:?}"), {
+                let (theirs, own) =
+                    (primary.offsets(name, Some(topic.id)).await?, standby.offsets(name, None).await);
+                seen = Some((
+                    theirs.clone(),
+                    own.clone(),
+                    standby.backup().await.map(|backup| backup.following),
+                ));
+                let (id, _) = own.filter(|own| own.1 == theirs.1)?;
+                // An earlier topic of that name may have had the same offsets.
+                let read = standby.read_all(name, id).await?;
+                let is_current = standby
+                    .backup()
+                    .await?
+                    .following?
+                    .behind_ms
+                    .is_some_and(|ms| ms < STEADILY.as_millis() as i64);
+                (is_current && standby.agreed_id(name).await? == Some(id)).then_some(read)
+            });
+            topic.check(offsets, &found).map_err(|wrong| format!("In {name} of the standby, {wrong}."))?;
+        }
+        Ok(())
+    }
+
+    /// Promotes the standby of a cluster that was lost after the last checkpoint.
+    pub(super) async fn promote(&mut self, session: &mut Session) -> Result<(), String> {
+        until!("the standby is promoted", {
+            let told = session.ask_any(async |node| node.promote(PromoteRequest::default()).await).await?;
+            told.err().is_none_or(|problem| problem.code == "not_a_standby").then_some(())
+        });
+        until!("the promoted cluster takes records", {
+            let picture =
+                session.ask_any(async |node| chronik_admin::Observe::picture(&node).await).await?.ok()?;
+            picture.image.restores().next().is_none().then_some(())
+        });
+        session.tell(format_args!("is promoted"));
+        for (name, topic) in &mut self.topics {
+            topic.id = until!(format!("the promoted cluster has {name}"), session.agreed_id(name).await?);
+            let (offsets, found) = until!(format!("{name} is read"), session.read_all(name, topic.id).await);
+            // Retention goes on in the promoted cluster.
+            if offsets.end != topic.offsets.end || offsets.start < topic.offsets.start {
+                return Err(format!(
+                    "The promoted cluster has {offsets:?} of {name}, which had {:?}.",
+                    topic.offsets
+                ));
+            }
+            topic
+                .check(offsets, &found)
+                .map_err(|wrong| format!("In {name} of the promoted cluster, {wrong}."))?;
+        }
+        (self.transactional, self.promotions) = (None, self.promotions + 1);
+        Ok(())
+    }
+
+    /// Checks the objects in the store, and some restores.
+    pub(super) async fn check_archive(&mut self, session: &mut Session) -> Result<(), String> {
+        self.check_old_objects().await?;
+        if self.random.random_ratio(1, 3) {
+            self.check_lost_object(session).await?;
+        }
+        // The topics that are restored now are in no checkpoint, so they are not restored from.
+        for target in ["copy", "second"] {
+            let is_kept = |one: &&Checkpoint| {
+                date_ms() - one.at_ms < KEEP_DELETED.as_millis() as i64 * 3 / 4 || one.cluster != self.cluster
+            };
+            let earlier =
+                self.checkpoints.iter().enumerate().filter(|(_, one)| self.has_true_clocks && is_kept(one));
+            let earlier = earlier
+                .map(|(number, _)| number)
+                .choose(&mut self.random)
+                .filter(|_| self.random.random_ratio(2, 3));
+            if self.random.random_ratio(2, 3) {
+                self.check_restore(session, earlier, target).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Restores a topic as `target`, as it was at an earlier checkpoint or as it is. The workload then goes on with the new topic.
+    async fn check_restore(
+        &mut self,
+        session: &mut Session,
+        earlier: Option<usize>,
+        target: &'static str,
+    ) -> Result<(), String> {
+        let ids = self.ids();
+        let from = &self.checkpoints[earlier.unwrap_or(self.checkpoints.len() - 1)];
+        let is_source = |(name, topic): &(&&str, &Topic)| {
+            earlier.is_some() || (**name != target && ids.contains(&topic.id))
+        };
+        let Some((name, source)) = from.topics.iter().filter(is_source).choose(&mut self.random) else {
+            return Ok(());
+        };
+        let (name, mut source, at_ms) = (*name, source.clone(), earlier.map(|_| from.at_ms));
+        let (cluster, checkpoint_ms) = (from.cluster.clone(), from.at_ms);
+        let what = format!("the restore of {name} at {at_ms:?} as {target}");
+        session.delete(target, true).await?;
+        self.topics.remove(target);
+        let request = RestoreRequest {
+            cluster: Some(cluster.clone()),
+            topic: Some(name.into()),
+            new_name: Some(target.into()),
+            at_ms,
+            ..RestoreRequest::default()
+        };
+        let told = restore(session, request).await?;
+        let id = until!(format!("{target} is created by {what}: {told:?}"), session.agreed_id(target).await?);
+        let (offsets, found) = until!(format!("{what} ends: {told:?}"), session.read_all(target, id).await);
+        session.tell(format_args!("has {offsets:?} after {what}: {told:?}"));
+        let is_expired = at_ms.is_some()
+            && cluster == self.cluster
+            && date_ms() - checkpoint_ms > KEEP_DELETED.as_millis() as i64;
+        if is_expired {
+            return session.delete(target, true).await;
+        }
+        // Retention has gone on since the last checkpoint.
+        let latest_start = match at_ms {
+            Some(_) => source.offsets.start,
+            None => {
+                until!(format!("{name} has offsets"), session.offsets(name, Some(source.id)).await).1.start
+            }
+        };
+        if told.missing > 0
+            || offsets.end != source.offsets.end
+            || !(source.offsets.start..=latest_start).contains(&offsets.start)
+        {
+            return Err(format!(
+                "After {what} there is {offsets:?} with {} missing, and there was {:?}.",
+                told.missing, source.offsets
+            ));
+        }
+        source.check(offsets.clone(), &found).map_err(|wrong| format!("After {what}, {wrong}."))?;
+        source.id = id;
+        self.topics.insert(target, source);
+        self.restores += 1;
+        Ok(())
+    }
+
+    /// Takes an object of a topic out of the store for a while.
+    async fn check_lost_object(&mut self, session: &mut Session) -> Result<(), String> {
+        let Some((name, topic)) = self.topics.iter().choose(&mut self.random) else { return Ok(()) };
+        let (name, topic, failed) = (*name, topic.clone(), |error| format!("{error}."));
+        let all = self.store.stretches(&self.cluster, topic.id, 0).await.map_err(failed)?;
+        let Some(lost) = all.choose(&mut self.random).map(|stretch| stretch.object.name.clone()) else {
+            return Ok(());
+        };
+        let bytes = self.store.read_all(&lost).await.map_err(failed)?;
+        self.store.delete(vec![lost.clone()]).await.map_err(failed)?;
+        session.tell(format_args!("loses {lost}"));
+        self.lost_objects += 1;
+        let plan = RestoreRequest {
+            topic: Some(name.into()),
+            new_name: Some("plan".into()),
+            dry_run: true,
+            ..RestoreRequest::default()
+        };
+        let before = restore(session, plan.clone()).await?;
+        let (mut from, mut missing) = (Some(0), 0);
+        while let Some(offset) = from {
+            let verify = async move |node: Node| node.verify_backup(name.to_owned(), 0, offset).await;
+            let told = until!(format!("{name} is verified"), session.ask_any(verify).await?.ok());
+            (from, missing) = (told.next_offset, missing + told.missing);
+        }
+        let after = restore(session, plan).await?;
+        let (_, now) = until!(format!("{name} has offsets"), session.offsets(name, Some(topic.id)).await);
+        self.store.write(&lost, vec![bytes]).await.map_err(failed)?;
+        let is_unmoved = now == topic.offsets;
+        if is_unmoved && after.records + after.missing != now.end - now.start {
+            return Err(format!("Without {lost}, the plan for {name} with {now:?} is {after:?}."));
+        }
+        if is_unmoved && before.missing > 0 && after.missing > 0 && missing == 0 {
+            return Err(format!(
+                "Without {lost}, {} records of {name} are missing, and verify finds none.",
+                after.missing
+            ));
+        }
+        // The leader may be archiving the records again.
+        self.checkpoint(session).await
+    }
+
+    async fn check_old_objects(&self) -> Result<(), String> {
+        let old_ms = date_ms() - REMOVED_WITHIN_MS;
+        let then = self.checkpoints.iter().rfind(|one| one.at_ms <= old_ms && one.cluster == self.cluster);
+        // A node whose date is behind removes objects later.
+        let Some(then) = then.filter(|_| self.has_true_clocks) else { return Ok(()) };
+        let later =
+            || self.checkpoints.iter().filter(|one| one.at_ms >= then.at_ms).flat_map(|one| &one.topics);
+        let all = self.store.list(&self.cluster).await.map_err(|error| error.to_string())?;
+        for object in all.into_iter().filter(|object| object.written_ms < then.at_ms) {
+            let part =
+                names::read_stretch(&object.name).or_else(|| Some(names::read_copy_part(&object.name)?.0));
+            let has_live_records = |(name, topic): (&&str, &Topic)| {
+                object.name.contains(&topic.id.to_string())
+                    && *name != TABLE
+                    && part.is_some_and(|part| part.end > topic.offsets.start)
+            };
+            let is_ours = || {
+                self.checkpoints
+                    .iter()
+                    .flat_map(|one| one.topics.values())
+                    .any(|topic| object.name.contains(&topic.id.to_string()))
+            };
+            let is_left = match object.name.split('/').nth(1) {
+                Some("log") => is_ours() && !later().any(has_live_records),
+                Some("tail" | "index" | "clock") => true,
+                _ => false,
+            };
+            if is_left {
+                return Err(format!(
+                    "{} is still in the store after {} minutes.",
+                    object.name,
+                    (date_ms() - object.written_ms) / 60_000
+                ));
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Asks for the restore of one topic until there is an answer.
+async fn restore(session: &mut Session, request: RestoreRequest) -> Result<RestoredTopic, String> {
+    let told = until!(format!("{request:?} is answered"), {
+        let request = request.clone();
+        let told = session.ask_any(async move |node| node.restore(request).await).await?;
+        Some(told).filter(|told| !told.as_ref().is_err_and(|problem| problem.status >= 500))
+    });
+    let topic = told.map_err(|problem| format!("{request:?} is refused: {}.", problem.detail))?.topics.pop();
+    topic.ok_or_else(|| format!("{request:?} restores nothing."))
+}

@@ -1,0 +1,330 @@
+//! The workload of the archive: one client that uses all features on the same few topics, in an order that follows from the seed.
+//!
+//! It waits for the outcome of each request, so it knows exactly what each topic has ([`model`]). From time to time it pauses until the
+//! cluster reports that everything is archived. What the topics have at such a *checkpoint* is what a restore to that time, the standby,
+//! and a promoted cluster must have ([`checks`]).
+
+mod checks;
+mod model;
+mod requests;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use chronik_admin::Act;
+use chronik_archive::Store;
+use chronik_broker::node::Node;
+use chronik_common::admin::v1::UndeleteTopicRequest;
+use chronik_kafka::Backend;
+use chronik_kafka::backend::{InTransaction, ProducerIdentity, TransactionApi};
+use rand::rngs::StdRng;
+use rand::seq::IteratorRandom;
+use rand::{Rng, RngExt, SeedableRng};
+use uuid::Uuid;
+
+use super::session::Session;
+use super::{operator, table};
+use crate::judge::PERMANENT_KEY;
+use checks::Checkpoint;
+use model::{Record, Topic};
+use requests::{TRANSACTIONAL_ID, batch, until};
+
+/// The topic that is always compacted, and never deleted.
+const TABLE: &str = "table";
+/// The topics that are created again when they have been deleted.
+const TOPICS: [&str; 3] = [TABLE, "one", "two"];
+const KEYS: u8 = 6;
+/// With these, a compacted topic is cleaned soon, and a tiered one leaves the disks soon.
+const SETTINGS: [(&str, &str); 5] = [
+    ("segment.ms", "10000"),
+    ("min.cleanable.dirty.ratio", "0.1"),
+    ("delete.retention.ms", "20000"),
+    ("local.retention.ms", "10000"),
+    ("retention.ms", "-1"),
+];
+/// The values of `cleanup.policy`, `remote.storage.enable` and `retention.ms` that topics change between.
+const POLICIES: [(&str, &str, &str); 6] = [
+    ("delete", "false", "-1"),
+    ("delete", "false", "90000"),
+    ("compact", "false", "-1"),
+    ("compact,delete", "false", "240000"),
+    ("delete", "true", "-1"),
+    ("delete", "true", "240000"),
+];
+
+/// A producer, and its next sequence number in each topic.
+struct Producer {
+    identity: ProducerIdentity,
+    sequences: BTreeMap<Uuid, i32>,
+}
+
+/// The workload, which outlives clusters.
+pub struct Workload {
+    random: StdRng,
+    store: Store,
+    has_true_clocks: bool,
+    /// When the run ends, in microseconds since its start.
+    ends_at: u64,
+    /// The id of the cluster that takes records.
+    cluster: String,
+    topics: BTreeMap<&'static str, Topic>,
+    checkpoints: Vec<Checkpoint>,
+    last_value: u64,
+    producers: Vec<Producer>,
+    transactional: Option<ProducerIdentity>,
+    pub restores: u64,
+    pub promotions: u64,
+    pub lost_objects: u64,
+}
+
+impl Workload {
+    pub fn new(seed: u64, store: Store, has_true_clocks: bool, time: Duration) -> Self {
+        Self {
+            random: StdRng::seed_from_u64(seed),
+            store,
+            has_true_clocks,
+            ends_at: time.as_micros() as u64,
+            cluster: String::new(),
+            topics: BTreeMap::new(),
+            checkpoints: Vec::new(),
+            last_value: 0,
+            producers: Vec::new(),
+            transactional: None,
+            restores: 0,
+            promotions: 0,
+            lost_objects: 0,
+        }
+    }
+
+    /// A seed for a session.
+    pub fn seed(&mut self) -> u64 {
+        self.random.next_u64()
+    }
+
+    /// Works until the cluster is to be lost or the run is over, and ends at a checkpoint. If there was a cluster before, `primary` is
+    /// its standby.
+    pub async fn run(&mut self, primary: &mut Session, standby: &mut Session) -> Result<(), String> {
+        if !self.cluster.is_empty() {
+            self.promote(primary).await?;
+        }
+        self.add_producer(primary).await?;
+        self.create_topics(primary).await?;
+        self.follow(primary, standby).await?;
+        loop {
+            for _ in 0..self.random.random_range(5..60) {
+                self.step(primary).await?;
+                primary.rest().await;
+            }
+            self.checkpoint(primary).await?;
+            self.check_standby(primary, standby).await?;
+            if primary.now() >= self.ends_at || self.random.random_ratio(1, 25) {
+                return self.checkpoint(primary).await;
+            }
+            self.check_archive(primary).await?;
+        }
+    }
+
+    async fn step(&mut self, session: &mut Session) -> Result<(), String> {
+        let any = self.topics.keys().copied().choose(&mut self.random).unwrap_or(TABLE);
+        match (self.random.random_range(0..40), any) {
+            (0..3, _) => {
+                for _ in 0..20 {
+                    self.write(session, TABLE, 1).await?;
+                }
+            }
+            (3..11, _) => self.transact(session).await?,
+            (11, _) => operator::move_replicas(session, any).await,
+            (12..15, name) if name != TABLE => self.change_policy(session, name).await?,
+            (15..18, name) if name != TABLE => self.delete_records(session, name).await,
+            (18, name) if name != TABLE && self.random.random_ratio(1, 3) => {
+                self.delete_topic(session, name).await?;
+            }
+            (_, name) => {
+                let count = self.random.random_range(1..12);
+                self.write(session, name, count).await?;
+            }
+        }
+        Ok(())
+    }
+
+    async fn create_topics(&mut self, session: &mut Session) -> Result<(), String> {
+        for name in TOPICS {
+            if self.topics.contains_key(name) {
+                continue;
+            }
+            let policy = [("cleanup.policy", if name == TABLE { "compact" } else { "delete" })];
+            let id = until!(format!("{name} is created"), {
+                table::create(session, name, 1, &[&SETTINGS[..], &policy].concat()).await;
+                session.agreed_id(name).await?
+            });
+            self.topics.insert(name, Topic { id, was_compacted: name == TABLE, ..Topic::default() });
+            if name == TABLE {
+                self.send(session, name, vec![Record { key: PERMANENT_KEY, value: Some(0) }]).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Adds an idempotent producer. Those of lost clusters go on.
+    async fn add_producer(&mut self, session: &mut Session) -> Result<(), String> {
+        let identity = until!(
+            "a producer gets an id",
+            session.ask_any(async |node| node.init_producer_id().await).await?.ok()
+        );
+        if self.producers.iter().any(|producer| producer.identity.id == identity.id) {
+            return Err(format!("The producer id {} was given out by two clusters.", identity.id));
+        }
+        self.producers.push(Producer { identity, sequences: BTreeMap::new() });
+        Ok(())
+    }
+
+    fn record(&mut self) -> Record {
+        self.last_value += 1;
+        Record {
+            key: self.random.random_range(0..KEYS),
+            value: Some(self.last_value).filter(|_| self.random.random_ratio(5, 6)),
+        }
+    }
+
+    async fn write(&mut self, session: &mut Session, name: &'static str, count: usize) -> Result<(), String> {
+        let records = (0..count).map(|_| self.record()).collect();
+        self.send(session, name, records).await
+    }
+
+    async fn send(
+        &mut self,
+        session: &mut Session,
+        name: &'static str,
+        records: Vec<Record>,
+    ) -> Result<(), String> {
+        let (id, which) = (self.topics[name].id, self.random.random_range(0..self.producers.len()));
+        let Producer { identity, sequences } = &mut self.producers[which];
+        let sequence = sequences.entry(id).or_default();
+        let batch = batch(&records, *identity, *sequence, false);
+        let appended =
+            until!(format!("{name} takes a batch"), session.append(name, id, batch.clone(), None).await);
+        *sequence += records.len() as i32;
+        let base = appended.map_err(|error| format!("{name} has rejected a batch: {error}."))?;
+        session.tell(format_args!("wrote {records:?} at {name}@{base}"));
+        (base..).zip(records).try_for_each(|(offset, record)| self.note(name, offset, record))
+    }
+
+    fn note(&mut self, name: &str, offset: i64, record: Record) -> Result<(), String> {
+        match self.topics.get_mut(name).and_then(|topic| topic.records.insert(offset, record)) {
+            Some(other) => {
+                Err(format!("{record:?} and {other:?} were both acknowledged at offset {offset} of {name}."))
+            }
+            None => Ok(()),
+        }
+    }
+
+    /// Writes to some topics in one transaction, with other records in between, and commits or aborts it.
+    async fn transact(&mut self, session: &mut Session) -> Result<(), String> {
+        let transaction = InTransaction { id: TRANSACTIONAL_ID.to_owned(), is_version_2: true };
+        let known = self.transactional.take();
+        let identity = until!("a transactional producer begins", {
+            let init =
+                async |node: Node| node.init_transactions(TRANSACTIONAL_ID.to_owned(), None, 600_000).await;
+            if known.is_some() { known } else { session.ask_coordinator(init).await?.ok() }
+        });
+        // Each transaction has an epoch of its own.
+        let mut sequences: BTreeMap<Uuid, i32> = BTreeMap::new();
+        let (mut written, mut commits) = (Vec::new(), self.random.random_ratio(3, 5));
+        for _ in 0..self.random.random_range(1..4) {
+            let name = self.topics.keys().copied().choose(&mut self.random).unwrap_or(TABLE);
+            let (id, record) = (self.topics[name].id, self.record());
+            let sequence = sequences.entry(id).or_default();
+            let batch = batch(&[record], identity, *sequence, true);
+            *sequence += 1;
+            let appended = until!(
+                format!("{name} takes a transactional batch"),
+                session.append(name, id, batch.clone(), Some(transaction.clone())).await
+            );
+            written.extend(appended.ok().map(|offset| (name, offset, record)));
+            // An error means that the transaction has timed out, because a clock has jumped.
+            commits &= appended.is_ok();
+            self.write(session, name, 1).await?;
+        }
+        let ended = until!("a transaction ends", {
+            let transaction = transaction.clone();
+            session
+                .ask_coordinator(async move |node| node.end_transaction(transaction, identity, commits).await)
+                .await
+        });
+        session.tell(format_args!("ends {written:?} with commit={commits}: {ended:?}"));
+        self.transactional = ended.ok();
+        written.retain(|_| commits && ended.is_ok());
+        written.into_iter().try_for_each(|(name, offset, record)| self.note(name, offset, record))
+    }
+
+    async fn change_policy(&mut self, session: &mut Session, name: &'static str) -> Result<(), String> {
+        let (policy, is_tiered, retention) = POLICIES[self.random.random_range(0..POLICIES.len())];
+        session.tell(format_args!("sets {name} to {policy}, tiered {is_tiered}, retention {retention}"));
+        self.topics.entry(name).and_modify(|topic| topic.was_compacted |= policy != "delete");
+        session
+            .alter(
+                name,
+                &[
+                    ("cleanup.policy", policy),
+                    ("remote.storage.enable", is_tiered),
+                    ("retention.ms", retention),
+                ],
+            )
+            .await
+    }
+
+    /// Deletes records. Half of the time, it undeletes them a little later. The next checkpoint shows what has come of either.
+    async fn delete_records(&mut self, session: &mut Session, name: &'static str) {
+        let Some((id, offsets)) = session.offsets(name, Some(self.topics[name].id)).await else { return };
+        let (below, by) = (self.random.random_range(offsets.start..=offsets.end), session.identity());
+        let delete = async move |node: Node, _, topic| {
+            node.delete_records(by, topic, 0, below, Duration::from_secs(20)).await
+        };
+        let deleted = session.ask_leader(name, Some(id), delete).await;
+        session.tell(format_args!("deletes the records of {name} below {below}: {deleted:?}"));
+        // A standby whose date is ahead has forgotten the records already.
+        if self.has_true_clocks && deleted.is_some_and(|deleted| deleted.is_ok()) && self.random.random() {
+            tokio::time::sleep(Duration::from_secs(self.random.random_range(0..30))).await;
+            let request = UndeleteTopicRequest { records: true, ..UndeleteTopicRequest::default() };
+            let undeleted =
+                session.ask_any(async move |node| node.undelete_topic(name.to_owned(), request).await).await;
+            session.tell(format_args!("undeletes them: {:?}", undeleted.map(|told| told.is_ok())));
+        }
+    }
+
+    /// Deletes a topic. Half of the time, it undeletes the topic a little later.
+    async fn delete_topic(&mut self, session: &mut Session, name: &'static str) -> Result<(), String> {
+        let id = self.topics[name].id;
+        // A transaction that has not ended in the topic would stay open there for minutes.
+        until!(format!("no transaction is open in {name}"), session.offsets(name, Some(id)).await);
+        session.tell(format_args!("deletes {name}"));
+        session.delete(name, false).await?;
+        let mut is_back = false;
+        if self.has_true_clocks && self.random.random() {
+            tokio::time::sleep(Duration::from_secs(self.random.random_range(0..30))).await;
+            is_back = until!(format!("{name} is undeleted, or is gone"), {
+                let undelete = async move |node: Node| {
+                    node.undelete_topic(id.to_string(), UndeleteTopicRequest::default()).await
+                };
+                session
+                    .ask_any(undelete)
+                    .await?
+                    .err()
+                    .is_none_or(|problem| problem.status < 500)
+                    .then_some(())?;
+                tokio::time::sleep(Duration::from_secs(2)).await;
+                session.agreed_id(name).await.map(|known| known == Some(id))
+            });
+            session.tell(format_args!("undeletes {name}: {is_back}"));
+        }
+        if !is_back {
+            self.topics.remove(name);
+        }
+        self.create_topics(session).await
+    }
+
+    /// The ids of the topics.
+    fn ids(&self) -> BTreeSet<Uuid> {
+        self.topics.values().map(|topic| topic.id).collect()
+    }
+}

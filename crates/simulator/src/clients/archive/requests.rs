@@ -1,0 +1,241 @@
+//! The requests of the workload. Each is sent until its outcome is known.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::{Bytes, BytesMut};
+use chronik_admin::{Act, Observe};
+use chronik_broker::node::Node;
+use chronik_common::admin::v1::{AlterTopicRequest, BackupStatus, DeleteTopicRequest};
+use chronik_kafka::Backend;
+use chronik_kafka::backend::{
+    Coordinated, InTransaction, OffsetQuery, OffsetSpec, ProduceOptions, ProducerIdentity, ReadRequest,
+    TopicInfo,
+};
+use chronik_log::{BatchBuilder, Marker, Outcome, ProducerEpoch, RecordSet, batches};
+use chronik_survey::views;
+use kafka_protocol::error::ResponseError;
+use tokio::time::Instant;
+use uuid::Uuid;
+
+use super::super::consumer::read_request;
+use super::super::offsets::coordinator_of;
+use super::super::session::{Connection, Session};
+use super::model::{Record, Records};
+
+/// How long anything may take, although faults go on.
+pub const PATIENCE: Duration = Duration::from_mins(15);
+pub const TRANSACTIONAL_ID: &str = "archive";
+/// The size of a value in bytes. Retention and compaction go by parts of a log of 64 KiB.
+const VALUE_BYTES: usize = 1_500;
+
+/// Evaluates `attempt` until it is `Some`. Returns an error from the enclosing function if that takes too long.
+macro_rules! until {
+    ($what:expr, $attempt:expr) => {{
+        let began = tokio::time::Instant::now();
+        loop {
+            if let Some(result) = async { $attempt }.await {
+                break result;
+            }
+            if began.elapsed() > $crate::clients::archive::requests::PATIENCE {
+                return Err(format!("This did not happen: {}.", $what));
+            }
+            tokio::time::sleep(std::time::Duration::from_millis(500)).await;
+        }
+    }};
+}
+pub(super) use until;
+
+impl Session {
+    /// Asks any node.
+    pub(super) async fn ask_any<T: Send + 'static, F: Future<Output = T> + Send + 'static>(
+        &mut self,
+        question: impl FnOnce(Node) -> F + Send + 'static,
+    ) -> Option<T> {
+        let (_, door, _) = self.connect(None)?;
+        self.ask(&door, question).await
+    }
+
+    /// Asks the leader of a topic, if it has this id or none is given.
+    pub(super) async fn ask_leader<T: Send + 'static, F: Future<Output = T> + Send + 'static>(
+        &mut self,
+        name: &str,
+        id: Option<Uuid>,
+        question: impl FnOnce(Node, Connection, Arc<TopicInfo>) -> F + Send + 'static,
+    ) -> Option<T> {
+        let topic = self.topic(name).await.filter(|topic| id.is_none_or(|id| topic.id == id))?;
+        let (_, door, connection) = self.connect(Some(topic.partitions.first()?.leader?))?;
+        if door.has_just_woken() {
+            return None;
+        }
+        self.ask(&door, move |node| question(node, connection, topic)).await
+    }
+
+    /// Asks the coordinator of the transactions. `None`: the request must be sent again.
+    pub(super) async fn ask_coordinator<
+        T: Send + 'static,
+        F: Future<Output = Result<T, ResponseError>> + Send + 'static,
+    >(
+        &mut self,
+        question: impl FnOnce(Node) -> F + Send + 'static,
+    ) -> Option<Result<T, ResponseError>> {
+        let coordinator = coordinator_of(self, Coordinated::Transaction, TRANSACTIONAL_ID).await?;
+        let (_, door, _) = self.connect(Some(coordinator))?;
+        self.ask(&door, question).await.filter(is_final)
+    }
+
+    /// The id of a topic and its offsets, once no transaction is open in it.
+    pub(super) async fn offsets(&mut self, name: &str, id: Option<Uuid>) -> Option<(Uuid, Range<i64>)> {
+        let ask = async |node: Node, connection: Connection, topic: Arc<TopicInfo>| {
+            let offset = |spec, read_committed| {
+                let query = OffsetQuery { partition: 0, spec, current_leader_epoch: None, read_committed };
+                node.list_offset(&connection, topic.clone(), query)
+            };
+            let start = offset(OffsetSpec::Earliest, false).await.ok()?.offset;
+            let stable = offset(OffsetSpec::Latest, true).await.ok()?.offset;
+            (offset(OffsetSpec::Latest, false).await.ok()?.offset == stable)
+                .then_some((topic.id, start..stable))
+        };
+        self.ask_leader(name, id, ask).await?
+    }
+
+    /// Sends a batch. `None`: it must be sent again.
+    pub(super) async fn append(
+        &mut self,
+        name: &str,
+        id: Uuid,
+        batch: Bytes,
+        transaction: Option<InTransaction>,
+    ) -> Option<Result<i64, ResponseError>> {
+        let options = ProduceOptions {
+            acks: -1,
+            timeout: Duration::from_secs(10),
+            transaction: transaction.map(Arc::new),
+        };
+        let produce = async move |node: Node, connection: Connection, topic| {
+            node.produce(&connection, topic, 0, batch, options).await
+        };
+        let outcome = self.ask_leader(name, Some(id), produce).await?;
+        Some(outcome.result.map(|appended| appended.base_offset).map_err(|failure| failure.error))
+            .filter(is_final)
+    }
+
+    /// Reads a topic with `read_committed`. Returns the offsets that were read, which may begin later than when it was asked.
+    pub(super) async fn read_all(&mut self, name: &str, id: Uuid) -> Option<(Range<i64>, Records)> {
+        let (_, offsets) = self.offsets(name, Some(id)).await?;
+        let (mut next, mut found) = (offsets.start, Records::new());
+        while next < offsets.end {
+            let read = async move |node: Node, _, topic| {
+                let older_until = Instant::now() + Duration::from_secs(20);
+                node.read(
+                    topic,
+                    ReadRequest { read_committed: true, older_until, ..read_request(0, next, 256 << 10) },
+                )
+                .await
+            };
+            let read = self.ask_leader(name, Some(id), read).await.filter(|read| read.error.is_none())?;
+            let (bytes, from, mut aborting) = (read.records.concat(), next, BTreeSet::new());
+            let mut aborted: BTreeMap<i64, i64> =
+                read.aborted.iter().map(|(producer, first)| (*first, *producer)).collect();
+            for (header, range) in batches(&bytes).flatten() {
+                next = header.base_offset + i64::from(header.last_offset_delta) + 1;
+                aborting.extend(aborted.extract_if(..next, |_, _| true).map(|(_, producer)| producer));
+                if Marker::decode(&bytes[range.clone()])
+                    .is_some_and(|marker| marker.outcome == Outcome::Abort)
+                {
+                    aborting.remove(&header.producer_id);
+                }
+                if header.is_control()
+                    || (header.is_transactional() && aborting.contains(&header.producer_id))
+                {
+                    continue;
+                }
+                for record in RecordSet::open(&bytes[range], usize::MAX).ok()?.iter().flatten() {
+                    let value = record.value.and_then(<[u8]>::first_chunk).copied().map(u64::from_be_bytes);
+                    let offset = header.base_offset + i64::from(record.offset_delta);
+                    found.extend(
+                        (offset >= from).then_some((offset, Record { key: *record.key?.first()?, value })),
+                    );
+                }
+            }
+            if next <= from {
+                return None;
+            }
+        }
+        found.retain(|offset, _| *offset < offsets.end);
+        Some((offsets, found))
+    }
+
+    /// What `chronikctl backup status` shows, if the metadata has a leader.
+    pub(super) async fn backup(&mut self) -> Option<BackupStatus> {
+        let picture = self.ask_any(async |node| node.picture().await).await?.ok()?;
+        let health = views::health(&picture, &views::nodes(&picture), &views::partitions(&picture), None);
+        let is_unsure =
+            |code: &str| ["no_metadata_leader", "leaderless_partitions", "node_down"].contains(&code);
+        (!health.findings.iter().any(|finding| is_unsure(&finding.code))).then(|| views::backup(&picture))
+    }
+
+    /// Sets settings of a topic.
+    pub(super) async fn alter(
+        &mut self,
+        name: &'static str,
+        settings: &[(&str, &str)],
+    ) -> Result<(), String> {
+        let config =
+            settings.iter().map(|(key, value)| ((*key).to_owned(), Some((*value).to_owned()))).collect();
+        let request = AlterTopicRequest { config, ..AlterTopicRequest::default() };
+        until!(format!("{name} gets {settings:?}"), {
+            let request = request.clone();
+            self.ask_any(async move |node| node.alter_topic(name.to_owned(), request).await).await?.ok()
+        });
+        Ok(())
+    }
+
+    /// Deletes a topic, and waits until no node that serves knows it.
+    pub(super) async fn delete(&mut self, name: &'static str, for_good: bool) -> Result<(), String> {
+        let request = DeleteTopicRequest { for_good, ..DeleteTopicRequest::default() };
+        until!(format!("{name} is deleted"), {
+            let request = request.clone();
+            let deleted =
+                self.ask_any(async move |node| node.delete_topic(name.to_owned(), request).await).await?;
+            deleted.err().is_none_or(|problem| problem.status == 404).then_some(())?;
+            self.agreed_id(name).await?.is_none().then_some(())
+        });
+        Ok(())
+    }
+
+    /// The id that a topic has on all nodes, if all serve and agree.
+    pub(super) async fn agreed_id(&mut self, name: &'static str) -> Option<Option<Uuid>> {
+        let doors: Vec<_> = self.doors.lock().values().cloned().collect();
+        let mut ids = BTreeSet::new();
+        for door in &doors {
+            ids.insert(self.ask(door, async move |node| node.topic(name).map(|topic| topic.id)).await?);
+        }
+        ids.pop_first().filter(|_| ids.is_empty() && doors.len() >= 3)
+    }
+}
+
+fn is_final<T>(result: &Result<T, ResponseError>) -> bool {
+    !result
+        .as_ref()
+        .is_err_and(|error| error.is_retriable() || *error == ResponseError::ConcurrentTransactions)
+}
+
+/// A batch of a producer.
+pub fn batch(records: &[Record], producer: ProducerIdentity, sequence: i32, is_transactional: bool) -> Bytes {
+    let mut builder =
+        BatchBuilder::transactional(ProducerEpoch { id: producer.id, epoch: producer.epoch }, sequence);
+    for Record { key, value } in records {
+        let value = value.map(|value| [&value.to_be_bytes()[..], &[b'x'; VALUE_BYTES]].concat());
+        builder.push(crate::system::date_ms(), Some(&[*key]), value.as_deref());
+    }
+    let mut batch = BytesMut::from(builder.finish().unwrap_or_default());
+    if !is_transactional {
+        batch[22] &= !0x10;
+        let crc = crc32c::crc32c(&batch[21..]);
+        batch[17..21].copy_from_slice(&crc.to_be_bytes());
+    }
+    batch.freeze()
+}
