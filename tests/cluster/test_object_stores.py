@@ -153,6 +153,7 @@ def test_health_reports_a_node_with_another_store(tmp_path):
         directory = tmp_path / ("other" if node.id == 2 else "shared")
         directory.mkdir(exist_ok=True)
         node.settings = clusters.merged(node.settings, {"object_store": {"backend": "local", "bucket": str(directory)}})
+        node.write_config(cluster.nodes)
 
     def apart():
         findings = json.loads(cluster.nodes[0].ctl("health", "-o", "json").stdout)["findings"]

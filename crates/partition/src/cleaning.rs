@@ -101,12 +101,15 @@ impl LivePartition {
         let first_open = state.transactions().open().next().map_or(log.end, |(first, _)| first);
         let until = until.min(log.end - 1).min(at_most).min(first_open);
         let from = state.cleaning().map_or(0, |cleaning| cleaning.below).max(log.start);
+        if until <= from {
+            return None;
+        }
         let bytes = |offsets: Range<i64>| {
             times.bytes_from(offsets.start, log.end) - times.bytes_from(offsets.end, log.end)
         };
         let since_ms = times.spans(log.end).find(|span| span.end > from).and_then(|span| span.newest);
-        let (bytes, dirty_bytes) = (bytes(log.start..until), bytes(from..until.max(from)));
-        (until > from).then_some(Cleanable { until, bytes, dirty_bytes, since_ms })
+        let (bytes, dirty_bytes) = (bytes(log.start..until), bytes(from..until));
+        Some(Cleanable { until, bytes, dirty_bytes, since_ms })
     }
 
     /// Whether the record at `offset`, or a chunk of the prefix, is in the file that the WAL is writing, so that it cannot be cleaned yet.

@@ -59,6 +59,10 @@ pub(super) enum Trouble {
         "the records from offset {0} on were undeleted in the other cluster, and are gone here; delete the topic here to copy it again"
     )]
     Undeleted(i64),
+    #[error(
+        "the records from offset {0} on were compacted before they came here; delete the topic here to copy it again"
+    )]
+    Compacted(i64),
     #[error("it goes on by itself already")]
     Over,
     #[error("{0}")]
@@ -202,8 +206,16 @@ impl Archive {
             }
             self.core.check_room(partition.id()).map_err(Trouble::Room)?;
             let mut entry = Entry::default();
+            let first = partition.bounds().1;
             for (header, batch) in found.batches().into_iter().filter(|(header, _)| header.base_offset < end)
             {
+                // An empty batch of a compacted copy may begin within the log.
+                if header.count == 0 && header.base_offset < first {
+                    partition
+                        .skip_to(*term, header.base_offset + header.offsets().map_or(0, i64::from))
+                        .await?;
+                    continue;
+                }
                 if entry.bytes >= ENTRY_BYTES || entry.end != header.base_offset {
                     std::mem::take(&mut entry).append_to(partition, *term).await?;
                     (entry.first, entry.end) = (header.base_offset, header.base_offset);

@@ -104,6 +104,12 @@ async fn a_topic_comes_back_beside_the_living_one_with_its_offsets_and_those_of_
     alone.append(copy.id, 9).await;
     assert_eq!(alone.partition(copy.id).bounds(), (2, 6));
 
+    let repeated = node.archive.clone().restore(request("copy", false)).await.unwrap();
+    assert_eq!(repeated.topics[0].obstacle, None, "an interrupted request can be sent again");
+    node.topics.delete(&copy, true, PATIENTLY).await.unwrap();
+    node.archive.clone().restore(request("copy", false)).await.unwrap();
+    assert_ne!(node.core.metadata.image().topic("copy").unwrap().id, copy.id);
+
     let again = node.archive.clone().restore(request("orders", false)).await.unwrap();
     assert!(again.topics[0].obstacle.is_some(), "a topic that exists is left alone");
     alone.stop().await;
@@ -167,6 +173,20 @@ async fn a_log_is_found_as_it_was_at_a_time() {
     assert_eq!(extent(&alone, topic, Some(first)).await, Some(all(1)));
     assert_eq!(extent(&alone, topic, Some(second)).await, Some(all(2)));
     assert_eq!(extent(&alone, topic, Some(before)).await, None);
+
+    // A later deletion does not count, whether the tails or an index tell of it.
+    until("the clock moves on", async || now_ms() > second).await;
+    alone.partition(topic).set_aside(2, now_ms()).await.unwrap();
+    let deleted = Some(Extent { start: 2, end: 2, missing: 0 });
+    until("the deletion is archived", async || {
+        archive(&alone).await && extent(&alone, topic, None).await == deleted
+    })
+    .await;
+    for _ in 0..2 {
+        assert_eq!(extent(&alone, topic, Some(second)).await, Some(all(2)));
+        assert_eq!(extent(&alone, topic, None).await, deleted);
+        alone.node().archive.sweep(now_ms() + 2 * SETTLES_MS).await.unwrap();
+    }
     alone.stop().await;
 }
 
@@ -268,6 +288,9 @@ async fn old_records_leave_the_disk_and_are_read_as_before() {
     alone.node().archive.older.forget();
     let lost = partition.read(1, 1, true).await;
     assert!(lost.unwrap_err().to_string().contains("the archive"), "nothing is passed over in silence");
+    let incomplete = || alone.node().archive.survey().unwrap().incomplete;
+    until("the loss is reported", async || archive(&alone).await && incomplete() == [partition.id()]).await;
+    assert_eq!(alone.node().archive.verify("orders", 0, 0).await.unwrap().missing, 3);
     partition.propose_log_start(3).await.unwrap();
     assert_eq!(content(&alone, topic).await.0, 3..4);
     alone.stop().await;
@@ -418,5 +441,40 @@ async fn a_user_whose_password_was_changed_comes_back_with_both() {
     }
     assert_eq!(*metadata.image().users(), theirs.users);
     assert!(access::changes(&metadata.image(), &theirs, Way::Mirror).is_empty());
+    alone.stop().await;
+}
+
+#[tokio::test]
+async fn records_that_are_deleted_before_they_are_due_become_one_stretch() {
+    let dir = tempfile::tempdir().unwrap();
+    let alone = Alone::start(archived_in(dir.path())).await;
+    let (archived, topic) = (&alone.node().archive, alone.topic("orders", "-1").await);
+    for end in 1..=5 {
+        alone.append(topic, end).await;
+        until("it is archived", async || archive(&alone).await && archived.behind_since_ms().is_none()).await;
+        alone.partition(topic).propose_log_start(end).await.unwrap();
+    }
+    archived.sweep(now_ms() + 2 * SETTLES_MS).await.unwrap();
+    let (store, image) = (archived.store().await.unwrap(), alone.node().core.metadata.image());
+    let stretches = store.stretches(image.cluster_id().unwrap(), topic, 0).await.unwrap();
+    assert_eq!(stretches.iter().map(|one| one.part.first..one.part.end).collect::<Vec<_>>(), vec![0..5; 1]);
+    alone.stop().await;
+}
+
+#[tokio::test]
+async fn a_lost_stretch_is_archived_again_from_the_disk() {
+    let dir = tempfile::tempdir().unwrap();
+    let alone = Alone::start(archived_in(dir.path())).await;
+    let (archived, topic) = (&alone.node().archive, alone.topic("orders", "-1").await);
+    for timestamp in 1..=2 {
+        alone.append(topic, timestamp).await;
+        settle(&alone, topic).await;
+    }
+    let (store, image) = (archived.store().await.unwrap(), alone.node().core.metadata.image());
+    let first = store.stretches(image.cluster_id().unwrap(), topic, 0).await.unwrap().remove(0);
+    store.delete(vec![first.object.name]).await.unwrap();
+    assert_eq!(extent(&alone, topic, None).await, Some(Extent { start: 0, end: 2, missing: 1 }));
+    archived.clean(now_ms()).await.unwrap();
+    until("it is there again", async || extent(&alone, topic, None).await == Some(all(2))).await;
     alone.stop().await;
 }

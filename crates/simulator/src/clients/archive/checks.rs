@@ -11,7 +11,7 @@ use std::time::Duration;
 use chronik_admin::Act;
 use chronik_archive::names;
 use chronik_broker::node::Node;
-use chronik_common::admin::v1::{PromoteRequest, RestoreRequest, RestoredTopic};
+use chronik_common::admin::v1::{DeleteTopicRequest, PromoteRequest, RestoreRequest, RestoredTopic};
 use rand::RngExt;
 use rand::seq::{IndexedRandom, IteratorRandom};
 use tokio::time::sleep;
@@ -27,6 +27,8 @@ use crate::system::date_ms;
 const STEADILY: Duration = Duration::from_secs(7);
 /// The precision of a restore to a time.
 const PRECISION: Duration = Duration::from_secs(3);
+/// The age of the oldest checkpoint that is restored, in milliseconds.
+const KEPT_MS: i64 = KEEP_DELETED.as_millis() as i64 * 3 / 4;
 /// After this time, in milliseconds, all tasks that remove an object have run, even with faults.
 const REMOVED_WITHIN_MS: i64 = 5 * KEEP_DELETED.as_millis() as i64;
 
@@ -97,18 +99,31 @@ impl Workload {
         primary: &mut Session,
         standby: &mut Session,
     ) -> Result<(), String> {
-        for (name, topic) in &self.topics {
+        for (&name, topic) in &self.topics {
             let (offsets, found) = until!(format!("{name} is read"), primary.read_all(name, topic.id).await);
             topic.check(offsets, &found).map_err(|wrong| format!("In {name}, {wrong}."))?;
             let mut seen = None;
             let (offsets, found) = until!(format!("the standby has the offsets of {name}: {seen:?}"), {
                 let (theirs, own) =
                     (primary.offsets(name, Some(topic.id)).await?, standby.offsets(name, None).await);
-                seen = Some((
-                    theirs.clone(),
-                    own.clone(),
-                    standby.backup().await.map(|backup| backup.following),
-                ));
+                let following = standby.backup().await.and_then(|backup| backup.following);
+                let asks_for_deletion = |trouble: &str| {
+                    trouble.contains(&format!("{name}-0: ")) && trouble.contains("were compacted")
+                };
+                if following
+                    .iter()
+                    .flat_map(|following| &following.trouble)
+                    .flat_map(|all| all.split("; "))
+                    .any(asks_for_deletion)
+                {
+                    standby.tell(format_args!("deletes {name}, as it is told to"));
+                    let request = DeleteTopicRequest { for_good: true, ..DeleteTopicRequest::default() };
+                    standby
+                        .ask_any(async move |node| node.delete_topic(name.to_owned(), request).await)
+                        .await;
+                    sleep(4 * STEADILY).await;
+                }
+                seen = Some((theirs.clone(), own.clone(), following));
                 let (id, _) = own.filter(|own| own.1 == theirs.1)?;
                 // An earlier topic of that name may have had the same offsets.
                 let read = standby.read_all(name, id).await?;
@@ -127,6 +142,8 @@ impl Workload {
 
     /// Promotes the standby of a cluster that was lost after the last checkpoint.
     pub(super) async fn promote(&mut self, session: &mut Session) -> Result<(), String> {
+        // The lost cluster has deleted what only earlier checkpoints need, and deletes no more.
+        self.checkpoints.retain(|one| one.cluster != self.cluster || date_ms() - one.at_ms < KEPT_MS);
         until!("the standby is promoted", {
             let told = session.ask_any(async |node| node.promote(PromoteRequest::default()).await).await?;
             told.err().is_none_or(|problem| problem.code == "not_a_standby").then_some(())
@@ -163,9 +180,7 @@ impl Workload {
         }
         // The topics that are restored now are in no checkpoint, so they are not restored from.
         for target in ["copy", "second"] {
-            let is_kept = |one: &&Checkpoint| {
-                date_ms() - one.at_ms < KEEP_DELETED.as_millis() as i64 * 3 / 4 || one.cluster != self.cluster
-            };
+            let is_kept = |one: &&Checkpoint| date_ms() - one.at_ms < KEPT_MS || one.cluster != self.cluster;
             let earlier =
                 self.checkpoints.iter().enumerate().filter(|(_, one)| self.has_true_clocks && is_kept(one));
             let earlier = earlier

@@ -21,7 +21,7 @@ use super::PATIENCE;
 use super::start::follow_start;
 use crate::node::archive::Archive;
 use crate::node::archive::refill::{Led, Trouble};
-use crate::node::archive::search::{Copies, Search};
+use crate::node::archive::search::{ArchivedLog, Copies, Search};
 use crate::node::archive::upload::ROUND;
 use chronik_cluster::now_ms;
 use chronik_raft::GroupId;
@@ -170,7 +170,13 @@ impl Archive {
         }
         // Records that were deleted before they were archived take up their offsets too.
         let noted = search.noted(from.topic, from.partition).max(start.map_or(0, |start| start.kept));
-        let Some(next) = log.next(end).or((noted > end).then_some(noted)) else { return Ok(()) };
+        let Some(mut next) = log.next(end).or((noted > end).then_some(noted)) else { return Ok(()) };
+        if next > end
+            && log.began(&search.store, next).await? < next
+            && let Some(compacted) = compacted_log(search, one).await?
+        {
+            (next, log) = (compacted.next(end).unwrap_or(next), compacted);
+        }
         let gives_up = look.stuck.is_some_and(|since| since.elapsed() >= MISSED_FOR);
         if next > end && log.began(&search.store, next).await? < next {
             if !gives_up {
@@ -193,4 +199,23 @@ impl Archive {
         }
         Ok(())
     }
+}
+
+/// The log with a compacted copy that has the next records of a partition; `None` if there is no such copy. A cluster that was promoted
+/// itself has only a copy of what it had cleaned before.
+async fn compacted_log(
+    search: &Search,
+    Led { partition, from, .. }: &Led,
+) -> Result<Option<ArchivedLog>, Trouble> {
+    let (log, end) = (search.log(from.topic, from.partition, Copies::Best).await?, partition.bounds().1);
+    let Some(copy) = log.copy.filter(|copy| copy.end > end && log.reaches(copy.start.max(end)) >= copy.end)
+    else {
+        return Ok(None);
+    };
+    // The copy may lack the tombstones of records that are here, and the markers of their transactions.
+    let has_records = partition.first_kept() < end;
+    if has_records && (copy.tombstones > end || !partition.open_transactions().is_empty()) {
+        return Err(Trouble::Compacted(end));
+    }
+    Ok(Some(log))
 }

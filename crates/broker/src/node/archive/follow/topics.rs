@@ -30,7 +30,7 @@ const TOPICS: &str = "topics";
 pub(in crate::node::archive) async fn run(archive: Arc<Archive>, stop: CancellationToken) {
     let mut tick = tokio::time::interval(ROUND);
     tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    let (mut seen, mut compared) = (None, None);
+    let (mut seen, mut compared, mut topics) = (None, None, 0);
     while stop.run_until_cancelled(tick.tick()).await.is_some() {
         let image = archive.core.metadata.image();
         let leads = archive.core.metadata.leader() == Some(archive.core.id());
@@ -42,6 +42,10 @@ pub(in crate::node::archive) async fn run(archive: Arc<Archive>, stop: Cancellat
         let is_due = compared.is_none_or(|at: Instant| at.elapsed() >= COMPARED);
         if is_due {
             (seen, compared) = (None, Some(Instant::now()));
+        }
+        // A topic that an operator has deleted here is copied again.
+        if std::mem::replace(&mut topics, image.topic_count()) > image.topic_count() {
+            seen = None;
         }
         let follow = async {
             let known = seen.clone();

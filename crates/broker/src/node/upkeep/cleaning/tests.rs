@@ -75,6 +75,31 @@ async fn the_last_record_of_each_key_stays_and_tombstones_go_in_their_time() {
 }
 
 #[tokio::test]
+async fn the_entries_of_replaced_records_are_purged_although_the_first_record_stays() {
+    let alone = alone().await;
+    let settings = [&COMPACTED[..], &[("delete.retention.ms", "0")]].concat();
+    let partition = alone.partition(alone.topic_with("table", &settings).await);
+    append(&partition, 0, Some(1)).await;
+    futures::stream::iter(0..300).for_each(|_| append(&partition, 1, Some(1))).await;
+    let log = partition.group().unwrap().log().clone();
+    let purge = async {
+        while log.state().next_index() - log.state().first_index() > 20 {
+            compact(&alone).await;
+            tokio::time::sleep(Duration::from_millis(5)).await;
+        }
+    };
+    tokio::time::timeout(PATIENTLY, purge).await.unwrap();
+    assert_eq!(read(&partition).await, [(0, 0), (299, 1), (300, 1)]);
+
+    // Records in the prefix are cleaned like any others.
+    append(&partition, 0, None).await;
+    append(&partition, 2, Some(1)).await;
+    compact_until(&alone, &partition, &[(300, 1), (302, 2)]).await;
+    drop(log);
+    alone.stop().await;
+}
+
+#[tokio::test]
 async fn records_count_as_compacted_when_they_are_and_not_when_that_is_asked_for() {
     let alone = alone().await;
     // No round of the node cleans this topic: the test does.
