@@ -17,9 +17,10 @@ for name in "${names[@]}"; do
     head -1 "$patch"
     git -C "$copy" checkout --quiet . && git -C "$copy" apply "$patch"
     (cd "$copy" && cargo build --quiet --profile quick --locked --bin chronik-simulator)
-    began=$SECONDS found=
+    began=$SECONDS found= options=(--minutes 15 --faults-every 5)
+    if [[ $name == archive-* ]]; then options=(--archive --minutes 70); fi
     for seed in $(seq "$most_runs"); do
-        if ! told=$("$CARGO_TARGET_DIR/quick/chronik-simulator" --seed "$seed" --minutes 15 --faults-every 5 2>&1); then
+        if ! told=$("$CARGO_TARGET_DIR/quick/chronik-simulator" --seed "$seed" "${options[@]}" 2>&1); then
             found=yes
             printf '  found by run %d, after %d s: %s\n' "$seed" $((SECONDS - began)) \
                 "$(grep -m1 -v -e '^seed' -e 'Kill [0-9]' <<<"$told")"

@@ -96,6 +96,7 @@ def test_nobody_notices_a_store_that_fails_and_nothing_is_deleted_that_is_not_th
                 with store.failing(**fault):
                     with load.phase(str(fault)):
                         until(lambda: any(node["trouble"] for node in backup(cluster)["nodes"]), "the trouble is told")
+                        until(lambda: any("chronik_archive_failing 1" in node.admin("/metrics") for node in cluster.nodes), "a metric")
                 until(lambda: store.uploads > uploads, "it goes on by itself")
         wait_archived(cluster, load)
         print(f"{checker.verify(load)} records")
@@ -158,6 +159,7 @@ def test_a_standby_goes_on_when_the_other_region_is_lost(store, topic, tmp_path)
         until(lambda: ends(standby, topic, 3) == last, lambda: f"the standby has what is at {last}, and not {ends(standby, topic, 3)}", 60)
         for one in lost.nodes:
             one.kill()
+        assert "chronik_standby_lag_seconds " in node.admin("/metrics")
         assert "standby of cluster" in node.ctl("backup", "status").stdout
         with prompt(standby, tmp_path) as terminal:
             known = {**literals(standby, tmp_path), lost.nodes[0].identity()["cluster_id"]: "<id>"}
