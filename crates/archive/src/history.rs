@@ -152,10 +152,13 @@ impl Starts {
         self.0.iter().filter(is_new).copied().collect()
     }
 
-    /// Forgets the starts that were replaced before `ms`.
+    /// Forgets the starts that were replaced before `ms`. The one that held then counts from `ms` on.
     pub fn forget_before(&mut self, ms: i64) {
         while self.0.get(1).is_some_and(|next| next.ms < ms) {
             self.0.pop_front();
+        }
+        if let Some(first) = self.0.front_mut() {
+            first.ms = first.ms.max(ms);
         }
     }
 }

@@ -16,7 +16,7 @@ use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
 use super::{AppendError, LivePartition, ReadError};
-use chronik_log::{AbortedRecords, Chunk, Cleaning, Control, LastOffsets, Retention, Sieve};
+use chronik_log::{AbortedRecords, Chunk, Cleaning, Control, LastOffsets, Retention, Sieve, batches};
 use chronik_wal::{GroupLog, Wal, WalError};
 
 /// The most keys in memory, which take some 100 MB. If there are more, the log is gone through several times.
@@ -62,6 +62,9 @@ pub struct Cleanable {
 struct Work {
     last: LastOffsets,
     first: i64,
+    /// Consumers read the batches before this offset from the archive. They stay as they are, so that a replica that is made of this log
+    /// knows which of them were aborted.
+    archived_below: i64,
     below: i64,
     tombstones: i64,
     remembered: HashSet<i64>,
@@ -177,7 +180,8 @@ impl LivePartition {
                 break;
             }
             let remembered = self.state.lock().producers().remembered().collect();
-            let work = Arc::new(Work { last, first, below, tombstones, remembered });
+            let archived_below = if local_start > first { local_start } else { 0 };
+            let work = Arc::new(Work { last, first, archived_below, below, tombstones, remembered });
             let Left { tombstones: left, unreadable } = sift(wal, log, end.max(after_chunks), &work).await?;
             done = CleanedLog { below, no_tombstones: tombstones, tombstones: left, unreadable };
             let later_chunks = prefix.indexes().filter(|index| *index >= end);
@@ -247,24 +251,35 @@ async fn sift(wal: &Wal, log: &GroupLog, end: u64, work: &Arc<Work>) -> Result<L
 
 impl Work {
     fn step(&self, wal: &Wal, group: u64, entries: Range<u64>) -> Result<(Option<u64>, Left), WalError> {
-        let Self { last, first, below, tombstones, remembered } = self;
+        let Self { last, first, archived_below, below, tombstones, remembered } = self;
         let sieve = Sieve { last, first: *first, below: *below, tombstones: *tombstones, remembered };
         let mut left = Left::default();
         let reached = wal.rewrite(group, entries, &mut |entry, body| {
-            let (header_len, base) = match entry.count {
+            let (untouched, base) = match entry.count {
                 0 => (Chunk::HEADER_LEN, Chunk::decode(body)?.first),
-                _ => (0, entry.base as i64),
+                _ => first_batch_from(body, entry.base as i64, *archived_below),
             };
-            let (header, records) = body.split_at(header_len);
+            let (head, records) = body.split_at(untouched);
             let cleaned = sieve.clean(records, base);
             left.tombstones += cleaned.tombstones;
             left.unreadable += cleaned.unreadable;
             cleaned
                 .body
-                .map(|records| if header.is_empty() { records } else { [header, &records].concat().into() })
+                .map(|records| if head.is_empty() { records } else { [head, &records].concat().into() })
         })?;
         Ok((reached, left))
     }
+}
+
+/// The position and the offset of the first batch at or after `offset`, in an entry that begins at `base`.
+fn first_batch_from(body: &[u8], mut base: i64, offset: i64) -> (usize, i64) {
+    for (header, range) in batches(body).flatten() {
+        if base >= offset {
+            return (range.start, base);
+        }
+        base += header.offsets().map_or(0, i64::from);
+    }
+    (body.len(), base)
 }
 
 /// Runs work that waits for the disk.

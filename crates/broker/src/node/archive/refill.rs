@@ -18,7 +18,7 @@ use tokio_util::sync::CancellationToken;
 use tracing::{info, warn};
 
 use super::Archive;
-use super::follow::records::Followed;
+use super::follow::records::{Followed, compacted_log};
 use super::follow::start::follow_start;
 use super::search::{ArchivedLog, Copies, Search};
 use chronik_archive::{Store, StoreError};
@@ -163,8 +163,19 @@ impl Archive {
 
     async fn refill(&self, search: &Search, one: &Led) -> Result<(), Trouble> {
         let Led { partition, from, .. } = one;
-        let log = search.log(from.topic, from.partition, Copies::Only(from.copy_ms)).await?;
+        let mut log = search.log(from.topic, from.partition, Copies::Only(from.copy_ms)).await?;
         let at = partition.bounds().1.max(from.start);
+        // After a promotion, an erased record that stays is better than a gap in the live ones.
+        if self.is_promoted(one)
+            && log.reaches(at) < search.noted(from.topic, from.partition)
+            && let Some(compacted) = compacted_log(search, one).await?
+        {
+            warn!(
+                partition = one.name,
+                at, "its next records come from a compacted copy, so earlier ones may lack their tombstones"
+            );
+            log = compacted;
+        }
         // What is here already need not be there any more.
         let gone = if at < from.end { log.lacks(&(at..from.end)) - from.missing } else { 0 };
         if gone > 0 && !from.follows {

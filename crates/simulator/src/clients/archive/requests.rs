@@ -168,12 +168,20 @@ impl Session {
         Some((offsets, found))
     }
 
-    /// What `chronikctl backup status` shows, if the metadata has a leader.
+    /// What `chronikctl backup status` shows, unless health reports missing leaders, nodes or objects.
     pub(super) async fn backup(&mut self) -> Option<BackupStatus> {
         let picture = self.ask_any(async |node| node.picture().await).await?.ok()?;
         let health = views::health(&picture, &views::nodes(&picture), &views::partitions(&picture), None);
-        let is_unsure =
-            |code: &str| ["no_metadata_leader", "leaderless_partitions", "node_down"].contains(&code);
+        let is_unsure = |code: &str| {
+            [
+                "no_metadata_leader",
+                "leaderless_partitions",
+                "node_down",
+                "archive_incomplete",
+                "archive_split",
+            ]
+            .contains(&code)
+        };
         (!health.findings.iter().any(|finding| is_unsure(&finding.code))).then(|| views::backup(&picture))
     }
 

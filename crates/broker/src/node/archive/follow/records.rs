@@ -24,6 +24,7 @@ use crate::node::archive::refill::{Led, Trouble};
 use crate::node::archive::search::{ArchivedLog, Copies, Search};
 use crate::node::archive::upload::ROUND;
 use chronik_cluster::now_ms;
+use chronik_partition::LivePartition;
 use chronik_raft::GroupId;
 
 /// How often a partition is listed although no tail hints at it, if the other cluster writes no indexes. Otherwise that is done daily.
@@ -175,6 +176,9 @@ impl Archive {
             && log.began(&search.store, next).await? < next
             && let Some(compacted) = compacted_log(search, one).await?
         {
+            if !can_continue(partition, &compacted) {
+                return Err(Trouble::Compacted(end));
+            }
             (next, log) = (compacted.next(end).unwrap_or(next), compacted);
         }
         let gives_up = look.stuck.is_some_and(|since| since.elapsed() >= MISSED_FOR);
@@ -203,19 +207,20 @@ impl Archive {
 
 /// The log with a compacted copy that has the next records of a partition; `None` if there is no such copy. A cluster that was promoted
 /// itself has only a copy of what it had cleaned before.
-async fn compacted_log(
+pub(in crate::node::archive) async fn compacted_log(
     search: &Search,
     Led { partition, from, .. }: &Led,
 ) -> Result<Option<ArchivedLog>, Trouble> {
     let (log, end) = (search.log(from.topic, from.partition, Copies::Best).await?, partition.bounds().1);
-    let Some(copy) = log.copy.filter(|copy| copy.end > end && log.reaches(copy.start.max(end)) >= copy.end)
-    else {
-        return Ok(None);
-    };
-    // The copy may lack the tombstones of records that are here, and the markers of their transactions.
-    let has_records = partition.first_kept() < end;
-    if has_records && (copy.tombstones > end || !partition.open_transactions().is_empty()) {
-        return Err(Trouble::Compacted(end));
-    }
-    Ok(Some(log))
+    let has_them =
+        log.copy.is_some_and(|copy| copy.end > end && log.reaches(copy.start.max(end)) >= copy.end);
+    Ok(has_them.then_some(log))
+}
+
+/// Whether a partition can go on with a compacted copy. The copy may lack the tombstones of records that the partition has, and the
+/// markers of its open transactions.
+fn can_continue(partition: &LivePartition, log: &ArchivedLog) -> bool {
+    let end = partition.bounds().1;
+    partition.first_kept() == end
+        || (log.copy.is_none_or(|copy| copy.tombstones <= end) && partition.open_transactions().is_empty())
 }
