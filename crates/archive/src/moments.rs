@@ -76,7 +76,7 @@ mod tests {
     #[test]
     fn records_were_there_at_the_first_moment_whose_end_lies_behind_them() {
         let mut moments = Moments::default();
-        for (ms, end) in [(1000, 10), (2000, 10), (3000, 25), (4000, 40), (3500, 50)] {
+        for (ms, end) in [(1000, 10), (2000, 10), (3000, 25), (8000, 30), (4000, 40)] {
             moments.note(ms, end);
         }
         assert_eq!(moments.of(0, 30, 9000), [Moment(1000, 10), Moment(3000, 25), Moment(4000, 30)]);

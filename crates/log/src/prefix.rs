@@ -26,7 +26,7 @@ const WIDEST_GAP: i64 = 1 << 30;
 pub struct Chunk {
     /// The first offset of its batches.
     pub first: i64,
-    /// The offset after them.
+    /// The offset up to which they are read.
     pub end: i64,
     /// The offset at which the whole prefix ends.
     pub below: i64,

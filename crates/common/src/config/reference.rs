@@ -150,7 +150,7 @@ const SETTINGS: [Setting; 71] = [
     by("a week: 604800000", setting("object_store.keep_deleted_ms", Takes::Number(DAY_MS, 3660 * DAY_MS), Some("OBJECT_STORE_KEEP_DELETED_MS"), "2592000000", "How long the store keeps what was deleted in the cluster, in ms. So far back a topic can be restored as it was.")),
     by("true with an `endpoint`", setting("object_store.path_style", Takes::Boolean, Some("S3_PATH_STYLE"), "true", "The bucket stands in the path, and not in the host name.")),
     by("none", setting("object_store.prefix", Takes::Text, Some("S3_PREFIX"), "\"chronik\"", "What the names of all objects begin with.")),
-    by("`AWS_REGION`, else `us-east-1`", setting("object_store.region", Takes::Text, Some("S3_REGION"), "\"us-west-2\"", "The region of the bucket.")),
+    by("`us-east-1`", setting("object_store.region", Takes::Text, Some("S3_REGION"), "\"us-west-2\"", "The region of the bucket. Without it, `AWS_REGION` or `AWS_DEFAULT_REGION` counts before the default.")),
     by("none", setting("object_store.secret_key", Takes::Text, Some("S3_SECRET_KEY"), "\"correct-horse\"", "The password of `object_store.access_key`. It is never shown.")),
     by("none: a node alone", setting("peers", Takes::List, Some("CHRONIK_CLUSTER_PEERS"), "n1:9092:9291:5001", "All nodes: `[[peers]]` tables with `id`, `kafka`, `wal`, `raft`; the variable is `host:kafka:wal:raft,…` with ids from 1.")),
     setting("replica_move_rate", Takes::Number(0, i64::MAX), Some("CHRONIK_REPLICA_MOVE_RATE"), "16777216", "Bytes a second that this node may send to replicas that catch up; 0 for no limit."),
@@ -185,7 +185,7 @@ fn in_file(name: &str, value: &str) -> String {
             format!("[{table}]\njwks_endpoint_url = \"file:///jwks.json\"\n{key} = {value}\n")
         }
         Some((table @ "object_store", key)) => {
-            let needed = [("backend", "s3"), ("bucket", "b"), ("secret_key", "s")];
+            let needed = [("backend", "s3"), ("bucket", "b"), ("access_key", "a"), ("secret_key", "s")];
             let needed = needed.into_iter().filter(|(needed, _)| *needed != key);
             let text = |(key, value)| format!("{key} = \"{value}\"\n");
             format!("[{table}]\n{key} = {value}\n{}", needed.map(text).collect::<String>())

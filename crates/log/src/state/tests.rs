@@ -165,10 +165,10 @@ fn a_control_entry_that_is_not_understood_changes_nothing() {
     let mut state = PartitionState::new();
     state.apply(&entry(at(1, 1), 0, 2, &[batch(&[10, 20], None)])).unwrap();
     let before = state.clone();
-    let unknown = state.control(at(1, 2), &[9, 9]).unwrap_err();
+    let unknown = state.control(at(1, 2), &[99, 9]).unwrap_err();
     assert_eq!(
         unknown.to_string(),
-        "entry 2 cannot be applied: control entries of kind 9 are not known to this version: upgrade this node"
+        "entry 2 cannot be applied: control entries of kind 99 are not known to this version: upgrade this node"
     );
     let again = state.control(at(1, 1), &Control::LogStart(1).encode());
     assert_eq!(again, Err(ApplyError::NotNext { index: 1, applied: 1 }));

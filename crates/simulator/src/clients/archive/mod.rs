@@ -171,8 +171,9 @@ impl Workload {
             "a producer gets an id",
             session.ask_any(async |node| node.init_producer_id().await).await?.ok()
         );
-        if self.producers.iter().any(|producer| producer.identity.id == identity.id) {
-            return Err(format!("The producer id {} was given out by two clusters.", identity.id));
+        // Each earlier producer is of another cluster, which would soon have given out this id too.
+        if self.producers.iter().any(|producer| producer.identity.id.abs_diff(identity.id) < 1_000_000) {
+            return Err(format!("The producer id {} is in the range of a lost cluster.", identity.id));
         }
         self.producers.push(Producer { identity, sequences: BTreeMap::new() });
         Ok(())
