@@ -78,6 +78,7 @@ def test_no_record_waits_ten_seconds_for_a_store_with_50_ms_of_latency(tmp_path,
             monkeypatch.delenv("LD_PRELOAD")
             checker.create(cluster, "trickle", PARTITIONS)
             described = json.loads(cluster.nodes[0].ctl("topic", "describe", "trickle", "-o", "json").stdout)
+            topic_id = described["topic_id"]
             producer, acknowledged = Producer({"bootstrap.servers": cluster.bootstrap}), {}
 
             def note(error, message):
@@ -91,7 +92,15 @@ def test_no_record_waits_ten_seconds_for_a_store_with_50_ms_of_latency(tmp_path,
                     while (left := began + SECONDS_BETWEEN_RECORDS * partition / PARTITIONS - time.monotonic()) > 0:
                         producer.poll(left)
 
+            def wait_archived():
+                assert producer.flush(60) == 0
+                until(
+                    lambda: acknowledged.keys() <= arrivals(store, topic_id).keys(), "all records are in the store", 120, pause=2
+                )
+
+            # Each partition is listed when it gets its first record.
             write_to_all()
+            wait_archived()
             before, began = requests(cluster), time.monotonic()
             write_to_all()
             steady, seconds = requests(cluster) - before, time.monotonic() - began
@@ -99,9 +108,7 @@ def test_no_record_waits_ten_seconds_for_a_store_with_50_ms_of_latency(tmp_path,
                 file.write(struct.pack("=q", 900))
             write_to_all()
             write_to_all()
-            assert producer.flush(60) == 0
-            topic_id = described["topic_id"]
-            until(lambda: acknowledged.keys() <= arrivals(store, topic_id).keys(), "all records are in the store", 120, pause=2)
+            wait_archived()
             arrived = arrivals(store, topic_id)
     lags = sorted(arrived[record] - at for record, at in acknowledged.items())
     stretches = sum(f"/log/{topic_id}/" in name for name in store.objects)
