@@ -77,7 +77,8 @@ async fn the_last_record_of_each_key_stays_and_tombstones_go_in_their_time() {
 #[tokio::test]
 async fn the_entries_of_replaced_records_are_purged_although_the_first_record_stays() {
     let alone = alone().await;
-    let settings = [&COMPACTED[..], &[("delete.retention.ms", "0")]].concat();
+    let eager = [("min.cleanable.dirty.ratio", "0"), ("delete.retention.ms", "0")];
+    let settings = [&COMPACTED[..2], &eager].concat();
     let partition = alone.partition(alone.topic_with("table", &settings).await);
     append(&partition, 0, Some(1)).await;
     futures::stream::iter(0..300).for_each(|_| append(&partition, 1, Some(1))).await;
