@@ -159,7 +159,7 @@ def test_a_standby_goes_on_when_the_other_region_is_lost(store, topic, tmp_path)
         until(lambda: ends(standby, topic, 3) == last, lambda: f"the standby has what is at {last}, and not {ends(standby, topic, 3)}", 60)
         for one in lost.nodes:
             one.kill()
-        assert "chronik_standby_lag_seconds " in node.admin("/metrics")
+        until(lambda: "chronik_standby_lag_seconds " in node.admin("/metrics"), "the standby's lag is a metric")
         assert "standby of cluster" in node.ctl("backup", "status").stdout
         with prompt(standby, tmp_path) as terminal:
             known = {**literals(standby, tmp_path), lost.nodes[0].identity()["cluster_id"]: "<id>"}

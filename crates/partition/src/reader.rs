@@ -202,7 +202,7 @@ impl LivePartition {
 
     /// Returns the pieces of the log that contain these offsets: about `max_bytes` of them, from the first on.
     ///
-    /// If the first records were deleted for good during the read, the result is [`ReadError::OutOfRange`], whatever the log has returned.
+    /// If the first records were deleted permanently during the read, the result is [`ReadError::OutOfRange`], whatever the log has returned.
     pub(super) async fn pieces(
         &self,
         offsets: Range<i64>,

@@ -16,7 +16,7 @@ pub(super) struct Course {
     pub(super) listed: Instant,
     /// Whether they must be listed again, because one seems to be missing.
     pub(super) is_doubted: bool,
-    /// The records below this offset are in stretches of their own, for good.
+    /// The records below this offset are in stretches of their own, and no longer only in tails.
     pub(super) settled: i64,
     /// Since when there are records that are in no stretch.
     pub(super) unsettled_since: Option<Instant>,

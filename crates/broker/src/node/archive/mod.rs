@@ -187,7 +187,7 @@ impl Archive {
         restoring.is_some_and(|from| from.follows) && !self.expiring_here.lock().contains(&group)
     }
 
-    /// Returns the offset below which retention or compaction may remove records: `wanted`, or less if not all of them are archived for good.
+    /// Returns the offset below which retention or compaction may remove records: `wanted`, or less if not all of them are in stretches.
     pub(crate) fn may_delete(&self, group: GroupId, wanted: i64) -> i64 {
         if self.core.config.object_store.is_none() {
             return wanted;

@@ -214,7 +214,7 @@ impl ArchivedLog {
         self.coverage.bounds().map(|bounds| bounds.end)
     }
 
-    /// The offset below which records were deleted for good, at the latest when the record at `offset` or the next one was archived.
+    /// The offset below which records were deleted permanently, at the latest when the record at `offset` or the next one was archived.
     pub(super) async fn began(&self, store: &Store, offset: i64) -> Result<i64, StoreError> {
         if let Some(start) = self.bounds.current_start() {
             return Ok(start.kept);

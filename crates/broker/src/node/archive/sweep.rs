@@ -51,7 +51,7 @@ pub(super) async fn run(archive: Arc<Archive>, stop: CancellationToken) {
     stop.run_until_cancelled(sweeps).await;
 }
 
-/// A sweep that is under way.
+/// The state of one sweep.
 struct Sweep<'s> {
     store: &'s Store,
     cluster: &'s str,

@@ -26,7 +26,7 @@ pub(in crate::node::archive) async fn follow_start(
         partition.propose_log_start(kept).await?;
     }
     if start > partition.bounds().0 {
-        // Setting records aside again would delete the earlier ones for good.
+        // Setting records aside again would delete the earlier ones permanently.
         match partition.deleted() {
             Some(_) => partition.propose_log_start(start).await?,
             None => partition.set_aside(start, now_ms()).await?,
