@@ -36,8 +36,12 @@ def survives(node):
     assert node.is_running() and node.process.pid == process, node.log_tail()
     with wire.Connection(node.address) as connection:
         assert wire.PRODUCE in connection.api_versions()
-    grown = node.usage().resident_bytes - before
-    assert grown < MAY_GROW, f"the node grew by {grown >> 20} MiB"
+
+    def grown():
+        return node.usage().resident_bytes - before
+
+    # A decompression that has begun runs to its end after its client has gone.
+    until(lambda: grown() < MAY_GROW, lambda: f"the node gives back the {grown() >> 20} MiB by which it grew")
     assert "panicked" not in node.log.read_text(errors="replace"), node.log_tail()
 
 

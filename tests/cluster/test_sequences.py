@@ -110,7 +110,7 @@ def test_a_producer_ends_after_all_nodes_stood_still(fresh_cluster, topic):
     finally:
         producer.kill()
     assert f"{RECORDS} records sent" in printed.splitlines()[-1], printed
-    until(lambda: end(admin, topic, PARTITIONS) == RECORDS, "each record is there once")
+    assert end(admin, topic, PARTITIONS) == RECORDS, "each record is there once"
 
 
 def stand_still(cluster):
@@ -122,11 +122,20 @@ def stand_still(cluster):
 
 
 def end(admin, topic, partitions=1):
-    """The number of records: where all partitions end, none of which was trimmed; None if a leader moves meanwhile."""
-    asked = {TopicPartition(topic, partition): OffsetSpec.latest() for partition in range(partitions)}
-    try:
-        return sum(answer.result(60).offset for answer in admin.list_offsets(asked).values())
-    except KafkaException as error:
-        if error.args[0].code() not in MOVING:
-            raise
-        return None
+    """The sum of the log end offsets. A partition whose leader is moving is asked again; the others are not."""
+    ends, errors = {}, set()
+
+    def all_have_answered():
+        asked = {TopicPartition(topic, index): OffsetSpec.latest() for index in range(partitions) if index not in ends}
+        errors.clear()
+        for partition, answer in admin.list_offsets(asked).items():
+            try:
+                ends[partition.partition] = answer.result(60).offset
+            except KafkaException as error:
+                if error.args[0].code() not in MOVING:
+                    raise
+                errors.add(error.args[0].name())
+        return len(ends) == partitions
+
+    until(all_have_answered, lambda: f"{partitions - len(ends)} partitions have a leader: {errors}", seconds=120)
+    return sum(ends.values())
