@@ -137,6 +137,11 @@ impl Authorizer {
         self.covering(who, resource_type, names).fold(Rules::default(), together)
     }
 
+    /// Whether this is the [guarded topic](Settings::guarded_topic).
+    pub fn is_guarded(&self, topic: &str) -> bool {
+        self.guarded(ResourceType::Topic, Names::One(topic)).is_some()
+    }
+
     /// Returns the name if it is that of the guarded topic.
     fn guarded<'a>(&self, resource_type: ResourceType, names: Names<'a>) -> Option<&'a str> {
         match names {

@@ -49,10 +49,23 @@ pub(super) async fn create_acls(
     State(backend): Backend,
     body: Body,
 ) -> Result<(StatusCode, Json<ChangedAcls>), Refusal> {
-    let CreateAclsRequest { acls, reason } = read(body).await?;
+    let CreateAclsRequest { mut acls, reason } = read(body).await?;
+    acls.iter_mut().for_each(normalize);
     let audits = audits("acl.create", &acls, false, reason.as_ref());
     end_all(audits, backend.create_acls(acls.clone()).await)?;
     Ok((StatusCode::CREATED, Json(ChangedAcls { acls })))
+}
+
+/// Spells the principal's type and the address as clients have them: both are compared as text.
+fn normalize(entry: &mut AclEntry) {
+    if let Some((kind, name)) = entry.principal.split_once(':')
+        && kind.eq_ignore_ascii_case("User")
+    {
+        entry.principal = format!("User:{name}");
+    }
+    if let Ok(address) = entry.host.trim_matches(['[', ']']).parse() {
+        entry.host = chronik_acl::host_text(address);
+    }
 }
 
 pub(super) async fn delete_acls(State(backend): Backend, body: Body) -> Result<Json<ChangedAcls>, Refusal> {

@@ -106,7 +106,8 @@ pub(super) fn needed(method: &Method, path: &str) -> Role {
     if [Method::GET, Method::HEAD].contains(method) { Role::Read } else { Role::Operator }
 }
 
-fn allow(principal: &Principal, needed: Role) -> Result<(), Refusal> {
+/// Rejects a key whose role does not suffice.
+pub(super) fn allow(principal: &Principal, needed: Role) -> Result<(), Refusal> {
     if principal.role >= needed {
         return Ok(());
     }

@@ -34,6 +34,23 @@ impl Principal {
     }
 }
 
+/// The key behind a request whose effect depends on its role.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Requester {
+    /// The id of the key.
+    pub key_id: String,
+    /// Its name.
+    pub key_name: String,
+    /// Whether it has the role `admin`.
+    pub is_admin: bool,
+}
+
+impl From<Principal> for Requester {
+    fn from(Principal { key_id, key_name, role }: Principal) -> Self {
+        Self { key_id, key_name, is_admin: role == Role::Admin }
+    }
+}
+
 /// The caller of the request that is being handled.
 #[derive(Clone)]
 pub(super) struct Caller {

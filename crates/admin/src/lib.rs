@@ -48,6 +48,7 @@ mod idempotency;
 mod keys;
 mod limiter;
 mod metrics;
+mod name;
 mod openapi;
 mod quotas;
 mod refusal;
@@ -69,6 +70,7 @@ use futures::future::BoxFuture;
 
 pub use acls::AclStore;
 pub use api::Api;
+pub use caller::Requester;
 pub use forward::Neighbours;
 pub use keys::{FirstKey, KeyStore, StoredKey, key_with_secret};
 pub use metrics::{

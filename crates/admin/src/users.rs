@@ -5,7 +5,7 @@
 use std::time::Duration;
 
 use axum::body::Body;
-use axum::extract::{Path, State};
+use axum::extract::State;
 use axum::http::StatusCode;
 use axum::{Extension, Json};
 use chronik_common::admin::Problem;
@@ -18,6 +18,7 @@ use super::audit::Audit;
 use super::body::read;
 use super::idempotency::Repeated;
 use super::keys::draw_secret;
+use super::name::Name;
 use super::refusal::Refusal;
 use super::routes::Backend;
 
@@ -63,7 +64,7 @@ pub(super) async fn create_user(
 
 pub(super) async fn change_password(
     State(backend): Backend,
-    Path(name): Path<String>,
+    Name(name): Name,
     body: Body,
 ) -> Result<(Extension<Repeated>, Json<NewPassword>), Refusal> {
     let SetPasswordRequest { password, keep_old_ms, reason } = read(body).await?;
@@ -81,7 +82,7 @@ pub(super) async fn change_password(
 
 pub(super) async fn delete_user(
     State(backend): Backend,
-    Path(name): Path<String>,
+    Name(name): Name,
     body: Body,
 ) -> Result<Json<UserView>, Refusal> {
     let request: DeleteUserRequest = read(body).await?;
@@ -100,9 +101,8 @@ fn shown_once(name: &str) -> Repeated {
     let detail = format!(
         "this request has given user {name} a password; if one was drawn, it was in the first answer"
     );
-    let hint = format!(
-        "if that answer is lost, set another one under a new Idempotency-Key: chronikctl user password {name}"
-    );
+    let command = chronik_common::CommandLine::new("chronikctl user password").operand(name);
+    let hint = format!("if that answer is lost, set another one under a new Idempotency-Key: {command}");
     Repeated(Problem::new(409, "secret_shown_once", "Conflict", detail, hint))
 }
 

@@ -7,6 +7,7 @@
 pub mod admin;
 pub mod blocking;
 pub mod clock;
+mod command_line;
 pub mod config;
 mod download;
 
@@ -22,6 +23,7 @@ mod versions;
 pub const DEFAULT_LISTENER: &str = "default";
 
 pub use clock::now_ms;
+pub use command_line::CommandLine;
 pub use download::download;
 pub use host_port::{HostPort, HostPortError};
 pub use latency::{Latency, LatencyHistogram};

@@ -47,6 +47,8 @@ pub struct CoordinatorConfig {
     pub group_max_bytes: usize,
     /// The most bytes that all groups of this node may hold together: their members, but not their offsets.
     pub members_max_bytes: usize,
+    /// The most bytes that the committed offsets of all groups of this node may take.
+    pub offsets_max_bytes: usize,
     /// How long the first `JoinGroup` of a member may stay parked. In Kafka this is always five minutes.
     pub new_member_join_timeout: Duration,
     /// `offset.metadata.max.bytes`.
@@ -75,6 +77,7 @@ impl Default for CoordinatorConfig {
             group_max_size: 10_000,
             group_max_bytes: 32 << 20,
             members_max_bytes: 256 << 20,
+            offsets_max_bytes: 256 << 20,
             new_member_join_timeout: Duration::from_mins(5),
             offset_metadata_max_bytes: 4096,
             append_timeout: Duration::from_secs(5),

@@ -3,7 +3,7 @@
 //!
 //! Must never be changed before the change is committed on a quorum.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use kafka_protocol::protocol::StrBytes;
 
@@ -31,6 +31,18 @@ pub type TopicPartition = (StrBytes, i32);
 #[derive(Debug, Default)]
 pub struct Offsets {
     by_topic: BTreeMap<StrBytes, BTreeMap<i32, Kept>>,
+    /// How many partitions have an offset.
+    count: usize,
+    /// The approximate size of `by_topic`.
+    bytes: usize,
+}
+
+/// The approximate memory of a topic in [`Offsets`] without its name: one node of a B-tree.
+const TOPIC_BYTES: usize = 1_200;
+
+/// The approximate memory of one offset, in bytes.
+pub fn offset_bytes(offset: &CommittedOffset) -> usize {
+    200 + offset.metadata.len()
 }
 
 #[derive(Debug)]
@@ -96,7 +108,31 @@ impl Offsets {
 
     /// How many partitions have an offset.
     pub fn len(&self) -> usize {
-        self.by_topic.values().map(BTreeMap::len).sum()
+        self.count
+    }
+
+    /// The approximate size of the offsets, in bytes. The group's id counts once for each, because each record in
+    /// the log has it.
+    pub fn bytes(&self, group: &str) -> usize {
+        self.bytes + self.count * group.len()
+    }
+
+    /// Returns how many partitions get their first offset by these commits, and by how many bytes
+    /// [`Offsets::bytes`] grows at most.
+    pub fn growth(&self, group: &str, commits: &[(TopicPartition, CommittedOffset)]) -> (usize, usize) {
+        let (mut count, mut bytes, mut new_topics) = (0, 0, BTreeSet::new());
+        for ((topic, partition), offset) in commits {
+            if let Some(before) = self.get(topic, *partition) {
+                bytes += offset_bytes(offset).saturating_sub(offset_bytes(before));
+                continue;
+            }
+            count += 1;
+            bytes += offset_bytes(offset) + group.len();
+            if !self.by_topic.contains_key(topic) && new_topics.insert(topic) {
+                bytes += TOPIC_BYTES + topic.len();
+            }
+        }
+        (count, bytes)
     }
 
     /// Every offset with its topic and partition, ordered by these.
@@ -117,23 +153,28 @@ impl Offsets {
 
     /// Sets the offset of a partition; `None` removes it.
     pub fn set(&mut self, (topic, partition): TopicPartition, offset: Option<CommittedOffset>) {
-        match offset {
-            Some(offset) => {
-                let partitions = self.by_topic.entry(topic).or_default();
-                let since_ms = match partitions.get(&partition) {
-                    Some(kept) if kept.offset.offset == offset.offset => kept.since_ms,
-                    _ => offset.commit_timestamp_ms,
-                };
-                partitions.insert(partition, Kept { offset, since_ms });
+        let topic_bytes = TOPIC_BYTES + topic.len();
+        let before = if let Some(offset) = offset {
+            let partitions = self.by_topic.entry(topic).or_default();
+            let since_ms = match partitions.get(&partition) {
+                Some(kept) if kept.offset.offset == offset.offset => kept.since_ms,
+                _ => offset.commit_timestamp_ms,
+            };
+            self.count += 1;
+            self.bytes += offset_bytes(&offset) + if partitions.is_empty() { topic_bytes } else { 0 };
+            partitions.insert(partition, Kept { offset, since_ms })
+        } else {
+            let Some(partitions) = self.by_topic.get_mut(&topic) else { return };
+            let before = partitions.remove(&partition);
+            if partitions.is_empty() {
+                self.by_topic.remove(&topic);
+                self.bytes -= topic_bytes;
             }
-            None => {
-                if let Some(partitions) = self.by_topic.get_mut(&topic) {
-                    partitions.remove(&partition);
-                    if partitions.is_empty() {
-                        self.by_topic.remove(&topic);
-                    }
-                }
-            }
+            before
+        };
+        if let Some(before) = before {
+            self.count -= 1;
+            self.bytes -= offset_bytes(&before.offset);
         }
     }
 }

@@ -6,6 +6,11 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
+use parking_lot::Mutex;
+use tokio::time::Instant;
+
+use crate::CoordinatorConfig;
+
 /// A member that needs no more bytes than this may also use the last quarter of the room.
 const ORDINARY: usize = 16 << 10;
 
@@ -24,13 +29,40 @@ impl Room {
 
     /// Whether there is room for a member that needs this many more bytes.
     pub fn is_there_for(&self, bytes: usize) -> bool {
-        let most = if bytes <= ORDINARY { self.most } else { self.most / 4 * 3 };
+        self.fits(bytes, bytes <= ORDINARY)
+    }
+
+    /// Whether this many more bytes fit. The last quarter is the reserve.
+    pub fn fits(&self, bytes: usize, may_use_reserve: bool) -> bool {
+        let most = if may_use_reserve { self.most } else { self.most / 4 * 3 };
         bytes == 0 || self.taken.load(Ordering::Relaxed).saturating_add(bytes) <= most
     }
 
     /// Returns the share of one group, which takes no bytes yet.
     pub fn share(self: &Arc<Self>) -> Share {
         Share { room: self.clone(), bytes: 0 }
+    }
+}
+
+/// What the consumer groups of a node share.
+#[derive(Debug)]
+pub struct GroupMemory {
+    /// For members and what they report about themselves.
+    pub members: Arc<Room>,
+    /// For committed offsets, and those of open transactions.
+    pub offsets: Arc<Room>,
+    /// When a commit was last rejected because `offsets` was full.
+    pub last_rejection: Mutex<Option<Instant>>,
+}
+
+impl GroupMemory {
+    /// Creates the limits that the settings ask for.
+    pub fn new(config: &CoordinatorConfig) -> Arc<Self> {
+        Arc::new(Self {
+            members: Room::new(config.members_max_bytes),
+            offsets: Room::new(config.offsets_max_bytes),
+            last_rejection: Mutex::default(),
+        })
     }
 }
 

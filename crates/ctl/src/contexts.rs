@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
+use chronik_common::CommandLine;
 use chronik_common::admin::command::{CHRONIKCTL, CommandError};
 use chronik_common::config::Environment;
 use clap::ValueEnum;
@@ -154,7 +155,9 @@ pub fn choose(
 /// current.
 pub fn program(in_use: Option<&InUse>) -> String {
     match in_use {
-        Some(in_use) if in_use.named_by_flag => format!("{CHRONIKCTL} --context {}", in_use.name),
+        Some(in_use) if in_use.named_by_flag => {
+            CommandLine::new(CHRONIKCTL).option("--context", &in_use.name).to_string()
+        }
         _ => CHRONIKCTL.to_owned(),
     }
 }

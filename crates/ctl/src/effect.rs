@@ -1,6 +1,7 @@
 //! Shows what a change of a topic does, in a dry run and before a person confirms the change: which groups lose
 //! records, and who uses the topic.
 
+use chronik_common::CommandLine;
 use chronik_common::admin::units::{count, duration};
 use chronik_common::admin::v1::{Effect, TopicAnswer, TopicClient, TopicClients};
 
@@ -11,7 +12,7 @@ const SHOWN: usize = 10;
 
 /// Renders the answer to a change of a topic, with everything that a dry run reports.
 pub(crate) fn told(answer: &TopicAnswer, width: Option<u16>) -> String {
-    let mut out = format!("{}\n", answer.message);
+    let mut out = format!("{}\n", chronik_common::screen::visible(&answer.message));
     if let Some(effect) = &answer.effect {
         out += &losses(effect, width);
         out += &users(&answer.topic, &effect.clients, width);
@@ -43,7 +44,8 @@ fn users(topic: &str, clients: &[TopicClient], width: Option<u16>) -> String {
         return format!("\n{}", nobody(topic));
     }
     let shown = clients.get(..SHOWN).unwrap_or(clients);
-    let others = others(clients.len(), &format!("; see chronikctl topic clients {topic}"));
+    let all = CommandLine::new("chronikctl topic clients").operand(topic);
+    let others = others(clients.len(), &format!("; see {all}"));
     format!("\nClients of the last five minutes:\n{}{others}", client_table(shown, width))
 }
 

@@ -227,7 +227,7 @@ impl DeleteArgs {
         let request = DeleteGroupRequest { dry_run, reason: self.change.intent.reason };
         client.delete_group(&self.group, &request).await?;
         let verb = if dry_run { "could be" } else { "is" };
-        let text = format!("Group {} {verb} deleted.\n", self.group);
+        let text = format!("Group {} {verb} deleted.\n", chronik_common::screen::visible(&self.group));
         let deleted = Deleted { group: self.group, dry_run };
         answer(&self.common, "GroupDeleted", &deleted, |_| text, || vec![deleted.group.clone()])
     }

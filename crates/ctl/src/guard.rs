@@ -73,6 +73,7 @@ pub fn pass(
     if agreed {
         return Ok(());
     }
+    let effect = &*chronik_common::screen::visible(effect);
     if !console.is_attended() {
         return Err(CommandError::Usage(match guarded {
             Some(InUse { name, .. }) => format!(

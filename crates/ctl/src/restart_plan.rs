@@ -2,6 +2,7 @@
 //!
 //! It restarts nothing. Whether a node may be stopped is checked when its turn comes, by `node can-stop`.
 
+use chronik_common::CommandLine;
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::v1::NodeView;
 use chronik_common::admin::{NodeState, Role};
@@ -62,8 +63,9 @@ fn steps(nodes: &[NodeView], program: &str) -> Vec<Step> {
             (true, Some(Role::Leader)) => "it leads the metadata",
             _ => "",
         };
+        let restart = CommandLine::new("ssh -n").operand(host);
         let command =
-            format!("{program} node can-stop {id} --wait && ssh -n {host} sudo systemctl restart chronik");
+            format!("{program} node can-stop {id} --wait && {restart} sudo systemctl restart chronik");
         Step { node_id: id, why, command }
     };
     members.iter().map(step).collect()

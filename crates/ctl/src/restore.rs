@@ -180,6 +180,10 @@ fn render_restored(restored: &RestoreAnswer, request: &RestoreRequest, width: Op
     let with = if told.is_empty() { told } else { format!(", with {told}") };
     let what = if dry_run { "would come" } else { "come" };
     hanging(&mut out, "", &format!("They {what} from cluster {cluster}{with}."), width);
+    if request.topic.is_none() && users + acls == 0 {
+        let why = "No users or ACLs are restored: the archive has none, or the key lacks the role admin.";
+        hanging(&mut out, "", why, width);
+    }
     if request.follow {
         let following = "This cluster is a standby then: it follows the other one until chronikctl promote.";
         hanging(&mut out, "", following, width);

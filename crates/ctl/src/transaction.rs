@@ -126,7 +126,7 @@ impl AbortArgs {
                 let shown = rows(std::slice::from_ref(&aborted.transaction), now_ms(), width);
                 shown + "\nNothing was changed: this was a dry run.\n"
             } else {
-                format!("The transaction of {id} is aborted.\n")
+                format!("The transaction of {} is aborted.\n", chronik_common::screen::visible(&id))
             }
         };
         answer(&self.common, "TransactionAborted", &aborted, table, || vec![self.id.clone()])

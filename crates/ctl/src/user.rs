@@ -179,7 +179,10 @@ impl DeleteArgs {
         call.confirm(&self.intent, &effect, Risk::Destructive)?;
         client.delete_user(&self.name, &DeleteUserRequest { reason: self.intent.reason }).await?;
         let deleted = Deleted { name: self.name };
-        let text = format!("User {} is deleted. Open connections stay.\n", deleted.name);
+        let text = format!(
+            "User {} is deleted. Open connections stay.\n",
+            chronik_common::screen::visible(&deleted.name)
+        );
         answer(&self.common, "UserDeleted", &deleted, |_| text, || vec![deleted.name.clone()])
     }
 }
@@ -192,7 +195,7 @@ fn told(new: &NewPassword, done: &str) -> String {
     let drawn = new.password.as_ref().map_or_else(String::new, |password| {
         format!(" {which} is shown only once; keep it in a file that only you can read:\n{password}")
     });
-    format!("User {} {done}.{old}{drawn}\n", new.name)
+    format!("User {} {done}.{old}{drawn}\n", chronik_common::screen::visible(&new.name))
 }
 
 const TABLE: [Column; 3] = [text("NAME", 0), prose("MECHANISMS", 1), text("OLD PASSWORD UNTIL (UTC)", 0)];

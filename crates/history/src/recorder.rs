@@ -20,15 +20,15 @@ use chronik_common::admin::v1::AuditEntry;
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 
-use super::entry::Entry;
+use super::entry::{Entry, Outcome, outcome};
 use super::values::Values;
 
-/// The most unrecorded entries. Beyond that, the oldest ones are lost.
-const MOST_WAITING: usize = 10_000;
-/// Entries that count repeated requests of clients are only accepted up to this number, so that they cannot displace
-/// changes.
-const MOST_COUNTED: usize = MOST_WAITING / 2;
-/// The file is rewritten when it reaches this size, in bytes.
+/// The most unrecorded entries. Beyond that, the oldest ones are lost; the node's log has them. One request may make
+/// 10,000 changes.
+const MOST_WAITING: usize = 100_000;
+/// Rejected changes are only accepted up to this number, so that they cannot displace others.
+const MOST_REJECTED: usize = 5_000;
+/// The file is rewritten when it reaches this size, in bytes, and twice the size that it had after the last rewrite.
 const MAX_FILE: u64 = 16 << 20;
 
 /// Creates ids that are unique in the cluster.
@@ -70,6 +70,8 @@ struct Kept {
     waiting: VecDeque<Entry>,
     /// The file, open for appending, and its size in bytes.
     file: Option<(File, u64)>,
+    /// The size of the file after it was last rewritten.
+    rewritten: u64,
 }
 
 impl Recorder {
@@ -84,7 +86,7 @@ impl Recorder {
         let path = data_dir.map(|dir| dir.join("unrecorded.jsonl"));
         let waiting = path.as_deref().map(read_back).unwrap_or_default();
         let (ids, look) = (Arc::new(Ids::new(node_id, life)), Box::new(look));
-        let kept = Mutex::new(Kept { waiting, file: None });
+        let kept = Mutex::new(Kept { waiting, ..Kept::default() });
         Self { node_id, ids, look, path, kept, news: Notify::new() }
     }
 
@@ -108,8 +110,9 @@ impl Recorder {
     /// Adds an entry.
     pub fn record(&self, entry: Entry) {
         let mut kept = self.kept.lock();
-        let is_counted = matches!(&entry, Entry::Change(change) if change.times.is_some());
-        if is_counted && kept.waiting.len() >= MOST_COUNTED {
+        let is_rejected =
+            matches!(&entry, Entry::Change(change) if outcome(&change.result) == Outcome::Refused);
+        if is_rejected && kept.waiting.len() >= MOST_REJECTED {
             return;
         }
         if kept.waiting.len() >= MOST_WAITING {
@@ -175,7 +178,7 @@ impl Kept {
     }
 
     fn write_newest(&mut self, path: &Path) -> io::Result<()> {
-        let is_full = self.file.as_ref().is_some_and(|(_, size)| *size >= MAX_FILE);
+        let is_full = self.file.as_ref().is_some_and(|(_, size)| *size >= MAX_FILE.max(2 * self.rewritten));
         if is_full || self.file.is_none() {
             // `waiting` includes the entries of an earlier process. The file is replaced as a whole, so that a crash
             // loses nothing.
@@ -189,7 +192,8 @@ impl Kept {
                 .open(&new)?
                 .write_all(&all)?;
             std::fs::rename(&new, path)?;
-            self.file = Some((OpenOptions::new().append(true).open(path)?, all.len() as u64));
+            self.rewritten = all.len() as u64;
+            self.file = Some((OpenOptions::new().append(true).open(path)?, self.rewritten));
             return Ok(());
         }
         let newest = lines(self.waiting.back())?;
@@ -243,7 +247,7 @@ mod tests {
     }
 
     fn change(object: &str) -> AuditEntry {
-        AuditEntry { object: object.to_owned(), ..AuditEntry::default() }
+        AuditEntry { object: object.to_owned(), result: "ok".to_owned(), ..AuditEntry::default() }
     }
 
     fn objects(recorder: &Recorder) -> Vec<String> {
@@ -286,13 +290,15 @@ mod tests {
     }
 
     #[test]
-    fn memory_is_bounded_and_what_is_counted_displaces_no_change() {
+    fn memory_is_bounded_and_what_is_rejected_displaces_no_change() {
         let recorder = Recorder::open(1, 7, None, |_| Values::default());
         recorder.note(change("first"));
         for _ in 0..MOST_WAITING {
-            recorder.note(AuditEntry { times: Some(7), ..change("denied") });
+            recorder.note(AuditEntry { result: "denied".to_owned(), ..change("denied") });
         }
-        assert_eq!(objects(&recorder).len(), MOST_COUNTED);
+        assert_eq!(objects(&recorder).len(), MOST_REJECTED);
+        recorder.note(AuditEntry { times: Some(7), ..change("counted") });
+        assert_eq!(objects(&recorder).len(), MOST_REJECTED + 1);
         for number in 0..MOST_WAITING {
             recorder.note(change(&number.to_string()));
         }

@@ -27,13 +27,24 @@ pub(crate) enum Answer {
 /// connection's next large response waiting.
 #[derive(Debug, Default)]
 pub(crate) struct Hold {
-    _share: Share,
-    _turn: Option<Turn>,
+    share: Share,
+    turn: Option<Turn>,
 }
 
 impl Hold {
     pub(crate) fn new(share: Share, turn: Turn) -> Self {
-        Self { _share: share, _turn: Some(turn) }
+        Self { share, turn: Some(turn) }
+    }
+
+    /// Whether the handler has already counted the response against the budget.
+    pub(crate) fn is_budgeted(&self) -> bool {
+        self.turn.is_some()
+    }
+
+    /// Adds a share, and replaces the turn by a later one of the same request.
+    pub(crate) fn add(&mut self, share: Option<Share>, turn: Turn) {
+        self.share.add(share.unwrap_or_default());
+        self.turn = Some(turn);
     }
 }
 
@@ -41,6 +52,14 @@ impl Answer {
     /// Returns a response frame of these pieces, which include its length.
     pub(crate) fn of(pieces: Vec<Bytes>) -> Self {
         Self::Frame { pieces, hold: Hold::default(), records: 0 }
+    }
+
+    /// The size of the frame in bytes; 0 if there is none.
+    pub(crate) fn bytes(&self) -> usize {
+        match self {
+            Self::Frame { pieces, .. } => pieces.iter().map(Bytes::len).sum(),
+            Self::Nothing | Self::Close => 0,
+        }
     }
 
     /// Writes the throttle time, for which the connection is not read, into a response that begins with that

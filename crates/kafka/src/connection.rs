@@ -10,7 +10,7 @@ use std::{io, pin::pin, sync::Arc};
 
 use futures::{
     FutureExt, StreamExt,
-    future::{BoxFuture, Fuse},
+    future::{BoxFuture, Fuse, OptionFuture},
     stream::FuturesOrdered,
 };
 use kafka_protocol::messages::ApiKey;
@@ -29,6 +29,7 @@ use super::{
     frame::{FrameError, FrameReader},
     listener::Limits,
     login::{self, Refused},
+    offload::{self, Started},
     outbox::Outbox,
     request::Incoming,
     session::Session,
@@ -132,6 +133,8 @@ pub(crate) async fn serve<B: Backend, R: AsyncRead + Unpin, W: AsyncWrite + Unpi
     let mut handshake: Option<Incoming> = None;
     // The client has closed its side: nothing will come after what has already arrived.
     let mut hung_up = false;
+    // Set while a large request starts on another thread. The next request is read after that.
+    let mut starting: Option<Started> = None;
 
     loop {
         let reading = ending.is_none();
@@ -154,6 +157,7 @@ pub(crate) async fn serve<B: Backend, R: AsyncRead + Unpin, W: AsyncWrite + Unpi
         }
         if reading
             && handshake.is_none()
+            && starting.is_none()
             && throttled.is_none()
             && running.len() < limits.max_in_flight
             && outbox.bytes() < GATHER
@@ -175,6 +179,10 @@ pub(crate) async fn serve<B: Backend, R: AsyncRead + Unpin, W: AsyncWrite + Unpi
                 }
                 None
             }
+            Some(started) = OptionFuture::from(starting.as_mut()), if starting.is_some() => {
+                starting = None;
+                started.ok().and_then(Result::err).map(Closed::from)
+            }
             Some(answer) = running.next(), if !running.is_empty() => {
                 gather(answer, &mut running, &mut outbox)
             }
@@ -193,19 +201,23 @@ pub(crate) async fn serve<B: Backend, R: AsyncRead + Unpin, W: AsyncWrite + Unpi
                     Ok(Some((Received { incoming, bytes, mut held }, back))) => {
                         reader = Some(back);
                         let arrived = traffic.arrived(incoming.api(), bytes);
-                        match api::start(session, incoming, &mut held, &mut noted) {
-                            Ok(answer) => {
-                                running.push_back(keep_until_answered(answer, held, arrived));
-                                None
-                            }
-                            Err(malformed) => Some(malformed.into()),
-                        }
+                        let started = if incoming.is_large() {
+                            let (answer, started) = offload::start(session, incoming, held);
+                            starting = Some(started);
+                            Ok(keep_until_answered(answer, None, arrived))
+                        } else {
+                            api::start(session, incoming, &mut held, &mut noted)
+                                .map(|answer| keep_until_answered(answer, Some(held), arrived))
+                        };
+                        started.map(|answer| running.push_back(answer)).err().map(Closed::from)
                     }
                 }
             }
             // No other branch is ready: the running requests keep those from being read that arrived before
             // the client hung up. So the running requests are dropped.
-            () = consume_budget(), if hung_up && reading && outbox.is_empty() && !running.is_empty() => {
+            () = consume_budget(),
+                if hung_up && reading && starting.is_none() && outbox.is_empty() && !running.is_empty() =>
+            {
                 running.clear();
                 None
             }
@@ -283,17 +295,13 @@ async fn receive<R: AsyncRead + Unpin>(
     };
     let bytes = frame.bytes.len();
     let incoming = Incoming::parse(frame.bytes)?;
-    let elements = match &incoming {
-        Incoming::Request(request) => request.elements,
-        Incoming::ApiVersionsTooNew { .. } => 0,
-    };
-    let held = account.hold(frame.room, elements).await;
+    let held = account.hold(frame.room, incoming.weight()).await;
     Ok(Some((Received { incoming, bytes, held }, reader)))
 }
 
 fn keep_until_answered(
     answer: BoxFuture<'static, Answer>,
-    held: Held,
+    held: Option<Held>,
     arrived: Arrived,
 ) -> BoxFuture<'static, Answer> {
     async move {

@@ -20,6 +20,7 @@ pub(crate) mod frame;
 pub mod listener;
 pub(crate) mod login;
 pub(crate) mod names;
+mod offload;
 pub(crate) mod outbox;
 mod processing;
 mod quiet;

@@ -14,7 +14,7 @@ mod exchange;
 use std::{fmt, io, slice, sync::Arc, time::Duration};
 
 use bytes::Bytes;
-use chronik_sasl::Mechanism;
+use chronik_sasl::{MAX_TOKEN_MESSAGE_BYTES, Mechanism};
 use kafka_protocol::{
     error::ResponseError,
     messages::{
@@ -39,7 +39,7 @@ use super::{
 };
 use exchange::{Exchange, Step};
 
-/// The largest frame of a client that has not logged in, in bytes.
+/// The largest frame of a client that has not logged in, in bytes. A token comes on top of that.
 pub(crate) const MAX_FRAME: usize = 64 * 1024;
 /// The time within which a client has to log in.
 pub(crate) const TIME: Duration = Duration::from_secs(10);
@@ -111,6 +111,9 @@ pub(crate) async fn log_in<U: Users, R: AsyncRead + Unpin, W: AsyncWrite + Unpin
     };
     let mechanisms = before.as_ref().map_or(door.mechanisms, |before| slice::from_ref(&before.mechanism));
     let (mechanism, is_bare) = shake_hands(writer, handshake, mechanisms).await?;
+    if mechanism == Mechanism::OAuthBearer {
+        reader.allow(MAX_FRAME + MAX_TOKEN_MESSAGE_BYTES);
+    }
     let mut exchange = Exchange::begin(mechanism);
     loop {
         let frame = next_frame(reader).await?;

@@ -8,6 +8,7 @@ use kafka_protocol::{
 
 use super::{
     Unsupported,
+    budget::ELEMENT_BYTES,
     shape::{Checked, Malformed, Reader, make_legible},
     versions::{Served, served},
 };
@@ -65,6 +66,20 @@ impl Incoming {
         }
     }
 
+    /// See [`Request::weight`].
+    pub(crate) fn weight(&self) -> u32 {
+        match self {
+            Self::Request(request) => request.weight(),
+            Self::ApiVersionsTooNew { .. } => 0,
+        }
+    }
+
+    /// Whether the request may take more than a few milliseconds between two awaits. Produce and Fetch take
+    /// less for each element than other requests, and clients of many partitions send large ones all day.
+    pub(crate) fn is_large(&self) -> bool {
+        self.weight() >= if matches!(self.api(), ApiKey::Produce | ApiKey::Fetch) { 16_384 } else { 2_048 }
+    }
+
     /// Reads the header (version 1, or 2 where the body is flexible) and checks the body.
     ///
     /// # Errors
@@ -114,6 +129,13 @@ fn legible(text: Bytes) -> StrBytes {
 }
 
 impl Request {
+    /// What serving the request costs beyond its frame, in array elements. Handlers copy strings and bytes, but
+    /// not the records of a Produce request.
+    pub(crate) fn weight(&self) -> u32 {
+        let copied = if self.envelope.api() == ApiKey::Produce { 0 } else { 2 * self.bytes };
+        self.elements.saturating_add(u32::try_from(copied / ELEMENT_BYTES).unwrap_or(u32::MAX))
+    }
+
     /// Decodes the body. Strings and record batches stay slices of the frame, unless the version has to be transcoded.
     ///
     /// # Errors

@@ -90,6 +90,11 @@ impl Rights {
         self.may(operation, ResourceType::Topic, topic)
     }
 
+    /// Whether only permissions that name this topic give access to it.
+    pub(crate) fn is_guarded(&self, topic: &str) -> bool {
+        self.0.as_ref().is_some_and(|judged| judged.authorizer.is_guarded(topic))
+    }
+
     /// Whether the client may do this with at least one topic, which need not exist.
     pub(crate) fn may_any_topic(&self, operation: Operation) -> bool {
         let may =

@@ -92,7 +92,14 @@ impl RaftLogReader<TypeConfig> for LogReader {
         }
         let mut entries = Vec::new();
         while start < end {
-            let more = decoded(self.read(start..end, APPLY_READ_BYTES).await.map_err(to_io)?)?;
+            let more = match self.read(start..end, APPLY_READ_BYTES).await {
+                // openraft allows entries at the beginning to be missing.
+                Err(WalError::Purged { first, .. }) => {
+                    (start, entries) = (first, Vec::new());
+                    continue;
+                }
+                read => decoded(read.map_err(to_io)?)?,
+            };
             if more.is_empty() {
                 break;
             }
@@ -145,11 +152,39 @@ impl RaftLogReader<TypeConfig> for LogReader {
                 tokio::time::sleep(RETRY).await;
                 Ok(Vec::new())
             }
+            // The log was purged after openraft had planned this read. The follower gets a snapshot instead.
+            Err(WalError::Purged { .. }) => Ok(Vec::new()),
             read => decoded(read.map_err(to_io)?),
         }
     }
 
     async fn read_vote(&mut self) -> io::Result<Option<Vote>> {
         Ok(*self.vote.lock())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use chronik_wal::{Options, Wal};
+    use openraft::EntryPayload;
+
+    use super::*;
+    use crate::codec::{entry_to_wal, id_from_wal};
+
+    #[tokio::test]
+    async fn a_read_of_entries_that_were_just_purged_is_no_error() {
+        let dir = tempfile::tempdir().unwrap();
+        let (wal, _) = Wal::open(dir.path(), Options::with_file_size(1 << 20)).unwrap();
+        let log = wal.group(1);
+        let id = |index| chronik_wal::LogId { term: 1, leader: 1, index };
+        let entry =
+            |index| entry_to_wal(Entry { log_id: id_from_wal(id(index)), payload: EntryPayload::Blank }, 1);
+        log.append((0..5).map(entry).collect(), Box::new(drop)).unwrap();
+        log.purge(id(2), 0, Box::new(drop)).unwrap();
+
+        let mut reader = LogReader::new(log, Arc::default());
+        assert!(reader.limited_get_log_entries(1, 5).await.unwrap().is_empty());
+        let rest = reader.try_get_log_entries(1..5).await.unwrap();
+        assert_eq!(rest.iter().map(|entry| entry.log_id.index).collect::<Vec<_>>(), [3, 4]);
     }
 }

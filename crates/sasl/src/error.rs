@@ -6,15 +6,19 @@
 //!
 //! Must never: say or show whether a user exists.
 
-use crate::message::MAX_MESSAGE_BYTES;
 use crate::{Mechanism, ScramMechanism};
 
 /// Why a client could not log in.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum SaslError {
-    /// The message is too long; this is its length in bytes.
-    #[error("The SASL message has {0} bytes. At most {max} are accepted.", max = MAX_MESSAGE_BYTES)]
-    TooLong(usize),
+    /// The message is too long.
+    #[error("The SASL message has {bytes} bytes. At most {limit} are accepted.")]
+    TooLong {
+        /// Its length.
+        bytes: usize,
+        /// The greatest length for its mechanism.
+        limit: usize,
+    },
     /// The message does not have the form that its RFC asks for.
     #[error("The SASL message is not valid: {0}.")]
     Malformed(&'static str),
@@ -45,6 +49,9 @@ pub enum SaslError {
     /// The keys of the issuer are not known yet.
     #[error("No token is accepted: the keys of who signs them are not known yet.")]
     NoKeys,
+    /// The token's key is not known, and the issuer's keys could not be read again in time.
+    #[error("The key of the token is not known, and the issuer's keys have not been refreshed yet.")]
+    KeysNotRefreshed,
     /// There is no such user, or the password is wrong.
     #[error("{}", invalid_credentials(*.0))]
     InvalidCredentials(Mechanism),

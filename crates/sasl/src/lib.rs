@@ -22,7 +22,7 @@ mod user;
 pub use credential::{CredentialError, MAX_SALT_BYTES, ScramCredential};
 pub use error::SaslError;
 pub use mechanism::{MAX_ITERATIONS, MIN_ITERATIONS, Mechanism, ScramMechanism, UnknownMechanism};
-pub use message::{MAX_MESSAGE_BYTES, MAX_USER_NAME_BYTES, is_user_name};
+pub use message::{MAX_MESSAGE_BYTES, MAX_TOKEN_MESSAGE_BYTES, MAX_USER_NAME_BYTES, is_user_name};
 pub use random_text::{RANDOM_BYTES, random_text};
 pub use unknown_users::UnknownUsers;
 pub use user::{Credentials, UserChange};

@@ -10,6 +10,9 @@ use crate::SaslError;
 /// characters is escaped, and leave room for a nonce or a long password.
 pub const MAX_MESSAGE_BYTES: usize = 16 * 1024;
 
+/// The longest message with a token, which may list thousands of groups: Kafka's `sasl.server.max.receive.size`.
+pub const MAX_TOKEN_MESSAGE_BYTES: usize = 512 * 1024;
+
 /// The longest user name, in bytes.
 pub const MAX_USER_NAME_BYTES: usize = 1024;
 
@@ -22,8 +25,13 @@ pub fn is_user_name(name: &str) -> bool {
 
 /// The text of a SASL message.
 pub(crate) fn text(message: &[u8]) -> Result<&str, SaslError> {
-    if message.len() > MAX_MESSAGE_BYTES {
-        return Err(SaslError::TooLong(message.len()));
+    text_within(message, MAX_MESSAGE_BYTES)
+}
+
+/// The text of a SASL message of at most `limit` bytes.
+pub(crate) fn text_within(message: &[u8], limit: usize) -> Result<&str, SaslError> {
+    if message.len() > limit {
+        return Err(SaslError::TooLong { bytes: message.len(), limit });
     }
     str::from_utf8(message).map_err(|_| SaslError::Malformed("it is not UTF-8 text"))
 }
@@ -62,7 +70,10 @@ mod tests {
     fn a_message_has_a_greatest_length() {
         assert!(text(&[b'x'; MAX_MESSAGE_BYTES]).is_ok());
         let too_long = MAX_MESSAGE_BYTES + 1;
-        assert_eq!(text(&vec![b'x'; too_long]), Err(SaslError::TooLong(too_long)));
+        assert_eq!(
+            text(&vec![b'x'; too_long]),
+            Err(SaslError::TooLong { bytes: too_long, limit: MAX_MESSAGE_BYTES })
+        );
     }
 
     #[test]

@@ -14,7 +14,7 @@ pub use keys::{KeySet, KeySetError};
 pub use token::{Holder, TokenRules};
 
 use crate::SaslError;
-use crate::message::{decode_name, text};
+use crate::message::{MAX_TOKEN_MESSAGE_BYTES, decode_name, text_within};
 
 /// Separates the parts of the message, and appears twice at its end.
 const SEPARATOR: char = '\u{1}';
@@ -30,7 +30,7 @@ impl Login {
     /// Reads the only message of the client: `n,[a=authzid],^Aauth=Bearer token^A[name=value^A…]^A`.
     pub fn parse(message: &[u8]) -> Result<Self, SaslError> {
         const NO_HEADER: SaslError = SaslError::Malformed("it does not begin with n,,");
-        let text = text(message)?;
+        let text = text_within(message, MAX_TOKEN_MESSAGE_BYTES)?;
         let (flag, rest) = text.split_once(',').ok_or(NO_HEADER)?;
         let (authorization_id, rest) = rest.split_once(',').ok_or(NO_HEADER)?;
         if !matches!(flag, "n" | "y") {

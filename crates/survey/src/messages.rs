@@ -103,6 +103,9 @@ pub struct NodeSurvey {
     /// [`UNSUPPORTED_REPORTED`](crate::views::UNSUPPORTED_REPORTED); each in words.
     #[prost(string, repeated, tag = "33")]
     pub unsupported_requests: Vec<String>,
+    /// Whether the node has rejected an offset commit for lack of memory within that time.
+    #[prost(bool, tag = "34")]
+    pub rejects_offsets: bool,
     /// The Raft groups that the node leads: all of them, or those that changed after version `since`.
     #[prost(message, repeated, tag = "12")]
     pub groups: Vec<GroupSurvey>,

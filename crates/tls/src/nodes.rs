@@ -96,34 +96,30 @@ impl NodeTls {
         Ok(Either::Right(stream.into()))
     }
 
-    /// Connects to a node by means of `dial`, and does the TLS handshake. The caller limits the time.
+    /// Does the TLS handshake with a node. If it speaks no TLS and may be spoken to without, connects to the same
+    /// address again. The caller limits the time.
     ///
     /// # Errors
     /// The connection fails, or the node presents no certificate of the authority for this host.
-    pub async fn connect<F, E>(
-        self: &Arc<Self>,
-        node: &HostPort,
-        dial: impl Fn() -> F,
-    ) -> Result<NodeStream, E>
-    where
-        F: Future<Output = Result<TcpStream, E>>,
-        E: From<io::Error>,
-    {
+    pub async fn connect(self: &Arc<Self>, node: &HostPort, stream: TcpStream) -> io::Result<NodeStream> {
+        let address = stream.peer_addr()?;
         let name = ServerName::try_from(node.host.clone()).map_err(io::Error::other)?;
-        let stream = BufReader::with_capacity(READ_BYTES, dial().await?);
+        let stream = BufReader::with_capacity(READ_BYTES, stream);
         match self.newest().await?.connector.connect(name, stream).await {
             Ok(mut stream) => {
                 self.in_the_clear.lock().remove(node);
                 stream.get_mut().1.set_buffer_limit(Some(WRITE_BYTES));
                 Ok(Either::Right(stream.into()))
             }
-            Err(error) if !speaks_something_else(&error) => Err(in_plain_words(error).into()),
-            Err(_) if self.is_required => Err(no_tls().into()),
+            Err(error) if !speaks_something_else(&error) => Err(in_plain_words(error)),
+            Err(_) if self.is_required => Err(no_tls()),
             Err(_) => {
                 if self.in_the_clear.lock().insert(node.clone()) {
                     tracing::warn!(%node, "speaks no TLS yet: what is said to it is not encrypted");
                 }
-                Ok(Either::Left(dial().await?))
+                let stream = TcpStream::connect(address).await?;
+                stream.set_nodelay(true)?;
+                Ok(Either::Left(stream))
             }
         }
     }

@@ -1,5 +1,6 @@
 //! Changes of the cluster that the dashboard can ask for, how they are made, and questions about what is selected.
 
+use chronik_common::CommandLine;
 use chronik_common::admin::v1::{DrainAnswer, DrainRequest, MoveReplicasRequest, TransferLeaderRequest};
 use chronik_common::admin::{AdminClient, CancelRequest, OperationView, RemoveNodeRequest, ids, render_plan};
 use futures::future::{BoxFuture, FutureExt};
@@ -44,10 +45,16 @@ impl Act {
     pub fn command(&self) -> String {
         match self {
             Self::TransferLeader { topic, partition, to } => {
-                format!("chronikctl partition transfer-leader {topic}-{partition} --to {to}")
+                CommandLine::new("chronikctl partition transfer-leader")
+                    .operand(format_args!("{topic}-{partition}"))
+                    .option("--to", to)
+                    .to_string()
             }
             Self::MoveReplicas { topic, partition, replicas } => {
-                format!("chronikctl partition move {topic}-{partition} --replicas {}", ids(replicas))
+                CommandLine::new("chronikctl partition move")
+                    .operand(format_args!("{topic}-{partition}"))
+                    .option("--replicas", ids(replicas))
+                    .to_string()
             }
             Self::Drain(node) => format!("chronikctl node drain {node}"),
             Self::Undrain(node) => format!("chronikctl node undrain {node}"),

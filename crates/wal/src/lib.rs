@@ -271,6 +271,9 @@ impl Wal {
         let writer = Writer::start(shared.clone(), dir.to_path_buf(), next)
             .map_err(WalError::io("begin a file in", dir))?;
         let reclaimer = Reclaimer::new(shared.clone(), dir);
+        for file in &image.unreadable {
+            reclaimer.set_aside_unreadable(file);
+        }
         shared.reclaim.want();
         let inner = Inner::start(shared, writer, reclaimer, lock);
         let inner = inner.map_err(WalError::io("start the threads of", dir))?;

@@ -55,6 +55,9 @@ const NAP: Duration = Duration::from_millis(100);
 const REST_PER_SURVEY: u32 = 20;
 const MAX_REST: Duration = Duration::from_secs(1);
 
+/// The directory for files that could not be read. They may hold the only copy of entries, so the operator deletes them.
+pub const UNREADABLE: &str = "unreadable";
+
 /// Frees disk space, step by step.
 pub struct Reclaimer {
     shared: Arc<Shared>,
@@ -198,6 +201,17 @@ impl Reclaimer {
         Ok(())
     }
 
+    /// Moves a WAL file with an unreadable header page out of the way, so that later starts do not report it again. The
+    /// checkpoint that quarantines its groups must be durable. If the move fails, the next start repeats it.
+    pub fn set_aside_unreadable(&self, file: &Path) {
+        let why = "its header page is unreadable; delete it once you have given it up";
+        if let Err(error) =
+            self.set_aside(file, &self.dir.join(UNREADABLE), why).and_then(|()| self.sync(&self.dir))
+        {
+            tracing::warn!("WAL: {error}");
+        }
+    }
+
     /// The directory for files that quarantined groups may need.
     fn aside(&self) -> PathBuf {
         self.dir.join("aside")
@@ -207,7 +221,7 @@ impl Reclaimer {
     fn give_back(&self, file: &WalFile, is_suspect: bool) -> Result<(), WalError> {
         if file.is_unreadable_in_part() {
             let why = "the disk could not read all of it; delete it once you have given it up";
-            self.set_aside(&file.path, &self.dir.join("unreadable"), why)
+            self.set_aside(&file.path, &self.dir.join(UNREADABLE), why)
         } else if is_suspect {
             self.set_aside(&file.path, &self.aside(), "quarantined groups may have something in it")
         } else {

@@ -31,6 +31,7 @@ use super::head::{self, Head, head_of};
 use super::index::LogIndex;
 use super::pages::settle;
 use super::read::Failed;
+use super::reclaim::UNREADABLE;
 use super::replay::Replay;
 use super::segment::{self, Segment};
 use super::slots::SlotReader;
@@ -78,6 +79,8 @@ pub struct Image {
     pub next_seq: u64,
     /// The damage.
     pub corruptions: Vec<Corruption>,
+    /// The WAL files whose header page is unreadable.
+    pub unreadable: Vec<PathBuf>,
     /// The torn tail.
     pub torn: Option<TornTail>,
 }
@@ -206,13 +209,19 @@ impl Recovery<'_> {
                 Opened::Unreadable => {
                     self.report(&path, 0, "the header page is damaged: the file is unreadable");
                     self.lost.insert(seq);
+                    self.image.unreadable.push(path);
                 }
             }
             if let Some(previous) = previous
                 && previous + 1 != seq
             {
-                let missing = self.dir.join(file_name(previous + 1));
-                self.report(&missing, 0, "the file is missing");
+                // A file that an earlier start has moved away was reported then.
+                let moved = |seq: &u64| {
+                    self.disk.exists(&self.dir.join(UNREADABLE).join(file_name(*seq))).unwrap_or(false)
+                };
+                if let Some(missing) = (previous + 1..seq).find(|seq| !moved(seq)) {
+                    self.report(&self.dir.join(file_name(missing)), 0, "the file is missing");
+                }
                 self.lost.insert(previous + 1);
             }
             previous = Some(seq);
@@ -247,6 +256,7 @@ impl Recovery<'_> {
             self.image.files.remove(&seq);
             self.image.next_seq = seq;
             self.image.corruptions.retain(|corruption| corruption.file != path);
+            self.image.unreadable.retain(|file| *file != path);
             self.image.torn = Some(TornTail { file: path, offset: PAGE });
             self.lost.remove(&seq);
         }

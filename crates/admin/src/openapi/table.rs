@@ -23,6 +23,7 @@ const STALE: (&str, &str) =
     ("consistency", "stale: answer even without a metadata leader, with what this node knows");
 const LIMIT: (&str, &str) = ("limit", "1 to 10,000; 1,000 unless said otherwise");
 const CURSOR: (&str, &str) = ("cursor", "next_cursor of the answer before");
+const NAME: (&str, &str) = ("name", "replaces the name - in the path; for names that are empty, . or ..");
 const DRY: &[u16] = &[200, 202];
 
 /// All routes.
@@ -178,7 +179,7 @@ fn partitions() -> Vec<Route> {
         json::<VerifiedLog>("partitions", "get", "/admin/v1/backup/verify/{topic}/{partition}/{offset}")
             .says("Read back what the archive has of a partition, for a few seconds, from an offset on."),
         json::<RestoreAnswer>("partitions", "post", "/admin/v1/restore")
-            .says("Create topics that get their records from the archive.")
+            .says("Create topics that get their records from the archive. Users and ACLs are restored only for the role admin, which follow requires.")
             .takes::<RestoreRequest>(),
         json::<Promoted>("partitions", "post", "/admin/v1/promote")
             .says("Let a standby go on by itself: it then takes records.")
@@ -196,12 +197,16 @@ fn groups() -> Vec<Route> {
     vec![
         json::<Groups>("consumer groups", "get", "/admin/v1/groups")
             .says("All consumer groups, with their lag."),
-        json::<GroupDetail>("consumer groups", "get", "/admin/v1/groups/{group}").says("One consumer group."),
+        json::<GroupDetail>("consumer groups", "get", "/admin/v1/groups/{group}")
+            .says("One consumer group.")
+            .query(&[NAME]),
         json::<GroupAnswer>("consumer groups", "delete", "/admin/v1/groups/{group}")
             .says("Delete a consumer group that has no members.")
+            .query(&[NAME])
             .takes::<DeleteGroupRequest>(),
         json::<ResetOffsetsAnswer>("consumer groups", "post", "/admin/v1/groups/{group}/reset-offsets")
             .says("Set the committed offsets of a consumer group that has no members.")
+            .query(&[NAME])
             .takes::<ResetOffsetsRequest>(),
     ]
 }
@@ -260,9 +265,11 @@ fn users() -> Vec<Route> {
             .statuses(&[201]),
         json::<NewPassword>("users", "put", "/admin/v1/users/{user}/password")
             .says("Give a user a new password; connections that are open stay.")
+            .query(&[NAME])
             .takes::<SetPasswordRequest>(),
         json::<UserView>("users", "delete", "/admin/v1/users/{user}")
             .says("Delete a user; open connections stay.")
+            .query(&[NAME])
             .takes::<DeleteUserRequest>(),
     ]
 }

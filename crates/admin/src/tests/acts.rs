@@ -92,7 +92,7 @@ impl Act for FakeNode {
         self.changes((topic, from), partition != 9, VerifiedLog::default())
     }
 
-    fn restore(&self, request: RestoreRequest) -> Answer<RestoreAnswer> {
+    fn restore(&self, request: RestoreRequest, _: crate::Requester) -> Answer<RestoreAnswer> {
         let known = request.topic.as_deref() != Some("9");
         self.changes(request, known, RestoreAnswer::default())
     }

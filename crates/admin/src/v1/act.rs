@@ -9,7 +9,7 @@ use chronik_common::admin::v1::{
     TransferLeaderAnswer, TransferLeaderRequest, UndeleteTopicRequest, UnfinishedTransactions, VerifiedLog,
 };
 
-use crate::Answer;
+use crate::{Answer, Requester};
 
 /// Changes of topics, partitions, nodes, consumer groups and transactions. Every node accepts them, and each is safe to repeat.
 ///
@@ -56,7 +56,9 @@ pub trait Act {
     fn verify_backup(&self, topic: String, partition: i32, from: i64) -> Answer<VerifiedLog>;
     /// Restores topics from the archive. Problems: `unknown_cluster`, `unknown_topic` (404), `no_archive`, `feature_level_too_low`
     /// (409), `archive_unavailable` (503).
-    fn restore(&self, request: RestoreRequest) -> Answer<RestoreAnswer>;
+    ///
+    /// Users and ACLs are restored only for an admin.
+    fn restore(&self, request: RestoreRequest, by: Requester) -> Answer<RestoreAnswer>;
     /// Lets a standby go on by itself. Problem: `not_a_standby` (409).
     fn promote(&self, request: PromoteRequest) -> Answer<Promoted>;
     /// Moves the leaderships of a node away and keeps them away (`drained`), or allows them to return.

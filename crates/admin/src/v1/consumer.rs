@@ -2,7 +2,7 @@
 
 use axum::Json;
 use axum::body::Body;
-use axum::extract::{Path, State};
+use axum::extract::State;
 use chronik_common::admin::v1::{
     ChangedValue, DeleteGroupRequest, GroupAnswer, GroupDetail, Groups, ResetOffsetsAnswer,
     ResetOffsetsRequest,
@@ -10,6 +10,7 @@ use chronik_common::admin::v1::{
 
 use crate::audit::Audit;
 use crate::body::{RequestBody, read};
+use crate::name::Name;
 use crate::refusal::Refusal;
 use crate::routes::Backend;
 
@@ -30,14 +31,14 @@ pub(super) async fn list(State(backend): Backend) -> Result<Json<Groups>, Refusa
 
 pub(super) async fn describe(
     State(backend): Backend,
-    Path(group): Path<String>,
+    Name(group): Name,
 ) -> Result<Json<GroupDetail>, Refusal> {
     Ok(Json(backend.describe_group(group).await?))
 }
 
 pub(super) async fn reset_offsets(
     State(backend): Backend,
-    Path(group): Path<String>,
+    Name(group): Name,
     body: Body,
 ) -> Result<Json<ResetOffsetsAnswer>, Refusal> {
     let request: ResetOffsetsRequest = read(body).await?;
@@ -58,7 +59,7 @@ fn offsets(answer: &ResetOffsetsAnswer) -> Vec<ChangedValue> {
 
 pub(super) async fn delete(
     State(backend): Backend,
-    Path(group): Path<String>,
+    Name(group): Name,
     body: Body,
 ) -> Result<Json<GroupAnswer>, Refusal> {
     let request: DeleteGroupRequest = read(body).await?;

@@ -1,16 +1,18 @@
 //! What is in the archive, and restoring topics from there.
 
-use axum::Json;
 use axum::body::Body;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
+use axum::{Extension, Json};
 use chronik_common::admin::v1::{
-    ArchivedClusters, PromoteRequest, Promoted, RestoreAnswer, RestoreRequest, VerifiedLog,
+    ArchivedClusters, PromoteRequest, Promoted, RestoreAnswer, RestoreRequest, Role, VerifiedLog,
 };
 
 use super::number;
 use crate::audit::Audit;
+use crate::auth::allow;
 use crate::body::{RequestBody, read};
+use crate::caller::Principal;
 use crate::refusal::Refusal;
 use crate::routes::Backend;
 
@@ -19,12 +21,23 @@ impl RequestBody for RestoreRequest {
         r#"{"topic": "orders", "new_name": "orders-at-noon", "at_ms": 1800000000000, "dry_run": true}"#;
 }
 
-pub(super) async fn restore(State(backend): Backend, body: Body) -> Result<Json<RestoreAnswer>, Refusal> {
+pub(super) async fn restore(
+    State(backend): Backend,
+    Extension(key): Extension<Principal>,
+    body: Body,
+) -> Result<Json<RestoreAnswer>, Refusal> {
     let request: RestoreRequest = read(body).await?;
     let named = request.new_name.as_ref().or(request.topic.as_ref());
     let object = named.map_or_else(|| "all topics".to_owned(), |topic| format!("topic {topic}"));
     let audit = Audit::new("topic.restore", object, request.dry_run, request.reason.as_ref());
-    audit.record(backend.restore(request)).await.map(Json)
+    // A standby takes over the users and ACLs of the cluster that it follows.
+    if request.follow
+        && let Err(refusal) = allow(&key, Role::Admin)
+    {
+        audit.end(refusal.code());
+        return Err(refusal);
+    }
+    audit.record(backend.restore(request, key.into())).await.map(Json)
 }
 
 impl RequestBody for PromoteRequest {

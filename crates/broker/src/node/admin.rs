@@ -110,9 +110,9 @@ impl Act for Node {
         Box::pin(async move { archive.verify(&topic, partition, from).await })
     }
 
-    fn restore(&self, request: RestoreRequest) -> Answer<RestoreAnswer> {
+    fn restore(&self, request: RestoreRequest, by: chronik_admin::Requester) -> Answer<RestoreAnswer> {
         let archive = self.archive.clone();
-        Box::pin(async move { archive.restore(request).await })
+        Box::pin(async move { archive.restore(request, by).await })
     }
 
     fn promote(&self, request: PromoteRequest) -> Answer<Promoted> {

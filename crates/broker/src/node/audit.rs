@@ -1,15 +1,18 @@
 //! Records in the audit log what Kafka clients change and what they are refused. The admin API writes to the same log.
 //!
-//! Successful changes get an entry each. Refused requests, and changes that applications make all day, are counted for a minute
-//! and share an entry: a client whose request is refused repeats it at once.
+//! Successful changes get an entry each. Rejected requests are counted for a minute and share an entry, because a client repeats
+//! them at once. Applications delete records all day, so only a client's first deletion in a topic gets an entry at once, and the
+//! others of that minute share one.
 //!
-//! Must never: keep a change from being carried out because it cannot be noted.
+//! Must never: keep a change from being carried out because it cannot be noted, or let rejected requests displace a change.
 
+use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use chronik_common::admin::v1::AuditEntry;
 use kafka_protocol::error::ResponseError;
+use parking_lot::Mutex;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
@@ -21,6 +24,9 @@ use chronik_kafka::{Counted, Deed, Tally};
 const COUNTING: Duration = Duration::from_mins(1);
 /// The most bytes of an object's name that are recorded. A topic's name has up to 249.
 const MAX_OBJECT: usize = 300;
+/// The most pairs of client and topic whose deletions of records are counted. Beyond that, each deletion gets an entry.
+const MAX_DELETERS: usize = 1_000;
+const DELETE_RECORDS: &str = "records.delete";
 
 /// Records the requests of Kafka clients in the audit log. Cheap to clone.
 #[derive(Clone)]
@@ -28,17 +34,19 @@ pub(crate) struct Audit {
     recorder: Arc<Recorder>,
     /// Counts the requests that Kafka clients repeat.
     pub(crate) tally: Arc<Tally>,
+    /// For each client and topic, how many successful deletions of records followed the first one of this minute.
+    deletions: Arc<Mutex<HashMap<(Identity, String), u64>>>,
 }
 
 impl Audit {
     pub(crate) fn new(recorder: Arc<Recorder>) -> Self {
-        Self { recorder, tally: Arc::default() }
+        Self { recorder, tally: Arc::default(), deletions: Arc::default() }
     }
 
     /// Begins the entry of a change that a Kafka client is about to make. [`Audit::end`] completes the entry.
     pub(crate) fn note(&self, by: &Identity, action: &str, mut object: String, dry_run: bool) -> Note {
         object.truncate(object.floor_char_boundary(MAX_OBJECT));
-        Note::begin(Some(self.recorder.clone()), AuditEntry { dry_run, ..entry(by, action, object) })
+        self.note_entry(AuditEntry { dry_run, ..entry(by, action, object) })
     }
 
     /// Completes the entry of a change with its result. A change that was refused is only counted.
@@ -95,17 +103,40 @@ impl Audit {
         result
     }
 
-    /// Records `DeleteRecords` on a partition of the topic. Applications send it all day, so it is only counted.
+    /// Records `DeleteRecords` on a partition of the topic.
     pub(crate) async fn delete_records(
         &self,
         by: &Identity,
         topic: &str,
         deletion: impl Future<Output = Result<i64, Failure>>,
     ) -> Result<i64, ResponseError> {
-        let note = self.note(by, "records.delete", format!("topic {topic}"), false);
+        let object = format!("topic {topic}");
+        let note = self.note(by, DELETE_RECORDS, object.clone(), false);
         let deleted = deletion.await.map_err(|failure| failure.error);
-        self.count(note, deleted.err());
+        if deleted.is_ok() && self.count_repeated_deletion(by, object) {
+            note.withdraw();
+        } else {
+            self.end(note, deleted.err());
+        }
         deleted
+    }
+
+    /// Counts a deletion if the client's first one of this minute has an entry already. Returns whether it was counted.
+    fn count_repeated_deletion(&self, by: &Identity, object: String) -> bool {
+        let (mut deletions, key) = (self.deletions.lock(), (by.clone(), object));
+        if let Some(times) = deletions.get_mut(&key) {
+            *times += 1;
+            return true;
+        }
+        if deletions.len() < MAX_DELETERS {
+            deletions.insert(key, 0);
+        }
+        false
+    }
+
+    /// Begins the entry of a change that no Kafka client has asked for.
+    pub(crate) fn note_entry(&self, entry: AuditEntry) -> Note {
+        Note::begin(Some(self.recorder.clone()), entry)
     }
 
     /// Writes the requests that were counted since the last call to the audit log.
@@ -113,8 +144,12 @@ impl Audit {
         let Counted { deeds, others } = self.tally.take();
         let write = |times, result: &str, entry| {
             let entry = AuditEntry { times: Some(times), ..entry };
-            Note::begin(Some(self.recorder.clone()), entry).end(result);
+            self.note_entry(entry).end(result);
         };
+        let deletions = std::mem::take(&mut *self.deletions.lock());
+        for ((by, object), times) in deletions.into_iter().filter(|(_, times)| *times > 0) {
+            write(times, "ok", entry(&by, DELETE_RECORDS, object));
+        }
         for (Deed { by, action, object, result }, times) in deeds {
             write(times, &result, entry(&by, &action, object));
         }

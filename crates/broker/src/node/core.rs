@@ -10,8 +10,8 @@ use chronik_common::config::NodeConfig;
 use tokio::time::Instant;
 use uuid::Uuid;
 
-use super::Partitions;
 use super::start::NewId;
+use super::{Partitions, Resources};
 use chronik_cluster::MetadataLog;
 use chronik_cluster::calls::Caller;
 use chronik_log::Retention;
@@ -36,6 +36,8 @@ pub(crate) struct Core {
     pub(crate) partitions: Partitions,
     pub(crate) caller: Caller,
     pub(crate) new_id: NewId,
+    /// The memory and file descriptors that the node may use.
+    pub(crate) resources: Resources,
 }
 
 impl Core {

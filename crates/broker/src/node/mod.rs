@@ -26,6 +26,7 @@ mod core;
 mod failures;
 mod history;
 mod kafka;
+mod machine;
 mod metadata_recovery;
 mod observatory;
 mod partitions;
@@ -34,6 +35,7 @@ mod ports;
 mod records;
 mod refusals;
 mod registration;
+mod resources;
 mod start;
 mod state_topic;
 mod topics;
@@ -63,6 +65,7 @@ use upkeep::{Courses, Upkeep};
 
 pub use metadata_recovery::{RecoveryError, recover_metadata};
 pub use partitions::Partitions;
+pub use resources::Resources;
 pub use start::{NewId, Running, StartError, World, start};
 
 /// A running node. Cheap to clone.
@@ -117,7 +120,13 @@ impl Node {
             Arc::new(ConsumerGroups::new(core.clone(), audit.clone(), topics.clone(), records.clone()));
         let transactions =
             Transactions::new(core.clone(), topics.clone(), consumer_groups.clone(), registrar);
-        let archive = Arc::new(Archive::new(core.clone(), consumer_groups.clone(), store, kept_in.clone()));
+        let archive = Arc::new(Archive::new(
+            core.clone(),
+            audit.clone(),
+            consumer_groups.clone(),
+            store,
+            kept_in.clone(),
+        ));
         let placement = Arc::new(Placement::new(core.clone(), audit.clone(), loads.clone(), archive.clone()));
         let (groups, moves) = (consumer_groups.clone(), placement.clone());
         Self {

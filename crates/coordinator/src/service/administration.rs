@@ -1,5 +1,7 @@
 //! `DescribeGroups` 0–6, `ListGroups` 0–5, `DeleteGroups` 0–2.
 
+use std::collections::HashMap;
+
 use kafka_protocol::ResponseError;
 use kafka_protocol::messages::delete_groups_response::DeletableGroupResult;
 use kafka_protocol::messages::describe_groups_response::{DescribedGroup, DescribedGroupMember};
@@ -36,10 +38,7 @@ impl<S: OffsetStore> GroupRequest<S> for DescribeGroupsRequest {
 impl<S: OffsetStore> GroupRequest<S> for ListGroupsRequest {
     /// The groups of every partition that this node leads.
     async fn answered_by(self, coordinator: &Coordinator<S>, _: Client<'_>) -> ListGroupsResponse {
-        let wanted = |filter: &[StrBytes], value: &str| {
-            filter.is_empty() || filter.iter().any(|f| f.eq_ignore_ascii_case(value))
-        };
-        if !wanted(&self.types_filter, GROUP_TYPE) {
+        if !passes(&self.types_filter, GROUP_TYPE) {
             return ListGroupsResponse::default();
         }
         for partition in 0..coordinator.store.partitions() {
@@ -57,7 +56,11 @@ impl<S: OffsetStore> GroupRequest<S> for ListGroupsRequest {
                 Err(error) => return ListGroupsResponse::default().with_error_code(error.code()),
             }
         }
-        groups.retain(|group| wanted(&self.states_filter, &group.group_state));
+        // The filter may be long, so it is read once for each state, not for each group.
+        let mut wanted = HashMap::new();
+        groups.retain(|ListedGroup { group_state: state, .. }| {
+            *wanted.entry(state.clone()).or_insert_with(|| passes(&self.states_filter, state))
+        });
         ListGroupsResponse::default().with_groups(groups)
     }
 }
@@ -86,6 +89,11 @@ impl<S: OffsetStore> Coordinator<S> {
         let id = detached(id);
         self.ask(partition, move |shard, answer| shard.delete_group(&id, answer)).await
     }
+}
+
+/// Whether a filter of `ListGroups` lets this value pass.
+fn passes(filter: &[StrBytes], value: &str) -> bool {
+    filter.is_empty() || filter.iter().any(|wanted| wanted.eq_ignore_ascii_case(value))
 }
 
 fn listed(group: &Group) -> ListedGroup {

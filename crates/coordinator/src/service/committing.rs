@@ -3,7 +3,7 @@
 //! From version 10 on, requests name topics by id. `kafka-protocol` 0.18 cannot decode such requests, so these
 //! versions are not served.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashMap, HashSet};
 
 use kafka_protocol::ResponseError;
 use kafka_protocol::messages::offset_commit_request::OffsetCommitRequestTopic;
@@ -27,7 +27,7 @@ use tokio::sync::oneshot;
 use super::{Client, Coordinator, GroupRequest, code, detached, detached_option};
 use crate::offsets::TopicPartition;
 use crate::records::CommittedOffset;
-use crate::shard::{Commit, FetchedTopic, Selection, Shard};
+use crate::shard::{Commit, FetchedTopic, Shard};
 use crate::{KnownTopic, OffsetStore};
 
 /// The first version of `OffsetFetch` that asks for several groups.
@@ -53,9 +53,8 @@ impl<S: OffsetStore> GroupRequest<S> for OffsetFetchRequest {
         if client.api_version >= FETCHES_GROUPS {
             return coordinator.fetch_groups(self).await;
         }
-        let selection: Selection = self
-            .topics
-            .map(|topics| topics.iter().map(|t| (detached(&t.name), t.partition_indexes.clone())).collect());
+        let selection =
+            self.topics.map(|topics| distinct(topics.into_iter().map(|t| (t.name, t.partition_indexes))));
         let (asked, topics) = (selection.clone(), coordinator.topics());
         let fetch = move |shard: &mut Shard, group: &StrBytes| {
             Ok(shard.fetch(group, selection, self.require_stable, &topics))
@@ -77,13 +76,14 @@ impl<S: OffsetStore> GroupRequest<S> for OffsetFetchRequest {
 }
 
 impl<S: OffsetStore> Coordinator<S> {
-    /// Returns which partitions are refused by themselves, and the offsets of the others.
+    /// Returns which partitions are refused by themselves, and the offsets of the others. Of a partition that is
+    /// named several times, the last offset counts.
     pub(super) fn check_offsets(
         &self,
         topics: &[OffsetCommitRequestTopic],
     ) -> (CommitAnswers, Vec<(TopicPartition, CommittedOffset)>) {
         let mut answers = Vec::with_capacity(topics.len());
-        let mut offsets = Vec::new();
+        let mut offsets = BTreeMap::new();
         for topic in topics {
             let name = detached(&topic.name);
             let found = self.store.topic(&name);
@@ -107,14 +107,14 @@ impl<S: OffsetStore> Coordinator<S> {
                         expire_timestamp_ms: None,
                         topic_id,
                     };
-                    offsets.push(((name.clone(), index), offset));
+                    offsets.insert((name.clone(), index), offset);
                     None
                 };
                 partitions.push((index, refused));
             }
             answers.push((topic.name.clone(), partitions));
         }
-        (answers, offsets)
+        (answers, offsets.into_iter().collect())
     }
 
     async fn commit_offsets(
@@ -132,6 +132,7 @@ impl<S: OffsetStore> Coordinator<S> {
             knows_group_id_not_found: api_version >= 9,
             offsets,
             retention_ms: request.retention_time_ms,
+            is_limited: true,
         };
         self.ask(partition, move |shard, answer| shard.commit(&group, commit, answer)).await
     }
@@ -166,6 +167,7 @@ impl<S: OffsetStore> Coordinator<S> {
             knows_group_id_not_found: true,
             offsets: offsets.collect(),
             retention_ms: -1,
+            is_limited: false,
         };
         let partition = self.partition_of(&group)?;
         self.ask(partition, move |shard, answer| shard.commit(&group, commit, answer)).await
@@ -174,9 +176,9 @@ impl<S: OffsetStore> Coordinator<S> {
     async fn fetch_groups(&self, request: OffsetFetchRequest) -> OffsetFetchResponse {
         let mut groups = Vec::with_capacity(request.groups.len());
         for group in request.groups {
-            let selection: Selection = group.topics.map(|topics| {
-                topics.iter().map(|t| (detached(&t.name), t.partition_indexes.clone())).collect()
-            });
+            let selection = group
+                .topics
+                .map(|topics| distinct(topics.into_iter().map(|t| (t.name, t.partition_indexes))));
             let topics = self.topics();
             let fetch = move |shard: &mut Shard, id: &StrBytes| {
                 Ok(shard.fetch(id, selection, request.require_stable, &topics))
@@ -227,6 +229,17 @@ impl<S: OffsetStore> Coordinator<S> {
         });
         OffsetDeleteResponse::default().with_topics(answers.collect())
     }
+}
+
+/// Keeps the first mention of each partition: its offset may have 4 KiB of metadata.
+fn distinct(topics: impl Iterator<Item = (TopicName, Vec<i32>)>) -> Vec<(StrBytes, Vec<i32>)> {
+    let mut seen: HashMap<TopicName, HashSet<i32>> = HashMap::new();
+    let distinct = topics.map(|(name, mut partitions)| {
+        let seen = seen.entry(name.clone()).or_default();
+        partitions.retain(|partition| seen.insert(*partition));
+        (name.0, partitions)
+    });
+    distinct.collect()
 }
 
 pub(super) type CommitAnswers = Vec<(TopicName, Vec<(i32, Option<ResponseError>)>)>;

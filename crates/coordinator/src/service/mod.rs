@@ -25,7 +25,7 @@ pub use self::reporting::{GroupReport, MemberReport};
 use super::group::Ticket;
 use super::offsets::is_kept;
 use super::records::CommittedOffset;
-use super::room::Room;
+use super::room::GroupMemory;
 use super::shard::{self, Operation, Responder, Shard};
 use super::{CoordinatorConfig, OffsetStore};
 
@@ -45,8 +45,7 @@ struct Handle {
 pub struct Coordinator<S> {
     store: Arc<S>,
     config: Arc<CoordinatorConfig>,
-    /// The room that the members of all groups share.
-    room: Arc<Room>,
+    memory: Arc<GroupMemory>,
     shards: Mutex<HashMap<u32, Handle>>,
     tickets: AtomicU64,
 }
@@ -80,7 +79,7 @@ impl<S: OffsetStore> Coordinator<S> {
     pub fn new(store: Arc<S>, config: CoordinatorConfig) -> Self {
         Self {
             store,
-            room: Room::new(config.members_max_bytes),
+            memory: GroupMemory::new(&config),
             config: Arc::new(config),
             shards: Mutex::new(HashMap::new()),
             tickets: AtomicU64::new(0),
@@ -91,6 +90,11 @@ impl<S: OffsetStore> Coordinator<S> {
     /// the topic does not exist.
     pub fn partition_for(&self, group_id: &str) -> Option<u32> {
         partition_for(group_id, self.store.partitions())
+    }
+
+    /// How long ago a commit was last rejected because the node's offsets take all the memory that they may.
+    pub fn offsets_rejected_ago(&self) -> Option<std::time::Duration> {
+        self.memory.last_rejection.lock().map(|at| at.elapsed())
     }
 
     /// Reacts to a possible change of the leader of a partition of `__consumer_offsets`: its groups are loaded, or
@@ -115,8 +119,8 @@ impl<S: OffsetStore> Coordinator<S> {
             return Ok(handle.operations.clone());
         }
         let (operations, receiver) = mpsc::channel(OPERATIONS);
-        let (store, config, room) = (self.store.clone(), self.config.clone(), self.room.clone());
-        tokio::spawn(shard::run(store, partition, term, config, room, receiver));
+        let (store, config, memory) = (self.store.clone(), self.config.clone(), self.memory.clone());
+        tokio::spawn(shard::run(store, partition, term, config, memory, receiver));
         shards.insert(partition, Handle { term, operations: operations.clone() });
         Ok(operations)
     }

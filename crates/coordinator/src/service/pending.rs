@@ -34,6 +34,7 @@ impl<S: OffsetStore> Coordinator<S> {
             knows_group_id_not_found: false,
             offsets,
             retention_ms: -1,
+            is_limited: true,
         };
         let store = async {
             let (partition, group) = (self.partition_of(&request.group_id)?, detached(&request.group_id));

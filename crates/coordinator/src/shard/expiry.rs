@@ -52,7 +52,7 @@ impl Shard {
         let busy: HashSet<StrBytes> = self.queue.groups().chain(in_transactions).cloned().collect();
         let idle: Vec<StrBytes> = self.groups.keys().filter(|id| !busy.contains(*id)).cloned().collect();
         for id in idle {
-            if self.queue.waiting_bytes() > self.max_queued_bytes {
+            if self.is_congested() {
                 return;
             }
             let Some(entry) = self.groups.get_mut(&id) else { continue };

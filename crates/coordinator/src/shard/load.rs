@@ -15,7 +15,7 @@ use super::rewriting::Rewriting;
 use crate::group::Group;
 use crate::offsets::{Offsets, TopicPartition, is_kept};
 use crate::records::{CommittedOffset, GroupMetadata, Key, RecordError};
-use crate::room::Room;
+use crate::room::GroupMemory;
 use crate::{CoordinatorConfig, Logged, OffsetStore};
 
 /// The groups and offsets that the records add up to.
@@ -93,14 +93,15 @@ impl Loaded {
     }
 
     /// Returns the shard in the state that these records describe.
-    pub fn shard(self, config: &CoordinatorConfig, room: &Arc<Room>) -> Shard {
+    pub fn shard(self, config: &CoordinatorConfig, memory: &Arc<GroupMemory>) -> Shard {
         let live = self.groups.len() + self.offsets.values().map(Offsets::len).sum::<usize>();
         let rewriting = if self.skipped > 0 {
             Rewriting::never()
         } else {
             Rewriting::new(self.records, live as u64, config.superseded_records)
         };
-        let mut shard = Shard::new(config, room.clone(), rewriting);
+        let mut shard = Shard::new(config, memory.clone(), rewriting);
+        shard.pending_share.set(self.pending.bytes());
         shard.pending = self.pending;
         let now = shard.now();
         for (id, offsets) in self.offsets {
@@ -111,6 +112,9 @@ impl Loaded {
             let entry = shard.entry(&id);
             (entry.group, entry.stored) = (group, Some(stored));
             shard.carry_out(&id, effects);
+        }
+        for id in shard.groups.keys().cloned().collect::<Vec<_>>() {
+            shard.reschedule(&id);
         }
         shard
     }
@@ -124,7 +128,7 @@ pub async fn load<S: OffsetStore>(
     store: &S,
     partition: u32,
     config: &CoordinatorConfig,
-    room: &Arc<Room>,
+    memory: &Arc<GroupMemory>,
 ) -> Result<Shard, ResponseError> {
     let mut loaded = Loaded::default();
     let replayed = store.replay(partition, &mut |logged| loaded.record(logged)).await;
@@ -149,7 +153,7 @@ pub async fn load<S: OffsetStore>(
         store.know_all_topics().await.map_err(super::task::coordinator_error)?;
     }
     let records = loaded.records;
-    let mut shard = loaded.shard(config, room);
+    let mut shard = loaded.shard(config, memory);
     shard.forget_orphans(&is_kept);
     tracing::debug!(partition, groups = shard.groups.len(), records, "loaded consumer groups");
     Ok(shard)

@@ -32,9 +32,9 @@ use super::group::{
 };
 use super::offsets::Offsets;
 use super::records::{Key, OffsetFormat};
-use super::room::{Room, Share};
+use super::room::{GroupMemory, Share};
 use crate::{CoordinatorConfig, StateRecord};
-pub use offsets::{Commit, FetchedTopic, Selection};
+pub use offsets::{Commit, FetchedTopic};
 pub use task::{Operation, coordinator_error, run};
 
 /// Where an answer goes. A dropped receiver (the client went away) is no error.
@@ -48,6 +48,8 @@ pub struct Entry {
     pub offsets: Offsets,
     /// The bytes that the group holds, without its offsets.
     share: Share,
+    /// The bytes of its offsets.
+    offsets_share: Share,
     /// The group's metadata as it is in the log.
     stored: Option<Bytes>,
     /// The time under which the group is in `Shard::wakeups`.
@@ -58,7 +60,7 @@ pub struct Entry {
 pub struct Shard {
     limits: GroupLimits,
     max_queued_bytes: usize,
-    room: Arc<Room>,
+    memory: Arc<GroupMemory>,
     started: tokio::time::Instant,
     groups: HashMap<StrBytes, Entry>,
     /// When each group that has a timer is due.
@@ -66,17 +68,20 @@ pub struct Shard {
     joins: HashMap<Ticket, Responder<JoinReply>>,
     syncs: HashMap<Ticket, Responder<Synced>>,
     pending: PendingOffsets,
+    /// The bytes of `pending`.
+    pending_share: Share,
     queue: AppendQueue,
     rewriting: Rewriting,
     offset_format: OffsetFormat,
 }
 
 impl Shard {
-    fn new(config: &CoordinatorConfig, room: Arc<Room>, rewriting: Rewriting) -> Self {
+    fn new(config: &CoordinatorConfig, memory: Arc<GroupMemory>, rewriting: Rewriting) -> Self {
         Self {
             limits: config.limits(),
             max_queued_bytes: config.max_queued_bytes,
-            room,
+            pending_share: memory.offsets.share(),
+            memory,
             started: tokio::time::Instant::now(),
             groups: HashMap::new(),
             wakeups: BTreeSet::new(),
@@ -99,6 +104,12 @@ impl Shard {
         self.groups.values()
     }
 
+    /// Whether so many records wait to be appended that requests which add more are rejected. A small join or
+    /// sync can add the whole metadata of its group.
+    fn is_congested(&self) -> bool {
+        self.queue.waiting_bytes() > self.max_queued_bytes
+    }
+
     fn has_groups(&self) -> bool {
         !self.groups.is_empty()
     }
@@ -109,11 +120,12 @@ impl Shard {
     }
 
     fn entry(&mut self, id: &StrBytes) -> &mut Entry {
-        let (limits, room) = (self.limits, &self.room);
+        let (limits, memory) = (self.limits, &self.memory);
         self.groups.entry(id.clone()).or_insert_with(|| Entry {
             group: Group::new(id.clone(), limits),
             offsets: Offsets::default(),
-            share: room.share(),
+            share: memory.members.share(),
+            offsets_share: memory.offsets.share(),
             stored: None,
             scheduled: None,
         })
@@ -129,7 +141,11 @@ impl Shard {
             Some(entry) => entry.group.more_bytes_with(&join),
             None => group.len() + join.bytes(),
         };
-        if !self.room.is_there_for(more) {
+        if self.is_congested() {
+            let _ = answer.send(Err(ResponseError::CoordinatorNotAvailable));
+            return;
+        }
+        if !self.memory.members.is_there_for(more) {
             // Other groups have taken all the room: the client tries again.
             tracing::debug!(%group, bytes = more, "there is no room for what a member tells of itself");
             let _ = answer.send(Err(ResponseError::CoordinatorNotAvailable));
@@ -143,11 +159,15 @@ impl Shard {
 
     /// Handles `SyncGroup`.
     pub fn sync(&mut self, group: &StrBytes, sync: Sync, answer: Responder<Synced>) {
-        let now = self.now();
+        let (now, is_congested) = (self.now(), self.is_congested());
         let Some(entry) = self.groups.get_mut(group) else {
             let _ = answer.send(Err(ResponseError::UnknownMemberId));
             return;
         };
+        if is_congested && entry.group.members().is_leader(&sync.member_id) {
+            let _ = answer.send(Err(ResponseError::CoordinatorNotAvailable));
+            return;
+        }
         self.syncs.insert(sync.ticket, answer);
         let effects = entry.group.sync(sync, now);
         self.carry_out(group, effects);
@@ -226,7 +246,11 @@ impl Shard {
     /// Keeps `wakeups` and the room taken in step with the group, and forgets a group that holds nothing.
     fn reschedule(&mut self, group: &StrBytes) {
         let Some(entry) = self.groups.get_mut(group) else { return };
-        entry.share.set(entry.group.bytes() + entry.stored.as_ref().map_or(0, Bytes::len));
+        let own = entry.group.bytes() + entry.stored.as_ref().map_or(0, Bytes::len);
+        // A group that only stores offsets takes nothing from the members of others.
+        let (of_members, of_offsets) = if entry.group.is_blank() { (0, own) } else { (own, 0) };
+        entry.share.set(of_members);
+        entry.offsets_share.set(of_offsets + entry.offsets.bytes(group));
         let gone = entry.group.is_blank() && entry.offsets.is_empty();
         let wake_at = if gone { None } else { entry.group.wake_at() };
         if entry.scheduled != wake_at {
@@ -314,6 +338,7 @@ impl Shard {
                     for change in changes {
                         self.pending.add(producer_id, at, group.clone(), change);
                     }
+                    self.pending_share.set(self.pending.bytes());
                 }
                 let _ = reply.send(result);
             }

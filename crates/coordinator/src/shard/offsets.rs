@@ -1,7 +1,7 @@
 //! The offsets of the groups of one partition: committing, fetching and deleting them. Also deletes groups, together
 //! with their offsets.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use kafka_protocol::ResponseError;
 use kafka_protocol::protocol::StrBytes;
@@ -27,7 +27,15 @@ pub struct Commit {
     pub offsets: Vec<(TopicPartition, CommittedOffset)>,
     /// How long the offsets are kept, in milliseconds; negative: as the broker's settings say.
     pub retention_ms: i64,
+    /// Whether the limits on the size of offsets apply. An operator's reset or restore is exempt.
+    pub is_limited: bool,
 }
+
+/// Every record of an offset has the group's id. Ids up to this length count as ordinary.
+const ORDINARY_ID_BYTES: usize = 255;
+/// The most bytes that the rest of a longer id may take in all records of its group. A commit, a deletion or a
+/// rewrite of the group holds that much in memory.
+const MAX_REPEATED_ID_BYTES: usize = 2 << 20;
 
 /// The partitions that an `OffsetFetch` asks for; `None`: all that have an offset.
 pub type Selection = Option<Vec<(StrBytes, Vec<i32>)>>;
@@ -60,8 +68,11 @@ impl Shard {
             });
         }
         let now = self.now();
-        if self.queue.waiting_bytes() > self.max_queued_bytes {
+        if self.is_congested() {
             return Err(ResponseError::CoordinatorNotAvailable);
+        }
+        if commit.is_limited {
+            self.check_size(group, &commit.offsets, in_transaction)?;
         }
         let group = &mut self.entry(group).group;
         let validate = if in_transaction { Group::validate_pending_commit } else { Group::validate_commit };
@@ -72,6 +83,34 @@ impl Shard {
         let stamped =
             |offset| CommittedOffset { commit_timestamp_ms: now.unix_ms, expire_timestamp_ms, ..offset };
         Ok(commit.offsets.into_iter().map(|(partition, offset)| (partition, Some(stamped(offset)))).collect())
+    }
+
+    /// Rejects a commit that makes the group, or the offsets of all groups, too large. A commit that only moves
+    /// existing offsets is always accepted. Groups with members may use the reserve.
+    fn check_size(
+        &self,
+        group: &StrBytes,
+        commits: &[(TopicPartition, CommittedOffset)],
+        in_transaction: bool,
+    ) -> Result<(), ResponseError> {
+        let (entry, none) = (self.groups.get(group), Offsets::default());
+        let offsets = entry.map_or(&none, |entry| &entry.offsets);
+        let (new, mut bytes) = offsets.growth(group, commits);
+        let long_part = group.len().saturating_sub(ORDINARY_ID_BYTES);
+        if new > 0 && long_part * (offsets.len() + new) > MAX_REPEATED_ID_BYTES {
+            return Err(ResponseError::InvalidCommitOffsetSize);
+        }
+        let has_members = entry.is_some_and(|entry| !entry.group.members().is_empty());
+        let may_use_reserve = has_members || bytes == 0;
+        if in_transaction {
+            // Pending offsets exist beside those that they replace.
+            bytes = none.growth(group, commits).1;
+        }
+        if !self.memory.offsets.fits(bytes, may_use_reserve) {
+            *self.memory.last_rejection.lock() = Some(tokio::time::Instant::now());
+            return Err(ResponseError::InvalidCommitOffsetSize);
+        }
+        Ok(())
     }
 
     pub(super) fn change_offsets(
@@ -109,20 +148,20 @@ impl Shard {
             (p, if is_unstable { Err(ResponseError::UnstableOffsetCommit) } else { Ok(offset.cloned()) })
         };
         let offsets = self.groups.get(group).map(|entry| &entry.offsets);
-        let committed = |topic: &StrBytes| -> BTreeMap<i32, &CommittedOffset> {
-            offsets.into_iter().flat_map(|o| o.of_topic(topic, topics)).collect()
-        };
         if let Some(selected) = selection {
             let fetched = selected.into_iter().map(|(topic, partitions)| {
-                let committed = committed(&topic);
-                let at = |p: i32| tell(&topic, p, committed.get(&p).copied());
+                let id = topics(&topic);
+                let committed =
+                    |p| id.and_then(|id| offsets?.get(&topic, p).filter(|offset| offset.is_of(id)));
+                let at = |p: i32| tell(&topic, p, committed(p));
                 let partitions = partitions.into_iter().map(at).collect();
                 (topic, partitions)
             });
             return fetched.collect();
         }
         let all = offsets.into_iter().flat_map(Offsets::topics).map(|topic| {
-            let each = committed(topic).into_iter().map(|(p, offset)| tell(topic, p, Some(offset)));
+            let committed = offsets.into_iter().flat_map(|offsets| offsets.of_topic(topic, topics));
+            let each = committed.map(|(p, offset)| tell(topic, p, Some(offset)));
             (topic.clone(), each.collect::<Vec<_>>())
         });
         all.filter(|(_, partitions)| !partitions.is_empty()).collect()
@@ -190,12 +229,12 @@ impl Shard {
                 .unwrap_or_else(|| partitions.iter().map(|(topic, _)| topic.clone()).collect()),
         };
         let queued: BTreeSet<TopicPartition> = self.queue.partitions_of(group).into_iter().collect();
-        let changes = partitions
+        let deleted: BTreeSet<TopicPartition> = partitions
             .into_iter()
-            .filter(|p| !subscribed.contains(&p.0))
             .filter(|p| entry.offsets.get(&p.0, p.1).is_some() || queued.contains(p))
-            .map(|partition| (partition, None))
+            .filter(|p| !subscribed.contains(&p.0))
             .collect();
+        let changes = deleted.into_iter().map(|partition| (partition, None)).collect();
         self.change_offsets(group, changes, stored);
         Ok(subscribed)
     }

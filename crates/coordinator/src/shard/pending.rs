@@ -15,7 +15,7 @@ use super::offsets::records_of;
 use super::queue::{OffsetChange, Then};
 use super::{Commit, Responder, Shard, as_coordinator_error};
 use crate::TransactionStep;
-use crate::offsets::TopicPartition;
+use crate::offsets::{TopicPartition, offset_bytes};
 use crate::records::CommittedOffset;
 
 /// New offsets, by group and partition.
@@ -26,19 +26,45 @@ type Changes = BTreeMap<(StrBytes, TopicPartition), Option<CommittedOffset>>;
 pub struct PendingOffsets {
     /// For each producer id, an offset of the log that is not behind its first record, and what its records say.
     by_producer: BTreeMap<i64, (i64, Changes)>,
+    /// The approximate size of all changes.
+    bytes: usize,
+}
+
+fn bytes_of(group: &StrBytes, (topic, _): &TopicPartition, offset: Option<&CommittedOffset>) -> usize {
+    group.len() + topic.len() + offset.map_or(0, offset_bytes)
 }
 
 impl PendingOffsets {
     /// Notes an offset whose record is in the log at `at` or behind it.
     pub fn add(&mut self, producer_id: i64, at: i64, group: StrBytes, (partition, offset): OffsetChange) {
         let (_, changes) = self.by_producer.entry(producer_id).or_insert((at, Changes::new()));
-        changes.insert((group, partition), offset);
+        self.bytes += bytes_of(&group, &partition, offset.as_ref());
+        if let Some(before) = changes.insert((group.clone(), partition.clone()), offset) {
+            self.bytes -= bytes_of(&group, &partition, before.as_ref());
+        }
+    }
+
+    /// The approximate size of all pending offsets, in bytes.
+    pub fn bytes(&self) -> usize {
+        self.bytes
     }
 
     /// Ends a transaction, and returns the offsets that take effect.
     pub fn end(&mut self, producer_id: i64, outcome: Outcome) -> Changes {
-        let committed = self.by_producer.remove(&producer_id).filter(|_| outcome == Outcome::Commit);
-        committed.map(|(_, changes)| changes).unwrap_or_default()
+        let (_, changes) = self.by_producer.remove(&producer_id).unwrap_or_default();
+        for ((group, partition), offset) in &changes {
+            self.bytes -= bytes_of(group, partition, offset.as_ref());
+        }
+        if outcome == Outcome::Commit { changes } else { Changes::new() }
+    }
+
+    /// The partitions of one group that have a pending offset.
+    fn partitions_of<'a>(&'a self, group: &'a StrBytes) -> impl Iterator<Item = &'a TopicPartition> {
+        let of_producer = move |(_, changes): &'a (i64, Changes)| {
+            let from_group = changes.range((group.clone(), (StrBytes::new(), i32::MIN))..);
+            from_group.map_while(move |((owner, partition), _)| (owner == group).then_some(partition))
+        };
+        self.by_producer.values().flat_map(of_producer)
     }
 
     /// The group and partition of each pending offset.
@@ -80,10 +106,9 @@ impl Shard {
 
     /// The partitions whose offsets in this group an open transaction may still change.
     pub fn unstable(&self, group: &StrBytes) -> BTreeSet<TopicPartition> {
-        self.unstable_places()
-            .filter(|(owner, _)| *owner == group)
-            .map(|(_, partition)| partition.clone())
-            .collect()
+        let queued =
+            self.queue.pending().filter(|(owner, _)| *owner == group).map(|(_, partition)| partition);
+        self.pending.partitions_of(group).chain(queued).cloned().collect()
     }
 
     pub(super) fn unstable_places(&self) -> impl Iterator<Item = (&StrBytes, &TopicPartition)> {
@@ -115,6 +140,8 @@ impl Shard {
     pub(super) fn marker_is_stored(&mut self, new: NewMarker) {
         for ((group, partition), offset) in self.pending.end(new.producer_id(), new.outcome()) {
             self.entry(&group).offsets.set(partition, offset);
+            self.reschedule(&group);
         }
+        self.pending_share.set(self.pending.bytes());
     }
 }

@@ -14,7 +14,7 @@ use tokio::sync::mpsc;
 use tokio::time::Instant;
 
 use super::{Shard, as_coordinator_error};
-use crate::room::Room;
+use crate::room::GroupMemory;
 use crate::{CoordinatorConfig, OffsetStore};
 
 /// A request to the shard. It gets the shard, or the reason why the shard is not available.
@@ -37,11 +37,11 @@ pub async fn run<S: OffsetStore>(
     partition: u32,
     term: u64,
     config: Arc<CoordinatorConfig>,
-    room: Arc<Room>,
+    memory: Arc<GroupMemory>,
     mut operations: mpsc::Receiver<Operation>,
 ) {
     let leads = || store.leads(partition) == Some(term);
-    let mut shard = match load_while_refusing(&*store, partition, &config, &room, &mut operations).await {
+    let mut shard = match load_while_refusing(&*store, partition, &config, &memory, &mut operations).await {
         Ok(shard) => shard,
         Err(error) => {
             tracing::warn!(partition, %error, "could not load consumer groups; the next request tries again");
@@ -115,10 +115,10 @@ async fn load_while_refusing<S: OffsetStore>(
     store: &S,
     partition: u32,
     config: &CoordinatorConfig,
-    room: &Arc<Room>,
+    memory: &Arc<GroupMemory>,
     operations: &mut mpsc::Receiver<Operation>,
 ) -> Result<Shard, ResponseError> {
-    let mut loading = std::pin::pin!(super::load::load(store, partition, config, room));
+    let mut loading = std::pin::pin!(super::load::load(store, partition, config, memory));
     if let Ok(result) = tokio::time::timeout(config.load_grace, &mut loading).await {
         return result;
     }

@@ -39,8 +39,6 @@ use crate::service::partition_for;
 
 /// How long a request waits here before its client is told to ask again.
 pub const PATIENCE: Duration = Duration::from_secs(5);
-/// The most bytes that the transactional ids of a node take in memory: some two million ids.
-const MAX_BYTES: usize = 512 << 20;
 
 /// What the coordinator needs of the rest of the cluster.
 pub trait Cluster: Send + Sync + 'static {
@@ -62,9 +60,10 @@ pub struct TransactionCoordinator<L, C> {
 }
 
 impl<L: StateLog, C: Cluster> TransactionCoordinator<L, C> {
-    /// Creates a coordinator. `max_timeout_ms` is Kafka's `transaction.max.timeout.ms`.
-    pub fn new(log: Arc<L>, cluster: Arc<C>, max_timeout_ms: i32) -> Self {
-        Self { log, cluster, max_timeout_ms, room: Room::new(MAX_BYTES), shards: Mutex::default() }
+    /// Creates a coordinator. `max_timeout_ms` is Kafka's `transaction.max.timeout.ms`. All transactional ids of the
+    /// node may take `max_bytes` together.
+    pub fn new(log: Arc<L>, cluster: Arc<C>, max_timeout_ms: i32, max_bytes: usize) -> Self {
+        Self { log, cluster, max_timeout_ms, room: Room::new(max_bytes), shards: Mutex::default() }
     }
 
     /// Takes over the partitions that this node has come to lead, and lets go of the others. Returns those that it leads.

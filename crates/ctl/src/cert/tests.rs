@@ -83,7 +83,8 @@ async fn nodes_trust_each_other_by_the_settings_that_are_printed() {
     let at = listener.local_addr().unwrap();
     let accepted = async { server.accept(listener.accept().await.unwrap().0).await };
     let address = HostPort::new("localhost", at.port());
-    let (accepted, connected) = tokio::join!(accepted, client.connect(&address, || TcpStream::connect(at)));
+    let stream = TcpStream::connect(at).await.unwrap();
+    let (accepted, connected) = tokio::join!(accepted, client.connect(&address, stream));
     assert_eq!(shown(&accepted.unwrap()).unwrap().names(), ["other"]);
     assert_eq!(shown(&connected.unwrap()).unwrap().names(), ["localhost"]);
 

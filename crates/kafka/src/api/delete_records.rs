@@ -1,6 +1,9 @@
 //! `DeleteRecords` (KIP-107): moves the log start offset of partitions forward.
 
-use std::sync::Arc;
+use std::{
+    collections::{HashMap, HashSet},
+    sync::Arc,
+};
 
 use chronik_acl::{Operation, ResourceType};
 use futures::{
@@ -10,7 +13,7 @@ use futures::{
 use kafka_protocol::{
     error::ResponseError,
     messages::{
-        DeleteRecordsRequest, DeleteRecordsResponse,
+        DeleteRecordsRequest, DeleteRecordsResponse, TopicName,
         delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic},
         delete_records_response::{DeleteRecordsPartitionResult, DeleteRecordsTopicResult},
     },
@@ -39,20 +42,20 @@ pub(super) fn start<B: Backend>(
     let (asked, refused) =
         rights.divide(Operation::Delete, ResourceType::Topic, request.topics, |topic| &topic.name);
     let refused: Vec<_> = refused.into_iter().map(refuse).collect();
-    let topics: Vec<_> = asked
+    let topics: Vec<_> = without_repetitions(asked)
         .into_iter()
         .map(|topic| {
             let found = session.node.topic(&topic.name);
             let partitions = topic.partitions.into_iter().map(|asked| {
                 let (index, offset) = (asked.partition_index, asked.offset);
                 let deleted = match check(found.clone(), &asked) {
-                    Ok(topic) => Either::Left(session.node.delete_records(
-                        session.identity.clone(),
-                        topic,
-                        index,
-                        offset,
-                        timeout,
-                    )),
+                    // Boxed, so that only the partitions that exist take the memory of a deletion.
+                    Ok(topic) => Either::Left(
+                        session
+                            .node
+                            .delete_records(session.identity.clone(), topic, index, offset, timeout)
+                            .boxed(),
+                    ),
                     Err(error) => Either::Right(ready(Err(error))),
                 };
                 deleted.map(move |deleted| respond(index, deleted))
@@ -68,6 +71,19 @@ pub(super) fn start<B: Backend>(
         DeleteRecordsResponse::default().with_topics(topics)
     };
     later(envelope, join_all(topics).map(respond))
+}
+
+/// Of a partition that is named several times, the last offset counts, as in Kafka.
+fn without_repetitions(mut topics: Vec<DeleteRecordsTopic>) -> Vec<DeleteRecordsTopic> {
+    let mut seen: HashMap<TopicName, HashSet<i32>> = HashMap::new();
+    for topic in topics.iter_mut().rev() {
+        let seen = seen.entry(topic.name.clone()).or_default();
+        topic.partitions.reverse();
+        topic.partitions.retain(|asked| seen.insert(asked.partition_index));
+        topic.partitions.reverse();
+    }
+    topics.retain(|topic| !topic.partitions.is_empty());
+    topics
 }
 
 fn refuse(topic: DeleteRecordsTopic) -> DeleteRecordsTopicResult {

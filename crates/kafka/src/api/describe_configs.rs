@@ -23,7 +23,7 @@ use super::{
         session::Session,
     },
     Pending,
-    config_resource::{config_resource, judge},
+    config_resource::{BROKER, config_resource, judge},
     each_once, failed, later, next_result, text,
 };
 
@@ -47,7 +47,11 @@ pub(super) fn start<B: Backend>(
         documentation: request.include_documentation,
         types: envelope.version >= 3,
     };
-    let name = |asked: &DescribeConfigsResource| (asked.resource_type, asked.resource_name.clone());
+    // `1`, `01` and `+1` are the same broker.
+    let name = |asked: &DescribeConfigsResource| {
+        let broker = asked.resource_name.parse::<i32>().ok().filter(|_| asked.resource_type == BROKER);
+        (asked.resource_type, broker.ok_or_else(|| asked.resource_name.clone()))
+    };
     let asked = each_once(request.resources, name);
     let known: Vec<Result<ConfigResource, Failure>> = asked
         .iter()

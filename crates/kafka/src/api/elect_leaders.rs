@@ -3,7 +3,10 @@
 //! Unclean elections are never held: a leader that a majority of the replicas did not elect could be one
 //! that lacks acknowledged records.
 
-use std::sync::Arc;
+use std::{
+    collections::{HashMap, HashSet},
+    sync::Arc,
+};
 
 use futures::{FutureExt, future::ready};
 use kafka_protocol::{
@@ -21,7 +24,7 @@ use super::{
         request::Envelope,
         session::Session,
     },
-    Pending, each_once, failed, later, millis, next_result, text, unknown_partition,
+    Pending, failed, later, millis, next_result, text, unknown_partition,
 };
 
 /// `ElectionType` of Kafka.
@@ -31,11 +34,11 @@ enum Election {
     Unclean,
 }
 
-/// A partition for which the request asks an election.
+/// The partitions of a topic for which the request asks an election.
 struct Asked {
     name: TopicName,
     topic: Option<Arc<TopicInfo>>,
-    partition: i32,
+    partitions: Vec<i32>,
 }
 
 pub(super) fn start<B: Backend>(
@@ -54,52 +57,56 @@ pub(super) fn start<B: Backend>(
     };
     let all = request.topic_partitions.is_none();
     let asked = match request.topic_partitions {
-        Some(topics) => each_once(named(session, topics), |asked| (asked.name.clone(), asked.partition)),
+        Some(topics) => named(session, topics),
         None => every_partition(session),
     };
     let mut possible = Vec::new();
     let mut checked = Vec::with_capacity(asked.len());
-    for Asked { name, topic, partition } in asked {
-        let result = check(election, topic.as_ref().and_then(|topic| topic.partition(partition)));
-        if let (Ok(()), Some(topic)) = (&result, topic) {
-            possible.push((topic, partition));
-        }
-        checked.push((name, partition, result));
+    for Asked { name, topic, partitions } in asked {
+        let results = partitions.into_iter().map(|partition| {
+            let result = check(election, topic.as_ref().and_then(|topic| topic.partition(partition)));
+            if let (Ok(()), Some(topic)) = (&result, &topic) {
+                possible.push((Arc::clone(topic), partition));
+            }
+            (partition, result)
+        });
+        checked.push((name, results.collect::<Vec<_>>()));
     }
     let elected = session.node.elect_leaders(session.identity.clone(), possible, millis(request.timeout_ms));
     later(
         envelope,
         elected.map(move |elected| {
             let mut elected = elected.into_iter();
-            let results = checked.into_iter().map(|(name, partition, result)| {
-                (name, partition, result.and_then(|()| next_result(&mut elected)))
+            let topics = checked.into_iter().map(|(name, results)| {
+                let results = results
+                    .into_iter()
+                    .map(|(partition, result)| (partition, result.and_then(|()| next_result(&mut elected))));
+                // If the request is for all partitions, the response leaves out those that needed no election.
+                let told = results.filter(|(_, result)| !(all && is_not_needed(result))).map(respond);
+                ReplicaElectionResult::default().with_topic(name).with_partition_result(told.collect())
             });
-            // If the request is for all partitions, the response leaves out those that needed no election.
-            let told = results.filter(|(_, _, result)| !(all && is_not_needed(result)));
-            ElectLeadersResponse::default().with_replica_election_results(by_topic(told))
+            let topics = topics.filter(|topic| !topic.partition_result.is_empty());
+            ElectLeadersResponse::default().with_replica_election_results(topics.collect())
         }),
     )
 }
 
+/// Returns the partitions that the request names, each once.
 fn named<B: Backend>(session: &Session<B>, topics: Vec<TopicPartitions>) -> Vec<Asked> {
-    let asked = topics.into_iter().flat_map(|asked| {
-        let topic = session.node.topic(&asked.topic);
-        let name = asked.topic;
-        let partition = move |partition| Asked { name: name.clone(), topic: topic.clone(), partition };
-        asked.partitions.into_iter().map(partition)
+    let mut seen: HashMap<TopicName, HashSet<i32>> = HashMap::new();
+    let asked = topics.into_iter().map(|TopicPartitions { topic: name, mut partitions, .. }| {
+        let seen = seen.entry(name.clone()).or_default();
+        partitions.retain(|partition| seen.insert(*partition));
+        Asked { topic: session.node.topic(&name), name, partitions }
     });
     asked.collect()
 }
 
 fn every_partition<B: Backend>(session: &Session<B>) -> Vec<Asked> {
-    let asked = session.node.topics().into_iter().flat_map(|topic| {
-        let name = TopicName(text(&*topic.name));
-        let indexes: Vec<i32> = topic.partitions.iter().map(|partition| partition.index).collect();
-        indexes.into_iter().map(move |partition| Asked {
-            name: name.clone(),
-            topic: Some(Arc::clone(&topic)),
-            partition,
-        })
+    let asked = session.node.topics().into_iter().map(|topic| Asked {
+        name: TopicName(text(&*topic.name)),
+        partitions: topic.partitions.iter().map(|partition| partition.index).collect(),
+        topic: Some(topic),
     });
     asked.collect()
 }
@@ -131,23 +138,9 @@ fn is_not_needed(result: &Result<(), Failure>) -> bool {
     matches!(result, Err(failure) if failure.error == ResponseError::ElectionNotNeeded)
 }
 
-fn by_topic(
-    results: impl Iterator<Item = (TopicName, i32, Result<(), Failure>)>,
-) -> Vec<ReplicaElectionResult> {
-    let mut topics: Vec<ReplicaElectionResult> = Vec::new();
-    for (name, partition, result) in results {
-        let (code, message) = result.map_or_else(failed, |()| (0, None));
-        let result = PartitionResult::default()
-            .with_partition_id(partition)
-            .with_error_code(code)
-            .with_error_message(message);
-        match topics.last_mut() {
-            Some(topic) if topic.topic == name => topic.partition_result.push(result),
-            _ => topics
-                .push(ReplicaElectionResult::default().with_topic(name).with_partition_result(vec![result])),
-        }
-    }
-    topics
+fn respond((partition, result): (i32, Result<(), Failure>)) -> PartitionResult {
+    let (code, message) = result.map_or_else(failed, |()| (0, None));
+    PartitionResult::default().with_partition_id(partition).with_error_code(code).with_error_message(message)
 }
 
 #[cfg(test)]

@@ -81,8 +81,9 @@ pub(super) fn delete<B: Backend>(
     envelope: Envelope,
     mut asked: DeleteGroupsRequest,
 ) -> Pending {
+    let groups = each_once(asked.groups_names, Clone::clone);
     let (groups, refused) =
-        rights.divide(Operation::Delete, ResourceType::Group, asked.groups_names, |group| group.as_str());
+        rights.divide(Operation::Delete, ResourceType::Group, groups, |group| group.as_str());
     asked.groups_names = groups;
     let deleted = session.node.ask_coordinator(client, asked);
     let refuse = |group| DeletableGroupResult::default().with_group_id(group).with_error_code(REFUSED);

@@ -22,7 +22,9 @@ use super::{
         session::Session,
         shape::Malformed,
     },
-    Pending, group_administration as administration, group_offsets as offsets, later, not_served, now,
+    Pending,
+    budgeted::before_encoding,
+    group_administration as administration, group_offsets as offsets, later, not_served, now,
     question::ask,
 };
 
@@ -44,14 +46,14 @@ pub(super) fn start<B: Backend>(
             if !may_join(&asked.group_id) {
                 return Ok(refuse(envelope, &refused_join(version)));
             }
-            later(envelope, node.ask_coordinator(client, asked))
+            before_encoding(session, envelope, node.ask_coordinator(client, asked))
         }
         ApiKey::SyncGroup => {
             let asked: SyncGroupRequest = request.decode()?;
             if !may_join(&asked.group_id) {
                 return Ok(refuse(envelope, &refused_sync(version, &asked)));
             }
-            later(envelope, node.ask_coordinator(client, asked))
+            before_encoding(session, envelope, node.ask_coordinator(client, asked))
         }
         ApiKey::Heartbeat => {
             let asked: HeartbeatRequest = request.decode()?;

@@ -3,7 +3,7 @@
 //! Looking up a timestamp may mean reading and decompressing batches, so each connection does only one such
 //! look-up at a time.
 
-use std::{collections::HashSet, sync::Arc};
+use std::{collections::HashMap, sync::Arc};
 
 use chronik_acl::{Operation, ResourceType};
 use futures::{
@@ -13,7 +13,7 @@ use futures::{
 use kafka_protocol::{
     error::ResponseError,
     messages::{
-        ListOffsetsRequest, ListOffsetsResponse,
+        ListOffsetsRequest, ListOffsetsResponse, TopicName,
         list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic},
         list_offsets_response::{ListOffsetsPartitionResponse, ListOffsetsTopicResponse},
     },
@@ -42,35 +42,35 @@ pub(super) fn start<B: Backend>(
     let (asked, refused) =
         rights.divide(Operation::Describe, ResourceType::Topic, request.topics, |topic| &topic.name);
     let refused: Vec<_> = refused.into_iter().map(|topic| refuse(version, topic)).collect();
-    let mut seen = HashSet::new();
-    let mut twice = HashSet::new();
+    let mut occurrences: HashMap<TopicName, HashMap<i32, u32>> = HashMap::new();
     for topic in &asked {
+        let of_topic = occurrences.entry(topic.name.clone()).or_default();
         for partition in &topic.partitions {
-            if !seen.insert((&*topic.name, partition.partition_index)) {
-                twice.insert((topic.name.clone(), partition.partition_index));
-            }
+            *of_topic.entry(partition.partition_index).or_default() += 1;
         }
     }
-    drop(seen);
     let topics: Vec<_> = asked
         .into_iter()
         .map(|topic| {
             let found = session.node.topic(&topic.name);
             let name = topic.name;
+            let occurrences = occurrences.get(&name);
+            let is_repeated = |index| occurrences.and_then(|all| all.get(&index)).is_some_and(|n| *n > 1);
             let partitions = topic.partitions.into_iter().map(|partition| {
                 let index = partition.partition_index;
-                let looked_up = if twice.contains(&(name.clone(), index)) {
+                let looked_up = if is_repeated(index) {
                     Either::Right(ready(Err(ResponseError::InvalidRequest)))
                 } else {
                     match (spec(version, partition.timestamp), found.clone()) {
                         (Err(error), _) => Either::Right(ready(Err(error))),
                         (Ok(_), None) => Either::Right(ready(Err(ResponseError::UnknownTopicOrPartition))),
-                        (Ok(spec), Some(found)) => Either::Left(look_up(
-                            session,
-                            version,
-                            found,
-                            query(&partition, spec, read_committed),
-                        )),
+                        (Ok(_), Some(found)) if found.partition(index).is_none() => {
+                            Either::Right(ready(Err(ResponseError::UnknownTopicOrPartition)))
+                        }
+                        // Boxed, so that only the partitions that exist take the memory of a look-up.
+                        (Ok(spec), Some(found)) => Either::Left(
+                            look_up(session, version, found, query(&partition, spec, read_committed)).boxed(),
+                        ),
                     }
                 };
                 looked_up.map(move |result| respond(version, index, result))

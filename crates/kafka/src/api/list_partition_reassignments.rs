@@ -1,10 +1,7 @@
 //! `ListPartitionReassignments` (KIP-455): which partitions are being moved, from where and to where.
 
-use std::collections::HashSet;
-
 use kafka_protocol::messages::{
     BrokerId, ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse, TopicName,
-    list_partition_reassignments_request::ListPartitionReassignmentsTopics,
     list_partition_reassignments_response::{OngoingPartitionReassignment, OngoingTopicReassignment},
 };
 
@@ -15,7 +12,7 @@ use super::{
         request::Envelope,
         session::Session,
     },
-    text,
+    partitions_by_topic, text,
 };
 
 pub(super) fn answer<B: Backend>(
@@ -29,17 +26,12 @@ pub(super) fn answer<B: Backend>(
     listed.retain(Reassignment::is_in_progress);
     // Null asks for all.
     if let Some(topics) = &request.topics {
-        let asked = asked(topics);
-        listed.retain(|reassignment| asked.contains(&(&*reassignment.topic, reassignment.partition)));
+        let asked =
+            partitions_by_topic(topics.iter().map(|topic| (&**topic.name, &*topic.partition_indexes)));
+        listed.retain(|one| asked.get(&*one.topic).is_some_and(|asked| asked.contains(&one.partition)));
     }
     let topics = listed.chunk_by(|one, next| one.topic == next.topic).map(respond_topic);
     Answer::encode(envelope, &ListPartitionReassignmentsResponse::default().with_topics(topics.collect()))
-}
-
-fn asked(topics: &[ListPartitionReassignmentsTopics]) -> HashSet<(&str, i32)> {
-    let partitions =
-        topics.iter().map(|topic| topic.partition_indexes.iter().map(|index| (&**topic.name, *index)));
-    partitions.flatten().collect()
 }
 
 fn respond_topic(reassignments: &[Reassignment]) -> OngoingTopicReassignment {

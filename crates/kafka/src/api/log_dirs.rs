@@ -4,7 +4,10 @@
 //! nevertheless records the directories of the assignment that it found, and asks for them when that
 //! assignment is restored.
 
-use std::collections::HashSet;
+use std::{
+    collections::{HashMap, HashSet},
+    slice,
+};
 
 use futures::FutureExt;
 use kafka_protocol::{
@@ -14,18 +17,17 @@ use kafka_protocol::{
         DescribeLogDirsResponse, TopicName,
         alter_replica_log_dirs_request::AlterReplicaLogDirTopic,
         alter_replica_log_dirs_response::{AlterReplicaLogDirPartitionResult, AlterReplicaLogDirTopicResult},
-        describe_log_dirs_request::DescribableLogDirTopic,
         describe_log_dirs_response::{DescribeLogDirsPartition, DescribeLogDirsResult, DescribeLogDirsTopic},
     },
 };
 
 use super::{
     super::{
-        backend::{Backend, HeldReplica, LogDir},
+        backend::{Backend, HeldReplica},
         request::Envelope,
         session::Session,
     },
-    Pending, code, later, text,
+    Pending, code, later, partitions_by_topic, text,
 };
 
 pub(super) fn describe<B: Backend>(
@@ -36,8 +38,9 @@ pub(super) fn describe<B: Backend>(
     let described = session.node.log_dir().map(move |mut dir| {
         // Null asks for all.
         if let Some(topics) = &request.topics {
-            let asked = asked(topics);
-            dir.replicas.retain(|replica| asked.contains(&(&*replica.topic, replica.partition)));
+            let asked = partitions_by_topic(topics.iter().map(|topic| (&**topic.topic, &*topic.partitions)));
+            dir.replicas
+                .retain(|one| asked.get(&*one.topic).is_some_and(|asked| asked.contains(&one.partition)));
         }
         let topics = dir.replicas.chunk_by(|one, next| one.topic == next.topic).map(respond_topic);
         let result = DescribeLogDirsResult::default()
@@ -48,11 +51,6 @@ pub(super) fn describe<B: Backend>(
         DescribeLogDirsResponse::default().with_results(vec![result])
     });
     later(envelope, described)
-}
-
-fn asked(topics: &[DescribableLogDirTopic]) -> HashSet<(&str, i32)> {
-    let partitions = topics.iter().map(|topic| topic.partitions.iter().map(|index| (&**topic.topic, *index)));
-    partitions.flatten().collect()
 }
 
 fn respond_topic(replicas: &[HeldReplica]) -> DescribeLogDirsTopic {
@@ -72,7 +70,9 @@ pub(super) fn alter<B: Backend>(
     request: AlterReplicaLogDirsRequest,
 ) -> Pending {
     let altered = session.node.log_dir().map(move |dir| {
-        let held = held(&dir);
+        let held = partitions_by_topic(
+            dir.replicas.iter().map(|one| (&*one.topic, slice::from_ref(&one.partition))),
+        );
         let results = request.dirs.into_iter().flat_map(|asked| {
             let is_ours = *asked.path == *dir.path;
             asked.topics.into_iter().map(move |topic| (is_ours, topic))
@@ -83,19 +83,16 @@ pub(super) fn alter<B: Backend>(
     later(envelope, altered)
 }
 
-fn held(dir: &LogDir) -> HashSet<(&str, i32)> {
-    dir.replicas.iter().map(|replica| (&*replica.topic, replica.partition)).collect()
-}
-
 fn respond_move(
-    held: &HashSet<(&str, i32)>,
+    held: &HashMap<&str, HashSet<i32>>,
     to_our_dir: bool,
     topic: AlterReplicaLogDirTopic,
 ) -> AlterReplicaLogDirTopicResult {
+    let held = held.get(&**topic.name);
     let partitions = topic.partitions.iter().map(|index| {
         let error = if !to_our_dir {
             Some(ResponseError::LogDirNotFound)
-        } else if !held.contains(&(&**topic.name, *index)) {
+        } else if !held.is_some_and(|held| held.contains(index)) {
             // The replica may still be on its way. Kafka's tool tries again after this error.
             Some(ResponseError::ReplicaNotAvailable)
         } else {

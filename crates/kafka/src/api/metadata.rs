@@ -3,7 +3,7 @@
 //!
 //! A client that may not describe a topic does not learn whether it exists.
 
-use std::sync::Arc;
+use std::{collections::HashMap, sync::Arc};
 
 use chronik_acl::Operation;
 use futures::FutureExt;
@@ -88,7 +88,7 @@ pub(super) fn start<B: Backend>(
     later(
         envelope,
         created.map(move |results| {
-            let errors: Vec<(String, ResponseError)> = missing
+            let errors: HashMap<String, ResponseError> = missing
                 .into_iter()
                 .zip(results)
                 .filter_map(|(name, result)| Some((name, result.err()?)))
@@ -106,7 +106,8 @@ fn asked_topics(
     topics: Option<Vec<MetadataRequestTopic>>,
 ) -> Option<Vec<MetadataRequestTopic>> {
     let topics = topics.filter(|topics| version > 0 || !topics.is_empty())?;
-    Some(each_once(topics, |topic| (topic.name.clone(), topic.topic_id)))
+    // A name beside an id is ignored.
+    Some(each_once(topics, |topic| (topic.topic_id, topic.name.clone().filter(|_| topic.topic_id.is_nil()))))
 }
 
 fn look_up<B: Backend>(node: &B, rights: &Rights, version: i16, asked: MetadataRequestTopic) -> Looked {
@@ -159,15 +160,14 @@ fn creatable(topic: &Looked) -> Option<String> {
 
 /// Looks up a missing topic again after its creation. If it was created but this node does not know it yet,
 /// the answer is that it has no leader, and the client asks again.
-fn after_creation<B: Backend>(node: &B, topic: Looked, errors: &[(String, ResponseError)]) -> Looked {
+fn after_creation<B: Backend>(node: &B, topic: Looked, errors: &HashMap<String, ResponseError>) -> Looked {
     let Some(missing) = creatable(&topic) else {
         return topic;
     };
     if let Some(found) = node.topic(&missing) {
         return Looked::Found(found);
     }
-    let failed = errors.iter().find(|(name, _)| *name == missing);
-    let error = failed.map_or(ResponseError::LeaderNotAvailable, |(_, error)| *error);
+    let error = errors.get(&missing).copied().unwrap_or(ResponseError::LeaderNotAvailable);
     Looked::Failed { name: Some(TopicName(text(missing))), id: Uuid::nil(), error }
 }
 

@@ -7,6 +7,7 @@
 mod alter_configs;
 mod alter_partition_reassignments;
 mod api_versions;
+mod budgeted;
 mod client_quotas;
 mod config_resource;
 mod create_acls;
@@ -47,7 +48,12 @@ mod unregister_broker;
 mod update_features;
 mod user_credentials;
 
-use std::{collections::HashSet, hash::Hash, sync::Arc, time::Duration};
+use std::{
+    collections::{HashMap, HashSet},
+    hash::Hash,
+    sync::Arc,
+    time::Duration,
+};
 
 use chronik_quota::Key;
 use futures::{FutureExt, future::BoxFuture};
@@ -72,6 +78,10 @@ use super::{
 };
 use mutations::Mutations;
 
+/// From this [weight](Request::weight) on, the response to any request may be too large to stay outside the
+/// budget.
+const MANY_ELEMENTS: u32 = 64;
+
 /// A response that is not ready yet.
 pub(crate) type Pending = BoxFuture<'static, Answer>;
 
@@ -92,7 +102,9 @@ pub(crate) fn start<B: Backend>(
         Incoming::ApiVersionsTooNew { correlation } => return Ok(now(api_versions::too_new(correlation))),
     };
     let quota = session.quota(Key::RequestPercentage, &request);
-    charged(quota, request.envelope, || begin(session, &request, held, noted))
+    let answer = charged(quota, request.envelope, || begin(session, &request, held, noted))?;
+    let may_be_large = request.weight() >= MANY_ELEMENTS && request.envelope.api() != ApiKey::Fetch;
+    Ok(if may_be_large { budgeted::after_encoding(session, answer) } else { answer })
 }
 
 fn begin<B: Backend>(
@@ -209,7 +221,8 @@ fn begin<B: Backend>(
         }
         ApiKey::AlterClientQuotas => client_quotas::alter(session, envelope, request.decode()?),
         ApiKey::DescribeUserScramCredentials => {
-            now(user_credentials::describe(session, envelope, request.decode()?))
+            let request = request.decode()?;
+            question::ask(session, move |session| now(user_credentials::describe(session, envelope, request)))
         }
         ApiKey::AlterUserScramCredentials => user_credentials::alter(session, envelope, request.decode()?),
         ApiKey::DescribeAcls => {
@@ -286,6 +299,18 @@ fn not_served(request: &Request) -> Malformed {
 fn each_once<T, K: Eq + Hash>(items: Vec<T>, key: impl Fn(&T) -> K) -> Vec<T> {
     let mut seen = HashSet::with_capacity(items.len());
     items.into_iter().filter(|item| seen.insert(key(item))).collect()
+}
+
+/// Collects the partitions that a request names, by topic. Each name is hashed once per occurrence, not once per
+/// partition: it may be 32 KiB long.
+fn partitions_by_topic<'a>(
+    topics: impl Iterator<Item = (&'a str, &'a [i32])>,
+) -> HashMap<&'a str, HashSet<i32>> {
+    let mut all: HashMap<_, HashSet<_>> = HashMap::new();
+    for (name, partitions) in topics {
+        all.entry(name).or_default().extend(partitions);
+    }
+    all
 }
 
 /// Returns the keys that occur more than once.

@@ -64,7 +64,8 @@ pub(super) fn start<B: Backend>(
     let is_denied = transactional_id.as_ref().is_some_and(|id| !may_write(id));
     let refusal = refuse(acks);
     let is_version_2 = envelope.version >= TRANSACTIONS_2;
-    let transaction = transactional_id.map(|id| Arc::new(InTransaction { id: id.to_string(), is_version_2 }));
+    let transaction =
+        transactional_id.map(|id| Arc::new(InTransaction { id: id.as_str().into(), is_version_2 }));
     let options = ProduceOptions { acks, timeout: write_timeout(timeout_ms), transaction };
     let topics: Vec<_> = topic_data
         .into_iter()

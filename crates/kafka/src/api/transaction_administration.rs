@@ -8,8 +8,7 @@ use std::{
 };
 
 use chronik_acl::{Operation, ResourceType};
-use chronik_common::{blocking, now_ms};
-use futures::FutureExt;
+use chronik_common::now_ms;
 use kafka_protocol::{
     error::ResponseError,
     messages::{
@@ -49,8 +48,12 @@ const STATES: [&str; 8] = [
     "Dead",
     "PrepareEpochFence",
 ];
-/// The most bytes that a pattern for transactional ids may take, as text and compiled.
+/// The most bytes that a compiled pattern for transactional ids may take.
 const PATTERN_BYTES: usize = 64 << 10;
+/// What a compiled pattern may take however many ids there are: about 250 characters.
+const MIN_PATTERN_BYTES: usize = 8 << 10;
+/// The limit of the compiled pattern's bytes times the bytes of all ids.
+const MATCHING_WORK: usize = 1 << 32;
 
 /// A list of all ids may be as large as all that the coordinator keeps, so there is one at a time.
 static LISTING: Semaphore = Semaphore::const_new(1);
@@ -62,19 +65,12 @@ pub(super) fn list<B: Backend>(
     asked: ListTransactionsRequest,
 ) -> Pending {
     let node = Arc::clone(&session.node);
-    async move {
-        let listing = LISTING.acquire().await;
+    later(envelope, async move {
+        let _listing = LISTING.acquire().await;
         let all = node.list_transactions().await;
-        // There may be a million ids to match, and this thread serves other clients too.
-        let respond = move || {
-            let _listing = listing;
-            let refuse =
-                |error: ResponseError| ListTransactionsResponse::default().with_error_code(error.code());
-            Answer::encode(envelope, &all.and_then(|all| select(&rights, asked, all)).unwrap_or_else(refuse))
-        };
-        blocking::compute(respond).await.map_or(Answer::Close, |(answer, _)| answer)
-    }
-    .boxed()
+        let refuse = |error: ResponseError| ListTransactionsResponse::default().with_error_code(error.code());
+        all.and_then(|all| select(&rights, asked, all)).unwrap_or_else(refuse)
+    })
 }
 
 fn select(
@@ -83,8 +79,9 @@ fn select(
     all: Vec<TransactionInfo>,
 ) -> Result<ListTransactionsResponse, ResponseError> {
     let pattern = asked.transactional_id_pattern.as_deref().filter(|pattern| !pattern.is_empty());
+    let compile = |pattern| whole(pattern, all.iter().map(|one| one.id.len()).sum());
     let pattern =
-        pattern.map(|pattern| whole(pattern).ok_or(ResponseError::InvalidRegularExpression)).transpose()?;
+        pattern.map(|pattern| compile(pattern).ok_or(ResponseError::InvalidRegularExpression)).transpose()?;
     let states: HashSet<&str> = asked.state_filters.iter().map(|state| &**state).collect();
     let producers: HashSet<ProducerId> = asked.producer_id_filters.into_iter().collect();
     let now_ms = now_ms();
@@ -107,10 +104,11 @@ fn select(
         .with_unknown_state_filters(unknown.collect()))
 }
 
-/// Compiles a pattern that has to match an id as a whole (KIP-1152).
-fn whole(pattern: &str) -> Option<Regex> {
-    let anchored = (pattern.len() <= PATTERN_BYTES).then(|| format!("^(?:{pattern})$"))?;
-    RegexBuilder::new(&anchored).size_limit(PATTERN_BYTES).build().ok()
+/// Compiles a pattern that has to match an id as a whole (KIP-1152). Matching takes time in proportion to the
+/// compiled pattern times the bytes of all ids, so a node with many ids accepts only small patterns.
+fn whole(pattern: &str, id_bytes: usize) -> Option<Regex> {
+    let size = (MATCHING_WORK / id_bytes.max(1)).clamp(MIN_PATTERN_BYTES, PATTERN_BYTES);
+    RegexBuilder::new(&format!("^(?:{pattern})$")).size_limit(size).build().ok()
 }
 
 pub(super) fn describe<B: Backend>(

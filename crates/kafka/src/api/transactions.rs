@@ -19,7 +19,7 @@ use kafka_protocol::{
 use super::{
     super::{
         answer::Answer,
-        backend::{Addition, Backend, Client, InTransaction, ProducerIdentity},
+        backend::{Addition, Backend, Client, InTransaction, ProducerIdentity, TopicInfo},
         request::{Envelope, Request},
         rights::Rights,
         session::Session,
@@ -114,7 +114,12 @@ fn add_partitions<B: Backend>(
     let (mut attempted, mut partitions, mut topics) = (allowed, BTreeSet::new(), Vec::new());
     for topic in asked.v3_and_below_topics {
         let may = |name: &str| rights.may_topic(Operation::Write, name);
-        let found = allowed.and_then(|()| usable_topic(node, Named::Name(&topic.name), may));
+        // A marker would be written to the partition, and clients do not write to internal topics.
+        let writable = |found: Arc<TopicInfo>| {
+            if found.internal { Err(ResponseError::TopicAuthorizationFailed) } else { Ok(found) }
+        };
+        let found =
+            allowed.and_then(|()| usable_topic(node, Named::Name(&topic.name), may)).and_then(writable);
         let mut refusals = Vec::with_capacity(topic.partitions.len());
         for index in topic.partitions {
             let refusal = match &found {
@@ -198,7 +203,7 @@ fn end<B: Backend>(node: &B, rights: &Rights, envelope: Envelope, asked: &EndTxn
     /// The producer speaks `transaction.version` 2 from this version on.
     const TRANSACTIONS_2: i16 = 5;
     let is_version_2 = envelope.version >= TRANSACTIONS_2;
-    let transaction = InTransaction { id: asked.transactional_id.to_string(), is_version_2 };
+    let transaction = InTransaction { id: asked.transactional_id.as_str().into(), is_version_2 };
     let producer = ProducerIdentity { id: asked.producer_id.0, epoch: asked.producer_epoch };
     let ended = may_write(rights, &transaction.id)
         .map(|()| node.end_transaction(transaction, producer, asked.committed));

@@ -1,6 +1,6 @@
 //! Requests about transactions.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, sync::Arc};
 
 use kafka_protocol::error::ResponseError;
 
@@ -9,8 +9,8 @@ use super::{Identity, ProducerIdentity};
 /// The transaction that a request is a part of.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct InTransaction {
-    /// The transactional id.
-    pub id: String,
+    /// The transactional id. Every batch of a Produce request shares it.
+    pub id: Arc<str>,
     /// Whether the request speaks `transaction.version` 2: then writing adds a partition to the transaction, and its end gives the
     /// producer a new epoch (KIP-890).
     pub is_version_2: bool,

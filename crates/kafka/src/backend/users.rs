@@ -17,11 +17,11 @@ pub trait Users {
     /// Whether `id` is an API key and `secret` is its secret. API keys log in by PLAIN.
     fn is_key(&self, id: &str, secret: &str) -> bool;
 
-    /// Returns the user to whom a log-in token belongs.
+    /// Returns the user to whom a log-in token belongs. May wait a few seconds for the issuer's new keys.
     ///
     /// # Errors
     /// If the token is not accepted.
-    fn holder(&self, token: &str) -> Result<Holder, SaslError>;
+    fn holder(&self, token: &str) -> impl Future<Output = Result<Holder, SaslError>> + Send;
 
     /// All users by name, each with the mechanisms and iteration counts of the stored credentials.
     fn users(&self) -> Vec<(String, Vec<(ScramMechanism, u32)>)>;

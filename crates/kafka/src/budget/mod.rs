@@ -27,7 +27,7 @@ pub(crate) use pot::Share;
 
 /// The most memory that an array element takes when decoded, planned and answered: three structs of about 100
 /// bytes.
-const ELEMENT_BYTES: usize = 320;
+pub(crate) const ELEMENT_BYTES: usize = 320;
 /// The largest frame that is read before it has room in the budget. With its length prefix it fills the 16
 /// KiB buffer that every connection has anyway.
 pub(crate) const SMALL: usize = 16 * 1024 - 4;
@@ -45,6 +45,8 @@ pub struct Budget {
     questions: Pot,
     /// Threads that make answers to questions.
     threads: Pot,
+    /// Threads that serve large requests.
+    large_request_threads: Pot,
     answers: Pot,
     /// What the requests of one connection may hold together.
     connection_bytes: usize,
@@ -70,14 +72,14 @@ impl Budget {
     pub fn new(requests: usize, answers: usize, connections: usize) -> Self {
         let (small, usual) = (requests / 8, requests / 8 * 3);
         let lanes = [(SMALL, small), (USUAL, usual), (usize::MAX, requests - small - usual)];
+        let half_the_cores = available_parallelism().map_or(1, |cores| cores.get().div_ceil(2));
         Self {
             lanes: lanes.map(|(up_to, bytes)| Arc::new(Lane::new(up_to, bytes))),
             decoded: Pot::new(requests / 2),
             searches: Pot::new(SEARCHES),
             questions: Pot::new(QUESTIONS),
-            threads: Pot::without_reserve(
-                available_parallelism().map_or(2, |cores| cores.get().div_ceil(2).max(2)),
-            ),
+            threads: Pot::without_reserve(half_the_cores.max(2)),
+            large_request_threads: Pot::without_reserve(half_the_cores),
             answers: Pot::new(answers),
             connection_bytes: requests / 8,
             address_connections: (connections - connections / 4).min(Semaphore::MAX_PERMITS),
@@ -204,6 +206,11 @@ impl Account {
     /// Waits until a thread may be used to make a response.
     pub(crate) async fn thread(&self) -> Share {
         self.budget.threads.take_common(1).await
+    }
+
+    /// Waits until a thread may be used for a large request.
+    pub(crate) async fn large_request_thread(&self) -> Share {
+        self.budget.large_request_threads.take_common(1).await
     }
 
     /// Waits for room for a response of this many bytes.

@@ -50,7 +50,7 @@ impl Exchange {
     ) -> Result<Step, Refused> {
         match self {
             Self::Begun(Mechanism::Plain) => by_password(users, message, hashing).await,
-            Self::Begun(Mechanism::OAuthBearer) => by_token(users, message),
+            Self::Begun(Mechanism::OAuthBearer) => by_token(users, message).await,
             Self::Begun(Mechanism::Scram(mechanism)) => {
                 let first = ClientFirst::parse(mechanism, message).map_err(|error| refused(None, &error))?;
                 let credential = users.credential(first.user(), mechanism);
@@ -89,9 +89,9 @@ async fn by_password<U: Users>(users: &U, message: &[u8], hashing: &Arc<Semaphor
     Ok(done(user, String::new()))
 }
 
-fn by_token<U: Users>(users: &U, message: &[u8]) -> Result<Step, Refused> {
+async fn by_token<U: Users>(users: &U, message: &[u8]) -> Result<Step, Refused> {
     let login = oauthbearer::Login::parse(message).map_err(|error| refused(None, &error))?;
-    let Holder { name, left } = users.holder(login.token()).map_err(|error| refused(None, &error))?;
+    let Holder { name, left } = users.holder(login.token()).await.map_err(|error| refused(None, &error))?;
     login.acts_as(&name).map_err(|error| refused(Some(&name), &error))?;
     Ok(Step::Done { user: name, message: String::new(), lifetime: Some(left) })
 }
@@ -103,5 +103,5 @@ fn done(user: String, message: String) -> Step {
 
 fn refused(user: Option<&str>, why: &SaslError) -> Refused {
     let refused = Refused::new(user.map(str::to_owned), why.to_string());
-    Refused { is_passing: *why == SaslError::NoKeys, ..refused }
+    Refused { is_passing: matches!(why, SaslError::NoKeys | SaslError::KeysNotRefreshed), ..refused }
 }

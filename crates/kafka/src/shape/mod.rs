@@ -29,6 +29,8 @@ pub(crate) mod responses;
 pub(crate) mod transactions;
 mod transcode;
 
+#[cfg(any(test, feature = "testing"))]
+pub mod inflation;
 #[cfg(test)]
 mod tests;
 
@@ -57,6 +59,14 @@ pub enum Malformed {
         /// The field.
         field: &'static str,
     },
+    /// A string that Kafka does not read either, although a compact length can announce it.
+    #[error("{field} has {length} bytes; a string may have {MAX_STRING_BYTES}")]
+    StringTooLong {
+        /// The field.
+        field: &'static str,
+        /// Its length in bytes.
+        length: u64,
+    },
     /// More array elements than one request may have.
     #[error("more than {limit} array elements in one request")]
     TooManyElements {
@@ -74,6 +84,9 @@ pub enum Malformed {
 /// The most array elements and unknown tagged fields in one request. Each of them takes more memory when
 /// decoded than on the wire. A request with 100,000 partitions is within the limit.
 pub(crate) const MAX_ELEMENTS: u32 = 1 << 18;
+
+/// The longest string in a request.
+pub(crate) const MAX_STRING_BYTES: u64 = i16::MAX as u64;
 
 /// A message's fields over all its versions.
 #[derive(Debug, Clone, Copy)]
@@ -274,6 +287,9 @@ impl<'a> Walk<'a> {
     fn string(&mut self, name: &'static str, length: u64) -> Result<(), Malformed> {
         let start = self.body.len() - self.reader.left();
         self.reader.skip(name, length)?;
+        if length > MAX_STRING_BYTES {
+            return Err(Malformed::StringTooLong { field: name, length });
+        }
         let range = start..self.body.len() - self.reader.left();
         if self.body.get(range.clone()).is_some_and(|string| str::from_utf8(string).is_err())
             && let Some(string) = self.legible.get_or_insert_with(|| self.body.into()).get_mut(range)

@@ -158,6 +158,13 @@ async fn a_client_logs_in_again_on_the_same_connection() {
 }
 
 #[tokio::test]
+async fn a_token_may_be_as_large_as_in_kafka() {
+    let running = Running::guarded(vec![Mechanism::OAuthBearer], Fake::new(), Limits::default()).await;
+    let message = format!("n,,\u{1}auth=Bearer token-of-{}\u{1}\u{1}", "x".repeat(500_000));
+    assert_eq!(say(&mut running.connect().await, "OAUTHBEARER", &message).await.error_code, 0);
+}
+
+#[tokio::test]
 async fn a_log_in_by_token_counts_as_long_as_the_token() {
     let node = Fake::new();
     let running = Running::guarded(vec![Mechanism::OAuthBearer], node, Limits::default()).await;

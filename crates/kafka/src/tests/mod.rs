@@ -8,6 +8,7 @@ mod clients;
 mod every_version;
 mod fetching;
 mod hostile;
+mod large;
 mod listeners;
 mod login;
 mod mutated;

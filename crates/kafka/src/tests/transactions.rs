@@ -54,3 +54,14 @@ async fn a_list_has_what_matches_as_a_whole_and_may_be_seen() {
     running.node.acls().allow("DESCRIBE TRANSACTIONAL_ID other");
     assert_eq!(list("t.").await.transaction_states, []);
 }
+
+#[tokio::test]
+async fn an_internal_topic_is_not_added() {
+    let running = Running::new().await;
+    running.node.add_topic("__history");
+    let mut request = add_partitions_to_txn(3);
+    request.v3_and_below_topics[0].name = topic_name("__history");
+    let response = running.connect().await.call(3, &request).await;
+    let result = &response.results_by_topic_v3_and_below[0].results_by_partition[0];
+    assert_eq!(result.partition_error_code, ResponseError::TopicAuthorizationFailed.code());
+}

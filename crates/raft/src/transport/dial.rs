@@ -20,8 +20,13 @@ use uuid::Uuid;
 use super::handshake;
 use super::wires::{Wire, Wires};
 
-/// How long it may take to open a connection, and to get the first answer on it.
+/// How long it may take to open a TCP connection to a resolved address, and to get the first answer on it.
 pub(super) const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
+/// How long the TLS handshake may take after that.
+const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(2);
+/// How long all steps may take together, and so how long the resolver may take. By default it waits five seconds for a
+/// name server before it tries the next one.
+const DIAL_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Opens connections to other nodes. Cheap to clone.
 #[derive(Clone, Default)]
@@ -48,11 +53,11 @@ impl Dialer {
             let connector = Wired { wires, address: address.to_owned() };
             return Ok(endpoint.connect_with_connector(connector).await?);
         }
-        let Some(tls) = self.tls.clone() else { return Ok(endpoint.connect().await?) };
-        let node = address.parse().map_err(|e| ConnectError::new(format!("{address}: {e}")))?;
         let mut tcp = HttpConnector::new();
         tcp.set_nodelay(true);
         tcp.set_connect_timeout(Some(CONNECT_TIMEOUT));
+        let Some(tls) = self.tls.clone() else { return Ok(endpoint.connect_with_connector(tcp).await?) };
+        let node = address.parse().map_err(|e| ConnectError::new(format!("{address}: {e}")))?;
         Ok(endpoint.connect_with_connector(Secured { tls, node, tcp }).await?)
     }
 }
@@ -97,13 +102,10 @@ impl Service<Uri> for Secured {
     }
 
     fn call(&mut self, uri: Uri) -> Self::Future {
-        let Self { tls, node, tcp } = self.clone();
+        let Self { tls, node, mut tcp } = self.clone();
         Box::pin(async move {
-            let dial = || {
-                let connecting = tcp.clone().call(uri.clone());
-                async { Ok::<_, StdError>(connecting.await?.into_inner()) }
-            };
-            tls.connect(&node, dial).await.map(TokioIo::new)
+            let stream = tcp.call(uri).await?.into_inner();
+            Ok(TokioIo::new(tokio::time::timeout(HANDSHAKE_TIMEOUT, tls.connect(&node, stream)).await??))
         })
     }
 }
@@ -128,7 +130,7 @@ fn endpoint(address: &str) -> Result<Endpoint, ConnectError> {
     let endpoint = Endpoint::from_shared(format!("http://{address}"))
         .map_err(|e| ConnectError::new(format!("{address}: {e}")))?;
     Ok(endpoint
-        .connect_timeout(CONNECT_TIMEOUT)
+        .connect_timeout(DIAL_TIMEOUT)
         .tcp_nodelay(true)
         .initial_stream_window_size(8 * 1024 * 1024)
         .initial_connection_window_size(16 * 1024 * 1024)

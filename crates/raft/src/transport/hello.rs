@@ -161,9 +161,8 @@ pub async fn ask(dialer: &Dialer, address: &str, me: Founder) -> Result<Answer, 
         protocol: PROTOCOLS.newest,
         oldest_protocol: PROTOCOLS.oldest,
     };
-    let reply = within(HELLO_TIMEOUT, async {
-        Ok(client(dialer, address).await?.hello(request).await?.into_inner())
-    });
+    let mut client = client(dialer, address).await?;
+    let reply = within(HELLO_TIMEOUT, async { Ok(client.hello(request).await?.into_inner()) });
     let reply = reply.await?;
     let node_id = reply.node_id as i32;
     let speaks = spoken(reply.oldest_protocol, reply.protocol);
@@ -196,8 +195,8 @@ pub async fn join(
         oldest_protocol: PROTOCOLS.oldest,
         cluster_id: cluster_id.to_owned(),
     };
-    let reply =
-        within(JOIN_TIMEOUT, async { Ok(client(dialer, address).await?.join(request).await?.into_inner()) });
+    let mut client = client(dialer, address).await?;
+    let reply = within(JOIN_TIMEOUT, async { Ok(client.join(request).await?.into_inner()) });
     match reply.await?.outcome {
         Some(Outcome::Joined(joined)) => Ok(Verdict::Joined(joined.try_into()?)),
         Some(Outcome::Refused(reason)) => Ok(Verdict::Refused(reason)),

@@ -1,6 +1,6 @@
-//! Accepts the connections of other nodes, over TLS.
+//! Accepts the connections of other nodes, with or without TLS.
 //!
-//! Must never: keep a node waiting for strangers that say nothing, or accept whom [`NodeTls`] refuses.
+//! Must never: keep a node waiting for strangers that say nothing, let them use up the file descriptors, or accept whom [`NodeTls`] refuses.
 
 use std::collections::VecDeque;
 use std::io;
@@ -42,13 +42,13 @@ pub(super) fn certificate<T>(of: &Request<T>) -> Option<Certificate> {
     of.extensions().get::<Shown>()?.0.clone()
 }
 
-/// The connections to the listener whose handshakes succeed.
+/// The connections to the listener whose handshakes succeed. Without TLS, the first byte counts as the handshake.
 pub(super) fn connections(
     listener: TcpListener,
-    tls: Arc<NodeTls>,
+    tls: Option<Arc<NodeTls>>,
 ) -> impl Stream<Item = io::Result<Connection>> {
-    let listener = TlsListener {
-        listener,
+    let listener = Listener {
+        socket: listener,
         tls,
         handshakes: JoinSet::new(),
         oldest_first: VecDeque::new(),
@@ -58,9 +58,9 @@ pub(super) fn connections(
     futures::stream::unfold(listener, |mut listener| async { Some((Ok(listener.accept().await), listener)) })
 }
 
-struct TlsListener {
-    listener: TcpListener,
-    tls: Arc<NodeTls>,
+struct Listener {
+    socket: TcpListener,
+    tls: Option<Arc<NodeTls>>,
     handshakes: JoinSet<Result<Connection, (SocketAddr, io::Error)>>,
     oldest_first: VecDeque<AbortHandle>,
     /// When a refused connection was last logged.
@@ -69,11 +69,11 @@ struct TlsListener {
     unlogged: u64,
 }
 
-impl TlsListener {
+impl Listener {
     async fn accept(&mut self) -> Connection {
         loop {
             tokio::select! {
-                accepted = self.listener.accept() => match accepted {
+                accepted = self.socket.accept() => match accepted {
                     Ok((stream, from)) => self.begin(stream, from),
                     Err(error) => {
                         warn!(%error, "cannot accept a connection of another node");
@@ -100,7 +100,11 @@ impl TlsListener {
         let tls = self.tls.clone();
         let handshake = async move {
             stream.set_nodelay(true)?;
-            timeout(PATIENCE, tls.accept(stream)).await?.map(Connection)
+            if let Some(tls) = tls {
+                return timeout(PATIENCE, tls.accept(stream)).await?.map(Connection);
+            }
+            timeout(PATIENCE, stream.peek(&mut [0])).await??;
+            Ok(Connection(NodeStream::Left(stream)))
         };
         let handshake = async move { handshake.await.map_err(|error| (from, error)) };
         self.oldest_first.push_back(self.handshakes.spawn(handshake));

@@ -1,6 +1,6 @@
 //! Communication between nodes: one long-lived gRPC stream per peer pair, direction and port, shared by all groups.
 //!
-//! - [`wires`]: what a simulation has in place of TCP. [`dial`]: opening a connection; [`tls_listener`]: accepting those of others
+//! - [`wires`]: what a simulation has in place of TCP. [`dial`]: opening a connection; [`listener`]: accepting those of others
 //!   over TLS.
 //! - [`handshake`]: what the two sides of a stream tell each other when it opens.
 //! - [`hello`]: the questions of a new node: whether there is a cluster, and whether it may join.
@@ -18,13 +18,13 @@ mod dial;
 pub(crate) mod handshake;
 pub mod hello;
 pub mod link;
+mod listener;
 mod meter;
 pub(super) mod network;
 mod notices;
 pub mod peers;
 pub mod server;
 mod session;
-mod tls_listener;
 mod wires;
 
 /// Messages and service generated from `proto/peer.proto`.

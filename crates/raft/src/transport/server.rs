@@ -15,7 +15,7 @@ use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 use tokio_util::sync::CancellationToken;
 use tonic::metadata::MetadataMap;
-use tonic::transport::server::{Router, TcpIncoming};
+use tonic::transport::server::Router;
 use tonic::{Code, Request, Response, Status, Streaming};
 use tracing::debug;
 
@@ -26,7 +26,7 @@ use super::wire::envelope::Body;
 use super::wire::peer_server::{Peer, PeerServer};
 use super::wire::{Frame, Gossip, HelloReply, HelloRequest, JoinReply, JoinRequest};
 use super::wires::Wire;
-use super::{Class, MAX_FRAME_BYTES, PROTOCOLS, handshake, tls_listener};
+use super::{Class, MAX_FRAME_BYTES, PROTOCOLS, handshake, listener};
 use crate::{Groups, METADATA_GROUP};
 
 /// The largest HTTP/2 frame that a peer may send. It holds a whole [`Frame`] of messages, which would take 64 HTTP/2
@@ -127,12 +127,7 @@ pub async fn serve(
     service: Service,
     stop: impl Future<Output = ()>,
 ) -> Result<(), tonic::transport::Error> {
-    let server = router(service);
-    if let Some(tls) = tls {
-        return server.serve_with_incoming_shutdown(tls_listener::connections(listener, tls), stop).await;
-    }
-    let incoming = TcpIncoming::from(listener).with_nodelay(Some(true));
-    server.serve_with_incoming_shutdown(incoming, stop).await
+    router(service).serve_with_incoming_shutdown(listener::connections(listener, tls), stop).await
 }
 
 /// Like [`serve`], for the connections of a simulated network.
@@ -166,7 +161,7 @@ impl Peer for Service {
     }
 
     async fn join(&self, request: Request<JoinRequest>) -> Result<Response<JoinReply>, Status> {
-        let certificate = tls_listener::certificate(&request);
+        let certificate = listener::certificate(&request);
         let JoinRequest { registration, protocol, oldest_protocol, cluster_id } = request.into_inner();
         let speaks = handshake::spoken(oldest_protocol, protocol);
         if PROTOCOLS.common(speaks).is_none() {
@@ -183,7 +178,7 @@ impl Peer for Service {
 
     async fn link(&self, request: Request<Streaming<Frame>>) -> Result<Response<Self::LinkStream>, Status> {
         let Sender { id: from, directory, class, protocol } = self.check(request.metadata())?;
-        let certificate = tls_listener::certificate(&request);
+        let certificate = listener::certificate(&request);
         self.check_certificate(from, certificate.as_ref())?;
         if self.parts.get().is_none() {
             return Err(self.still_starting());

@@ -112,7 +112,7 @@ impl Peer for Puppet {
 
     async fn link(&self, request: Request<Streaming<Frame>>) -> Result<Response<Self::LinkStream>, Status> {
         let (answers, rx) = unbounded_channel();
-        let (said, shown) = (request.metadata().clone(), tls_listener::certificate(&request));
+        let (said, shown) = (request.metadata().clone(), listener::certificate(&request));
         if self.manner == Manner::Refusing {
             return Err(retired(MY_DIRECTORY));
         }

@@ -1,4 +1,4 @@
-//! Clients that fail because they send requests that the nodes do not serve.
+//! Clients that fail because they send requests that the nodes do not serve, or exceed a limit.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -22,5 +22,17 @@ pub(super) fn about_clients(findings: &mut Findings, picture: &Picture) {
         requests.into_iter().cloned().collect(),
         |_| format!("clients sent unsupported requests in the last {within}: upgrade them, or set a newer Kafka version in them"),
         "health -o wide",
+    );
+    let rejecting = picture.surveys.iter().filter(|(_, known)| known.node.rejects_offsets);
+    findings.add(
+        "offset_memory_full",
+        Severity::Warning,
+        rejecting.map(|(node, _)| format!("node {node}")).collect(),
+        |n| {
+            format!(
+                "{n} rejected new committed offsets in the last {within}: delete unused groups, or add memory"
+            )
+        },
+        "group list",
     );
 }

@@ -2,6 +2,7 @@
 
 use std::borrow::Borrow;
 
+use chronik_common::CommandLine;
 use chronik_common::admin::units::{duration, seconds_between};
 use chronik_common::admin::v1::{
     Finding, HealthReport, NodeView, PartitionState, PartitionView, Severity, Verdict,
@@ -185,7 +186,7 @@ impl Findings {
 pub(super) fn describe(object: &str) -> String {
     match object.strip_prefix("node ") {
         Some(node) => format!("node describe {}", node.split(':').next().unwrap_or(node)),
-        None => format!("partition describe {object}"),
+        None => CommandLine::new("partition describe").operand(object).to_string(),
     }
 }
 
@@ -229,7 +230,7 @@ fn about_losses(findings: &mut Findings, picture: &Picture, partitions: &[impl B
     );
     let is_told = |p: &&PartitionView| p.recovered.as_ref().is_some_and(|r| is_recent(r.at_ms));
     let recovered: Vec<&PartitionView> = partitions.iter().map(Borrow::borrow).filter(is_told).collect();
-    let next = recovered.first().map(|p| format!("partition describe {}", name(&p.topic, p.partition)));
+    let next = recovered.first().map(|p| describe(&name(&p.topic, p.partition)));
     findings.add(
         "recovered_partitions",
         Severity::Info,
@@ -360,7 +361,7 @@ fn about_groups(findings: &mut Findings, picture: &Picture) {
             };
             format!("retention deletes {records} records that {by} not read, the first {}", soon(first.at_ms))
         },
-        &format!("group describe {}", first.group),
+        &CommandLine::new("group describe").operand(&first.group).to_string(),
     );
 }
 

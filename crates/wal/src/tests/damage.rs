@@ -411,3 +411,29 @@ fn an_unreadable_newest_file_leaves_nobody_above_suspicion() {
     assert_eq!(recovered.corruptions[0].groups, [1, 2]);
     assert!(wal.group(1).is_quarantined() && wal.group(2).is_quarantined());
 }
+
+#[test]
+fn a_file_with_an_unreadable_header_is_kept_and_reported_once() {
+    let count = files(several_files().0.path()).len();
+    for position in [0, 1, count - 1] {
+        let (dir, _) = several_files();
+        let file = files(dir.path()).remove(position);
+        flip(&file, 20, 0);
+        flip(&file, 2048 + 20, 0);
+        let damaged = std::fs::read(&file).unwrap();
+        let quarantined = |wal: &Wal| [1, 2].map(|group| wal.group(group).is_quarantined());
+        let is_about_file = |report: &crate::Corruption| report.file == file;
+
+        let (wal, recovered) = open(dir.path());
+        assert!(recovered.corruptions.iter().any(is_about_file), "{position}");
+        let at_first = quarantined(&wal);
+        assert!(at_first.contains(&true), "{position}");
+        drop(wal);
+        let kept = dir.path().join("unreadable").join(file.file_name().unwrap());
+        assert!(!file.exists() && std::fs::read(kept).unwrap() == damaged, "{position}");
+
+        let (wal, recovered) = open(dir.path());
+        assert!(!recovered.corruptions.iter().any(is_about_file), "{position}: {recovered:?}");
+        assert_eq!(quarantined(&wal), at_first, "{position}");
+    }
+}

@@ -176,7 +176,7 @@ fn a_file_that_was_lost_long_ago_casts_no_doubt_on_what_is_replaced_later() {
     wal.reclaim().unwrap();
     assert!(is_segment(wal.group(REPLACED).file_of(0).unwrap()));
     drop(wal);
-    // Nothing ever deletes a file whose header page is unreadable.
+    // Earlier versions left a file whose header page is unreadable in its place.
     std::fs::write(dir.path().join(file_name(1)), [0x55; 8192]).unwrap();
     assert_eq!(quarantined(dir.path()), Vec::<GroupId>::new());
 }

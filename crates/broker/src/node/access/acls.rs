@@ -4,6 +4,7 @@
 //! built.
 
 use std::collections::BTreeSet;
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -251,16 +252,21 @@ fn select(image: &MetadataImage, filters: &[Filter]) -> Result<Vec<Vec<Binding>>
     Ok(selected)
 }
 
-/// Checks a new entry from the admin API. Kafka's port refuses an entry without a host by itself; older entries in the metadata
-/// may have none.
+/// Checks a new entry from the admin API, which accepts none that could never match a client. Kafka's port accepts
+/// such entries, as Kafka does.
 fn check_new(binding: &Binding) -> Result<(), MetadataError> {
-    if binding.host.is_empty() {
-        let reason =
-            "the host is empty, and so the entry would be about nobody: name an address, or * for all"
-                .to_owned();
-        return Err(MetadataError::InvalidRequest { reason });
-    }
-    check_acl(binding)
+    let Binding { principal, host, .. } = binding;
+    check_acl(binding)?;
+    let reason = if host.is_empty() {
+        "the host is empty, and so the entry would be about nobody: name an address, or * for all".to_owned()
+    } else if host != "*" && host.parse::<IpAddr>().is_err() {
+        format!("the host {host:?} would match no client: name an IP address, or * for all")
+    } else if !principal.starts_with("User:") {
+        format!("the principal {principal:?} would match no client: every client is User:NAME")
+    } else {
+        return Ok(());
+    };
+    Err(MetadataError::InvalidRequest { reason })
 }
 
 fn too_many() -> MetadataError {

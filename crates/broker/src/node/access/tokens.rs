@@ -12,8 +12,8 @@ use chronik_sasl::SaslError;
 use chronik_sasl::oauthbearer::{Holder, KeySet};
 use parking_lot::Mutex;
 use tokio::io::AsyncReadExt;
-use tokio::sync::{Notify, oneshot};
-use tokio::time::sleep;
+use tokio::sync::{Notify, oneshot, watch};
+use tokio::time::{Instant, sleep, timeout};
 use tokio_util::sync::CancellationToken;
 use tracing::{error, info, warn};
 
@@ -27,6 +27,8 @@ const FILE_INTERVAL: Duration = Duration::from_secs(1);
 const ADDRESS_INTERVAL: Duration = Duration::from_hours(1);
 /// The least time between two attempts, however many tokens with unknown keys clients send.
 const PAUSE: Duration = Duration::from_secs(10);
+/// How long a token with an unknown key waits for new keys. A client has ten seconds to log in.
+const REFRESH_WAIT: Duration = Duration::from_secs(5);
 
 /// Checks tokens.
 pub(crate) struct Tokens {
@@ -35,6 +37,8 @@ pub(crate) struct Tokens {
     keys: Mutex<Option<Arc<KeySet>>>,
     /// Notified when a client shows a token whose key is not known: the issuer may have new keys.
     unknown: Notify,
+    /// When the last successful attempt to read the keys began.
+    refreshed: watch::Sender<Option<Instant>>,
 }
 
 impl Tokens {
@@ -46,18 +50,28 @@ impl Tokens {
                 config.keys
             );
         }
-        Self { config, keys: Mutex::default(), unknown: Notify::new() }
+        Self { config, keys: Mutex::default(), unknown: Notify::new(), refreshed: watch::Sender::new(None) }
     }
 
-    /// Checks a token, and returns whose it is.
-    pub(crate) fn holder(&self, token: &str) -> Result<Holder, SaslError> {
-        let keys = self.keys.lock().clone().ok_or(SaslError::NoKeys)?;
-        let now = Duration::from_millis(now_ms().unsigned_abs());
-        let checked = self.config.rules.check(token, &keys, now);
-        if checked == Err(SaslError::UnknownKey) {
-            self.unknown.notify_one();
+    /// Checks a token, and returns whose it is. The issuer may have rotated its keys, so a token with an unknown key
+    /// is rejected only by keys that were read after it arrived.
+    pub(crate) async fn holder(&self, token: &str) -> Result<Holder, SaslError> {
+        let arrived = Some(Instant::now());
+        match self.check(token) {
+            Err(SaslError::UnknownKey) => self.unknown.notify_one(),
+            checked => return checked,
         }
-        checked
+        let mut refreshed = self.refreshed.subscribe();
+        let is_fresh = timeout(REFRESH_WAIT, refreshed.wait_for(|began| *began >= arrived)).await.is_ok();
+        match self.check(token) {
+            Err(SaslError::UnknownKey) if !is_fresh => Err(SaslError::KeysNotRefreshed),
+            checked => checked,
+        }
+    }
+
+    fn check(&self, token: &str) -> Result<Holder, SaslError> {
+        let keys = self.keys.lock().clone().ok_or(SaslError::NoKeys)?;
+        self.config.rules.check(token, &keys, Duration::from_millis(now_ms().unsigned_abs()))
     }
 
     /// Keeps the keys up to date with the file or the address until `stop`. Signals `ready` after the first attempt to get them,
@@ -93,6 +107,7 @@ impl Tokens {
 
     /// Reads the keys again. `known` is the text that the current keys were parsed from.
     async fn renew(&self, known: &mut Vec<u8>) -> Result<(), String> {
+        let began = Instant::now();
         let text = read(&self.config.keys).await?;
         if text != *known {
             let keys = KeySet::parse(&text).map_err(|error| error.to_string())?;
@@ -100,6 +115,7 @@ impl Tokens {
             info!(url = %self.config.keys, "the keys for tokens have been read");
             *known = text;
         }
+        self.refreshed.send_replace(Some(began));
         Ok(())
     }
 }
@@ -138,20 +154,46 @@ mod tests {
             Tokens::new(OAuthBearerConfig { keys: reqwest::Url::from_file_path(&path).unwrap(), rules });
         let mut known = Vec::new();
         assert!(tokens.renew(&mut known).await.unwrap_err().starts_with("No such file"));
-        assert_eq!(tokens.holder(TOKEN), Err(SaslError::NoKeys));
+        assert_eq!(tokens.check(TOKEN), Err(SaslError::NoKeys));
 
         std::fs::write(&path, KEYS).unwrap();
         assert_eq!(tokens.renew(&mut known).await, Ok(()));
-        assert_eq!(tokens.holder(TOKEN), Err(KNOWN));
+        assert_eq!(tokens.check(TOKEN), Err(KNOWN));
         for (text, why) in [("half of it", "it is not a JWK set"), (&"x".repeat(LARGEST + 1), "it is larger")]
         {
             std::fs::write(&path, text).unwrap();
             assert!(tokens.renew(&mut known).await.unwrap_err().starts_with(why));
-            assert_eq!(tokens.holder(TOKEN), Err(KNOWN));
+            assert_eq!(tokens.check(TOKEN), Err(KNOWN));
         }
 
         std::fs::write(&path, KEYS.replace("f83OJ3D2", "f83OJ3D3")).unwrap();
         assert_eq!(tokens.renew(&mut known).await, Ok(()));
-        assert_eq!(tokens.holder(TOKEN), Err(SaslError::UnknownKey));
+        assert_eq!(tokens.check(TOKEN), Err(SaslError::UnknownKey));
+    }
+
+    #[tokio::test]
+    async fn a_token_with_a_new_key_waits_for_the_refresh() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("jwks.json");
+        let rules = TokenRules { issuer: None, audiences: Vec::new(), name_claim: "sub".into() };
+        let tokens =
+            Tokens::new(OAuthBearerConfig { keys: reqwest::Url::from_file_path(&path).unwrap(), rules });
+        let (old_keys, mut known) = (KEYS.replace("f83OJ3D2", "f83OJ3D3"), Vec::new());
+        std::fs::write(&path, &old_keys).unwrap();
+        tokens.renew(&mut known).await.unwrap();
+
+        for (published, expected) in [(&*old_keys, SaslError::UnknownKey), (KEYS, KNOWN)] {
+            std::fs::write(&path, published).unwrap();
+            let refresh = async {
+                tokens.unknown.notified().await;
+                tokens.renew(&mut known).await.unwrap();
+            };
+            assert_eq!(tokio::join!(tokens.holder(TOKEN), refresh).0, Err(expected));
+        }
+
+        std::fs::write(&path, &old_keys).unwrap();
+        tokens.renew(&mut known).await.unwrap();
+        tokio::time::pause();
+        assert_eq!(tokens.holder(TOKEN).await, Err(SaslError::KeysNotRefreshed), "the client tries again");
     }
 }

@@ -38,8 +38,8 @@ impl Users for Node {
         key_with_secret(self, id, secret).is_some()
     }
 
-    fn holder(&self, token: &str) -> Result<Holder, SaslError> {
-        self.access.tokens.as_ref().map_or(Err(SaslError::NoKeys), |tokens| tokens.holder(token))
+    async fn holder(&self, token: &str) -> Result<Holder, SaslError> {
+        self.access.tokens.as_ref().ok_or(SaslError::NoKeys)?.holder(token).await
     }
 
     fn users(&self) -> Vec<(String, Vec<(ScramMechanism, u32)>)> {

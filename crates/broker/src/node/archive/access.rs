@@ -2,6 +2,8 @@
 //!
 //! Must never: do anything but compare.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use chronik_metadata::{Command, HidingKey, MetadataImage};
 use chronik_quota::{Entity, Limits, QuotaChange};
 use chronik_sasl::{Credentials, UserChange};
@@ -21,7 +23,8 @@ pub(super) enum Way {
 pub(super) fn changes(own: &MetadataImage, theirs: &Settings, way: Way) -> Vec<Command> {
     let (users, quotas) = (user_changes(own, theirs, way), quota_changes(own, theirs, way));
     let missing = theirs.acls.iter().filter(|binding| !own.acls().contains(binding)).cloned().collect();
-    let surplus = own.acls().iter().filter(|binding| way == Way::Mirror && !theirs.acls.contains(binding));
+    let wanted: BTreeSet<_> = theirs.acls.iter().collect();
+    let surplus = own.acls().iter().filter(|binding| way == Way::Mirror && !wanted.contains(binding));
     let surplus = surplus.cloned().collect();
     let commands = [
         (!users.is_empty())
@@ -35,6 +38,30 @@ pub(super) fn changes(own: &MetadataImage, theirs: &Settings, way: Way) -> Vec<C
         _ => true,
     };
     commands.into_iter().flatten().filter(does_something).collect()
+}
+
+/// The action and the object of each change that one of these commands makes, for the audit log.
+pub(super) fn audited(own: &MetadataImage, command: &Command) -> BTreeSet<(&'static str, String)> {
+    let of_user = |change: &UserChange| match change {
+        UserChange::Set { user, .. } if own.users().contains_key(user) => {
+            ("user.password", format!("user {user}"))
+        }
+        UserChange::Set { user, .. } => ("user.create", format!("user {user}")),
+        UserChange::Remove { user, .. } => ("user.delete", format!("user {user}")),
+    };
+    match command {
+        Command::AlterUsers { changes, .. } => changes.iter().map(of_user).collect(),
+        Command::CreateAcls { bindings } => {
+            bindings.iter().map(|acl| ("acl.create", acl.to_string())).collect()
+        }
+        Command::DeleteAcls { bindings } => {
+            bindings.iter().map(|acl| ("acl.delete", acl.to_string())).collect()
+        }
+        Command::AlterQuotas { changes } => {
+            changes.iter().map(|one| ("quota.set", one.entity.to_string())).collect()
+        }
+        _ => BTreeSet::new(),
+    }
 }
 
 fn user_changes(own: &MetadataImage, theirs: &Settings, way: Way) -> Vec<UserChange> {
@@ -68,13 +95,12 @@ fn user_changes(own: &MetadataImage, theirs: &Settings, way: Way) -> Vec<UserCha
 
 fn quota_changes(own: &MetadataImage, theirs: &Settings, way: Way) -> Vec<QuotaChange> {
     let nothing = Limits::new();
-    let limits = |all: &chronik_quota::Quotas, entity: &Entity| {
-        all.iter().find(|(known, _)| *known == entity).map(|(_, limits)| limits.clone()).unwrap_or_default()
-    };
+    let here: BTreeMap<&Entity, &Limits> = own.quotas().iter().collect();
+    let there: BTreeMap<&Entity, &Limits> = theirs.quotas.iter().collect();
     let mut changes = Vec::new();
     for (entity, wanted) in theirs.quotas.iter() {
-        let known = limits(own.quotas(), entity);
-        if way == Way::Mirror || known == nothing {
+        let known = here.get(entity).copied().unwrap_or(&nothing);
+        if way == Way::Mirror || known.is_empty() {
             let new = wanted.iter().filter(|(key, limit)| known.get(*key) != Some(*limit));
             changes.extend(new.map(|(key, limit)| QuotaChange {
                 entity: entity.clone(),
@@ -85,7 +111,7 @@ fn quota_changes(own: &MetadataImage, theirs: &Settings, way: Way) -> Vec<QuotaC
     }
     if way == Way::Mirror {
         for (entity, known) in own.quotas().iter() {
-            let stays = limits(&theirs.quotas, entity);
+            let stays = there.get(entity).copied().unwrap_or(&nothing);
             let gone = known.keys().filter(|key| !stays.contains_key(*key));
             changes.extend(gone.map(|key| QuotaChange { entity: entity.clone(), key: *key, limit: None }));
         }

@@ -57,8 +57,10 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tracing::{info, warn};
 
+use super::audit::Audit;
 use super::consumer_groups::ConsumerGroups;
 use super::core::Core;
+use chronik_admin::Requester;
 use chronik_archive::{Moments, Run, Starts, Store, StoreError};
 use chronik_common::admin::v1::{PromoteRequest, Promoted, RestoreAnswer, RestoreRequest};
 use chronik_partition::{LivePartition, ReadError};
@@ -72,6 +74,7 @@ use underway::Underway;
 /// The service that archives this node's partitions and restores topics.
 pub(crate) struct Archive {
     core: Arc<Core>,
+    audit: Audit,
     consumer_groups: Arc<ConsumerGroups>,
     opening: Arc<Opening>,
     older: Arc<Older>,
@@ -90,7 +93,7 @@ pub(crate) struct Archive {
     verified: Mutex<Option<verify::Verified>>,
     /// Of a standby: the partitions whose log start the other cluster does not archive, because it runs an older version.
     expiring_here: Mutex<HashSet<GroupId>>,
-    restoring: Underway<RestoreRequest, RestoreAnswer>,
+    restoring: Underway<(RestoreRequest, Requester), RestoreAnswer>,
     promoting: Underway<PromoteRequest, Promoted>,
     /// Held by whoever takes over topics, settings or offsets of the cluster that is followed.
     following: tokio::sync::Mutex<()>,
@@ -113,6 +116,7 @@ impl Archive {
     /// `store` is that of a simulation. Fetched objects are kept in `cache_dir`, or in memory.
     pub(crate) fn new(
         core: Arc<Core>,
+        audit: Audit,
         consumer_groups: Arc<ConsumerGroups>,
         store: Option<Store>,
         cache_dir: Option<PathBuf>,
@@ -124,6 +128,7 @@ impl Archive {
         core.partitions.set_older(older.clone());
         Self {
             core,
+            audit,
             consumer_groups,
             opening,
             older,

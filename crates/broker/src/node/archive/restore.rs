@@ -3,15 +3,15 @@
 //! Here the topics are created, with what each partition is to get. Their leaders then get the records ([`refill`](super::refill)).
 //! Whoever asks again after a failure gets what is missing: topics that exist are left as they are.
 //!
-//! Must never: change a topic that exists.
+//! Must never: change a topic that exists, or change users or ACLs for a key without the role `admin`.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
 use chronik_common::admin::Problem;
-use chronik_common::admin::v1::{RestoreAnswer, RestoreRequest, RestoredTopic};
-use chronik_common::nearest;
+use chronik_common::admin::v1::{AuditEntry, RestoreAnswer, RestoreRequest, RestoredTopic};
+use chronik_common::{CommandLine, nearest};
 use futures::{StreamExt, TryStreamExt};
 use twox_hash::XxHash3_64;
 use uuid::{Builder, Uuid};
@@ -21,7 +21,8 @@ use super::access::{self, Way};
 use super::offsets::{Committed, committed};
 use super::search::{Copies, Extent, Search};
 use super::settings::{self, Settings, TopicSettings};
-use crate::node::refusals::{conflict, problem, shortened, unavailable, unknown};
+use crate::node::refusals::{conflict, failure, problem, shortened, unavailable, unknown};
+use chronik_admin::Requester;
 use chronik_archive::{Store, StoreError};
 use chronik_cluster::ProposalError;
 use chronik_metadata::{COMPACTED_COPY_LEVEL, CONSUMER_OFFSETS, Command, MetadataError, Restoring};
@@ -35,12 +36,20 @@ const RETENTION: [&str; 2] = ["retention.ms", "retention.bytes"];
 
 impl Archive {
     /// Restores topics. If that takes long, the answer is `restore_running`, and the same request asks again.
-    pub(crate) async fn restore(self: Arc<Self>, request: RestoreRequest) -> Result<RestoreAnswer, Problem> {
+    pub(crate) async fn restore(
+        self: Arc<Self>,
+        request: RestoreRequest,
+        by: Requester,
+    ) -> Result<RestoreAnswer, Problem> {
         let archive = self.clone();
-        self.restoring.answer(request.clone(), || archive.carry_out(request)).await
+        self.restoring.answer((request.clone(), by.clone()), || archive.carry_out(request, by)).await
     }
 
-    async fn carry_out(self: Arc<Self>, request: RestoreRequest) -> Result<RestoreAnswer, Problem> {
+    async fn carry_out(
+        self: Arc<Self>,
+        request: RestoreRequest,
+        by: Requester,
+    ) -> Result<RestoreAnswer, Problem> {
         if self.core.config.object_store.is_none() {
             return Err(no_archive());
         }
@@ -99,10 +108,12 @@ impl Archive {
         }
         answer.groups = with_offsets.len() as u64;
         if topic.is_none() {
-            (answer.users, answer.acls, answer.quotas) =
-                (settings.users.len() as u64, settings.acls.len() as u64, settings.quotas.len() as u64);
+            answer.quotas = settings.quotas.len() as u64;
+            if by.is_admin {
+                (answer.users, answer.acls) = (settings.users.len() as u64, settings.acls.len() as u64);
+            }
             if !dry_run {
-                self.restore_access(&settings).await?;
+                self.restore_access(&settings, &cluster, &by).await?;
             }
         }
         Ok(answer)
@@ -256,12 +267,37 @@ impl Archive {
         set
     }
 
-    /// Lets users log in again, and do what they could.
-    async fn restore_access(&self, settings: &Settings) -> Result<(), Problem> {
+    /// Adds the quotas that are missing here and, for an admin, the users and ACLs.
+    async fn restore_access(
+        &self,
+        settings: &Settings,
+        cluster: &str,
+        by: &Requester,
+    ) -> Result<(), Problem> {
+        let (key_id, key_name) = (by.key_id.clone(), by.key_name.clone());
+        let reason = format!("restored from the archive of cluster {cluster}");
+        let entry = AuditEntry { key_id, key_name, reason, ..AuditEntry::default() };
         for command in access::changes(&self.core.metadata.image(), settings, Way::Add) {
-            self.core.metadata.propose(command, PATIENCE).await.map_err(|e| problem(&e))?;
+            if by.is_admin || matches!(command, Command::AlterQuotas { .. }) {
+                self.propose_audited(command, &entry).await.map_err(|e| problem(&e))?;
+            }
         }
         Ok(())
+    }
+
+    /// Proposes a command. Each user, ACL and quota that it changes gets a copy of `entry` in the audit log.
+    pub(super) async fn propose_audited(
+        &self,
+        command: Command,
+        entry: &AuditEntry,
+    ) -> Result<(), ProposalError> {
+        let note = |(action, object): (&str, String)| {
+            self.audit.note_entry(AuditEntry { action: action.to_owned(), object, ..entry.clone() })
+        };
+        let notes = access::audited(&self.core.metadata.image(), &command).into_iter().map(note).collect();
+        let done = self.core.metadata.propose(command, PATIENCE).await.map(drop);
+        self.audit.end_all(notes, &done.clone().map_err(failure));
+        done
     }
 }
 
@@ -277,8 +313,9 @@ fn choose<'s>(
     let found: Vec<_> = theirs.filter(|topic| topic.name == named).collect();
     if found.is_empty() {
         let detail = format!("topic '{}' did not exist then", shortened(named));
-        let list = format!("chronikctl restore --all --cluster {cluster} --dry-run");
-        return Err(unknown("unknown_topic", detail, nearest(named, &names), &list));
+        let list =
+            CommandLine::new("chronikctl restore --all").option("--cluster", cluster).words("--dry-run");
+        return Err(unknown("unknown_topic", detail, nearest(named, &names), &list.to_string()));
     }
     Ok(found)
 }

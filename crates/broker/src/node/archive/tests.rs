@@ -89,10 +89,20 @@ async fn a_topic_comes_back_beside_the_living_one_with_its_offsets_and_those_of_
         dry_run,
         ..RestoreRequest::default()
     };
-    let planned = node.archive.clone().restore(request("copy", true)).await.unwrap();
+    let planned = node
+        .archive
+        .clone()
+        .restore(request("copy", true), chronik_admin::Requester::default())
+        .await
+        .unwrap();
     assert_eq!((planned.topics[0].records, planned.topics[0].missing, planned.groups), (3, 0, 1));
     assert!(node.core.metadata.image().topic("copy").is_none());
-    let restored = node.archive.clone().restore(request("copy", false)).await.unwrap();
+    let restored = node
+        .archive
+        .clone()
+        .restore(request("copy", false), chronik_admin::Requester::default())
+        .await
+        .unwrap();
     assert_eq!(restored, planned);
     let copy = || node.core.metadata.image().topic("copy").cloned();
     let is_complete = async || copy().is_some_and(|copy| copy.partitions[0].restoring.is_none());
@@ -104,13 +114,23 @@ async fn a_topic_comes_back_beside_the_living_one_with_its_offsets_and_those_of_
     alone.append(copy.id, 9).await;
     assert_eq!(alone.partition(copy.id).bounds(), (2, 6));
 
-    let repeated = node.archive.clone().restore(request("copy", false)).await.unwrap();
+    let repeated = node
+        .archive
+        .clone()
+        .restore(request("copy", false), chronik_admin::Requester::default())
+        .await
+        .unwrap();
     assert_eq!(repeated.topics[0].obstacle, None, "an interrupted request can be sent again");
     node.topics.delete(&copy, true, PATIENTLY).await.unwrap();
-    node.archive.clone().restore(request("copy", false)).await.unwrap();
+    node.archive.clone().restore(request("copy", false), chronik_admin::Requester::default()).await.unwrap();
     assert_ne!(node.core.metadata.image().topic("copy").unwrap().id, copy.id);
 
-    let again = node.archive.clone().restore(request("orders", false)).await.unwrap();
+    let again = node
+        .archive
+        .clone()
+        .restore(request("orders", false), chronik_admin::Requester::default())
+        .await
+        .unwrap();
     assert!(again.topics[0].obstacle.is_some(), "a topic that exists is left alone");
     alone.stop().await;
 }
@@ -225,7 +245,7 @@ async fn what_is_damaged_in_the_store_is_left_out_and_the_rest_keeps_its_offsets
         new_name: Some("copy".into()),
         ..RestoreRequest::default()
     };
-    node.archive.clone().restore(request).await.unwrap();
+    node.archive.clone().restore(request, chronik_admin::Requester::default()).await.unwrap();
     let copy = || node.core.metadata.image().topic("copy").cloned().unwrap();
     until("it ends", async || copy().partitions[0].restoring.is_none()).await;
     let (offsets, records) = content(&alone, copy().id).await;

@@ -44,6 +44,8 @@ impl ConsumerGroups {
         let config = CoordinatorConfig {
             initial_rebalance_delay: core.config.group_initial_rebalance_delay,
             offsets_retention: core.config.offsets_retention,
+            members_max_bytes: core.resources.group_members(),
+            offsets_max_bytes: core.resources.committed_offsets(),
             ..CoordinatorConfig::default()
         };
         let store = StateTopic::new(&core, CONSUMER_OFFSETS);

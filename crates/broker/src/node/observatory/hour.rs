@@ -10,7 +10,8 @@ use chronik_common::{Latency, blocking};
 use tokio::time::{Instant, MissedTickBehavior, interval};
 use tokio_util::sync::CancellationToken;
 
-use super::{Observatory, machine};
+use super::Observatory;
+use crate::node::machine;
 use chronik_cluster::now_ms;
 use chronik_survey::hour::STEP_MS;
 use chronik_survey::{Latencies, Percentiles, Reading};

@@ -9,8 +9,9 @@ use std::time::Duration;
 use chronik_common::admin::v1::PartitionState;
 use chronik_common::blocking;
 
-use super::{Observatory, machine};
+use super::Observatory;
 use crate::node::consumer_groups::TopicLag;
+use crate::node::machine;
 use chronik_admin::{
     FollowerLag, FsyncTimes, GroupMetrics, MetricsSnapshot, PartitionCounts, PartitionMetrics, PeerRpc,
     ProcessMetrics, WalMetrics,

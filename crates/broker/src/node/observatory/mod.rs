@@ -3,14 +3,12 @@
 //!
 //! - [`status`], [`storage`], [`metrics`]: what a single node answers;
 //! - [`hour`]: this node's measurements of the last hour; [`past`]: the cluster's health in the last hour, and since when it has
-//!   been as it is;
-//! - [`machine`]: the resources that this process uses and may use.
+//!   been as it is.
 //!
 //! Must never: look at its groups while nobody asks; groups that change mark themselves dirty all the same (`raft/dirty`).
 
 mod call;
 mod hour;
-mod machine;
 mod metrics;
 mod past;
 mod quorum;
@@ -30,6 +28,7 @@ use tokio::time::Instant;
 use super::archive::Archive;
 use super::consumer_groups::{ConsumerGroups, TopicLags, USABLE, expiring};
 use super::core::Core;
+use super::machine;
 use super::placement::Placement;
 use super::ports::Ports;
 use super::transactions::Transactions;
@@ -279,6 +278,8 @@ impl Observatory {
             expiring: lags.map(|lags| expiring(&lags)).unwrap_or_default(),
             held_back: self.transactions.held_back(),
             unsupported_requests: self.ports.recent_unsupported_requests(),
+            rejects_offsets: (self.consumer_groups.coordinator.offsets_rejected_ago())
+                .is_some_and(|ago| ago < chronik_survey::views::UNSUPPORTED_REPORTED),
             ..of_groups
         }
     }

@@ -37,7 +37,8 @@ pub(crate) struct Records {
 
 impl Records {
     pub(crate) fn new(core: Arc<Core>, registrar: Arc<Registrar>) -> Self {
-        let preparing = Arc::new(Preparing::new(core.config.thread_count().get()));
+        let preparing =
+            Arc::new(Preparing::new(core.config.thread_count().get(), core.resources.waiting_batches()));
         Self { core, preparing, registrar }
     }
 

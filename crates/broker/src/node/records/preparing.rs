@@ -11,15 +11,14 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use bytes::Bytes;
+use futures::future::OptionFuture;
 use parking_lot::Mutex;
 use tokio::sync::{Semaphore, oneshot};
 
+use super::Pipeline;
 use chronik_common::blocking;
 use chronik_log::{BatchError, BatchSummary, Rules, prepare};
 use chronik_raft::GroupId;
-
-/// The most bytes in all lines. A producer that does not wait for its answer has given back its share of the listener's budget.
-const MAX_BYTES: usize = 256 << 20;
 
 /// A batch as it enters the log, or why it may not.
 pub(super) type Prepared = Result<(Bytes, BatchSummary), BatchError>;
@@ -33,6 +32,8 @@ pub(super) struct Preparing {
     lines: Mutex<HashMap<Source, Line>>,
     /// The bytes in all lines: most nodes never have any.
     total: AtomicUsize,
+    /// The limit of `total`. A producer that does not wait for its answer has given back its share of the listener's budget.
+    max_bytes: usize,
     workers: Semaphore,
 }
 
@@ -54,8 +55,13 @@ pub(super) struct Turn {
 
 impl Preparing {
     /// Creates the queue. At most `workers` batches are prepared at a time.
-    pub(super) fn new(workers: usize) -> Self {
-        Self { lines: Mutex::default(), total: AtomicUsize::new(0), workers: Semaphore::new(workers) }
+    pub(super) fn new(workers: usize, max_bytes: usize) -> Self {
+        Self {
+            lines: Mutex::default(),
+            total: AtomicUsize::new(0),
+            max_bytes,
+            workers: Semaphore::new(workers),
+        }
     }
 
     /// Whether batches of the source are being prepared, so that new ones have to queue behind them.
@@ -68,7 +74,7 @@ impl Preparing {
         /// About what the task of a batch takes.
         const TASK_BYTES: usize = 1024;
         let bytes = batch_bytes + TASK_BYTES;
-        let more = |total: usize| Some(total + bytes).filter(|total| *total <= MAX_BYTES);
+        let more = |total: usize| Some(total + bytes).filter(|total| *total <= self.max_bytes);
         self.total.fetch_update(Ordering::AcqRel, Ordering::Acquire, more).ok()?;
         let (gone_on, last) = oneshot::channel();
         let mut lines = self.lines.lock();
@@ -80,10 +86,18 @@ impl Preparing {
 }
 
 impl Turn {
-    /// Prepares a batch on a thread that serves no requests.
-    pub(super) async fn prepare(&self, batch: Bytes, rules: Rules) -> Option<Prepared> {
+    /// Prepares a batch on a thread that serves no requests. `conn` is the connection that sent it, if it came to this node.
+    pub(super) async fn prepare(
+        &self,
+        conn: Option<&Pipeline>,
+        batch: Bytes,
+        rules: Rules,
+    ) -> Option<Prepared> {
+        // One batch of each connection waits for a worker, so that connections take turns.
+        let first_of_connection = OptionFuture::from(conn.map(|conn| conn.awaits_worker.lock())).await;
         // The semaphore is never closed.
         let _worker = self.preparing.workers.acquire().await.ok()?;
+        drop(first_of_connection);
         blocking::run(move || prepare(batch, &rules)).await
     }
 
@@ -116,6 +130,8 @@ mod tests {
 
     use super::*;
 
+    const MAX_BYTES: usize = 1 << 20;
+
     fn batch(bytes: usize) -> Bytes {
         let mut builder = BatchBuilder::new();
         builder.push(1, Some(b"key"), Some(&vec![7; bytes]));
@@ -124,7 +140,7 @@ mod tests {
 
     #[test]
     fn only_so_many_bytes_wait() {
-        let preparing = Arc::new(Preparing::new(2));
+        let preparing = Arc::new(Preparing::new(2, MAX_BYTES));
         let first = preparing.queue((7, 1), MAX_BYTES / 2).unwrap();
         assert!(preparing.queue((8, 2), MAX_BYTES / 2).is_none());
         drop(first);
@@ -133,14 +149,14 @@ mod tests {
 
     #[tokio::test]
     async fn a_small_batch_does_not_pass_the_large_one_before_it() {
-        let preparing = Arc::new(Preparing::new(2));
+        let preparing = Arc::new(Preparing::new(2, MAX_BYTES));
         let rules =
             || Rules { compression: Some(Compression { codec: Codec::Gzip, level: 9 }), ..Rules::default() };
         let (gone_on, order) = std::sync::mpsc::channel();
         let tasks = [(1, 1_000_000), (2, 10), (3, 500_000), (4, 10)].map(|(number, bytes)| {
             let (mut turn, gone_on) = (preparing.queue((7, -1), bytes).unwrap(), gone_on.clone());
             tokio::spawn(async move {
-                let prepared = turn.prepare(batch(bytes), rules()).await.unwrap();
+                let prepared = turn.prepare(None, batch(bytes), rules()).await.unwrap();
                 turn.wait().await;
                 gone_on.send((number, prepared.is_ok())).unwrap();
             })

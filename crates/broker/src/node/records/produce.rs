@@ -30,6 +30,8 @@ struct Offered {
     insists: bool,
     /// Who writes, if the batch is transactional.
     writer: Option<Writer>,
+    /// The connection that sent the batch, if a client sent it to this node.
+    conn: Option<Arc<Pipeline>>,
 }
 
 /// A batch that is to be appended here.
@@ -42,6 +44,8 @@ struct Arrival {
     insists: bool,
     /// Who writes, if the batch is transactional.
     writer: Option<Writer>,
+    /// The connection that sent the batch, if a client sent it to this node.
+    conn: Option<Arc<Pipeline>>,
 }
 
 /// Queues a batch at its partition.
@@ -89,7 +93,8 @@ impl Records {
         };
         let sequenced = header.and_then(|header| header.sequenced());
         let insists = sequenced.is_some_and(|batch| conn.arrives(group, &batch));
-        let outcome = self.append_anywhere(conn, group, Offered { records, acks, insists, writer }, timeout);
+        let offered = Offered { records, acks, insists, writer, conn: Some(conn.clone()) };
+        let outcome = self.append_anywhere(conn, group, offered, timeout);
         let (records, conn) = (self.clone(), conn.clone());
         async move {
             let outcome = outcome.await;
@@ -187,7 +192,7 @@ impl Records {
         group: GroupId,
         arrival: Arrival,
     ) -> impl Future<Output = Result<AppendedAt, Failure>> + Send + 'static {
-        let Arrival { partition, records, rules, insists, writer } = arrival;
+        let Arrival { partition, records, rules, insists, writer, conn } = arrival;
         let source = (group, BatchHeader::parse(&records).map_or(-1, |header| header.producer_id));
         let newcomer = writer.filter(|writer| !partition.is_in_transaction(writer.producer));
         let ready = match prepare_if_cheap(&records, &rules) {
@@ -203,7 +208,7 @@ impl Records {
         // A task of its own: the batch has its place in the partition, also if the producer does not wait for an answer.
         let queued = tokio::spawn(async move {
             let prepared = match ready {
-                None => turn.prepare(records, rules).await,
+                None => turn.prepare(conn.as_deref(), records, rules).await,
                 ready => ready,
             };
             turn.wait().await;
@@ -225,7 +230,7 @@ impl Records {
         records: Bytes,
         timeout: Duration,
     ) -> Result<Appended, Failure> {
-        let offered = Offered { records, acks: 1, insists: false, writer: None };
+        let offered = Offered { records, acks: 1, insists: false, writer: None, conn: None };
         if self.core.leads(group) {
             return self.append_here(group, offered, timeout).await;
         }
@@ -237,7 +242,7 @@ impl Records {
 
     /// Makes all checks that can refuse a batch whatever is in it, and finds out what its topic asks for.
     fn admit(&self, group: GroupId, offered: Offered) -> Result<Arrival, Failure> {
-        let Offered { records, acks, insists, writer } = offered;
+        let Offered { records, acks, insists, writer, conn } = offered;
         let image = self.core.metadata.image();
         let found = image.partition_of_group(group).and_then(|p| image.topic_by_id(&p.topic));
         let topic =
@@ -267,7 +272,7 @@ impl Records {
                 ));
             }
         }
-        Ok(Arrival { partition, records, rules: self.rules(topic), insists, writer })
+        Ok(Arrival { partition, records, rules: self.rules(topic), insists, writer, conn })
     }
 
     /// What the topic asks of a batch that arrives now.
@@ -300,7 +305,7 @@ impl Records {
         offered: Offered,
         timeout: Duration,
     ) -> impl Future<Output = Result<Appended, Failure>> + Send + 'static {
-        let Offered { records, acks, insists, writer } = offered;
+        let Offered { records, acks, insists, writer, .. } = offered;
         let timeout_ms = timeout.as_millis() as u64;
         let batch = ForwardedBatch { group, acks, timeout_ms, insists, writer, records };
         let answer = self.core.caller.call(leader, batch);
@@ -332,7 +337,7 @@ impl Records {
     ) -> BoxFuture<'static, Result<ForwardedOutcome, String>> {
         let ForwardedBatch { group, acks, timeout_ms, insists, writer, records } = batch;
         let result = if self.core.leads(group) {
-            let offered = Offered { records, acks, insists, writer };
+            let offered = Offered { records, acks, insists, writer, conn: None };
             self.append_here(group, offered, Duration::from_millis(timeout_ms))
         } else {
             std::future::ready(Err(append_failure(AppendError::NotLeader))).boxed()

@@ -86,6 +86,11 @@ impl Running {
         retirement(&self.node.core.metadata, &self.node.core.liveness).await
     }
 
+    /// The counters of the node's WAL.
+    pub fn wal_stats(&self) -> chronik_wal::Stats {
+        self.wal.stats()
+    }
+
     /// Stops the node: it hands over its leaderships, accepts no new requests, finishes the running ones, and closes the WAL.
     pub fn stop(self) -> BoxFuture<'static, ()> {
         Box::pin(self.bring_down())
@@ -154,8 +159,8 @@ async fn bring_up(config: NodeConfig, world: World, last_lines: LastLines) -> Re
     let ports = Ports { tls: tls.shown(), node_tls: tls.nodes, ..Ports::default() };
     let Member { identity, liveness, peers, groups, handlers, .. } = member;
     let (partitions, caller) = (Partitions::new(config.node_id, groups.clone()), Caller::new(peers));
-    let World { runtimes, new_id, wires, keeps_notes, store, .. } = world;
-    let core = Core { config, metadata, groups, liveness, partitions, caller, new_id };
+    let World { runtimes, new_id, wires, keeps_notes, store, resources, .. } = world;
+    let core = Core { config, metadata, groups, liveness, partitions, caller, new_id, resources };
     let node = Node::new(core, ports, last_lines, keeps_notes, store);
     calls::serve(&node, &handlers);
     node.core.partitions.reconcile(&node.core.metadata.image()).await;
@@ -227,7 +232,7 @@ async fn serve_clients(
         Arc::new(node.clone()),
         chronik_kafka::Limits {
             max_reauth: node.core.config.connections_max_reauth,
-            ..chronik_kafka::Limits::default()
+            ..node.core.resources.kafka_limits()
         },
         node.ports.traffic.clone(),
     );

@@ -14,6 +14,7 @@ use rand::{RngExt, SeedableRng};
 use uuid::{Builder, Uuid};
 
 use super::StartError;
+use crate::node::Resources;
 use chronik_archive::Store;
 use chronik_raft::Runtimes;
 use chronik_raft::transport::Wires;
@@ -48,6 +49,8 @@ pub struct World {
     pub keeps_notes: bool,
     /// The object store, in place of the configured one.
     pub store: Option<Store>,
+    /// The memory and file descriptors that the node may use.
+    pub resources: Resources,
 }
 
 impl World {
@@ -63,6 +66,7 @@ impl World {
             new_id,
             wires: None,
             keeps_notes: true,
+            resources: Resources::claim(),
             store: None,
         })
     }
@@ -94,6 +98,7 @@ impl World {
             new_id,
             wires: None,
             keeps_notes: false,
+            resources: Resources::default(),
             store: None,
         }
     }

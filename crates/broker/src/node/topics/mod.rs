@@ -31,6 +31,7 @@ use uuid::Uuid;
 use super::audit::Audit;
 use super::core::Core;
 use super::refusals::shortened;
+use chronik_cluster::calls::write_json;
 use chronik_cluster::{ProposalError, now_ms};
 use chronik_kafka::Quiet;
 use chronik_kafka::backend::ProducerIdentity;
@@ -42,6 +43,8 @@ use internal::{check_creation, check_deletion, check_growth, check_settings, usu
 
 /// How many producer ids a node takes from the metadata at a time.
 const PRODUCER_ID_RANGE: u32 = 1000;
+/// The size from which a command about a topic is checked before it is proposed, in bytes.
+const LARGE_COMMAND: usize = 16 << 10;
 /// How long a change of the metadata may take if no client has set a timeout for it.
 const METADATA_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -146,6 +149,11 @@ impl Topics {
         self.check_compaction_lags(&command)?;
         if validate_only {
             return Ok((*self.core.metadata.image()).clone().apply(command)?);
+        }
+        // A command is written to the metadata log before it is applied. A large one is tried here first, so that
+        // clients cannot fill the log with commands that are rejected.
+        if write_json(&command).is_ok_and(|json| json.len() > LARGE_COMMAND) {
+            (*self.core.metadata.image()).clone().apply(command.clone())?;
         }
         self.core.metadata.propose(command, timeout).await
     }

@@ -118,7 +118,8 @@ impl GroupApi<TxnOffsetCommitRequest> for Node {
     ) -> impl Future<Output = TxnOffsetCommitResponse> + Send + 'static {
         /// The producer speaks `transaction.version` 2 from this version on.
         const TRANSACTIONS_2: i16 = 5;
-        let (id, is_version_2) = (request.transactional_id.to_string(), client.api_version >= TRANSACTIONS_2);
+        let (id, is_version_2) =
+            (request.transactional_id.as_str().into(), client.api_version >= TRANSACTIONS_2);
         let (service, groups) = (self.transactions.clone(), self.consumer_groups.clone());
         let register = move |index: u32, producer| async move {
             let group = service

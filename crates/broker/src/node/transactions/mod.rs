@@ -50,8 +50,12 @@ impl Transactions {
     ) -> Arc<Self> {
         let log = Arc::new(StateTopic::new(&core, TRANSACTION_STATE));
         let markers = Arc::new(Markers { core: core.clone(), topics, groups });
-        let coordinator =
-            TransactionCoordinator::new(log, markers.clone(), core.config.transaction_max_timeout_ms);
+        let coordinator = TransactionCoordinator::new(
+            log,
+            markers.clone(),
+            core.config.transaction_max_timeout_ms,
+            core.resources.transactions(),
+        );
         let service =
             Arc::new(Self { core, coordinator, markers, registrar, seen: abandoned::Seen::default() });
         service.registrar.ask_here(&service);

@@ -24,7 +24,7 @@ use chronik_raft::GroupId;
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(crate) struct Writer {
     /// The transactional id.
-    pub(super) id: String,
+    pub(super) id: Arc<str>,
     pub(crate) producer: ProducerEpoch,
     pub(super) protocol: Protocol,
 }

@@ -224,7 +224,7 @@ impl AdminClient {
 
     /// One consumer group.
     pub async fn group(&self, group: &str) -> Result<GroupDetail, AdminError> {
-        self.fresh(&format!("admin/v1/groups/{}", escaped(group)), &[]).await
+        self.fresh(&named("admin/v1/groups", group, ""), &[]).await
     }
 
     /// Sets the committed offsets of a group without members.
@@ -233,7 +233,7 @@ impl AdminClient {
         group: &str,
         request: &ResetOffsetsRequest,
     ) -> Result<ResetOffsetsAnswer, AdminError> {
-        self.change(&format!("admin/v1/groups/{}/reset-offsets", escaped(group)), request).await
+        self.change(&named("admin/v1/groups", group, "/reset-offsets"), request).await
     }
 
     /// Deletes a group without members, and its offsets.
@@ -242,7 +242,7 @@ impl AdminClient {
         group: &str,
         request: &DeleteGroupRequest,
     ) -> Result<GroupAnswer, AdminError> {
-        self.change_by(Method::DELETE, &format!("admin/v1/groups/{}", escaped(group)), request).await
+        self.change_by(Method::DELETE, &named("admin/v1/groups", group, ""), request).await
     }
 
     /// The transactions that have not ended.
@@ -304,12 +304,12 @@ impl AdminClient {
         user: &str,
         request: &SetPasswordRequest,
     ) -> Result<NewPassword, AdminError> {
-        self.change_by(Method::PUT, &format!("admin/v1/users/{}/password", escaped(user)), request).await
+        self.change_by(Method::PUT, &named("admin/v1/users", user, "/password"), request).await
     }
 
     /// Deletes a user.
     pub async fn delete_user(&self, user: &str, request: &DeleteUserRequest) -> Result<UserView, AdminError> {
-        self.change_by(Method::DELETE, &format!("admin/v1/users/{}", escaped(user)), request).await
+        self.change_by(Method::DELETE, &named("admin/v1/users", user, ""), request).await
     }
 
     /// Returns the quotas of clients.
@@ -361,9 +361,18 @@ impl AdminClient {
     }
 }
 
+/// The path of a group or a user, followed by `action`. A name that cannot be a segment of a path goes into the query.
+fn named(collection: &str, name: &str, action: &str) -> String {
+    match name {
+        "" | "." | ".." => format!("{collection}/-{action}?name={name}"),
+        _ => format!("{collection}/{}{action}", escaped(name)),
+    }
+}
+
 fn with_query(path: &str, query: &Query<'_>) -> String {
     let pairs: Vec<_> = query.iter().map(|(name, value)| format!("{name}={}", escaped(value))).collect();
-    if pairs.is_empty() { path.to_owned() } else { format!("{path}?{}", pairs.join("&")) }
+    let joint = if path.contains('?') { '&' } else { '?' };
+    if pairs.is_empty() { path.to_owned() } else { format!("{path}{joint}{}", pairs.join("&")) }
 }
 
 /// Escapes a text for one segment of a path or one value of a query. A segment of nothing but dots would be taken for a

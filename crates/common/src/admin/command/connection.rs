@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use clap::{Args, ValueEnum};
 
 use super::CommandError;
+use crate::CommandLine;
 use crate::admin::ADMIN_KEY_FILE;
 use crate::admin::client::{AdminClient, AdminUrl, ClientTls};
 use crate::config::{ApiKey, CLUSTER_CONFIG_FILE, Environment, Flags, NodeConfig, load};
@@ -86,8 +87,8 @@ impl CommonArgs {
         }
     }
 
-    /// Returns these arguments as text for another command line, each after a space.
-    pub(super) fn as_typed(&self) -> String {
+    /// Returns these arguments for another command line.
+    pub(super) fn as_typed(&self) -> CommandLine {
         let path = |path: &PathBuf| path.display().to_string();
         let admin = self.admin.iter().map(|url| ("--admin", url.clone()));
         let files = [
@@ -98,8 +99,7 @@ impl CommonArgs {
             ("--key-file", &self.key_file),
         ];
         let files = files.into_iter().filter_map(|(flag, file)| Some((flag, path(file.as_ref()?))));
-        let words = admin.chain(files).flat_map(|(flag, value)| [flag.to_owned(), quoted(&value)]);
-        words.flat_map(|word| [" ".to_owned(), word]).collect()
+        admin.chain(files).fold(CommandLine::default(), |line, (flag, value)| line.option(flag, value))
     }
 
     /// Returns the nodes to ask: those of `--admin`, else of `--config`, else of `CHRONIK_ADMIN_URL`, else of the file
@@ -168,15 +168,6 @@ fn read_key(path: &Path) -> Result<ApiKey, String> {
     text.parse().map_err(|error| format!("{}: {error}", path.display()))
 }
 
-/// Quotes a word so that a POSIX shell takes it literally.
-fn quoted(word: &str) -> String {
-    let plain = |c: char| c.is_ascii_alphanumeric() || "-_./:@%+=,[]".contains(c);
-    if !word.is_empty() && word.chars().all(plain) {
-        return word.to_owned();
-    }
-    format!("'{}'", word.replace('\'', r"'\''"))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -190,10 +181,10 @@ mod tests {
             ..CommonArgs::default()
         };
         assert_eq!(
-            common.as_typed(),
-            r" --admin http://a:1 --admin b:2 --api-key-file '/my keys/it'\''s' --ca-file ca.pem"
+            common.as_typed().to_string(),
+            r"--admin http://a:1 --admin b:2 --api-key-file '/my keys/it'\''s' --ca-file ca.pem"
         );
         let common = CommonArgs { config: Some("/etc/chronik/node1.toml".into()), ..CommonArgs::default() };
-        assert_eq!(common.as_typed(), " --config /etc/chronik/node1.toml");
+        assert_eq!(common.as_typed().to_string(), "--config /etc/chronik/node1.toml");
     }
 }

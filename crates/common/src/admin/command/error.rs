@@ -7,7 +7,7 @@ use super::present::structured;
 use crate::admin::Problem;
 use crate::admin::client::AdminError;
 use crate::config::ConfigError;
-use crate::screen::visible_lines;
+use crate::screen::{visible, visible_lines};
 
 /// Why a command could not do what it was asked.
 #[derive(Debug, thiserror::Error)]
@@ -58,7 +58,10 @@ impl CommandError {
     /// Returns the text for standard error: a line for people or, with `-o json` and `-o yaml`, an envelope of kind
     /// `Problem`.
     pub(super) fn told(&self, program: &str, output: Output) -> String {
-        let line = visible_lines(&format!("{program}: {self}\n")).into_owned();
+        let text = format!("{program}: {self}");
+        // What nodes and other servers report may quote any name, and is always one line.
+        let is_foreign = matches!(self, Self::Admin(_) | Self::Foreign { .. } | Self::NotConfirmed(_));
+        let line = if is_foreign { visible(&text) } else { visible_lines(&text) }.into_owned() + "\n";
         match output {
             Output::Json | Output::Yaml => structured(output, "Problem", &self.problem()).unwrap_or(line),
             Output::Table | Output::Wide | Output::Name => line,

@@ -8,6 +8,7 @@ use serde::Serialize;
 
 use super::wait::{Waited, wait};
 use super::{CommandError, CommonArgs, Output, Report, Session, present};
+use crate::CommandLine;
 use crate::admin::change::{OperationState, OperationView};
 use crate::admin::client::AdminClient;
 use crate::admin::render::{render_operation, render_plan_within};
@@ -108,9 +109,10 @@ struct Body {
 /// Returns the commands with which an operation that goes on can be watched or cancelled.
 fn goes_on(view: &OperationView, common: &CommonArgs, program: &str) -> String {
     let id = view.operation_id.unwrap_or_default();
-    let common = common.as_typed();
+    let command = |verb| CommandLine::new("operation").words(verb).operand(id).then(common.as_typed());
+    let (watch, cancel) = (command("watch"), command("cancel"));
     format!(
-        "Operation {id} continues in the background. To wait for its end:\n  {program} operation watch {id}{common}\n\
-         To cancel it:\n  {program} operation cancel {id}{common}"
+        "Operation {id} continues in the background. To wait for its end:\n  {program} {watch}\n\
+         To cancel it:\n  {program} {cancel}"
     )
 }

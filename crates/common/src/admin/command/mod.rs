@@ -16,11 +16,13 @@ mod rebalance;
 mod remove_node;
 mod status;
 mod wait;
+mod yaml;
 
 use std::io::{self, Write};
 use std::pin::Pin;
 use std::process::ExitCode;
 
+use crate::CommandLine;
 use crate::config::{Environment, NODE_IDS};
 use clap::Subcommand;
 use clap::builder::RangedI64ValueParser;
@@ -104,7 +106,7 @@ impl Session<'_> {
     /// Returns a command line for the person to run next. It asks the same nodes as the command that was typed.
     pub fn command(&self, words: &str, common: &CommonArgs) -> String {
         let program = if self.program.starts_with(CHRONIKCTL) { self.program } else { CHRONIKCTL };
-        format!("{program} {words}{}", common.as_typed())
+        format!("{program} {}", CommandLine::parse(words).then(common.as_typed()))
     }
 
     /// Returns such a command line below a line that states its purpose. The command has a line of its own, so that it

@@ -35,7 +35,7 @@ const SCHEMA_VERSION: u32 = 2;
 pub(super) fn structured<T: Serialize>(output: Output, kind: &str, body: &T) -> Result<String, CommandError> {
     let envelope = Envelope { kind: kind.into(), version: SCHEMA_VERSION, body };
     if output == Output::Yaml {
-        return serde_saphyr::to_string(&envelope).map_err(|error| CommandError::Internal(error.to_string()));
+        return super::yaml::to_yaml(&envelope).map_err(CommandError::Internal);
     }
     let text = serde_json::to_string_pretty(&envelope);
     // JSON escapes some of the characters that a terminal obeys, but not all.

@@ -53,7 +53,8 @@ pub struct Finding {
     /// `under_min_isr_partitions`, `under_replicated_partitions`, `damaged_replicas`, `node_down`, `node_drained`, `disk_full`,
     /// `disk_low`, `clock_skew`, `certificate_expired`, `certificate_expiring`, `version_mismatch`, `operation_blocked`,
     /// `wrong_answer`, `records_refused`, `archive_behind`, `restoring`, `standby`, `open_ports`, `unread_records_expire`,
-    /// `replicas_differ`, `long_transactions`, `unsupported_requests`, `archive_incomplete`, `archive_split`.
+    /// `replicas_differ`, `long_transactions`, `unsupported_requests`, `archive_incomplete`, `archive_split`,
+    /// `offset_memory_full`.
     pub code: String,
     /// How bad it is.
     pub severity: Severity,

@@ -185,3 +185,67 @@ async fn commits_beyond_the_queue_of_a_partition_are_refused_until_there_is_room
     assert_eq!(committed(&c).await.len(), accepted);
     assert_eq!(commit_simple(&c, 8, 0, 10).await, 0);
 }
+
+const TOO_LARGE: i16 = ResponseError::InvalidCommitOffsetSize.code();
+
+async fn commit_for(c: &Coordinator<Node>, id: &str, partition: i32) -> i16 {
+    let request = commit(-1, &StrBytes::new(), partition, 1).with_group_id(group(id));
+    c.answer(8, request).await.topics[0].partitions[0].error_code
+}
+
+#[tokio::test]
+async fn new_offsets_are_rejected_when_their_memory_is_full_and_existing_ones_go_on() {
+    let log = Arc::default();
+    let config = CoordinatorConfig {
+        offsets_max_bytes: 100_000,
+        initial_rebalance_delay: Duration::ZERO,
+        ..CoordinatorConfig::default()
+    };
+    let c = Coordinator::new(Node::leading(&log, 1), config.clone());
+    let mut accepted = 0;
+    while commit_for(&c, &format!("g{accepted}"), 0).await == 0 {
+        assert!(c.offsets_rejected_ago().is_none());
+        accepted += 1;
+        assert!(accepted < 100);
+    }
+    assert!(accepted > 20 && c.offsets_rejected_ago().is_some(), "{accepted}");
+    assert_eq!(commit_for(&c, "g0", 0).await, 0, "an existing offset moves");
+    let (joined, _) = one_member(&c).await;
+    let of_member = c.answer(8, commit(joined.generation_id, &joined.member_id, 0, 1)).await;
+    assert_eq!(of_member.topics[0].partitions[0].error_code, 0, "a group with members has the reserve");
+    assert_eq!(c.set_offsets("restored".into(), vec![("t".into(), 0, 5, String::new())]).await, Ok(()));
+
+    let next = Coordinator::new(Node::leading(&log, 2), config);
+    next.answer(0, kafka_protocol::messages::ListGroupsRequest::default()).await;
+    assert_eq!(commit_for(&next, "new", 0).await, TOO_LARGE, "what was loaded counts");
+    for number in 0..5 {
+        next.delete_group_named(format!("g{number}")).await.unwrap();
+    }
+    assert_eq!(commit_for(&next, "new", 0).await, 0);
+}
+
+#[tokio::test]
+async fn a_partition_that_is_named_twice_is_stored_and_fetched_once() {
+    let (node, c) = single_node();
+    let mut request = commit(-1, &StrBytes::new(), 0, 1);
+    let again = request.topics[0].partitions[0].clone().with_committed_offset(2);
+    request.topics[0].partitions.push(again);
+    assert_eq!(c.answer(8, request).await.topics[0].partitions.len(), 2);
+    assert_eq!((committed(&c).await, node.log.records.lock().len()), (vec![(0, 2)], 1));
+
+    let asked = kafka_protocol::messages::offset_fetch_request::OffsetFetchRequestTopic::default();
+    let topics = vec![asked.with_name(topic("t")).with_partition_indexes(vec![0, 0, 1])];
+    let fetched =
+        c.answer(7, OffsetFetchRequest::default().with_group_id(group("g")).with_topics(Some(topics))).await;
+    assert_eq!(fetched.topics[0].partitions.len(), 2);
+}
+
+#[tokio::test]
+async fn a_group_with_a_very_long_id_has_few_offsets() {
+    let (_, c) = single_node();
+    let id = "g".repeat(32_000);
+    for partition in 0..66 {
+        assert_eq!(commit_for(&c, &id, partition).await, 0);
+    }
+    assert_eq!((commit_for(&c, &id, 66).await, commit_for(&c, &id, 0).await), (TOO_LARGE, 0));
+}

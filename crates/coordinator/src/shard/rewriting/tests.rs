@@ -14,7 +14,7 @@ use super::super::{Commit, Join, Leave, Sync};
 use super::*;
 use crate::group::{Protocol, State, Ticket};
 use crate::records::CommittedOffset;
-use crate::room::Room;
+use crate::room::GroupMemory;
 use crate::{CoordinatorConfig, Logged as Line, TransactionStep};
 use chronik_log::{Marker, NewMarker, Outcome, ProducerEpoch};
 
@@ -103,7 +103,7 @@ fn replayed(log: &[Line]) -> Loaded {
 
 impl Logged {
     fn new() -> Self {
-        let shard = replayed(&[]).shard(&config(), &room());
+        let shard = replayed(&[]).shard(&config(), &memory());
         Self { shard, log: Vec::new(), start: 0, tickets: 0 }
     }
 
@@ -169,7 +169,7 @@ impl Logged {
                     self.shard.append_ended(Err(ResponseError::NotEnoughReplicas));
                 }
             }
-            Action::TakeOver => self.shard = replayed(&self.log[self.start..]).shard(&config(), &room()),
+            Action::TakeOver => self.shard = replayed(&self.log[self.start..]).shard(&config(), &memory()),
         }
     }
 
@@ -232,11 +232,12 @@ fn commit(partition: i32, offset: i64) -> Commit {
         knows_group_id_not_found: true,
         offsets: vec![((StrBytes::from_static_str("t"), partition), offset)],
         retention_ms: -1,
+        is_limited: true,
     }
 }
 
-fn room() -> Arc<Room> {
-    Room::new(usize::MAX)
+fn memory() -> Arc<GroupMemory> {
+    GroupMemory::new(&config())
 }
 
 fn config() -> CoordinatorConfig {
@@ -316,7 +317,7 @@ fn what_cannot_be_read_is_never_let_go_of() {
     logged.store();
     let mut loaded = replayed(&logged.log);
     loaded.record(Line::Record((Bytes::from_static(b"\0\x63newer"), None)));
-    logged.shard = loaded.shard(&config(), &room());
+    logged.shard = loaded.shard(&config(), &memory());
     for offset in 0..100 {
         logged.act(&Action::Commit { group: 0, partition: 0, offset });
         logged.store();

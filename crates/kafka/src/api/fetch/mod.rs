@@ -144,7 +144,11 @@ impl<B: Backend> Fetch<B> {
         // A client that claims to be a follower needs the rights of one, which are checked once for all
         // topics.
         let as_follower = (replica(&request) >= 0).then(|| rights.may_cluster(Operation::ClusterAction));
-        let may_read = |name: &str| as_follower.unwrap_or_else(|| rights.may_topic(Operation::Read, name));
+        // The history of changes can be read only with a permission that names it.
+        let may_read = |name: &str| match as_follower {
+            Some(may) if !rights.is_guarded(name) => may,
+            _ => rights.may_topic(Operation::Read, name),
+        };
         let max_wait = millis(request.max_wait_ms).min(LONGEST_WAIT);
         let older_until = Instant::now() + max_wait.max(OLDER_WAIT);
         let mut topics = Vec::with_capacity(request.topics.len());

@@ -29,7 +29,8 @@ impl Acls {
     }
 
     pub(super) fn authorizer(&self) -> Option<Arc<Authorizer>> {
-        self.are_applied.then(|| Arc::new(Authorizer::new(Settings::default(), &self.bindings)))
+        let settings = Settings { guarded_topic: Some("__history".to_owned()), ..Settings::default() };
+        self.are_applied.then(|| Arc::new(Authorizer::new(settings, &self.bindings)))
     }
 
     pub(super) fn selected(&self, filter: &Filter) -> Vec<Binding> {

@@ -80,6 +80,11 @@ impl Fake {
         Self::with_settings(Settings::default())
     }
 
+    /// Adds a topic of one partition.
+    pub(crate) fn add_topic(&self, name: &str) {
+        self.state.lock().topics.push(topic(name, Uuid::from_u128(0x5678), 1));
+    }
+
     pub(crate) fn with_settings(settings: Settings) -> Arc<Self> {
         let state = State {
             topics: vec![topic("topic", TOPIC_ID, 3)],

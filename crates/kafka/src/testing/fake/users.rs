@@ -35,7 +35,7 @@ impl Users for Node {
         (id, secret) == ("k1", "secret")
     }
 
-    fn holder(&self, token: &str) -> Result<Holder, SaslError> {
+    async fn holder(&self, token: &str) -> Result<Holder, SaslError> {
         let name = token.strip_prefix("token-of-").ok_or(SaslError::UnknownKey)?.to_owned();
         Ok(Holder { name, left: Duration::from_mins(1) })
     }

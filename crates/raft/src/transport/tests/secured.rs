@@ -34,7 +34,7 @@ impl Puppet {
         let puppet = PeerServer::new(Self { manner: Manner::Mute, streams });
         let server = tonic::transport::Server::builder()
             .add_service(puppet.max_decoding_message_size(MAX_FRAME_BYTES));
-        tokio::spawn(server.serve_with_incoming(tls_listener::connections(listener, tls.clone())));
+        tokio::spawn(server.serve_with_incoming(listener::connections(listener, Some(tls.clone()))));
         (address, opened)
     }
 }

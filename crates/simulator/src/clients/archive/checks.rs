@@ -87,7 +87,9 @@ impl Workload {
             RestoreRequest { cluster: Some(self.cluster.clone()), follow: true, ..RestoreRequest::default() };
         until!("the standby follows", {
             let request = request.clone();
-            let told = standby.ask_any(async move |node| node.restore(request).await).await?;
+            let told = standby
+                .ask_any(async move |node| node.restore(request, chronik_admin::Requester::default()).await)
+                .await?;
             told.err().is_none_or(|problem| problem.code == "standby").then_some(())
         });
         Ok(())
@@ -339,7 +341,9 @@ impl Workload {
 async fn restore(session: &mut Session, request: RestoreRequest) -> Result<RestoredTopic, String> {
     let told = until!(format!("{request:?} is answered"), {
         let request = request.clone();
-        let told = session.ask_any(async move |node| node.restore(request).await).await?;
+        let told = session
+            .ask_any(async move |node| node.restore(request, chronik_admin::Requester::default()).await)
+            .await?;
         Some(told).filter(|told| !told.as_ref().is_err_and(|problem| problem.status >= 500))
     });
     let topic = told.map_err(|problem| format!("{request:?} is refused: {}.", problem.detail))?.topics.pop();

@@ -221,7 +221,7 @@ impl Workload {
 
     /// Writes to some topics in one transaction, with other records in between, and commits or aborts it.
     async fn transact(&mut self, session: &mut Session) -> Result<(), String> {
-        let transaction = InTransaction { id: TRANSACTIONAL_ID.to_owned(), is_version_2: true };
+        let transaction = InTransaction { id: TRANSACTIONAL_ID.into(), is_version_2: true };
         let known = self.transactional.take();
         let identity = until!("a transactional producer begins", {
             let init =

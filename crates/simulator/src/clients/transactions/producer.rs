@@ -62,7 +62,7 @@ pub async fn run(mut session: Session, notes: SharedNotes, number: usize) {
         create(&mut session, TOPIC, PARTITIONS, &[("retention.ms", "-1")]).await;
         sleep(BACKOFF).await;
     }
-    let transaction = InTransaction { id: id_of(number), is_version_2: is_version_2(number) };
+    let transaction = InTransaction { id: id_of(number).into(), is_version_2: is_version_2(number) };
     let (me, sequences) = (ProducerIdentity { id: -1, epoch: -1 }, Default::default());
     let mut producer =
         Producer { session, notes, number, transaction, me, before: None, sequences, partition: 0 };
@@ -79,7 +79,7 @@ pub async fn run(mut session: Session, notes: SharedNotes, number: usize) {
 
 impl Producer {
     async fn init(&mut self) -> Option<()> {
-        let (id, timeout_ms) = (self.transaction.id.clone(), TIMEOUT.as_millis() as i32);
+        let (id, timeout_ms) = (self.transaction.id.to_string(), TIMEOUT.as_millis() as i32);
         let known = Some(self.me).filter(|me| me.id >= 0 && self.session.random.random());
         let init = move |node: Node, _| async move { node.init_transactions(id, known, timeout_ms).await };
         let next = self.ask(Step::Init, COORDINATOR, init).await?;
@@ -155,7 +155,7 @@ impl Producer {
         if self.transaction.is_version_2 {
             return Some(());
         }
-        let (id, me) = (self.transaction.id.clone(), self.me);
+        let (id, me) = (self.transaction.id.to_string(), self.me);
         self.ask(Step::Add, COORDINATOR, move |node, _| async move {
             node.add_to_transaction(id, me, addition).await
         })

@@ -81,7 +81,13 @@ async fn a_standby_follows_until_it_is_promoted_and_goes_on_from_there() {
     let standby = Alone::start(archived_in(regions.standby.path())).await;
     let cluster = lead.node().core.metadata.image().cluster_id().map(ToOwned::to_owned);
     let request = RestoreRequest { cluster: cluster.clone(), follow: true, ..RestoreRequest::default() };
-    standby.node().archive.clone().restore(request.clone()).await.unwrap();
+    standby
+        .node()
+        .archive
+        .clone()
+        .restore(request.clone(), chronik_admin::Requester::default())
+        .await
+        .unwrap();
     assert_eq!(standby.node().core.metadata.image().following(), cluster.as_deref());
     follows(&regions, &standby, &lead, "orders", orders).await;
     lead.append(orders, 2).await;
@@ -119,7 +125,13 @@ async fn a_standby_follows_until_it_is_promoted_and_goes_on_from_there() {
     })
     .await;
 
-    let refused = standby.node().archive.clone().restore(request).await.unwrap_err();
+    let refused = standby
+        .node()
+        .archive
+        .clone()
+        .restore(request, chronik_admin::Requester::default())
+        .await
+        .unwrap_err();
     assert_eq!(refused.code, "standby");
     let group = standby.partition(own(&standby, "orders").unwrap()).id();
     let produce = async || {

@@ -11,7 +11,6 @@ use tokio_util::sync::CancellationToken;
 use tracing::{info, warn};
 use uuid::Uuid;
 
-use super::PATIENCE;
 use crate::node::archive::Archive;
 use crate::node::archive::access::{self, Way};
 use crate::node::archive::search::Search;
@@ -19,6 +18,7 @@ use crate::node::archive::settings::{self, TopicSettings};
 use crate::node::archive::upload::ROUND;
 use chronik_archive::{Store, StoreError};
 use chronik_cluster::now_ms;
+use chronik_common::admin::v1::AuditEntry;
 use chronik_metadata::{Command, MetadataImage, Topic};
 
 /// How often everything is compared although nothing seems to have changed there, and the offsets of groups are taken over.
@@ -102,11 +102,13 @@ impl Archive {
             });
         }
         let mut obstacles = Vec::new();
+        let reason = format!("this cluster is the standby of {cluster}");
+        let entry = AuditEntry { principal: "standby".to_owned(), reason, ..AuditEntry::default() };
         for command in commands {
             if !self.follows(cluster) {
                 return Ok(obstacles);
             }
-            let done = self.core.metadata.propose(command, PATIENCE).await;
+            let done = self.propose_audited(command, &entry).await;
             obstacles.extend(done.err().map(|e| e.to_string()));
         }
         obstacles.extend(self.create_followed(store, cluster, new).await?);

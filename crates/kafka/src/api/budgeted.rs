@@ -1,0 +1,62 @@
+//! Counts the large responses of requests other than Fetch and [questions](super::question) against the
+//! response budget, so that clients that do not read cannot fill the node's memory.
+//!
+//! A response takes its share only after the connection's previous large response has been written. Otherwise
+//! it could hold the budget that an earlier response waits for.
+
+use std::sync::Arc;
+
+use futures::FutureExt;
+use kafka_protocol::protocol::Encodable;
+
+use super::{
+    super::{answer::Answer, backend::Backend, budget::SMALL, request::Envelope, session::Session},
+    Pending,
+};
+
+/// For a response whose size is proportional to its request. It is encoded within the request's own share.
+pub(super) fn after_encoding<B: Backend>(session: &Session<B>, answer: Pending) -> Pending {
+    let ((before, turn), account) = (session.turn(), Arc::clone(&session.account));
+    async move {
+        let mut answer = answer.await;
+        let bytes = answer.bytes();
+        let Answer::Frame { hold, .. } = &mut answer else {
+            // Nothing is written, so the next response has to wait for the previous one.
+            before.over().await;
+            return answer;
+        };
+        let mut share = None;
+        if bytes > SMALL && !hold.is_budgeted() {
+            before.over().await;
+            share = Some(account.answer(bytes).await);
+        }
+        hold.add(share, turn);
+        answer
+    }
+    .boxed()
+}
+
+/// For a response that shares its bytes with the node's state until it is encoded, such as the metadata of all
+/// members of a group.
+pub(super) fn before_encoding<B: Backend, R: Encodable + Send>(
+    session: &Session<B>,
+    envelope: Envelope,
+    response: impl Future<Output = R> + Send + 'static,
+) -> Pending {
+    let ((before, turn), account) = (session.turn(), Arc::clone(&session.account));
+    async move {
+        let response = response.await;
+        let bytes = response.compute_size(envelope.native_version()).unwrap_or(0);
+        let mut share = None;
+        if bytes > SMALL {
+            before.over().await;
+            share = Some(account.answer(bytes).await);
+        }
+        let mut answer = Answer::encode(envelope, &response);
+        if let Answer::Frame { hold, .. } = &mut answer {
+            hold.add(share, turn);
+        }
+        answer
+    }
+    .boxed()
+}

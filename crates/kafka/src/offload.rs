@@ -1,0 +1,107 @@
+//! Runs request handlers on threads that serve no connections.
+//!
+//! A handler may need a fraction of a second between two awaits if its request has hundreds of thousands of
+//! elements, or its response is large. On a serving thread, that would delay every other client.
+
+use std::{
+    sync::Arc,
+    task::{Context, Poll, Wake, Waker},
+    time::Duration,
+};
+
+use chronik_common::blocking;
+use futures::FutureExt;
+use tokio::sync::{Notify, oneshot};
+
+use super::{
+    answer::Answer,
+    api::{self, Pending},
+    backend::Backend,
+    budget::{Held, Share},
+    clients::Noted,
+    request::Incoming,
+    session::Session,
+    shape::Malformed,
+};
+
+/// A handler that is polled on the blocking pool. It occupies no thread while it waits.
+pub(crate) struct Offloaded {
+    /// `None` after a panic.
+    handler: Option<Pending>,
+    woken: Arc<Woken>,
+}
+
+#[derive(Default)]
+struct Woken(Notify);
+
+impl Wake for Woken {
+    fn wake(self: Arc<Self>) {
+        self.0.notify_one();
+    }
+}
+
+impl Offloaded {
+    pub(crate) fn new(handler: Pending) -> Self {
+        Self { handler: Some(handler), woken: Arc::default() }
+    }
+
+    /// Polls the handler once, and returns the CPU time that it took. `thread` is held until the poll ends,
+    /// even if the caller is dropped.
+    pub(crate) async fn poll(&mut self, thread: Share) -> (Poll<Answer>, Duration) {
+        let (handler, waker) = (self.handler.take(), Waker::from(Arc::clone(&self.woken)));
+        let poll = move || {
+            let _thread = thread;
+            let mut handler = handler?;
+            let polled = handler.poll_unpin(&mut Context::from_waker(&waker));
+            Some((polled.is_pending().then_some(handler), polled))
+        };
+        let Some((Some((handler, polled)), spent)) = blocking::compute(poll).await else {
+            return (Poll::Ready(Answer::Close), Duration::ZERO);
+        };
+        self.handler = handler;
+        (polled, spent)
+    }
+
+    /// Waits until the handler can make progress.
+    pub(crate) async fn woken(&mut self) {
+        self.woken.0.notified().await;
+    }
+}
+
+/// Resolves when a request has taken its place in the order of the connection's requests.
+pub(crate) type Started = oneshot::Receiver<Result<(), Malformed>>;
+
+/// Like [`api::start`], for a [large](Incoming::is_large) request. The next request of the connection must not
+/// start before [`Started`] resolves.
+pub(crate) fn start<B: Backend>(
+    session: &Arc<Session<B>>,
+    incoming: Incoming,
+    mut held: Held,
+) -> (Pending, Started) {
+    let (started, is_started) = oneshot::channel();
+    let (session, account) = (Arc::clone(session), Arc::clone(&session.account));
+    let handler = async move {
+        match api::start(&session, incoming, &mut held, &mut Noted::default()) {
+            Ok(answer) => {
+                drop(started.send(Ok(())));
+                let answer = answer.await;
+                drop(held);
+                answer
+            }
+            Err(malformed) => {
+                drop(started.send(Err(malformed)));
+                Answer::Nothing
+            }
+        }
+    };
+    let mut handler = Offloaded::new(handler.boxed());
+    let answer = async move {
+        loop {
+            if let (Poll::Ready(answer), _) = handler.poll(account.large_request_thread().await).await {
+                return answer;
+            }
+            handler.woken().await;
+        }
+    };
+    (answer.boxed(), is_started)
+}

@@ -1,0 +1,98 @@
+//! Requests that are served on other threads, and responses that count against the budget.
+
+use kafka_protocol::{
+    error::ResponseError,
+    messages::{BrokerId, FindCoordinatorRequest, ProduceRequest},
+};
+use tokio::io::AsyncWriteExt;
+
+use super::{
+    client::{Running, frame, until},
+    fake::Fake,
+    samples::*,
+};
+use crate::Limits;
+
+/// A request with a batch for partition 0, and so many empty partitions that it is large.
+fn large_produce(payload: &[u8]) -> ProduceRequest {
+    let mut partitions = vec![(2, bytes::Bytes::new()); 20_000];
+    partitions.push((0, batch(payload)));
+    produce_of(9, &partitions)
+}
+
+#[tokio::test]
+async fn a_large_request_keeps_its_place_between_small_ones() {
+    let running = Running::new().await;
+    let mut connection = running.connect().await;
+    let small = |payload| produce_of(9, &[(0, batch(payload))]);
+    let requests = [small(b"0"), large_produce(b"1"), small(b"2")];
+    let pipelined: Vec<_> = (0..).zip(&requests).map(|(number, request)| frame(number, 9, request)).collect();
+    connection.send_bytes(&pipelined.concat()).await;
+    for number in 0..3 {
+        let response = connection.receive::<ProduceRequest>(9, number).await;
+        let last = response.responses[0].partition_responses.last().unwrap();
+        assert_eq!(last.base_offset, i64::from(number));
+    }
+}
+
+#[tokio::test]
+async fn large_requests_without_a_response_are_served_although_the_client_hangs_up() {
+    let running = Running::new().await;
+    let mut connection = running.connect().await;
+    let batches = vec![(0, batch(b"")); 17_000];
+    connection.send(9, &produce_of(9, &batches).with_acks(0)).await;
+    connection.send(9, &produce(9).with_acks(0)).await;
+    connection.stream.shutdown().await.unwrap();
+    until(|| running.node.produced().len() == batches.len() + 1).await;
+}
+
+#[tokio::test]
+async fn a_large_request_that_cannot_be_decoded_closes_the_connection() {
+    let running = Running::new().await;
+    let mut connection = running.connect().await;
+    let request = find_coordinator(4).with_coordinator_keys(vec![s(""); 5_000]);
+    let mut bytes = frame(1, 4, &request).to_vec();
+    // The last key becomes null.
+    let at = bytes.len() - 2;
+    bytes[at] = 0;
+    connection.send_bytes(&bytes).await;
+    assert!(connection.is_closed().await);
+}
+
+#[tokio::test]
+async fn an_unread_response_counts_against_the_budget_whatever_its_api() {
+    let budget = 64 << 20;
+    let running = Running::with(Fake::new(), Limits { answer_budget: budget, ..Limits::default() }).await;
+    let mut connection = running.connect().await;
+    let request = find_coordinator(4).with_coordinator_keys(vec![s(&"k".repeat(30_000)); 1_000]);
+    let correlation = connection.send(4, &request).await;
+    until(|| running.server.budget().answers_left() < budget - 30_000_000).await;
+    connection.receive::<FindCoordinatorRequest>(4, correlation).await;
+    until(|| running.server.budget().answers_left() == budget).await;
+}
+
+#[tokio::test]
+async fn a_string_that_kafka_does_not_read_closes_the_connection() {
+    let running = Running::new().await;
+    let mut connection = running.connect().await;
+    let request = |length| find_coordinator(3).with_key(s(&"k".repeat(length)));
+    connection.call(3, &request(32_767)).await;
+    connection.send(3, &request(32_768)).await;
+    assert!(connection.is_closed().await);
+}
+
+#[tokio::test]
+async fn a_follower_does_not_read_the_guarded_topic() {
+    let running = Running::new().await;
+    running.node.add_topic("__history");
+    let mut request = fetch(4).with_replica_id(BrokerId(2));
+    request.topics[0].topic = topic_name("__history");
+    let denied = ResponseError::TopicAuthorizationFailed.code();
+    for (permissions, code) in
+        [("CLUSTER_ACTION CLUSTER", denied), ("CLUSTER_ACTION CLUSTER, READ TOPIC __history", 0)]
+    {
+        running.node.acls().allow(permissions);
+        let response = running.connect().await.call(4, &request).await;
+        assert_eq!(response.responses[0].partitions[0].error_code, code);
+    }
+}
