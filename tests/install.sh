@@ -23,7 +23,7 @@ once() { # TARGET FILES -- COMMAND...
     echo "$now" >"$stamp"
 }
 
-debian_packages() {
+debian_packages() { # [--all]
     local missing=()
     have() { command -v "$1" >/dev/null || missing+=("$2"); }
     have curl curl
@@ -35,6 +35,7 @@ debian_packages() {
     have openssl openssl
     have python3 python3
     have tmux tmux
+    if [ "${1:-}" = --all ]; then have valgrind valgrind; fi
     python3 -c 'import ensurepip, venv' 2>/dev/null || missing+=(python3-venv)
     [ -e /etc/ssl/certs/ca-certificates.crt ] || missing+=(ca-certificates)
     if [ "$EUID" -ne 0 ]; then
@@ -138,7 +139,7 @@ if [ "${1:-}" = python ]; then
     once .venv clients/requirements.txt -- python_environment
     exit
 fi
-debian_packages
+debian_packages "$@"
 once .venv clients/requirements.txt -- python_environment
 once clients/js/node_modules clients/js/package.json clients/js/package-lock.json -- kafkajs
 once .deps/franz-go clients/go/main.go clients/go/go.mod clients/go/go.sum -- go_build clients/go franz-go .

@@ -84,7 +84,7 @@ if [ "$all" ]; then
     step "release build" cargo build --release --locked --bin chronik-server --bin chronikctl --bin chronik-check --bin chronik-simulator
 else
     step "build and clippy" checked build --all-targets
-    skipped+=("the slow tests and the clients' own suites; tests/run.sh --all runs them")
+    skipped+=("the slow tests, the instruction counts of requests and the clients' own suites; tests/run.sh --all runs them")
 fi
 installed=0
 step "wait for the installation" join install || installed=$?
@@ -108,7 +108,8 @@ else
     if [ "$all" ]; then
         # Alone, since it builds the last release first.
         step "rolling upgrade" pytest tests/compat/test_rolling_upgrade.py
-        step "cluster tests" pytest "${parallel[@]}" tests/{cluster,compat,differential} --ignore tests/compat/test_rolling_upgrade.py
+        step "cluster tests" pytest "${parallel[@]}" tests/{cluster,compat,differential} \
+            --ignore tests/compat/test_rolling_upgrade.py --ignore tests/cluster/test_cost.py
         CHRONIK_THREADS=2 step "faults with two threads" pytest "${parallel[@]}" tests/cluster/test_{kill,cuts,handover,restart}.py
         # Not librdkafka's: to build them takes minutes.
         step "franz-go's suite" pytest tests/suites --quick -k franz_go
@@ -117,3 +118,5 @@ else
     fi
 fi
 step "wait for the simulator" join simulator
+# Last, since it measures latency and CPU time.
+if [ "$all" ] && [ "$installed" = 0 ]; then step "cost of requests" tests/cost.sh; fi

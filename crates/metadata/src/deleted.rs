@@ -82,6 +82,9 @@ impl MetadataImage {
     }
 
     pub(super) fn set_deleted(&mut self, deleted: BTreeMap<Uuid, Arc<DeletedTopic>>) {
+        for forgotten in self.deleted.keys().filter(|id| !deleted.contains_key(id)) {
+            self.change_log.record(*forgotten);
+        }
         let partitions = deleted.values().flat_map(|deleted| &deleted.topic.partitions);
         self.kept_groups = Arc::new(partitions.map(|partition| partition.group).collect());
         self.deleted = Arc::new(deleted);

@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::broker::{Broker, BrokerId, Endpoints, FIRST_INCARNATION};
+use super::change_log::ChangeLog;
 use super::deleted::DeletedTopic;
 use super::key::AccessKey;
 use super::level::{FIRST_LEVEL, Level};
@@ -121,6 +122,7 @@ pub struct MetadataImage {
     moving: RedBlackTreeSetSync<GroupId>,
     restoring: RedBlackTreeSetSync<GroupId>,
     loads: BTreeMap<BrokerId, Load>,
+    pub(super) change_log: ChangeLog,
 }
 
 impl MetadataImage {
@@ -273,6 +275,14 @@ impl MetadataImage {
         self.names.values().filter_map(|id| self.topics.get(id))
     }
 
+    /// The topics that were created, changed, deleted or forgotten since an earlier image that this one was derived
+    /// from. `None` if any partition may be affected: the brokers have changed, or the changes are not remembered.
+    pub fn topics_changed_since(&self, earlier: &Self) -> Option<BTreeSet<Uuid>> {
+        let has_same_brokers =
+            self.brokers == earlier.brokers && self.next_incarnation == earlier.next_incarnation;
+        self.change_log.since(&earlier.change_log).filter(|_| has_same_brokers)
+    }
+
     /// How many topics there are.
     pub fn topic_count(&self) -> usize {
         self.topics.size()
@@ -408,12 +418,14 @@ impl MetadataImage {
         }
         self.names.insert_mut(topic.name.clone(), topic.id);
         self.folded_names.insert_mut(folded(&topic.name), topic.id);
+        self.change_log.record(topic.id);
         self.topics.insert_mut(topic.id, Arc::new(topic));
     }
 
     /// Removes a topic and its entries in the indexes.
     pub(super) fn remove_topic(&mut self, id: &Uuid) -> Option<Arc<Topic>> {
         let topic = self.topics.get(id).cloned()?;
+        self.change_log.record(*id);
         self.topics.remove_mut(id);
         self.names.remove_mut(&topic.name);
         self.folded_names.remove_mut(&folded(&topic.name));
@@ -439,6 +451,7 @@ impl MetadataImage {
                 self.index(&partition);
                 topic.partitions[index] = partition;
             }
+            self.change_log.record(id);
             self.topics.insert_mut(id, Arc::new(topic));
         }
     }

@@ -12,6 +12,7 @@
 
 mod apply;
 mod broker;
+mod change_log;
 mod command;
 mod deleted;
 mod error;

@@ -292,6 +292,11 @@ impl Wal {
         groups
     }
 
+    /// Whether [`Self::groups`] has this group.
+    pub fn contains(&self, id: GroupId) -> bool {
+        self.inner.shared.groups.read().contains_key(&id)
+    }
+
     /// Returns the log of a group. A group that does not exist yet has a new, empty log.
     pub fn group(&self, id: GroupId) -> GroupLog {
         let shared = &self.inner.shared;

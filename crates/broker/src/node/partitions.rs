@@ -11,6 +11,7 @@ use futures::stream::FuturesUnordered;
 use parking_lot::RwLock;
 use tokio::time::Instant;
 use tracing::{debug, error, info};
+use uuid::Uuid;
 
 use super::failures::Failures;
 use chronik_cluster::view::raft_id;
@@ -129,8 +130,36 @@ impl Partitions {
     /// The image may be behind: replicas that it does not know yet are left alone. Calls must not overlap.
     pub async fn reconcile(&self, image: &MetadataImage) {
         self.take_out_the_fallen();
+        let stored = self.groups.wal().groups();
+        self.reconcile_part(image, image.topics().collect(), stored).await;
+    }
+
+    /// Like [`Self::reconcile`], for the topics that have `changed` since `before` was reconciled.
+    pub async fn reconcile_changes(
+        &self,
+        before: &MetadataImage,
+        image: &MetadataImage,
+        changed: &BTreeSet<Uuid>,
+    ) {
+        let had = |id| {
+            let deleted = || before.deleted_topics().get(id).map(|deleted| &deleted.topic);
+            before.topic_by_id(id).map(AsRef::as_ref).or_else(deleted)
+        };
+        let groups = changed.iter().filter_map(had).flat_map(|topic| &topic.partitions).map(|one| one.group);
+        let stored = groups.filter(|group| self.groups.wal().contains(*group)).collect();
+        self.reconcile_part(image, changed.iter().filter_map(|id| image.topic_by_id(id)).collect(), stored)
+            .await;
+    }
+
+    /// Whether a replica has failed and waits to be started again.
+    pub fn has_failures(&self) -> bool {
+        self.groups.has_any_fallen() || self.failures.read().down().next().is_some()
+    }
+
+    /// Starts the replicas of `topics`, and stops or removes those among the `stored` groups that no longer belong here.
+    async fn reconcile_part(&self, image: &MetadataImage, topics: Vec<&Arc<Topic>>, stored: Vec<GroupId>) {
         let mut keeping = FuturesUnordered::new();
-        for topic in image.topics() {
+        for topic in topics {
             for (index, partition) in (0..).zip(&topic.partitions) {
                 if let Some(replica) = partition.replica_on(self.me).filter(|r| !image.is_lost(r)) {
                     keeping.push(self.keep(topic, index, partition, replica));
@@ -142,10 +171,11 @@ impl Partitions {
         }
         keeping.count().await;
         self.kept.write().clone_from(image.kept_groups());
-        let kept: Vec<_> = self.running.read().keys().copied().filter(|id| image.is_kept(*id)).collect();
+        let kept: Vec<_> =
+            stored.iter().copied().filter(|id| image.is_kept(*id) && self.get(*id).is_some()).collect();
         futures::stream::iter(kept).for_each_concurrent(AT_ONCE, |group| self.stop(group)).await;
         // A node that was declared lost and has come back is not registered. It deletes nothing before it stops.
-        let groups = if image.registered(self.me) { self.groups.wal().groups() } else { Vec::new() };
+        let groups = if image.registered(self.me) { stored } else { Vec::new() };
         let gone: Vec<_> =
             groups.into_iter().filter_map(|group| Some((group, self.why_gone(image, group)?))).collect();
         if !gone.is_empty() {

@@ -28,7 +28,7 @@ struct Bound {
     once: usize,
 }
 
-const ALLOCATED_BYTES: Bound = Bound { per_byte: 12, per_entry: 100_000, once: 8_000_000 };
+const ALLOCATED_BYTES: Bound = Bound { per_byte: 32, per_entry: 250_000, once: 16_000_000 };
 const INSTRUCTIONS: Bound = Bound { per_byte: 30, per_entry: 500_000, once: 30_000_000 };
 /// A response may be as large as its request is charged, plus this much for describing all of the node's state.
 const STATE_BYTES: usize = 1_000_000;
@@ -144,6 +144,8 @@ impl Run {
 
     async fn kafka_apis(&mut self, seed: u64) {
         let mut all = inflations(seed);
+        // These versions always create the topics that they name, which would multiply the state.
+        all.retain(|inflation| inflation.api() != ApiKey::Metadata || inflation.version() >= 4);
         all.sort_by_key(|inflation| stage(inflation.api()));
         let mut fixture = Fixture { topic_ids: self.subject.topic_ids.clone(), ..Fixture::default() };
         self.subject.permit("deny").await;

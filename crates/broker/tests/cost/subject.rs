@@ -79,6 +79,8 @@ impl Subject {
         config.offsets_topic_partitions = 2;
         config.group_initial_rebalance_delay = Duration::ZERO;
         config.acl.enabled = true;
+        // Waking a quiesced group allocates its queues, whichever request does it.
+        config.sleep_after = Duration::from_hours(24);
         let mut world = World::simulated(MemoryDisk::default(), seed);
         world.rest = std::sync::Arc::new(|| Duration::from_millis(1));
         let running = start(config, world, LastLines::default()).await.unwrap();

@@ -107,6 +107,11 @@ impl Inflation {
         self.sample.served.api
     }
 
+    /// The version of the request.
+    pub fn version(&self) -> i16 {
+        self.sample.version
+    }
+
     /// The request with its length in front. The repeated arrays have about `count` elements together.
     pub fn frame(&self, count: usize, fixture: &Fixture) -> Bytes {
         self.write(count, fixture).out.into()

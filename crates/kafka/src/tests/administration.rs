@@ -277,7 +277,6 @@ async fn records_are_deleted_up_to_an_offset_or_the_high_watermark() {
     let elsewhere = ResponseError::NotLeaderOrFollower.code();
     for version in 0..=2 {
         let asked = [(0, 1), (0, -1), (0, 3), (0, -2), (ELSEWHERE, 0), (9, 0)];
-        let response = connection.call(version, &delete_records_of("topic", &asked)).await;
         let expected = [
             (0, 1, 0),
             (0, 2, 0),
@@ -286,7 +285,12 @@ async fn records_are_deleted_up_to_an_offset_or_the_high_watermark() {
             (ELSEWHERE, -1, elsewhere),
             (9, -1, UNKNOWN),
         ];
-        assert_eq!(deleted(&response), expected);
+        for (asked, expected) in asked.into_iter().zip(expected) {
+            let response = connection.call(version, &delete_records_of("topic", &[asked])).await;
+            assert_eq!(deleted(&response), [expected]);
+        }
+        let twice = connection.call(version, &delete_records_of("topic", &[(0, 3), (0, -1)])).await;
+        assert_eq!(deleted(&twice), [(0, 2, 0)], "the last offset counts");
         let unknown = connection.call(version, &delete_records_of("unknown", &[(0, 0)])).await;
         assert_eq!(deleted(&unknown), [(0, -1, UNKNOWN)]);
     }

@@ -130,7 +130,7 @@ mod tests {
 
     use super::*;
 
-    const MAX_BYTES: usize = 1 << 20;
+    const MAX_BYTES: usize = 4 << 20;
 
     fn batch(bytes: usize) -> Bytes {
         let mut builder = BatchBuilder::new();

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use tokio_util::sync::CancellationToken;
+use uuid::Uuid;
 
 use super::Node;
 use chronik_cluster::MetadataLog;
@@ -13,21 +14,34 @@ use chronik_raft::transport::{PeerAddress, Peers};
 pub(super) async fn follow_metadata(node: Node, stop: CancellationToken) {
     let mut changes = node.core.metadata.changes();
     let mut before = node.core.metadata.image();
+    // How many more passes may look only at what has changed. A full pass also finds logs that belong to no topic. It
+    // comes so rarely that it costs each change a fixed amount.
+    let mut partial_passes = 0;
     loop {
         changes.mark_unchanged();
-        let image = node.core.metadata.image();
-        node.core.partitions.reconcile(&image).await;
-        node.topics.forget_deleted();
+        let (image, partitions) = (node.core.metadata.image(), &node.core.partitions);
+        let changed =
+            image.topics_changed_since(&before).filter(|_| partial_passes > 0 && !partitions.has_failures());
+        let is_gone = |id: &Uuid| image.topic_by_id(id).is_none() && !image.deleted_topics().contains_key(id);
+        let has_forgotten_topics = if let Some(changed) = &changed {
+            partial_passes -= 1;
+            partitions.reconcile_changes(&before, &image, changed).await;
+            changed.iter().any(is_gone)
+        } else {
+            partial_passes = 16 + image.partition_count() / 8;
+            partitions.reconcile(&image).await;
+            before.topics().map(|topic| &topic.id).chain(before.deleted_topics().keys()).any(is_gone)
+        };
+        node.topics.forget_deleted(changed.as_ref());
         node.consumer_groups.leadership_changed();
-        let is_gone = |id| image.topic_by_id(id).is_none() && !image.deleted_topics().contains_key(id);
-        if before.topics().map(|topic| &topic.id).chain(before.deleted_topics().keys()).any(is_gone) {
+        if has_forgotten_topics {
             tokio::spawn(node.consumer_groups.clone().forget_deleted_topics());
         }
         before = image;
         tokio::select! {
             () = stop.cancelled() => return,
             changed = changes.changed() => if changed.is_err() { return },
-            () = node.core.partitions.failing() => {}
+            () = partitions.failing() => partial_passes = 0,
         }
     }
 }

@@ -1,6 +1,9 @@
 //! Topics and brokers as clients see them: the metadata, combined with which nodes are alive and which lead now.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
+
+use uuid::Uuid;
 
 use super::Topics;
 use crate::node::placement::reassignment;
@@ -44,10 +47,13 @@ impl Topics {
         info
     }
 
-    /// Drops the cached entries of deleted topics.
-    pub(crate) fn forget_deleted(&self) {
-        let image = self.core.metadata.image();
-        self.infos.write().retain(|id, _| image.topic_by_id(id).is_some());
+    /// Drops the cached entries of deleted topics, which are among the `changed` ones if those are known.
+    pub(crate) fn forget_deleted(&self, changed: Option<&BTreeSet<Uuid>>) {
+        let (image, mut infos) = (self.core.metadata.image(), self.infos.write());
+        match changed {
+            Some(changed) => changed.iter().for_each(|id| drop(infos.remove(id))),
+            None => infos.retain(|id, _| image.topic_by_id(id).is_some()),
+        }
     }
 
     fn make_topic_info(&self, topic: &Topic) -> Arc<TopicInfo> {

@@ -1,0 +1,108 @@
+"""Measures a node under the most costly requests, and how its CPU time grows with its state. tests/cost.sh runs this."""
+
+import multiprocessing
+import os
+import pathlib
+import statistics
+import struct
+import time
+
+import checker
+import pytest
+import wire
+from cluster import Cluster, until
+from primitives import string
+from test_limits import array, commit, coordinator, limited
+
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
+
+CREATE_TOPICS = 19
+SECONDS_PER_REQUEST = 10
+ROUNDS = 3
+
+
+def send_repeatedly(address, path):
+    request = path.read_bytes()[4:]
+    with wire.Connection(address, timeout=600) as connection:
+        while True:
+            connection.send_frame(request)
+            connection.receive_frame()
+
+
+def produce_latencies(node, seconds):
+    """Of one small batch every 5 ms, in ms. A batch counts from when it was due, so a stall counts for all that it delays."""
+    batch, latencies, start = wire.record_batch([b"value"]), [], time.monotonic()
+    with wire.Connection(node.address, timeout=60) as connection:
+        for number in range(seconds * 200):
+            due = start + number / 200
+            time.sleep(max(0, due - time.monotonic()))
+            assert connection.produce("bystander", 0, batch).error == 0
+            latencies.append((time.monotonic() - due) * 1000)
+    return latencies
+
+
+def peak_megabytes(node):
+    status = pathlib.Path(f"/proc/{node.process.pid}/status").read_text()
+    return int(status.split("VmHWM:")[1].split()[0]) >> 10
+
+
+def test_the_most_costly_requests_neither_exhaust_nor_stall_a_node():
+    if "COST_WORST" not in os.environ:
+        pytest.skip("tests/cost.sh finds the most costly requests and runs this test")
+    results = {}
+    for path in sorted(pathlib.Path(os.environ["COST_WORST"]).iterdir()):
+        with Cluster(1, limited(f"--data={1 << 30}"), threads=0) as cluster:
+            (node,) = cluster.nodes
+            checker.create(cluster, "bystander", replication=1)
+            checker.create(cluster, "topic", 200, replication=1)
+            with coordinator(node) as connection:
+                until(lambda: commit(connection, "group", "topic") == 0, "the group has an offset")
+            senders = [multiprocessing.Process(target=send_repeatedly, args=(node.address, path)) for _ in range(2)]
+            try:
+                for sender in senders:
+                    sender.start()
+                p99 = statistics.quantiles(produce_latencies(node, SECONDS_PER_REQUEST), n=100)[-1]
+                assert node.is_running() and all(sender.is_alive() for sender in senders), path.name
+            finally:
+                for sender in senders:
+                    sender.kill()
+            results[path.name] = p99
+            print(f"produce p99 {p99:6.1f} ms, peak {peak_megabytes(node):4} MB: {path.name}, {path.stat().st_size >> 10} KiB")
+    assert results and max(results.values()) < 100, results
+
+
+def create_topics(node, count):
+    with wire.Connection(node.address) as connection:
+        for number in range(count):
+            topic = string(f"topic{number}") + struct.pack(">ih", 1, 1) + array([]) + array([])
+            response = connection.call(CREATE_TOPICS, 2, array([topic]) + struct.pack(">i?", 10_000, False))
+            response.i32(), response.i32(), response.string()
+            assert response.i16() == 0
+
+
+def create_groups(node, count):
+    with coordinator(node) as connection:
+        for number in range(count):
+            assert commit(connection, f"group{number}", "warm-up") == 0
+
+
+def cpu_seconds(node):
+    """From the CPU clock of the process (clock_getcpuclockid), which is finer than /proc/PID/stat."""
+    return time.clock_gettime(~node.process.pid << 3 | 2)
+
+
+@pytest.mark.parametrize(("create", "few"), [(create_topics, 100), (create_groups, 1_000)])
+def test_ten_times_the_state_takes_at_most_twelve_times_the_cpu_time(create, few):
+    def measured(count):
+        with Cluster(1, threads=0) as cluster:
+            (node,) = cluster.nodes
+            checker.create(cluster, "warm-up", replication=1)
+            with coordinator(node) as connection:
+                until(lambda: commit(connection, "warm-up", "warm-up") == 0, "the group has an offset")
+            before = cpu_seconds(node)
+            create(node, count)
+            return cpu_seconds(node) - before
+
+    small, large = (statistics.median(measured(count) for _ in range(ROUNDS)) for count in (few, 10 * few))
+    print(f"{create.__name__}: {small:.3f} s for {few}, {large:.3f} s for {10 * few}: {large / small:.1f} times")
+    assert large <= 12 * small

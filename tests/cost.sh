@@ -1,0 +1,25 @@
+#!/usr/bin/env bash
+# Counts the instructions of every inflated request under callgrind (crates/broker/tests/cost). Then sends the most costly ones to a
+# node with 1 GiB of memory, and measures how CPU time grows with topics and groups. Needs tests/install.sh --all and a quiet machine.
+#
+#   tests/cost.sh               everything
+#   tests/cost.sh --count TEXT  only counts the requests whose description contains TEXT
+set -euo pipefail
+cd "$(dirname "$0")/.."
+
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+export COST_WORST=$work/worst
+mkdir "$COST_WORST"
+if [ "${1:-}" = --count ]; then export COST_ONLY=${2:-}; fi
+
+RUSTC_WORKSPACE_WRAPPER=$PWD/tests/rustc-wrapper.sh cargo build --profile checked --workspace --locked --bins --test cost \
+    --message-format json-render-diagnostics >"$work/built"
+program=$(grep -o '"executable":"[^"]*/cost-[^"]*' "$work/built" | cut -d'"' -f4)
+
+COST_CALLGRIND_OUTPUT=$work/counts valgrind --quiet --tool=callgrind --callgrind-out-file="$work/counts" --dump-line=no \
+    --zero-before='*cost_meter_reset*' --dump-before='*cost_meter_dump*' "$program" --nocapture
+if [ "${1:-}" != --count ]; then
+    CHRONIK_SERVER=${CHRONIK_SERVER:-$(dirname "$program")/../chronik-server} \
+        tests/.venv/bin/pytest -c tests/pytest.ini -s tests/cluster/test_cost.py
+fi
