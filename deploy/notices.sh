@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Prints the licences of all crates that are in the two programs: whoever hands on a program hands these on too.
+# Prints the licences of all crates in the two programs; they must be distributed with the binaries.
 set -euo pipefail
 shopt -s globstar nocaseglob nullglob
 cd "$(dirname "$0")/.."
@@ -11,7 +11,7 @@ cargo tree --locked --offline --edges normal,no-proc-macro --package chronik-bro
     read -r name version _ <<<"$crate"
     printf '\n==== %s %s: %s\n\n' "$name" "${version#v}" "$terms"
     for folder in "${sources[@]/%//$name-${version#v}}"; do
-        # Of a crate that leaves the choice, MIT; else every licence that it has, and those of the C sources in it.
+        # MIT if the crate offers a choice; otherwise all its licences, and those of its C sources.
         files=("$folder"/license*mit*)
         if [ ${#files[@]} = 0 ]; then files=("$folder"/**/{licen[cs]e,notice}{,[.-]*}); fi
         for file in "${files[@]}"; do

@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
-# Makes a Debian package and a tar file of programs that have been built, with all that belongs to them.
+# Builds a Debian package and a tar file from compiled binaries and their supporting files.
 #
 #   cargo build --release --bin chronik-server --bin chronikctl && deploy/package.sh
 #
-# deploy/package.sh [PROGRAMS [OUTPUT]]: the folder that the programs are in (target/release), and the one to write to
-# (target/package). The same commit and programs make the same files, byte by byte.
+# deploy/package.sh [PROGRAMS [OUTPUT]]: the directory of the binaries (target/release), and the output directory
+# (target/package). The same commit and binaries produce byte-identical files.
 set -euo pipefail
 
-# The newest glibc that the programs may ask for. It is in Debian 12, Ubuntu 22.04, RHEL 9 and Amazon Linux 2023.
+# The newest glibc that the programs may require. It is in Debian 12, Ubuntu 22.04, RHEL 9 and Amazon Linux 2023.
 GLIBC=2.34
 
 programs=$(realpath -m "${1:-$(dirname "$0")/../target/release}")
@@ -33,13 +33,13 @@ trap 'rm -rf "$work"' EXIT
 mkdir -p "$output"
 umask 022
 
-# Without the tables that lead from an address to a line: they are most of the size. The names of functions stay, for backtraces.
+# Strip the line tables, which are most of the size. Function names stay, for backtraces.
 for program in chronik-server chronikctl; do
     strip --strip-debug -o "$work/$program" "$programs/$program"
 done
 deploy/notices.sh >"$work/NOTICES"
 
-# The manual of the server is what its help says; chronikctl's pages are in man/.
+# The server's man page is generated from its help; chronikctl's pages are in man/.
 manual() {
     help() { "$programs/chronik-server" "$@" --help | sed 's/-/\\-/g'; }
     cat <<END
@@ -88,11 +88,11 @@ debian_package() {
     sed -e "s/@version@/$version/; s/@architecture@/$architecture/; s/@depends@/$(libraries)/" \
         -e "s/@size@/$(du -sk --apparent-size "$root" | cut -f 1)/" deploy/debian/control >"$root/DEBIAN/control"
     (cd "$root" && find usr lib -type f -print0 | sort -z | xargs -0 md5sum >DEBIAN/md5sums)
-    # A sixth of the package more than xz, and a thirtieth of the time.
+    # The package is a sixth larger than with xz, and takes a thirtieth of the time.
     dpkg-deb --root-owner-group -Zgzip -z4 --build "$root" "$output/chronik_${version}_$architecture.deb"
 }
 
-# The packages that have the libraries of the programs, as Debian wants them named.
+# The packages that provide the binaries' shared libraries, in Debian's notation.
 libraries() {
     printf 'Source: chronik\n\nPackage: chronik\nArchitecture: any\n' >"$work/debian/control"
     (cd "$work" && dpkg-shlibdeps -O debian/chronik/usr/bin/*) | sed 's/^shlibs:Depends=//'

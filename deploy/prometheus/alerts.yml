@@ -1,4 +1,4 @@
-# What an operator should know of at once. Every metric is described in docs/metrics.md; `next` says what to do first.
+# Alerts for Chronik. docs/metrics.md describes every metric; the `next` annotation is the first step to take.
 groups:
   - name: chronik
     rules:
@@ -8,8 +8,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} does not answer"
-          next: "chronikctl node list; start the node, or remove it if it will not come back"
+          summary: "{{ $labels.instance }} is not responding"
+          next: "chronikctl node list; start the node, or remove it if it is permanently lost"
 
       - alert: ChronikPartitionsLeaderless
         expr: max(chronik_partitions_leaderless) > 0
@@ -17,7 +17,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $value }} partitions have no leader and serve nothing"
+          summary: "{{ $value }} partitions have no leader and are unavailable"
           next: "chronikctl partition list --state leaderless; start the nodes of their replicas"
 
       - alert: ChronikPartitionsUnderMinIsr
@@ -26,7 +26,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $value }} partitions refuse acks=all: fewer replicas are in sync than min.insync.replicas"
+          summary: "{{ $value }} partitions reject acks=all writes: fewer in-sync replicas than min.insync.replicas"
           next: "chronikctl partition list --state under-min-isr"
 
       - alert: ChronikPartitionsUnderReplicated
@@ -35,7 +35,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $value }} partitions have a replica that is not in sync"
+          summary: "{{ $value }} partitions have an out-of-sync replica"
           next: "chronikctl health; chronikctl partition list --state under-replicated"
 
       - alert: ChronikReplicasDamaged
@@ -44,8 +44,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.instance }} has {{ $value }} damaged replicas, which serve nothing"
-          next: "chronikctl health; the node's log says what is damaged"
+          summary: "{{ $labels.instance }} has {{ $value }} corrupt replicas, which are offline"
+          next: "chronikctl health; see the node's log for details"
 
       - alert: ChronikReplicasDiffer
         expr: sum(chronik_partitions_differing) > 0
@@ -53,7 +53,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $value }} partitions have replicas that differ, although their checksums are right"
+          summary: "{{ $value }} partitions have replicas that differ, although their checksums are valid"
           next: "chronikctl health; chronikctl partition describe"
 
       - alert: ChronikRecordsRefused
@@ -62,8 +62,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.instance }} takes no records: its disk is nearly full"
-          next: "delete topics or records, shorten the retention of topics, or give it more space"
+          summary: "{{ $labels.instance }} is rejecting records: its disk is nearly full"
+          next: "delete topics or records, shorten the retention of topics, or add disk space"
 
       - alert: ChronikDiskFull
         expr: chronik_disk_free_bytes / chronik_disk_total_bytes < 0.05
@@ -72,7 +72,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.instance }} has {{ $value | humanizePercentage }} of its disk free"
-          next: "shorten the retention of topics, move partitions away, or give it more space"
+          next: "shorten the retention of topics, move partitions away, or add disk space"
 
       - alert: ChronikDiskLow
         expr: chronik_disk_free_bytes / chronik_disk_total_bytes < 0.15
@@ -89,8 +89,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "a certificate of {{ $labels.instance }} runs out in {{ $value | humanizeDuration }}"
-          next: "put a new certificate and its key into the files that its configuration names; they are read without a restart"
+          summary: "a certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
+          next: "replace the configured certificate and key files; they are reloaded without a restart"
 
       - alert: ChronikFollowerBehind
         expr: max by (topic, partition, follower) (chronik_raft_follower_lag_ms) > 60000
@@ -98,8 +98,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "node {{ $labels.follower }} has been behind in {{ $labels.topic }}-{{ $labels.partition }} for {{ $value }} ms"
-          next: "chronikctl health; look at that node's disk and network"
+          summary: "node {{ $labels.follower }} has been lagging in {{ $labels.topic }}-{{ $labels.partition }} for {{ $value }} ms"
+          next: "chronikctl health; check that node's disk and network"
 
       - alert: ChronikLeadershipUnsteady
         expr: max by (topic, partition) (changes(chronik_raft_current_term[15m])) > 5
@@ -108,7 +108,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.topic }}-{{ $labels.partition }} changed its term {{ $value }} times in 15 minutes"
-          next: "chronikctl health; look at the processor time and the network of its nodes"
+          next: "chronikctl health; check the CPU usage and the network of its nodes"
 
       - alert: ChronikGroupBehind
         expr: max by (group, topic) (chronik_consumer_group_lag_seconds) > 900
@@ -116,7 +116,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "group {{ $labels.group }} is {{ $value | humanizeDuration }} behind in {{ $labels.topic }}"
+          summary: "group {{ $labels.group }} has a time lag of {{ $value | humanizeDuration }} in {{ $labels.topic }}"
           next: "chronikctl group describe {{ $labels.group }}; it names the partition that the group is stuck on"
 
       - alert: ChronikUnreadRecordsExpire
@@ -125,8 +125,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "retention deletes {{ $value }} records of {{ $labels.topic }} soon that group {{ $labels.group }} has not read"
-          next: "chronikctl health; start the group's consumers, raise retention.ms of the topic, or delete the group if nobody needs it"
+          summary: "retention will soon delete {{ $value }} records of {{ $labels.topic }} that group {{ $labels.group }} has not read"
+          next: "chronikctl health; start the group's consumers, raise retention.ms of the topic, or delete the group if it is unused"
 
       - alert: ChronikPeerUnreachable
         expr: sum by (instance, peer) (rate(chronik_raft_rpc_errors_total[5m])) > 1
@@ -134,8 +134,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Raft messages from {{ $labels.instance }} to node {{ $labels.peer }} fail"
-          next: "chronikctl node list; look at the network between the two"
+          summary: "Raft messages from {{ $labels.instance }} to node {{ $labels.peer }} are failing"
+          next: "chronikctl node list; check the network between the two nodes"
 
       - alert: ChronikFlushSlow
         expr: histogram_quantile(0.99, sum by (instance, le) (rate(chronik_wal_fsync_seconds_bucket[5m]))) > 0.1
@@ -143,8 +143,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "one flush to disk in a hundred takes more than {{ $value }} s on {{ $labels.instance }}"
-          next: "look at what else uses that disk, and at its health"
+          summary: "p99 disk flush latency is {{ $value }} s on {{ $labels.instance }}"
+          next: "check the disk's health and what else is using it"
 
       - alert: ChronikCommitSlow
         expr: histogram_quantile(0.99, sum by (instance, le) (rate(chronik_raft_commit_latency_ms_bucket[5m]))) > 1000
@@ -152,8 +152,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "one commit in a hundred takes more than {{ $value }} ms on {{ $labels.instance }}"
-          next: "compare chronik_wal_fsync_seconds and chronik_raft_rpc_latency_ms of the nodes: disk, or network"
+          summary: "p99 commit latency is {{ $value }} ms on {{ $labels.instance }}"
+          next: "compare chronik_wal_fsync_seconds and chronik_raft_rpc_latency_ms across nodes to see whether the disk or the network is slow"
 
       - alert: ChronikNodesDisagree
         expr: max(chronik_cluster_nodes) != min(chronik_cluster_nodes)
@@ -161,8 +161,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "the nodes know different numbers of members"
-          next: "chronikctl node list; a node that is cut off knows nothing new"
+          summary: "the nodes disagree on the number of cluster members"
+          next: "chronikctl node list; an isolated node has stale metadata"
 
       - alert: ChronikUnsupportedRequests
         expr: sum by (api, version, client_id) (rate(chronik_kafka_unsupported_requests_total[5m])) > 0
@@ -170,7 +170,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "client {{ $labels.client_id }} sends {{ $labels.api }} version {{ $labels.version }}, which is not served"
+          summary: "client {{ $labels.client_id }} sends {{ $labels.api }} version {{ $labels.version }}, which is not supported"
           next: "upgrade the client, or raise the Kafka version that it is configured for"
 
       - alert: ChronikBackupBehind
@@ -179,7 +179,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} does not archive all records; retention waits, so its disk will fill"
+          summary: "{{ $labels.instance }} is behind with archiving; retention is paused, so its disk will fill"
           next: "chronikctl backup status"
 
       - alert: ChronikArchiveIncomplete
@@ -197,5 +197,5 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "the standby node {{ $labels.instance }} does not follow the other cluster"
+          summary: "the standby node {{ $labels.instance }} is not keeping up with the source cluster"
           next: "chronikctl backup status"

@@ -8,7 +8,7 @@ rule_files:
   - alerts.yml
 
 scrape_configs:
-  # The alerts and the dashboard know the nodes by this job.
+  # The alerts and the dashboard select the nodes by this job name.
   - job_name: chronik
     static_configs:
       - targets:

@@ -1,4 +1,4 @@
-//! Hands a kept input to its target once more: `cargo run -p chronik-fuzz --example repeat TARGET FILE`.
+//! Replays a saved input on its target: `cargo run -p chronik-fuzz --example repeat TARGET FILE`.
 
 fn main() {
     let [name, file] = [1, 2].map(|at| std::env::args().nth(at).unwrap_or_default());

@@ -141,7 +141,7 @@ async fn ask(coordinator: &Coordinator<Offsets>, what: u8, number: u64, bytes: &
     }
 }
 
-/// Waits for an answer for as long as a client does.
+/// Waits for a response for as long as a client does.
 async fn answered<R: GroupRequest<Offsets>>(coordinator: &Coordinator<Offsets>, request: R) {
     let client = Client { id: "client", host: "/10.0.0.1", api_version: 2 };
     let _ = tokio::time::timeout(Duration::from_secs(30), request.answered_by(coordinator, client)).await;
@@ -169,7 +169,7 @@ fn told(input: &mut Input<'_>) -> Vec<Entry> {
     entries
 }
 
-/// Tells what has happened to an object.
+/// Returns the history of an object.
 fn history(entries: &[Entry]) {
     for object in ["topic orders", "orders-3", "node 2"] {
         let _ = timeline(object, entries);

@@ -12,7 +12,7 @@ pub fn document(piece: &[u8], samples: &[Value]) -> Vec<u8> {
     let mut document = sample.clone();
     for change in changes.chunks_exact(2) {
         let count = count(&document);
-        // A value from elsewhere in the document often fits where any other would be refused.
+        // A value from elsewhere in the document often fits where any other would be rejected.
         let other = node(&mut document, &mut (usize::from(change[1]) % count)).cloned();
         if let Some(value) = node(&mut document, &mut (usize::from(change[0]) % count)) {
             replace(value, change[1], other);

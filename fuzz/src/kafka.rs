@@ -11,7 +11,7 @@ use chronik_sasl::{MIN_ITERATIONS, RANDOM_BYTES, ScramCredential, ScramMechanism
 use crate::input::Input;
 use crate::simulation::{BEGIN_MS, run};
 
-/// What alice's password was made to. Nobody computes it here: that takes milliseconds.
+/// The credential derived from alice's password. It is precomputed because hashing takes milliseconds.
 static CREDENTIAL: LazyLock<ScramCredential> = LazyLock::new(|| {
     let salt = b"1omfro7zwmumr3umxudzyj6scf".to_vec();
     ScramCredential::from_salted_password(ScramMechanism::Sha256, &[7; 32], salt, MIN_ITERATIONS)

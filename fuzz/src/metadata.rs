@@ -56,7 +56,7 @@ fn encoded(image: &MetadataImage) -> Vec<u8> {
     serde_json::to_vec(image).expect("an image can always be written")
 }
 
-/// Asks an image what the rest of a node asks it.
+/// Queries an image as the rest of a node does.
 fn look(image: &MetadataImage) {
     for broker in image.brokers().keys() {
         let _ = (image.load(*broker), image.replicas_on(*broker).count());
@@ -67,5 +67,10 @@ fn look(image: &MetadataImage) {
             let _ = (image.has_majority(partition, &[1]), image.partition(partition.group));
         }
     }
-    let _ = (image.moves().count(), image.lost_groups().count(), image.at_rest(), image.common_level());
+    let _ = (
+        image.moves().count(),
+        image.lost_groups().count(),
+        image.without_running_operation(),
+        image.common_level(),
+    );
 }

@@ -1,5 +1,4 @@
-//! What other nodes send: messages to Raft groups, gossip, reports on themselves, and answers to those that look for their
-//! cluster.
+//! Input from other nodes: Raft messages, gossip, status reports, and responses to cluster discovery.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,8 +12,8 @@ use chronik_raft::liveness::Liveness;
 use chronik_raft::transport::PeerEvents;
 use chronik_raft::transport::hello::Joined;
 use chronik_raft::transport::wire::{Frame, envelope::Body};
-use chronik_survey::samples::{NODES, picture};
-use chronik_survey::{Board, Known, NodeSurvey, Rates, Since, views};
+use chronik_status::samples::{NODES, cluster_snapshot};
+use chronik_status::{Board, Known, NodeReport, Rates, Since, views};
 use prost::Message;
 
 use crate::input::Input;
@@ -49,7 +48,7 @@ async fn messages(frame: &[u8]) {
     }
 }
 
-/// Lets two peers tell what they lead and whom they hear.
+/// Has two peers report their leaderships and the nodes that they hear.
 async fn gossip(input: &mut Input<'_>) {
     let liveness = Liveness::new(1, TIMING, &Runtimes::current(1));
     liveness.session_started(2);
@@ -61,30 +60,43 @@ async fn gossip(input: &mut Input<'_>) {
             }
         }
         pass(Duration::from_millis(30)).await;
-        let _ = (liveness.leaderships(), liveness.alive(), liveness.passages(), liveness.leader_heard(7));
+        let _ = (
+            liveness.leaderships(),
+            liveness.alive(),
+            liveness.reachability_changes(),
+            liveness.leader_heard(7),
+        );
         let _ = (liveness.room(who), liveness.alive_for(who), liveness.is_reachable(who));
     }
 }
 
 /// Shows the cluster as it looks by the reports of its nodes.
 fn reports(input: &mut Input<'_>) {
-    let (mut picture, mut board, mut since) = (picture(), Board::default(), Since::default());
+    let (mut cluster_snapshot, mut board, mut since) =
+        (cluster_snapshot(), Board::default(), Since::default());
     while !input.is_empty() {
         let node = NODES[usize::from(input.byte()) % NODES.len()];
-        let Ok(told) = NodeSurvey::decode(input.piece()) else { continue };
-        let before = picture.surveys.clone();
+        let Ok(told) = NodeReport::decode(input.piece()) else { continue };
+        let before = cluster_snapshot.reports.clone();
         let Some(known) = Known::after(before.get(&node).map(|known| &**known), told, BEGIN_MS) else {
             continue;
         };
-        picture.surveys.insert(node, Arc::new(known));
-        picture.rates = Arc::new(Rates::between(&before, &picture.surveys));
-        picture.taken_at_ms += 1000;
-        let (nodes, partitions) = (views::nodes(&picture), views::partitions(&picture));
-        let health = views::health(&picture, &nodes, &partitions, None);
-        since.note(&health, &picture);
-        let _ = (since.date(health), board.show(&picture), views::topics(&picture, &partitions));
-        let _ =
-            (views::raft_groups(&picture), views::metadata_raft(&picture), views::can_stop(&picture, node));
+        cluster_snapshot.reports.insert(node, Arc::new(known));
+        cluster_snapshot.rates = Arc::new(Rates::between(&before, &cluster_snapshot.reports));
+        cluster_snapshot.taken_at_ms += 1000;
+        let (nodes, partitions) = (views::nodes(&cluster_snapshot), views::partitions(&cluster_snapshot));
+        let health = views::health(&cluster_snapshot, &nodes, &partitions, None);
+        since.note(&health, &cluster_snapshot);
+        let _ = (
+            since.date(health),
+            board.show(&cluster_snapshot),
+            views::topics(&cluster_snapshot, &partitions),
+        );
+        let _ = (
+            views::raft_groups(&cluster_snapshot),
+            views::metadata_raft(&cluster_snapshot),
+            views::can_stop(&cluster_snapshot, node),
+        );
     }
 }
 

@@ -5,8 +5,8 @@ use std::ops::RangeInclusive;
 
 use bytes::Bytes;
 use chronik_log::{
-    AppliedEntry, BatchHeader, BatchSummary, Codec, Limits, PartitionState, Position, RecordSet, Retention,
-    Tail, Verdict, batches, compression, patched_prefix, validate_produce,
+    AppliedEntry, BatchHeader, BatchSummary, Codec, InFlightBatches, Limits, PartitionState, Position,
+    RecordSet, Retention, Verdict, batches, compression, patched_prefix, validate_produce,
 };
 use chronik_partition::NewBatch;
 
@@ -38,7 +38,7 @@ pub fn records(input: &[u8]) {
 /// Applies what the input says to a partition's state, as every replica does.
 fn follow(input: &mut Input<'_>) {
     let mut state = PartitionState::decode(input.piece()).unwrap_or_default();
-    let tail = Tail::default();
+    let tail = InFlightBatches::default();
     while !input.is_empty() {
         let (what, number, bytes) = (input.byte(), input.number(), input.piece());
         let applied = state.applied();
@@ -94,7 +94,7 @@ fn read(batch: &[u8], base_offset: i64, target: i64) {
     }
 }
 
-/// Asks a state all that is asked of it.
+/// Runs every query on a state.
 fn look(state: &PartitionState) {
     let (start, end) = (state.log_start_offset(), state.high_watermark());
     let times = state.times();
@@ -148,8 +148,8 @@ fn limits() -> Limits {
     Limits { max_expanded_bytes: MAX_EXPANDED, timestamps: TIMESTAMPS, ..Limits::default() }
 }
 
-/// Returns the batch with the length and the checksum that belong to its content. Whoever sends nonsense can compute them
-/// too.
+/// Returns the batch with the length and the checksum that belong to its content. A client that sends garbage
+/// can compute them too.
 fn sealed(batch: &[u8]) -> Bytes {
     let mut batch = batch.to_vec();
     if BatchHeader::parse(&batch).is_ok() || batch.len() >= 61 {

@@ -60,7 +60,7 @@ pub struct Replica {
 }
 
 impl Replica {
-    /// Starts a partition that these nodes found. Nobody reaches the others.
+    /// Starts a partition with these nodes as initial voters. The other nodes are unreachable.
     pub async fn start(nodes: &[i32]) -> Self {
         let (wal, recovered) =
             Wal::open(Path::new("/wal"), options(Arc::new(MemoryDisk::default()))).expect("a new WAL");

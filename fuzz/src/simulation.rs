@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use chronik_common::clock;
+use chronik_util::clock;
 use tokio::runtime::Builder;
 use tokio::time::advance;
 
@@ -18,7 +18,7 @@ pub fn run<T>(task: impl Future<Output = T>) -> T {
 
 /// Lets time pass, for tasks and on the clock.
 pub async fn pass(time: Duration) {
-    clock::simulate(chronik_common::now_ms() + time.as_millis() as i64);
+    clock::simulate(chronik_util::now_ms() + time.as_millis() as i64);
     advance(time).await;
     tokio::time::sleep(Duration::from_millis(1)).await;
 }

@@ -1,4 +1,4 @@
-//! What disks return: files of the WAL, and the files that say to whom a data directory belongs.
+//! Input from disk: WAL files, and the files that identify the owner of a data directory.
 
 use std::io::IoSlice;
 use std::path::{Path, PathBuf};
@@ -135,7 +135,7 @@ fn belongs(disk: &Arc<dyn Disk>, input: &mut Input<'_>) {
     let data = DataDir::new(disk.clone(), dir);
     let Ok(identity) = data.identity(1) else { return drop(data.id(None, Uuid::nil)) };
     if let Some(identity) = &identity {
-        let _ = (identity.is_founder(), identity.cluster());
+        let _ = (identity.is_initial_voter(), identity.cluster());
         data.store(identity).expect("room");
         assert_eq!(data.identity(1).expect("what was just written").as_ref(), Some(identity));
     }

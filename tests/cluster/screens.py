@@ -36,17 +36,17 @@ TABLES = {
         "LAST": (NUMBER, "<n>"),
         "COMMITTED": (NUMBER, "<n>"),
         "APPLIED": (NUMBER, "<n>"),
-        "BEHIND BY": (AGE, "<age>"),  # of consumers
+        "TIME LAG": (AGE, "<age>"),  # of consumers
         "STUCK ON": ("-|payments-0", "<partition>"),  # after a minute
     },
     "PARTITION": {
         "EPOCH": (NUMBER, "<n>"),
         "BYTES": (r"\d+\.\d [KM]iB", "<bytes>"),
         "SINCE": (AGE, "<age>"),
-        "BEHIND BY": (AGE, "<age>"),
+        "TIME LAG": (AGE, "<age>"),
     },
     "TOPIC": {"SIZE": (BYTES, "<bytes>")},  # of the dashboard
-    "NODE": {"MATCH": (NUMBER, "<n>"), "LAST ANSWER": (rf"(?:\d+ ms|{AGE}) ago", "<age> ago")},
+    "NODE": {"MATCH": (NUMBER, "<n>"), "LAST ACK": (rf"(?:\d+ ms|{AGE}) ago", "<age> ago")},
 }
 NUMBERS = {heading for table in TABLES.values() for heading in table} - {"ROLE", "SIZE", "STUCK ON"}  # they stand to the right
 
@@ -75,7 +75,7 @@ FACTS = {
     "Disk": (f"{BYTES} free of {BYTES}", "<bytes> free of <bytes>"),
     "Memory": (f"{BYTES} of {BYTES}", "<bytes> of <bytes>"),
     "CPU": (r"\d+ % of a core", "<load> of a core"),
-    "Up for": (AGE, "<age>"),
+    "Uptime": (AGE, "<age>"),
     "Clock": (r"[+-]\d+ ms", "<ms>"),
     "Cores": (NUMBER, "<n>"),
     "Produce": (rf"-|p50 {LATENCY}, p99 {LATENCY} in the last minute", "<latency>"),
@@ -86,7 +86,7 @@ FACTS = {
     "Term": (NUMBER, "<n>"),
     "Committed": (NUMBER, "<n>"),
     "Applied": (NUMBER, "<n>"),
-    "Behind by": (AGE, "<age>"),
+    "Time lag": (AGE, "<age>"),
     "Stuck on": ("-|payments-0", "<partition>"),
     "Scrubbed": (rf"-|<time>|\d+ of \d+ partitions(?: within the last {AGE})?\.", "<scrubbed>"),
 }

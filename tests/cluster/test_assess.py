@@ -112,8 +112,8 @@ def test_a_secured_kafka_is_assessed_by_whom_it_lets_in(old):
     tls = ["--tls", "--ca-file", old.certificate]
     assert "give --tls" in refusal(4, old.secured)
     assert "--ca-file" in refusal(4, old.secured, "--tls"), "its authority is not one of the system's"
-    assert "name a user with --user" in refusal(4, old.secured, *tls)
-    assert "refuses the login" in refusal(4, old.secured, *tls, "--user", USER, CHRONIK_KAFKA_PASSWORD="wrong")
+    assert "specify a user with --user" in refusal(4, old.secured, *tls)
+    assert "authentication failed" in refusal(4, old.secured, *tls, "--user", USER, CHRONIK_KAFKA_PASSWORD="wrong")
     for mechanism in ("scram-sha-512", "plain"):
         login = [*tls, "--user", USER, "--sasl", mechanism]
         done = assess(old.secured, *login, "-o", "name", CHRONIK_KAFKA_PASSWORD=PASSWORD)
@@ -143,5 +143,5 @@ def test_all_of_a_chronik_would_work_on_chronik(cluster, topic):
 
 
 def test_what_is_no_kafka_is_told_from_nobody(cluster):
-    assert "it is a port of Kafka" in refusal(1, cluster.nodes[0].at("admin"))
-    assert "a broker runs there" in refusal(3, f"127.0.0.1:{free_ports(1)[0]}")
+    assert "this is a Kafka client port" in refusal(1, cluster.nodes[0].at("admin"))
+    assert "a broker is running there" in refusal(3, f"127.0.0.1:{free_ports(1)[0]}")

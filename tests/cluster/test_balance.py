@@ -10,7 +10,7 @@ HOT, IDLE = 3, 5
 HISTORY = "__cluster_history"  # one more that is idle
 RECORD_BYTES, RECORDS_PER_SECOND = 20_000, 200
 LOAD_KNOWN_SECONDS = 120  # loads are averages over about a minute, and below 1 MiB/s nobody is busy
-BY_LOAD = "evens out the load that the brokers lead"
+BY_LOAD = "balances the leader load per broker"
 
 pytestmark = [pytest.mark.kills, pytest.mark.timeout(400)]
 
@@ -91,7 +91,7 @@ def test_leaders_are_spread_by_load_without_being_asked(topic):
             until(lambda: is_spread(cluster, hot, idle), lambda: seen(cluster, hot, idle), LOAD_KNOWN_SECONDS)
             load.wait_for_every_partition()
         checker.verify(load)
-        assert any("evening out the load that nodes lead" in node.log.read_text() for node in cluster.nodes)
+        assert any("balancing leaders by load" in node.log.read_text() for node in cluster.nodes)
         assert cluster.running_operation() is None and cluster.operations() == [], "it is no operation"
 
 
@@ -120,5 +120,5 @@ def test_a_dry_run_names_the_nodes_whose_loads_it_does_not_know(topic):
         cluster.node(3).kill()
         until(lambda: dry_run(cluster)["missing_nodes"] == [3], "node 3 is missing")
         told = lambda: cluster.any_node().ctl("rebalance", "--leaders-only", "--dry-run").stdout
-        down = "node 3 is down: the load of partitions while it led them is not counted"
+        down = "node 3 is down: the load that it measured as leader is not counted"
         until(lambda: down in told(), lambda: f"a plan says so:\n{told()}")

@@ -19,7 +19,10 @@ def flip_a_bit_of(node, value):
     """Flips one bit of the value's first copy in the node's WAL; the file and where."""
     wal = node.directory / "data" / "wal"
     for path in [*sorted(wal.rglob("*.seg")), *sorted(wal.rglob("*.wal"))]:  # what is in a segment was moved there
-        at = path.read_bytes().find(value)
+        try:
+            at = path.read_bytes().find(value)
+        except FileNotFoundError:  # the node has reclaimed the file, and may have moved the value to a new one
+            return flip_a_bit_of(node, value)
         if at >= 0:
             with path.open("r+b") as file:  # of a node that may be running: nothing else is touched
                 file.seek(at)

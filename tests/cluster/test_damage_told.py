@@ -56,11 +56,11 @@ def test_a_dry_run_tells_what_goes_who_has_not_read_it_and_who_uses_the_topic(cl
 
     shorter = ctl_json(node, f"topic alter {topic} --set retention.ms=60000 --dry-run")
     assert shorter["effect"]["records"] == PARTITIONS * EACH, "all of them are an hour old"
-    assert f"topic {topic} would be updated: retention.ms -1 → 60000; the next round of retention deletes 300 records" in shorter["message"]
+    assert f"topic {topic} would be updated: retention.ms -1 → 60000; the next retention check deletes 300 records" in shorter["message"]
     with sessions.prompt(cluster, tmp_path, 200, 50) as terminal:
         terminal.begin(f"chronikctl topic alter {topic} --set retention.ms=60000")
         terminal.answer("and delete records. Continue? [y/N]", "n")
-        assert "the next round of retention deletes 300 records" in terminal.shot()
+        assert "the next retention check deletes 300 records" in terminal.shot()
     assert ctl(node, f"topic alter {topic} --partitions 4") == f"topic {topic} updated: partitions 3 → 4\n"
     assert ctl(node, f"topic delete {topic} --yes") == f"topic {topic} deleted: 300 records in 4 partitions\n"
 

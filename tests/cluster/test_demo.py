@@ -11,7 +11,7 @@ from cluster import ctl_binary, server_binary, until
 from sessions import keep, session
 from terminal import Terminal
 
-NOTHING_LOST = r"(?m)^[\d,]+ records acknowledged, 0 lost, 0 doubled or out of order\.$"
+NOTHING_LOST = r"(?m)^[\d,]+ records acknowledged, 0 lost, 0 duplicated or out of order\.$"
 
 
 def command(*arguments):
@@ -74,7 +74,7 @@ def test_without_a_terminal_it_tells_what_happens(folder):
 def test_whoever_ends_it_early_still_learns_what_came_of_it(folder, number):
     with subprocess.Popen(command("--for", "10m"), env=environment(folder), stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as demo:
         told = iter(demo.stderr.readline, "")
-        assert any("They keep their data in" in line for line in told)
+        assert any("Their data is in" in line for line in told)
         demo.send_signal(number)
         printed, told = demo.communicate(timeout=120)
     assert demo.returncode == 0, told
@@ -83,7 +83,7 @@ def test_whoever_ends_it_early_still_learns_what_came_of_it(folder, number):
 
 def test_it_may_be_killed_and_leaves_nothing_behind(folder):
     with subprocess.Popen(command("--for", "10m"), env=environment(folder), stderr=subprocess.PIPE, text=True) as demo:
-        assert any("They keep their data in" in line for line in iter(demo.stderr.readline, ""))
+        assert any("Their data is in" in line for line in iter(demo.stderr.readline, ""))
         demo.kill()
     until(lambda: not os.listdir(folder) and not processes(folder), lambda: f"all is gone: {os.listdir(folder)}, {processes(folder)}", 60)
 

@@ -94,7 +94,8 @@ def test_three_full_disks_refuse_records_and_take_them_again_once_a_topic_is_del
 def test_a_node_with_a_full_disk_hands_over_and_follows_again_once_there_is_room():
     with small_disks() as cluster:
         checker.create(cluster, "kept", partitions=3)
-        full = cluster.leader("kept", 0)
+        full = cluster.node(cluster.partitions("kept")[0].replicas[0])  # the preferred leader, to which leadership returns
+        until(lambda: cluster.leader("kept", 0) is full, f"{full} leads")
         with checker.Load(cluster, "kept", 3, 500, 5000) as load:
             load.wait_for_every_partition()
             with others_fill(full):

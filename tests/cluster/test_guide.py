@@ -138,7 +138,7 @@ def test_every_finding_has_its_entry():
     """The codes that the API's description promises, those that the broker makes, those that the guide explains."""
     described = json.loads((DOCS / "openapi.json").read_text())["components"]["schemas"]["Finding"]["properties"]["code"]
     promised = set(re.findall(r"`(\w+)`", described["description"]))
-    views = REPOSITORY / "crates/survey/src/views"
+    views = REPOSITORY / "crates/status/src/views"
     files = ("health.rs", "differences.rs", "backup.rs", "transactions.rs", "clients.rs")
     source = "".join((views / page).read_text() for page in files)
     made = set(re.findall(r'findings\.add(?:_listed)?\(\s*"(\w+)"', source))

@@ -139,7 +139,7 @@ def test_any_consumer_can_read_the_history_and_nobody_can_change_it(cluster, top
     with pytest.raises(KafkaException):
         admin.delete_topics([HISTORY])[HISTORY].result(30)
     refused = cluster.any_node().ctl("topic", "alter", HISTORY, "--set", "retention.ms=1")
-    assert refused.returncode == 1 and "who has changed what" in refused.stderr
+    assert refused.returncode == 1 and "is the audit log" in refused.stderr
     errors = []
     producer = Producer({"bootstrap.servers": cluster.bootstrap})
     producer.produce(HISTORY, "{}", on_delivery=lambda error, _: errors.append(error))

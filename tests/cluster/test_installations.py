@@ -92,7 +92,7 @@ def test_environment_variables_configure_a_single_node(machines):
     shell.type("export " + " ".join(f"{name}={value}" for name, value in variables.items()))
     node = shell.leave(f"{REPOSITORY / SERVER} start")
     node.says("serving")
-    node.says("cannot archive, and tries again")
+    node.says("cannot archive; retrying")
     key = '-H "X-API-Key: key-from-the-environment"'
     assert curl(shell, f"http://localhost:10001/admin/status {key}")["node_id"] == 1
     entries = curl(shell, f"http://localhost:10001/admin/v1/nodes/1/config {key}")["entries"]

@@ -406,7 +406,7 @@ def test_a_dead_node_is_removed_although_a_rebalance_runs(topic):
         removal = growing.request("/admin/remove-node", removal_of(dead, force=True))
         growing.forget(dead)
         ended = growing.wait_operation(rebalance, state="failed")
-        assert "gave way to the forced removal" in str(ended), ended
+        assert "superseded by the forced removal" in str(ended), ended
         growing.wait_operation(removal)
         growing.wait_settled()
         assert dead.id not in holders(growing)

@@ -76,7 +76,7 @@ def test_all_that_nodes_do_together_they_do_over_tls(topic, tmp_path):
         cluster.invite(stranger)
         with cluster.knocking(stranger):
             stranger.says("waiting for quorum")
-            until(lambda: any("it speaks no TLS" in node.log_text() for node in cluster.nodes), "somebody refuses it")
+            until(lambda: any("the peer does not use TLS" in node.log_text() for node in cluster.nodes), "somebody refuses it")
             assert not (stranger.data / "identity.json").exists()
 
         fourth.stop()

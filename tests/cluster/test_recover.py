@@ -74,7 +74,7 @@ def test_a_partition_goes_on_with_the_log_that_is_left(tmp_path):
         assert sorted(cluster.partitions(topic)[0].replicas) == [1, 2]
         fill(cluster, topic)
         assert "recovered_partitions" in {f["code"] for f in one.admin("/admin/v1/health")["findings"]}
-        assert f"from node 2; what was acknowledged behind {RECORDS} is lost" in one.ctl("partition", "describe", f"{topic}-0").stdout
+        assert f"from node 2; records acknowledged after {RECORDS} are lost" in one.ctl("partition", "describe", f"{topic}-0").stdout
 
 
 def recover_metadata(node, *arguments):

@@ -78,7 +78,7 @@ def test_a_copy_that_a_majority_disagrees_with_is_made_again(scrubbing, topic, v
         return {"replicas_differ", "replicas_agree"} <= set(events(scrubbing, topic))
 
     until(mended, "the difference was found, and is gone", 90)
-    assert node.says("a majority has another copy of the entry")
+    assert node.says("a majority has a different copy of the entry")
     assert node.says("a new replica takes the place of the damaged one")
     scrubbing.wait_moved(topic, 0, [1, 2, 3])
     until(lambda: node.health()[0] == 200, "the node is sound again")

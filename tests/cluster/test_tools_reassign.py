@@ -231,7 +231,7 @@ def test_elections_without_the_replicas_that_they_need_are_refused(fresh_cluster
     assert "PreferredLeaderNotAvailableException" in gone
     nobody = elect(fresh_cluster, "unclean", "--topic", alone, "--partition", 0, expect=refused)
     assert "EligibleLeadersNotAvailableException" in nobody
-    assert "leaders are never elected uncleanly" in nobody
+    assert "unclean leader election is not supported" in nobody
 
 
 # Records

@@ -66,7 +66,7 @@ class Reader:
 
 
 def string(text):
-    return struct.pack(">h", -1) if text is None else struct.pack(">h", len(text)) + text.encode()
+    return struct.pack(">h", -1) if text is None else struct.pack(">h", len(text.encode())) + text.encode()
 
 
 def uvarint(value):
@@ -78,7 +78,7 @@ def uvarint(value):
 
 
 def compact_string(text):
-    return uvarint(0) if text is None else uvarint(len(text) + 1) + text.encode()
+    return uvarint(0) if text is None else uvarint(len(text.encode()) + 1) + text.encode()
 
 
 def compact_array(items):

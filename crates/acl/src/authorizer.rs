@@ -31,7 +31,7 @@ mod tests;
 pub struct Settings {
     /// Principals that may do everything, such as `User:admin`. Kafka's `super.users`.
     pub super_users: HashSet<String>,
-    /// Whether everybody may do everything with a resource that no binding covers, be it for another
+    /// Whether every client may do everything with a resource that no binding covers, be it for another
     /// principal, host or operation. Kafka's `allow.everyone.if.no.acl.found`.
     pub allow_everyone_if_no_acl_found: bool,
     /// A topic to which only bindings with its literal name give access. A client that may read all topics may
@@ -50,8 +50,8 @@ pub struct Who<'a> {
 
 /// Decides whether clients may do operations.
 ///
-/// With [`Settings::allow_everyone_if_no_acl_found`] and without bindings, everybody may do everything. This
-/// is how Kafka behaves without an authorizer.
+/// With [`Settings::allow_everyone_if_no_acl_found`] and without bindings, every client may do everything.
+/// This is how Kafka behaves without an authorizer.
 #[derive(Debug, Default)]
 pub struct Authorizer {
     settings: Settings,
@@ -109,7 +109,7 @@ impl Authorizer {
     pub fn may_on_any(&self, who: &Who<'_>, operation: Operation, resource_type: ResourceType) -> bool {
         self.rules(who, resource_type, Names::Beginning("")).permit(operation)
             || self.patterns(who, resource_type).flat_map(Patterns::iter).any(|(names, hosts)| {
-                // Changes no answer, but saves the look-ups for patterns that allow other operations.
+                // Changes no result, but saves the look-ups for patterns that allow other operations.
                 hosts.rules(who.host).allow(operation)
                     && self.rules(who, resource_type, names).permit(operation)
             })
@@ -152,7 +152,7 @@ impl Authorizer {
         }
     }
 
-    /// Whether everybody may do everything because no binding covers these names.
+    /// Whether every client may do everything because no binding covers these names.
     fn is_open(&self, resource_type: ResourceType, names: Names<'_>) -> bool {
         let is_named = |resources: &Resources| resources.named.covering(names).next().is_some();
         self.settings.allow_everyone_if_no_acl_found

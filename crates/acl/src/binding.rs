@@ -1,6 +1,6 @@
 //! A binding: one entry of an access control list.
 //!
-//! Must never: accept what Kafka's controller refuses.
+//! Must never: accept what Kafka's controller rejects.
 
 use std::fmt;
 
@@ -95,7 +95,8 @@ pub struct WireBinding {
     pub permission_type: i8,
 }
 
-/// Why a binding cannot be created. Kafka answers `INVALID_REQUEST` with the text of this error as the message.
+/// Why a binding cannot be created. Kafka returns `INVALID_REQUEST`, with the text of this error as the
+/// message.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum InvalidBinding {
     /// The resource of type `CLUSTER` has only one valid name.

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 /// A text names no resource type, pattern type, operation or permission.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{name:?} is not a {what} of Kafka: use one of {expected}")]
+#[error("{name:?} is not a valid Kafka {what}: use one of {expected}")]
 pub struct UnknownName {
     what: &'static str,
     name: String,
@@ -184,7 +184,7 @@ mod tests {
         let error = "ANY".parse::<PatternType>().unwrap_err();
         assert_eq!(
             error.to_string(),
-            r#""ANY" is not a pattern type of Kafka: use one of LITERAL, PREFIXED"#
+            r#""ANY" is not a valid Kafka pattern type: use one of LITERAL, PREFIXED"#
         );
     }
 

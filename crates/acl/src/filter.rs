@@ -86,8 +86,8 @@ pub struct WireFilter {
     pub permission_type: i8,
 }
 
-/// A filter contains an unknown number. Kafka answers `DeleteAcls` with `INVALID_REQUEST` for this filter, and with
-/// the text of this error as the message.
+/// A filter contains an unknown number. Kafka responds to `DeleteAcls` with `INVALID_REQUEST` for this
+/// filter, and with the text of this error as the message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum InvalidFilter {
     /// The resource type or the pattern type is unknown.

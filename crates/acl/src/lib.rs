@@ -4,7 +4,7 @@
 //! `DescribeAcls` and `DeleteAcls`. An [`Authorizer`] is made from all bindings and decides about requests as Kafka's
 //! `StandardAuthorizer` does.
 //!
-//! Must never: read or write anything, or know requests and their answers.
+//! Must never: do I/O, or depend on request and response types.
 
 mod authorizer;
 mod binding;

@@ -7,16 +7,14 @@ use axum::body::Body;
 use axum::extract::rejection::QueryRejection;
 use axum::extract::{Query, State};
 use axum::http::StatusCode;
-use chronik_common::admin::Problem;
-use chronik_common::admin::v1::{
-    AclEntry, AclFilter, Acls, ChangedAcls, CreateAclsRequest, DeleteAclsRequest,
-};
+use chronik_admin_types::Problem;
+use chronik_admin_types::v1::{AclEntry, AclFilter, Acls, ChangedAcls, CreateAclsRequest, DeleteAclsRequest};
 
 use super::Answer;
+use super::api_error::ApiError;
 use super::audit::Audit;
 use super::body::read;
-use super::refusal::Refusal;
-use super::routes::Backend;
+use super::route::{Backend, Route};
 
 /// Where the access control lists are stored.
 pub trait AclStore: Send + Sync + 'static {
@@ -32,23 +30,49 @@ pub trait AclStore: Send + Sync + 'static {
     fn delete_acls(&self, acls: Vec<AclEntry>) -> Answer<()>;
 }
 
+pub(super) fn routes() -> Vec<Route> {
+    vec![
+        Route::json::<Acls>("acls", "get", "/admin/v1/acls")
+            .summary("List ACLs, and whether they are enforced.")
+            .query(&[
+                ("principal", "filter by principal, such as User:alice"),
+                ("host", "filter by host"),
+                ("permission", "allow or deny"),
+                ("operation", "filter by operation, such as read"),
+                ("resource_type", "topic, group, cluster, transactional_id, delegation_token or user"),
+                ("name", "a resource name, matched according to pattern_type"),
+                ("pattern_type", "any, literal, prefixed, or match (all entries that apply to the resource)"),
+            ])
+            .handler(list_acls),
+        Route::json::<ChangedAcls>("acls", "post", "/admin/v1/acls")
+            .summary("Create ACL entries.")
+            .body::<CreateAclsRequest>()
+            .statuses(&[201])
+            .handler(create_acls),
+        Route::json::<ChangedAcls>("acls", "delete", "/admin/v1/acls")
+            .summary("Delete ACL entries, or list those that would be deleted.")
+            .body::<DeleteAclsRequest>()
+            .handler(delete_acls),
+    ]
+}
+
 /// `GET /admin/v1/acls?principal=&resource_type=…`, with the names of [`AclFilter`].
-pub(super) async fn list_acls(
+async fn list_acls(
     State(backend): Backend,
     filter: Result<Query<AclFilter>, QueryRejection>,
-) -> Result<Json<Acls>, Refusal> {
+) -> Result<Json<Acls>, ApiError> {
     let Query(filter) = filter.map_err(|rejection| {
         let hint =
             "the parameters are principal, host, permission, operation, resource_type, name, pattern_type";
-        Refusal::invalid_request(rejection.status(), rejection.body_text(), hint)
+        ApiError::invalid_request(rejection.status(), rejection.body_text(), hint)
     })?;
     Ok(Json(backend.known_acls(filter)))
 }
 
-pub(super) async fn create_acls(
+async fn create_acls(
     State(backend): Backend,
     body: Body,
-) -> Result<(StatusCode, Json<ChangedAcls>), Refusal> {
+) -> Result<(StatusCode, Json<ChangedAcls>), ApiError> {
     let CreateAclsRequest { mut acls, reason } = read(body).await?;
     acls.iter_mut().for_each(normalize);
     let audits = audits("acl.create", &acls, false, reason.as_ref());
@@ -68,7 +92,7 @@ fn normalize(entry: &mut AclEntry) {
     }
 }
 
-pub(super) async fn delete_acls(State(backend): Backend, body: Body) -> Result<Json<ChangedAcls>, Refusal> {
+async fn delete_acls(State(backend): Backend, body: Body) -> Result<Json<ChangedAcls>, ApiError> {
     let DeleteAclsRequest { filters, dry_run, reason } = read(body).await?;
     let acls = backend.select_acls(filters).await?;
     let audits = audits("acl.delete", &acls, dry_run, reason.as_ref());
@@ -82,9 +106,9 @@ fn audits(action: &str, acls: &[AclEntry], dry_run: bool, reason: Option<&String
     acls.iter().map(|entry| Audit::new(action, entry.to_string(), dry_run, reason)).collect()
 }
 
-fn end_all<T>(audits: Vec<Audit>, answer: Result<T, Problem>) -> Result<T, Refusal> {
-    let answer = answer.map_err(Refusal::from);
-    let result = answer.as_ref().err().map_or("ok", Refusal::code);
+fn end_all<T>(audits: Vec<Audit>, answer: Result<T, Problem>) -> Result<T, ApiError> {
+    let answer = answer.map_err(ApiError::from);
+    let result = answer.as_ref().err().map_or("ok", ApiError::code);
     for audit in audits {
         audit.end(result);
     }

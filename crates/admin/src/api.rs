@@ -11,9 +11,9 @@ use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 
 use super::AdminBackend;
-use super::auth::Door;
+use super::auth::Authenticator;
 use super::forward;
-use super::routes::router;
+use super::router::router;
 use super::server::{LIMITS, Limits, serve_within};
 
 /// The admin API. Cheap to clone.
@@ -27,8 +27,8 @@ impl Api {
     /// Creates the API of a node. `recorder` is where changes are noted; the node's other ways to make changes use
     /// the same one.
     pub fn new(backend: Arc<dyn AdminBackend>, recorder: Arc<Recorder>) -> Self {
-        let door = Door::new(backend.clone(), recorder);
-        Self { router: router(backend, door), tls: None }
+        let authenticator = Authenticator::new(backend.clone(), recorder);
+        Self { router: router(backend, authenticator), tls: None }
     }
 
     /// Returns the same API with TLS on its listeners. `None`: without TLS.

@@ -1,7 +1,7 @@
 //! The audit of changes: every change leaves a line in the node's log and an entry in the cluster's history, whatever
 //! its result.
 //!
-//! A handler that changes something describes the change first and then lets the audit wait for the answer:
+//! A handler that changes something describes the change first and then lets the audit wait for the response:
 //!
 //! ```ignore
 //! let audit = Audit::new("topic.delete", format!("topic {name}"), request.dry_run, request.reason.as_ref());
@@ -16,20 +16,20 @@ use axum::Json;
 use axum::extract::rejection::QueryRejection;
 use axum::extract::{Query, State};
 use axum::http::{Method, Uri};
-use chronik_common::admin::OperationView;
-use chronik_common::admin::v1::{AuditEntry, AuditLog, ChangedValue};
+use chronik_admin_types::OperationView;
+use chronik_admin_types::v1::{AuditEntry, AuditLog, ChangedValue};
 use chronik_history::{Entry, Note};
 use serde::Deserialize;
 
 use super::Answer;
+use super::api_error::ApiError;
 use super::caller::{self, Caller, Principal};
 use super::forward::{Call, gather, is_forwarded};
-use super::refusal::Refusal;
-use super::routes::Backend;
+use super::route::{Backend, Route};
 
-/// Entries in an answer if the request names no limit.
+/// Entries in a response if the request names no limit.
 const USUAL_LIMIT: usize = 100;
-/// Most entries in an answer.
+/// Most entries in a response.
 const MAX_LIMIT: usize = 1000;
 
 /// The note of one change.
@@ -53,8 +53,8 @@ impl Audit {
         self.0.end(result);
     }
 
-    /// Waits for the answer and notes its result.
-    pub(super) async fn record<T>(self, answer: Answer<T>) -> Result<T, Refusal> {
+    /// Waits for the response and notes its result.
+    pub(super) async fn record<T>(self, answer: Answer<T>) -> Result<T, ApiError> {
         self.note(answer, |_, _| {}).await
     }
 
@@ -62,7 +62,7 @@ impl Audit {
     pub(super) async fn record_operation(
         self,
         answer: Answer<OperationView>,
-    ) -> Result<OperationView, Refusal> {
+    ) -> Result<OperationView, ApiError> {
         self.note(answer, |note, operation| note.starts(operation.operation_id)).await
     }
 
@@ -71,7 +71,7 @@ impl Audit {
         self,
         answer: Answer<T>,
         values: impl FnOnce(&T) -> Vec<ChangedValue>,
-    ) -> Result<T, Refusal> {
+    ) -> Result<T, ApiError> {
         self.note(answer, |note, answer| note.changes(values(answer))).await
     }
 
@@ -81,12 +81,12 @@ impl Audit {
         self
     }
 
-    async fn note<T>(mut self, answer: Answer<T>, tell: impl FnOnce(&mut Note, &T)) -> Result<T, Refusal> {
-        let answer = answer.await.map_err(Refusal::from);
+    async fn note<T>(mut self, answer: Answer<T>, tell: impl FnOnce(&mut Note, &T)) -> Result<T, ApiError> {
+        let answer = answer.await.map_err(ApiError::from);
         if let Ok(answer) = &answer {
             tell(&mut self.0, answer);
         }
-        self.0.end(answer.as_ref().err().map_or("ok", Refusal::code));
+        self.0.end(answer.as_ref().err().map_or("ok", ApiError::code));
         answer
     }
 }
@@ -111,20 +111,33 @@ impl Wanted {
     }
 }
 
+pub(super) fn routes() -> Vec<Route> {
+    vec![
+        Route::json::<AuditLog>("keys", "get", "/admin/v1/audit")
+            .summary("Audit log: who requested each change, and its outcome.")
+            .query(&[
+                ("limit", "at most 1,000; default 100"),
+                ("since_ms", "earliest time, in milliseconds since the Unix epoch"),
+                ("object", "a substring of the object's description"),
+            ])
+            .handler(audit),
+    ]
+}
+
 /// `GET /admin/v1/audit?limit=&since_ms=&object=`: the newest changes that the cluster remembers; `object` is a part of the
 /// object's text.
 ///
 /// The other nodes are asked for the entries that they have not recorded yet, before the topic is read: an entry that
 /// is recorded in between is then found in the topic.
-pub(super) async fn audit(
+async fn audit(
     State(backend): Backend,
     wanted: Result<Query<Wanted>, QueryRejection>,
     method: Method,
     uri: Uri,
-) -> Result<Json<AuditLog>, Refusal> {
+) -> Result<Json<AuditLog>, ApiError> {
     let Query(wanted) = wanted.map_err(|rejection| {
         let hint = "the parameters are limit, since_ms, object";
-        Refusal::invalid_request(rejection.status(), rejection.body_text(), hint)
+        ApiError::invalid_request(rejection.status(), rejection.body_text(), hint)
     })?;
     let (limit, since_ms) = (wanted.limit(), wanted.since_ms);
     if is_forwarded() {

@@ -1,4 +1,4 @@
-//! Authentication and authorization. Fails closed: without a known key, nobody gets access.
+//! Authentication and authorization. Fails closed: without a known key, access is denied.
 //!
 //! Reading needs the role `read`, changes need `operator`, and everything about access itself needs `admin`. The
 //! cluster's first key, configured or drawn, has the id `bootstrap` and may do everything; all other keys have the
@@ -12,21 +12,21 @@ use axum::http::header::AUTHORIZATION;
 use axum::http::{HeaderMap, HeaderValue, Method};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
-use chronik_common::admin::v1::Role;
-use chronik_common::admin::{API_KEY_HEADER, Problem};
+use chronik_admin_types::v1::Role;
+use chronik_admin_types::{API_KEY_HEADER, Problem};
 use chronik_history::Recorder;
 use parking_lot::Mutex;
 use subtle::ConstantTimeEq;
 use tokio::time::Instant;
 
 use super::AdminBackend;
+use super::api_error::ApiError;
 use super::caller::{Caller, Principal, on_behalf};
 use super::forward::{Forwarded, SERVED_BY};
 use super::keys::{FirstKey, by_secret, id_of};
 use super::limiter::FailureLimiter;
-use super::refusal::Refusal;
-use super::refused::Refused;
-use super::strangers::Visit;
+use super::rejected_requests::RejectedRequests;
+use super::unauthenticated::ConnectionHandle;
 
 /// Routes that only the role `admin` may use.
 const FOR_ADMINS: [&str; 5] =
@@ -38,37 +38,37 @@ pub(super) struct PeerAddress(pub IpAddr);
 
 /// The state that authentication needs. Cheap to clone.
 #[derive(Clone)]
-pub(super) struct Door {
+pub(super) struct Authenticator {
     backend: Arc<dyn AdminBackend>,
     recorder: Arc<Recorder>,
     failures: Arc<Mutex<FailureLimiter>>,
-    refused: Arc<Refused>,
+    refused: Arc<RejectedRequests>,
 }
 
-impl Door {
+impl Authenticator {
     pub(super) fn new(backend: Arc<dyn AdminBackend>, recorder: Arc<Recorder>) -> Self {
         let failures = FailureLimiter::new(Instant::now());
         Self { backend, recorder, failures: Arc::new(Mutex::new(failures)), refused: Arc::default() }
     }
 
-    /// The counts of refused requests.
-    pub(super) fn refused(&self) -> Arc<Refused> {
+    /// The counts of rejected requests.
+    pub(super) fn refused(&self) -> Arc<RejectedRequests> {
         self.refused.clone()
     }
 
-    fn admit(&self, request: &Request) -> Result<Caller, Refusal> {
+    fn admit(&self, request: &Request) -> Result<Caller, ApiError> {
         let extensions = request.extensions();
         let forwarded = extensions.get::<Forwarded>();
         let peer = extensions.get::<PeerAddress>().map(|peer| peer.0);
         let note =
-            |refusal: &Refusal, key: Option<&str>| self.refused.note(refusal.status(), peer, request, key);
+            |refusal: &ApiError, key: Option<&str>| self.refused.note(refusal.status(), peer, request, key);
         let principal = match forwarded {
             Some(Forwarded(principal)) => principal.clone(),
             None => identify(&*self.backend, request.headers())
                 .map_err(|refusal| {
                     let peer = peer.filter(|_| refusal.code() == UNAUTHORIZED);
                     let wait = peer.and_then(|peer| self.failures.lock().failed(peer, Instant::now()).err());
-                    wait.map_or(refusal, Refusal::too_many_failures)
+                    wait.map_or(refusal, ApiError::too_many_failures)
                 })
                 .inspect_err(|refusal| note(refusal, offered(request.headers()).and_then(id_of)))?,
         };
@@ -80,15 +80,19 @@ impl Door {
 }
 
 /// Middleware that lets a request pass only with a key whose role suffices.
-pub(super) async fn require_key(State(door): State<Door>, mut request: Request, next: Next) -> Response {
-    match door.admit(&request) {
+pub(super) async fn require_key(
+    State(authenticator): State<Authenticator>,
+    mut request: Request,
+    next: Next,
+) -> Response {
+    match authenticator.admit(&request) {
         Ok(caller) => {
-            if let Some(visit) = request.extensions().get::<Arc<Visit>>() {
-                visit.is_trusted();
+            if let Some(handle) = request.extensions().get::<Arc<ConnectionHandle>>() {
+                handle.mark_authenticated();
             }
             request.extensions_mut().insert(caller.principal.clone());
             let mut response = on_behalf(caller, next.run(request)).await;
-            let served_by = HeaderValue::from(door.backend.node_id());
+            let served_by = HeaderValue::from(authenticator.backend.node_id());
             response.headers_mut().entry(SERVED_BY).or_insert(served_by);
             response
         }
@@ -107,7 +111,7 @@ pub(super) fn needed(method: &Method, path: &str) -> Role {
 }
 
 /// Rejects a key whose role does not suffice.
-pub(super) fn allow(principal: &Principal, needed: Role) -> Result<(), Refusal> {
+pub(super) fn allow(principal: &Principal, needed: Role) -> Result<(), ApiError> {
     if principal.role >= needed {
         return Ok(());
     }
@@ -116,10 +120,8 @@ pub(super) fn allow(principal: &Principal, needed: Role) -> Result<(), Refusal> 
         403,
         "forbidden",
         "Forbidden",
-        format!("this needs the role {needed}; the key {} has the role {has}", principal.key_id),
-        format!(
-            "use a key with the role {needed}; one with the role admin creates it: chronikctl key create"
-        ),
+        format!("this request requires the role {needed}; the key {} has the role {has}", principal.key_id),
+        format!("use a key with the role {needed}; an admin can create one: chronikctl key create"),
     )
     .into())
 }
@@ -133,7 +135,7 @@ pub(super) fn name(role: Role) -> &'static str {
     }
 }
 
-fn identify(backend: &dyn AdminBackend, headers: &HeaderMap) -> Result<Principal, Refusal> {
+fn identify(backend: &dyn AdminBackend, headers: &HeaderMap) -> Result<Principal, ApiError> {
     let offered = offered(headers);
     if let Some(principal) = offered.and_then(|key| by_secret(backend, key)) {
         return Ok(principal);
@@ -145,7 +147,7 @@ fn identify(backend: &dyn AdminBackend, headers: &HeaderMap) -> Result<Principal
             "key_unknown",
             "Service Unavailable",
             "this node does not know the cluster's admin API key yet",
-            "wait until it has joined the cluster, or ask another node",
+            "wait until it has joined the cluster, or use another node",
         )
         .into());
     }
@@ -172,7 +174,7 @@ fn offered(headers: &HeaderMap) -> Option<&[u8]> {
 
 const UNAUTHORIZED: &str = "unauthorized";
 
-fn unauthorized(detail: &str) -> Refusal {
+fn unauthorized(detail: &str) -> ApiError {
     Problem::new(
         401,
         UNAUTHORIZED,

@@ -1,16 +1,16 @@
-//! Request bodies: JSON of bounded size. Unknown fields are refused.
+//! Request bodies: JSON of bounded size. Unknown fields are rejected.
 
 use axum::body::{Body, to_bytes};
 use axum::http::StatusCode;
-use chronik_common::admin::v1::{
+use chronik_admin_types::v1::{
     AlterQuotaRequest, CreateAclsRequest, CreateKeyRequest, CreateUserRequest, DeleteAclsRequest,
     DeleteQuotaRequest, DeleteUserRequest, RevokeKeyRequest, SetPasswordRequest,
 };
-use chronik_common::admin::{AddNodeRequest, CancelRequest, RebalanceRequest, RemoveNodeRequest};
+use chronik_admin_types::{AddNodeRequest, CancelRequest, RebalanceRequest, RemoveNodeRequest};
 use serde::de::DeserializeOwned;
 use serde_json::error::Category;
 
-use super::refusal::Refusal;
+use super::api_error::ApiError;
 
 /// Largest request body, in bytes.
 pub(super) const MAX_BODY: usize = 64 * 1024;
@@ -76,10 +76,10 @@ impl RequestBody for DeleteAclsRequest {
 }
 
 /// Reads a body. An empty body counts as `{}`.
-pub(super) async fn read<T: RequestBody>(body: Body) -> Result<T, Refusal> {
+pub(super) async fn read<T: RequestBody>(body: Body) -> Result<T, ApiError> {
     let Ok(bytes) = to_bytes(body, MAX_BODY).await else {
-        let detail = format!("the body does not arrive or is larger than {MAX_BODY} bytes");
-        return Err(Refusal::invalid_request(StatusCode::PAYLOAD_TOO_LARGE, detail, hint::<T>()));
+        let detail = format!("the body was not received or is larger than {MAX_BODY} bytes");
+        return Err(ApiError::invalid_request(StatusCode::PAYLOAD_TOO_LARGE, detail, hint::<T>()));
     };
     let json: &[u8] = if bytes.is_empty() { b"{}" } else { &bytes };
     let mut json = serde_json::Deserializer::from_slice(json);
@@ -95,7 +95,7 @@ pub(super) async fn read<T: RequestBody>(body: Body) -> Result<T, Refusal> {
         Category::Io | Category::Syntax | Category::Eof => StatusCode::BAD_REQUEST,
     };
     let detail = format!("invalid request body: {}", in_words(&field, &error.to_string()));
-    Err(Refusal::invalid_request(status, detail, hint::<T>()))
+    Err(ApiError::invalid_request(status, detail, hint::<T>()))
 }
 
 /// Rewrites an error that names Rust's types in words for people. Other errors stay as they are.
@@ -115,7 +115,7 @@ fn in_words(field: &str, error: &str) -> String {
 fn kind(name: &str) -> &str {
     match name.trim_start_matches("a ").split(' ').next().unwrap_or(name) {
         "string" => "a string",
-        "integer" | "i8" | "i16" | "i32" | "i64" | "u8" | "u16" | "u32" | "u64" | "usize" => "a whole number",
+        "integer" | "i8" | "i16" | "i32" | "i64" | "u8" | "u16" | "u32" | "u64" | "usize" => "an integer",
         "floating" => "a fraction",
         "f32" | "f64" => "a number",
         "boolean" => "true or false",

@@ -1,4 +1,4 @@
-//! The debug bundle of a node: everything that it knows of itself in one document, to be kept or sent to somebody.
+//! The debug bundle of a node: its whole diagnostic state in one document, to be saved or shared.
 //!
 //! Every node can return the bundle of every other node. A client therefore needs to send its key only to nodes that
 //! it was configured to trust, not to addresses that it learned from the cluster: anybody who may add a node can put
@@ -10,25 +10,39 @@ use axum::extract::{Path, State};
 use axum::http::{Method, Uri};
 use axum::response::{IntoResponse, Response};
 use axum::{Extension, Json};
-use chronik_common::admin::Problem;
-use chronik_common::admin::v1::DebugBundle;
-use chronik_common::now_ms;
+use chronik_admin_types::Problem;
+use chronik_admin_types::v1::DebugBundle;
 use chronik_history::{Entry, Wanted};
+use chronik_util::now_ms;
 
+use super::api_error::ApiError;
 use super::forward::{self, Call};
 use super::metrics::metrics_text;
-use super::refusal::Refusal;
-use super::routes::{Backend, Counts, DEBUG_BUNDLE};
+use super::rejected_requests::Counts;
+use super::route::{Backend, Route};
 
 /// The number of latest changes in a bundle, and of latest events.
 const ENTRIES: usize = 200;
 
+const DEBUG_BUNDLE: &str = "/admin/v1/debug/bundle";
+
+pub(super) fn routes() -> Vec<Route> {
+    vec![
+        Route::json::<DebugBundle>("nodes", "get", DEBUG_BUNDLE)
+            .summary("Debug bundle of this node, without secrets.")
+            .handler(debug_bundle),
+        Route::json::<DebugBundle>("nodes", "get", "/admin/v1/debug/bundle/{id}")
+            .summary("Debug bundle of any node, without secrets; the request is forwarded to it.")
+            .handler(debug_bundle_of),
+    ]
+}
+
 /// `GET /admin/v1/debug/bundle/{id}`: the bundle of that node. Problems: those of [`forward::to_node`].
-pub(super) async fn debug_bundle_of(
+async fn debug_bundle_of(
     backend: Backend,
     refused: Counts,
     Path(id): Path<String>,
-) -> Result<Response, Refusal> {
+) -> Result<Response, ApiError> {
     // The other node is asked for its own bundle, a route that every version has.
     let own = Call::new(&Method::GET, &Uri::from_static(DEBUG_BUNDLE));
     match forward::to_node(&*backend.0, &id, own).await? {
@@ -39,12 +53,12 @@ pub(super) async fn debug_bundle_of(
 
 /// `GET /admin/v1/debug/bundle`: the bundle of this node. A part that is not available is left out, and the bundle
 /// says why: it is needed most when something is wrong.
-pub(super) async fn debug_bundle(State(backend): Backend, Extension(refused): Counts) -> Json<DebugBundle> {
+async fn debug_bundle(State(backend): Backend, Extension(refused): Counts) -> Json<DebugBundle> {
     let mut problems = Vec::new();
     let operations = backend.operations().await.map_err(|problem| problems.push(problem)).ok();
     let storage = backend.storage().await.map_err(|problem| problems.push(problem)).ok();
     let metrics = metrics_text(refused.measured(&*backend).await).await.unwrap_or_else(|error| {
-        let hint = "report this as a bug of Chronik";
+        let hint = "report this as a bug in Chronik";
         problems.push(Problem::new(500, "internal", "Internal Server Error", error.to_string(), hint));
         String::new()
     });

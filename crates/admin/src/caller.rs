@@ -8,7 +8,7 @@
 use std::sync::Arc;
 
 use axum::response::Response;
-use chronik_common::admin::v1::Role;
+use chronik_admin_types::v1::Role;
 use chronik_history::Recorder;
 use serde::{Deserialize, Serialize};
 

@@ -1,26 +1,56 @@
-//! Routes that change the cluster. Every requested change is recorded by its [`Audit`].
+//! Routes that add and remove nodes, start rebalances and follow these operations. Every requested change is recorded by its [`Audit`].
 
 use axum::Json;
 use axum::body::Body;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
-use chronik_common::admin::{
-    AddNodeAnswer, AddNodeRequest, CancelRequest, OperationView, RebalanceRequest, RemoveNodeRequest,
+use chronik_admin_types::{
+    AddNodeAnswer, AddNodeRequest, CancelRequest, OperationView, Operations, RebalanceRequest,
+    RemoveNodeRequest,
 };
 
+use super::api_error::ApiError;
 use super::audit::Audit;
 use super::body::read;
-use super::refusal::Refusal;
-use super::routes::{Backend, operation_id};
+use super::route::{ACCEPTED_OR_DRY_RUN, Backend, Route};
 
-pub(super) async fn add_node(State(backend): Backend, body: Body) -> Result<Json<AddNodeAnswer>, Refusal> {
+pub(super) fn routes() -> Vec<Route> {
+    vec![
+        Route::json::<AddNodeAnswer>("nodes", "post", "/admin/add-node")
+            .summary("Invite a node that has not started yet to join.")
+            .body::<AddNodeRequest>()
+            .handler(add_node),
+        Route::json::<OperationView>("nodes", "post", "/admin/remove-node")
+            .summary("Decommission a node: move all its replicas away and remove it. 200 for a dry run.")
+            .body::<RemoveNodeRequest>()
+            .statuses(ACCEPTED_OR_DRY_RUN)
+            .handler(remove_node),
+        Route::json::<Operations>("operations", "get", "/admin/v1/operations")
+            .summary("List operations: the running one, then finished ones.")
+            .handler(operations),
+        Route::json::<OperationView>("operations", "get", "/admin/v1/operations/{id}")
+            .summary("Describe an operation.")
+            .handler(operation),
+        Route::json::<OperationView>("operations", "post", "/admin/v1/operations/{id}/cancel")
+            .summary("Cancel an operation; completed steps are not undone.")
+            .body::<CancelRequest>()
+            .handler(cancel_operation),
+        Route::json::<OperationView>("operations", "post", "/admin/rebalance")
+            .summary("Spread replicas and leaders evenly. 200 for a dry run.")
+            .body::<RebalanceRequest>()
+            .statuses(ACCEPTED_OR_DRY_RUN)
+            .handler(rebalance),
+    ]
+}
+
+async fn add_node(State(backend): Backend, body: Body) -> Result<Json<AddNodeAnswer>, ApiError> {
     let request: AddNodeRequest = read(body).await?;
     let audit = Audit::new("add-node", format!("node {}", request.node_id), false, request.reason.as_ref());
     audit.record(backend.add_node(request)).await.map(Json)
 }
 
-pub(super) async fn remove_node(State(backend): Backend, body: Body) -> Result<Response, Refusal> {
+async fn remove_node(State(backend): Backend, body: Body) -> Result<Response, ApiError> {
     let request: RemoveNodeRequest = read(body).await?;
     let dry_run = request.dry_run;
     let how = if request.force { " by force" } else { "" };
@@ -29,7 +59,7 @@ pub(super) async fn remove_node(State(backend): Backend, body: Body) -> Result<R
     started(dry_run, audit.record_operation(backend.remove_node(request)).await)
 }
 
-pub(super) async fn rebalance(State(backend): Backend, body: Body) -> Result<Response, Refusal> {
+async fn rebalance(State(backend): Backend, body: Body) -> Result<Response, ApiError> {
     let request: RebalanceRequest = read(body).await?;
     let dry_run = request.dry_run;
     let object = match &request.topics {
@@ -40,19 +70,35 @@ pub(super) async fn rebalance(State(backend): Backend, body: Body) -> Result<Res
     started(dry_run, audit.record_operation(backend.rebalance(request)).await)
 }
 
-pub(super) async fn cancel_operation(
+async fn cancel_operation(
     State(backend): Backend,
     Path(id): Path<String>,
     body: Body,
-) -> Result<Json<OperationView>, Refusal> {
+) -> Result<Json<OperationView>, ApiError> {
     let id = operation_id(&id)?;
     let request: CancelRequest = read(body).await?;
     let audit = Audit::new("cancel", format!("operation {id}"), false, request.reason.as_ref());
     audit.record(backend.cancel_operation(id)).await.map(Json)
 }
 
-/// Returns 202 for an operation that continues after the answer, 200 for a dry run.
-fn started(dry_run: bool, answer: Result<OperationView, Refusal>) -> Result<Response, Refusal> {
+/// Returns 202 for an operation that continues after the response, 200 for a dry run.
+fn started(dry_run: bool, answer: Result<OperationView, ApiError>) -> Result<Response, ApiError> {
     let status = if dry_run { StatusCode::OK } else { StatusCode::ACCEPTED };
     Ok((status, Json(answer?)).into_response())
+}
+
+async fn operations(State(backend): Backend) -> Result<Json<Operations>, ApiError> {
+    Ok(Json(backend.operations().await?))
+}
+
+async fn operation(State(backend): Backend, Path(id): Path<String>) -> Result<Json<OperationView>, ApiError> {
+    Ok(Json(backend.operation(operation_id(&id)?).await?))
+}
+
+/// Parses the id of an operation in a path.
+fn operation_id(text: &str) -> Result<u64, ApiError> {
+    text.parse().map_err(|_| {
+        let detail = "an operation id must be an integer";
+        ApiError::invalid_request(StatusCode::BAD_REQUEST, detail, "see chronikctl operation list")
+    })
 }

@@ -4,18 +4,27 @@ use axum::Json;
 use axum::extract::{Path, State};
 use axum::http::{Method, Uri};
 use axum::response::{IntoResponse, Response};
+use chronik_admin_types::v1::ConfigView;
 
+use super::api_error::ApiError;
 use super::forward::{self, Call};
-use super::refusal::Refusal;
-use super::routes::Backend;
+use super::route::{Backend, Route};
+
+pub(super) fn routes() -> Vec<Route> {
+    vec![
+        Route::json::<ConfigView>("nodes", "get", "/admin/v1/nodes/{id}/config")
+            .summary("The configuration that a node was started with, without secrets.")
+            .handler(node_config),
+    ]
+}
 
 /// `GET /admin/v1/nodes/{id}/config`. Problems: those of [`forward::to_node`].
-pub(super) async fn node_config(
+async fn node_config(
     State(backend): Backend,
     Path(id): Path<String>,
     method: Method,
     uri: Uri,
-) -> Result<Response, Refusal> {
+) -> Result<Response, ApiError> {
     let answer = forward::to_node(&*backend, &id, Call::new(&method, &uri)).await?;
     Ok(answer.unwrap_or_else(|| Json(backend.config()).into_response()))
 }

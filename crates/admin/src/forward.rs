@@ -24,7 +24,7 @@ use axum::http::header::{CONTENT_TYPE, ETAG, RETRY_AFTER};
 use axum::http::{HeaderName, HeaderValue, Method, Request, StatusCode, Uri};
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
-use chronik_common::admin::Problem;
+use chronik_admin_types::Problem;
 use futures::future::{BoxFuture, join_all};
 use hyper::service::Service;
 use hyper_util::service::TowerToHyperService;
@@ -33,17 +33,17 @@ use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
 
 use super::AdminBackend;
+use super::api_error::ApiError;
 use super::body::MAX_BODY;
 use super::caller::{self, Principal};
-use super::refusal::Refusal;
 
-/// The header that names the node whose handler made the answer.
+/// The header that names the node whose handler made the response.
 pub(super) const SERVED_BY: HeaderName = HeaderName::from_static("x-chronik-served-by");
 /// Headers that are copied from the other node's answer.
 const CARRIED: [HeaderName; 3] = [CONTENT_TYPE, ETAG, RETRY_AFTER];
 /// Longest wait for another node. It is shorter than the lifetime of the caller's connection.
 const PATIENCE: Duration = Duration::from_secs(10);
-/// Longest wait for each node when all are asked, because one slow node delays the answers of all others.
+/// Longest wait for each node when all are asked, because one slow node delays the responses of all others.
 const GATHERING: Duration = Duration::from_secs(2);
 /// Largest answer of another node, in bytes.
 const MAX_ANSWER: usize = 16 * 1024 * 1024;
@@ -54,8 +54,8 @@ pub trait Neighbours: Send + Sync + 'static {
     fn node_id(&self) -> i32;
     /// The members of the cluster by id, this node among them, and whether each is alive.
     fn members_alive(&self) -> Vec<(i32, bool)>;
-    /// Sends a message to another node's [`Api::answer_peer`](super::Api::answer_peer) and gives its answer, or why
-    /// there is none.
+    /// Sends a message to another node's [`Api::answer_peer`](super::Api::answer_peer) and gives its
+    /// response, or why there is none.
     fn pass_on(&self, node: i32, head: Bytes, body: Bytes) -> BoxFuture<'static, Result<Bytes, String>>;
 }
 
@@ -77,10 +77,7 @@ impl Call {
     /// Adds a body. Types of the admin API can always be written as JSON; if one cannot, the body stays empty.
     #[cfg_attr(
         not(test),
-        allow(
-            dead_code,
-            reason = "for writes that another node carries out; so far only questions are passed on"
-        )
+        allow(dead_code, reason = "for writes that another node executes; so far only reads are forwarded")
     )]
     pub(super) fn json(self, body: &impl Serialize) -> Self {
         Self { body: serde_json::to_vec(body).unwrap_or_default().into(), ..self }
@@ -95,7 +92,7 @@ struct Head {
     principal: Principal,
 }
 
-/// The answer to a forwarded request. Bodies of the admin API are always text.
+/// The response to a forwarded request. Bodies of the admin API are always text.
 #[derive(Serialize, Deserialize)]
 struct Reply {
     status: u16,
@@ -108,9 +105,9 @@ struct Reply {
 #[derive(Clone)]
 pub(super) struct Forwarded(pub Principal);
 
-/// Forwards a request to another node, on behalf of the same caller. Problems: `wrong_node` (503) if the request has
-/// already been forwarded once, `node_unreachable` (503) if the node does not answer.
-pub(super) async fn to(backend: &dyn AdminBackend, node: i32, call: Call) -> Result<Response, Refusal> {
+/// Forwards a request to another node, on behalf of the same caller. Problems: `wrong_node` (503) if the
+/// request has already been forwarded once, `node_unreachable` (503) if the node does not respond.
+pub(super) async fn to(backend: &dyn AdminBackend, node: i32, call: Call) -> Result<Response, ApiError> {
     let reply = ask(backend, node, call, PATIENCE).await?;
     let status = StatusCode::from_u16(reply.status).unwrap_or(StatusCode::BAD_GATEWAY);
     let mut response = (status, reply.body).into_response();
@@ -129,11 +126,11 @@ pub(super) async fn to_node(
     backend: &dyn AdminBackend,
     id: &str,
     call: Call,
-) -> Result<Option<Response>, Refusal> {
+) -> Result<Option<Response>, ApiError> {
     let hint = "see chronikctl node list";
     let Ok(id) = id.parse::<i32>() else {
-        let detail = "the id of a node is a whole number";
-        return Err(Refusal::invalid_request(StatusCode::BAD_REQUEST, detail, hint));
+        let detail = "a node id must be an integer";
+        return Err(ApiError::invalid_request(StatusCode::BAD_REQUEST, detail, hint));
     };
     if id == backend.node_id() {
         return Ok(None);
@@ -145,16 +142,16 @@ pub(super) async fn to_node(
     to(backend, id, call).await.map(Some)
 }
 
-/// The answers of several nodes.
+/// The responses of several nodes.
 pub(super) struct Gathered<T> {
     /// Sorted by node id.
     pub answers: Vec<(i32, T)>,
-    /// Members that are dead, did not answer in time, or answered with a problem.
+    /// Members that are dead, did not respond in time, or answered with a problem.
     pub missing: Vec<i32>,
 }
 
-/// Sends the same request to all other members. For a forwarded request nobody is asked, because the node that
-/// forwarded it asks all.
+/// Sends the same request to all other members. A forwarded request is not sent on, because the node that
+/// forwarded it contacts all members itself.
 pub(super) async fn gather<T: DeserializeOwned>(backend: &dyn AdminBackend, call: Call) -> Gathered<T> {
     let mut gathered = Gathered { answers: Vec::new(), missing: Vec::new() };
     if is_forwarded() {
@@ -188,12 +185,12 @@ async fn ask(
     node: i32,
     call: Call,
     patience: Duration,
-) -> Result<Reply, Refusal> {
+) -> Result<Reply, ApiError> {
     let caller = caller::current().filter(|caller| !caller.forwarded);
     let Some(caller) = caller else {
         return Err(unavailable(
             "wrong_node",
-            format!("node {node} must act, and the request has been passed on once"),
+            format!("node {node} must handle the request, which has already been forwarded once"),
         ));
     };
     let head = Head { method: call.method, path: call.path_and_query, principal: caller.principal };
@@ -201,14 +198,14 @@ async fn ask(
         serde_json::to_vec(&head).map_err(|error| unavailable("node_unreachable", error.to_string()))?;
     let answer = match timeout(patience, backend.pass_on(node, head.into(), call.body)).await {
         Ok(answer) => answer,
-        Err(_) => Err(format!("it did not answer within {patience:?}")),
+        Err(_) => Err(format!("it did not respond within {patience:?}")),
     };
-    answer
-        .and_then(|bytes| serde_json::from_slice(&bytes).map_err(|error| error.to_string()))
-        .map_err(|why| unavailable("node_unreachable", format!("node {node} must answer this: {why}")))
+    answer.and_then(|bytes| serde_json::from_slice(&bytes).map_err(|error| error.to_string())).map_err(
+        |why| unavailable("node_unreachable", format!("node {node} must handle this request: {why}")),
+    )
 }
 
-fn unavailable(code: &str, detail: String) -> Refusal {
+fn unavailable(code: &str, detail: String) -> ApiError {
     let hint = "try again in a moment; see chronikctl node list for which nodes are up";
     Problem::new(503, code, "Service Unavailable", detail, hint).into()
 }
@@ -228,7 +225,7 @@ pub(super) async fn answer(router: Router, head: &[u8], body: Bytes) -> Result<B
     let Ok(response) = TowerToHyperService::new(router).call(request).await;
     let (parts, body) = response.into_parts();
     let body = to_bytes(body, MAX_ANSWER).await;
-    let body = body.map_err(|_| format!("the answer is larger than {MAX_ANSWER} bytes"))?;
+    let body = body.map_err(|_| format!("the response is larger than {MAX_ANSWER} bytes"))?;
     let text = |name: HeaderName| {
         let value = parts.headers.get(&name)?.to_str().ok()?.to_owned();
         Some((name.to_string(), value))

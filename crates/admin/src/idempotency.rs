@@ -1,10 +1,11 @@
 //! `Idempotency-Key`: a change that is requested again under the same key is not repeated; the caller gets the first
 //! answer again.
 //!
-//! Answers are kept for ten minutes, per API key, in the memory of the node that answered. A caller must therefore
-//! repeat a request at the same node, and a restart loses the answers: all changes are also made safe to repeat.
-//! Problems with status 429 and 5xx are not kept, because the caller is meant to try again. An answer with a secret
-//! is not kept either: a repeated request gets the substitute that the handler provided ([`Repeated`]).
+//! Answers are kept for ten minutes, per API key, in the memory of the node that answered. A caller must
+//! therefore repeat a request at the same node, and a restart loses the responses: all changes are also made
+//! safe to repeat. Problems with status 429 and 5xx are not kept, because the caller is meant to try again. A
+//! response with a secret is not kept either: a repeated request gets the substitute that the handler
+//! provided ([`Repeated`]).
 //!
 //! Must never: run two requests under one key at a time, or grow beyond [`MAX_ANSWERS`] answers.
 
@@ -18,19 +19,19 @@ use axum::http::{HeaderMap, HeaderName, Method, StatusCode};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
-use chronik_common::admin::Problem;
+use chronik_admin_types::Problem;
 use parking_lot::Mutex;
 use sha2::{Digest, Sha256};
 use tokio::time::Instant;
 
+use super::api_error::ApiError;
 use super::body::MAX_BODY;
 use super::caller::Principal;
-use super::refusal::Refusal;
 
 const IDEMPOTENCY_KEY: HeaderName = HeaderName::from_static("idempotency-key");
 /// Longest key, in bytes.
 const MAX_KEY: usize = 200;
-/// How long an answer is remembered.
+/// How long a response is remembered.
 const REMEMBERED_FOR: Duration = Duration::from_mins(10);
 /// Answers remembered at one time.
 const MAX_ANSWERS: usize = 500;
@@ -42,7 +43,7 @@ type Name = (String, String);
 /// The SHA-256 of method, path and body.
 type Fingerprint = [u8; 32];
 
-/// A complete answer, kept for repeated requests.
+/// A complete response, kept for repeated requests.
 #[derive(Clone)]
 struct KeptResponse {
     status: StatusCode,
@@ -56,12 +57,12 @@ impl IntoResponse for KeptResponse {
     }
 }
 
-/// The answer to repeated requests, if the first answer contains a secret. A handler adds it to the response's
-/// extensions.
+/// The response to repeated requests, if the first response contains a secret. A handler adds it to the
+/// response's extensions.
 #[derive(Clone)]
 pub(super) struct Repeated(pub Problem);
 
-/// The kept answers. Pure: the caller provides the time.
+/// The kept responses. Pure: the caller provides the time.
 #[derive(Default)]
 pub(super) struct Answers(HashMap<Name, Entry>);
 
@@ -113,7 +114,7 @@ impl Answers {
         }
     }
 
-    /// Ends a running request. `None`: no answer is kept, and the request may be repeated.
+    /// Ends a running request. `None`: no response is kept, and the request may be repeated.
     fn end(&mut self, name: &Name, answer: Option<KeptResponse>, now: Instant) {
         match (answer, self.0.get_mut(name)) {
             (Some(answer), Some(entry)) => {
@@ -154,8 +155,8 @@ pub(super) async fn once(
             }
             _ => {
                 let detail = format!("an Idempotency-Key is 1 to {MAX_KEY} characters of printable ASCII");
-                let hint = "draw a random one, such as a UUID, for each request";
-                Refusal::invalid_request(StatusCode::BAD_REQUEST, detail, hint).into_response()
+                let hint = "generate a random key, such as a UUID, for each request";
+                ApiError::invalid_request(StatusCode::BAD_REQUEST, detail, hint).into_response()
             }
         },
         _ => next.run(request).await,
@@ -167,11 +168,11 @@ async fn run(
     name: Name,
     request: Request,
     next: Next,
-) -> Result<Response, Refusal> {
+) -> Result<Response, ApiError> {
     let (parts, body) = request.into_parts();
     let body = to_bytes(body, MAX_BODY).await.map_err(|_| {
-        let detail = format!("the body does not arrive or is larger than {MAX_BODY} bytes");
-        Refusal::invalid_request(StatusCode::PAYLOAD_TOO_LARGE, detail, "send a smaller body")
+        let detail = format!("the body was not received or is larger than {MAX_BODY} bytes");
+        ApiError::invalid_request(StatusCode::PAYLOAD_TOO_LARGE, detail, "send a smaller body")
     })?;
     let fingerprint = fingerprint(&parts.method, &parts.uri.to_string(), &body);
     let known = answers.lock().begin(&name, fingerprint, Instant::now());
@@ -179,11 +180,14 @@ async fn run(
         Known::New => {}
         Known::Answered(answer) => return Ok(answer.into_response()),
         Known::Running => {
-            return Err(conflict("idempotency_key_running", "its first request has no answer yet"));
+            return Err(conflict(
+                "idempotency_key_running",
+                "the first request with this key is still in progress",
+            ));
         }
         Known::Other => {
-            let detail = "this Idempotency-Key was sent with another request before";
-            let hint = "draw a new key for each request; repeat a key only with the same path and body";
+            let detail = "this Idempotency-Key was already used for a different request";
+            let hint = "generate a new key for each request; reuse a key only with the same path and body";
             return Err(
                 Problem::new(422, "idempotency_key_reused", "Unprocessable Content", detail, hint).into()
             );
@@ -192,7 +196,7 @@ async fn run(
     let mut running = Running { answers, name, answer: None };
     let mut response = next.run(Request::from_parts(parts, Body::from(body))).await;
     if let Some(Repeated(problem)) = response.extensions_mut().remove() {
-        running.answer = Some(read(Refusal::from(problem).into_response()).await);
+        running.answer = Some(read(ApiError::from(problem).into_response()).await);
         return Ok(response);
     }
     let answer = read(response).await;
@@ -207,8 +211,8 @@ async fn read(response: Response) -> KeptResponse {
     KeptResponse { status: parts.status, headers: parts.headers, body }
 }
 
-fn conflict(code: &str, detail: &str) -> Refusal {
-    Problem::new(409, code, "Conflict", detail, "wait a moment, then repeat it for its answer").into()
+fn conflict(code: &str, detail: &str) -> ApiError {
+    Problem::new(409, code, "Conflict", detail, "wait a moment, then retry to get its response").into()
 }
 
 fn fingerprint(method: &Method, path: &str, body: &[u8]) -> Fingerprint {

@@ -1,8 +1,9 @@
 //! API keys besides the cluster's first one, in the form `id.secret`.
 //!
-//! The secret is 256 bits from a cryptographic generator that the operating system seeds. Nobody can guess it, so a
-//! plain SHA-256 suffices: slow hashes and salts protect secrets that people choose. Only the hash is stored, in the
-//! replicated metadata; every node refuses a revoked key as soon as it has applied the revocation.
+//! The secret is 256 bits from a cryptographic generator that the operating system seeds. It cannot be
+//! guessed, so a plain SHA-256 suffices: slow hashes and salts protect secrets that people choose. Only the
+//! hash is stored, in the replicated metadata; every node rejects a revoked key as soon as it has applied the
+//! revocation.
 //!
 //! Must never: show a secret again, log it, or store it.
 
@@ -10,20 +11,20 @@ use axum::body::Body;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use axum::{Extension, Json};
-use chronik_common::admin::Problem;
-use chronik_common::admin::v1::{CreateKeyRequest, KeyView, Keys, NewKey, RevokeKeyRequest, Role};
-use chronik_common::config::ApiKey;
-use chronik_common::now_ms;
+use chronik_admin_types::Problem;
+use chronik_admin_types::v1::{CreateKeyRequest, KeyView, Keys, NewKey, RevokeKeyRequest, Role};
+use chronik_config::ApiKey;
+use chronik_util::now_ms;
 use sha2::{Digest, Sha256};
 use subtle::ConstantTimeEq;
 use uuid::Uuid;
 
+use super::api_error::ApiError;
 use super::audit::Audit;
 use super::body::read;
 use super::caller::{self, BOOTSTRAP, Principal};
 use super::idempotency::Repeated;
-use super::refusal::Refusal;
-use super::routes::Backend;
+use super::route::{Backend, Route};
 use super::{AdminBackend, Answer};
 
 /// An API key as the cluster stores it.
@@ -112,7 +113,24 @@ pub(super) fn draw_secret() -> String {
     hexadecimal(&rand::random::<[u8; 32]>())
 }
 
-pub(super) async fn list_keys(State(backend): Backend) -> Json<Keys> {
+pub(super) fn routes() -> Vec<Route> {
+    vec![
+        Route::json::<Keys>("keys", "get", "/admin/v1/keys")
+            .summary("List API keys, without their secrets.")
+            .handler(list_keys),
+        Route::json::<NewKey>("keys", "post", "/admin/v1/keys")
+            .summary("Create an API key; its secret is shown only once.")
+            .body::<CreateKeyRequest>()
+            .statuses(&[201])
+            .handler(create_key),
+        Route::json::<KeyView>("keys", "delete", "/admin/v1/keys/{id}")
+            .summary("Revoke an API key.")
+            .body::<RevokeKeyRequest>()
+            .handler(revoke_key),
+    ]
+}
+
+async fn list_keys(State(backend): Backend) -> Json<Keys> {
     let mut keys = backend.keys();
     if backend.first_key().valid().is_some() {
         keys.insert(0, first_view());
@@ -120,10 +138,10 @@ pub(super) async fn list_keys(State(backend): Backend) -> Json<Keys> {
     Json(Keys { keys })
 }
 
-pub(super) async fn create_key(
+async fn create_key(
     State(backend): Backend,
     body: Body,
-) -> Result<(StatusCode, Extension<Repeated>, Json<NewKey>), Refusal> {
+) -> Result<(StatusCode, Extension<Repeated>, Json<NewKey>), ApiError> {
     let request: CreateKeyRequest = read(body).await?;
     let (_, id) = Uuid::new_v4().as_u64_pair();
     let key = KeyView {
@@ -142,18 +160,20 @@ pub(super) async fn create_key(
 }
 
 fn shown_once(id: &str) -> Repeated {
-    let detail =
-        format!("this request has created the key {id}; its secret was in the first answer and is not kept");
-    let hint =
-        format!("if that answer is lost, revoke the key {id} and create another under a new Idempotency-Key");
+    let detail = format!(
+        "this request already created the key {id}; its secret was in the first response and is not stored"
+    );
+    let hint = format!(
+        "if that response was lost, revoke the key {id} and create another with a new Idempotency-Key"
+    );
     Repeated(Problem::new(409, "secret_shown_once", "Conflict", detail, hint))
 }
 
-pub(super) async fn revoke_key(
+async fn revoke_key(
     State(backend): Backend,
     Path(id): Path<String>,
     body: Body,
-) -> Result<Json<KeyView>, Refusal> {
+) -> Result<Json<KeyView>, ApiError> {
     let request: RevokeKeyRequest = read(body).await?;
     let audit = Audit::new("key.revoke", format!("key {id}"), false, request.reason.as_ref());
     let answer = async move {
@@ -191,7 +211,7 @@ fn must_stay(backend: &dyn AdminBackend, key: &KeyView) -> Option<Problem> {
     }
     refuse(
         "last_admin_key",
-        "it is the last one of role admin: without it nobody could manage keys",
+        "this is the last key with the role admin, which is required to manage keys",
         "create another key with the role admin first: chronikctl key create",
     )
 }

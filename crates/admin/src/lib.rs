@@ -1,33 +1,8 @@
-//! The admin HTTP API. New routes are in [`v1`]. The others are older and keep their paths:
+//! The admin HTTP API. `docs/openapi.json` describes it.
 //!
-//! | Route | Key | Answer |
-//! |---|---|---|
-//! | `GET /admin/health` | no | 200 or 503, with reasons |
-//! | `GET /admin/status` | yes | the whole cluster |
-//! | `GET /admin/cluster/members` | yes | the members of the metadata group |
-//! | `POST /admin/add-node` | yes | 200: the node may join |
-//! | `POST /admin/remove-node` | yes | 202: the operation; 200 for a dry run: its plan |
-//! | `POST /admin/rebalance` | yes | the same |
-//! | `GET /admin/v1/operations` | yes | the running operation and the latest ones |
-//! | `GET /admin/v1/operations/{id}` | yes | one operation, with what is under way |
-//! | `POST /admin/v1/operations/{id}/cancel` | yes | 200: the operation |
-//! | `GET /admin/v1/storage` | yes | what this node's WAL holds, and why |
-//! | under `/admin/v1` | yes | changes of topics, partitions, nodes and consumer groups: see [`v1`] |
-//! | `GET /admin/v1/nodes/{id}/config` | read | the node's configuration, and where each value comes from |
-//! | `GET /admin/v1/keys` | admin | the API keys without their secrets |
-//! | `POST /admin/v1/keys` | admin | 201: a new key; its secret is shown this once |
-//! | `DELETE /admin/v1/keys/{id}` | admin | 200: the key that is refused from now on |
-//! | `GET /admin/v1/quotas` | read | the quotas of Kafka clients |
-//! | `PATCH`, `DELETE /admin/v1/quotas` | operator | 200: the quota |
-//! | `/admin/v1/acls` | admin | the access control lists of Kafka clients: list, create, delete |
-//! | `GET /admin/v1/audit` | admin | the latest changes, made on any node |
-//! | `GET /admin/v1/debug/bundle` | admin | the debug bundle of this node, without secrets |
-//! | `GET /admin/v1/debug/bundle/{id}` | admin | the debug bundle of any node |
-//! | `GET /admin/v1/openapi.json` | read | the description of this API for programs |
-//! | `GET /admin/docs` | no | the description of this API for people |
-//! | `GET /metrics` | no | Prometheus text; open because scrapers cannot easily send the key's header |
+//! Each module declares its routes in a function `routes`, beside their handlers. New routes are under `/admin/v1`.
 //!
-//! A node that does not know the cluster's key yet refuses every route that needs one: a missing key never opens the
+//! A node that does not know the cluster's key yet rejects every route that needs one: a missing key never opens the
 //! API. The role of a key decides what it allows: reading needs `read`, changes need `operator`, and the management
 //! of access needs `admin`. Errors are problem details (RFC 9457). Every change leaves a line in the log, whatever
 //! its result.
@@ -36,6 +11,7 @@
 
 mod acls;
 mod api;
+mod api_error;
 mod audit;
 mod auth;
 mod body;
@@ -51,18 +27,19 @@ mod metrics;
 mod name;
 mod openapi;
 mod quotas;
-mod refusal;
-mod refused;
-mod routes;
+mod rejected_requests;
+mod route;
+mod router;
 mod server;
-mod strangers;
+mod status;
 #[cfg(test)]
 mod tests;
+mod unauthenticated;
 mod users;
 mod v1;
 
-use chronik_common::admin::v1::ConfigView;
-use chronik_common::admin::{
+use chronik_admin_types::v1::ConfigView;
+use chronik_admin_types::{
     AddNodeAnswer, AddNodeRequest, Health, Members, OperationView, Operations, Problem, RebalanceRequest,
     RemoveNodeRequest, Status, StorageReport,
 };
@@ -81,14 +58,15 @@ pub use quotas::QuotaStore;
 pub use users::UserStore;
 pub use v1::{Act, Observe};
 
-/// An answer that takes time, because the node may have to ask a leader first. The [`Problem`] is returned to the
+/// A response that takes time, because the node may have to call a leader first. The [`Problem`] is returned to the
 /// caller, with its HTTP status and code.
 pub type Answer<T> = BoxFuture<'static, Result<T, Problem>>;
 
-/// What the API needs of the node. Every node can answer every request.
+/// What the API needs of the node. Every node can serve every request.
 ///
-/// Plain return values are computed from memory at once. An [`Answer`] is dropped if the caller disconnects; a change
-/// that the node has proposed by then is still carried out. Every change must therefore be safe to repeat.
+/// Plain return values are computed from memory at once. An [`Answer`] is dropped if the caller disconnects;
+/// a change that the node has proposed by then is still executed. Every change must therefore be safe to
+/// repeat.
 pub trait AdminBackend:
     Act + Observe + KeyStore + UserStore + QuotaStore + AclStore + Neighbours + Send + Sync + 'static
 {

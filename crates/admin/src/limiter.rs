@@ -1,7 +1,7 @@
 //! Limits the attempts with a wrong key: each address has a bucket of [`BURST`] tokens, refilled by one every second.
 //!
-//! Pure: the caller provides the time. Valid keys do not use the limiter, so nobody can lock an operator out by
-//! sending wrong keys from the same address. Attempts beyond the limit get status 429.
+//! Pure: the caller provides the time. Valid keys do not use the limiter, so an attacker cannot lock an
+//! operator out by sending wrong keys from the same address. Attempts beyond the limit get status 429.
 //!
 //! Must never: grow beyond [`MAX_ADDRESSES`] entries.
 

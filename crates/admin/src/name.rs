@@ -5,7 +5,7 @@ use axum::http::request::Parts;
 use axum::response::{IntoResponse, Response};
 use serde::Deserialize;
 
-use crate::refusal::Refusal;
+use crate::api_error::ApiError;
 
 #[derive(Deserialize)]
 struct Parameters {
@@ -23,7 +23,7 @@ impl<S: Send + Sync> FromRequestParts<S> for Name {
         let Path(segment) =
             Path::<String>::from_request_parts(parts, state).await.map_err(IntoResponse::into_response)?;
         let Query(Parameters { name }) = Query::try_from_uri(&parts.uri).map_err(|rejection| {
-            Refusal::invalid_request(rejection.status(), rejection.body_text(), "the parameters are name")
+            ApiError::invalid_request(rejection.status(), rejection.body_text(), "the parameters are name")
                 .into_response()
         })?;
         Ok(Self(name.filter(|_| segment == "-").unwrap_or(segment)))

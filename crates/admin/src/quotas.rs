@@ -5,16 +5,16 @@ use std::collections::BTreeMap;
 use axum::Json;
 use axum::body::Body;
 use axum::extract::State;
-use chronik_common::admin::Problem;
-use chronik_common::admin::v1::{
+use chronik_admin_types::Problem;
+use chronik_admin_types::v1::{
     AlterQuotaRequest, DeleteQuotaRequest, QuotaEntity, QuotaView, Quotas, quota_entity_text,
 };
 
 use super::Answer;
+use super::api_error::ApiError;
 use super::audit::Audit;
 use super::body::read;
-use super::refusal::Refusal;
-use super::routes::Backend;
+use super::route::{Backend, Route};
 
 /// Where the quotas are stored.
 pub trait QuotaStore: Send + Sync + 'static {
@@ -25,18 +25,34 @@ pub trait QuotaStore: Send + Sync + 'static {
     fn alter_quota(&self, entity: QuotaEntity, limits: BTreeMap<String, Option<f64>>) -> Answer<QuotaView>;
 }
 
-pub(super) async fn list_quotas(State(backend): Backend) -> Json<Quotas> {
+pub(super) fn routes() -> Vec<Route> {
+    vec![
+        Route::json::<Quotas>("quotas", "get", "/admin/v1/quotas")
+            .summary("List client quotas, which apply per node.")
+            .handler(list_quotas),
+        Route::json::<QuotaView>("quotas", "patch", "/admin/v1/quotas")
+            .summary("Set or remove quotas of a user, a client id, both together, or an address.")
+            .body::<AlterQuotaRequest>()
+            .handler(alter_quota),
+        Route::json::<QuotaView>("quotas", "delete", "/admin/v1/quotas")
+            .summary("Remove all quotas of a user, a client id, both together, or an address.")
+            .body::<DeleteQuotaRequest>()
+            .handler(delete_quota),
+    ]
+}
+
+async fn list_quotas(State(backend): Backend) -> Json<Quotas> {
     Json(Quotas { quotas: backend.known_quotas() })
 }
 
-pub(super) async fn alter_quota(State(backend): Backend, body: Body) -> Result<Json<QuotaView>, Refusal> {
+async fn alter_quota(State(backend): Backend, body: Body) -> Result<Json<QuotaView>, ApiError> {
     let AlterQuotaRequest { entity, limits, reason } = read(body).await?;
     let audit = Audit::new("quota.set", quota_entity_text(&entity), false, reason.as_ref());
     audit.record(backend.alter_quota(entity, limits)).await.map(Json)
 }
 
 /// Returns the deleted quota.
-pub(super) async fn delete_quota(State(backend): Backend, body: Body) -> Result<Json<QuotaView>, Refusal> {
+async fn delete_quota(State(backend): Backend, body: Body) -> Result<Json<QuotaView>, ApiError> {
     let DeleteQuotaRequest { entity, reason } = read(body).await?;
     let audit = Audit::new("quota.delete", quota_entity_text(&entity), false, reason.as_ref());
     let answer = async move {

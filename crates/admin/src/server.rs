@@ -1,7 +1,7 @@
-//! The connections of the admin API. Everything about them is limited: their number, their lifetime, the time for the
-//! TLS handshake, and the size of the request head. Only routes that change something read a body, of at most
-//! [`MAX_BODY`](super::body::MAX_BODY) bytes and within the lifetime of the connection. When the maximum number of
-//! connections is reached, [`Strangers`] have to make room.
+//! The connections of the admin API. Everything about them is limited: their number, their lifetime, the time
+//! for the TLS handshake, and the size of the request head. Only routes that change something read a body, of
+//! at most [`MAX_BODY`](super::body::MAX_BODY) bytes and within the lifetime of the connection. When the
+//! maximum number of connections is reached, one of the [`Unauthenticated`] connections is evicted.
 
 use std::io;
 use std::net::IpAddr;
@@ -24,7 +24,7 @@ use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
 use super::auth::PeerAddress;
-use super::strangers::{Strangers, Visit};
+use super::unauthenticated::{ConnectionHandle, Unauthenticated};
 use super::v1::Endless;
 
 /// Largest request head, in bytes.
@@ -54,7 +54,7 @@ pub(super) async fn serve_within(
     router: Router,
     stop: CancellationToken,
 ) {
-    let strangers = Strangers::default();
+    let unauthenticated = Unauthenticated::default();
     let mut connections = JoinSet::new();
     loop {
         let (stream, peer) = tokio::select! {
@@ -70,25 +70,25 @@ pub(super) async fn serve_within(
         };
         while connections.try_join_next().is_some() {}
         while connections.len() >= limits.connections {
-            strangers.dismiss_one();
+            unauthenticated.evict_one();
             tokio::select! {
                 () = stop.cancelled() => return,
                 _ = connections.join_next() => {}
             }
         }
-        let visit = strangers.welcome(peer.ip());
-        let answered = serve_one(stream, peer.ip(), visit.clone(), tls.clone(), router.clone(), limits);
+        let handle = unauthenticated.register(peer.ip());
+        let answered = serve_one(stream, peer.ip(), handle.clone(), tls.clone(), router.clone(), limits);
         connections.spawn(async move {
             tokio::select! {
                 () = answered => {}
-                () = visit.dismissed() => tracing::debug!(%peer, "a connection of the admin API made room for another"),
+                () = handle.evicted() => tracing::debug!(%peer, "closed an admin API connection to admit a new one"),
             }
         });
     }
 }
 
 async fn pause(error: &io::Error) {
-    tracing::warn!(%error, "the admin API cannot accept a connection; it tries again");
+    tracing::warn!(%error, "the admin API cannot accept a connection; retrying");
     sleep(ACCEPT_PAUSE).await;
 }
 
@@ -101,23 +101,23 @@ async fn outlived(stream: &Endless, limit: Duration) {
 async fn serve_one(
     stream: TcpStream,
     peer: IpAddr,
-    visit: Arc<Visit>,
+    handle: Arc<ConnectionHandle>,
     tls: Option<Arc<Tls>>,
     router: Router,
     limits: Limits,
 ) {
-    let Some(tls) = tls else { return answer(stream, peer, visit, router, limits).await };
+    let Some(tls) = tls else { return answer(stream, peer, handle, router, limits).await };
     match timeout(limits.head, tls.accept(stream)).await {
-        Ok(Ok(stream)) => answer(stream, peer, visit, router, limits).await,
-        Ok(Err(error)) => tracing::debug!(%peer, %error, "a client of the admin API does not agree on TLS"),
-        Err(_) => tracing::debug!(%peer, "a client of the admin API took too long to agree on TLS"),
+        Ok(Ok(stream)) => answer(stream, peer, handle, router, limits).await,
+        Ok(Err(error)) => tracing::debug!(%peer, %error, "TLS handshake with an admin API client failed"),
+        Err(_) => tracing::debug!(%peer, "TLS handshake with an admin API client timed out"),
     }
 }
 
 async fn answer(
     stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
     peer: IpAddr,
-    visit: Arc<Visit>,
+    handle: Arc<ConnectionHandle>,
     router: Router,
     limits: Limits,
 ) {
@@ -126,7 +126,7 @@ async fn answer(
     let is_endless = endless.clone();
     let service = service_fn(move |mut request: Request<Incoming>| {
         request.extensions_mut().insert(PeerAddress(peer));
-        request.extensions_mut().insert(visit.clone());
+        request.extensions_mut().insert(handle.clone());
         request.extensions_mut().insert(endless.clone());
         router.call(request)
     });
@@ -142,11 +142,11 @@ async fn answer(
         // A stream lasts as long as its client reads. The number of streams has its own limit.
         Err(_) if is_endless.is_set() => tokio::select! {
             ended = &mut connection => ended,
-            () = outlived(&is_endless, limits.head) => return tracing::debug!("closed a stream whose client does not read"),
+            () = outlived(&is_endless, limits.head) => return tracing::debug!("closed a stream whose client stopped reading"),
         },
-        Err(_) => return tracing::debug!("a connection of the admin API took too long"),
+        Err(_) => return tracing::debug!("an admin API connection timed out"),
     };
     if let Err(error) = ended {
-        tracing::debug!(%error, "a connection of the admin API ended");
+        tracing::debug!(%error, "an admin API connection ended");
     }
 }

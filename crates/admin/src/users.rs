@@ -8,19 +8,19 @@ use axum::body::Body;
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::{Extension, Json};
-use chronik_common::admin::Problem;
-use chronik_common::admin::v1::{
+use chronik_admin_types::Problem;
+use chronik_admin_types::v1::{
     CreateUserRequest, DeleteUserRequest, NewPassword, SetPasswordRequest, UserView, Users,
 };
 
 use super::Answer;
+use super::api_error::ApiError;
 use super::audit::Audit;
 use super::body::read;
 use super::idempotency::Repeated;
 use super::keys::draw_secret;
 use super::name::Name;
-use super::refusal::Refusal;
-use super::routes::Backend;
+use super::route::{Backend, NAME, Route};
 
 /// Where the users are stored.
 pub trait UserStore: Send + Sync + 'static {
@@ -35,14 +35,37 @@ pub trait UserStore: Send + Sync + 'static {
     fn delete_user(&self, name: String) -> Answer<()>;
 }
 
-pub(super) async fn list_users(State(backend): Backend) -> Json<Users> {
+pub(super) fn routes() -> Vec<Route> {
+    vec![
+        Route::json::<Users>("users", "get", "/admin/v1/users")
+            .summary("List the users that can authenticate on the Kafka port.")
+            .handler(list_users),
+        Route::json::<NewPassword>("users", "post", "/admin/v1/users")
+            .summary("Create a user; a generated password is shown only once.")
+            .body::<CreateUserRequest>()
+            .statuses(&[201])
+            .handler(create_user),
+        Route::json::<NewPassword>("users", "put", "/admin/v1/users/{user}/password")
+            .summary("Change a user's password; existing connections stay open.")
+            .query(&[NAME])
+            .body::<SetPasswordRequest>()
+            .handler(change_password),
+        Route::json::<UserView>("users", "delete", "/admin/v1/users/{user}")
+            .summary("Delete a user; existing connections stay open.")
+            .query(&[NAME])
+            .body::<DeleteUserRequest>()
+            .handler(delete_user),
+    ]
+}
+
+async fn list_users(State(backend): Backend) -> Json<Users> {
     Json(Users { users: backend.known_users() })
 }
 
-pub(super) async fn create_user(
+async fn create_user(
     State(backend): Backend,
     body: Body,
-) -> Result<(StatusCode, Extension<Repeated>, Json<NewPassword>), Refusal> {
+) -> Result<(StatusCode, Extension<Repeated>, Json<NewPassword>), ApiError> {
     let CreateUserRequest { name, password, reason } = read(body).await?;
     let audit = Audit::new("user.create", format!("user {name}"), false, reason.as_ref());
     let answer = async move {
@@ -52,7 +75,7 @@ pub(super) async fn create_user(
                 409,
                 "user_exists",
                 "Conflict",
-                format!("there is a user {name}"),
+                format!("user {name} already exists"),
                 hint,
             ));
         }
@@ -62,11 +85,11 @@ pub(super) async fn create_user(
     Ok((StatusCode::CREATED, Extension(shown_once(&new.name)), Json(new)))
 }
 
-pub(super) async fn change_password(
+async fn change_password(
     State(backend): Backend,
     Name(name): Name,
     body: Body,
-) -> Result<(Extension<Repeated>, Json<NewPassword>), Refusal> {
+) -> Result<(Extension<Repeated>, Json<NewPassword>), ApiError> {
     let SetPasswordRequest { password, keep_old_ms, reason } = read(body).await?;
     let audit = Audit::new("user.password", format!("user {name}"), false, reason.as_ref());
     let answer = async move {
@@ -80,11 +103,11 @@ pub(super) async fn change_password(
     Ok((Extension(shown_once(&new.name)), Json(new)))
 }
 
-pub(super) async fn delete_user(
+async fn delete_user(
     State(backend): Backend,
     Name(name): Name,
     body: Body,
-) -> Result<Json<UserView>, Refusal> {
+) -> Result<Json<UserView>, ApiError> {
     let request: DeleteUserRequest = read(body).await?;
     let audit = Audit::new("user.delete", format!("user {name}"), false, request.reason.as_ref());
     let answer = async move {
@@ -96,13 +119,14 @@ pub(super) async fn delete_user(
     audit.record(Box::pin(answer)).await.map(Json)
 }
 
-/// The answer to a repeated request: a password that was drawn is not kept for that.
+/// The response to a repeated request: a password that was drawn is not kept for that.
 fn shown_once(name: &str) -> Repeated {
     let detail = format!(
-        "this request has given user {name} a password; if one was drawn, it was in the first answer"
+        "this request already set a password for user {name}; a generated password was in the first response"
     );
-    let command = chronik_common::CommandLine::new("chronikctl user password").operand(name);
-    let hint = format!("if that answer is lost, set another one under a new Idempotency-Key: {command}");
+    let command = chronik_util::CommandLine::new("chronikctl user password").operand(name);
+    let hint =
+        format!("if that response was lost, set another password with a new Idempotency-Key: {command}");
     Repeated(Problem::new(409, "secret_shown_once", "Conflict", detail, hint))
 }
 

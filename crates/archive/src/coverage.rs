@@ -1,25 +1,27 @@
-//! Which parts of which objects together are the log of a partition.
+//! Determines which parts of which objects make up the log of a partition.
 //!
-//! Leaders archive what is committed, so the same records may be there several times, and mean the same. There is one exception: a
-//! partition that lost a majority of its disks went on with an older log, and gave the offsets behind it to other records. Therefore
-//! what was written in a later term counts from its first offset on.
+//! Leaders archive only committed records, so the archive may hold several identical copies of a record. The
+//! one exception is a partition that lost a majority of its disks, continued from an older log and reused the
+//! later offsets for other records. A part written in a later term therefore takes precedence from its first
+//! offset on.
 //!
-//! Must never: invent an order that the names do not give, or leave a gap untold.
+//! Must never: assume an order that the names do not give, or leave a gap unreported.
 
 use std::ops::Range;
 
-/// What an object has of a partition's log, and in which term its leader wrote it.
+/// The range of a partition's log that an object holds, and the term in which the leader wrote it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Part {
     /// The term.
     pub term: u64,
     /// The first offset.
     pub first: i64,
-    /// The offset behind the last record.
+    /// The offset after the last record.
     pub end: i64,
 }
 
-/// The parts that are the log, in its order. Each has the number of its object, and the offsets that it is to be read for.
+/// The parts that make up the log, in log order. Each has the number of its object and the offsets to read
+/// from it.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Coverage(pub Vec<(usize, Range<i64>)>);
 
@@ -53,12 +55,12 @@ impl Coverage {
         Self(chosen.into_iter().map(|(number, offsets, _)| (number, offsets)).collect())
     }
 
-    /// The first offset that is there, and the end.
+    /// The first available offset and the end offset.
     pub fn bounds(&self) -> Option<Range<i64>> {
         Some(self.0.first()?.1.start..self.0.last()?.1.end)
     }
 
-    /// Where the first gap behind `offset` begins; `offset` itself if no part has it.
+    /// The start of the first gap after `offset`; `offset` itself if no part contains it.
     pub fn reaches(&self, offset: i64) -> i64 {
         let follows = |at: i64, (_, offsets): &(usize, Range<i64>)| {
             if offsets.start <= at { at.max(offsets.end) } else { at }
@@ -66,7 +68,7 @@ impl Coverage {
         self.0.iter().fold(offset, follows)
     }
 
-    /// How many of these offsets no part has.
+    /// The number of these offsets that no part contains.
     pub fn lacks(&self, offsets: &Range<i64>) -> i64 {
         let has = |(_, part): &(usize, Range<i64>)| {
             (part.end.min(offsets.end) - part.start.max(offsets.start)).max(0)
@@ -74,7 +76,7 @@ impl Coverage {
         offsets.end - offsets.start - self.0.iter().map(has).sum::<i64>()
     }
 
-    /// The part that has this offset, or the first one behind it.
+    /// The part that has this offset, or the first one after it.
     pub fn from(&self, offset: i64) -> Option<&(usize, Range<i64>)> {
         self.0.iter().find(|(_, offsets)| offsets.end > offset)
     }

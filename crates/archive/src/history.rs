@@ -1,8 +1,8 @@
-//! Where each partition began and ended at which time. The objects with records cannot tell that: the log start also moves in a
-//! partition that gets no records, and an object that is lost tells nothing.
+//! The start and end offsets of each partition over time. Objects with records cannot provide these: the log
+//! start also moves in a partition that receives no records, and an object may be lost.
 //!
-//! Leaders write these facts into tails. When tails are deleted, the facts move to an *index* object, which also repeats the last
-//! facts of the index before it.
+//! Leaders write these facts into shared objects (`tail/`). When those are deleted, the facts move to an
+//! *index* object, which also repeats the last facts of the previous index.
 
 use std::collections::VecDeque;
 
@@ -11,8 +11,9 @@ use uuid::Uuid;
 
 use crate::object::Run;
 
-/// The most starts of a partition that wait to be archived. Beyond that, every second one is dropped.
-const MOST_STARTS: usize = 256;
+/// The maximum number of starts of a partition that wait to be archived. Beyond that, every second one is
+/// dropped.
+const MAX_STARTS: usize = 256;
 
 /// A topic id and a partition number.
 pub type PartitionKey = (Uuid, i32);
@@ -66,7 +67,8 @@ impl History {
         Self { topic, partition, ..Self::default() }
     }
 
-    /// The ends that a run tells. The notes of the first archive format have no time, and count from `written_ms`.
+    /// The end offsets that a run records. The notes of the first archive format have no time, and count from
+    /// `written_ms`.
     pub fn of_run(run: &Run, written_ms: i64) -> Self {
         let end = |ms, offset| End { term: run.term, offset, ms };
         let mut ends: Vec<End> = run.moments.iter().map(|moment| end(moment.0, moment.1)).collect();
@@ -121,7 +123,7 @@ impl Bounds {
     }
 }
 
-/// The recent starts of a replica, oldest first.
+/// Of two equal ends, the earlier one gives the time at which the records were written.
 #[derive(Debug, Clone, Default)]
 pub struct Starts(VecDeque<Start>);
 
@@ -135,11 +137,11 @@ impl Starts {
         {
             return;
         }
-        // If the clock was set back, the earlier starts were there by now.
+        // If the clock was set back, the earlier starts had already taken effect.
         for earlier in &mut self.0 {
             earlier.ms = earlier.ms.min(start.ms);
         }
-        if self.0.len() >= MOST_STARTS {
+        if self.0.len() >= MAX_STARTS {
             self.0 = self.0.iter().copied().step_by(2).collect();
         }
         self.0.push_back(start);
@@ -189,7 +191,7 @@ mod tests {
         for number in 0..10_000 {
             starts.note(start(number, number as i64, number as i64 / 2));
         }
-        assert!(starts.after(None).len() <= MOST_STARTS);
+        assert!(starts.after(None).len() <= MAX_STARTS);
         assert_eq!(starts.after(Some(start(9_996, 0, 0))), [start(9_998, 9_998, 4_999)]);
         starts.forget_before(i64::MAX);
         assert_eq!(starts.after(None).len(), 1);

@@ -1,4 +1,5 @@
-//! Which objects of a partition are read for which offsets: the original stretches, or a compacted copy and the stretches after it.
+//! Selects the objects to read for each offset of a partition: the original segments, or a compacted copy and
+//! the segments after it.
 //!
 //! A copy replaces all originals below its end. Two copies are never mixed, because the newer one may lack the tombstone of a record
 //! that the older one has.
@@ -55,7 +56,7 @@ impl Layout {
             .collect()
     }
 
-    /// Whether all objects of a copy are there.
+    /// Whether all objects of a copy exist.
     pub fn is_whole(&self, copy: CompactedCopy) -> bool {
         self.coverage(Some(copy)).reaches(copy.start) >= copy.end
     }

@@ -1,17 +1,20 @@
-//! The archive: what a cluster has written, as objects in an object store, from which it can be restored.
+//! The archive: a cluster's data, stored as objects in an object store, from which the cluster can be
+//! restored.
 //!
-//! - [`object`]: an object with records, and what its footer says of them;
-//! - [`names`]: where each object is;
-//! - [`coverage`]: which objects together are the log of a partition, and where it ended at a time;
+//! - [`object`]: the format of an object with records, and its footer;
+//! - [`names`]: object names;
+//! - [`coverage`]: which objects make up the log of a partition, and where it ended at a time;
 //! - [`layout`]: which compacted copy replaces the first of these objects;
-//! - [`moments`]: when a log had which end; [`history`]: where it began and ended, apart from its records;
-//! - [`stretches`]: what the store has of one partition for good;
-//! - [`store`]: the object store itself, which alone does I/O; [`providers`]: how it is reached.
+//! - [`moments`]: the end offset of a log over time; [`history`]: its start and end offsets, stored apart
+//!   from its records;
+//! - [`remote_segments`]: remote segments, the permanent objects of one partition;
+//! - [`store`]: the object store, the only module that does I/O; [`providers`]: the client for each kind of
+//!   store.
 //!
-//! Records are archived only once they are committed, and objects never change. So whoever writes the same records a second time,
-//! such as a leader that does not know yet that it was deposed, does no harm.
+//! Records are archived only once they are committed, and objects never change. Writing the same records
+//! twice is therefore harmless, as when a leader has not yet learned that it was deposed.
 //!
-//! Must never: know of Raft, of nodes, or of the log on the disk.
+//! Must never: depend on Raft, on nodes, or on the local log.
 
 pub mod coverage;
 pub mod history;
@@ -20,13 +23,13 @@ pub mod moments;
 pub mod names;
 pub mod object;
 pub mod providers;
+pub mod remote_segments;
 pub mod store;
-pub mod stretches;
 
 pub use coverage::{Coverage, Part};
 pub use history::{Bounds, End, History, PartitionKey, Start, Starts};
 pub use layout::{CompactedCopy, Layout};
 pub use moments::{Moment, Moments};
 pub use object::{Footer, ObjectBuilder, Run};
+pub use remote_segments::RemoteSegment;
 pub use store::{Link, Object, Store, StoreError, Usage};
-pub use stretches::Stretch;

@@ -1,5 +1,5 @@
-//! When the log of a partition had which end. This is what restoring to a point in time goes by: the timestamps of records are
-//! their producers', and may be anything.
+//! The end offset of a partition's log over time. Point-in-time restore uses this, because producers set
+//! record timestamps and may set any value.
 //!
 //! Must never: read a clock, or grow without a limit.
 
@@ -7,9 +7,9 @@ use std::collections::VecDeque;
 
 use serde::{Deserialize, Serialize};
 
-/// The most moments that are remembered: a quarter of an hour with one a second. Once there are more, every second one goes, so that
-/// a store that cannot be reached for hours costs precision and not memory.
-const MOST: usize = 1024;
+/// The maximum number of moments kept: 15 minutes at one per second. Beyond that, every second one is
+/// dropped, so that a store that is unreachable for hours costs precision and not memory.
+const MAX_MOMENTS: usize = 1024;
 
 /// At this time, in milliseconds since 1970, the log ended at this offset.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -27,7 +27,7 @@ impl Moments {
         if self.0.back().is_some_and(|last| end <= last.1 || now_ms == last.0) {
             return;
         }
-        if self.0.len() >= MOST {
+        if self.0.len() >= MAX_MOMENTS {
             let mut stays = false;
             self.0.retain(|_| {
                 stays = !stays;
@@ -44,8 +44,8 @@ impl Moments {
         }
     }
 
-    /// When the records from `first` on up to `end` were there. All of them were by the last of these moments, which is `now_ms`
-    /// if no other is known.
+    /// The moments at which the records from `first` up to `end` were written. All of them existed at the
+    /// last moment, which is `now_ms` if no other is known.
     pub fn of(&self, first: i64, end: i64, now_ms: i64) -> Vec<Moment> {
         let mut found = Vec::new();
         for Moment(ms, at) in self.0.iter().copied().filter(|moment| moment.1 > first) {
@@ -63,7 +63,7 @@ impl Moments {
         self.0.iter().rfind(|moment| moment.0 <= at_ms).map(|moment| moment.1)
     }
 
-    /// When the record at `offset` was there; `None` if that is not known.
+    /// When the record at `offset` was written; `None` if that is not known.
     pub fn written_ms(&self, offset: i64) -> Option<i64> {
         self.0.iter().find(|moment| moment.1 > offset).map(|moment| moment.0)
     }
@@ -96,7 +96,7 @@ mod tests {
         for second in 1..=10_000 {
             moments.note(second * 1000, second);
         }
-        assert!(moments.0.len() <= MOST);
+        assert!(moments.0.len() <= MAX_MOMENTS);
         let known = moments.of(0, 10_000, i64::MAX);
         assert_eq!(known.last(), Some(&Moment(10_000_000, 10_000)));
         assert!(

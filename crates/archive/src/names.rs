@@ -1,11 +1,11 @@
-//! The names of objects. The list of a folder is the list of what is archived.
+//! Object names. Listing a folder shows what is archived.
 //!
 //! | Name | What it holds |
 //! |---|---|
-//! | `CLUSTER/log/TOPIC/PARTITION/FIRST-END-TERM` | a stretch of one partition's log, for good |
+//! | `CLUSTER/log/TOPIC/PARTITION/FIRST-END-TERM` | a remote segment: a permanent part of one partition's log |
 //! | `CLUSTER/log/TOPIC/PARTITION/cTIME-TERM-START-END-CLEANED-TOMBSTONES-FIRST-END` | a part of a [compacted copy](crate::layout) |
-//! | `CLUSTER/tail/TIME-NODE-RANDOM` | what one node's partitions got within a few seconds, until their stretches are there; which stretches are new; and where logs begin |
-//! | `CLUSTER/index/NUMBER-FIRST-LAST-NODE` | the [history](crate::history) of deleted tails, from the time FIRST to LAST |
+//! | `CLUSTER/tail/TIME-NODE-RANDOM` | a shared object: a few seconds of records of one node's partitions, kept until their segments exist; the new segments; log start offsets |
+//! | `CLUSTER/index/NUMBER-FIRST-LAST-NODE` | the [history](crate::history) of deleted shared objects, from the time FIRST to LAST |
 //! | `CLUSTER/settings/ORDER` or `ORDER-TIME` | topics, users, access control lists and quotas. ORDER is the time, unless an earlier name has a later one |
 //! | `CLUSTER/store/RANDOM` | nothing: nodes that list the same name use the same store |
 //! | `CLUSTER/clock/RANDOM` | nothing: it is written and deleted to read the store's clock |
@@ -13,7 +13,7 @@
 //!
 //! Offsets and times are padded with zeros, so that the order of the names is that of the log.
 //!
-//! Must never: change the form of a name, or fail on names that somebody else has put there.
+//! Must never: change the form of a name, or fail on names that another program has written.
 
 use uuid::Uuid;
 
@@ -30,13 +30,13 @@ pub fn partition_folder(cluster: &str, topic: Uuid, partition: i32) -> String {
     format!("{cluster}/log/{topic}/{partition}")
 }
 
-/// The name of a stretch of a partition's log, written by its leader in `term`.
-pub fn stretch(cluster: &str, topic: Uuid, partition: i32, term: u64, first: i64, end: i64) -> String {
+/// The name of a segment of a partition's log, written by its leader in `term`.
+pub fn segment(cluster: &str, topic: Uuid, partition: i32, term: u64, first: i64, end: i64) -> String {
     format!("{}/{first:020}-{end:020}-{term:010}", partition_folder(cluster, topic, partition))
 }
 
-/// Reads the last piece of a stretch's name.
-pub fn read_stretch(name: &str) -> Option<Part> {
+/// Parses the last component of a segment's name.
+pub fn read_segment(name: &str) -> Option<Part> {
     let [first, end, term] = numbers(name)?;
     (0..end).contains(&first).then(|| Part { term: term.unsigned_abs(), first, end })
 }
@@ -63,14 +63,14 @@ pub fn read_copy_part(name: &str) -> Option<(Part, CompactedCopy)> {
     (first < end && end <= copy_end).then_some((Part { term: copy.term, first, end }, copy))
 }
 
-/// Reads the last piece of a name, which must consist of `N` numbers.
+/// Parses the last component of a name, which must consist of `N` numbers.
 fn numbers<const N: usize>(name: &str) -> Option<[i64; N]> {
     let all: Option<Vec<i64>> =
         name.rsplit('/').next()?.split('-').map(|number| number.parse().ok()).collect();
     all?.try_into().ok()
 }
 
-/// What the name of an index says.
+/// The fields of an index's name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Index {
     /// One more than the greatest number that its writer has found.
@@ -106,12 +106,13 @@ pub fn clock_folder(cluster: &str) -> String {
     format!("{cluster}/clock")
 }
 
-/// The folder of what is not in stretches yet.
+/// The folder of the shared objects, which hold records that are not in segments yet.
 pub fn tail_folder(cluster: &str) -> String {
     format!("{cluster}/tail")
 }
 
-/// The name of an object with what a node's partitions got until `now_ms`. `random` keeps it unique if the clock is set back.
+/// The name of a shared object with the records that a node's partitions received until `now_ms`. `random`
+/// keeps it unique if the clock is set back.
 pub fn tail(cluster: &str, now_ms: i64, node: i32, random: u32) -> String {
     format!("{}/{now_ms:015}-{node}-{random:08x}", tail_folder(cluster))
 }
@@ -149,15 +150,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_stretch_is_read_from_its_name() {
-        let name = stretch("c1", Uuid::nil(), 3, 7, 100, 250);
+    fn a_segment_is_read_from_its_name() {
+        let name = segment("c1", Uuid::nil(), 3, 7, 100, 250);
         assert_eq!(
             name,
             "c1/log/00000000-0000-0000-0000-000000000000/3/00000000000000000100-00000000000000000250-0000000007"
         );
-        assert_eq!(read_stretch(&name), Some(Part { term: 7, first: 100, end: 250 }));
+        assert_eq!(read_segment(&name), Some(Part { term: 7, first: 100, end: 250 }));
         for other in ["", "a/b", "1-2", "5-5-1", "7-5-1", "1-2-3-4", "x-2-3"] {
-            assert_eq!(read_stretch(other), None, "{other}");
+            assert_eq!(read_segment(other), None, "{other}");
         }
     }
 
@@ -178,10 +179,10 @@ mod tests {
     }
 
     #[test]
-    fn a_part_of_a_compacted_copy_is_not_taken_for_a_stretch() {
+    fn a_part_of_a_compacted_copy_is_not_taken_for_a_segment() {
         let copy = CompactedCopy { term: 7, ms: 5, start: 1, end: 90, cleaned: 80, tombstones: 3 };
         let name = copy_part("c1", Uuid::nil(), 3, &copy, 0, 40);
         assert_eq!(read_copy_part(&name), Some((Part { term: 7, first: 0, end: 40 }, copy)));
-        assert_eq!(read_stretch(&name), None);
+        assert_eq!(read_segment(&name), None);
     }
 }

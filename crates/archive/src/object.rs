@@ -1,9 +1,10 @@
-//! An object with records: runs of whole batches, as consumers get them, and then a footer that says what they are. The batches of a
-//! run are thus a log file as Kafka has it.
+//! An object with records: runs of whole batches, as consumers receive them, followed by a footer that
+//! describes them. The batches of a run thus form a Kafka log file.
 //!
-//! The footer is JSON. Behind it come its length and its CRC32C, 4 bytes each with the lowest first, and `CHRONIK1`.
+//! The footer is JSON. It is followed by its length and its CRC32C (4 bytes each, little-endian) and by
+//! `CHRONIK1`.
 //!
-//! Must never: give out records whose checksum is wrong.
+//! Must never: return records whose checksum is wrong.
 
 use std::ops::Range;
 
@@ -29,11 +30,11 @@ pub struct Run {
     pub term: u64,
     /// The first offset.
     pub first: i64,
-    /// The offset behind the last record.
+    /// The offset after the last record.
     pub end: i64,
     /// Where the log began then: records below that had been deleted.
     pub log_start: i64,
-    /// When the records were there; see [`Moments::of`](crate::Moments::of).
+    /// When the records were written; see [`Moments::of`](crate::Moments::of).
     pub moments: Vec<Moment>,
     /// Where the batches begin in the object. Set by [`ObjectBuilder::push`], as is the rest.
     #[serde(default)]
@@ -52,7 +53,7 @@ impl Run {
         (self.topic, self.partition)
     }
 
-    /// The note that says that this run has become a stretch. It keeps the first and the last moment.
+    /// The note that says that this run has become a segment. It keeps the first and the last moment.
     #[must_use]
     pub fn note(&self) -> Self {
         let mut moments: Vec<Moment> =
@@ -71,7 +72,7 @@ impl Run {
         self.moments.iter().filter(|moment| moment.0 <= at_ms).map(|moment| moment.1).max()
     }
 
-    /// Whether this run has no records, and only says that they have become a stretch.
+    /// Whether this run has no records, and only says that they have become a segment.
     pub fn is_note(&self) -> bool {
         self.bytes == 0
     }
@@ -82,17 +83,17 @@ impl Run {
     }
 }
 
-/// What an object says that it has.
+/// The description of an object's contents.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Footer {
     /// Its records.
     pub runs: Vec<Run>,
-    /// Where partitions began and ended. Only tails and indexes have these.
+    /// Where partitions began and ended. Only shared objects and indexes have these.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub histories: Vec<History>,
 }
 
-/// An object in the making.
+/// Builds an object.
 #[derive(Debug, Default)]
 pub struct ObjectBuilder {
     pieces: Vec<Bytes>,
@@ -142,10 +143,10 @@ impl ObjectBuilder {
 /// Why a footer cannot be read.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum FooterError {
-    /// The object has to be read from further back.
+    /// More bytes from the end of the object are needed.
     #[error("the footer has {0} bytes")]
     Longer(u64),
-    /// This is no object of an archive, or it is damaged.
+    /// This is not an archive object, or it is corrupt.
     #[error("its footer is damaged")]
     Damaged,
 }

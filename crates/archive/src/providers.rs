@@ -7,7 +7,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use chronik_common::config::{ObjectStoreConfig, Secret, StoreKind};
+use chronik_config::{ObjectStoreConfig, Secret, StoreKind};
 use object_store::aws::{AmazonS3Builder, AmazonS3ConfigKey, Checksum};
 use object_store::azure::MicrosoftAzureBuilder;
 use object_store::gcp::GoogleCloudStorageBuilder;
@@ -122,7 +122,8 @@ pub(crate) fn make_private_folder(root: &Path, folder: &Path) -> io::Result<()> 
     Ok(())
 }
 
-/// Takes the permissions of other users away. A file system without permissions, or a file of another user, stays as it is.
+/// Removes the permissions of other users. A file system without permissions, or a file of another user,
+/// stays as it is.
 pub(crate) fn hide_from_others(path: &Path) {
     if let Ok(mode) = std::fs::metadata(path).map(|found| found.permissions().mode())
         && mode & 0o007 != 0

@@ -1,9 +1,9 @@
-//! The object store: a thin shell around the library that knows the stores.
+//! The object store: a thin wrapper around the `object_store` library.
 //!
-//! An upload is there as a whole or not at all: every request to S3 carries a checksum of its body, and a directory gets a file under
+//! Uploads are atomic: every request to S3 carries a checksum of its body, and a directory gets a file under
 //! its name only once the file is on the disk.
 //!
-//! Must never: wait for ever, or change an object.
+//! Must never: wait forever, or change an object.
 
 use std::fmt;
 use std::ops::Range;
@@ -12,8 +12,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use bytes::Bytes;
-use chronik_common::blocking;
-use chronik_common::config::{ObjectStoreConfig, StoreKind};
+use chronik_config::{ObjectStoreConfig, StoreKind};
+use chronik_util::blocking;
 use futures::future::BoxFuture;
 use futures::stream::BoxStream;
 use futures::{StreamExt, TryStreamExt};
@@ -29,10 +29,10 @@ use crate::providers;
 const PAGE: usize = 1000;
 /// How many bytes of the end of an object are read at first. Most footers are shorter.
 const TAIL: u64 = 64 << 10;
-/// How many objects are asked for at the same time.
+/// The number of objects requested concurrently.
 const AT_ONCE: usize = 16;
 
-/// Why the store did not do what it was asked to.
+/// Why a request to the store failed.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum StoreError {
     /// There is no such object.
@@ -41,22 +41,22 @@ pub enum StoreError {
     /// The object is not what was written.
     #[error("{0} is damaged in the object store")]
     Damaged(String),
-    /// The store does not answer, or refuses.
+    /// The store does not respond, or rejects the request.
     #[error("the object store: {0}")]
     Refused(String),
 }
 
 fn refused(error: impl std::error::Error) -> StoreError {
-    let mut told = error.to_string();
+    let mut message = error.to_string();
     let mut cause = error.source();
     while let Some(next) = cause {
         let text = next.to_string();
-        if !told.contains(&text) {
-            told = format!("{told}: {text}");
+        if !message.contains(&text) {
+            message = format!("{message}: {text}");
         }
         cause = next.source();
     }
-    StoreError::Refused(told)
+    StoreError::Refused(message)
 }
 
 /// An object as the store lists it.
@@ -76,7 +76,7 @@ pub trait Link: fmt::Debug + Send + Sync {
     fn carry(&self) -> BoxFuture<'static, Result<(), StoreError>>;
 }
 
-/// What a node has asked of the store. Retries within the client are not counted.
+/// Counters of a node's requests to the store. Retries within the client are not counted.
 #[derive(Debug, Default)]
 pub struct Usage {
     /// Uploads.
@@ -106,11 +106,12 @@ pub struct Store {
 }
 
 impl Store {
-    /// Opens the store. Nothing is asked of it yet, but a directory is looked for, which may block the thread.
+    /// Opens the store. No request is sent, but a directory is checked for existence, which may block the
+    /// thread.
     ///
     /// # Errors
-    /// The configuration makes no sense to the store's library, or there is no such directory: it may be on a disk that is not
-    /// mounted, so it is not created.
+    /// The configuration is invalid for the store's library, or there is no such directory: it may be on a
+    /// disk that is not mounted, so it is not created.
     pub fn open(config: &ObjectStoreConfig) -> Result<Self, StoreError> {
         let prefix = config.prefix.as_deref().unwrap_or_default().trim_matches('/');
         Ok(Self {
@@ -164,7 +165,7 @@ impl Store {
         result
     }
 
-    /// The store as people know it: `s3 backups`.
+    /// The display name of the store: `s3 backups`.
     pub fn name(&self) -> &str {
         &self.name
     }
@@ -181,10 +182,10 @@ impl Store {
         Some(parts.iter().map(AsRef::as_ref).collect::<Vec<&str>>().join("/"))
     }
 
-    /// Writes an object, which consists of these pieces. Once this returns, the store has it for good.
+    /// Writes an object, which consists of these pieces. Once this returns, the object is durable.
     ///
     /// # Errors
-    /// It may be there all the same.
+    /// The object may have been written despite the error.
     pub async fn write(&self, name: &str, pieces: Vec<Bytes>) -> Result<(), StoreError> {
         let (path, bytes) = (self.path(name), pieces.iter().map(|piece| piece.len() as u64).sum());
         let put = async {
@@ -224,7 +225,7 @@ impl Store {
     /// Reads a part of an object.
     ///
     /// # Errors
-    /// There is no such object, or the store does not answer.
+    /// There is no such object, or the store does not respond.
     pub async fn read(&self, name: &str, range: Range<u64>) -> Result<Bytes, StoreError> {
         if range.is_empty() {
             return Ok(Bytes::new());
@@ -254,10 +255,10 @@ impl Store {
         }
     }
 
-    /// Deletes objects. Those that are not there are no error.
+    /// Deletes objects. Missing objects are not an error.
     ///
     /// # Errors
-    /// Some of them may be gone then.
+    /// Some of the objects may have been deleted.
     pub async fn delete(&self, names: Vec<String>) -> Result<(), StoreError> {
         for page in names.chunks(PAGE) {
             self.request(&self.usage.deletes, self.delete_page(page)).await?;
@@ -280,7 +281,7 @@ impl Store {
     /// Lists the objects in a folder and in the folders below it, in the order of their names.
     ///
     /// # Errors
-    /// The store does not answer.
+    /// The store does not respond.
     pub async fn list(&self, folder: &str) -> Result<Vec<Object>, StoreError> {
         self.sorted(|| self.inner.list(Some(&self.path(folder)))).await
     }
@@ -288,7 +289,7 @@ impl Store {
     /// Like [`Self::list`], without the objects whose name is `after` or before it.
     ///
     /// # Errors
-    /// The store does not answer.
+    /// The store does not respond.
     pub async fn list_after(&self, folder: &str, after: &str) -> Result<Vec<Object>, StoreError> {
         self.sorted(|| self.inner.list_with_offset(Some(&self.path(folder)), &self.path(after))).await
     }
@@ -312,7 +313,7 @@ impl Store {
     /// Lists the folders in a folder, by their own names.
     ///
     /// # Errors
-    /// The store does not answer.
+    /// The store does not respond.
     pub async fn folders(&self, folder: &str) -> Result<Vec<String>, StoreError> {
         let path = self.path(folder);
         let within = if path.as_ref().is_empty() { None } else { Some(&path) };
@@ -321,10 +322,10 @@ impl Store {
         Ok(found.common_prefixes.iter().filter_map(|path| path.filename().map(ToOwned::to_owned)).collect())
     }
 
-    /// Reads what an object says that it has.
+    /// Reads the footer of an object.
     ///
     /// # Errors
-    /// [`StoreError::Damaged`] if it says nothing that makes sense.
+    /// [`StoreError::Damaged`] if the footer is malformed.
     pub async fn footer(&self, object: &Object) -> Result<Footer, StoreError> {
         let mut length = TAIL.min(object.size);
         loop {
@@ -337,10 +338,11 @@ impl Store {
         }
     }
 
-    /// Passes what these objects say that they have to `visit`. Objects that are gone meanwhile, or damaged, are left out.
+    /// Passes the footers of these objects to `visit`. Skips objects that are corrupt or have been deleted
+    /// meanwhile.
     ///
     /// # Errors
-    /// The store does not answer.
+    /// The store does not respond.
     pub async fn visit_footers(
         &self,
         objects: Vec<Object>,

@@ -1,33 +1,33 @@
-//! Stands in for the crate of this name, by `[patch.crates-io]`: histograms that hold nothing.
+//! Replaces the crate of this name, through `[patch.crates-io]`: histograms that hold nothing.
 //!
-//! openraft counts batch sizes and the like in sixteen histograms for every replica, and shows them only with its feature
-//! `runtime-stats`, which Chronik does not use. The real crate takes 33 kB a replica for that, and 26.7 MB a process for
-//! tables of all sixteen widths of which openraft uses one: two thirds of all that an idle node had in memory (heaptrack).
-//! Here is the part of its interface that openraft is compiled against. It can go when openraft stops counting what it
-//! does not show.
+//! openraft counts batch sizes and the like in sixteen histograms for every replica, and shows them only with
+//! its feature `runtime-stats`, which Chronik does not use. The real crate takes 33 kB a replica for that,
+//! and 26.7 MB a process for tables of all sixteen widths of which openraft uses one: two thirds of all that
+//! an idle node had in memory (heaptrack). This crate has the part of its interface that openraft is compiled
+//! against. It can be removed when openraft stops counting what it does not show.
 //!
-//! Must never be used to measure anything: what Chronik measures is in `chronik_common`.
+//! Must never be used to measure anything: Chronik's own histograms are in `chronik_common`.
 
 use std::fmt;
 use std::marker::PhantomData;
 
-/// Takes values in and forgets them.
+/// A histogram that discards all values.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Histogram<T = ()>(PhantomData<T>);
 
 impl<T> Histogram<T> {
-    /// Without values, as it will stay.
+    /// Creates a histogram, which stays empty.
     pub fn new() -> Self {
         Self(PhantomData)
     }
 
-    /// Forgets a value.
+    /// Discards a value.
     pub fn record(&mut self, _value: u64) {}
 
-    /// Forgets a value that came `_count` times.
+    /// Discards a value that occurred `_count` times.
     pub fn record_n(&mut self, _value: u64, _count: u64) {}
 
-    /// What is known: that there are no samples.
+    /// Returns statistics without samples.
     pub fn percentile_stats(&self) -> PercentileStats {
         PercentileStats::default()
     }
@@ -59,12 +59,12 @@ impl fmt::Display for PercentileStats {
 pub struct AsciiChart;
 
 impl AsciiChart {
-    /// Without histograms, as it will stay.
+    /// Creates a chart, which stays empty.
     pub fn new() -> Self {
         Self
     }
 
-    /// Leaves a histogram out.
+    /// Ignores a histogram.
     #[must_use]
     pub fn add(self, _label: &str, _histogram: Histogram) -> Self {
         self

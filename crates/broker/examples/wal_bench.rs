@@ -1,8 +1,9 @@
 //! Compares the WAL with the disk that it is on.
 //!
-//! `wal_bench DIR [WRITERS] [RECORD_BYTES] [SECONDS]` starts that many threads, each with its own group and with eight entries
-//! under way. In turns with them, it measures raw `fdatasync`s of a preallocated file in the same directory, each of as many
-//! bytes as a flush had on average. It prints flushes a second, records a flush, and the ratio.
+//! `wal_bench DIR [WRITERS] [RECORD_BYTES] [SECONDS]` starts that many threads, each with its own group and
+//! with eight entries in flight. In turns with them, it measures raw `fdatasync`s of a preallocated file in
+//! the same directory, each of as many bytes as a flush had on average. It prints flushes a second, records a
+//! flush, and the ratio.
 
 #![allow(clippy::cast_precision_loss)]
 

@@ -1,4 +1,4 @@
-//! The last lines of this process' log, kept in memory for people who look into what has happened.
+//! The last lines of this process' log, kept in memory for troubleshooting.
 //!
 //! Must never: hold a secret. What is logged with the target [`SECRET`] is not kept.
 
@@ -16,10 +16,10 @@ const MOST_BYTES: usize = 128 << 10;
 
 /// The last lines of the log. Cheap to clone: all clones share the same lines. Each call of `write` adds one line.
 #[derive(Debug, Clone, Default)]
-pub struct LastLines(Arc<Mutex<Kept>>);
+pub struct LastLines(Arc<Mutex<LineBuffer>>);
 
 #[derive(Debug, Default)]
-struct Kept {
+struct LineBuffer {
     lines: VecDeque<String>,
     bytes: usize,
 }

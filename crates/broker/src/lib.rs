@@ -3,6 +3,53 @@
 //! Dependencies between the crates run one way. This crate uses all that a node consists of; `cluster` uses `metadata`,
 //! `planner` and `raft`; `partition` uses `log` and `raft`; and `raft` uses `wal`. `kafka`, `admin` and `coordinator` know a node
 //! only by the traits that it implements here. ARCHITECTURE.md is the map.
+//!
+//! From the top down; a module imports only those below it (`tests/modules.rs` checks that there is no cycle):
+//!
+//! - [`startup`]: starts and stops a node. No service imports it.
+//! - [`api`]: the adapters for Kafka clients, the admin API and other nodes. [`node`]: connects the services.
+//! - The services: [`status`], [`maintenance`], [`placement`], [`archive`], [`transactions`],
+//!   [`topic_changes`], [`groups`], [`topics`], [`history`], [`records`] and [`access`]. Each owns a few
+//!   fields and is given the services that it needs.
+//! - What services share: [`errors`] (status and error codes), [`audit`],
+//!   [`transaction_registrar`], [`state_topic`] (where coordinators store
+//!   their state), [`ports`], [`context`], [`partitions`] (the local replicas) and [`failures`] (when failed
+//!   replicas restart).
+//!
+//! Must never: hold protocol details; those stay in the crates `kafka` and `admin`.
 
+#![allow(clippy::result_large_err, reason = "a problem is returned once, as the API's response")]
+
+mod access;
+mod api;
+mod archive;
+mod audit;
+mod context;
+mod errors;
+mod failures;
+mod groups;
+mod history;
 pub mod last_lines;
-pub mod node;
+mod machine;
+mod maintenance;
+mod node;
+mod partitions;
+mod placement;
+mod ports;
+mod records;
+mod resources;
+mod startup;
+mod state_topic;
+mod status;
+#[cfg(test)]
+mod test_node;
+mod topic_changes;
+mod topics;
+mod transaction_registrar;
+mod transactions;
+
+pub use context::NewId;
+pub use node::Node;
+pub use partitions::Partitions;
+pub use resources::Resources;
+pub use startup::{Host, RecoveryError, Running, StartError, recover_metadata, start};

@@ -45,7 +45,7 @@ pub fn begin(format: LogFormat) -> LastLines {
     let last_lines = LastLines::default();
     tracing_subscriber::registry().with(filter).with(log).with(keep(last_lines.clone())).init();
     if let (path, Some(e)) = unwritable {
-        warn!("the log is not kept in {}: {e}", path.display());
+        warn!("cannot write the log to {}: {e}", path.display());
     }
     last_lines
 }
@@ -80,9 +80,10 @@ fn service_log() -> Option<(PathBuf, io::Result<File>)> {
 /// Returns the filter for log events. `wanted` is a level, or `target=level` parts separated by commas; text that cannot be
 /// parsed counts as empty.
 ///
-/// Unless `wanted` names openraft, openraft logs only errors: at `info` it reports on each of thousands of groups, and this
-/// program logs what matters of that. Its management API logs nothing at all: it refuses changes of a group's members again and
-/// again while replicas move, and its caller gets the error and logs it if it matters.
+/// Unless `wanted` names openraft, openraft logs only errors: at `info` it reports on each of thousands of
+/// groups, and this program logs what matters of that. Its management API logs nothing at all: it rejects
+/// changes of a group's members again and again while replicas move, and its caller gets the error and logs
+/// it if it matters.
 fn filter(wanted: &str) -> Targets {
     let usual = || Targets::new().with_default(Level::INFO);
     let wanted = if wanted.trim().is_empty() { usual() } else { wanted.parse().unwrap_or_else(|_| usual()) };
@@ -93,7 +94,7 @@ fn filter(wanted: &str) -> Targets {
     wanted
         .with_target("openraft", Level::ERROR)
         .with_target("openraft::raft::api::management", LevelFilter::OFF)
-        // It calls it an error when the answer to a heartbeat finds the group stopped, or asleep.
+        // It calls it an error when the answer to a heartbeat finds the group stopped, or quiesced.
         .with_target("openraft::core::heartbeat::worker", LevelFilter::OFF)
 }
 

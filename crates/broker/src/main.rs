@@ -6,7 +6,7 @@ use std::num::NonZeroUsize;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
-use chronik_broker::node::{self, StartError, World};
+use chronik_broker::{Host, StartError};
 use chronik_common::admin::command::ClusterCommand;
 use chronik_common::config::{CLUSTER_CONFIG_FILE, ConfigError, Environment, Flags, NodeConfig, load};
 use clap::{Args, Parser, Subcommand};
@@ -30,12 +30,12 @@ struct Cli {
 enum Command {
     /// Start this node. Without any configuration: a standalone node on localhost:9092.
     Start(StartArgs),
-    /// Start a cluster node from /etc/chronik/chronik.toml, or ask or change a running cluster.
+    /// Start a cluster node from /etc/chronik/chronik.toml, or inspect or change a running cluster.
     Cluster {
         #[command(subcommand)]
         command: Option<ClusterCommand>,
     },
-    /// Go on with this node's copy of the metadata, after most nodes were lost for good. The node must be stopped.
+    /// Recover from this node's copy of the metadata after most nodes were permanently lost. The node must be stopped.
     ///
     /// Run it as the user that the node runs as, with the node's configuration.
     RecoverMetadata(RecoverArgs),
@@ -45,10 +45,10 @@ enum Command {
 
 #[derive(Args)]
 struct RecoverArgs {
-    /// Nodes whose disks are lost for good; they are removed from the cluster, and must never start with those disks again.
+    /// Nodes whose disks are permanently lost; they are removed from the cluster, and must never start with those disks again.
     #[arg(long, value_name = "IDS", value_delimiter = ',')]
     lost: Vec<i32>,
-    /// Go on without them. Without it, what this node has is shown and nothing changes.
+    /// Continue without the lost nodes. Without this flag, the command only describes this node's copy.
     #[arg(long)]
     accept_loss: bool,
     #[command(flatten)]
@@ -60,7 +60,7 @@ struct StartArgs {
     /// The configuration file (TOML).
     #[arg(short, long, value_name = "FILE")]
     config: Option<PathBuf>,
-    /// Where this node keeps its data.
+    /// This node's data directory.
     #[arg(long, value_name = "DIR")]
     data_dir: Option<PathBuf>,
     /// This node's id.
@@ -69,7 +69,7 @@ struct StartArgs {
     /// The host, or host:port for Kafka clients, to listen on.
     #[arg(long, value_name = "ADDRESS")]
     bind: Option<String>,
-    /// The host, or host:port for Kafka clients, that others are told.
+    /// The host, or host:port for Kafka clients, to advertise.
     #[arg(long, value_name = "ADDRESS")]
     advertise: Option<String>,
 }
@@ -126,7 +126,7 @@ async fn recover_metadata(args: RecoverArgs) -> ExitCode {
         Ok(config) => config,
         Err(e) => return fail(e.exit_code(), &e.to_string()),
     };
-    match node::recover_metadata(&config, &args.lost, args.accept_loss).await {
+    match chronik_broker::recover_metadata(&config, &args.lost, args.accept_loss).await {
         Ok(told) => {
             print!("{told}");
             ExitCode::SUCCESS
@@ -144,7 +144,7 @@ async fn serve(config: NodeConfig) -> ExitCode {
             "open to other hosts: {port}; if that is intended, set insecure = true; else see security.md in the guide"
         );
     }
-    let start = async { node::start(config, World::real(threads)?, last_lines).await };
+    let start = async { chronik_broker::start(config, Host::real(threads)?, last_lines).await };
     let running = tokio::select! {
         started = start => match started {
             Ok(running) => running,
@@ -166,7 +166,7 @@ async fn serve(config: NodeConfig) -> ExitCode {
         }
         // The exit code makes the supervisor, such as systemd, start the node again.
         why = running.failure() => {
-            error!("stopping, to be started again: {why}");
+            error!("stopping; the node must be restarted: {why}");
             ExitCode::FAILURE
         }
     };

@@ -1,5 +1,6 @@
-//! docs/metrics.md is generated from the table of metrics (`UPDATE=1 cargo test -p chronik-broker --test metrics` writes
-//! it anew); the dashboard and the alerts in deploy/, and the guide, ask only for what is in the table.
+//! docs/metrics.md is generated from the table of metrics (`UPDATE=1 cargo test -p chronik-broker --test
+//! metrics` writes it again); the dashboard and the alerts in deploy/, and the guide, ask only for what is in
+//! the table.
 
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking, in its helpers too")]
 

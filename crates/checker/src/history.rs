@@ -1,4 +1,4 @@
-//! The history of a run: what each client did, when, and what it was told.
+//! The history of a run: each client's requests, their times, and the responses.
 //!
 //! A history is a list of [`Operation`]s in any order. In a file each is one line of JSON, such as
 //!
@@ -6,7 +6,7 @@
 //! {"client": "p1", "began": 120, "ended": 340, "did": "produce", "topic": "t", "partition": 0, "values": [1, 2], "offset": 7}
 //! ```
 //!
-//! Unknown fields are ignored. Three rules hold for whoever writes a history:
+//! Unknown fields are ignored. Three rules hold for every history:
 //! - All times are from one clock. Of two operations the first came before the other only if it ended earlier than the other began.
 //! - A value is a number that stands for one record in the whole history. It may be sent again, never for another record.
 //! - `topic` stands for one topic from its creation to its deletion. One that is created again under its old name has other
@@ -22,11 +22,11 @@ pub type Name = Arc<str>;
 /// One request of a client, and what became of it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Operation {
-    /// Who asked. A member of a group needs a client name of its own.
+    /// The client that sent the request. Each group member needs its own client name.
     pub client: Name,
     /// When the request was sent, in microseconds since the start of the run.
     pub began: u64,
-    /// When its answer came. Absent: no answer ever came.
+    /// When its response came. Absent: no response ever came.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ended: Option<u64>,
     /// What the client knows about the effect.
@@ -53,7 +53,7 @@ pub enum Outcome {
     Done,
     /// It was answered with an error after which it certainly has no effect, now or later.
     Refused,
-    /// It may have happened, may happen later, or never: there was no answer, or one that leaves it open.
+    /// It may have happened, may happen later, or never: there was no response, or one that leaves it open.
     Unknown,
 }
 
@@ -61,7 +61,7 @@ pub enum Outcome {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "did", rename_all = "snake_case")]
 pub enum Action {
-    /// Records were sent to a partition, once. What is sent again is another operation with the same values.
+    /// One attempt to send records to a partition. A retry is a separate operation with the same values.
     Produce {
         /// The topic.
         topic: Name,
@@ -74,7 +74,7 @@ pub enum Action {
         /// library of another producer must not do that by itself.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         producer: Option<Name>,
-        /// The offset of the first record, if the answer told it.
+        /// The offset of the first record, if the response had it.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         offset: Option<u64>,
     },
@@ -89,10 +89,10 @@ pub enum Action {
         /// Offset and value of each record from `position` on, as they were returned.
         #[serde(default)]
         records: Vec<(u64, u64)>,
-        /// The high watermark, if it was told.
+        /// The high watermark, if reported.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         high_watermark: Option<u64>,
-        /// The log start offset, if it was told.
+        /// The log start offset, if reported.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         log_start: Option<u64>,
     },
@@ -104,7 +104,7 @@ pub enum Action {
         partition: u32,
         /// Which offset was asked for.
         which: Which,
-        /// The answer. The latest offset is that of the next record.
+        /// The response. The latest offset is that of the next record.
         offset: u64,
     },
     /// The records below an offset were to be deleted.
@@ -143,7 +143,7 @@ pub enum Action {
         topic: Name,
         /// The partition.
         partition: u32,
-        /// The answer. Absent: no offset is committed.
+        /// The response. Absent: no offset is committed.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         offset: Option<u64>,
     },
@@ -160,7 +160,7 @@ pub enum Action {
     CreateTopic {
         /// Its name.
         topic: Name,
-        /// Its id, if the answer told it.
+        /// The topic id, if the response had it.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         id: Option<Name>,
     },

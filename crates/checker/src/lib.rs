@@ -1,11 +1,15 @@
-//! Judges a Kafka cluster by the history of what its clients did and saw: which promise was broken, and which operations show it.
+//! Checks a Kafka cluster against the history of its clients' operations. It reports each violated guarantee
+//! with the operations that show it.
 //!
-//! It knows nothing but the history, and never reads a clock, a file or a network. So a test of real processes, a simulator and
-//! a user's own cluster are judged alike. It reports only what no correct cluster could have answered: an operation whose
-//! outcome is unknown may have happened at any time since it began, or never.
+//! It uses only the history, and never reads a clock, a file or a network, so tests of real processes, the
+//! simulator and a user's own cluster are checked alike. It reports only responses that no correct cluster
+//! could have given: an operation with an unknown outcome may have happened at any time since it began, or
+//! never.
 //!
-//! [`history`] says what a history is made of, [`Kind`] what is promised. [`transactions`] have histories and rules of their own.
+//! [`history`] defines the input format and [`Kind`] lists the guarantees. [`transactions`] have their own
+//! histories and rules.
 
+mod display;
 mod groups;
 pub mod history;
 mod log;
@@ -13,7 +17,6 @@ mod marks;
 mod register;
 mod registers;
 mod report;
-mod told;
 pub mod transactions;
 
 use std::collections::BTreeMap;
@@ -21,7 +24,7 @@ use std::collections::BTreeMap;
 use history::{Action, Operation};
 pub use report::{Figures, Kind, Report, Violation};
 
-/// Finds all that contradicts what a cluster promises.
+/// Finds all violations of the cluster's guarantees.
 pub fn check(history: &[Operation]) -> Report {
     let mut report = Report::new(history);
     log::judge_all(history, &mut report);

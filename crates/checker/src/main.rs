@@ -1,4 +1,5 @@
-//! `chronik-check`: reads a history, and tells which promises were broken. It only reads and prints; the library judges.
+//! `chronik-check`: reads a history and reports the violated guarantees. It only reads and prints; the checks
+//! are in the library.
 
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Write};
@@ -51,12 +52,12 @@ fn main() -> ExitCode {
     } else {
         ("Promises were broken.", ExitCode::FAILURE)
     };
-    // Whoever closes the output early still gets the exit code.
+    // The exit code is still returned if the output is closed early.
     let _ = writeln!(io::stdout(), "{told}{verdict}");
     code
 }
 
-/// Returns what there is to tell, and whether all promises were kept.
+/// Returns the report as text, and whether all guarantees held.
 fn judge(cli: &Cli) -> Result<(String, bool), String> {
     if cli.transactions {
         let report = transactions::check(&read(cli.file.as_deref())?);
@@ -76,7 +77,7 @@ fn read<T: DeserializeOwned>(file: Option<&Path>) -> Result<Vec<T>, String> {
         None => parse(io::stdin().lock()),
     }?;
     if history.is_empty() {
-        return Err("the history is empty, so nothing can be said about the cluster".to_owned());
+        return Err("the history is empty, so there is nothing to check".to_owned());
     }
     Ok(history)
 }

@@ -1,18 +1,18 @@
 //! Whether a register was linearizable: at each moment it has one value, that of the newest write.
 //!
-//! For values that were written once the judgement is exact, and takes no longer than sorting does. Each such value was held from
-//! the first moment at which an access to it had ended, at the latest, to the last moment at which one began. Two values cannot be
-//! held at once, and no access to another value fits in between (Gibbons and Korach, "Testing Shared Memories"). Of a value that
-//! was written more than once nobody can tell which write was read. It is judged by necessary conditions only: never wrongly
-//! accused, though not always convicted.
+//! For values that were written once, the check is exact and costs no more than sorting. Each such value was
+//! held at least from the earliest end of an access to it until the latest start of one. Two values cannot be
+//! held at once, and no access to another value fits in between (Gibbons and Korach, "Testing Shared
+//! Memories"). If a value was written more than once, a read cannot be matched to a write. Only necessary
+//! conditions are then checked: there are no false positives, but a violation may be missed.
 
 use crate::marks::{Mark, Marks};
 
-/// How many values are tried as the one that was there before the run. In a history without fault there are no more than writes under
-/// way at its very beginning.
+/// How many values are tried as the initial value. A correct history has no more candidates than writes in
+/// flight at its start.
 const POSSIBLE_INITIALS: usize = 100;
 
-/// A write, or a read with its answer.
+/// A write, or a read with its response.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Access<V> {
     pub value: V,
@@ -27,7 +27,7 @@ pub(crate) struct Access<V> {
 /// What no register could have answered.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Contradiction<V> {
-    /// A value was read that nobody had written by then.
+    /// A value was read before any client had written it.
     Unwritten(V),
     /// A value was still there after another had replaced it.
     Outdated(V, V),
@@ -206,7 +206,7 @@ mod tests {
     /// Tries all orders.
     fn is_linearizable(value: u8, accesses: &[Access<u8>]) -> bool {
         let first_end = accesses.iter().map(|access| access.ended).min().unwrap_or(u64::MAX);
-        // What is left may never have happened.
+        // The remaining writes may never have happened.
         first_end == u64::MAX
             || accesses.iter().enumerate().any(|(index, next)| {
                 let mut others = accesses.to_vec();

@@ -49,7 +49,8 @@ fn topics(history: &[Operation], report: &mut Report) {
     }
 }
 
-/// Returns writes of those ids that were seen, and that no creation told. Any creation that told no id may have made them.
+/// Returns writes for the ids that were seen but that no creation returned. Any creation that returned no id
+/// may have produced them.
 fn unnamed_creations<'a>(
     history: &[Operation],
     operations: &[usize],
@@ -94,7 +95,8 @@ fn settings(history: &[Operation], report: &mut Report) {
     }
 }
 
-/// Returns the writes that may have happened and the reads that were answered. `access` tells whether it is a write, and its value.
+/// Returns the writes that may have happened and the reads that completed. `access` returns whether an
+/// operation is a write, and its value.
 fn accesses<'a, V>(
     history: &'a [Operation],
     operations: &[usize],
@@ -116,7 +118,7 @@ fn tell<V: fmt::Display>(kind: Kind, what: &str, found: Vec<Found<Option<V>>>, r
     for (contradiction, operations) in found {
         report.add(kind, operations, || match contradiction {
             Contradiction::Unwritten(value) => {
-                format!("{what} was {}, and nobody had set it to that.", shown(value))
+                format!("{what} was {}, but no client had set it to that.", shown(value))
             }
             Contradiction::Outdated(value, newer) => {
                 format!("{what} was still {} after it had become {}.", shown(value), shown(newer))

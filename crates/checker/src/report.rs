@@ -11,19 +11,19 @@ const DESCRIBED: usize = 10;
 /// What can be wrong. Each kind is the breach of one promise.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Kind {
-    /// An acknowledged record is gone, and nobody deleted it.
+    /// An acknowledged record is missing although it was not deleted.
     Lost,
-    /// A record that was read is gone, and nobody deleted it.
+    /// A record that was read is missing although it was not deleted.
     RolledBack,
     /// A record is at more offsets than it was sent. An idempotent producer is promised one, however often it sends.
     Duplicated,
     /// Two records were seen at one offset.
     Replaced,
-    /// A record is in the log though its producer was told that it is not.
+    /// A record is in the log although it was rejected.
     RefusedButThere,
-    /// A record is in a partition to which nobody sent it.
+    /// A record is in a partition to which no client sent it.
     NeverSent,
-    /// A record is at another offset than its producer was told.
+    /// A record is at a different offset than was acknowledged.
     Misplaced,
     /// The records of an idempotent producer are not in the order in which it sent them.
     Reordered,
@@ -35,7 +35,7 @@ pub enum Kind {
     ImpossibleFetch,
     /// A partition ends before an offset that it is known to have had.
     EndWentBack,
-    /// The log start offset moved though nobody asked for it.
+    /// The log start offset moved although no client requested it.
     DeletedUnasked,
     /// The log start offset moved back: deleted records can be read again.
     DeletedAndBack,
@@ -69,7 +69,7 @@ pub struct Violation {
 pub struct Figures {
     /// Operations in the history.
     pub operations: usize,
-    /// Operations of which nobody knows whether they happened.
+    /// Operations with an unknown outcome.
     pub unknown: usize,
     /// Records that were acknowledged.
     pub acknowledged: usize,
@@ -77,7 +77,8 @@ pub struct Figures {
     pub read: usize,
     /// Partitions that were written to or read.
     pub partitions: usize,
-    /// Partitions that were read from start to end after the run. In others nobody can say that a record is lost.
+    /// Partitions that were read from start to end after the run. Record loss cannot be detected in the
+    /// others.
     pub read_to_the_end: usize,
     /// Partitions of which more than one replica was compared.
     pub compared: usize,
@@ -129,7 +130,7 @@ impl Report {
         self.violations.is_empty()
     }
 
-    /// Tells the violations with the operations that show them, and how much was checked.
+    /// Renders the violations with the operations that show them, and how much was checked.
     pub fn tell<'a>(&'a self, history: &'a [Operation]) -> impl fmt::Display + 'a {
         fmt::from_fn(move |f| {
             for violation in &self.violations {
@@ -139,7 +140,7 @@ impl Report {
                 }
             }
             for (kind, &found) in self.found.iter().filter(|(_, found)| **found > DESCRIBED) {
-                writeln!(f, "Of {kind:?} there are {found}; the first {DESCRIBED} are above.")?;
+                writeln!(f, "{kind:?}: {found} violations; the first {DESCRIBED} are shown above.")?;
             }
             write!(f, "{}", self.figures)
         })
@@ -156,10 +157,7 @@ impl fmt::Display for Figures {
             "Partitions: {partitions}, of which {read_to_the_end} were read from start to end after the run, and {compared} on more than one replica."
         )?;
         if read_to_the_end < partitions {
-            writeln!(
-                f,
-                "Of partitions that were not read to the end, nobody can say whether records are lost."
-            )?;
+            writeln!(f, "Record loss cannot be ruled out in partitions that were not read to the end.")?;
         }
         Ok(())
     }

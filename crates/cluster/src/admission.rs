@@ -1,6 +1,6 @@
-//! Which nodes this node lets into the cluster, and which it no longer talks to.
+//! Join admission: decides which nodes may join the cluster and which data directories are rejected.
 //!
-//! A newcomer can ask any node: its registration goes through the metadata log, whoever leads it.
+//! A joining node can contact any node, because its registration goes through the metadata log.
 //!
 //! Must never: register a data directory under the id of a node that is running with another one, or take a node for
 //! a member whose certificate is for another host than that member's.
@@ -23,16 +23,16 @@ use chronik_raft::transport::hello::{Announced, Cluster, Joined, Verdict};
 use chronik_raft::transport::server::BoxFuture;
 use chronik_raft::transport::{Admission, PeerAddress, Standing};
 
-/// How long a registration may wait for a metadata leader before the node is told to ask again.
+/// How long a registration may wait for a metadata leader before the joining node is asked to retry.
 const REGISTRATION_TIMEOUT: Duration = Duration::from_secs(5);
-/// The pause between two log lines about peers that claim to be the same node with a wrong certificate.
-const LOG_PAUSE: Duration = Duration::from_mins(1);
+/// The minimum interval between log lines about peers that claim a node id with the wrong certificate.
+const LOG_INTERVAL: Duration = Duration::from_mins(1);
 
-/// What this node knows of the cluster, and the way to change it.
+/// Access to this node's cluster metadata and liveness view.
 pub trait Registry: Send + Sync + 'static {
     /// The newest image.
     fn image(&self) -> Arc<MetadataImage>;
-    /// Whether the broker was heard of lately.
+    /// Whether the broker is alive.
     fn is_alive(&self, broker: BrokerId) -> bool;
     /// Proposes a command, and waits for its outcome.
     fn propose(&self, command: Command) -> BoxFuture<Result<Outcome, ProposalError>>;
@@ -53,28 +53,28 @@ impl Registry for (MetadataLog, Liveness) {
     }
 }
 
-/// Decides who may take part in the cluster, as far as this node knows.
-pub struct Doorkeeper {
+/// Decides which nodes may take part in the cluster, based on this node's metadata.
+pub struct JoinAdmission {
     me: BrokerId,
     announced: Announced,
     registry: OnceLock<Arc<dyn Registry>>,
-    /// When the log last said of each node that a peer wrongly claims to be it.
+    /// When a false claim to each node id was last logged.
     told: Mutex<BTreeMap<BrokerId, Instant>>,
 }
 
-impl Doorkeeper {
-    /// For a node that is still starting: it turns nobody away and lets nobody in.
+impl JoinAdmission {
+    /// Creates the admission check for a starting node, which neither rejects peers nor accepts joins.
     pub fn new(me: BrokerId, announced: Announced) -> Self {
         Self { me, announced, registry: OnceLock::new(), told: Mutex::default() }
     }
 
-    /// Decides by the metadata from now on, because the metadata group runs on this node.
+    /// Starts using the metadata for decisions. Call this once the metadata group runs on this node.
     pub fn open(&self, registry: impl Registry) {
         drop(self.registry.set(Arc::new(registry)));
     }
 }
 
-impl Admission for Doorkeeper {
+impl Admission for JoinAdmission {
     fn join(
         &self,
         registration: Bytes,
@@ -87,7 +87,7 @@ impl Admission for Doorkeeper {
             return Box::pin(std::future::ready(verdict));
         };
         let me = self.me;
-        let newcomer = Newcomer::read(&registration).and_then(|newcomer| {
+        let newcomer = JoiningNode::read(&registration).and_then(|newcomer| {
             check_cluster(&cluster.id, &cluster_id)?;
             let recognised = certificate.map_or(Ok(()), |shown| self.recognise(newcomer.id, &shown));
             recognised.map_err(Verdict::Refused).map(|()| newcomer)
@@ -115,7 +115,7 @@ impl Admission for Doorkeeper {
         let recognised = recognise(&registry.image(), node, certificate);
         if let Err(reason) = &recognised {
             let mut told = self.told.lock();
-            if told.get(&node).is_none_or(|at| at.elapsed() >= LOG_PAUSE) {
+            if told.get(&node).is_none_or(|at| at.elapsed() >= LOG_INTERVAL) {
                 told.insert(node, Instant::now());
                 warn!(node, "refused a node that claims to be this one: {reason}");
             }
@@ -157,8 +157,8 @@ fn removed(node: BrokerId) -> String {
     format!("node {node} was removed from the cluster; to join again start it with an empty data directory")
 }
 
-/// A node that asks to be let in.
-struct Newcomer {
+/// A node that requests to join.
+struct JoiningNode {
     id: BrokerId,
     directory_id: Uuid,
     endpoints: Endpoints,
@@ -167,24 +167,24 @@ struct Newcomer {
 }
 
 /// A result whose error is any verdict but [`Verdict::Joined`].
-type Turned<T> = Result<T, Verdict>;
+type Admissible<T> = Result<T, Verdict>;
 
-fn check_cluster(ours: &str, meant: &str) -> Turned<()> {
+fn check_cluster(ours: &str, meant: &str) -> Admissible<()> {
     if meant.is_empty() || meant == ours {
         return Ok(());
     }
     Err(Verdict::Refused(format!(
-        "it means cluster {meant}, but the node that it asks belongs to cluster {ours}: check the configured addresses"
+        "it expects cluster {meant}, but the contacted node belongs to cluster {ours}: check the configured addresses"
     )))
 }
 
-impl Newcomer {
-    fn read(registration: &[u8]) -> Turned<Self> {
+impl JoiningNode {
+    fn read(registration: &[u8]) -> Admissible<Self> {
         let command = serde_json::from_slice(registration)
             .map_err(|e| Verdict::Refused(format!("its registration cannot be read: {e}")))?;
         match &command {
-            Command::RegisterBroker { standing: chronik_metadata::Standing::Founder, .. } => {
-                Err(Verdict::Refused("a founder does not join".into()))
+            Command::RegisterBroker { standing: chronik_metadata::Standing::InitialVoter, .. } => {
+                Err(Verdict::Refused("an initial voter cannot send a join request".into()))
             }
             Command::RegisterBroker { id, directory_id, endpoints, standing, .. } => Ok(Self {
                 id: *id,
@@ -193,18 +193,19 @@ impl Newcomer {
                 needs_invitation: *standing == chronik_metadata::Standing::Member,
                 registration: command,
             }),
-            _ => Err(Verdict::Refused("what it sends is not a registration".into())),
+            _ => Err(Verdict::Refused("the request is not a registration".into())),
         }
     }
 
-    /// Refuses a node that the metadata would refuse anyway, which saves an entry in the log. Also refuses a node
-    /// that would replace one that is alive: that cannot be seen when the entry is applied. This image may be behind.
+    /// Rejects a node that the metadata would reject anyway, which saves an entry in the log. Also rejects a
+    /// node that would replace one that is alive: that cannot be seen when the entry is applied. This image
+    /// may be behind.
     fn check_image(
         &self,
         image: &MetadataImage,
         cluster: &str,
         is_alive: impl Fn(BrokerId) -> bool,
-    ) -> Turned<()> {
+    ) -> Admissible<()> {
         let known = image.broker(self.id);
         if image.is_retired(&self.directory_id) {
             return Err(Verdict::Refused(removed(self.id)));
@@ -222,12 +223,10 @@ impl Newcomer {
         Ok(())
     }
 
-    async fn register(&self, registry: &dyn Registry, cluster: &str) -> Turned<u32> {
+    async fn register(&self, registry: &dyn Registry, cluster: &str) -> Admissible<u32> {
         match registry.propose(self.registration.clone()).await {
             Ok(Outcome::BrokerRegistered { incarnation }) => Ok(incarnation),
-            Ok(other) => {
-                Err(Verdict::Later(format!("an answer that is not one to a registration: {other:?}")))
-            }
+            Ok(other) => Err(Verdict::Later(format!("unexpected response to a registration: {other:?}"))),
             Err(ProposalError::Refused(MetadataError::NotInvited { .. })) => Err(self.not_invited(cluster)),
             Err(ProposalError::Refused(MetadataError::DirectoryRetired { .. })) => {
                 Err(Verdict::Refused(removed(self.id)))

@@ -1,33 +1,34 @@
-//! The cluster's controller: decides which replicas move. It acts on the node that leads the metadata group.
+//! The controller: decides which replicas move. It is active on the leader of the metadata group.
 //!
-//! Level-triggered, like the [mover](super::mover) that carries its decisions out: at every look it compares what the
-//! metadata asks for (the running operation, lost replicas) with the present state, plans anew, and starts as many
-//! moves as may run at a time. The next controller goes on from the metadata alone.
+//! Like the [mover](super::mover) that executes its decisions, it is level-triggered: on every tick it
+//! compares the desired state in the metadata (the running operation, lost replicas) with the current state,
+//! replans, and starts as many moves as the limit allows. A new controller resumes from the metadata alone.
 //!
-//! A rebalance is the exception: its plan is carried out to the end before the next one is made, because half of an
-//! exchange of bytes may look like a reason to undo it. If the metadata refuses a part of the plan, because somebody
-//! has moved a partition meanwhile, the rest is given up: the other order is the newer one.
+//! A rebalance is the exception: its plan runs to completion before the next one is made, because a
+//! half-finished exchange of replicas could look like a reason to undo it. If the metadata rejects part of
+//! the plan because a partition was reassigned in the meantime, the rest is dropped: the newer request wins.
 //!
 //! Once a rolling upgrade is over, the controller raises the cluster to the newer feature level ([`feature_level`]).
 //!
-//! While nothing else is going on, it spreads leaders by load ([`balance`]), at the times that [`rhythm`] gives.
+//! While the cluster is otherwise idle, it balances leaders by load ([`balance`]) on the schedule in
+//! [`balance_schedule`].
 //!
 //! Must never: act when it does not lead the metadata group (its proposals would be passed on, and be made twice).
 
-mod arrivals;
 mod balance;
+mod balance_schedule;
 mod feature_level;
-mod places;
-mod rhythm;
+mod joined_brokers;
+mod move_slots;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use arrivals::{Arrivals, Seen};
-use feature_level::Ascent;
-use places::{Absences, Places};
-pub(crate) use places::{is_repair, newcomers};
-use rhythm::Rhythm;
+use balance_schedule::BalanceSchedule;
+use feature_level::FeatureLevelUpgrade;
+use joined_brokers::{JoinedBrokers, Seen};
+use move_slots::{DownBrokers, MoveSlots};
+pub(crate) use move_slots::{is_repair, newcomers};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 use tracing::{info, warn};
@@ -39,7 +40,7 @@ use super::loads::Loads;
 use super::reports::{self, Reports};
 use super::view::{condition, plan, requests};
 use super::{MetadataLog, ProposalError, now_ms};
-use chronik_common::config::Upkeep;
+use chronik_config::Upkeep;
 use chronik_metadata::{
     Broker, BrokerId, Command, DeletedTopic, FIRST_INCARNATION, MetadataError, MetadataImage, MoveRequest,
     Operation, OperationKind, OperationResult, Partition, Replica,
@@ -47,16 +48,16 @@ use chronik_metadata::{
 use chronik_planner::{Goal, MAX_METADATA_VOTERS, Plan};
 use chronik_raft::liveness::Liveness;
 use chronik_raft::{GroupId, Groups, METADATA_GROUP, Replication};
-use chronik_wal::Room;
+use chronik_wal::DiskSpaceLevel;
 
-const LOOK: Duration = Duration::from_millis(250);
+const TICK_INTERVAL: Duration = Duration::from_millis(250);
 const PROPOSAL_TIMEOUT: Duration = Duration::from_secs(10);
 /// How many plans a rebalance may have. Each one begins where the last one ended, and nearly always one is enough.
 const MAX_PLANS: u32 = 5;
-/// How long reports are used before the nodes are asked again.
-const REPORTS_LAST: Duration = Duration::from_secs(10);
+/// How long node reports are cached.
+const REPORT_MAX_AGE: Duration = Duration::from_secs(10);
 /// How long a rebalance with nothing left to move waits for the preferred leaders to lead.
-const LEADERS_WITHIN: Duration = Duration::from_secs(15);
+const PREFERRED_LEADER_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// Decides which replicas move.
 pub struct Controller {
@@ -68,28 +69,28 @@ pub struct Controller {
     /// Whether the cluster is rebalanced without an operator's request when a node has joined.
     auto_rebalance: bool,
     /// When leaders are spread by load.
-    rhythm: Rhythm,
-    /// When the cluster goes up to a newer feature level.
-    ascent: Ascent,
-    /// How long deleted topics can be brought back.
+    balance_schedule: BalanceSchedule,
+    /// Decides when to raise the feature level.
+    level_upgrade: FeatureLevelUpgrade,
+    /// How long deleted topics can be undeleted.
     undelete_within: Duration,
     /// Which brokers are down, and since when.
-    absences: Absences,
+    down_brokers: DownBrokers,
     started: Instant,
     reports: Option<(Instant, Reports)>,
     /// The metadata generation and the live brokers for which there was nothing to repair.
     sound: Option<(u64, BTreeSet<BrokerId>)>,
     /// Since when the running operation has had nothing left to move.
     settled: Option<Instant>,
-    /// The moves of the running rebalance's plan that have not been started, and how many plans there have been.
-    agenda: Vec<MoveRequest>,
+    /// The moves of the current rebalance plan that have not started yet, and the number of plans so far.
+    pending_moves: Vec<MoveRequest>,
     plans: u32,
     /// Which brokers wait for their share of the replicas.
-    arrivals: Arrivals,
+    joined_brokers: JoinedBrokers,
 }
 
 impl Controller {
-    /// A controller that has decided nothing yet.
+    /// Creates a controller with no pending decisions.
     pub fn new(
         metadata: MetadataLog,
         groups: Groups,
@@ -106,23 +107,23 @@ impl Controller {
             caller,
             loads,
             auto_rebalance: upkeep.auto_rebalance,
-            rhythm: Rhythm::new(load_check_interval),
-            ascent: Ascent::new(upkeep.feature_level_after),
+            balance_schedule: BalanceSchedule::new(load_check_interval),
+            level_upgrade: FeatureLevelUpgrade::new(upkeep.feature_level_after),
             undelete_within: upkeep.undelete_within.unwrap_or_default(),
-            absences: Absences::default(),
+            down_brokers: DownBrokers::default(),
             started: Instant::now(),
             reports: None,
             sound: None,
             settled: None,
-            agenda: Vec::new(),
+            pending_moves: Vec::new(),
             plans: 0,
-            arrivals: Arrivals::default(),
+            joined_brokers: JoinedBrokers::default(),
         }
     }
 
     /// Runs until `stop`.
     pub async fn run(mut self, stop: CancellationToken) {
-        let mut tick = tokio::time::interval(LOOK);
+        let mut tick = tokio::time::interval(TICK_INTERVAL);
         tick.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         loop {
             tokio::select! {
@@ -133,17 +134,17 @@ impl Controller {
             if !leads {
                 (self.reports, self.sound) = (None, None);
                 self.forget_operation();
-                self.rhythm.forget();
-                self.ascent.forget();
-                self.arrivals.forget();
-                self.absences = Absences::default();
+                self.balance_schedule.forget();
+                self.level_upgrade.forget();
+                self.joined_brokers.forget();
+                self.down_brokers = DownBrokers::default();
                 continue;
             }
             let look = async {
                 match self.look().await {
                     Ok(()) => {}
-                    Err(e) if is_overtaken(&e) => info!("the controller plans anew: {e}"),
-                    Err(e) => warn!("the controller could not go on, it tries again: {e}"),
+                    Err(e) if is_stale_move(&e) => info!("the controller is replanning: {e}"),
+                    Err(e) => warn!("controller step failed, retrying: {e}"),
                 }
             };
             tokio::select! { () = stop.cancelled() => return, () = look => {} }
@@ -153,31 +154,34 @@ impl Controller {
     async fn look(&mut self) -> Result<(), ProposalError> {
         let generation = self.metadata.generation();
         let image = self.metadata.image();
-        self.note_arrivals(&image);
-        self.go_up(&image).await?;
-        self.turn_back(&image).await?;
+        self.note_joined_brokers(&image);
+        self.upgrade_feature_level(&image).await?;
+        self.cancel_stalled_moves(&image).await?;
         self.repair(&image, generation).await?;
-        self.clear_out(&image).await?;
+        self.purge_deleted_topics(&image).await?;
         if let Some(operation) = image.running_operation() {
-            return self.carry_on(&image, operation).await;
+            return self.advance_operation(&image, operation).await;
         }
         self.forget_operation();
-        self.welcome(&image, generation).await?;
+        self.rebalance_for_new_broker(&image, generation).await?;
         self.even_load(&image, generation).await
     }
 
     /// Ends a rolling upgrade: from then on, the cluster writes what only the newer version knows.
-    async fn go_up(&mut self, image: &MetadataImage) -> Result<(), ProposalError> {
-        let Some(level) = self.ascent.due(image, &self.alive(image), Instant::now()) else { return Ok(()) };
+    async fn upgrade_feature_level(&mut self, image: &MetadataImage) -> Result<(), ProposalError> {
+        let Some(level) = self.level_upgrade.due(image, &self.alive(image), Instant::now()) else {
+            return Ok(());
+        };
         self.metadata.propose(Command::RaiseLevel { level }, PROPOSAL_TIMEOUT).await?;
-        info!(level, "all nodes know a newer feature level: the cluster has gone up to it");
+        info!(level, "raised the feature level: all nodes support the new level");
         Ok(())
     }
 
-    /// Deletes for good the topics that were deleted long enough ago, or whose room a disk needs.
-    async fn clear_out(&mut self, image: &MetadataImage) -> Result<(), ProposalError> {
+    /// Permanently deletes soft-deleted topics whose undelete window has expired or whose disk space is
+    /// needed.
+    async fn purge_deleted_topics(&mut self, image: &MetadataImage) -> Result<(), ProposalError> {
         let oldest_ms = now_ms().saturating_sub_unsigned(self.undelete_within.as_millis() as u64);
-        let is_short = |replica: Replica| self.liveness.room(replica.broker) != Room::Ample;
+        let is_short = |replica: Replica| self.liveness.room(replica.broker) != DiskSpaceLevel::Ample;
         let is_due = |deleted: &DeletedTopic| {
             deleted.at_ms <= oldest_ms
                 || deleted.topic.partitions.iter().flat_map(Partition::members).any(is_short)
@@ -189,20 +193,20 @@ impl Controller {
         }
         info!(
             topics = topics.len(),
-            "deletes for good what was deleted before, and cannot be undeleted any more"
+            "permanently deleting soft-deleted topics; they can no longer be undeleted"
         );
         self.metadata.propose(Command::ForgetTopics { topics }, PROPOSAL_TIMEOUT).await.map(drop)
     }
 
-    /// Cancels the moves towards nodes that stay away, so that their purpose is planned anew.
-    async fn turn_back(&mut self, image: &MetadataImage) -> Result<(), ProposalError> {
+    /// Cancels moves to nodes that remain down, so that they can be replanned.
+    async fn cancel_stalled_moves(&mut self, image: &MetadataImage) -> Result<(), ProposalError> {
         let now = Instant::now();
-        self.absences.note(image, &self.alive(image), now);
-        let groups = self.absences.given_up(image, now);
+        self.down_brokers.note(image, &self.alive(image), now);
+        let groups = self.down_brokers.moves_to_cancel(image, now);
         if groups.is_empty() {
             return Ok(());
         }
-        info!(moves = groups.len(), "goes back on moves towards nodes that stay away");
+        info!(moves = groups.len(), "cancelling moves to nodes that remain down");
         let command = Command::CancelMoves { groups, asked: false };
         self.metadata.propose(command, PROPOSAL_TIMEOUT).await.map(drop)
     }
@@ -224,27 +228,32 @@ impl Controller {
             }
             self.sound = Some((generation, alive));
         }
-        let room = self.places(image).repairs;
+        let room = self.move_slots(image).repairs;
         self.start(requests(image, plan.moves), room).await
     }
 
-    async fn carry_on(&mut self, image: &MetadataImage, operation: &Operation) -> Result<(), ProposalError> {
+    async fn advance_operation(
+        &mut self,
+        image: &MetadataImage,
+        operation: &Operation,
+    ) -> Result<(), ProposalError> {
         match &operation.kind {
             OperationKind::RemoveNode { node, force: false } => {
                 self.remove_node(image, operation, *node).await
             }
             OperationKind::RemoveNode { node, force: true } => {
-                let open = image.lost_groups().any(|group| !is_hopeless(image, group));
+                let open = image.lost_groups().any(|group| !has_lost_all_replicas(image, group));
                 if open || image.moves().next().is_some() {
                     return Ok(());
                 }
-                info!(node, "removed, and its replicas have been made again");
+                info!(node, "node removed and its replicas rebuilt");
                 self.finish(operation, OperationResult::Done).await
             }
             OperationKind::Rebalance { leaders_only, .. } => {
                 self.rebalance(image, operation, Goal::Rebalance { leaders_only: *leaders_only }).await
             }
-            OperationKind::MoveReplicas { group, replicas, .. } => match arrival(image, *group, replicas) {
+            OperationKind::MoveReplicas { group, replicas, .. } => match move_result(image, *group, replicas)
+            {
                 Some(result) => self.finish(operation, result).await,
                 None => Ok(()),
             },
@@ -258,15 +267,16 @@ impl Controller {
         goal: Goal,
     ) -> Result<(), ProposalError> {
         // A partition that an operator has moved since the plan was made stays where the operator wants it.
-        self.agenda.retain(|m| image.partition(m.group).is_some_and(|(_, _, p)| !p.pinned));
-        if !self.agenda.is_empty() {
-            let room = self.places(image).others;
-            let next: Vec<MoveRequest> = self.agenda.drain(..room.min(self.agenda.len())).collect();
+        self.pending_moves.retain(|m| image.partition(m.group).is_some_and(|(_, _, p)| !p.pinned));
+        if !self.pending_moves.is_empty() {
+            let room = self.move_slots(image).others;
+            let next: Vec<MoveRequest> =
+                self.pending_moves.drain(..room.min(self.pending_moves.len())).collect();
             let started = self.start(next, room).await;
             if let Err(e) = &started {
-                // The cluster has changed: what is left is planned anew.
-                self.agenda.clear();
-                self.plans = self.plans.saturating_sub(u32::from(is_overtaken(e)));
+                // The cluster has changed: what is left is replanned.
+                self.pending_moves.clear();
+                self.plans = self.plans.saturating_sub(u32::from(is_stale_move(e)));
             }
             return started;
         }
@@ -276,11 +286,11 @@ impl Controller {
         let plan = self.plan(image, goal, Some(&operation.kind)).await;
         if !plan.moves.is_empty() && self.plans < MAX_PLANS {
             (self.plans, self.settled) = (self.plans + 1, None);
-            self.agenda = requests(image, plan.moves);
+            self.pending_moves = requests(image, plan.moves);
             return Ok(());
         }
         let since = *self.settled.get_or_insert_with(Instant::now);
-        if self.stand_ins(image) > 0 && since.elapsed() < LEADERS_WITHIN {
+        if self.non_preferred_leaders(image) > 0 && since.elapsed() < PREFERRED_LEADER_TIMEOUT {
             return Ok(());
         }
         self.finish(operation, outcome(&plan)).await
@@ -288,7 +298,7 @@ impl Controller {
 
     fn forget_operation(&mut self) {
         (self.settled, self.plans) = (None, 0);
-        self.agenda.clear();
+        self.pending_moves.clear();
     }
 
     async fn remove_node(
@@ -302,7 +312,7 @@ impl Controller {
         }
         if image.replicas_on(node).next().is_some() {
             let plan = self.plan(image, Goal::RemoveNode(node), None).await;
-            let room = self.places(image).others;
+            let room = self.move_slots(image).others;
             return self.start(requests(image, plan.moves), room).await;
         }
         let members = self.groups.get(METADATA_GROUP).map(|g| g.members()).unwrap_or_default();
@@ -312,27 +322,31 @@ impl Controller {
             return Ok(());
         }
         self.metadata.propose(Command::RemoveBroker { id: node }, PROPOSAL_TIMEOUT).await?;
-        info!(node, "removed: it holds nothing any more");
+        info!(node, "node removed: it holds no more replicas");
         self.finish(operation, OperationResult::Done).await
     }
 
-    fn note_arrivals(&mut self, image: &MetadataImage) {
+    fn note_joined_brokers(&mut self, image: &MetadataImage) {
         let seen = |b: &Broker| Seen {
             id: b.id,
             incarnation: b.incarnation,
             is_empty: image.load(b.id).replicas == 0,
         };
         let brokers: Vec<Seen> = image.brokers().values().map(seen).collect();
-        self.arrivals.note(&brokers, image.running_operation().is_some());
+        self.joined_brokers.note(&brokers, image.running_operation().is_some());
     }
 
     /// Starts a rebalance if a broker has joined and waits for its share.
-    async fn welcome(&mut self, image: &MetadataImage, generation: u64) -> Result<(), ProposalError> {
+    async fn rebalance_for_new_broker(
+        &mut self,
+        image: &MetadataImage,
+        generation: u64,
+    ) -> Result<(), ProposalError> {
         if !self.auto_rebalance || image.partition_count() == 0 {
             return Ok(());
         }
         let newcomer = image.brokers().values().find(|b| {
-            let is_new = self.arrivals.waits(b.id, b.incarnation);
+            let is_new = self.joined_brokers.waits(b.id, b.incarnation);
             is_new && b.incarnation > FIRST_INCARNATION && !b.draining && self.liveness.is_alive(b.id)
         });
         let Some(newcomer) = newcomer.filter(|b| self.follows_the_metadata(b.id)) else { return Ok(()) };
@@ -351,32 +365,32 @@ impl Controller {
             let command = Command::StartOperation { kind, now_ms: now_ms(), partitions, asked: false };
             self.metadata.propose(command, PROPOSAL_TIMEOUT).await?;
         }
-        self.arrivals.welcome(newcomer.id, newcomer.incarnation, &alive);
+        self.joined_brokers.mark_balanced(newcomer.id, newcomer.incarnation, &alive);
         Ok(())
     }
 
-    /// Whether the broker receives the metadata and keeps up, so that it can be told what to hold.
+    /// Whether the broker receives the metadata and keeps up, so that it can be assigned replicas.
     fn follows_the_metadata(&self, broker: BrokerId) -> bool {
         let replication = self.groups.get(METADATA_GROUP).and_then(|group| group.replication());
         broker == self.caller.me() || replication.is_some_and(|known| keeps_up(&known, broker))
     }
 
     /// Returns how many moves may be started now.
-    fn places(&self, image: &MetadataImage) -> Places {
-        Places::beside(image, |partition| {
+    fn move_slots(&self, image: &MetadataImage) -> MoveSlots {
+        MoveSlots::beside(image, |partition| {
             let takes_records = |r: &Replica| {
-                let has_room = self.liveness.room(r.broker) != Room::Full;
+                let has_room = self.liveness.room(r.broker) != DiskSpaceLevel::Full;
                 self.liveness.is_alive(r.broker) && has_room && !image.is_lost(r)
             };
             self.liveness.leadership(partition.group).is_some() && newcomers(partition).all(takes_records)
         })
     }
 
-    /// Starts moves, as many as there is room for.
+    /// Starts as many moves as there are free slots.
     async fn start(&self, moves: Vec<MoveRequest>, room: usize) -> Result<(), ProposalError> {
         let moves: Vec<MoveRequest> = moves
             .into_iter()
-            // A move that only changes the order of the replicas is done at once, and needs no room.
+            // A move that only reorders the replicas completes at once and needs no slot.
             .scan(room, |room, m| {
                 let fits = is_reordering(&m) || *room > 0;
                 *room = room.saturating_sub(usize::from(!is_reordering(&m)));
@@ -403,7 +417,7 @@ impl Controller {
     }
 
     async fn refresh_reports(&mut self, image: &MetadataImage) {
-        let stale = self.reports.as_ref().is_none_or(|(at, _)| at.elapsed() > REPORTS_LAST);
+        let stale = self.reports.as_ref().is_none_or(|(at, _)| at.elapsed() > REPORT_MAX_AGE);
         if stale {
             let Self { groups, loads, caller, liveness, .. } = self;
             let reports = reports::collect(groups, loads, caller, image, liveness).await;
@@ -416,9 +430,9 @@ impl Controller {
     }
 
     /// Counts the partitions that are not led by their preferred leader although it could lead.
-    fn stand_ins(&self, image: &MetadataImage) -> usize {
+    fn non_preferred_leaders(&self, image: &MetadataImage) -> usize {
         let partitions = image.topics().flat_map(|t| &t.partitions);
-        let is_stand_in = |p: &&chronik_metadata::Partition| {
+        let is_non_preferred = |p: &&chronik_metadata::Partition| {
             let preferred = p.replicas.first().map(|r| r.broker);
             self.liveness.leadership(p.group).is_some_and(|l| {
                 preferred.is_some_and(|p| {
@@ -427,12 +441,12 @@ impl Controller {
                 })
             })
         };
-        partitions.filter(is_stand_in).count()
+        partitions.filter(is_non_preferred).count()
     }
 }
 
-/// Whether nothing can bring the group's lost replicas back, because all of its replicas are lost.
-fn is_hopeless(image: &MetadataImage, group: GroupId) -> bool {
+/// Whether all replicas of the group are lost, so that it cannot be repaired.
+fn has_lost_all_replicas(image: &MetadataImage, group: GroupId) -> bool {
     image.partition(group).is_some_and(|(_, _, p)| p.target().iter().all(|r| image.is_lost(r)))
 }
 
@@ -442,19 +456,19 @@ fn is_reordering(request: &MoveRequest) -> bool {
 }
 
 /// Whether a partition was given other replicas after its move had been planned.
-fn is_overtaken(e: &ProposalError) -> bool {
+fn is_stale_move(e: &ProposalError) -> bool {
     matches!(e, ProposalError::Refused(MetadataError::StaleMove { .. }))
 }
 
-/// Returns how the move of a partition has ended; `None` while it is under way.
-fn arrival(image: &MetadataImage, group: GroupId, wanted: &[BrokerId]) -> Option<OperationResult> {
+/// Returns the result of a partition's move; `None` while it is in progress.
+fn move_result(image: &MetadataImage, group: GroupId, wanted: &[BrokerId]) -> Option<OperationResult> {
     let failed = |reason: &str| Some(OperationResult::Failed { reason: reason.to_owned() });
     let Some((_, _, partition)) = image.partition(group) else {
         return failed("the partition was deleted");
     };
     if !partition.target().iter().map(|r| &r.broker).eq(wanted) {
         return failed(
-            "the partition was given other replicas meanwhile; move it again if that was not meant",
+            "the partition was reassigned in the meantime; move it again if that was not intended",
         );
     }
     partition.moving.is_none().then_some(OperationResult::Done)
@@ -466,7 +480,7 @@ fn outcome(plan: &Plan) -> OperationResult {
         None => OperationResult::Done,
         Some(blocker) => OperationResult::Failed {
             reason: format!(
-                "{} partitions stay as they are, for one of them: {}",
+                "{} partitions could not be moved; first reason: {}",
                 plan.blockers.len(),
                 blocker.reason
             ),

@@ -4,7 +4,7 @@
 //! Each node notes which topics disappear from its metadata, in memory only. A node that has just started knows of no
 //! earlier deletion, so one of its clients may create such a topic again.
 //!
-//! Must never: stand in the way of who creates a topic on purpose. Only names that are missing are looked up here.
+//! Must never: block the explicit creation of a topic. Only missing topics are looked up here.
 
 use std::collections::HashMap;
 use std::time::Duration;
@@ -13,22 +13,22 @@ use parking_lot::Mutex;
 use tokio::time::Instant;
 
 /// How long a name is remembered.
-const REMEMBERED: Duration = Duration::from_mins(10);
+const RETENTION: Duration = Duration::from_mins(10);
 /// The most names that are remembered.
-const MOST: usize = 10_000;
+const MAX_NAMES: usize = 10_000;
 
 /// The names, and when each topic was deleted.
 #[derive(Debug, Default)]
-pub(super) struct Deleted(Mutex<HashMap<String, Instant>>);
+pub(super) struct RecentlyDeleted(Mutex<HashMap<String, Instant>>);
 
-impl Deleted {
+impl RecentlyDeleted {
     /// Notes that the topic of this name was deleted.
     pub(super) fn note(&self, topic: &str, now: Instant) {
         let mut deleted = self.0.lock();
-        if deleted.len() >= MOST {
+        if deleted.len() >= MAX_NAMES {
             deleted.retain(|_, at| is_recent(*at, now));
         }
-        if deleted.len() < MOST {
+        if deleted.len() < MAX_NAMES {
             deleted.insert(topic.to_owned(), now);
         }
     }
@@ -45,7 +45,7 @@ impl Deleted {
 }
 
 fn is_recent(at: Instant, now: Instant) -> bool {
-    now.duration_since(at) < REMEMBERED
+    now.duration_since(at) < RETENTION
 }
 
 #[cfg(test)]
@@ -54,22 +54,22 @@ mod tests {
 
     #[test]
     fn a_name_is_remembered_for_ten_minutes_after_it_went_last() {
-        let (deleted, start) = (Deleted::default(), Instant::now());
+        let (deleted, start) = (RecentlyDeleted::default(), Instant::now());
         deleted.note("orders", start);
-        assert!(deleted.has("orders", start + REMEMBERED / 2) && !deleted.has("payments", start));
-        assert!(!deleted.has("orders", start + REMEMBERED));
-        deleted.note("orders", start + REMEMBERED);
-        assert!(deleted.has("orders", start + REMEMBERED * 3 / 2));
+        assert!(deleted.has("orders", start + RETENTION / 2) && !deleted.has("payments", start));
+        assert!(!deleted.has("orders", start + RETENTION));
+        deleted.note("orders", start + RETENTION);
+        assert!(deleted.has("orders", start + RETENTION * 3 / 2));
     }
 
     #[test]
     fn whoever_deletes_thousands_of_topics_does_not_fill_the_memory() {
-        let (deleted, start) = (Deleted::default(), Instant::now());
-        for number in 0..MOST + 5 {
+        let (deleted, start) = (RecentlyDeleted::default(), Instant::now());
+        for number in 0..MAX_NAMES + 5 {
             deleted.note(&number.to_string(), start);
         }
-        assert_eq!(deleted.0.lock().len(), MOST);
-        deleted.note("orders", start + REMEMBERED);
+        assert_eq!(deleted.0.lock().len(), MAX_NAMES);
+        deleted.note("orders", start + RETENTION);
         assert_eq!(deleted.0.lock().len(), 1);
     }
 }

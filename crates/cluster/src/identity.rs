@@ -1,8 +1,8 @@
 //! The identity of a data directory.
 //!
-//! `directory.json` holds the directory's own id, drawn once, before the node talks to any other. `identity.json`
-//! names the cluster, the node id, the incarnation and the founders. A directory without `identity.json` is fresh,
-//! and [`super::joining`] finds out where it belongs.
+//! `directory.json` holds the directory's own id, generated once, before the node talks to any other.
+//! `identity.json` names the cluster, the node id, the incarnation and the initial voters. A directory
+//! without `identity.json` is fresh, and [`super::joining`] finds out where it belongs.
 //!
 //! Both files end with a checksum: a flipped bit in an id would make this node another one. Files of older builds have none.
 //!
@@ -19,7 +19,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use chronik_metadata::{FIRST_INCARNATION, FIRST_LEVEL, Level};
-use chronik_raft::transport::hello::{Cluster, Founder};
+use chronik_raft::transport::hello::{Cluster, InitialVoter};
 use chronik_wal::disk::Disk;
 
 /// The content of `identity.json`.
@@ -32,15 +32,17 @@ pub struct Identity {
     pub node_id: i32,
     /// The broker's incarnation.
     pub incarnation: u32,
-    /// The directory's own id, drawn when the directory was first used.
+    /// The directory's own id, generated when the directory was first used.
     pub directory_id: Uuid,
     /// Whether the cluster has committed this node's registration. From then on, the node's WAL cannot be empty.
     #[serde(default)]
     pub registered: bool,
-    /// The first voters of the metadata group. Empty if written by a build that knew no other nodes than founders.
+    /// The first voters of the metadata group. Empty if written by a build that knew no other nodes than
+    /// initial voters.
     #[serde(default)]
-    pub founders: Vec<Founder>,
-    /// The feature level that the founders agreed on. From then on the metadata says which one is in force.
+    pub founders: Vec<InitialVoter>,
+    /// The feature level that the initial voters agreed on. From then on the metadata says which one is in
+    /// force.
     #[serde(default = "first_level")]
     pub founding_level: Level,
 }
@@ -52,14 +54,14 @@ fn first_level() -> Level {
 impl Identity {
     /// Whether this directory is one of the first voters of the metadata group, which initialise the group. Any other
     /// node comes to the group with an empty log, and is added by the group's leader.
-    pub fn is_founder(&self) -> bool {
-        let me = Founder { id: self.node_id, directory_id: self.directory_id };
+    pub fn is_initial_voter(&self) -> bool {
+        let me = InitialVoter { id: self.node_id, directory_id: self.directory_id };
         self.incarnation == FIRST_INCARNATION && (self.founders.is_empty() || self.founders.contains(&me))
     }
 
     /// Returns the cluster as this node describes it to others.
     pub fn cluster(&self) -> Cluster {
-        let formed = self.registered || !self.is_founder();
+        let formed = self.registered || !self.is_initial_voter();
         let (id, founders, founding_level) =
             (self.cluster_id.clone(), self.founders.clone(), self.founding_level);
         Cluster { id, founders, formed, founding_level }
@@ -108,7 +110,7 @@ pub enum IdentityError {
     },
     /// The WAL that belongs to this identity is gone.
     #[error(
-        "{path} says that node {node} is a member of its cluster, but the WAL in {wal} is empty: restore the WAL, or start with an empty data directory, so that the node joins anew and its data is copied from the others"
+        "{path} says that node {node} is a member of its cluster, but the WAL in {wal} is empty: restore the WAL, or start with an empty data directory, so that the node rejoins and copies its data from the other nodes"
     )]
     WalLost {
         /// The identity file.
@@ -120,7 +122,7 @@ pub enum IdentityError {
     },
     /// The identity that belongs to the WAL is gone.
     #[error(
-        "the WAL in {wal} belongs to a member of a cluster, but {path} is missing: restore it from a copy, or empty the WAL's directory too, so that the node joins anew and its data is copied from the others"
+        "the WAL in {wal} belongs to a member of a cluster, but {path} is missing: restore it from a copy, or empty the WAL's directory too, so that the node rejoins and copies its data from the other nodes"
     )]
     IdentityLost {
         /// The identity file.
@@ -162,12 +164,12 @@ impl DataDir {
     }
 
     /// Returns the id of the directory: from its identity if it has one, else from `directory.json`. If there is
-    /// neither, `draw` gives a new id, which is stored durably, so that a node that dies while it looks for its cluster
+    /// neither, `generate` gives a new id, which is stored durably, so that a node that dies while it looks for its cluster
     /// does not come back as another one.
     pub fn id(
         &self,
         identity: Option<&Identity>,
-        draw: impl FnOnce() -> Uuid,
+        generate: impl FnOnce() -> Uuid,
     ) -> Result<Uuid, IdentityError> {
         if let Some(identity) = identity {
             return Ok(identity.directory_id);
@@ -175,13 +177,13 @@ impl DataDir {
         if let Some(Directory { directory_id }) = self.read(DIRECTORY_FILE)? {
             return Ok(directory_id);
         }
-        let directory_id = draw();
+        let directory_id = generate();
         self.write(DIRECTORY_FILE, &Directory { directory_id })?;
         Ok(directory_id)
     }
 
-    /// Refuses a directory that has lost its WAL (the votes and acknowledgements in it must not be given twice), or a WAL
-    /// that has lost its identity (its log must not go on under another Raft id).
+    /// Rejects a directory that has lost its WAL (the votes and acknowledgements in it must not be given
+    /// twice), or a WAL that has lost its identity (its log must not continue under another Raft id).
     pub fn check_wal(
         &self,
         wal: &Path,
@@ -265,8 +267,8 @@ mod tests {
         }
     }
 
-    fn founder(id: i32) -> Founder {
-        Founder { id, directory_id: Uuid::from_u128(id as u128) }
+    fn founder(id: i32) -> InitialVoter {
+        InitialVoter { id, directory_id: Uuid::from_u128(id as u128) }
     }
 
     #[test]
@@ -278,7 +280,7 @@ mod tests {
     }
 
     #[test]
-    fn a_directory_draws_its_id_once() {
+    fn a_directory_generates_its_id_once() {
         let dir = data_dir();
         let drawn = dir.id(None, Uuid::new_v4).unwrap();
         assert_eq!(dir.id(None, Uuid::new_v4).unwrap(), drawn);
@@ -287,28 +289,28 @@ mod tests {
     }
 
     #[test]
-    fn the_identity_of_the_first_build_is_a_founders() {
+    fn the_identity_of_the_first_build_is_an_initial_voters() {
         let dir = data_dir();
         let text = r#"{"cluster_id": "c", "node_id": 2, "incarnation": 1, "registered": true,
             "directory_id": "00000000-0000-0000-0000-000000000002"}"#;
         dir.disk.replace_file(&dir.path.join(FILE), text.as_bytes()).unwrap();
         let old = dir.identity(2).unwrap().unwrap();
         assert_eq!(old, Identity { founders: Vec::new(), ..identity() });
-        assert!(old.is_founder() && old.cluster().formed);
+        assert!(old.is_initial_voter() && old.cluster().formed);
     }
 
     #[test]
-    fn a_founder_is_known_by_its_directory_and_a_joined_node_by_its_incarnation() {
-        assert!(identity().is_founder());
+    fn an_initial_voter_is_known_by_its_directory_and_a_joined_node_by_its_incarnation() {
+        assert!(identity().is_initial_voter());
         let other_directory = Identity { directory_id: Uuid::from_u128(7), ..identity() };
-        assert!(!other_directory.is_founder());
+        assert!(!other_directory.is_initial_voter());
         let joined_a_cluster_of_the_first_build =
             Identity { incarnation: 2, founders: Vec::new(), ..identity() };
-        assert!(!joined_a_cluster_of_the_first_build.is_founder());
+        assert!(!joined_a_cluster_of_the_first_build.is_initial_voter());
     }
 
     #[test]
-    fn a_cluster_is_formed_for_a_founder_that_is_registered_and_for_all_that_joined() {
+    fn a_cluster_is_formed_for_an_initial_voter_that_is_registered_and_for_all_that_joined() {
         let formed = |identity: Identity| identity.cluster().formed;
         assert!(formed(identity()));
         assert!(!formed(Identity { registered: false, ..identity() }));

@@ -1,19 +1,20 @@
-//! Checks what answers at the addresses of a node that is to be invited.
+//! Probes the addresses of a node before it is invited.
 //!
-//! As a rule nothing answers, because the node has not been started yet. If another node answers, the address is a
-//! mistake, and the invitation is refused while the operator is still there to correct it. Anything else, such as a
-//! load balancer, may be in the node's place only for the moment: the operator is told of it.
+//! Normally nothing responds, because the node has not started yet. If another node responds, the address is
+//! wrong, and the invitation is rejected while the operator can still correct it. Any other responder, such
+//! as a load balancer, may be temporary and only produces a warning.
 //!
-//! Must never: be what the cluster's safety rests on. What answers may be another one a moment later.
+//! Must never: be relied on for the cluster's safety. A different process may hold the address a moment
+//! later.
 
-use chronik_common::HostPort;
+use chronik_util::HostPort;
 
 use chronik_metadata::{BrokerId, Endpoints};
 use chronik_raft::transport::Dialer;
-use chronik_raft::transport::hello::{self, Answer, AskError, Founder};
+use chronik_raft::transport::hello::{self, Answer, HelloError, InitialVoter};
 
 /// A node that is to be invited.
-pub struct Guest<'a> {
+pub struct InvitedNode<'a> {
     /// Its id.
     pub id: BrokerId,
     /// The cluster that invites it.
@@ -22,13 +23,13 @@ pub struct Guest<'a> {
     pub endpoints: &'a Endpoints,
 }
 
-impl Guest<'_> {
-    /// Asks at the guest's addresses who is there, as `me`, over connections of `dialer`. Returns what the operator
-    /// should know, if anything.
+impl InvitedNode<'_> {
+    /// Sends a hello to the node's addresses as `me`, using `dialer`. Returns a warning for the operator, if
+    /// any.
     ///
     /// # Errors
     /// Which other node, or node of another cluster, answers at one of the addresses.
-    pub async fn look_for(&self, dialer: &Dialer, me: Founder) -> Result<Option<String>, String> {
+    pub async fn probe(&self, dialer: &Dialer, me: InitialVoter) -> Result<Option<String>, String> {
         let Endpoints { raft, wal, .. } = self.endpoints;
         let (at_raft, at_wal) = (raft.to_string(), wal.to_string());
         let (by_raft, by_wal) =
@@ -37,7 +38,11 @@ impl Guest<'_> {
         Ok(by_raft.or(by_wal))
     }
 
-    fn judge(&self, address: &HostPort, answer: Result<Answer, AskError>) -> Result<Option<String>, String> {
+    fn judge(
+        &self,
+        address: &HostPort,
+        answer: Result<Answer, HelloError>,
+    ) -> Result<Option<String>, String> {
         let Self { id, cluster: ours, .. } = self;
         match answer {
             Ok(Answer { node_id, .. }) if node_id != *id => {
@@ -46,8 +51,8 @@ impl Guest<'_> {
             Ok(Answer { cluster: Some(theirs), .. }) if theirs.id != *ours => {
                 Err(format!("node {id} at {address} belongs to cluster {}, not to cluster {ours}", theirs.id))
             }
-            Ok(_) | Err(AskError::NoConnection(_)) => Ok(None),
-            Err(AskError::NoAnswer(e)) => Ok(Some(format!(
+            Ok(_) | Err(HelloError::NoConnection(_)) => Ok(None),
+            Err(HelloError::NoAnswer(e)) => Ok(Some(format!(
                 "something answers at {address} already; make sure that it is node {id}: {e}"
             ))),
         }
@@ -59,8 +64,8 @@ mod tests {
     use uuid::Uuid;
 
     use super::*;
-    use chronik_common::VersionRange;
     use chronik_raft::transport::hello::Cluster;
+    use chronik_util::VersionRange;
 
     #[test]
     fn another_node_at_the_address_is_a_mistake_and_anything_else_is_told() {
@@ -71,22 +76,23 @@ mod tests {
             raft: address.clone(),
             admin: address.clone(),
         };
-        let guest = Guest { id: 4, cluster: "c", endpoints: &endpoints };
+        let invited_node = InvitedNode { id: 4, cluster: "c", endpoints: &endpoints };
         let node = |node_id, cluster: Option<&str>| {
             let (founders, formed, founding_level) = (Vec::new(), true, 1);
             let cluster = cluster.map(|id| Cluster { id: id.into(), founders, formed, founding_level });
             let (directory_id, levels) = (Uuid::nil(), VersionRange::only(1));
-            guest.judge(&address, Ok(Answer { node_id, directory_id, levels, cluster, metadata: (0, 0) }))
+            invited_node
+                .judge(&address, Ok(Answer { node_id, directory_id, levels, cluster, metadata: (0, 0) }))
         };
         assert_eq!(node(4, None), Ok(None), "it was started early");
         assert_eq!(node(4, Some("c")), Ok(None), "it is a member already");
         assert_eq!(node(2, Some("c")), Err("node 2 answers at host4:5001, not node 4".into()));
         assert!(node(4, Some("other")).unwrap_err().contains("belongs to cluster other"));
 
-        let nobody = guest.judge(&address, Err(AskError::NoConnection("Connection refused".into())));
+        let nobody = invited_node.judge(&address, Err(HelloError::NoConnection("Connection refused".into())));
         assert_eq!(nobody, Ok(None));
         let stranger =
-            guest.judge(&address, Err(AskError::NoAnswer("access denied".into()))).unwrap().unwrap();
+            invited_node.judge(&address, Err(HelloError::NoAnswer("access denied".into()))).unwrap().unwrap();
         assert!(stranger.contains("something answers at host4:5001") && stranger.ends_with("access denied"));
     }
 }

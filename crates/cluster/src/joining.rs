@@ -1,38 +1,40 @@
-//! The first start of a node. With an empty data directory, it asks the configured nodes, and founds a cluster or
-//! joins one. It waits as long as it takes, and logs what it waits for.
+//! The first start of a node. With an empty data directory, it contacts the configured nodes and bootstraps
+//! or joins a cluster. It waits indefinitely and logs what it is waiting for.
 //!
-//! Must never: leave a node with an identity that the others do not know of. What it will be is on its disk before it
-//! says so, and its directory's id before it says anything.
+//! Must never: leave a node with an identity that the others do not know of. The identity is durable before
+//! it is announced, and the directory id before any message is sent.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use chronik_common::VersionRange;
-use chronik_common::config::{Formation, Peer};
+use chronik_config::{Formation, Peer};
+use chronik_util::VersionRange;
 use futures::future::join_all;
 use tracing::{info, warn};
 use uuid::Uuid;
 
-use super::founding::{Answers, Decision, Hopeless, Undecided, decide_among_peers, decide_by_seeds};
+use super::bootstrap::{
+    BootstrapError, Decision, HelloResponses, Undecided, decide_among_peers, decide_by_seeds,
+};
 use super::identity::{DataDir, Identity, IdentityError};
 use super::metadata_log::encode;
 use chronik_metadata::{Command, Endpoints, FIRST_INCARNATION, FIRST_LEVEL, Level, Standing};
-use chronik_raft::transport::hello::{self, Announced, Cluster, Founder, Introduction, Joined, Verdict};
+use chronik_raft::transport::hello::{self, Announced, Cluster, InitialVoter, Introduction, Joined, Verdict};
 use chronik_raft::transport::{Dialer, PeerAddress};
 
-/// The pause between two rounds of questions about a cluster that is about to be founded.
+/// The pause between hello requests while a cluster is being bootstrapped.
 const HELLO_PAUSE: Duration = Duration::from_millis(100);
-/// The pause between two requests to be let in.
+/// The pause between join requests.
 const JOIN_PAUSE: Duration = Duration::from_millis(500);
 
 /// A node that has no cluster yet.
 #[derive(Clone)]
-pub struct Newcomer {
+pub struct JoiningNode {
     /// Its configured `node_id`.
     pub id: i32,
     /// The id of its data directory ([`DataDir::id`]).
     pub directory_id: Uuid,
-    /// The id of the cluster, if this node founds one.
+    /// The id of the cluster, if this node bootstraps one.
     pub new_cluster: Uuid,
     /// The addresses at which other nodes will reach it.
     pub endpoints: Endpoints,
@@ -46,12 +48,12 @@ pub struct Newcomer {
     pub dialer: Dialer,
 }
 
-/// The place that a fresh node has found in a cluster.
+/// The result of bootstrapping or joining a cluster.
 #[derive(Debug, Clone)]
 pub struct Entry {
     /// The node's identity, which is on its disk already.
     pub identity: Identity,
-    /// Where the other members listen, as far as the node has been told.
+    /// Where the other members listen, as far as the node knows.
     pub members: BTreeMap<i32, PeerAddress>,
 }
 
@@ -61,11 +63,11 @@ pub enum JoinError {
     /// The node's identity cannot be stored.
     #[error(transparent)]
     Identity(#[from] IdentityError),
-    /// The answers of the configured nodes rule out that the node can start.
+    /// The responses of the configured nodes rule out that the node can start.
     #[error(transparent)]
-    Hopeless(#[from] Hopeless),
-    /// The cluster refuses it.
-    #[error("cluster {cluster} refuses node {node}: {reason}")]
+    BootstrapError(#[from] BootstrapError),
+    /// The cluster rejects it.
+    #[error("cluster {cluster} rejected node {node}: {reason}")]
     Refused {
         /// The cluster.
         cluster: String,
@@ -76,7 +78,7 @@ pub enum JoinError {
     },
 }
 
-/// Returns what a node says about itself when it starts.
+/// Returns the introduction that a starting node announces.
 pub fn introduction(
     me: i32,
     directory_id: Uuid,
@@ -94,7 +96,7 @@ pub fn introduction(
 /// Finds out where a fresh node belongs, stores its identity durably, and then announces it.
 pub async fn enter(
     data_dir: &DataDir,
-    newcomer: &Newcomer,
+    newcomer: &JoiningNode,
     formation: &Formation,
     announced: &Announced,
 ) -> Result<Entry, JoinError> {
@@ -109,7 +111,7 @@ pub async fn enter(
             newcomer.enter_by_seeds(&asked).await?
         }
         Formation::Standalone | Formation::Seeds(_) => {
-            newcomer.found(vec![newcomer.as_founder()], newcomer.levels.newest, BTreeMap::new())
+            newcomer.bootstrap(vec![newcomer.as_initial_voter()], newcomer.levels.newest, BTreeMap::new())
         }
     };
     data_dir.store(&entry.identity)?;
@@ -120,17 +122,18 @@ pub async fn enter(
 /// The `host:port` of the `raft` port of each node that is asked.
 type Asked = BTreeMap<i32, String>;
 
-impl Newcomer {
-    fn as_founder(&self) -> Founder {
-        Founder { id: self.id, directory_id: self.directory_id }
+impl JoiningNode {
+    fn as_initial_voter(&self) -> InitialVoter {
+        InitialVoter { id: self.id, directory_id: self.directory_id }
     }
 
     async fn enter_among_peers(&self, members: BTreeMap<i32, PeerAddress>) -> Result<Entry, JoinError> {
         let asked: Asked = members.iter().map(|(id, address)| (*id, address.raft.clone())).collect();
-        let decide = |answers: &Answers| decide_among_peers(self.as_founder(), self.levels, answers);
+        let decide =
+            |answers: &HelloResponses| decide_among_peers(self.as_initial_voter(), self.levels, answers);
         match self.ask_until_decided(&asked, decide).await? {
-            Decision::Found(founders, level) => Ok(self.found(founders, level, members)),
-            Decision::Belong(cluster) => Ok(self.belong(cluster, members)),
+            Decision::Bootstrap(founders, level) => Ok(self.bootstrap(founders, level, members)),
+            Decision::AlreadyInitialVoter(cluster) => Ok(self.initial_voter_entry(cluster, members)),
             Decision::Join(cluster) => self.join(&asked, &cluster, Standing::Member).await,
         }
     }
@@ -140,43 +143,48 @@ impl Newcomer {
         self.join(asked, &cluster, Standing::SelfInvited).await
     }
 
-    /// Asks all nodes, again and again, until their answers allow a decision.
+    /// Polls all nodes until their responses allow a decision.
     async fn ask_until_decided<T>(
         &self,
         asked: &Asked,
-        decide: impl Fn(&Answers) -> Result<T, Undecided>,
-    ) -> Result<T, Hopeless> {
-        let mut complaints = Complaints::default();
+        decide: impl Fn(&HelloResponses) -> Result<T, Undecided>,
+    ) -> Result<T, BootstrapError> {
+        let mut wait_reasons = WaitReasons::default();
         loop {
             let answers = asked.iter().map(|(id, address)| async {
-                (*id, hello::ask(&self.dialer, address, self.as_founder()).await)
+                (*id, hello::ask(&self.dialer, address, self.as_initial_voter()).await)
             });
             match decide(&join_all(answers).await.into_iter().collect()) {
                 Ok(decision) => return Ok(decision),
-                Err(Undecided::Wait(reason)) => complaints.complain(self.id, &reason),
-                Err(Undecided::Hopeless(e)) => return Err(e),
+                Err(Undecided::Wait(reason)) => wait_reasons.log_once(self.id, &reason),
+                Err(Undecided::BootstrapError(e)) => return Err(e),
             }
             tokio::time::sleep(HELLO_PAUSE).await;
         }
     }
 
-    fn found(&self, founders: Vec<Founder>, level: Level, members: BTreeMap<i32, PeerAddress>) -> Entry {
+    fn bootstrap(
+        &self,
+        founders: Vec<InitialVoter>,
+        level: Level,
+        members: BTreeMap<i32, PeerAddress>,
+    ) -> Entry {
         let id = self.new_cluster.simple().to_string();
         let nodes: Vec<i32> = founders.iter().map(|f| f.id).collect();
-        info!(cluster = %id, ?nodes, level, "founded a cluster");
-        self.belong(Cluster { id, founders, formed: false, founding_level: level }, members)
+        info!(cluster = %id, ?nodes, level, "bootstrapped a cluster");
+        self.initial_voter_entry(Cluster { id, founders, formed: false, founding_level: level }, members)
     }
 
-    fn belong(&self, cluster: Cluster, members: BTreeMap<i32, PeerAddress>) -> Entry {
+    fn initial_voter_entry(&self, cluster: Cluster, members: BTreeMap<i32, PeerAddress>) -> Entry {
         let Cluster { id: cluster_id, founders, founding_level, .. } = cluster;
         let identity = self.identity(cluster_id, FIRST_INCARNATION, founders);
         Entry { identity: Identity { founding_level, ..identity }, members }
     }
 
-    /// Asks one node after the other to be let into the cluster, until one of them gives a final answer.
+    /// Sends the join request to each node in turn until one gives a final response.
     async fn join(&self, asked: &Asked, cluster: &Cluster, standing: Standing) -> Result<Entry, JoinError> {
         let registration = encode(&self.registration(standing));
-        let mut complaints = Complaints::default();
+        let mut wait_reasons = WaitReasons::default();
         loop {
             for (peer, address) in asked {
                 match hello::join(&self.dialer, address, registration.clone(), &cluster.id).await {
@@ -188,9 +196,10 @@ impl Newcomer {
                             reason,
                         });
                     }
-                    Ok(Verdict::Later(reason)) => complaints.complain(*peer, &reason),
+                    Ok(Verdict::Later(reason)) => wait_reasons.log_once(*peer, &reason),
                     Err(e) => {
-                        complaints.complain(*peer, &format!("node {peer} at {address} does not answer: {e}"));
+                        wait_reasons
+                            .log_once(*peer, &format!("node {peer} at {address} does not answer: {e}"));
                     }
                 }
             }
@@ -219,7 +228,7 @@ impl Newcomer {
         Entry { identity: self.identity(cluster_id, incarnation, founders), members }
     }
 
-    fn identity(&self, cluster_id: String, incarnation: u32, founders: Vec<Founder>) -> Identity {
+    fn identity(&self, cluster_id: String, incarnation: u32, founders: Vec<InitialVoter>) -> Identity {
         Identity {
             cluster_id,
             node_id: self.id,
@@ -234,10 +243,10 @@ impl Newcomer {
 
 /// What a node waits for, by the peer that said so. Each reason is logged once, however many peers give it.
 #[derive(Default)]
-struct Complaints(BTreeMap<i32, String>);
+struct WaitReasons(BTreeMap<i32, String>);
 
-impl Complaints {
-    fn complain(&mut self, peer: i32, reason: &str) {
+impl WaitReasons {
+    fn log_once(&mut self, peer: i32, reason: &str) {
         if self.is_news(peer, reason) {
             warn!("waiting for quorum: {reason}");
         }

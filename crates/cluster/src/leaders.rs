@@ -1,6 +1,6 @@
-//! Hands leaderships over. What this node leads in place of the preferred leader goes back once that broker has been
-//! up for a while. And while this node is drained, or its disk nearly full, it hands over everything that it leads,
-//! the metadata group last.
+//! Leadership transfers. Where this node is a non-preferred leader, it transfers leadership back once the
+//! preferred leader has been up for a while. While this node is drained or its disk is nearly full, it
+//! transfers all its leaderships, the metadata group last.
 //!
 //! Must never: touch a partition that is being moved, or leave one without a leader (see [`Group::hand_over`]).
 //!
@@ -18,16 +18,17 @@ use chronik_metadata::{BrokerId, MetadataImage, OperationKind, Partition, broker
 use chronik_planner::{Leadership, leadership_moves};
 use chronik_raft::liveness::Liveness;
 use chronik_raft::{Group, GroupId, Groups, METADATA_GROUP, RaftNodeId};
-use chronik_wal::Room;
+use chronik_wal::DiskSpaceLevel;
 
-const LOOK: Duration = Duration::from_secs(1);
+const TICK_INTERVAL: Duration = Duration::from_secs(1);
 /// How many leaderships are handed back at a time. While one changes hands, the partition takes no writes for a
 /// moment.
 const MAX_AT_ONCE: usize = 16;
-/// How many are handed back besides in partitions that sleep, where nobody notices.
-const MAX_SLEEPERS_AT_ONCE: usize = 256;
-/// How many leaderships a drained node hands over at a time. These are more, because somebody waits to stop the node.
-const MAX_RELIEVED: usize = 64;
+/// The additional limit for quiesced partitions, where a transfer affects no client.
+const MAX_QUIESCED_AT_ONCE: usize = 256;
+/// How many leaderships a drained node transfers at a time. The limit is higher because an operator is
+/// waiting to stop the node.
+const MAX_DRAINED_AT_ONCE: usize = 64;
 
 /// Hands the leaderships of this node to the brokers that should have them.
 pub struct Leaders {
@@ -44,9 +45,10 @@ pub struct Leaders {
 impl Leaders {
     /// Runs until `stop`.
     pub async fn run(self, stop: CancellationToken) {
-        let mut tick = tokio::time::interval(LOOK);
+        let mut tick = tokio::time::interval(TICK_INTERVAL);
         tick.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
-        // The generations of metadata and liveness in which this node was found to stand in for none of these brokers.
+        // The metadata and liveness generations in which this node led no partition that prefers one of these
+        // brokers.
         let mut at_rest = None;
         loop {
             tokio::select! {
@@ -56,7 +58,7 @@ impl Leaders {
             let generations = (self.metadata.generation(), self.liveness.generation());
             let image = self.metadata.image();
             if !may_lead(&image, &self.liveness, self.liveness.me()) {
-                if self.relieve(&image).await {
+                if self.drain_leaderships(&image).await {
                     tick.reset_immediately();
                 }
                 continue;
@@ -69,29 +71,30 @@ impl Leaders {
             let up_for = self.up_for(&image, settled);
             let situation = Some((generations, up_for.keys().copied().collect::<Vec<_>>()));
             if at_rest != situation {
-                let stand_ins = self.stand_ins(&image, &up_for);
-                at_rest = situation.filter(|_| stand_ins.is_empty());
-                self.restore(&image, &stand_ins, &up_for, settled).await;
+                let non_preferred_leaders = self.non_preferred_leaders(&image, &up_for);
+                at_rest = situation.filter(|_| non_preferred_leaders.is_empty());
+                self.restore(&image, &non_preferred_leaders, &up_for, settled).await;
             }
         }
     }
 
     /// Hands over what this node leads although it should not, where a broker that may lead is in the ISR. Returns
     /// whether anything was handed over; there may then be more.
-    async fn relieve(&self, image: &MetadataImage) -> bool {
+    async fn drain_leaderships(&self, image: &MetadataImage) -> bool {
         let led = self.groups.all().into_iter().filter(|g| g.leads().is_some());
         let (metadata, partitions): (Vec<_>, Vec<_>) = led.partition(|g| g.id() == METADATA_GROUP);
         for groups in [partitions, metadata] {
-            let relief = groups.into_iter().filter_map(|group| {
-                let mut heirs = heirs(&group, image, &self.liveness);
-                heirs.retain(|heir| may_lead(image, &self.liveness, heir.broker()));
-                (!heirs.is_empty()).then_some(async move { group.hand_over(&heirs).await })
+            let transfers = groups.into_iter().filter_map(|group| {
+                let mut transfer_targets = transfer_targets(&group, image, &self.liveness);
+                transfer_targets.retain(|target| may_lead(image, &self.liveness, target.broker()));
+                (!transfer_targets.is_empty())
+                    .then_some(async move { group.hand_over(&transfer_targets).await })
             });
-            let handed = futures::future::join_all(relief.take(MAX_RELIEVED)).await;
+            let handed = futures::future::join_all(transfers.take(MAX_DRAINED_AT_ONCE)).await;
             if handed.contains(&true) {
                 debug!(
                     count = handed.len(),
-                    "handed leaderships over: this node is drained, or its disk nearly full"
+                    "transferred leaderships: this node is drained or its disk is nearly full"
                 );
                 return true;
             }
@@ -100,7 +103,11 @@ impl Leaders {
     }
 
     /// The partitions that this node leads in place of their preferred leader, if that is one of these brokers.
-    fn stand_ins(&self, image: &MetadataImage, brokers: &BTreeMap<BrokerId, Duration>) -> Vec<Seen> {
+    fn non_preferred_leaders(
+        &self,
+        image: &MetadataImage,
+        brokers: &BTreeMap<BrokerId, Duration>,
+    ) -> Vec<Seen> {
         let may_go_back = |partition: &&Partition| {
             partition.moving.is_none()
                 && partition.replicas.first().is_some_and(|first| brokers.contains_key(&first.broker))
@@ -112,16 +119,13 @@ impl Leaders {
     async fn restore(
         &self,
         image: &MetadataImage,
-        stand_ins: &[Seen],
+        non_preferred_leaders: &[Seen],
         up_for: &BTreeMap<BrokerId, Duration>,
         settled: Duration,
     ) {
-        let moves = [(false, MAX_AT_ONCE), (true, MAX_SLEEPERS_AT_ONCE)].map(|(is_asleep, limit)| {
-            let partitions = stand_ins.iter().filter(|s| s.is_asleep == is_asleep).map(|s| Leadership {
-                group: s.group,
-                leader: Some(s.leader),
-                replicas: &s.replicas,
-                isr: &s.isr,
+        let moves = [(false, MAX_AT_ONCE), (true, MAX_QUIESCED_AT_ONCE)].map(|(is_quiesced, limit)| {
+            let partitions = non_preferred_leaders.iter().filter(|s| s.is_quiesced == is_quiesced).map(|s| {
+                Leadership { group: s.group, leader: Some(s.leader), replicas: &s.replicas, isr: &s.isr }
             });
             leadership_moves(partitions, up_for, settled, limit)
         });
@@ -138,7 +142,7 @@ impl Leaders {
                 group = handover.group,
                 to = handover.to,
                 gone,
-                "handed leadership to the preferred leader"
+                "transferred leadership to the preferred leader"
             );
             Some(())
         });
@@ -149,8 +153,8 @@ impl Leaders {
     fn seen(&self, partition: &Partition) -> Option<Seen> {
         let group = self.groups.get(partition.group).filter(|group| group.leads().is_some())?;
         let chronik_raft::liveness::Leadership { leader, isr, .. } = self.liveness.leadership(group.id())?;
-        let (replicas, is_asleep) = (brokers_of(&partition.replicas), group.is_asleep());
-        Some(Seen { group: group.id(), leader, replicas, isr, is_asleep })
+        let (replicas, is_quiesced) = (brokers_of(&partition.replicas), group.is_quiesced());
+        Some(Seen { group: group.id(), leader, replicas, isr, is_quiesced })
     }
 
     /// How long the other brokers that may lead have been up, if that is at least `settled`.
@@ -167,25 +171,25 @@ pub fn is_drained(image: &MetadataImage, broker: BrokerId) -> bool {
     image.broker(broker).is_some_and(|b| b.drained)
 }
 
-/// Whether the broker should lead: it is not drained, and its disk has room for records.
+/// Whether the broker should lead: it is not drained, and its disk has space for records.
 pub fn may_lead(image: &MetadataImage, liveness: &Liveness, broker: BrokerId) -> bool {
-    !is_drained(image, broker) && liveness.room(broker) == Room::Ample
+    !is_drained(image, broker) && liveness.room(broker) == DiskSpaceLevel::Ample
 }
 
 /// Returns the voters that can take over a group that this node leads: those in the ISR that are alive. The preferred
 /// leader comes first; voters that should not lead, or have a damaged log, come last.
-pub fn heirs(group: &Group, image: &MetadataImage, liveness: &Liveness) -> Vec<RaftNodeId> {
+pub fn transfer_targets(group: &Group, image: &MetadataImage, liveness: &Liveness) -> Vec<RaftNodeId> {
     let isr = liveness.leadership(group.id()).map(|l| l.isr).unwrap_or_default();
     let preferred = image.partition(group.id()).map(|(_, _, p)| p.target().to_vec()).unwrap_or_default();
     let preferred: Vec<RaftNodeId> = preferred.into_iter().map(raft_id).collect();
     let can_lead = |v: &RaftNodeId| isr.contains(&v.broker()) && liveness.is_reachable(v.broker());
-    let mut heirs: Vec<RaftNodeId> =
+    let mut transfer_targets: Vec<RaftNodeId> =
         group.voters().into_iter().filter(|v| *v != group.me() && can_lead(v)).collect();
-    heirs.sort_by_key(|heir| {
-        let place = preferred.iter().position(|p| p == heir).unwrap_or(usize::MAX);
-        (group.is_damaged(*heir), !may_lead(image, liveness, heir.broker()), place)
+    transfer_targets.sort_by_key(|target| {
+        let place = preferred.iter().position(|p| p == target).unwrap_or(usize::MAX);
+        (group.is_damaged(*target), !may_lead(image, liveness, target.broker()), place)
     });
-    heirs
+    transfer_targets
 }
 
 /// A partition that is not led by its preferred leader.
@@ -194,5 +198,5 @@ struct Seen {
     leader: BrokerId,
     replicas: Vec<BrokerId>,
     isr: Vec<BrokerId>,
-    is_asleep: bool,
+    is_quiesced: bool,
 }

@@ -1,11 +1,10 @@
 //! The node as a member of a cluster: its identity, the replicated metadata, and the calls between nodes.
 //!
-//! - [`identity`]: to which cluster and node a data directory belongs.
-//! - [`founding`]: decides from the peers' answers whether a fresh node founds a cluster, belongs to one as a
-//!   founder, joins one, or waits.
-//! - [`joining`]: the first start of a node, which asks its peers, and founds or joins a cluster.
-//! - [`admission`]: which nodes this node lets into the cluster, and which it no longer talks to.
-//! - [`invitation`]: checks what answers at the addresses of a node that is to be invited.
+//! - [`identity`]: the cluster and node that a data directory belongs to.
+//! - [`bootstrap`]: decides whether a fresh node bootstraps a cluster, is an initial voter, joins, or waits.
+//! - [`joining`]: the first start of a node, which contacts its peers and bootstraps or joins a cluster.
+//! - [`admission`]: which nodes may join, and which data directories are rejected.
+//! - [`invitation`]: probes the addresses of a node before it is invited.
 //! - [`retirement`]: when this node believes that the cluster has removed it.
 //! - [`metadata_state`]: the state machine of the metadata group; [`metadata_log`]: proposals to the group from any
 //!   node.
@@ -19,10 +18,10 @@
 //! Must never: know Kafka's protocol.
 
 pub mod admission;
+pub mod bootstrap;
 pub mod calls;
 pub mod controller;
 mod deleted;
-pub mod founding;
 pub mod identity;
 pub mod invitation;
 pub mod joining;
@@ -35,5 +34,5 @@ pub mod reports;
 pub mod retirement;
 pub mod view;
 
-pub use chronik_common::now_ms;
+pub use chronik_util::now_ms;
 pub use metadata_log::{MetadataLog, ProposalError};

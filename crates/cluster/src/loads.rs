@@ -1,10 +1,10 @@
-//! How busy the groups are that this node leads, or led until lately.
+//! The load of the groups that this node leads or led recently.
 //!
-//! The load of a group is the bytes per second that its leader receives and sends. It is an average in which the
-//! traffic of [`HALF_LIFE`] ago counts half as much as that of now. Each node only knows the traffic of the time in
-//! which it led the group. Averages of this kind add up: their sum over all nodes is the load of the group, whoever
-//! led it. So a leadership that changes hands changes no load. A node that was restarted has forgotten its part,
-//! which makes no difference after a few half-lives.
+//! The load of a group is the bytes per second that its leader receives and sends. It is an average in which
+//! the traffic of [`HALF_LIFE`] ago counts half as much as that of now. Each node only knows the traffic of
+//! the time in which it led the group. Averages of this kind add up: their sum over all nodes is the load of
+//! the group, whichever node led it. So a leadership that changes hands changes no load. A node that was
+//! restarted has forgotten its part, which makes no difference after a few half-lives.
 //!
 //! Must never: cost anything per request. Traffic is counted where it passes, and taken in here every few seconds.
 
@@ -21,7 +21,7 @@ use chronik_raft::GroupId;
 /// After this time, traffic counts half as much.
 pub const HALF_LIFE: Duration = Duration::from_mins(1);
 /// Averages below this, in bytes per second, are forgotten.
-const NOTHING: f64 = 1.0;
+const MIN_LOAD: f64 = 1.0;
 
 /// The loads of one node's groups. Cheap to clone.
 #[derive(Debug, Clone, Default)]
@@ -30,8 +30,9 @@ pub struct Loads {
 }
 
 impl Loads {
-    /// Takes in the bytes that passed through the groups since the last call. Groups without traffic may be left out.
-    pub fn take_in(&self, elapsed: Duration, traffic: impl IntoIterator<Item = (GroupId, u64)>) {
+    /// Records the bytes that passed through the groups since the last call. Groups without traffic may be
+    /// omitted.
+    pub fn record_traffic(&self, elapsed: Duration, traffic: impl IntoIterator<Item = (GroupId, u64)>) {
         if elapsed.is_zero() {
             return;
         }
@@ -46,7 +47,7 @@ impl Loads {
                 *averages.entry(group).or_default() += rate * (1.0 - kept);
             }
         }
-        averages.retain(|_, average| *average >= NOTHING);
+        averages.retain(|_, average| *average >= MIN_LOAD);
     }
 
     /// Returns this node's part of each group's load, in bytes per second, in no order. Idle groups are left out.
@@ -68,7 +69,7 @@ mod tests {
     /// A steady stream for so many seconds.
     fn flow(loads: &Loads, seconds: u64, bytes_per_second: u64) {
         for _ in 0..seconds {
-            loads.take_in(SECOND, [(7, bytes_per_second)]);
+            loads.record_traffic(SECOND, [(7, bytes_per_second)]);
         }
     }
 
@@ -85,7 +86,7 @@ mod tests {
     fn how_often_it_is_looked_at_makes_no_difference() {
         let (often, seldom) = (Loads::default(), Loads::default());
         flow(&often, 30, 1000);
-        seldom.take_in(30 * SECOND, [(7, 30_000)]);
+        seldom.record_traffic(30 * SECOND, [(7, 30_000)]);
         assert_eq!(of(&often, 7), of(&seldom, 7));
     }
 
@@ -105,7 +106,7 @@ mod tests {
         flow(&loads, 60, 1000);
         flow(&loads, 600, 0);
         assert_eq!(loads.all(), []);
-        loads.take_in(Duration::ZERO, [(7, 1000)]);
+        loads.record_traffic(Duration::ZERO, [(7, 1000)]);
         assert_eq!(loads.all(), []);
     }
 }

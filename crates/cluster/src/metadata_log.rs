@@ -34,14 +34,14 @@ pub(super) fn encode(value: &impl Serialize) -> Bytes {
 /// Why a proposal has no outcome.
 #[derive(Debug, Clone, thiserror::Error)]
 pub enum ProposalError {
-    /// The metadata refuses the command.
+    /// The metadata rejects the command.
     #[error(transparent)]
     Refused(#[from] MetadataError),
     /// The metadata group had no leader in all this time: nothing was proposed.
     #[error("there was no metadata leader for {0:?}: check that a majority of the nodes is up")]
     NoLeader(Duration),
-    /// The command was proposed, and no answer came in time. It may still be carried out.
-    #[error("the metadata leader did not answer within {0:?}: it may still be carried out")]
+    /// The command was proposed, and no response came in time. It may still be carried out.
+    #[error("the metadata leader did not respond within {0:?}: the change may still be applied")]
     TimedOut(Duration),
 }
 
@@ -57,10 +57,10 @@ pub struct MetadataLog {
 /// A command that one node proposes through another, encoded as in the log.
 pub struct Proposal(Bytes);
 
-/// The answer to a [`Proposal`].
+/// The response to a [`Proposal`].
 #[derive(Serialize, Deserialize)]
 pub enum Proposed {
-    /// The command was applied, or refused.
+    /// The command was applied, or rejected.
     Done(Result<Outcome, MetadataError>),
     /// The node does not lead the metadata group: nothing was proposed.
     NotLeader,
@@ -115,13 +115,13 @@ impl MetadataLog {
         self.state.changes()
     }
 
-    /// Returns a number that is another one after each change of the image.
+    /// Returns a counter that changes with each change of the image.
     pub fn generation(&self) -> u64 {
         self.state.generation()
     }
 
-    /// Waits until the log has an entry that this node does not know. Returns what it is, and what the operator has
-    /// to do. The node must then be stopped, because its metadata is out of date for good.
+    /// Waits until the log has an entry that this node does not know. Returns what it is, and what the
+    /// operator has to do. The node must then be stopped, because its metadata is out of date permanently.
     pub async fn lost(&self) -> String {
         self.state.lost().await
     }
@@ -151,7 +151,7 @@ impl MetadataLog {
     /// Proposes a command through whichever node leads, and waits until the leader has applied it. This node may
     /// apply it later: [`MetadataLog::wait_for`] waits for that.
     ///
-    /// A command may be carried out twice if an answer is lost; all commands are made for that.
+    /// A command may be applied twice if a response is lost; all commands tolerate that.
     pub async fn propose(&self, command: Command, timeout: Duration) -> Result<Outcome, ProposalError> {
         let deadline = Instant::now() + timeout;
         let body = write_json(&command).map_err(|reason| MetadataError::InvalidRequest { reason })?;
@@ -169,9 +169,9 @@ impl MetadataLog {
         Err(if was_proposed { ProposalError::TimedOut(timeout) } else { ProposalError::NoLeader(timeout) })
     }
 
-    /// Proposes the command that `plan` makes of the newest image. Plans anew as long as the command is refused
-    /// because a partition has changed meanwhile. Returns `None` if there is nothing to propose. `failed` turns the
-    /// error of a proposal into that of the caller.
+    /// Proposes the command that `plan` makes of the newest image. Replans as long as the command is rejected
+    /// because a partition has changed meanwhile. Returns `None` if there is nothing to propose. `failed`
+    /// turns the error of a proposal into that of the caller.
     pub async fn propose_planned<E>(
         &self,
         timeout: Duration,
@@ -196,13 +196,13 @@ impl MetadataLog {
 
     /// Waits until this node knows everything that the cluster had agreed on at the time of the call.
     ///
-    /// For this it allocates a producer id that nobody uses. Producer ids are given out in the order of the log, so
-    /// an image that has given out this one contains everything before it.
+    /// It does so by allocating a producer id that is never used. Producer ids are allocated in log order, so
+    /// an image that includes this allocation includes everything before it.
     pub async fn catch_up(&self, timeout: Duration) -> Result<(), ProposalError> {
         let deadline = Instant::now() + timeout;
         let outcome = self.propose(Command::AllocateProducerIds { count: 1 }, timeout).await?;
         let passed = |image: &MetadataImage| match outcome {
-            Outcome::ProducerIds { first, .. } => image.has_given_out(first),
+            Outcome::ProducerIds { first, .. } => image.has_allocated_producer_id(first),
             _ => false,
         };
         if self.wait_for(deadline, passed).await { Ok(()) } else { Err(ProposalError::TimedOut(timeout)) }

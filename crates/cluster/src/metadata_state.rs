@@ -4,7 +4,7 @@
 //! does not know ends the state machine: whatever came after it would be applied to other metadata than on the nodes
 //! that know the command. The node then has to stop, see [`MetadataState::lost`].
 //!
-//! Must never: leave out a command and go on.
+//! Must never: leave out a command and continue.
 
 use std::io;
 use std::sync::Arc;
@@ -12,13 +12,13 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use arc_swap::ArcSwap;
 use bytes::Bytes;
-use chronik_common::VersionRange;
+use chronik_util::VersionRange;
 use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::Instant;
 use tracing::error;
 
-use super::deleted::Deleted;
+use super::deleted::RecentlyDeleted;
 use super::metadata_log::encode;
 use chronik_metadata::{Command, Level, MetadataError, MetadataImage, Outcome, level_of_snapshot};
 use chronik_raft::{Applied, Payload, Reply, StateMachine};
@@ -31,7 +31,7 @@ const REMEDY: &str = "start this node with the version that the other nodes run"
 pub struct MetadataState {
     image: ArcSwap<MetadataImage>,
     /// The names of topics that were deleted a short while ago.
-    deleted: Deleted,
+    deleted: RecentlyDeleted,
     /// Held while a new image is made: images are made one at a time.
     applying: Mutex<()>,
     version: watch::Sender<u64>,
@@ -48,7 +48,7 @@ impl MetadataState {
     pub fn new(levels: VersionRange) -> Self {
         Self {
             image: ArcSwap::from_pointee(MetadataImage::new()),
-            deleted: Deleted::default(),
+            deleted: RecentlyDeleted::default(),
             applying: Mutex::new(()),
             version: watch::Sender::new(0),
             levels,
@@ -62,7 +62,7 @@ impl MetadataState {
         self.image.load_full()
     }
 
-    /// Forgets which topics were deleted lately.
+    /// Forgets which topics were deleted recently.
     pub(super) fn forget_deletions(&self) {
         self.deleted.forget();
     }
@@ -78,24 +78,24 @@ impl MetadataState {
         self.version.subscribe()
     }
 
-    /// Returns a number that is another one after each change of the image.
+    /// Returns a counter that changes with each change of the image.
     pub(super) fn generation(&self) -> u64 {
         *self.version.borrow()
     }
 
-    /// Waits until the log has an entry that this node does not know. Returns what it is, and what the operator has
-    /// to do. From then on, the image is out of date for good.
+    /// Waits until the log has an entry that this node does not know. Returns what it is, and what the
+    /// operator has to do. From then on, the image is out of date permanently.
     pub(super) async fn lost(&self) -> String {
         let mut lost = self.lost.subscribe();
         let why = lost.wait_for(Option::is_some).await.ok().and_then(|why| why.clone());
         why.unwrap_or_default()
     }
 
-    /// Refuses a command that some node of the cluster, or this one, could not read. Such a command must not get into
-    /// the log.
+    /// Rejects a command that some node of the cluster, or this one, could not read. Such a command must not
+    /// get into the log.
     pub(super) fn check(&self, command: &[u8]) -> Result<(), MetadataError> {
         let command = serde_json::from_slice(command).map_err(|e| MetadataError::InvalidRequest {
-            reason: format!("the leader of the metadata, version {VERSION}, does not know this command: {e}"),
+            reason: format!("the metadata leader (version {VERSION}) does not support this command: {e}"),
         })?;
         self.image().check_level(&command)
     }
@@ -110,8 +110,8 @@ impl MetadataState {
         self.version.send_modify(|v| *v += 1);
     }
 
-    /// Applies a command. Returns the answer for the proposer, or the reason why this node cannot apply this entry
-    /// and any later one.
+    /// Applies a command. Returns the response for the proposer, or the reason why this node cannot apply
+    /// this entry and any later one.
     fn advance(&self, index: u64, command: &[u8]) -> Result<Result<Outcome, MetadataError>, String> {
         let command: Command = serde_json::from_slice(command).map_err(|e| {
             format!(
@@ -140,7 +140,7 @@ impl MetadataState {
             return Ok(());
         }
         Err(format!(
-            "the cluster is at feature level {level}, and this version, {VERSION}, knows {}: {REMEDY}",
+            "the cluster is at feature level {level}, and this version, {VERSION}, supports {}: {REMEDY}",
             self.levels
         ))
     }
@@ -157,7 +157,7 @@ impl StateMachine for MetadataState {
             Payload::Data(command) => match self.advance(entry.index, &command.body.to_bytes()) {
                 Ok(result) => Reply::Bytes(encode(&result)),
                 Err(why) => {
-                    error!("the metadata on this node ends here: {why}");
+                    error!("this node cannot apply further metadata: {why}");
                     self.lost.send_replace(Some(why));
                     return None;
                 }
@@ -195,9 +195,9 @@ impl StateMachine for MetadataState {
 mod tests {
     use std::collections::{BTreeMap, BTreeSet};
 
-    use chronik_common::HostPort;
     use chronik_metadata::{Assignment, Endpoints, FIRST_LEVEL, LEVELS, Standing};
     use chronik_raft::Command as Entry;
+    use chronik_util::HostPort;
     use chronik_wal::Body;
     use uuid::Uuid;
 
@@ -276,7 +276,7 @@ mod tests {
             rack: None,
             version: "3".into(),
             levels: LEVELS,
-            standing: Standing::Founder,
+            standing: Standing::InitialVoter,
         };
         let id = Uuid::from_u128(2);
         let create = Command::CreateTopic {

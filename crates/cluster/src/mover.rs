@@ -1,25 +1,26 @@
 //! Carries out the moves of the partitions that this node leads, and keeps the membership of the metadata group.
 //!
-//! Level-triggered: at every look, each moving partition is compared with its target and taken one step further
-//! ([`chronik_raft::membership`]). So a move survives any failure: the next leader goes on from the state that it
-//! finds.
+//! Level-triggered: on every tick, each moving partition is compared with its target and advanced by one step
+//! ([`chronik_raft::membership`]). A move therefore survives any failure: the next leader resumes from the
+//! current state.
 //!
-//! A replica counts as caught up if it is alive and has the log up to where it ended at the previous look. A move is
-//! done when the target replicas are the only voters, and those of the new ones that are alive are in the ISR.
+//! A replica counts as caught up if it is alive and has the log up to where it ended at the previous check. A
+//! move is done when the target replicas are the only voters, and those of the new ones that are alive are in
+//! the ISR.
 //!
 //! Must never: decide where replicas go (that is in the metadata), or wait for one group with the others.
 
-mod turns;
+mod scheduler;
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use scheduler::{Awaited, Candidate, MoveScheduler};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 use tracing::{debug, info, warn};
-use turns::{Awaited, Candidate, Turns};
 
 use super::MetadataLog;
 use super::controller::{is_repair, newcomers};
@@ -30,9 +31,9 @@ use chronik_raft::liveness::Liveness;
 use chronik_raft::membership::{Goal, Step, next_step};
 use chronik_raft::{ChangeError, Group, GroupId, Groups, METADATA_GROUP, RaftNodeId, Replication};
 
-/// How often the groups are looked at.
-const LOOK: Duration = Duration::from_millis(100);
-/// A step that takes longer is given up; the next look sees what came of it.
+/// How often the groups are checked.
+const TICK_INTERVAL: Duration = Duration::from_millis(100);
+/// A step that takes longer is abandoned; the next tick sees its result.
 const STEP_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Brings the members of the groups that this node leads to where the metadata wants them.
@@ -42,14 +43,14 @@ pub struct Mover {
     liveness: Liveness,
     defaults: TopicDefaults,
     /// Chooses the moves to work on.
-    turns: Mutex<Turns>,
-    /// The groups for which a step is under way.
+    scheduler: Mutex<MoveScheduler>,
+    /// The groups for which a step is in progress.
     busy: Mutex<HashSet<GroupId>>,
-    /// Where the log of each group ended at the previous look.
+    /// Where the log of each group ended at the previous check.
     ends: Mutex<HashMap<GroupId, Option<u64>>>,
 }
 
-/// The members that a group shall have, and the command to propose once it has them.
+/// The members that a group should have, and the command to propose once it has them.
 struct Destination {
     voters: Vec<RaftNodeId>,
     learners: BTreeSet<RaftNodeId>,
@@ -60,20 +61,20 @@ struct Destination {
 }
 
 impl Mover {
-    /// A mover that has moved nothing yet.
+    /// Creates a mover with no active moves.
     pub fn new(
         metadata: MetadataLog,
         groups: Groups,
         liveness: Liveness,
         defaults: TopicDefaults,
     ) -> Arc<Self> {
-        let (turns, busy, ends) = (Mutex::default(), Mutex::default(), Mutex::default());
-        Arc::new(Self { metadata, groups, liveness, defaults, turns, busy, ends })
+        let (scheduler, busy, ends) = (Mutex::default(), Mutex::default(), Mutex::default());
+        Arc::new(Self { metadata, groups, liveness, defaults, scheduler, busy, ends })
     }
 
     /// Runs until `stop`.
     pub async fn run(self: Arc<Self>, stop: CancellationToken) {
-        let mut tick = tokio::time::interval(LOOK);
+        let mut tick = tokio::time::interval(TICK_INTERVAL);
         tick.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         loop {
             tokio::select! {
@@ -90,10 +91,10 @@ impl Mover {
             let repairs = image.partition(group).is_some_and(|(_, _, p)| is_repair(&image, p));
             Candidate { group, repairs }
         };
-        let mut at_hand = self.turns.lock().choose(image.moves().filter(led).map(candidate));
-        at_hand.extend(Some(METADATA_GROUP).filter(led));
-        self.ends.lock().retain(|group, _| at_hand.contains(group));
-        for group in at_hand {
+        let mut active = self.scheduler.lock().choose(image.moves().filter(led).map(candidate));
+        active.extend(Some(METADATA_GROUP).filter(led));
+        self.ends.lock().retain(|group, _| active.contains(group));
+        for group in active {
             self.advance(&image, group);
         }
     }
@@ -112,10 +113,10 @@ impl Mover {
         let step = next_step(group.me(), &group.members(), &goal, |id| self.caught_up(id, &replication, end));
         if let Step::Await(behind) = &step {
             let awaited = self.awaited(behind, &replication);
-            self.turns.lock().waits(id, awaited, Instant::now());
+            self.scheduler.lock().waits(id, awaited, Instant::now());
             return;
         }
-        self.turns.lock().goes_on(id);
+        self.scheduler.lock().resume(id);
         if step == Step::Done && (plan.finish.is_none() || !self.have_arrived(id, &plan.newcomers)) {
             return;
         }
@@ -127,9 +128,9 @@ impl Mover {
             let taken =
                 tokio::time::timeout(STEP_TIMEOUT, this.take(&group, step.clone(), plan.finish)).await;
             match taken {
-                Ok(Ok(())) => debug!(group = id, ?step, "took a step of a move"),
-                Ok(Err(e)) => warn!(group = id, ?step, "a step of a move failed, it is tried again: {e}"),
-                Err(_) => warn!(group = id, ?step, "a step of a move takes long, it is looked at again"),
+                Ok(Ok(())) => debug!(group = id, ?step, "completed a move step"),
+                Ok(Err(e)) => warn!(group = id, ?step, "move step failed, retrying: {e}"),
+                Err(_) => warn!(group = id, ?step, "move step timed out, rechecking"),
             }
             this.busy.lock().remove(&id);
         });
@@ -144,9 +145,9 @@ impl Mover {
                 changed
             }
             Step::DropLearners(ids) => group.drop_learners(&ids).await,
-            Step::HandOver(heirs) => {
-                info!(group = group.id(), to = %heirs[0], "hands leadership over, to leave");
-                group.hand_over(&heirs).await;
+            Step::HandOver(transfer_targets) => {
+                info!(group = group.id(), to = %transfer_targets[0], "transferring leadership before leaving the group");
+                group.hand_over(&transfer_targets).await;
                 Ok(())
             }
             Step::Done => {
@@ -169,8 +170,8 @@ impl Mover {
         has_it && self.liveness.is_reachable(id.broker())
     }
 
-    /// Whether those of the newcomers that are alive are in the ISR. Whoever learns that the move is done may rely on
-    /// them.
+    /// Whether all live new replicas are in the ISR, so that they can be relied on once the move is reported
+    /// as done.
     fn have_arrived(&self, id: GroupId, newcomers: &[BrokerId]) -> bool {
         let isr = self.liveness.leadership(id).map(|l| l.isr).unwrap_or_default();
         newcomers.iter().all(|b| isr.contains(b) || !self.liveness.is_alive(*b))
@@ -189,8 +190,9 @@ impl Mover {
         })
     }
 
-    /// Returns the members that the metadata group shall have. Every registered broker receives the metadata, and
-    /// [`metadata_voters`] chooses those that vote. A founder that has not registered yet stays a voter.
+    /// Returns the members that the metadata group should have. Every registered broker receives the
+    /// metadata, and [`metadata_voters`] chooses those that vote. An initial voter that has not registered
+    /// yet stays a voter.
     fn metadata_plan(&self, image: &MetadataImage, group: &Group) -> Destination {
         let brokers = brokers(image, condition(&self.liveness));
         let members = group.members();

@@ -1,11 +1,10 @@
-//! What each node reports about the groups that it runs: how large they are, how busy those that it leads are, and
-//! how far replicas that are being added have come. The nodes are asked when a plan is made or an operation is looked
-//! at.
+//! Node reports: the size of each group on a node, the load of the groups that it leads, and the progress of
+//! replicas that are being added. Reports are collected when a plan is made or an operation is queried.
 
 use std::collections::{HashMap, HashSet};
 use std::time::Duration;
 
-use chronik_common::blocking;
+use chronik_util::blocking;
 use futures::future::join_all;
 use serde::{Deserialize, Serialize};
 
@@ -55,7 +54,7 @@ pub struct Reports {
     loads: HashMap<GroupId, u64>,
     /// Members that are down and were not asked.
     pub down: Vec<BrokerId>,
-    /// Members that are alive and did not answer.
+    /// Members that are alive and did not respond.
     pub silent: Vec<BrokerId>,
 }
 
@@ -85,7 +84,7 @@ fn report(group: &Group, moves: bool) -> GroupReport {
     GroupReport { group: group.id(), bytes: log.bytes(first..next), members }
 }
 
-/// Asks all members that are alive. Those that do not answer in time are named in [`Reports::silent`].
+/// Asks all members that are alive. Those that do not respond in time are named in [`Reports::silent`].
 pub async fn collect(
     groups: &Groups,
     loads: &Loads,
@@ -108,8 +107,9 @@ pub async fn collect(
 }
 
 impl Reports {
-    /// Returns the bytes per second that the leader of the group receives and sends. If a node did not answer, this
-    /// is 0 for all groups: otherwise what that node leads would be taken for idle, and it would be given more.
+    /// Returns the bytes per second that the leader of the group receives and sends. If a node did not
+    /// respond, this is 0 for all groups: otherwise what that node leads would be taken for idle, and it
+    /// would be given more.
     pub fn load(&self, group: GroupId) -> u64 {
         if self.silent.is_empty() { self.loads.get(&group).copied().unwrap_or(0) } else { 0 }
     }
@@ -121,8 +121,8 @@ impl Reports {
         missing
     }
 
-    /// Describes for people which loads are unknown, and what follows from that. Empty if all are known.
-    pub fn unknown_told(&self) -> Vec<String> {
+    /// Describes which loads are unknown, and what follows from that. Empty if all are known.
+    pub fn describe_unknown_loads(&self) -> Vec<String> {
         let told = |nodes: &[BrokerId], one: &str, several: &str| match nodes {
             [] => None,
             [node] => Some(format!("node {node} {one}")),
@@ -133,13 +133,13 @@ impl Reports {
         };
         let silent = told(
             &self.silent,
-            "did not say how busy it is: no load is known, leaders are spread by number alone",
-            "did not say how busy they are: no load is known, leaders are spread by number alone",
+            "did not report its load: leaders are balanced by count only",
+            "did not report their load: leaders are balanced by count only",
         );
         let down = told(
             &self.down,
-            "is down: the load of partitions while it led them is not counted",
-            "are down: the load of partitions while they led them is not counted",
+            "is down: the load that it measured as leader is not counted",
+            "are down: the load that they measured as leaders is not counted",
         );
         [silent, down].into_iter().flatten().collect()
     }
@@ -181,8 +181,8 @@ mod tests {
         reports.add(report(&[(7, 300)]));
         assert_eq!(reports.load(7), 0);
         assert_eq!(
-            reports.unknown_told(),
-            ["node 2 did not say how busy it is: no load is known, leaders are spread by number alone"]
+            reports.describe_unknown_loads(),
+            ["node 2 did not report its load: leaders are balanced by count only"]
         );
     }
 
@@ -192,21 +192,21 @@ mod tests {
         reports.add(report(&[(7, 300)]));
         assert_eq!(reports.load(7), 300);
         assert_eq!(
-            reports.unknown_told(),
-            ["node 2 is down: the load of partitions while it led them is not counted"]
+            reports.describe_unknown_loads(),
+            ["node 2 is down: the load that it measured as leader is not counted"]
         );
     }
 
     #[test]
     fn all_that_say_nothing_are_named() {
-        assert_eq!(Reports::default().unknown_told(), Vec::<String>::new());
+        assert_eq!(Reports::default().describe_unknown_loads(), Vec::<String>::new());
         let reports = Reports { down: vec![2, 5], silent: vec![1, 4], ..Reports::default() };
         assert_eq!(reports.missing(), [1, 2, 4, 5]);
         assert_eq!(
-            reports.unknown_told(),
+            reports.describe_unknown_loads(),
             [
-                "nodes 1, 4 did not say how busy they are: no load is known, leaders are spread by number alone",
-                "nodes 2, 5 are down: the load of partitions while they led them is not counted",
+                "nodes 1, 4 did not report their load: leaders are balanced by count only",
+                "nodes 2, 5 are down: the load that they measured as leaders is not counted",
             ]
         );
     }

@@ -1,13 +1,13 @@
-//! When this node believes that the cluster has removed its data directory, so that it has to stop for good.
+//! Decides when this node accepts that the cluster has retired its data directory and stops permanently.
 //!
-//! A member says so by refusing this node's streams, and names the directory. The metadata of a member is what a
-//! majority has committed, and a retired directory never serves again. So the word of one member would do, if it were
-//! certain to be a member. But an address may be wrong, and a copy of a node may answer there. Therefore this node
-//! does not believe a peer that was only invited, nor any peer while a majority of the metadata voters accepts this
-//! node's streams. A node that was removed while it was down finds few of the nodes that it knew, and none that
-//! accepts its streams: there, one member is enough.
+//! A member reports this by rejecting this node's streams and naming the directory. A member's metadata is
+//! committed by a majority, and a retired directory never serves again, so one report would suffice if it
+//! certainly came from a member. But an address may be wrong, or a copy of a node may respond there. This
+//! node therefore ignores peers that are only invited, and all peers while a majority of the metadata voters
+//! accepts its streams. A node that was removed while down finds few of the nodes that it knew, and none
+//! accepts its streams; then one member's report is enough.
 //!
-//! Must never: end a node that serves for what is said at one address.
+//! Must never: stop a serving node because of a report from a single address.
 
 use std::time::Duration;
 
@@ -21,7 +21,7 @@ use chronik_raft::liveness::Liveness;
 
 /// Nodes hear of a removal one after the other. If only one of them still reports it after this time, that one is
 /// wrong.
-const DOUBT: Duration = Duration::from_secs(5);
+const CONFIRMATION_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Waits until the cluster has removed this node's data directory, and returns the reason.
 pub async fn retirement(metadata: &MetadataLog, liveness: &Liveness) -> String {
@@ -34,25 +34,25 @@ fn is_only_invited(image: &MetadataImage, peer: BrokerId) -> bool {
     image.invited().contains_key(&peer) && !image.registered(peer)
 }
 
-/// Returns the first reason that comes from a peer that is credible at that moment. What was said before the call
-/// does not count: it is said again as long as it holds.
+/// Returns the first reason reported by a peer that is credible at that moment. Reports from before the call
+/// are ignored; they are repeated as long as they hold.
 async fn first_credible(
     mut said: watch::Receiver<Option<(BrokerId, String)>>,
     is_credible: impl Fn(BrokerId) -> bool,
 ) -> String {
-    let mut doubted_since = None;
-    let mut has_complained = false;
+    let mut unconfirmed_since = None;
+    let mut has_warned = false;
     while said.changed().await.is_ok() {
         let Some((peer, reason)) = said.borrow_and_update().clone() else { continue };
         if is_credible(peer) {
             return reason;
         }
-        let since: &mut Instant = doubted_since.get_or_insert_with(Instant::now);
-        if !has_complained && since.elapsed() >= DOUBT {
-            has_complained = true;
+        let since: &mut Instant = unconfirmed_since.get_or_insert_with(Instant::now);
+        if !has_warned && since.elapsed() >= CONFIRMATION_TIMEOUT {
+            has_warned = true;
             warn!(
                 peer,
-                "says: {reason}. The cluster does not confirm it, and this node goes on: check that the address of node {peer} leads to it"
+                "peer reports: {reason}. The cluster does not confirm it, so this node keeps running: check that the address of node {peer} is correct"
             );
         }
     }
@@ -63,7 +63,7 @@ async fn first_credible(
 mod tests {
     use std::cell::Cell;
 
-    use chronik_common::HostPort;
+    use chronik_util::HostPort;
     use futures::FutureExt;
     use uuid::Uuid;
 

@@ -1,16 +1,16 @@
-//! The cluster as the planner sees it: the metadata, which brokers are up and have room, and how large the partitions
-//! are.
+//! The planner's view of the cluster: the metadata, which brokers are up and have disk space, and partition
+//! sizes.
 
 use std::collections::BTreeSet;
 
-use chronik_common::admin::units::bytes;
+use chronik_admin_types::units::bytes;
 
 use super::reports::Reports;
 use chronik_metadata::{BrokerId, MetadataImage, MoveRequest, OperationKind, Partition, Replica, Topic};
 use chronik_planner::{Goal, Move, Plan};
 use chronik_raft::RaftNodeId;
 use chronik_raft::liveness::Liveness;
-use chronik_wal::Room;
+use chronik_wal::DiskSpaceLevel;
 
 /// The replication factor of internal topics, once there are as many brokers.
 const INTERNAL_REPLICATION: usize = 3;
@@ -30,13 +30,16 @@ pub fn replica(id: RaftNodeId) -> Replica {
 pub struct Condition {
     /// Whether the broker is believed to be up.
     pub alive: bool,
-    /// Whether its disk has little room left.
+    /// Whether its disk is low on space.
     pub full: bool,
 }
 
 /// Returns the condition of each broker, as this node knows it.
 pub fn condition(liveness: &Liveness) -> impl Fn(BrokerId) -> Condition {
-    |broker| Condition { alive: liveness.is_alive(broker), full: liveness.room(broker) != Room::Ample }
+    |broker| Condition {
+        alive: liveness.is_alive(broker),
+        full: liveness.room(broker) != DiskSpaceLevel::Ample,
+    }
 }
 
 /// Returns the registered brokers, for the planner.
@@ -64,8 +67,8 @@ pub fn plan(
     chronik_planner::plan(&view(image, condition, rebalance, reports), goal)
 }
 
-/// Turns the moves of a plan into requests to the metadata. `image` must be the one that the plan was made from: if a
-/// partition has changed since, the metadata refuses to move it.
+/// Turns the moves of a plan into requests to the metadata. `image` must be the one that the plan was made
+/// from: if a partition has changed since, the metadata rejects to move it.
 pub fn requests(image: &MetadataImage, moves: Vec<Move>) -> Vec<MoveRequest> {
     let request = |m: Move| {
         let (_, _, partition) = image.partition(m.group)?;
@@ -74,11 +77,12 @@ pub fn requests(image: &MetadataImage, moves: Vec<Move>) -> Vec<MoveRequest> {
     moves.into_iter().filter_map(request).collect()
 }
 
-/// Describes for people how the load that nodes lead changes by the moves. Empty if it does not change.
-pub fn load_told(view: &chronik_planner::View, moves: &[Move]) -> String {
+/// Describes how the load that nodes lead changes by the moves. Empty if it does not change.
+pub fn describe_load_change(view: &chronik_planner::View, moves: &[Move]) -> String {
     let led = chronik_planner::led(view, moves).into_iter().filter(|(_, led)| led.now != led.then);
-    let told =
-        led.map(|(id, led)| format!("node {id} leads {}/s, then {}/s", bytes(led.now), bytes(led.then)));
+    let told = led.map(|(id, led)| {
+        format!("node {id} leads {}/s now, {}/s afterwards", bytes(led.now), bytes(led.then))
+    });
     told.collect::<Vec<_>>().join("; ")
 }
 
@@ -100,7 +104,7 @@ pub fn view(
             bytes: reports.bytes.get(&p.group).copied().unwrap_or(0),
             load: reports.load(p.group),
             replicas: p.target().iter().map(|r| planner_replica(image, *r)).collect(),
-            fixed: is_under_way(image, p) || !selection.includes(topic, p),
+            fixed: is_move_in_progress(image, p) || !selection.includes(topic, p),
             wanted: selection.factor(topic, p, targets),
             allow_shrink: topic.internal,
             is_recovered: p.is_recovering(),
@@ -114,7 +118,7 @@ fn planner_replica(image: &MetadataImage, replica: Replica) -> chronik_planner::
 }
 
 /// Whether the partition is being moved and can arrive, because none of its new replicas is lost.
-fn is_under_way(image: &MetadataImage, partition: &Partition) -> bool {
+fn is_move_in_progress(image: &MetadataImage, partition: &Partition) -> bool {
     partition.moving.is_some() && !partition.target().iter().any(|r| image.is_lost(r))
 }
 
@@ -145,8 +149,8 @@ impl<'a> Selection<'a> {
         !is_spared && self.topics.as_ref().is_none_or(|t| t.contains(topic.name.as_str()))
     }
 
-    /// Returns the wanted replication factor; `None` keeps the present one. Internal topics of a cluster that grew
-    /// from one node get as many replicas as in a cluster that was founded with more nodes.
+    /// Returns the wanted replication factor; `None` keeps the present one. Internal topics of a cluster that
+    /// grew from one node get as many replicas as in a cluster that was bootstrapped with more nodes.
     fn factor(&self, topic: &Topic, partition: &Partition, brokers: usize) -> Option<usize> {
         if !self.includes(topic, partition) {
             return None;
@@ -163,7 +167,7 @@ impl<'a> Selection<'a> {
 mod tests {
     use std::collections::BTreeMap;
 
-    use chronik_common::HostPort;
+    use chronik_util::HostPort;
     use uuid::Uuid;
 
     use super::*;
@@ -175,7 +179,7 @@ mod tests {
         for id in 1..=3 {
             let at = |port| HostPort::new(format!("host{id}"), port);
             let endpoints = Endpoints { kafka: at(9092), wal: at(9291), raft: at(5001), admin: at(10_000) };
-            let (rack, version, standing) = (None, String::new(), Standing::Founder);
+            let (rack, version, standing) = (None, String::new(), Standing::InitialVoter);
             let directory_id = Uuid::from_u128(id as u128);
             let levels = LEVELS;
             let command =
@@ -194,7 +198,7 @@ mod tests {
         OperationKind::Rebalance { topics, replication_factor, leaders_only, reason }
     }
 
-    /// All brokers are up and have room.
+    /// All brokers are up and have disk space.
     fn well(_: BrokerId) -> Condition {
         Condition { alive: true, full: false }
     }
@@ -210,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_planned_before_an_operator_moved_the_partition_is_refused() {
+    fn what_was_planned_before_an_operator_moved_the_partition_is_rejected() {
         let mut image = grown();
         let moves = rebalance(&image);
         ask(&mut image, moves[0].group, &[1, 2, 3]);

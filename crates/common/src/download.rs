@@ -20,7 +20,7 @@ pub async fn download(url: &Url, patience: Duration, largest: usize) -> Result<V
     let client = Client::builder()
         .timeout(patience)
         .redirect(redirect::Policy::limited(REDIRECTS))
-        // An https address must not be redirected to one without TLS, where somebody on the way could answer.
+        // An https address must not be redirected to one without TLS, where the response could be forged.
         .https_only(url.scheme() == "https")
         .build();
     let response = client.map_err(|error| innermost(&error))?.get(url.clone()).send().await;

@@ -1,32 +1,16 @@
-//! What the broker, `chronikctl` and the dashboard share: addresses, configuration, the types of the admin API and
-//! its client.
+//! What `chronik-server` and `chronikctl` share: the client of the admin API, the commands that both programs have, and
+//! their output.
 //!
-//! Nothing here knows how a node works inside: this crate must stay small
-//! enough that a tool which only asks a node questions can depend on it.
+//! The items of `chronik-util`, `chronik-config` and `chronik-admin-types` are re-exported at their released paths.
 
 pub mod admin;
-pub mod blocking;
-pub mod clock;
-mod command_line;
-pub mod config;
 mod download;
 
-mod host_port;
-mod latency;
-pub mod pem;
-mod principal_mapping;
-pub mod screen;
-mod suggest;
-mod versions;
-
-/// The name of the Kafka listener that every node has, at `bind.kafka`.
-pub const DEFAULT_LISTENER: &str = "default";
-
-pub use clock::now_ms;
-pub use command_line::CommandLine;
+pub use chronik_config as config;
+pub use chronik_config::{PrincipalMapping, PrincipalMappingError};
+pub use chronik_tls::pem;
+pub use chronik_util::{
+    CommandLine, DEFAULT_LISTENER, HostPort, HostPortError, Latency, LatencyHistogram, VersionRange,
+    blocking, clock, nearest, now_ms, screen,
+};
 pub use download::download;
-pub use host_port::{HostPort, HostPortError};
-pub use latency::{Latency, LatencyHistogram};
-pub use principal_mapping::{PrincipalMapping, PrincipalMappingError};
-pub use suggest::nearest;
-pub use versions::VersionRange;

@@ -13,13 +13,14 @@
 //!
 //! The coordinator of [`transactions`] stands beside it, and keeps its state in the same way.
 //!
-//! Must never acknowledge an offset or an assignment before its record is committed on a quorum, must never answer
-//! for a partition that this node does not lead, and must never do anything while nobody asks and no timer is due.
+//! Must never acknowledge an offset or an assignment before its record is committed on a quorum, must never
+//! respond for a partition that this node does not lead, and must never do any work while there is no request
+//! and no timer is due.
 
 pub mod group;
+mod memory_budget;
 pub mod offsets;
 pub mod records;
-mod room;
 mod service;
 mod shard;
 mod store;
@@ -59,12 +60,13 @@ pub struct CoordinatorConfig {
     pub offsets_retention: Duration,
     /// `offsets.retention.check.interval.ms`: how often the coordinator looks for expired offsets.
     pub retention_check_interval: Duration,
-    /// How many records of a partition's log may be out of date before the live ones are written anew and the others
-    /// deleted. The next leader of the partition has to read all of them in vain.
+    /// How many records of a partition's log may be out of date before the live ones are rewritten and the
+    /// others deleted. The next leader of the partition has to read all of these obsolete records.
     pub superseded_records: u64,
-    /// How long a request waits for its partition to load before it is answered with `COORDINATOR_LOAD_IN_PROGRESS`.
+    /// How long a request waits for its partition to load before it fails with
+    /// `COORDINATOR_LOAD_IN_PROGRESS`.
     pub load_grace: Duration,
-    /// The bytes of records that may wait to be appended to one partition. Further commits are refused.
+    /// The bytes of records that may wait to be appended to one partition. Further commits are rejected.
     pub max_queued_bytes: usize,
 }
 

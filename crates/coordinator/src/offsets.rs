@@ -30,7 +30,7 @@ pub type TopicPartition = (StrBytes, i32);
 /// Committed offsets by topic and partition.
 #[derive(Debug, Default)]
 pub struct Offsets {
-    by_topic: BTreeMap<StrBytes, BTreeMap<i32, Kept>>,
+    by_topic: BTreeMap<StrBytes, BTreeMap<i32, StoredOffset>>,
     /// How many partitions have an offset.
     count: usize,
     /// The approximate size of `by_topic`.
@@ -46,7 +46,7 @@ pub fn offset_bytes(offset: &CommittedOffset) -> usize {
 }
 
 #[derive(Debug)]
-struct Kept {
+struct StoredOffset {
     offset: CommittedOffset,
     /// When the group first committed this offset, in ms since the epoch. A consumer that makes no progress may
     /// commit the same offset again and again.
@@ -64,8 +64,8 @@ impl Offsets {
         self.by_topic.get(topic)?.get(&partition).map(|kept| &kept.offset)
     }
 
-    /// Returns since when the group has been at its offset of a partition, in ms since the epoch, as far as the log
-    /// still tells.
+    /// Returns when the group reached its current offset of a partition, in ms since the epoch, as far as the
+    /// log still records.
     pub fn since_ms(&self, topic: &StrBytes, partition: i32) -> Option<i64> {
         self.by_topic.get(topic)?.get(&partition).map(|kept| kept.since_ms)
     }
@@ -138,7 +138,7 @@ impl Offsets {
     /// Every offset with its topic and partition, ordered by these.
     pub fn iter(&self) -> impl Iterator<Item = (&StrBytes, i32, &CommittedOffset)> {
         let of_topic = |(topic, partitions)| {
-            let partitions: &BTreeMap<i32, Kept> = partitions;
+            let partitions: &BTreeMap<i32, StoredOffset> = partitions;
             partitions.iter().map(move |(partition, kept)| (topic, *partition, &kept.offset))
         };
         self.by_topic.iter().flat_map(of_topic)
@@ -162,7 +162,7 @@ impl Offsets {
             };
             self.count += 1;
             self.bytes += offset_bytes(&offset) + if partitions.is_empty() { topic_bytes } else { 0 };
-            partitions.insert(partition, Kept { offset, since_ms })
+            partitions.insert(partition, StoredOffset { offset, since_ms })
         } else {
             let Some(partitions) = self.by_topic.get_mut(&topic) else { return };
             let before = partitions.remove(&partition);

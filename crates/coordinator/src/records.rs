@@ -19,7 +19,7 @@ pub enum RecordError {
     /// A value of a version that this broker does not know.
     #[error("a record has a value of unknown version {0}; a newer broker may have written it")]
     UnknownValue(i16),
-    /// The bytes are not what their version says, or a field cannot be written.
+    /// The bytes do not match their version, or a field cannot be written.
     #[error("a record is malformed: {0}")]
     Malformed(#[from] WireError),
 }
@@ -54,7 +54,7 @@ pub struct CommittedOffset {
     pub metadata: StrBytes,
     /// When it was committed, in milliseconds since 1970.
     pub commit_timestamp_ms: i64,
-    /// When it expires, if the client said so (`OffsetCommit` 2–4), in milliseconds since 1970.
+    /// When it expires, if the client set a retention time (`OffsetCommit` 2–4), in milliseconds since 1970.
     pub expire_timestamp_ms: Option<i64>,
     /// The id of the topic that the offset was committed for: a later topic of the same name has other records. Nil
     /// if the record does not have it.
@@ -77,7 +77,7 @@ const TOPIC_ID: u32 = 0;
 /// A generation of a group, as it is stored.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct GroupMetadata {
-    /// Type of the protocol; empty while nobody has joined.
+    /// Type of the protocol; empty until a member joins.
     pub protocol_type: StrBytes,
     /// The generation.
     pub generation: i32,

@@ -1,4 +1,5 @@
-//! What coordinators need of their node: the log of an internal topic, in which they keep their state.
+//! The interface that coordinators need from their node: the log of an internal topic, in which they keep
+//! their state.
 
 use bytes::Bytes;
 use chronik_log::{NewMarker, Outcome, ProducerEpoch};
@@ -76,7 +77,7 @@ pub trait StateLog: Send + Sync + 'static {
     /// Passes every committed record of the partition to `visit`, in log order, from the log start offset on.
     ///
     /// # Errors
-    /// A Kafka error code. The coordinator then loads the partition anew at the next request.
+    /// A Kafka error code. The coordinator then reloads the partition at the next request.
     fn replay(
         &self,
         partition: u32,

@@ -10,7 +10,7 @@ use kafka_protocol::protocol::StrBytes;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum WireError {
     /// The bytes end inside of a field.
-    #[error("the bytes end inside of field {0}")]
+    #[error("unexpected end of data in field {0}")]
     Truncated(&'static str),
     /// A length is negative where none may be.
     #[error("field {0} has a negative length")]
@@ -21,7 +21,7 @@ pub enum WireError {
     /// A variable-length integer is longer than 5 bytes.
     #[error("field {0} has a malformed variable-length integer")]
     BadVarint(&'static str),
-    /// A string or byte array is longer than its length prefix can say.
+    /// A string or byte array is longer than its length prefix can express.
     #[error("field {0} is too long to be stored")]
     TooLong(&'static str),
 }

@@ -1,4 +1,4 @@
-//! `audit`: shows who asked for which change and what came of it, and what Kafka clients were refused.
+//! `audit`: shows change requests with their callers and results, and denied requests of Kafka clients.
 
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::units::grouped;
@@ -21,11 +21,11 @@ pub struct AuditArgs {
     #[arg(long)]
     pub object: Option<String>,
 
-    /// At most so many, the newest
+    /// Show at most this many of the newest entries
     #[arg(long, value_name = "N", default_value_t = 100, value_parser = clap::value_parser!(u32).range(1..=10_000))]
     pub limit: u32,
 
-    /// Whom to ask and how to show the answer.
+    /// Connection and output options.
     #[command(flatten)]
     pub common: CommonArgs,
 }
@@ -41,7 +41,7 @@ impl AuditArgs {
         let names = || log.entries.iter().map(|entry| format!("{} {}", entry.action, entry.object)).collect();
         let table = |width| match &*log.entries {
             [] if log.missing_nodes.is_empty() => {
-                call.next("No such change is known. To see what has happened", "events", &self.common)
+                call.next("No matching changes. To see recent events", "events", &self.common)
             }
             _ => table(&log, width),
         };
@@ -77,7 +77,7 @@ fn table(log: &AuditLog, width: Option<u16>) -> String {
             ]
         })
         .collect();
-    let without = "the cluster's history cannot be read now, and what they were asked for is missing";
+    let without = "the cluster's history is unavailable, so the requests that they received are missing";
     render(&TABLE, &rows, width) + &missing(&log.missing_nodes, without, width)
 }
 

@@ -14,21 +14,21 @@ use crate::complete;
 use crate::table::{Column, known, number, render, text};
 use crate::time;
 
-/// The exit code if a topic cannot be restored, or is damaged in the archive.
+/// The exit code if a topic cannot be restored, or is corrupt in the archive.
 pub(crate) const BLOCKED: u8 = 10;
 
 /// `backup …`.
 #[derive(Debug, Clone, Subcommand)]
 pub enum BackupCommand {
-    /// Show how far the cluster is archived in the object store
+    /// Show the backup lag and the archive status of each node
     #[command(after_help = help_end(&["backup status", "backup status -o json"]))]
     Status(CommonArgs),
     /// List the clusters in the object store
     #[command(after_help = help_end(&["backup list"]))]
     List(CommonArgs),
-    /// Read back what the archive has of this cluster's topics, and compare the checksums
+    /// Read this cluster's topics back from the archive and verify their checksums
     ///
-    /// All of it is read, which takes its time, and costs what the provider asks for that.
+    /// This reads all archived data, which takes time and may incur charges from the storage provider.
     Verify(VerifyArgs),
 }
 
@@ -40,7 +40,7 @@ pub struct VerifyArgs {
     #[arg(add = complete::topics())]
     pub topic: Option<String>,
 
-    /// Whom to ask and how to show the answer.
+    /// Connection and output options.
     #[command(flatten)]
     pub common: CommonArgs,
 }
@@ -144,7 +144,7 @@ const VERIFIED: [Column; 5] = [
     text("TOPIC", 0),
     number("RECORDS", 0),
     number("SIZE", 1),
-    number("DAMAGED OBJECTS", 0),
+    number("CORRUPT OBJECTS", 0),
     number("MISSING", 0),
 ];
 
@@ -156,7 +156,7 @@ fn render_verified(topics: &[VerifiedTopic], width: Option<u16>) -> String {
     };
     let mut out = render(&VERIFIED, &topics.iter().map(row).collect::<Vec<_>>(), width);
     for object in topics.iter().flat_map(|topic| &topic.found.damaged) {
-        line(&mut out, format_args!("damaged: {object}"));
+        line(&mut out, format_args!("corrupt: {object}"));
     }
     out.push('\n');
     hanging(
@@ -184,20 +184,17 @@ fn render_status(status: &BackupStatus, width: Option<u16>) -> String {
             format!("{} partitions are", grouped(partitions))
         };
         let told =
-            format!("{which} being restored: {} of {} records are there.", number(restored), number(records));
+            format!("{which} being restored: {} of {} records done.", number(restored), number(records));
         hanging(&mut out, "", &told, width);
     }
     if let Some(Following { cluster, behind_ms, trouble }) = &status.following {
         let until = match behind_ms {
-            Some(ms) => format!(
-                "it has all that was archived there {} ago",
-                duration(ms.unsigned_abs().div_ceil(1000))
-            ),
-            None => "not all nodes know yet how far they are".to_owned(),
+            Some(ms) => format!("standby lag is {}", duration(ms.unsigned_abs().div_ceil(1000))),
+            None => "standby lag is not yet known on all nodes".to_owned(),
         };
         hanging(&mut out, "", &format!("This is the standby of cluster {cluster}: {until}."), width);
         for trouble in trouble {
-            hanging(&mut out, "Does not follow: ", trouble, width);
+            hanging(&mut out, "Not following: ", trouble, width);
         }
     }
     out
@@ -230,9 +227,9 @@ fn render_archive(status: &BackupStatus, width: Option<u16>) -> String {
         }
     }
     let told = match status.behind_ms {
-        None => "Not every node archives what it leads.".to_owned(),
+        None => "Not every node is archiving the partitions it leads.".to_owned(),
         Some(ms) if ms < 1000 => "All records are in the archive.".to_owned(),
-        Some(ms) => format!("If the cluster were lost now, the records of the last {} would be.", behind(ms)),
+        Some(ms) => format!("Backup lag: {}.", behind(ms)),
     };
     line(&mut out, format_args!("{told}"));
     out

@@ -1,5 +1,5 @@
-//! `debug bundle`: collects what every node knows about itself into one archive, for whoever helps. The nodes leave out
-//! secrets before they answer.
+//! `debug bundle`: collects diagnostics from every node into one archive, for a bug report. The nodes omit
+//! secrets from their responses.
 
 use std::fs::File;
 use std::io;
@@ -15,7 +15,7 @@ use serde::Serialize;
 use crate::call::{Call, answer, help_end};
 use crate::time;
 
-/// What helps those who help.
+/// The subcommands of `debug`.
 #[derive(Debug, Clone, Subcommand)]
 pub enum DebugCommand {
     /// Collect diagnostics from every node into one archive, for a bug report
@@ -30,7 +30,7 @@ pub struct BundleArgs {
     #[arg(long, value_name = "FILE")]
     pub file: Option<PathBuf>,
 
-    /// Whom to ask and how to show the answer.
+    /// Connection and output options.
     #[command(flatten)]
     pub common: CommonArgs,
 }
@@ -115,7 +115,7 @@ fn pack(path: &Path, entries: &[Entry]) -> io::Result<()> {
 }
 
 fn render(packed: &Packed) -> String {
-    let mut out = format!("{}: {} nodes are in it.\n", packed.file.display(), packed.nodes.len());
+    let mut out = format!("{}: collected from {} nodes.\n", packed.file.display(), packed.nodes.len());
     for Missing { node_id, reason } in &packed.missing {
         line(&mut out, format_args!("  missing: node {node_id}: {reason}"));
     }

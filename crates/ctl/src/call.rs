@@ -31,8 +31,8 @@ impl Call<'_> {
         guard::pass(self.in_use, self.session.console, effect, risk, intent.yes, false)
     }
 
-    /// Whether a person is present who has not confirmed the change yet. Such a person is shown what the change does
-    /// before deciding.
+    /// Whether a user is present who has not confirmed the change yet. Such a user is shown what the change
+    /// does before deciding.
     pub fn decides(&self, change: &ChangeArgs) -> bool {
         let is_read_only = self.in_use.is_some_and(|in_use| in_use.context.read_only);
         !change.intent.yes && !change.dry_run && !is_read_only && self.session.console.is_attended()
@@ -48,17 +48,17 @@ impl Call<'_> {
         self.session.next(purpose, words, common)
     }
 
-    /// Warns the person if the answer came from a node without a quorum.
+    /// Warns the user if the response came from a node without a quorum.
     pub fn warn_if_stale(&self, client: &AdminClient) {
         if client.was_stale() {
             self.session
                 .console
-                .note("No node has a quorum: what follows is what one node knew last, and may be stale.");
+                .note("No node has a quorum: the following is one node's last known state and may be stale.");
         }
     }
 }
 
-/// Renders an answer in the output format that was asked for. `table` gets the width that it may take.
+/// Renders a response in the output format that was asked for. `table` gets the width that it may take.
 pub fn answer<T: Serialize>(
     common: &CommonArgs,
     kind: &str,

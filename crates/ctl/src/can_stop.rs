@@ -1,4 +1,4 @@
-//! `node can-stop`: whether a node may be stopped now without anybody noticing it and, if not, why.
+//! `node can-stop`: whether a node can be stopped now without interrupting clients and, if not, why.
 //!
 //! The nodes decide, never the command.
 
@@ -17,8 +17,8 @@ use crate::health::{INTERRUPTED, TIMED_OUT, ended_with, render_findings, until};
 use crate::table::ids;
 
 /// The exit code of a node that must not be stopped now.
-const IN_THE_WAY: u8 = 10;
-/// The pause between two questions to the cluster.
+const BLOCKED: u8 = 10;
+/// The polling interval.
 const POLL: Duration = Duration::from_secs(1);
 
 /// The arguments of `node can-stop`.
@@ -31,7 +31,7 @@ pub struct CanStopArgs {
     #[arg(value_name = "ID", value_parser = node_id(), add = complete::nodes())]
     pub node_id: i32,
 
-    /// Wait until it may be stopped, unless waiting cannot help
+    /// Wait until the node can be stopped, unless waiting cannot help
     #[arg(long)]
     pub wait: bool,
 
@@ -39,7 +39,7 @@ pub struct CanStopArgs {
     #[arg(long, value_name = "SECONDS", requires = "wait")]
     pub timeout: Option<u64>,
 
-    /// Whom to ask and how to show the answer.
+    /// Connection and output options.
     #[command(flatten)]
     pub common: CommonArgs,
 }
@@ -65,15 +65,15 @@ impl CanStopArgs {
         let affected = || found.reasons.iter().flat_map(|reason| reason.objects.iter().cloned()).collect();
         let report =
             answer(&self.common, "CanStop", found, |width| self.render(found, call, width), affected)?;
-        Ok(Report { exit_code: if found.can_stop { 0 } else { IN_THE_WAY }, ..report })
+        Ok(Report { exit_code: if found.can_stop { 0 } else { BLOCKED }, ..report })
     }
 
     fn render(&self, found: &CanStop, call: &Call<'_>, width: Option<u16>) -> String {
         render(found, |words| call.session.command(words, &self.common), width)
     }
 
-    /// Waits until the node may be stopped, and reports what it is waiting for whenever that changes. Asks again while
-    /// no node answers, because the node that is being restarted may be the one that was asked.
+    /// Waits until the node may be stopped, and reports what it is waiting for whenever that changes. Retries
+    /// while no node responds, because the node that is being restarted may be the one that was asked.
     async fn wait_for_it(&self, client: &AdminClient, call: &Call<'_>) -> Result<CanStop, CommandError> {
         let mut told = Vec::new();
         loop {
@@ -83,7 +83,7 @@ impl CanStopArgs {
                     found.reasons.iter().map(|r| r.code.clone()).collect(),
                     self.render(&found, call, width()),
                 ),
-                Err(error) if error.is_passing() => (vec![String::new()], format!("No news: {error}")),
+                Err(error) if error.is_passing() => (vec![String::new()], format!("No update: {error}")),
                 Err(error) => return Err(error.into()),
             };
             if told != waits_for {
@@ -106,7 +106,7 @@ fn render(found: &CanStop, command: impl Fn(&str) -> String, width: Option<u16>)
     let mut out = if *alive {
         format!("Node {node_id} can be stopped now, without interrupting clients.\n")
     } else {
-        format!("Node {node_id} is down already: start it.\n")
+        format!("Node {node_id} is already down: start it.\n")
     };
     if !must_stay_up.is_empty() {
         line(&mut out, format_args!("  must stay up meanwhile: nodes {}", ids(must_stay_up)));

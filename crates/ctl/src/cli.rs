@@ -20,7 +20,7 @@ use crate::call::Call;
 use crate::cert::CertCommand;
 use crate::complete::{self, CompletionsArgs};
 use crate::config::ConfigCommand;
-use crate::context::{ContextCommand, WHICH_ONE};
+use crate::context::{ContextCommand, SELECTION_HELP};
 use crate::contexts::{self, Contexts, File, InUse, choose, overlay};
 use crate::demo::DemoArgs;
 use crate::doctor::DoctorArgs;
@@ -65,12 +65,12 @@ pub enum Command {
     Health(HealthArgs),
     /// Watch the whole cluster on a live dashboard
     Top(TopArgs),
-    /// Start three nodes on this machine, kill some, and see that nothing is lost
+    /// Start three local nodes, kill some, and verify that no records are lost
     Demo(DemoArgs),
     /// List, describe, drain and undrain nodes; check whether one can be stopped
     #[command(subcommand)]
     Node(NodeCommand),
-    /// Show in which order to restart the nodes, with the commands; nothing is restarted
+    /// Print the order and commands for a rolling restart; nothing is restarted
     RestartPlan(RestartPlanArgs),
     /// List, describe, create, alter and delete topics
     #[command(subcommand)]
@@ -81,26 +81,26 @@ pub enum Command {
     /// List, describe, reset and delete consumer groups
     #[command(subcommand)]
     Group(GroupCommand),
-    /// List the transactions that have not ended, and abort one
+    /// List unfinished transactions, and abort one
     #[command(subcommand)]
     Transaction(TransactionCommand),
     /// List and describe Raft groups, and the lag of their followers
     #[command(subcommand)]
     Raft(RaftCommand),
-    /// Recover partitions that have lost a majority of their replicas for good
+    /// Recover partitions that have permanently lost a majority of their replicas
     Recover(RecoverArgs),
-    /// Show how far the cluster is archived in an object store
+    /// Show, list and verify backups in the object store
     #[command(subcommand)]
     Backup(BackupCommand),
-    /// Restore topics from the archive: one beside the living ones, or all of a lost cluster
+    /// Restore topics from the archive: one alongside existing topics, or all topics of a lost cluster
     Restore(RestoreArgs),
-    /// Let a standby cluster go on by itself: it then takes records
+    /// Promote a standby cluster so that it accepts writes
     Promote(PromoteArgs),
-    /// Show what happened in the cluster
+    /// Show cluster events
     Events(EventsArgs),
-    /// Show who asked for which change, and what came of it
+    /// Show the audit log: who requested each change, and the result
     Audit(AuditArgs),
-    /// Tell what has happened to a topic, partition, node or group, and what explains it
+    /// Show the history of a topic, partition, node or group, with causes
     Why(WhyArgs),
     /// List, create and revoke API keys
     #[command(subcommand)]
@@ -111,29 +111,29 @@ pub enum Command {
     /// List, set and delete client quotas
     #[command(subcommand)]
     Quota(QuotaCommand),
-    /// List, create and delete access control entries: what Kafka clients may do
+    /// List, create and delete ACLs for Kafka clients
     #[command(subcommand)]
     Acl(AclCommand),
-    /// Make and renew certificates for nodes and clients
+    /// Create and renew certificates for nodes and clients
     #[command(subcommand)]
     Cert(CertCommand),
-    /// Show configuration and where it comes from; set settings of topics
+    /// Show settings and their sources; set topic settings
     #[command(subcommand)]
     Config(ConfigCommand),
-    /// Save how to reach each cluster, and switch between clusters
-    #[command(subcommand, after_help = WHICH_ONE)]
+    /// Save connection settings for clusters, and switch between them
+    #[command(subcommand, after_help = SELECTION_HELP)]
     Context(ContextCommand),
-    /// Check configuration, ports, peers, versions, clocks and disks, and say what to do
+    /// Check configuration, ports, peers, versions, clocks and disks, and suggest fixes
     Doctor(DoctorArgs),
     /// Collect diagnostics from the nodes
     #[command(subcommand)]
     Debug(DebugCommand),
-    /// Check what of a running Kafka cluster would work on Chronik
+    /// Check a running Kafka cluster for compatibility with Chronik
     Assess(AssessArgs),
     /// Print a completion script for a shell
     ///
-    /// The shell then asks chronikctl, which has to be in PATH, what can follow: also the names of topics, groups, nodes,
-    /// partitions and operations, which it knows from the cluster.
+    /// The script calls chronikctl, which must be in PATH. It also completes the names of topics, groups,
+    /// nodes, partitions and operations, which it fetches from the cluster.
     Completions(CompletionsArgs),
 }
 
@@ -143,7 +143,7 @@ pub fn run(arguments: Vec<OsString>, environment: Environment) -> ExitCode {
     match tokio::runtime::Builder::new_current_thread().enable_all().build() {
         Ok(runtime) => runtime.block_on(answer(arguments, environment)),
         Err(error) => {
-            eprintln!("{CHRONIKCTL}: the system gives no event queue: {error}");
+            eprintln!("{CHRONIKCTL}: cannot start the async runtime: {error}");
             ExitCode::from(1)
         }
     }

@@ -1,6 +1,6 @@
 //! Completion: scripts for shells, and live candidates from the cluster.
 //!
-//! A shell waits while candidates are collected. So this never takes longer than [`PATIENCE`], and a failure only means
+//! A shell waits while candidates are collected. So this never takes longer than [`TIMEOUT`], and a failure only means
 //! that there are no candidates.
 //!
 //! Must never offer a name that a shell would take for anything but a word; see
@@ -23,7 +23,7 @@ use crate::cli::Cli;
 use crate::contexts::{File, choose, overlay};
 
 /// How long a shell may be kept waiting.
-const PATIENCE: Duration = Duration::from_millis(300);
+const TIMEOUT: Duration = Duration::from_millis(300);
 
 /// The arguments of `completions`.
 #[derive(Debug, Clone, Args)]
@@ -33,12 +33,12 @@ const PATIENCE: Duration = Duration::from_millis(300);
     "completions fish > ~/.config/fish/completions/chronikctl.fish",
 ]))]
 pub struct CompletionsArgs {
-    /// For which shell
+    /// Shell to generate the script for
     #[arg(value_enum)]
     pub shell: Shell,
 }
 
-/// A shell that can ask.
+/// A shell that supports dynamic completion.
 #[derive(Debug, Clone, Copy, ValueEnum)]
 #[expect(clippy::enum_variant_names, reason = "PowerShell is called so")]
 pub enum Shell {
@@ -98,7 +98,7 @@ pub(crate) fn topics() -> ArgValueCandidates {
     ArgValueCandidates::new(|| live(topic_names))
 }
 
-/// Names of deleted topics that can be brought back.
+/// Names of deleted topics that can be restored.
 pub(crate) fn deleted_topics() -> ArgValueCandidates {
     ArgValueCandidates::new(|| live(deleted_topic_names))
 }
@@ -191,7 +191,7 @@ pub(crate) fn contexts() -> ArgValueCandidates {
 fn live(ask: impl AsyncFnOnce(&AdminClient) -> Result<Vec<String>, AdminError>) -> Vec<CompletionCandidate> {
     let names = client().and_then(|client| {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().ok()?;
-        let answer = runtime.block_on(async { tokio::time::timeout(PATIENCE, ask(&client)).await });
+        let answer = runtime.block_on(async { tokio::time::timeout(TIMEOUT, ask(&client)).await });
         answer.ok()?.ok()
     });
     candidates(names.unwrap_or_default())

@@ -12,15 +12,15 @@ use crate::guard::ChangeArgs;
 use crate::table::{Column, known, prose, render, text};
 use crate::topic::{alter, setting};
 
-/// What can be done with configuration.
+/// The subcommands for configuration.
 #[derive(Debug, Clone, Subcommand)]
 pub enum ConfigCommand {
-    /// Show the configuration of a node; without a node, the one of chronikctl itself
+    /// Show the configuration of a node, or of chronikctl itself if no node is given
     View(ViewArgs),
-    /// Set settings of a topic; nodes have no setting that changes while they run
-    #[command(long_about = "Set settings of a topic.\n\nNodes have no setting that changes while they run: \
-                            change their file and restart them, one after the other. What this program itself \
-                            uses is set with \"context add\" and environment variables.")]
+    /// Set topic settings; node settings cannot be changed at run time
+    #[command(
+        long_about = "Set topic settings.\n\nNode settings cannot be changed at run time: edit each node's file and do a rolling restart. Configure chronikctl itself with \"context add\" and environment variables."
+    )]
     Set(SetArgs),
 }
 
@@ -32,11 +32,11 @@ pub struct ViewArgs {
     #[arg(value_name = "NODE", value_parser = node_id(), add = complete::nodes())]
     pub node_id: Option<i32>,
 
-    /// Where each value comes from
+    /// Show the source of each value
     #[arg(long)]
     pub show_origin: bool,
 
-    /// Whom to ask and how to show the answer.
+    /// Connection and output options.
     #[command(flatten)]
     pub common: CommonArgs,
 }
@@ -45,7 +45,7 @@ pub struct ViewArgs {
 #[derive(Debug, Clone, Args)]
 #[command(after_help = help_end(&["config set --topic orders retention.ms=86400000"]))]
 pub struct SetArgs {
-    /// The topic whose settings to set
+    /// Topic to configure
     #[arg(long, add = complete::topics())]
     pub topic: String,
 
@@ -53,11 +53,11 @@ pub struct SetArgs {
     #[arg(value_name = "NAME=VALUE", required = true, value_parser = setting)]
     pub set: Vec<(String, String)>,
 
-    /// How careful to be.
+    /// Dry-run and confirmation options.
     #[command(flatten)]
     pub change: ChangeArgs,
 
-    /// Whom to ask and how to show the answer.
+    /// Connection and output options.
     #[command(flatten)]
     pub common: CommonArgs,
 }

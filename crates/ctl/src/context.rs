@@ -12,13 +12,13 @@ use crate::contexts::{Colour, Context, Contexts, File, unknown};
 use crate::table::{Column, facts, known, prose, render, text, word};
 
 /// Which context a command uses.
-pub const WHICH_ONE: &str = "\
+pub const SELECTION_HELP: &str = "\
 Which context a command uses:
-  The one that --context names, else the one that CHRONIK_CONTEXT names, else the current one. One that is named stays
-  in force next to --admin and --config: its key is used, and it is as protected or read-only as it says. The current
-  one is not applied at all if --admin, --config, CHRONIK_ADMIN_URL or CHRONIK_CONFIG names the nodes.";
+  The one given by --context, else by CHRONIK_CONTEXT, else the current one. An explicitly chosen context still
+  applies with --admin and --config: its key and its protected or read-only setting are used. The current context
+  is ignored if --admin, --config, CHRONIK_ADMIN_URL or CHRONIK_CONFIG specifies the nodes.";
 
-/// What can be done with contexts.
+/// The subcommands for contexts.
 #[derive(Debug, Clone, Subcommand)]
 pub enum ContextCommand {
     /// List the contexts; a star marks the current one
@@ -74,7 +74,7 @@ pub struct AddArgs {
     /// Name of the context
     pub name: String,
 
-    /// Admin APIs of its nodes, separated by commas; the first is asked first
+    /// Admin API URLs of the nodes, separated by commas and tried in order
     #[arg(long, value_name = "URLS", required = true, value_delimiter = ',')]
     pub url: Vec<String>,
 
@@ -94,15 +94,15 @@ pub struct AddArgs {
     #[arg(long = "cert-key", value_name = "FILE", requires = "cert_file")]
     pub key_file: Option<PathBuf>,
 
-    /// Ask before every change; --yes counts only next to --context
+    /// Confirm every change; --yes applies only together with --context
     #[arg(long)]
     pub protected: bool,
 
-    /// Refuse every change
+    /// Reject every change
     #[arg(long)]
     pub read_only: bool,
 
-    /// A colour to tell it by, in the header of `top`
+    /// Colour that identifies the context in the header of `top`
     #[arg(long, value_enum)]
     pub colour: Option<Colour>,
 }
@@ -112,7 +112,7 @@ impl ContextCommand {
     pub(crate) fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let Some(file) = File::of(call.session.environment) else {
             return Err(CommandError::Usage(
-                "there is no place for contexts; set HOME or XDG_CONFIG_HOME".into(),
+                "cannot locate the contexts file; set HOME or XDG_CONFIG_HOME".into(),
             ));
         };
         let contexts = file.read()?;
@@ -140,7 +140,7 @@ fn make_current(contexts: &mut Contexts, name: String) -> Result<String, Command
     if !contexts.contexts.contains_key(&name) {
         return Err(unknown(&name, contexts));
     }
-    let text = format!("Context \"{name}\" is the current one now.\n");
+    let text = format!("Switched to context \"{name}\".\n");
     contexts.current = Some(name);
     Ok(text)
 }
@@ -169,10 +169,11 @@ fn remove(contexts: &mut Contexts, name: &str) -> Result<String, CommandError> {
         return Err(unknown(name, contexts));
     }
     contexts.current.take_if(|current| current == name);
-    Ok(format!("Context \"{name}\" is removed; the files that it named are still there.\n"))
+    Ok(format!("Context \"{name}\" is removed; the files that it referred to were not deleted.\n"))
 }
 
-const NONE: &str = "There are no contexts. To give a cluster a name:\n  chronikctl context add prod --url http://host1:10001\n";
+const NONE: &str =
+    "There are no contexts. To add one:\n  chronikctl context add prod --url http://host1:10001\n";
 
 const LIST: [Column; 6] = [
     text("CONTEXT", 0),
@@ -224,7 +225,7 @@ fn guard(context: &Context) -> String {
 fn show(contexts: &Contexts, args: ShowArgs) -> Result<Report, CommandError> {
     let Some(name) = args.name.or_else(|| contexts.current.clone()) else {
         return Err(CommandError::Usage(
-            "there is no current context; name one, or choose one with \"context use\"".into(),
+            "there is no current context; specify one, or select one with \"context use\"".into(),
         ));
     };
     let Some(context) = contexts.contexts.get(&name) else {
@@ -238,7 +239,7 @@ fn show(contexts: &Contexts, args: ShowArgs) -> Result<Report, CommandError> {
             ("Key file", file(&context.api_key_file)),
             ("CA file", file(&context.ca_file)),
             ("Certificate", file(&context.cert_file)),
-            ("Its key", file(&context.key_file)),
+            ("Client key", file(&context.key_file)),
             ("Guard", guard(context)),
             ("Colour", known(context.colour, word)),
         ])

@@ -34,7 +34,7 @@ pub struct Context {
     /// The file that holds the admin API key.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub api_key_file: Option<PathBuf>,
-    /// The certificates of the authorities that sign the nodes' certificates.
+    /// The certificates of the CAs that sign the nodes' certificates.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca_file: Option<PathBuf>,
     /// The client certificate, for nodes that ask for one.
@@ -46,7 +46,7 @@ pub struct Context {
     /// Every change has to be confirmed; `--yes` counts only next to `--context`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub protected: bool,
-    /// Every change is refused.
+    /// Every change is rejected.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub read_only: bool,
     /// A colour to recognise the cluster by, in the header of `top`.
@@ -166,9 +166,9 @@ pub fn program(in_use: Option<&InUse>) -> String {
 pub fn unknown(name: &str, contexts: &Contexts) -> CommandError {
     let known: Vec<_> = contexts.contexts.keys().map(String::as_str).collect();
     let hint = if known.is_empty() {
-        "there is none yet; see \"chronikctl context add --help\"".to_owned()
+        "none is defined yet; see \"chronikctl context add --help\"".to_owned()
     } else {
-        format!("there are: {}", known.join(", "))
+        format!("available contexts: {}", known.join(", "))
     };
     CommandError::Usage(format!("there is no context \"{name}\"; {hint}"))
 }
@@ -195,7 +195,11 @@ pub fn overlay(environment: Environment, in_use: &InUse) -> Result<Environment, 
         return Ok(environment);
     };
     let key = std::fs::read_to_string(path).map_err(|error| {
-        CommandError::NoKey(format!("context \"{}\" names the file {}: {error}", in_use.name, path.display()))
+        CommandError::NoKey(format!(
+            "context \"{}\" refers to the file {}: {error}",
+            in_use.name,
+            path.display()
+        ))
     })?;
     Ok(environment.or("CHRONIK_ADMIN_API_KEY", key.trim()))
 }
@@ -227,7 +231,7 @@ mod tests {
     #[test]
     fn a_name_that_does_not_exist_is_never_ignored() {
         let error = choose(&contexts(), None, Some("staging"), true).unwrap_err();
-        assert_eq!(error.to_string(), "there is no context \"staging\"; there are: dev, prod");
+        assert_eq!(error.to_string(), "there is no context \"staging\"; available contexts: dev, prod");
         assert_eq!(error.exit_code(), 2);
     }
 

@@ -1,5 +1,5 @@
-//! `doctor`: checks, from this machine, what goes wrong most often, and says of each thing whether it is well, why, and
-//! what to do.
+//! `doctor`: checks for the most common problems from this machine, and reports the result, cause and remedy
+//! of each check.
 //!
 //! The verdicts are pure functions of what was found. Nothing is changed.
 
@@ -21,9 +21,9 @@ use crate::call::{Call, answer, help_end};
 /// The exit code when something fails.
 const FAILED: u8 = 10;
 /// How long a port has to accept a connection.
-const PORT_PATIENCE: Duration = Duration::from_secs(2);
+const PORT_TIMEOUT: Duration = Duration::from_secs(2);
 /// Codes of the findings that have a check of their own below. The last check reports the other findings.
-const TOLD_APART: [&str; 8] = [
+const CHECKED_SEPARATELY: [&str; 8] = [
     "node_down",
     "version_mismatch",
     "clock_skew",
@@ -39,7 +39,7 @@ const DAY_MS: i64 = 24 * 60 * 60 * 1000;
 #[derive(Debug, Clone, Args)]
 #[command(after_help = help_end(&["doctor", "doctor -o json"]))]
 pub struct DoctorArgs {
-    /// Whom to ask and how to show the answer.
+    /// Connection and output options.
     #[command(flatten)]
     pub common: CommonArgs,
 }
@@ -93,7 +93,7 @@ impl DoctorArgs {
         let client = match call.client(&self.common) {
             Ok(client) => client,
             Err(error) => {
-                let remedy = "correct the flag, the variable, the context or the file that is named";
+                let remedy = "correct the flag, variable, context or file named in the error";
                 return vec![check("configuration", Outcome::Fail, error.to_string(), remedy)];
             }
         };
@@ -104,11 +104,11 @@ impl DoctorArgs {
                     "admin API",
                     Outcome::Fail,
                     error.to_string(),
-                    "start a node, or name another one",
+                    "start a node, or specify another one",
                 ));
             }
             Ok(nodes) => {
-                checks.push(check("admin API", Outcome::Ok, "a node answers and accepts the key", ""));
+                checks.push(check("admin API", Outcome::Ok, "a node responds and accepts the key", ""));
                 checks.extend(quorum(&client));
                 checks.extend(peers(&nodes.nodes));
                 checks.extend(ports(&nodes.nodes).await);
@@ -120,7 +120,7 @@ impl DoctorArgs {
                             "health",
                             Outcome::Fail,
                             error.to_string(),
-                            "ask again, or another node",
+                            "retry, or try another node",
                         ));
                     }
                 }
@@ -131,14 +131,14 @@ impl DoctorArgs {
 }
 
 fn quorum(client: &AdminClient) -> Option<Check> {
-    let remedy = "start nodes until more than half of the voters run";
+    let remedy = "start nodes until a majority of the voters is running";
     client
         .was_stale()
-        .then(|| check("quorum", Outcome::Fail, "no node has a quorum: what follows may be stale", remedy))
+        .then(|| check("quorum", Outcome::Fail, "no node has a quorum: the following may be stale", remedy))
 }
 
 fn peers(nodes: &[NodeView]) -> Vec<Check> {
-    let remedy = "see whether it runs and whether the nodes reach its raft port";
+    let remedy = "check that it is running and that the other nodes can reach its raft port";
     let down = nodes.iter().filter(|node| !node.alive).map(|node| {
         check("peers", Outcome::Fail, format!("lost contact with node {}", node.node_id), remedy)
     });
@@ -156,10 +156,10 @@ async fn ports(nodes: &[NodeView]) -> Vec<Check> {
     for node in nodes.iter().filter(|node| node.alive) {
         for (what, address) in [("Kafka", Some(&node.kafka)), ("admin", node.admin.as_ref())] {
             let Some(address) = address else { continue };
-            let closed = match timeout(PORT_PATIENCE, TcpStream::connect(address.to_string())).await {
+            let closed = match timeout(PORT_TIMEOUT, TcpStream::connect(address.to_string())).await {
                 Ok(Ok(_)) => continue,
                 Ok(Err(error)) => error.to_string(),
-                Err(_) => "no answer".to_owned(),
+                Err(_) => "no response".to_owned(),
             };
             let found = format!("the {what} port of node {}, {address}: {closed}", node.node_id);
             let remedy = "open the port to this machine, or correct the advertised address";
@@ -192,9 +192,9 @@ fn clocks(nodes: &[NodeView], report: &HealthReport) -> Check {
         Some((node, offset)) => {
             format!("furthest from node {}'s: node {node}, {offset:+} ms", report.node_id)
         }
-        None => "no other node has told its clock".into(),
+        None => "no other node reported its clock".into(),
     };
-    let remedy = "synchronise the clocks, with chrony or the like";
+    let remedy = "synchronise the clocks, for example with chrony";
     check("clocks", outcome(report, &["clock_skew"]), found, remedy)
 }
 
@@ -207,7 +207,7 @@ fn disks(nodes: &[NodeView], report: &HealthReport) -> Check {
         Some((percent, node, free, total)) => {
             format!("least free: node {node}, {} of {} ({percent} %)", bytes(free), bytes(total))
         }
-        None => "no node has told its disk".into(),
+        None => "no node reported its disk usage".into(),
     };
     let remedy = "shorten the retention, delete topics, add nodes and rebalance, or enlarge the disk";
     check("disks", outcome(report, &["records_refused", "disk_full", "disk_low"]), found, remedy)
@@ -216,21 +216,21 @@ fn disks(nodes: &[NodeView], report: &HealthReport) -> Check {
 fn certificates(nodes: &[NodeView], report: &HealthReport, now_ms: i64) -> Check {
     let told = nodes.iter().filter_map(|n| Some((n.certificate_expires_ms?, n.node_id)));
     let found = match told.min() {
-        Some((at, node)) if at < now_ms => format!("node {node}'s has expired"),
+        Some((at, node)) if at < now_ms => format!("the certificate of node {node} has expired"),
         Some((at, node)) => format!("first to expire: node {node}'s, in {} days", (at - now_ms) / DAY_MS),
-        None => "none: no port speaks TLS".into(),
+        None => "none: no port uses TLS".into(),
     };
-    let remedy = "put a new certificate and its key into the files that the node's configuration names; they are read without a restart";
+    let remedy = "replace the configured certificate and key files; the node reloads them without a restart";
     check("certificates", outcome(report, &["certificate_expired", "certificate_expiring"]), found, remedy)
 }
 
 fn health(report: &HealthReport) -> Check {
-    let others = report.findings.iter().filter(|f| !TOLD_APART.contains(&f.code.as_str()));
+    let others = report.findings.iter().filter(|f| !CHECKED_SEPARATELY.contains(&f.code.as_str()));
     let reasons: Vec<_> =
         others.filter(|f| f.severity != Severity::Info).map(|f| (severity(f), f.message.as_str())).collect();
     let worst = reasons.iter().map(|(outcome, _)| *outcome).max().unwrap_or(Outcome::Ok);
     let found = match &*reasons {
-        [] => "nothing else is wrong".to_owned(),
+        [] => "no other findings".to_owned(),
         reasons => reasons.iter().map(|(_, message)| *message).collect::<Vec<_>>().join("; "),
     };
     check("health", worst, found, "see \"chronikctl health\"")

@@ -1,4 +1,4 @@
-//! Shows what a change of a topic does, in a dry run and before a person confirms the change: which groups lose
+//! Shows what a change of a topic does, in a dry run and before a user confirms the change: which groups lose
 //! records, and who uses the topic.
 
 use chronik_common::CommandLine;
@@ -7,16 +7,16 @@ use chronik_common::admin::v1::{Effect, TopicAnswer, TopicClient, TopicClients};
 
 use crate::table::{Column, known, missing, number, prose, quantity, render, text};
 
-/// How many groups and clients are shown: as many as a person reads before deciding.
+/// How many groups and clients are shown: as many as a user reads before deciding.
 const SHOWN: usize = 10;
 
-/// Renders the answer to a change of a topic, with everything that a dry run reports.
-pub(crate) fn told(answer: &TopicAnswer, width: Option<u16>) -> String {
+/// Renders the response to a change of a topic, with everything that a dry run reports.
+pub(crate) fn render_effect(answer: &TopicAnswer, width: Option<u16>) -> String {
     let mut out = format!("{}\n", chronik_common::screen::visible(&answer.message));
     if let Some(effect) = &answer.effect {
         out += &losses(effect, width);
         out += &users(&answer.topic, &effect.clients, width);
-        out += &missing(&effect.missing_nodes, "groups and clients that they know of may be missing", width);
+        out += &missing(&effect.missing_nodes, "their groups and clients may be missing", width);
     }
     out
 }
@@ -29,19 +29,19 @@ pub(crate) fn deletes(answer: &TopicAnswer) -> bool {
 fn losses(effect: &Effect, width: Option<u16>) -> String {
     if effect.groups.is_empty() {
         let is_known = effect.unknown_partitions.is_empty() && effect.missing_nodes.is_empty();
-        let said = "\nNo consumer group loses records that it has not read.\n";
+        let said = "\nNo consumer group loses unread records.\n";
         return if effect.records > 0 && is_known { said.to_owned() } else { String::new() };
     }
     let rows =
         effect.groups.iter().take(SHOWN).map(|loss| vec![loss.group.clone(), loss.records.to_string()]);
     let table = render(&[text("GROUP", 0), quantity("UNREAD", 0)], &rows.collect::<Vec<_>>(), width);
     let others = others(effect.groups.len(), "");
-    format!("\nConsumer groups that lose records which they have not read:\n{table}{others}")
+    format!("\nConsumer groups that lose unread records:\n{table}{others}")
 }
 
 fn users(topic: &str, clients: &[TopicClient], width: Option<u16>) -> String {
     if clients.is_empty() {
-        return format!("\n{}", nobody(topic));
+        return format!("\n{}", no_clients(topic));
     }
     let shown = clients.get(..SHOWN).unwrap_or(clients);
     let all = CommandLine::new("chronikctl topic clients").operand(topic);
@@ -56,14 +56,14 @@ fn others(all: usize, hint: &str) -> String {
     }
 }
 
-fn nobody(topic: &str) -> String {
+fn no_clients(topic: &str) -> String {
     format!("No client wrote to topic {topic} or read it in the last five minutes.\n")
 }
 
-/// Renders the answer to `topic clients`.
+/// Renders the response to `topic clients`.
 pub(crate) fn clients(told: &TopicClients, width: Option<u16>) -> String {
     let shown =
-        if told.clients.is_empty() { nobody(&told.topic) } else { client_table(&told.clients, width) };
+        if told.clients.is_empty() { no_clients(&told.topic) } else { client_table(&told.clients, width) };
     shown + &missing(&told.missing_nodes, "clients that they serve may be missing", width)
 }
 
@@ -141,17 +141,17 @@ mod tests {
             ..Effect::default()
         };
         let answer = answer(effect);
-        insta::assert_snapshot!("effect", at_each_width(|width| told(&answer, width)));
+        insta::assert_snapshot!("effect", at_each_width(|width| render_effect(&answer, width)));
     }
 
     #[test]
     fn a_topic_that_nobody_misses_says_so_and_a_crowd_is_cut() {
         let quiet = Effect { records: 606_005, ..Effect::default() };
-        insta::assert_snapshot!("effect_quiet", told(&answer(quiet), Some(80)));
+        insta::assert_snapshot!("effect_quiet", render_effect(&answer(quiet), Some(80)));
         let clients = (0..13).map(|number| client(&format!("app-{number}"), &[], Some(1), None)).collect();
         insta::assert_snapshot!(
             "effect_crowd",
-            told(&answer(Effect { clients, ..Effect::default() }), Some(80))
+            render_effect(&answer(Effect { clients, ..Effect::default() }), Some(80))
         );
     }
 
@@ -160,8 +160,8 @@ mod tests {
         let all = vec![client("", &[], Some(70_000), Some(0)), client("app", &["a", "b"], None, Some(1))];
         let told = TopicClients { topic: "orders".into(), clients: all, missing_nodes: vec![] };
         insta::assert_snapshot!("topic_clients", at_each_width(|width| clients(&told, width)));
-        let nobody = TopicClients { topic: "orders".into(), clients: vec![], missing_nodes: vec![2] };
-        insta::assert_snapshot!("topic_clients_nobody", clients(&nobody, None));
+        let no_clients = TopicClients { topic: "orders".into(), clients: vec![], missing_nodes: vec![2] };
+        insta::assert_snapshot!("topic_clients_nobody", clients(&no_clients, None));
     }
 
     #[test]

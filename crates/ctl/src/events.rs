@@ -25,23 +25,23 @@ pub struct EventsArgs {
     #[arg(long, value_name = "TIME", value_parser = time::since)]
     pub since: Option<i64>,
 
-    /// Only of this kind, as the column KIND has it
+    /// Only events of this kind, as shown in the KIND column
     #[arg(long)]
     pub kind: Option<String>,
 
-    /// Only of objects with this in their name, such as orders-3 or "node 2"
+    /// Only objects whose name contains this text, such as orders-3 or "node 2"
     #[arg(long)]
     pub object: Option<String>,
 
-    /// At most so many, the newest
+    /// Show at most this many of the newest events
     #[arg(long, value_name = "N", default_value_t = 1000, value_parser = clap::value_parser!(u32).range(1..=10_000))]
     pub limit: u32,
 
-    /// Go on and show new events as they happen, a line each; with -o json and -o yaml a JSON object a line
+    /// Stream new events, one per line; with -o json or -o yaml, one JSON object per line
     #[arg(short, long)]
     pub follow: bool,
 
-    /// Whom to ask and how to show the answer.
+    /// Connection and output options.
     #[command(flatten)]
     pub common: CommonArgs,
 }
@@ -67,7 +67,7 @@ impl EventsArgs {
         let events = client.journal(&self.query()).await?;
         let names = || events.events.iter().map(|event| event.id.clone()).collect();
         let table = |width| match &*events.events {
-            [] => call.next("No such event is known. To see who has changed what", "audit", &self.common),
+            [] => call.next("No matching events. To see who changed what", "audit", &self.common),
             _ => table(&events, width),
         };
         answer(&self.common, "Events", &events, table, names)
@@ -80,8 +80,8 @@ impl EventsArgs {
             && self.object.as_ref().is_none_or(|part| event.concerns(part))
     }
 
-    /// Prints the journal, and then new events as they happen, until the person interrupts. While no node answers, this
-    /// waits for one that does.
+    /// Prints the journal, and then new events as they happen, until the user interrupts. While no node
+    /// responds, this waits for one that does.
     async fn follow(&self, client: &AdminClient, call: &Call<'_>) -> Result<Report, CommandError> {
         let console = call.session.console;
         let mut interrupted = console.interrupted();
@@ -113,12 +113,12 @@ impl EventsArgs {
                 Some(StreamEvent::Connected { .. }) => lost = false,
                 Some(StreamEvent::Lost { error, .. }) if error.is_passing() => {
                     if !lost {
-                        console.note(&format!("No news: {error}"));
+                        console.note(&format!("No update: {error}"));
                     }
                     lost = true;
                 }
                 Some(StreamEvent::Lost { error, .. }) => return Err(error.into()),
-                None => return Err(CommandError::Usage("there is no node to ask".into())),
+                None => return Err(CommandError::Usage("there is no node to connect to".into())),
             }
         }
     }

@@ -18,10 +18,10 @@ use crate::guard::{ChangeArgs, Risk};
 use crate::table::{Column, facts, known, missing, number, prose, quantity, render, text};
 use crate::time;
 
-/// What can be done with consumer groups.
+/// The subcommands for consumer groups.
 #[derive(Debug, Clone, Subcommand)]
 pub enum GroupCommand {
-    /// List the groups: state, members, lag, and what they are stuck on
+    /// List consumer groups: state, members, lag and stuck partitions
     List(ListArgs),
     /// Show one group: members, and the lag of every partition
     Describe(DescribeArgs),
@@ -35,7 +35,7 @@ pub enum GroupCommand {
 #[derive(Debug, Clone, Args)]
 #[command(after_help = help_end(&["group list", "group list -o name"]))]
 pub struct ListArgs {
-    /// Whom to ask and how to show the answer.
+    /// Connection and output options.
     #[command(flatten)]
     pub common: CommonArgs,
 }
@@ -48,7 +48,7 @@ pub struct DescribeArgs {
     #[arg(add = complete::groups())]
     pub group: String,
 
-    /// Whom to ask and how to show the answer.
+    /// Connection and output options.
     #[command(flatten)]
     pub common: CommonArgs,
 }
@@ -69,7 +69,7 @@ pub struct ResetArgs {
     #[arg(long = "topic", value_name = "TOPIC", add = complete::topics())]
     pub topics: Vec<String>,
 
-    /// Only these partitions of the one topic, separated by commas
+    /// Only these partitions of a single topic, separated by commas
     #[arg(long, value_name = "NUMBERS", value_delimiter = ',', requires = "topics")]
     pub partitions: Vec<i32>,
 
@@ -77,11 +77,11 @@ pub struct ResetArgs {
     #[command(flatten)]
     pub to: To,
 
-    /// How careful to be.
+    /// Dry-run and confirmation options.
     #[command(flatten)]
     pub change: ChangeArgs,
 
-    /// Whom to ask and how to show the answer.
+    /// Connection and output options.
     #[command(flatten)]
     pub common: CommonArgs,
 }
@@ -120,11 +120,11 @@ pub struct DeleteArgs {
     #[arg(add = complete::groups())]
     pub group: String,
 
-    /// How careful to be.
+    /// Dry-run and confirmation options.
     #[command(flatten)]
     pub change: ChangeArgs,
 
-    /// Whom to ask and how to show the answer.
+    /// Connection and output options.
     #[command(flatten)]
     pub common: CommonArgs,
 }
@@ -184,7 +184,7 @@ impl DescribeArgs {
 impl ResetArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let Some(to) = self.to.target() else {
-            return Err(CommandError::Usage("say where to, such as --to-earliest".into()));
+            return Err(CommandError::Usage("specify a target, such as --to-earliest".into()));
         };
         if !self.partitions.is_empty() && self.topics.len() != 1 {
             return Err(CommandError::Usage("--partitions needs exactly one --topic".into()));
@@ -238,7 +238,7 @@ const LIST: [Column; 9] = [
     text("STATE", 0),
     quantity("MEMBERS", 3),
     quantity("LAG", 0),
-    number("BEHIND BY", 1),
+    number("TIME LAG", 1),
     text("STUCK ON", 2),
     quantity("WORST", 5),
     number("COORDINATOR", 6),
@@ -287,7 +287,7 @@ const PARTITIONS: [Column; 7] = [
     number("SINCE", 2),
     number("END", 3),
     quantity("LAG", 0),
-    number("BEHIND BY", 1),
+    number("TIME LAG", 1),
     text("MEMBER", 4),
 ];
 const MEMBERS: [Column; 5] =
@@ -301,7 +301,7 @@ fn describe(group: &GroupDetail, now_ms: i64, width: Option<u16>) -> String {
         ("Coordinator", format!("node {}", summary.coordinator)),
         ("Protocol", known(Some(&group.protocol).filter(|name| !name.is_empty()), Clone::clone)),
         ("Lag", known(summary.lag, |lag| count(lag.unsigned_abs(), "record"))),
-        ("Behind by", behind(summary.first_unread_ms, summary.lag, now_ms)),
+        ("Time lag", behind(summary.first_unread_ms, summary.lag, now_ms)),
         ("Stuck on", known(summary.stuck_on.as_ref(), Clone::clone)),
     ]);
     for (partition, expiring) in group.partitions.iter().filter_map(|p| Some((p, p.expiring?))) {
@@ -334,11 +334,11 @@ fn describe(group: &GroupDetail, now_ms: i64, width: Option<u16>) -> String {
         })
         .collect();
     let partitions = match &*partitions {
-        [] => "It has committed no offsets.\n".to_owned(),
+        [] => "The group has no committed offsets.\n".to_owned(),
         partitions => render(&PARTITIONS, partitions, width),
     };
     let members = match &*members {
-        [] => "It has no members: nobody reads.\n".to_owned(),
+        [] => "The group has no active members.\n".to_owned(),
         members => render(&MEMBERS, members, width),
     };
     format!("{head}\n{partitions}\n{members}")

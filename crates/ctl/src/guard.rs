@@ -1,7 +1,7 @@
-//! Decides whether a change may be asked for: by the context's protection, and by the person's confirmation. The
-//! default answer is no.
+//! Decides whether a change may be sent, from the context's protection and the user's confirmation. The
+//! default is no.
 //!
-//! It never judges whether a change is wise: the server's dry run tells that.
+//! It never judges whether a change is safe: the server's dry run reports that.
 
 use chronik_common::admin::command::{CommandError, Console};
 use clap::Args;
@@ -11,11 +11,11 @@ use crate::contexts::InUse;
 /// The arguments of commands that change something and can show it before.
 #[derive(Debug, Clone, Default, Args)]
 pub struct ChangeArgs {
-    /// Only show what would be done, and what is in the way
+    /// Show the plan and any blockers without changing anything
     #[arg(long)]
     pub dry_run: bool,
 
-    /// Whether it is meant, and why.
+    /// Confirmation and audit options.
     #[command(flatten)]
     pub intent: IntentArgs,
 }
@@ -27,7 +27,7 @@ pub struct IntentArgs {
     #[arg(short, long)]
     pub yes: bool,
 
-    /// Why, for the audit log
+    /// Reason to record in the audit log
     #[arg(long, value_name = "TEXT")]
     pub reason: Option<String>,
 }
@@ -37,16 +37,15 @@ pub struct IntentArgs {
 pub enum Risk<'a> {
     /// The change needs no confirmation.
     Harmless,
-    /// The person has to say yes.
+    /// The user has to say yes.
     Destructive,
-    /// The person has to type this name: a habit of typing "y" deletes the wrong object.
+    /// The user has to type this name: a habit of typing "y" deletes the wrong object.
     Final(&'a str),
 }
 
 /// Lets a change pass, or returns why not.
 ///
-/// # Errors
-/// If the context forbids changes, if nobody is there to confirm, or if the person does not confirm.
+/// # Errors If the context forbids changes, if nobody is there to confirm, or if the user does not confirm.
 pub fn pass(
     in_use: Option<&InUse>,
     console: &dyn Console,

@@ -27,7 +27,7 @@ pub(crate) const INTERRUPTED: u8 = 130;
     "health", "health --watch", "health --exit-when-healthy --timeout 300",
 ]))]
 pub struct HealthArgs {
-    /// Stay connected, and tell whenever the answer changes
+    /// Stay connected, and report every change in health
     #[arg(long)]
     pub watch: bool,
 
@@ -39,7 +39,7 @@ pub struct HealthArgs {
     #[arg(long, value_name = "SECONDS")]
     pub timeout: Option<u64>,
 
-    /// Whom to ask and how to show the answer.
+    /// Connection and output options.
     #[command(flatten)]
     pub common: CommonArgs,
 }
@@ -65,8 +65,8 @@ impl HealthArgs {
         Ok(Report { exit_code: exit_code(health), ..report })
     }
 
-    /// Reports each new state on standard error until it is time to stop. While no node answers, this waits for one
-    /// that does.
+    /// Reports each new state on standard error until it is time to stop. While no node responds, this waits
+    /// for one that does.
     async fn watch(&self, client: &AdminClient, call: &Call<'_>) -> Result<Report, CommandError> {
         let console = call.session.console;
         let deadline = self.timeout.map(|seconds| Instant::now() + Duration::from_secs(seconds));
@@ -86,13 +86,13 @@ impl HealthArgs {
                 Some(StreamEvent::Connected { .. } | StreamEvent::Item(WatchItem::Past(_))) => None,
                 Some(StreamEvent::Lost { error, .. }) if error.is_passing() => {
                     if !lost {
-                        console.note(&format!("No news: {error}"));
+                        console.note(&format!("No update: {error}"));
                     }
                     lost = true;
                     continue;
                 }
                 Some(StreamEvent::Lost { error, .. }) => return Err(error.into()),
-                None => return Err(CommandError::Usage("there is no node to ask".into())),
+                None => return Err(CommandError::Usage("there is no node to connect to".into())),
             };
             lost = false;
             let Some(health) = health.filter(|health| told.as_ref() != Some(health)) else { continue };

@@ -10,14 +10,14 @@ use crate::guard::{IntentArgs, Risk};
 use crate::table::{Column, known, render, text, word};
 use crate::time;
 
-/// What can be done with API keys.
+/// The subcommands for API keys.
 #[derive(Debug, Clone, Subcommand)]
 pub enum KeyCommand {
     /// List the keys, without their secrets
     List(ListArgs),
     /// Create a key, and print its secret once
     Create(CreateArgs),
-    /// Revoke a key: it is refused from now on
+    /// Revoke a key, with immediate effect
     Revoke(RevokeArgs),
 }
 
@@ -25,7 +25,7 @@ pub enum KeyCommand {
 #[derive(Debug, Clone, Args)]
 #[command(after_help = help_end(&["key list"]))]
 pub struct ListArgs {
-    /// Whom to ask and how to show the answer.
+    /// Connection and output options.
     #[command(flatten)]
     pub common: CommonArgs,
 }
@@ -34,18 +34,18 @@ pub struct ListArgs {
 #[derive(Debug, Clone, Args)]
 #[command(after_help = help_end(&["key create grafana --role read", "key create ci --role operator -o name > ci.key"]))]
 pub struct CreateArgs {
-    /// What the key is for
+    /// Name that describes the key's purpose
     pub name: String,
 
-    /// What the key allows
+    /// Role of the key
     #[arg(long, value_enum)]
     pub role: RoleArg,
 
-    /// Whether it is meant, and why.
+    /// Confirmation and audit options.
     #[command(flatten)]
     pub intent: IntentArgs,
 
-    /// Whom to ask and how to show the answer.
+    /// Connection and output options.
     #[command(flatten)]
     pub common: CommonArgs,
 }
@@ -57,11 +57,11 @@ pub struct RevokeArgs {
     /// Id of the key
     pub id: String,
 
-    /// Whether it is meant, and why.
+    /// Confirmation and audit options.
     #[command(flatten)]
     pub intent: IntentArgs,
 
-    /// Whom to ask and how to show the answer.
+    /// Connection and output options.
     #[command(flatten)]
     pub common: CommonArgs,
 }
@@ -71,9 +71,9 @@ pub struct RevokeArgs {
 pub enum RoleArg {
     /// Read only
     Read,
-    /// Also changes to nodes, topics, partitions, groups and operations
+    /// Read, and change nodes, topics, partitions, groups and operations
     Operator,
-    /// Everything, keys included
+    /// Full access, including keys
     Admin,
 }
 

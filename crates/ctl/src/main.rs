@@ -1,4 +1,4 @@
-//! `chronikctl`: one tool for every question about a Chronik cluster.
+//! `chronikctl`: the command-line tool for inspecting and managing a Chronik cluster.
 
 use std::process::ExitCode;
 

@@ -18,7 +18,7 @@ use crate::guard::{ChangeArgs, Risk};
 use crate::health::{INTERRUPTED, TIMED_OUT, until};
 use crate::table::{Column, facts, known, number, quantity, render, text, whole, word};
 
-/// What can be done with nodes.
+/// The subcommands for nodes.
 #[derive(Debug, Clone, Subcommand)]
 pub enum NodeCommand {
     /// List the nodes: state, role, leaders, replicas, free disk space
@@ -27,11 +27,12 @@ pub enum NodeCommand {
     Describe(DescribeArgs),
     /// Check whether a node can be stopped now without interrupting clients, and if not, why
     ///
-    /// Exits with 0 if it can be stopped, and with 10 if not, or if that is not known. A node that is down already can be
-    /// stopped, and started again. The other nodes that are named must stay up meanwhile: without any one of them, the
-    /// metadata or a partition would have no leader.
+    /// Exits with 0 if it can be stopped, and with 10 if it cannot or the result is unknown. A node that is
+    /// already down can be stopped and restarted. The other nodes listed must stay up meanwhile: without any
+    /// one of them, the metadata or a partition would have no leader.
     CanStop(CanStopArgs),
-    /// Move all leaderships off a node and keep them away, so that it can be stopped
+    /// Move all leaderships off a node so that it can be stopped; its replicas stay (to decommission it, use
+    /// remove-node)
     Drain(DrainArgs),
     /// Let a drained node lead partitions again
     Undrain(UndrainArgs),
@@ -41,7 +42,7 @@ pub enum NodeCommand {
 #[derive(Debug, Clone, Args)]
 #[command(after_help = help_end(&["node list", "node list -o wide"]))]
 pub struct ListArgs {
-    /// Whom to ask and how to show the answer.
+    /// Connection and output options.
     #[command(flatten)]
     pub common: CommonArgs,
 }
@@ -54,7 +55,7 @@ pub struct DescribeArgs {
     #[arg(value_name = "ID", value_parser = node_id(), add = complete::nodes())]
     pub node_id: i32,
 
-    /// Whom to ask and how to show the answer.
+    /// Connection and output options.
     #[command(flatten)]
     pub common: CommonArgs,
 }
@@ -73,15 +74,15 @@ pub struct DrainArgs {
     #[arg(long, conflicts_with_all = ["timeout", "dry_run"])]
     pub no_wait: bool,
 
-    /// Stop waiting after this many seconds; the leaderships go on moving
+    /// Stop waiting after this many seconds; the leadership transfers continue
     #[arg(long, value_name = "SECONDS", conflicts_with = "dry_run")]
     pub timeout: Option<u64>,
 
-    /// How careful to be.
+    /// Dry-run and confirmation options.
     #[command(flatten)]
     pub change: ChangeArgs,
 
-    /// Whom to ask and how to show the answer.
+    /// Connection and output options.
     #[command(flatten)]
     pub common: CommonArgs,
 }
@@ -94,17 +95,17 @@ pub struct UndrainArgs {
     #[arg(value_name = "ID", value_parser = node_id(), add = complete::nodes())]
     pub node_id: i32,
 
-    /// How careful to be.
+    /// Dry-run and confirmation options.
     #[command(flatten)]
     pub change: ChangeArgs,
 
-    /// Whom to ask and how to show the answer.
+    /// Connection and output options.
     #[command(flatten)]
     pub common: CommonArgs,
 }
 
 /// The exit code of a drain that cannot be completed, because a partition has no other replica in sync.
-const IN_THE_WAY: u8 = 10;
+const BLOCKED: u8 = 10;
 /// The pause between two checks of what a node still leads.
 const POLL: Duration = Duration::from_millis(500);
 
@@ -155,7 +156,7 @@ impl DrainArgs {
         let request = DrainRequest { dry_run, reason: self.change.intent.reason.clone() };
         let drained = client.drain(self.node_id, &request).await?;
         let (stage, exit_code) = if !drained.blocked_on.is_empty() {
-            (if dry_run { Stage::Planned } else { Stage::Moving }, IN_THE_WAY)
+            (if dry_run { Stage::Planned } else { Stage::Moving }, BLOCKED)
         } else if dry_run {
             (Stage::Planned, 0)
         } else if self.no_wait {
@@ -181,7 +182,7 @@ impl DrainArgs {
                         console
                             .progress(&format!("Node {node_id} still leads {}", count(leaders, "partition")));
                     }
-                    Err(error) if error.is_passing() => console.progress(&format!("No news: {error}")),
+                    Err(error) if error.is_passing() => console.progress(&format!("No update: {error}")),
                     Err(error) => return Err(error.into()),
                 }
                 sleep(POLL).await;
@@ -204,7 +205,7 @@ impl UndrainArgs {
         let request = DrainRequest { dry_run, reason: self.change.intent.reason };
         let undrained = client.undrain(self.node_id, &request).await?;
         let stage = if dry_run { Stage::Planned } else { Stage::Moving };
-        let exit_code = if undrained.blocked_on.is_empty() { 0 } else { IN_THE_WAY };
+        let exit_code = if undrained.blocked_on.is_empty() { 0 } else { BLOCKED };
         show_drain(&self.common, &undrained, stage, exit_code)
     }
 }
@@ -319,7 +320,7 @@ fn describe(node: &NodeView) -> String {
         ("Memory", memory),
         ("CPU", known(node.cpu_percent, |percent| format!("{percent:.0} % of a core"))),
         ("Cores", known(node.cores, |cores| cores.to_string())),
-        ("Up for", known(node.uptime_seconds, duration)),
+        ("Uptime", known(node.uptime_seconds, duration)),
         ("Clock", known(node.clock_offset_ms, |ms| format!("{ms:+} ms"))),
         ("Bytes in", known(node.bytes_in_per_second, |rate| format!("{}/s", bytes(whole(rate))))),
         ("Records in", known(node.records_in_per_second, |rate| format!("{}/s", grouped(whole(rate))))),
@@ -358,7 +359,7 @@ fn render_drain(answer: &DrainAnswer, stage: Stage) -> String {
         );
     }
     if !blocked_on.is_empty() {
-        out += "\nStays where it is:\n";
+        out += "\nCannot be moved:\n";
     }
     for blocker in blocked_on {
         line(&mut out, format_args!("  {}: {}", blocker.object, blocker.reason));

@@ -16,7 +16,7 @@ use crate::raft;
 use crate::table::{Column, facts, ids, known, missing, more, number, render, text, whole};
 use crate::time;
 
-/// What can be done with partitions.
+/// The subcommands for partitions.
 #[derive(Debug, Clone, Subcommand)]
 pub enum PartitionCommand {
     /// List partitions: state, leader, replicas, ISR, lag of the slowest follower
@@ -25,7 +25,7 @@ pub enum PartitionCommand {
     Describe(DescribeArgs),
     /// Transfer the leadership of a partition to another replica, without interruption
     TransferLeader(TransferArgs),
-    /// Move the replicas of a partition to other nodes, and wait until that is done
+    /// Move the replicas of a partition to other nodes, and wait for completion
     Move(MoveArgs),
 }
 
@@ -51,7 +51,7 @@ pub struct ListArgs {
     #[arg(long, value_enum, value_delimiter = ',')]
     pub state: Vec<State>,
 
-    /// By name; by lag, the worst first; by size; by rate. Without it a table begins with what is not in sync
+    /// Sort by name, lag (highest first), size or rate. By default, tables list out-of-sync partitions first
     #[arg(long, value_enum)]
     pub sort: Option<Sort>,
 
@@ -59,7 +59,7 @@ pub struct ListArgs {
     #[arg(long, value_name = "N", default_value_t = 1000, value_parser = clap::value_parser!(u32).range(1..=10_000))]
     pub limit: u32,
 
-    /// Whom to ask and how to show the answer.
+    /// Connection and output options.
     #[command(flatten)]
     pub common: CommonArgs,
 }
@@ -78,7 +78,7 @@ pub enum State {
     /// Fewer replicas are in sync than min.insync.replicas
     #[value(alias = "under_min_isr")]
     UnderMinIsr,
-    /// It has no leader
+    /// The partition has no leader
     Leaderless,
 }
 
@@ -126,11 +126,11 @@ pub struct PartitionArgs {
 #[derive(Debug, Clone, Args)]
 #[command(after_help = help_end(&["partition describe orders-3"]))]
 pub struct DescribeArgs {
-    /// Which one.
+    /// The partition.
     #[command(flatten)]
     pub which: PartitionArgs,
 
-    /// Whom to ask and how to show the answer.
+    /// Connection and output options.
     #[command(flatten)]
     pub common: CommonArgs,
 }
@@ -139,7 +139,7 @@ pub struct DescribeArgs {
 #[derive(Debug, Clone, Args)]
 #[command(after_help = help_end(&["partition transfer-leader orders-3 --to 2", "partition transfer-leader orders-3"]))]
 pub struct TransferArgs {
-    /// Which one.
+    /// The partition.
     #[command(flatten)]
     pub which: PartitionArgs,
 
@@ -147,11 +147,11 @@ pub struct TransferArgs {
     #[arg(long, value_name = "ID", value_parser = node_id(), add = complete::nodes())]
     pub to: Option<i32>,
 
-    /// How careful to be.
+    /// Dry-run and confirmation options.
     #[command(flatten)]
     pub change: ChangeArgs,
 
-    /// Whom to ask and how to show the answer.
+    /// Connection and output options.
     #[command(flatten)]
     pub common: CommonArgs,
 }
@@ -162,7 +162,7 @@ pub struct TransferArgs {
     "partition move orders-3 --replicas 2,3,4 --dry-run", "partition move orders-3 --replicas 2,3,4 --no-wait",
 ]))]
 pub struct MoveArgs {
-    /// Which one.
+    /// The partition.
     #[command(flatten)]
     pub which: PartitionArgs,
 
@@ -174,11 +174,11 @@ pub struct MoveArgs {
     #[arg(short, long)]
     pub yes: bool,
 
-    /// What to do with the operation once it runs.
+    /// Options for following the operation.
     #[command(flatten)]
     pub follow: FollowArgs,
 
-    /// Whom to ask and how to show the answer.
+    /// Connection and output options.
     #[command(flatten)]
     pub common: CommonArgs,
 }
@@ -189,7 +189,7 @@ fn topic_partition(text: &str) -> Result<(String, i32), String> {
     let parsed = text.rsplit_once('-').and_then(|(topic, number)| Some((topic, number.parse().ok()?)));
     match parsed {
         Some((topic, partition)) if !topic.is_empty() => Ok((topic.to_owned(), partition)),
-        _ => Err(format!("\"{text}\" is no partition; use TOPIC-NUMBER, such as orders-3")),
+        _ => Err(format!("\"{text}\" is not a partition; use TOPIC-NUMBER, such as orders-3")),
     }
 }
 
@@ -205,7 +205,7 @@ impl PartitionCommand {
 }
 
 impl ListArgs {
-    /// Whether the list begins with the worst partitions, so that a person does not have to look for them.
+    /// Whether the list begins with the worst partitions, so that a user does not have to look for them.
     fn begins_with_worst(&self) -> bool {
         self.sort.is_none() && self.common.output.is_for_people()
     }
@@ -243,13 +243,17 @@ impl ListArgs {
                     call.next("There are no topics. To create one", "topic create NAME", &self.common)
                 }
                 ([], false) => {
-                    call.next("No partition is like that. To see all", "partition list", &self.common)
+                    call.next("No matching partitions. To see all", "partition list", &self.common)
                 }
                 (some, _) => list(some, width),
             };
             partitions
                 + &more(found.partitions.len(), found.total)
-                + &missing(&found.missing_nodes, "of what they lead, sizes and lags are unknown", width)
+                + &missing(
+                    &found.missing_nodes,
+                    "sizes and lags of the partitions that they lead are unknown",
+                    width,
+                )
         };
         let names = || found.partitions.iter().map(|p| format!("{}-{}", p.topic, p.partition)).collect();
         answer(&self.common, "Partitions", &found, table, names)
@@ -280,7 +284,7 @@ impl TransferArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let client = call.client(&self.common)?;
         let (topic, number) = self.which.partition;
-        call.pass(&self.change, &format!("give {topic}-{number} another leader"), Risk::Harmless)?;
+        call.pass(&self.change, &format!("transfer the leadership of {topic}-{number}"), Risk::Harmless)?;
         let dry_run = self.change.dry_run;
         let request = TransferLeaderRequest { to: self.to, dry_run, reason: self.change.intent.reason };
         let moved = client.transfer_leader(&topic, number, &request).await?;
@@ -317,7 +321,7 @@ const LIST: [Column; 12] = [
     number("LEADER", 0),
     text("REPLICAS", 2),
     text("IN SYNC", 1),
-    number("BEHIND BY", 2),
+    number("LAG", 2),
     number("FOR", 3),
     number("BYTES", 3),
     number("BYTES/S", 4),
@@ -385,7 +389,7 @@ fn describe(p: &PartitionView, width: Option<u16>) -> String {
     if let Some(difference) = &p.difference {
         let Difference { from_offset, end_offset, is_decided, .. } = *difference;
         let then = if is_decided {
-            "those that a majority disagrees with count as damaged, and are made again"
+            "replicas that differ from the majority are treated as corrupt and rebuilt"
         } else {
             "all copies are kept until you choose one"
         };
@@ -400,7 +404,7 @@ fn describe(p: &PartitionView, width: Option<u16>) -> String {
         let at = time::moment(*at_ms);
         lines.push((
             "Recovered",
-            format!("{at} from node {from}; what was acknowledged behind {end_offset} is lost"),
+            format!("{at} from node {from}; records acknowledged after {end_offset} are lost"),
         ));
     }
     let followers = p.raft.as_ref().map(|view| format!("\n{}", raft::followers(view, width)));

@@ -13,12 +13,12 @@ use crate::call::{Call, answer, help_end};
 use crate::guard::{IntentArgs, Risk};
 use crate::table::{Column, number, render, text, whole};
 
-/// What can be done with quotas.
+/// The subcommands for quotas.
 #[derive(Debug, Clone, Subcommand)]
 pub enum QuotaCommand {
     /// List the quotas
     List(ListArgs),
-    /// Set limits of a user, a client id, both together, or an address; its other limits stay
+    /// Set limits for a user, a client id, both, or an address; other limits are unchanged
     Set(SetArgs),
     /// Delete limits; all of them if none is named
     Delete(DeleteArgs),
@@ -28,7 +28,7 @@ pub enum QuotaCommand {
 #[derive(Debug, Clone, Args)]
 #[command(after_help = help_end(&["quota list"]))]
 pub struct ListArgs {
-    /// Whom to ask and how to show the answer.
+    /// Connection and output options.
     #[command(flatten)]
     pub common: CommonArgs,
 }
@@ -69,7 +69,7 @@ pub struct EntityArgs {
     "quota set --client-defaults producer_byte_rate=1048576",
 ]))]
 pub struct SetArgs {
-    /// For whom.
+    /// The quota entity.
     #[command(flatten)]
     pub entity: EntityArgs,
 
@@ -81,11 +81,11 @@ pub struct SetArgs {
     )]
     pub limits: Vec<(String, f64)>,
 
-    /// Whether it is meant, and why.
+    /// Confirmation and audit options.
     #[command(flatten)]
     pub intent: IntentArgs,
 
-    /// Whom to ask and how to show the answer.
+    /// Connection and output options.
     #[command(flatten)]
     pub common: CommonArgs,
 }
@@ -94,7 +94,7 @@ pub struct SetArgs {
 #[derive(Debug, Clone, Args)]
 #[command(after_help = help_end(&["quota delete --user orders-service", "quota delete --user orders-service producer_byte_rate"]))]
 pub struct DeleteArgs {
-    /// For whom.
+    /// The quota entity.
     #[command(flatten)]
     pub entity: EntityArgs,
 
@@ -102,11 +102,11 @@ pub struct DeleteArgs {
     #[arg(value_name = "LIMIT")]
     pub limits: Vec<String>,
 
-    /// Whether it is meant, and why.
+    /// Confirmation and audit options.
     #[command(flatten)]
     pub intent: IntentArgs,
 
-    /// Whom to ask and how to show the answer.
+    /// Connection and output options.
     #[command(flatten)]
     pub common: CommonArgs,
 }
@@ -144,7 +144,7 @@ impl SetArgs {
         let limits = self.limits.into_iter().map(|(name, limit)| (name, Some(limit))).collect();
         let quota =
             client.alter_quota(&AlterQuotaRequest { entity, limits, reason: self.intent.reason }).await?;
-        told(&self.common, &quota, "")
+        quota_report(&self.common, &quota, "")
     }
 }
 
@@ -158,11 +158,11 @@ impl DeleteArgs {
         let reason = self.intent.reason;
         if self.limits.is_empty() {
             let quota = client.delete_quota(&DeleteQuotaRequest { entity, reason }).await?;
-            return told(&self.common, &quota, "no longer ");
+            return quota_report(&self.common, &quota, "no longer ");
         }
         let limits = self.limits.into_iter().map(|name| (name, None)).collect();
         let quota = client.alter_quota(&AlterQuotaRequest { entity, limits, reason }).await?;
-        told(&self.common, &quota, "")
+        quota_report(&self.common, &quota, "")
     }
 }
 
@@ -182,11 +182,11 @@ impl EntityArgs {
 fn limit(text: &str) -> Result<(String, f64), String> {
     let (name, number) =
         text.split_once('=').ok_or("write LIMIT=NUMBER, such as producer_byte_rate=1048576")?;
-    let number = number.parse().map_err(|_| format!("{number:?} is no number"))?;
+    let number = number.parse().map_err(|_| format!("{number:?} is not a number"))?;
     Ok((name.to_owned(), number))
 }
 
-fn told(common: &CommonArgs, quota: &QuotaView, no_longer: &str) -> Result<Report, CommandError> {
+fn quota_report(common: &CommonArgs, quota: &QuotaView, no_longer: &str) -> Result<Report, CommandError> {
     let name = quota_entity_text(&quota.entity);
     let sentence = match &quota.limits {
         limits if limits.is_empty() => format!("There are no limits for {name}.\n"),

@@ -11,7 +11,7 @@ use crate::call::{Call, answer, help_end};
 use crate::complete;
 use crate::table::{Column, facts, known, missing, more, number, render, text};
 
-/// What can be asked about Raft groups.
+/// The subcommands of `raft`.
 #[derive(Debug, Clone, Subcommand)]
 pub enum RaftCommand {
     /// List the groups: leader, term, indexes, lag of the slowest follower
@@ -32,7 +32,7 @@ pub struct ListArgs {
     #[arg(long, value_name = "N", default_value_t = 1000, value_parser = clap::value_parser!(u32).range(1..=10_000))]
     pub limit: u32,
 
-    /// Whom to ask and how to show the answer.
+    /// Connection and output options.
     #[command(flatten)]
     pub common: CommonArgs,
 }
@@ -45,7 +45,7 @@ pub struct DescribeArgs {
     #[arg(add = complete::raft_groups())]
     pub name: String,
 
-    /// Whom to ask and how to show the answer.
+    /// Connection and output options.
     #[command(flatten)]
     pub common: CommonArgs,
 }
@@ -90,13 +90,13 @@ impl DescribeArgs {
     }
 }
 
-const NOT_LED: &str = "There is no such group, or nobody leads it. To see the states of partitions";
+const NOT_LED: &str = "The group does not exist or has no leader. To see partition states";
 
 const LIST: [Column; 8] = [
     text("GROUP", 0),
     number("LEADER", 0),
     number("TERM", 1),
-    number("BEHIND BY", 0),
+    number("LAG", 0),
     number("LAST", 2),
     number("COMMITTED", 1),
     number("APPLIED", 1),
@@ -144,9 +144,9 @@ const FOLLOWERS: [Column; 6] = [
     number("NODE", 0),
     text("VOTES", 1),
     number("MATCH", 1),
-    number("BEHIND BY", 0),
+    number("LAG", 0),
     number("BYTES", 1),
-    number("LAST ANSWER", 2),
+    number("LAST ACK", 2),
 ];
 
 /// `4 ms ago`, `29 s ago`.

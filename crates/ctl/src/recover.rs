@@ -1,4 +1,4 @@
-//! `recover`: recovers partitions that have lost a majority of their replicas for good.
+//! `recover`: recovers partitions that have permanently lost a majority of their replicas.
 //!
 //! Without `--accept-loss` it only shows what is left of them.
 
@@ -12,30 +12,32 @@ use crate::complete;
 use crate::guard::{ChangeArgs, Risk};
 use crate::table::{Column, ids, known, number, render, text};
 
-/// The exit code if a partition cannot go on.
+/// The exit code if a partition cannot be recovered.
 const BLOCKED: u8 = 10;
 
 /// The arguments of `recover`.
 #[derive(Debug, Clone, Args)]
 #[command(after_help = help_end(&["recover", "recover --lost 2,3", "recover --lost 2,3 --accept-loss"]))]
 pub struct RecoverArgs {
-    /// Nodes whose disks are lost for good; they are removed from the cluster, and must never start with those disks again
+    /// Nodes whose disks are permanently lost; they are removed from the cluster and must never restart with
+    /// those disks
     #[arg(long, value_name = "IDS", value_delimiter = ',', value_parser = node_id(), add = complete::nodes())]
     pub lost: Vec<i32>,
 
-    /// Recover with what is left, and accept that the rest is lost. Without this flag, only show what is left
+    /// Recover from the surviving replicas and accept the data loss. Without this flag, only show what
+    /// survives
     #[arg(long)]
     pub accept_loss: bool,
 
-    /// Also give up damaged logs, where another one is left
+    /// Also discard corrupt logs if another replica survives
     #[arg(long)]
     pub give_up_damaged: bool,
 
-    /// How careful to be.
+    /// Dry-run and confirmation options.
     #[command(flatten)]
     pub change: ChangeArgs,
 
-    /// Whom to ask and how to show the answer.
+    /// Connection and output options.
     #[command(flatten)]
     pub common: CommonArgs,
 }
@@ -68,14 +70,14 @@ fn name(partition: &PartitionRecovery) -> String {
     format!("{}-{}", partition.topic, partition.partition)
 }
 
-/// Describes the change for the question to the person.
+/// Describes the change for the confirmation prompt.
 fn effect(lost: &[i32], found: &RecoveryAnswer) -> String {
     let count = found.partitions.iter().filter(|p| p.from.is_some()).count();
-    let partitions = format!("recover {count} partition(s) with what is left of them");
+    let partitions = format!("recover {count} partition(s) from the surviving replicas");
     if lost.is_empty() {
-        return format!("{partitions}, and give up what only lost disks had");
+        return format!("{partitions}, and discard records that were only on lost disks");
     }
-    format!("remove node(s) {} from the cluster for good, and {partitions}", ids(lost))
+    format!("permanently remove node(s) {} from the cluster, and {partitions}", ids(lost))
 }
 
 const TABLE: [Column; 8] = [
@@ -99,7 +101,7 @@ fn render_answer(
 ) -> String {
     let mut out = String::new();
     if found.partitions.is_empty() {
-        line(&mut out, format_args!("No partition has lost a majority of its replicas for good."));
+        line(&mut out, format_args!("No partition has permanently lost a majority of its replicas."));
     } else {
         out += &table(&found.partitions, width);
     }
@@ -112,7 +114,7 @@ fn render_answer(
         if let Some(trouble) = &found.archive_trouble {
             paragraph(
                 &mut out,
-                format_args!("The archive may have more, and cannot be read now: {trouble}."),
+                format_args!("The archive may have more records but cannot be read now: {trouble}."),
             );
         }
         say_what_is_lost(
@@ -127,7 +129,7 @@ fn render_answer(
         paragraph(&mut out, format_args!("Nodes that are down: {}. Start them.", ids(&found.down)));
         let all = ids(&[lost, &found.down].concat());
         out += &next(
-            "If their disks are lost for good, see what would be lost",
+            "If their disks are permanently lost, preview the data loss",
             &format!("recover --lost {all}"),
         );
     }
@@ -220,7 +222,7 @@ mod tests {
 
     #[test]
     fn the_question_says_what_is_given_up() {
-        insta::assert_snapshot!(effect(&[2, 3], &found()), @"remove node(s) 2,3 from the cluster for good, and recover 1 partition(s) with what is left of them");
-        insta::assert_snapshot!(effect(&[], &found()), @"recover 1 partition(s) with what is left of them, and give up what only lost disks had");
+        insta::assert_snapshot!(effect(&[2, 3], &found()), @"permanently remove node(s) 2,3 from the cluster, and recover 1 partition(s) from the surviving replicas");
+        insta::assert_snapshot!(effect(&[], &found()), @"recover 1 partition(s) from the surviving replicas, and discard records that were only on lost disks");
     }
 }

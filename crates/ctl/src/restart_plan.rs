@@ -19,7 +19,7 @@ use crate::call::{Call, answer, help_end};
     "restart-plan -o name",
 ]))]
 pub struct RestartPlanArgs {
-    /// Whom to ask and how to show the answer.
+    /// Connection and output options.
     #[command(flatten)]
     pub common: CommonArgs,
 }
@@ -60,7 +60,7 @@ fn steps(nodes: &[NodeView], program: &str) -> Vec<Step> {
         let (id, host) = (node.node_id, &node.raft.host);
         let why = match (node.alive, node.role) {
             (false, _) => "it is down",
-            (true, Some(Role::Leader)) => "it leads the metadata",
+            (true, Some(Role::Leader)) => "metadata leader",
             _ => "",
         };
         let restart = CommandLine::new("ssh -n").operand(host);
@@ -74,7 +74,7 @@ fn steps(nodes: &[NodeView], program: &str) -> Vec<Step> {
 /// Renders the plan as a shell script, in which everything but the commands is a comment.
 fn render(plan: &Plan) -> String {
     let mut out =
-        "# One node after the other. Each command waits until its node may be stopped.\n".to_owned();
+        "# Restart one node at a time. Each command waits until its node can be stopped safely.\n".to_owned();
     for Step { node_id, why, command } in &plan.steps {
         let why = if why.is_empty() { String::new() } else { format!(": {why}") };
         out.push('\n');

@@ -1,4 +1,4 @@
-//! `restore` and `promote`: topics that come back from an object store, and a standby cluster that goes on by itself.
+//! `restore` and `promote`: restores topics from an object store, and promotes a standby cluster.
 
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::units::{count, grouped};
@@ -17,15 +17,15 @@ use crate::time;
 #[derive(Debug, Clone, Args)]
 #[command(after_help = help_end(&["promote --yes --reason 'the other region is lost'"]))]
 pub struct PromoteArgs {
-    /// Go on without what the other cluster archived last: the object store is lost too
+    /// Promote without the other cluster's last archived data; use when the object store is also lost
     #[arg(long)]
     pub without_archive: bool,
 
-    /// How careful to be.
+    /// Dry-run and confirmation options.
     #[command(flatten)]
     pub intent: IntentArgs,
 
-    /// Whom to ask and how to show the answer.
+    /// Connection and output options.
     #[command(flatten)]
     pub common: CommonArgs,
 }
@@ -49,12 +49,12 @@ fn render_promoted(
     let mut out = String::new();
     let groups = count(*groups, "consumer group");
     let told = format!(
-        "This cluster follows {cluster} no more, and takes records. It has the offsets of {groups} from there."
+        "This cluster no longer follows {cluster} and accepts writes. It has the offsets of {groups} from that cluster."
     );
     hanging(&mut out, "", &told, width);
     if *waiting > 0 {
         let waiting = format!(
-            "{} still get their last records: see chronikctl backup status.",
+            "{} are still receiving their last records: see chronikctl backup status.",
             count(*waiting, "partition")
         );
         hanging(&mut out, "", &waiting, width);
@@ -82,15 +82,15 @@ pub struct RestoreArgs {
     #[arg(long)]
     pub all: bool,
 
-    /// Name that the topic gets [default: the one that it had]
+    /// Name of the restored topic [default: the one that it had]
     #[arg(long = "as", value_name = "NAME", conflicts_with = "all")]
     pub new_name: Option<String>,
 
-    /// As it was at a time, such as 2026-11-28T08:00:00Z, or 2h for two hours ago [default: as it was last]
+    /// Restore to a point in time, such as 2026-11-28T08:00:00Z, or 2h for two hours ago [default: as it was last]
     #[arg(long, value_name = "TIME", value_parser = time::since)]
     pub at: Option<i64>,
 
-    /// Go on getting what the other cluster archives, as its standby, until `promote`
+    /// Keep following the other cluster's archive as a standby, until `promote`
     #[arg(long, requires = "all", conflicts_with = "at")]
     pub follow: bool,
 
@@ -98,11 +98,11 @@ pub struct RestoreArgs {
     #[arg(long, value_name = "ID")]
     pub cluster: Option<String>,
 
-    /// How careful to be.
+    /// Dry-run and confirmation options.
     #[command(flatten)]
     pub change: ChangeArgs,
 
-    /// Whom to ask and how to show the answer.
+    /// Connection and output options.
     #[command(flatten)]
     pub common: CommonArgs,
 }
@@ -185,10 +185,11 @@ fn render_restored(restored: &RestoreAnswer, request: &RestoreRequest, width: Op
         hanging(&mut out, "", why, width);
     }
     if request.follow {
-        let following = "This cluster is a standby then: it follows the other one until chronikctl promote.";
+        let following =
+            "This cluster becomes a standby: it follows the other cluster until chronikctl promote.";
         hanging(&mut out, "", following, width);
     } else if !dry_run {
-        let waiting = "Clients of a partition wait until all its records are there: see chronikctl health.";
+        let waiting = "Clients of a partition wait until it is fully restored: see chronikctl health.";
         hanging(&mut out, "", waiting, width);
     }
     out

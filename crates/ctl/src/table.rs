@@ -8,14 +8,14 @@ pub use chronik_common::admin::ids;
 pub use chronik_common::admin::table::{Column, number, prose, quantity, render, text};
 
 /// The most rows that a node returns at once.
-const MOST_LISTED: u64 = 10_000;
+const MAX_LISTED: u64 = 10_000;
 
 /// Renders a value, or `-` if the value is not known.
 pub fn known<T>(value: Option<T>, text: impl FnOnce(T) -> String) -> String {
     value.map_or_else(|| "-".to_owned(), text)
 }
 
-/// Rounds a rate to a whole number.
+/// Rounds a rate to an integer.
 #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "the cast saturates")]
 pub fn whole(rate: f64) -> u64 {
     rate.round() as u64
@@ -44,18 +44,19 @@ pub fn more(shown: usize, total: u64) -> String {
     let shown = shown as u64;
     let hint = match shown {
         all if all >= total => return String::new(),
-        MOST_LISTED.. => "--topic shows those of one topic".to_owned(),
-        _ => format!("--limit {} shows more", total.min(MOST_LISTED)),
+        MAX_LISTED.. => "use --topic to show one topic".to_owned(),
+        _ => format!("--limit {} shows more", total.min(MAX_LISTED)),
     };
     format!("\n{} of {} are shown; {hint}.\n", grouped(shown), grouped(total))
 }
 
-/// Names the nodes that did not answer, and says what is missing for that reason. Empty if all nodes answered.
+/// Names the nodes that did not respond, and says what is missing for that reason. Empty if all nodes
+/// answered.
 pub fn missing(nodes: &[i32], what: &str, width: Option<u16>) -> String {
     let mut out = String::new();
     if !nodes.is_empty() {
         out.push('\n');
-        hanging(&mut out, "", &format!("Nodes that did not answer: {}; {what}", ids(nodes)), width);
+        hanging(&mut out, "", &format!("Nodes that did not respond: {}; {what}", ids(nodes)), width);
     }
     out
 }
@@ -87,7 +88,7 @@ mod tests {
         assert_eq!(more(7, 7), "");
         assert_eq!(more(1000, 1249), "\n1,000 of 1,249 are shown; --limit 1249 shows more.\n");
         assert_eq!(more(1000, 20_000), "\n1,000 of 20,000 are shown; --limit 10000 shows more.\n");
-        assert_eq!(more(10_000, 20_000), "\n10,000 of 20,000 are shown; --topic shows those of one topic.\n");
+        assert_eq!(more(10_000, 20_000), "\n10,000 of 20,000 are shown; use --topic to show one topic.\n");
     }
 
     #[test]

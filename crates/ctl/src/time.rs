@@ -21,7 +21,7 @@ pub fn parse(text: &str, now_ms: i64) -> Result<i64, String> {
     }
     let ago = signed(text).ok_or_else(|| {
         format!(
-            "\"{text}\" is neither a time, such as 2026-11-28T08:00:00Z, nor how long ago, such as 10m or 2h"
+            "\"{text}\" is neither a timestamp, such as 2026-11-28T08:00:00Z, nor a duration, such as 10m or 2h"
         )
     })?;
     let ms = i64::try_from(ago.as_millis()).unwrap_or(i64::MAX);
@@ -36,7 +36,7 @@ pub fn since(text: &str) -> Result<i64, String> {
 /// Reads a duration: `30s`, `2m`, `7d`.
 pub fn span(text: &str) -> Result<Duration, String> {
     let span = signed(text).and_then(|span| Duration::try_from(span).ok());
-    span.ok_or_else(|| format!("\"{text}\" is no time, such as 30s, 2m or 7d"))
+    span.ok_or_else(|| format!("\"{text}\" is not a duration, such as 30s, 2m or 7d"))
 }
 
 /// Reads a duration, in which a day has 24 hours.

@@ -40,7 +40,7 @@ pub struct TopArgs {
     #[arg(long, value_name = "FILE", conflicts_with_all = ["once", "replay"])]
     pub record: Option<PathBuf>,
 
-    /// Stop recording before the file gets larger than this
+    /// Stop recording before the file exceeds this size
     #[arg(long, value_name = "BYTES", default_value_t = 64 << 20, requires = "record")]
     pub record_limit: u64,
 
@@ -48,15 +48,15 @@ pub struct TopArgs {
     #[arg(long, value_name = "FILE")]
     pub replay: Option<PathBuf>,
 
-    /// Draw with ASCII alone; the default if the locale is not UTF-8, or TERM is linux
+    /// Draw with ASCII only; the default if the locale is not UTF-8, or TERM is linux
     #[arg(long)]
     pub ascii: bool,
 
-    /// Let the mouse move the cursor; text can then be selected with Shift alone
+    /// Enable the mouse; selecting text then requires Shift
     #[arg(long)]
     pub mouse: bool,
 
-    /// Whom to ask.
+    /// Connection options.
     #[command(flatten)]
     pub common: CommonArgs,
 }
@@ -76,7 +76,7 @@ impl TopArgs {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         if self.common.output != Output::Table {
             return Err(CommandError::Usage(
-                "top shows tables alone; see the commands that list things for --output".into(),
+                "top only shows tables; use the list commands with --output".into(),
             ));
         }
         if self.rw {

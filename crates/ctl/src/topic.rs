@@ -20,22 +20,22 @@ use crate::partition;
 use crate::table::{Column, facts, missing, number, quantity, render, text, whole};
 use crate::undelete::{self, UndeleteArgs};
 
-/// What can be done with topics.
+/// The subcommands for topics.
 #[derive(Debug, Clone, Subcommand)]
 pub enum TopicCommand {
     /// List the topics: state, size, rate
     List(ListArgs),
     /// Show one topic, its settings and its partitions
     Describe(DescribeArgs),
-    /// Show who wrote to a topic or read it in the last five minutes
+    /// Show the clients that produced to or consumed from a topic in the last five minutes
     Clients(ClientsArgs),
     /// Create a topic
     Create(CreateArgs),
     /// Add partitions to a topic, or change its settings
     Alter(AlterArgs),
-    /// Delete a topic and all its records; for a day it can be undeleted
+    /// Delete a topic and all its records; it can be undeleted for a day
     Delete(DeleteArgs),
-    /// Bring a deleted topic back, with its records
+    /// Restore a deleted topic and its records
     Undelete(UndeleteArgs),
 }
 
@@ -51,7 +51,7 @@ pub struct ListArgs {
     #[arg(long, conflicts_with = "internal")]
     pub deleted: bool,
 
-    /// Whom to ask and how to show the answer.
+    /// Connection and output options.
     #[command(flatten)]
     pub common: CommonArgs,
 }
@@ -64,7 +64,7 @@ pub struct DescribeArgs {
     #[arg(add = complete::topics())]
     pub topic: String,
 
-    /// Whom to ask and how to show the answer.
+    /// Connection and output options.
     #[command(flatten)]
     pub common: CommonArgs,
 }
@@ -77,7 +77,7 @@ pub struct ClientsArgs {
     #[arg(add = complete::topics())]
     pub topic: String,
 
-    /// Whom to ask and how to show the answer.
+    /// Connection and output options.
     #[command(flatten)]
     pub common: CommonArgs,
 }
@@ -92,11 +92,11 @@ pub struct CreateArgs {
     /// Name of the topic
     pub topic: String,
 
-    /// How many partitions [default: the node's]
+    /// Number of partitions [default: the node's]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(i32).range(1..))]
     pub partitions: Option<i32>,
 
-    /// How many replicas of each partition [default: the node's]
+    /// Number of replicas per partition [default: the node's]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(i16).range(1..=255))]
     pub replication_factor: Option<i16>,
 
@@ -104,11 +104,11 @@ pub struct CreateArgs {
     #[arg(long = "set", value_name = "NAME=VALUE", value_parser = setting)]
     pub set: Vec<(String, String)>,
 
-    /// How careful to be.
+    /// Dry-run and confirmation options.
     #[command(flatten)]
     pub change: ChangeArgs,
 
-    /// Whom to ask and how to show the answer.
+    /// Connection and output options.
     #[command(flatten)]
     pub common: CommonArgs,
 }
@@ -128,7 +128,7 @@ pub struct AlterArgs {
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(i32).range(1..))]
     pub partitions: Option<i32>,
 
-    /// A setting to set; may be repeated
+    /// A setting to change; may be repeated
     #[arg(long = "set", value_name = "NAME=VALUE", value_parser = setting)]
     pub set: Vec<(String, String)>,
 
@@ -136,11 +136,11 @@ pub struct AlterArgs {
     #[arg(long, value_name = "NAME")]
     pub unset: Vec<String>,
 
-    /// How careful to be.
+    /// Dry-run and confirmation options.
     #[command(flatten)]
     pub change: ChangeArgs,
 
-    /// Whom to ask and how to show the answer.
+    /// Connection and output options.
     #[command(flatten)]
     pub common: CommonArgs,
 }
@@ -153,15 +153,15 @@ pub struct DeleteArgs {
     #[arg(add = complete::topics())]
     pub topic: String,
 
-    /// Delete it so that it cannot be undeleted, and free its disk space at once
-    #[arg(long)]
-    pub for_good: bool,
+    /// Delete the topic permanently and free its disk space immediately; it cannot be undeleted
+    #[arg(long, visible_alias = "for-good")]
+    pub permanent: bool,
 
-    /// How careful to be.
+    /// Dry-run and confirmation options.
     #[command(flatten)]
     pub change: ChangeArgs,
 
-    /// Whom to ask and how to show the answer.
+    /// Connection and output options.
     #[command(flatten)]
     pub common: CommonArgs,
 }
@@ -194,7 +194,7 @@ pub(crate) fn as_kafka_sets(mut arguments: Vec<OsString>) -> Vec<OsString> {
 pub(crate) fn setting(text: &str) -> Result<(String, String), String> {
     match text.split_once('=') {
         Some((name, value)) if !name.is_empty() => Ok((name.to_owned(), value.to_owned())),
-        _ => Err(format!("\"{text}\" is no setting; use NAME=VALUE, such as retention.ms=86400000")),
+        _ => Err(format!("\"{text}\" is not a setting; use NAME=VALUE, such as retention.ms=86400000")),
     }
 }
 
@@ -272,7 +272,7 @@ impl AlterArgs {
     }
 }
 
-/// Changes a topic. If records would be lost, the person is told so and has to confirm.
+/// Changes a topic. If records would be lost, the user is told so and has to confirm.
 pub(crate) async fn alter(
     call: &Call<'_>,
     common: &CommonArgs,
@@ -293,7 +293,7 @@ pub(crate) async fn alter(
             (what, risk) = (format!("change topic {topic} and delete records"), Risk::Destructive);
         }
         if risk == Risk::Destructive || call.is_protected() {
-            call.session.console.note(&effect::told(&plan, width()));
+            call.session.console.note(&effect::render_effect(&plan, width()));
         }
     }
     call.pass(&change, &what, risk)?;
@@ -304,11 +304,11 @@ pub(crate) async fn alter(
 impl DeleteArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let client = call.client(&self.common)?;
-        let (for_good, reason) = (self.for_good, self.change.intent.reason.clone());
+        let (for_good, reason) = (self.permanent, self.change.intent.reason.clone());
         let mut request = DeleteTopicRequest { dry_run: true, for_good, reason };
         if call.decides(&self.change) {
             let plan = client.delete_topic(&self.topic, &request).await?;
-            call.session.console.note(&effect::told(&plan, width()));
+            call.session.console.note(&effect::render_effect(&plan, width()));
         }
         let what = format!("delete topic {} and all its records", self.topic);
         call.pass(&self.change, &what, Risk::Final(&self.topic))?;
@@ -318,7 +318,13 @@ impl DeleteArgs {
 }
 
 fn done(common: &CommonArgs, kind: &str, changed: &TopicAnswer) -> Result<Report, CommandError> {
-    answer(common, kind, changed, |width| effect::told(changed, width), || vec![changed.topic.clone()])
+    answer(
+        common,
+        kind,
+        changed,
+        |width| effect::render_effect(changed, width),
+        || vec![changed.topic.clone()],
+    )
 }
 
 const LIST: [Column; 9] = [
@@ -352,7 +358,8 @@ fn list(topics: &Topics, width: Option<u16>) -> String {
             ]
         })
         .collect();
-    render(&LIST, &rows, width) + &missing(&topics.missing_nodes, "the sums leave out what they lead", width)
+    render(&LIST, &rows, width)
+        + &missing(&topics.missing_nodes, "totals exclude the partitions that they lead", width)
 }
 
 fn describe(topic: &TopicDetail, width: Option<u16>) -> String {
@@ -391,7 +398,7 @@ fn describe(topic: &TopicDetail, width: Option<u16>) -> String {
     format!("{head}\n{settings}\n{}", partition::list(&partitions, width))
 }
 
-/// Most topics have all their records on the disks, and what concerns others would only take up the screen.
+/// Most topics keep all records locally, so tiered-storage settings would only clutter the output.
 fn is_about_tiers(setting: &str) -> bool {
     setting.starts_with("remote.") || setting.starts_with("local.")
 }

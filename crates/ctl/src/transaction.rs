@@ -1,6 +1,6 @@
 //! `transaction`: the transactions that have not ended, and the abort of one.
 //!
-//! Must never: abort another transaction than the one that the person was shown.
+//! Must never: abort another transaction than the one that the user was shown.
 
 use std::collections::HashSet;
 
@@ -16,17 +16,18 @@ use crate::complete;
 use crate::guard::{ChangeArgs, Risk};
 use crate::table::{Column, known, number, prose, render, text, word};
 
-/// What can be done with transactions.
+/// The subcommands for transactions.
 #[derive(Debug, Clone, Subcommand)]
 pub enum TransactionCommand {
-    /// List the transactions that have not ended, the oldest first
+    /// List unfinished transactions, oldest first
     ///
-    /// One that is committing or aborting is decided, and ends when all its partitions have their marker.
+    /// A committing or aborting transaction is already decided, and ends when all its partitions have a
+    /// marker.
     List(ListArgs),
     /// Abort the open transaction of a transactional id, in all its partitions
     ///
-    /// Consumers that read only what is committed never get its records, and go on behind them. Its producer gets an error, as after
-    /// a timeout. If the transaction ends while you are asked, nothing is aborted.
+    /// Consumers with `read_committed` skip its records and continue. Its producer gets an error, as after a
+    /// timeout. If the transaction ends during the confirmation prompt, nothing is aborted.
     Abort(AbortArgs),
 }
 
@@ -38,7 +39,7 @@ pub struct ListArgs {
     #[arg(long, add = complete::topics())]
     pub topic: Option<String>,
 
-    /// Whom to ask and how to show the answer.
+    /// Connection and output options.
     #[command(flatten)]
     pub common: CommonArgs,
 }
@@ -54,11 +55,11 @@ pub struct AbortArgs {
     #[arg(add = complete::transactions())]
     pub id: String,
 
-    /// How careful to be.
+    /// Dry-run and confirmation options.
     #[command(flatten)]
     pub change: ChangeArgs,
 
-    /// Whom to ask and how to show the answer.
+    /// Connection and output options.
     #[command(flatten)]
     pub common: CommonArgs,
 }
@@ -81,8 +82,8 @@ impl ListArgs {
             found.transactions.retain(|one| one.partitions.iter().any(|p| p.topic == *topic));
         }
         let names = || {
-            if let Some(silence) = silence(&found) {
-                call.session.console.note(&silence);
+            if let Some(missing_coordinators) = missing_coordinators(&found) {
+                call.session.console.note(&missing_coordinators);
             }
             let mut named = HashSet::new();
             found
@@ -116,7 +117,8 @@ impl AbortArgs {
         let id = visible(&self.id);
         call.pass(&self.change, &format!("abort the transaction of {id}"), Risk::Destructive)?;
         if request.serial.is_none() && !self.change.dry_run {
-            // The client repeats a request whose answer was lost, and that must not hit the next transaction.
+            // The client repeats a request whose response was lost, and that must not hit the next
+            // transaction.
             request.serial = Some(client.abort_transaction(&request).await?.transaction.serial);
         }
         request.dry_run = self.change.dry_run;
@@ -146,21 +148,24 @@ const COLUMNS: [Column; 7] = [
 const NAMED: usize = 2;
 
 /// Says that the list may not be complete; `None` if it is.
-fn silence(found: &UnfinishedTransactions) -> Option<String> {
+fn missing_coordinators(found: &UnfinishedTransactions) -> Option<String> {
     let silent = found.missing_partitions.len() as u64;
     let partitions = count(silent, "partition");
     (silent > 0).then(|| {
         format!(
-            "No coordinator answered for {partitions} of __transaction_state: transactions may be missing."
+            "No coordinator responded for {partitions} of __transaction_state: transactions may be missing."
         )
     })
 }
 
 fn list(found: &UnfinishedTransactions, topic: Option<&str>, now_ms: i64, width: Option<u16>) -> String {
     let table = rows(&found.transactions, now_ms, width);
-    match silence(found) {
-        Some(silence) => {
-            format!("{table}\n{}\n", broken(&silence, width.unwrap_or(u16::MAX).into()).join("\n"))
+    match missing_coordinators(found) {
+        Some(missing_coordinators) => {
+            format!(
+                "{table}\n{}\n",
+                broken(&missing_coordinators, width.unwrap_or(u16::MAX).into()).join("\n")
+            )
         }
         None if found.transactions.is_empty() => {
             let place = topic.map(|topic| format!(" in topic {topic}")).unwrap_or_default();

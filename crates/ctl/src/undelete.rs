@@ -18,23 +18,24 @@ use crate::{effect, time};
     "topic undelete orders --records",
 ]))]
 pub struct UndeleteArgs {
-    /// Name that the topic had, or its id; of several with the name the last one comes back
+    /// Name or id of the deleted topic; if several had this name, the most recently deleted is restored
     #[arg(add = complete::deleted_topics())]
     pub topic: String,
 
-    /// Name that it gets [default: the one that it had]
+    /// Name of the restored topic [default: the one that it had]
     #[arg(long = "as", value_name = "NAME")]
     pub new_name: Option<String>,
 
-    /// Of a topic that exists, the records that were deleted last: on request, or by a shorter retention
+    /// Restore the most recently deleted records of an existing topic, deleted on request or by a shorter
+    /// retention
     #[arg(long, conflicts_with = "new_name")]
     pub records: bool,
 
-    /// How careful to be.
+    /// Dry-run and confirmation options.
     #[command(flatten)]
     pub change: ChangeArgs,
 
-    /// Whom to ask and how to show the answer.
+    /// Connection and output options.
     #[command(flatten)]
     pub common: CommonArgs,
 }
@@ -51,19 +52,19 @@ impl UndeleteArgs {
             reason: self.change.intent.reason,
         };
         let back = client.undelete_topic(&self.topic, &request).await?;
-        let told = |width| effect::told(&back, width);
+        let told = |width| effect::render_effect(&back, width);
         answer(&self.common, "TopicUndeleted", &back, told, || vec![back.topic.clone()])
     }
 }
 
-/// Lists the topics that can be brought back.
+/// Lists the topics that can be restored.
 pub(crate) async fn list(call: &Call<'_>, common: &CommonArgs) -> Result<Report, CommandError> {
     let client = call.client(common)?;
     let deleted = client.deleted_topics().await?;
     call.warn_if_stale(&client);
     let names = || deleted.topics.iter().map(|topic| topic.topic.clone()).collect();
     let shown = |width| match &*deleted.topics {
-        [] => "No deleted topic can be brought back.\n".to_owned(),
+        [] => "There are no topics that can be undeleted.\n".to_owned(),
         _ => table(&deleted, width),
     };
     answer(common, "DeletedTopics", &deleted, shown, names)

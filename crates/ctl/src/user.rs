@@ -15,7 +15,7 @@ use crate::guard::{IntentArgs, Risk};
 use crate::table::{Column, known, prose, render, text};
 use crate::time;
 
-/// What can be done with users.
+/// The subcommands for users.
 #[derive(Debug, Clone, Subcommand)]
 pub enum UserCommand {
     /// List the users, without their passwords
@@ -32,7 +32,7 @@ pub enum UserCommand {
 #[derive(Debug, Clone, Args)]
 #[command(after_help = help_end(&["user list"]))]
 pub struct ListArgs {
-    /// Whom to ask and how to show the answer.
+    /// Connection and output options.
     #[command(flatten)]
     pub common: CommonArgs,
 }
@@ -41,20 +41,20 @@ pub struct ListArgs {
 #[derive(Debug, Clone, Args)]
 #[command(after_help = help_end(&["user create orders-service"]))]
 pub struct CreateArgs {
-    /// Who gets which password.
+    /// The user and the password source.
     #[command(flatten)]
     pub given: GivenArgs,
 
-    /// Whether it is meant, and why.
+    /// Confirmation and audit options.
     #[command(flatten)]
     pub intent: IntentArgs,
 
-    /// Whom to ask and how to show the answer.
+    /// Connection and output options.
     #[command(flatten)]
     pub common: CommonArgs,
 }
 
-/// Who gets which password.
+/// The user and the password source.
 #[derive(Debug, Clone, Args)]
 pub struct GivenArgs {
     /// Name of the user
@@ -72,19 +72,19 @@ pub struct GivenArgs {
     "user password orders-service --password-file new.txt",
 ]))]
 pub struct PasswordArgs {
-    /// Who gets which password.
+    /// The user and the password source.
     #[command(flatten)]
     pub given: GivenArgs,
 
-    /// How long the current password keeps working, such as 24h; an older one that was kept stops working now
+    /// How long the current password remains valid, such as 24h; any older password expires immediately
     #[arg(long, value_name = "TIME", value_parser = time::span)]
     pub keep_old: Option<Duration>,
 
-    /// Whether it is meant, and why.
+    /// Confirmation and audit options.
     #[command(flatten)]
     pub intent: IntentArgs,
 
-    /// Whom to ask and how to show the answer.
+    /// Connection and output options.
     #[command(flatten)]
     pub common: CommonArgs,
 }
@@ -96,11 +96,11 @@ pub struct DeleteArgs {
     /// Name of the user
     pub name: String,
 
-    /// Whether it is meant, and why.
+    /// Confirmation and audit options.
     #[command(flatten)]
     pub intent: IntentArgs,
 
-    /// Whom to ask and how to show the answer.
+    /// Connection and output options.
     #[command(flatten)]
     pub common: CommonArgs,
 }
@@ -163,7 +163,13 @@ impl GivenArgs {
 }
 
 fn shown(common: &CommonArgs, new: &NewPassword, done: &str) -> Result<Report, CommandError> {
-    answer(common, "NewPassword", new, |_| told(new, done), || new.password.clone().into_iter().collect())
+    answer(
+        common,
+        "NewPassword",
+        new,
+        |_| render_password(new, done),
+        || new.password.clone().into_iter().collect(),
+    )
 }
 
 /// The result of a deletion.
@@ -187,15 +193,17 @@ impl DeleteArgs {
     }
 }
 
-fn told(new: &NewPassword, done: &str) -> String {
+fn render_password(new: &NewPassword, done: &str) -> String {
     let (old, which) = match new.old_password_until_ms {
         None => (String::new(), "The password"),
-        Some(ms) => (format!(" The old one works as well until {} UTC.", time::moment(ms)), "The new one"),
+        Some(ms) => {
+            (format!(" The old password remains valid until {} UTC.", time::moment(ms)), "The new one")
+        }
     };
-    let drawn = new.password.as_ref().map_or_else(String::new, |password| {
+    let generated = new.password.as_ref().map_or_else(String::new, |password| {
         format!(" {which} is shown only once; keep it in a file that only you can read:\n{password}")
     });
-    format!("User {} {done}.{old}{drawn}\n", chronik_common::screen::visible(&new.name))
+    format!("User {} {done}.{old}{generated}\n", chronik_common::screen::visible(&new.name))
 }
 
 const TABLE: [Column; 3] = [text("NAME", 0), prose("MECHANISMS", 1), text("OLD PASSWORD UNTIL (UTC)", 0)];
@@ -237,10 +245,10 @@ mod tests {
     fn a_password_that_the_cluster_has_drawn_is_shown_once() {
         let name = "orders-service".to_owned();
         let mut new = NewPassword { name, password: Some("c0ffee".into()), old_password_until_ms: None };
-        insta::assert_snapshot!("user_created", told(&new, "is created"));
+        insta::assert_snapshot!("user_created", render_password(&new, "is created"));
         new.old_password_until_ms = Some(1_000);
-        insta::assert_snapshot!("user_password_kept", told(&new, "has a new password"));
+        insta::assert_snapshot!("user_password_kept", render_password(&new, "has a new password"));
         new = NewPassword { password: None, old_password_until_ms: None, ..new };
-        assert_eq!(told(&new, "has a new password"), "User orders-service has a new password.\n");
+        assert_eq!(render_password(&new, "has a new password"), "User orders-service has a new password.\n");
     }
 }

@@ -14,7 +14,7 @@ use crate::time;
 #[derive(Debug, Clone, Args)]
 #[command(after_help = help_end(&["why orders-3", "why topic orders --since 24h", "why node 2", "why group billing"]))]
 pub struct WhyArgs {
-    /// Name of the topic, partition, node, group, user or key; its kind may stand before it
+    /// Name of the topic, partition, node, group, user or key, optionally preceded by its kind
     #[arg(required = true, num_args = 1..=2, value_name = "OBJECT", add = complete::objects())]
     pub object: Vec<String>,
 
@@ -22,7 +22,7 @@ pub struct WhyArgs {
     #[arg(long, value_name = "TIME", value_parser = time::since)]
     pub since: Option<i64>,
 
-    /// Whom to ask and how to show the answer.
+    /// Connection and output options.
     #[command(flatten)]
     pub common: CommonArgs,
 }
@@ -35,10 +35,10 @@ impl WhyArgs {
         let names = || timeline.moments.iter().map(|moment| moment.id.clone()).collect();
         let table = |width| match &*timeline.moments {
             [] => {
-                let nothing = format!("Nothing is known to have happened to {} since then", timeline.object);
-                call.next(&format!("{nothing}. To see what has happened elsewhere"), "events", &self.common)
+                let nothing = format!("No events for {} in this period", timeline.object);
+                call.next(&format!("{nothing}. To see all events"), "events", &self.common)
             }
-            _ => told(&timeline, width),
+            _ => render_timeline(&timeline, width),
         };
         answer(&self.common, "Timeline", &timeline, table, names)
     }
@@ -46,7 +46,7 @@ impl WhyArgs {
 
 const TABLE: [Column; 4] = [text("TIME (UTC)", 0), prose("WHAT", 0), text("BY", 0), prose("REASON", 1)];
 
-fn told(timeline: &Timeline, width: Option<u16>) -> String {
+fn render_timeline(timeline: &Timeline, width: Option<u16>) -> String {
     let row = |moment: &Moment| {
         let is_explained = timeline.moments.iter().any(|other| Some(&other.id) == moment.cause.as_ref());
         let branch = if is_explained { "└ " } else { "" };
@@ -78,6 +78,6 @@ mod tests {
             ]
         }))
         .unwrap();
-        insta::assert_snapshot!("why", at_each_width(|width| told(&timeline, width)));
+        insta::assert_snapshot!("why", at_each_width(|width| render_timeline(&timeline, width)));
     }
 }

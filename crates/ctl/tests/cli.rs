@@ -109,7 +109,7 @@ fn a_missing_key_exits_with_4() {
     assert_eq!(output.status.code(), Some(4));
     assert_eq!(
         text(&output.stderr),
-        "chronikctl: there is no admin API key; set CHRONIK_ADMIN_API_KEY, or name a file with \
+        "chronikctl: there is no admin API key; set CHRONIK_ADMIN_API_KEY or pass \
          --api-key-file (./data/admin.key: No such file or directory (os error 2))\n"
     );
 }
@@ -124,8 +124,8 @@ fn nobody_there_exits_with_3() {
     assert_eq!(
         text(&output.stderr),
         format!(
-            "chronikctl: no node answers: {url} (Connection refused (os error 111)); check that one of them \
-             runs and that --admin or --config names it\n"
+            "chronikctl: no node responds: {url} (Connection refused (os error 111)); check that a node \
+             is running and that --admin or --config points to it\n"
         )
     );
 }

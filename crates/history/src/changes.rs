@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::collections::btree_map::Entry::{Occupied, Vacant};
 use std::collections::{BTreeSet, HashMap};
 
-use chronik_common::admin::v1::{EventKind, PartitionChange, ranges};
+use chronik_admin_types::v1::{EventKind, PartitionChange, ranges};
 use chronik_metadata::BrokerId;
 
 /// Largest list of changes in an event, in bytes of JSON. A larger one is left out completely, because a reader would

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use chronik_common::admin::v1::{Event, EventKind, ranges};
+use chronik_admin_types::v1::{Event, EventKind, ranges};
 
 use super::recorder::Ids;
 

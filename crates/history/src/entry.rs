@@ -4,7 +4,7 @@
 use std::ops::ControlFlow;
 
 use bytes::Bytes;
-use chronik_common::admin::v1::{AuditEntry, Event, EventKind};
+use chronik_admin_types::v1::{AuditEntry, Event, EventKind};
 use chronik_log::{BatchBuilder, RecordSet, batches};
 use serde::{Deserialize, Serialize};
 
@@ -21,7 +21,7 @@ const BATCH_BYTES: usize = 1 << 20;
 pub enum Entry {
     /// Something that happened to the cluster.
     Event(Event),
-    /// A change that somebody requested, and its result.
+    /// A requested change, and its result.
     Change(AuditEntry),
 }
 
@@ -58,8 +58,8 @@ impl Entry {
         }
     }
 
-    /// Returns the entry as an event. `None` for a change that was refused or only planned, or whose effects have
-    /// events of their own.
+    /// Returns the entry as an event. `None` for a change that was rejected or only planned, or whose effects
+    /// have events of their own.
     pub fn into_event(self) -> Option<Event> {
         match self {
             Self::Event(event) => Some(event),
@@ -73,7 +73,7 @@ impl Entry {
 pub enum Outcome {
     /// The change was made.
     Made,
-    /// Nobody waited for the result: the change may have been made, or may still be.
+    /// The result was not awaited: the change may have been made, or may still be.
     Unknown,
     /// The change was not made.
     Refused,
@@ -88,8 +88,8 @@ pub fn outcome(result: &str) -> Outcome {
     }
 }
 
-/// Whether a change was made, as far as is known. If nobody waited for its result, it counts as made if values have
-/// changed since.
+/// Whether a change was made, as far as is known. If its result was not awaited, it counts as made if values
+/// have changed since.
 pub fn is_made(change: &AuditEntry) -> bool {
     !change.dry_run
         && match outcome(&change.result) {
@@ -135,14 +135,14 @@ pub fn sentence(change: &AuditEntry) -> String {
         "remove-node" => "to be removed",
         "rebalance" => "rebalanced",
         "cancel" => "cancelled",
-        "leader.transfer" => "given another leader",
-        "replicas.move" => "given other replicas",
+        "leader.transfer" => "leader changed",
+        "replicas.move" => "reassigned",
         "partitions.recover" => "recovered",
         "records.delete" => "records deleted",
         "node.drain" => "drained",
-        "node.undrain" => "may lead again",
-        "user.password" => "given another password",
-        "group.reset_offsets" => "given other offsets",
+        "node.undrain" => "undrained",
+        "user.password" => "password changed",
+        "group.reset_offsets" => "offsets changed",
         "group.delete_offsets" => "some offsets deleted",
         // Kafka's clients name a partition, and not the transaction.
         "transaction.abort" if change.object.starts_with("partition ") => "had a transaction aborted",
@@ -212,7 +212,7 @@ pub fn read(stored: &[u8], mut visit: impl FnMut(Stored) -> ControlFlow<()>) -> 
 
 #[cfg(test)]
 mod tests {
-    use chronik_common::admin::v1::ChangedValue;
+    use chronik_admin_types::v1::ChangedValue;
 
     use super::*;
 

@@ -1,5 +1,5 @@
-//! Turns the differences between glances into events: one event for all partitions that the same cause has affected
-//! in the same way.
+//! Turns the differences between topology snapshots into events: one event for all partitions that the same
+//! cause has affected in the same way.
 //!
 //! The loss of a node is reported at once. Its consequences arrive over several seconds, partition by partition. They
 //! are reported when no more have arrived for [`QUIET_MS`], or after [`PATIENCE_MS`], and name the event that explains
@@ -11,12 +11,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use chronik_common::admin::v1::{Event, EventKind, ranges};
+use chronik_admin_types::v1::{Event, EventKind, ranges};
 use chronik_metadata::BrokerId;
 
 use super::changes::Changes;
-use super::glance::Observation;
 use super::recorder::Ids;
+use super::topology::Observation;
 
 /// Gathered changes are reported when no similar ones have arrived for this long, in milliseconds.
 pub const QUIET_MS: i64 = 1000;
@@ -260,7 +260,7 @@ impl Gathered {
 fn message(kind: EventKind, what: &str, from: &BTreeSet<BrokerId>, to: &BTreeSet<BrokerId>) -> String {
     let (lost, has) = (nodes(from), nodes(to));
     match kind {
-        EventKind::LeaderLost => format!("{what}: no leader since {lost} is gone"),
+        EventKind::LeaderLost => format!("{what}: no leader after losing {lost}"),
         EventKind::LeaderChanged if from == to => format!("{what}: {has} elected again"),
         EventKind::LeaderChanged => format!("{what}: leader {lost} → {has}"),
         EventKind::IsrShrank => format!("{what}: {lost} out of sync"),
@@ -277,7 +277,7 @@ fn nodes(ids: &BTreeSet<BrokerId>) -> String {
 
 #[cfg(test)]
 mod tests {
-    use chronik_common::admin::v1::{PartitionChange, numbers};
+    use chronik_admin_types::v1::{PartitionChange, numbers};
     use chronik_metadata::Topic;
     use uuid::Uuid;
 
@@ -436,7 +436,7 @@ mod tests {
         gatherer.take_in(0, vec![seen(EventKind::LeaderLost, &orders, 0, &[2], &[])]);
         gatherer.is_known_as(&down.id, "3-x-9");
         let lost = gatherer.settled(QUIET_MS).remove(0);
-        assert_eq!(lost.message, "orders-0: no leader since node 2 is gone");
+        assert_eq!(lost.message, "orders-0: no leader after losing node 2");
         assert_eq!(lost.cause.as_deref(), Some("3-x-9"));
     }
 }

@@ -1,10 +1,11 @@
-//! The cluster's history: who changed what, what happened, and what explains it.
+//! The cluster's history: the audit log, events, and their causes.
 //!
-//! All entries are in the topic [`CLUSTER_HISTORY`](chronik_metadata::CLUSTER_HISTORY), one JSON object per record
-//! ([`entry`]), so that every Kafka consumer can read them. The node that carries out a change records it
-//! ([`recorder`]), with the [`values`] before and after. Events are the differences between two glances at the
-//! cluster ([`glance`]); similar ones are gathered into one event ([`gathering`]), which the leader of the metadata
-//! group records. [`deletions`] reports what retention deletes, and [`timeline`] relates events to their causes.
+//! All entries are in the topic [`CLUSTER_HISTORY`](chronik_metadata::CLUSTER_HISTORY), one JSON object per
+//! record ([`entry`]), so that every Kafka consumer can read them. The node that executes a change records it
+//! ([`recorder`]), with the [`values`] before and after. Events are the differences between two topology
+//! snapshots ([`topology`]); similar ones are gathered into one event ([`gathering`]), which the leader of
+//! the metadata group records. [`deletions`] reports what retention deletes, and [`timeline`] relates events
+//! to their causes.
 //!
 //! Everything is pure, except for the recorder, which keeps unrecorded entries in a file, and the [`note`]s that it
 //! receives. Must never: hold a secret, or one entry for each of thousands of partitions that one cause has touched.
@@ -13,19 +14,19 @@ mod changes;
 pub mod deletions;
 pub mod entry;
 pub mod gathering;
-pub mod glance;
 pub mod note;
 pub mod recorder;
 pub mod timeline;
+pub mod topology;
 pub mod values;
 
 pub use deletions::Deletions;
 pub use entry::Entry;
 pub use gathering::Gatherer;
-pub use glance::Glance;
 pub use note::Note;
 pub use recorder::{Ids, Recorder};
 pub use timeline::timeline;
+pub use topology::TopologySnapshot;
 pub use values::{Values, values_of, values_of_topic};
 
 /// The filter of a request for entries. The newest matching ones are returned.

@@ -2,16 +2,17 @@
 
 use std::sync::Arc;
 
-use chronik_common::admin::v1::{AuditEntry, ChangedValue};
-use chronik_common::now_ms;
+use chronik_admin_types::v1::{AuditEntry, ChangedValue};
+use chronik_util::now_ms;
 use tracing::field::debug;
 
 use super::entry::{Outcome, outcome};
 use super::recorder::Recorder;
 use super::values::Values;
 
-/// A requested change. The note is written when it is dropped, so a change whose caller disconnects before the answer
-/// is recorded too: it may still be carried out. The node's log gets a line at the same time, also for a dry run.
+/// A requested change. The note is written when it is dropped, so a change whose caller disconnects before
+/// the response is recorded too: it may still be executed. The node's log gets a line at the same time, also
+/// for a dry run.
 pub struct Note {
     change: AuditEntry,
     /// The object's values before the change.
@@ -45,7 +46,7 @@ impl Note {
         self.change.result = result.into();
     }
 
-    /// Notes the operation that carries out the change.
+    /// Notes the operation that executes the change.
     pub fn starts(&mut self, operation_id: Option<u64>) {
         self.change.operation_id = operation_id;
     }

@@ -1,10 +1,10 @@
 //! The entries that this node has to write into the cluster's history.
 //!
-//! An entry is first appended to `unrecorded.jsonl` in the data directory, one JSON object per line, before the
-//! caller of a change gets an answer. The file is not synced, so it survives a crash of the process but not of the
-//! machine. The entry is dropped here as soon as a quorum has it in the topic. Thereby events that happen while the
-//! topic has no leader are recorded later. After a crash in between, some entries are recorded twice, under the same
-//! id.
+//! An entry is first appended to `unrecorded.jsonl` in the data directory, one JSON object per line, before
+//! the caller of a change gets a response. The file is not synced, so it survives a crash of the process but
+//! not of the machine. The entry is dropped here as soon as a quorum has it in the topic. Thereby events that
+//! happen while the topic has no leader are recorded later. After a crash in between, some entries are
+//! recorded twice, under the same id.
 //!
 //! Must never: fail a change because its entry cannot be written; the node's log has every one.
 
@@ -16,7 +16,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use chronik_common::admin::v1::AuditEntry;
+use chronik_admin_types::v1::AuditEntry;
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 
@@ -54,7 +54,7 @@ impl Ids {
 /// Returns the present values of an object; see [`values_of`](super::values_of).
 type Look = Box<dyn Fn(&str) -> Values + Send + Sync>;
 
-/// Receives the changes that this node carries out, and its events.
+/// Receives the changes that this node executes, and its events.
 pub struct Recorder {
     node_id: i32,
     ids: Arc<Ids>,
@@ -231,8 +231,8 @@ fn read_back(path: &Path) -> VecDeque<Entry> {
 fn complain(path: &Path, error: &io::Error) {
     tracing::error!(
         path = %path.display(), %error,
-        "what waits to be recorded cannot be kept on disk: it is lost if this node stops before the cluster has a quorum; \
-         the node's own log has every change"
+        "cannot write pending history entries to disk: they are lost if this node stops before the \
+         cluster has a quorum; the node's own log has every change"
     );
 }
 

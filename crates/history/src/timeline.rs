@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
-use chronik_common::admin::v1::{Event, EventKind, Moment, Timeline, numbers, partition_named};
+use chronik_admin_types::v1::{Event, EventKind, Moment, Timeline, numbers, partition_named};
 
 use super::entry::{Entry, is_made, sentence};
 
@@ -95,8 +95,8 @@ fn is_about(object: &str, entry: &Entry) -> bool {
             };
             touches || is_called(&event.object)
         }
-        // A change that was refused or only planned explains nothing. A change of a topic concerns its partitions
-        // too.
+        // A change that was rejected or only planned explains nothing. A change of a topic concerns its
+        // partitions too.
         Entry::Change(change) if is_made(change) => {
             let of_topic = || {
                 let (topic, _) = partition_named(name)?;
@@ -143,7 +143,7 @@ fn arrange(moments: &mut [Moment]) {
 
 #[cfg(test)]
 mod tests {
-    use chronik_common::admin::v1::AuditEntry;
+    use chronik_admin_types::v1::AuditEntry;
 
     use super::*;
 

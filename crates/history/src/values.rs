@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use chronik_common::admin::v1::{ChangedValue, partition_named, quota_entity_text};
+use chronik_admin_types::v1::{ChangedValue, partition_named, quota_entity_text};
 use chronik_metadata::{MetadataImage, Topic, TopicDefaults, describe, describe_defaults};
 
 /// The values that are set for an object, by name. An object that does not exist has none.
@@ -110,8 +110,8 @@ fn quota(image: &MetadataImage, object: &str) -> BTreeMap<String, String> {
 mod tests {
     use std::collections::BTreeSet;
 
-    use chronik_common::HostPort;
     use chronik_metadata::{Assignment, Command, Endpoints, LEVELS, Standing};
+    use chronik_util::HostPort;
     use uuid::Uuid;
 
     use super::*;
@@ -126,7 +126,7 @@ mod tests {
             rack: None,
             version: "3".into(),
             levels: LEVELS,
-            standing: Standing::Founder,
+            standing: Standing::InitialVoter,
         };
         let create = Command::CreateTopic {
             name: "orders".into(),
@@ -145,7 +145,7 @@ mod tests {
         max_message_bytes: 1 << 20,
         retention_ms: Some(604_800_000),
         retention_bytes: None,
-        at_run_time: chronik_metadata::AtRunTime::NOTHING,
+        at_run_time: chronik_metadata::DynamicDefaults::NOTHING,
     };
 
     fn told(before: &MetadataImage, after: &MetadataImage, object: &str) -> Vec<String> {

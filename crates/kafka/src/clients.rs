@@ -1,8 +1,8 @@
-//! Records which clients have lately written to or read a topic, so that an operator knows whom a change to
+//! Records which clients have recently written to or read a topic, so that an operator knows whom a change to
 //! the topic affects.
 //!
 //! Each connection records the use of a topic at most every ten seconds. It remembers what it has recorded
-//! ([`Noted`]), so that an ordinary request takes no lock and allocates nothing. All connections share one
+//! ([`RecordedTopics`]), so that an ordinary request takes no lock and allocates nothing. All connections share one
 //! [`Clients`].
 //!
 //! Must never: grow with the number of requests, or of names that a client invents.
@@ -19,13 +19,13 @@ use uuid::Uuid;
 use super::backend::Identity;
 
 /// How long a client is remembered after it has used a topic.
-const REMEMBERED: Duration = Duration::from_mins(5);
+const RETENTION: Duration = Duration::from_mins(5);
 /// How long a connection does not record the same use of a topic again.
 const PAUSE: Duration = Duration::from_secs(10);
 /// The most clients that are remembered. A client counts once for every topic that it uses.
-const MOST_CLIENTS: usize = 10_000;
+const MAX_CLIENTS: usize = 10_000;
 /// The most uses of topics that a connection records within one pause. It leaves out any others.
-const MOST_NOTED: usize = 1_000;
+const MAX_RECORDED: usize = 1_000;
 /// The longest part of a client id that is kept, in bytes.
 const MAX_CLIENT_ID: usize = 250;
 
@@ -40,13 +40,13 @@ pub enum Use {
 
 /// The clients that have used topics in the last minutes.
 #[derive(Debug, Default)]
-pub struct Clients(Mutex<Known>);
+pub struct Clients(Mutex<ClientTable>);
 
 #[derive(Debug, Default)]
-struct Known {
-    last: HashMap<Key, Last>,
+struct ClientTable {
+    last: HashMap<Key, LastUse>,
     tidied: Option<Instant>,
-    /// When a client was last left out because there was no room.
+    /// When a client was last left out because the table was full.
     left_out: Option<Instant>,
 }
 
@@ -59,7 +59,7 @@ struct Key {
 
 /// When a client last used a topic.
 #[derive(Debug, Default)]
-struct Last {
+struct LastUse {
     wrote: Option<Instant>,
     read: Option<Instant>,
 }
@@ -69,7 +69,7 @@ struct Last {
 pub struct RecentClients {
     /// The clients, in no particular order.
     pub clients: Vec<RecentClient>,
-    /// Whether clients are missing because there were lately more than can be remembered.
+    /// Whether clients are missing because the table was recently full.
     pub is_incomplete: bool,
 }
 
@@ -80,17 +80,17 @@ pub struct RecentClient {
     pub client_id: String,
     /// Its principal and host.
     pub by: Identity,
-    /// Time since it last produced, which may be up to ten seconds too long; `None` if not lately.
+    /// Time since it last produced, which may be up to ten seconds too long; `None` if not recently.
     pub wrote: Option<Duration>,
-    /// Time since it last fetched, which may be up to ten seconds too long; `None` if not lately.
+    /// Time since it last fetched, which may be up to ten seconds too long; `None` if not recently.
     pub read: Option<Duration>,
 }
 
 impl Clients {
-    /// Returns the clients that have used a topic lately.
+    /// Returns the clients that have used a topic recently.
     pub fn of(&self, topic: Uuid, now: Instant) -> RecentClients {
         let known = self.0.lock();
-        let age = |at: Option<Instant>| at.map(|at| now.duration_since(at)).filter(|age| *age < REMEMBERED);
+        let age = |at: Option<Instant>| at.map(|at| now.duration_since(at)).filter(|age| *age < RETENTION);
         let recent =
             known.last.iter().filter(|(key, _)| key.topic == topic).map(|(key, last)| RecentClient {
                 client_id: key.client_id.clone(),
@@ -106,7 +106,7 @@ impl Clients {
 
     fn note(&self, key: Key, does: Use, now: Instant) {
         let mut known = self.0.lock();
-        if known.last.len() >= MOST_CLIENTS && !known.last.contains_key(&key) && !known.make_room(now) {
+        if known.last.len() >= MAX_CLIENTS && !known.last.contains_key(&key) && !known.evict_inactive(now) {
             known.left_out = Some(now);
             return;
         }
@@ -118,27 +118,27 @@ impl Clients {
     }
 }
 
-impl Known {
-    /// Forgets clients that have not been active lately, and returns whether there is room. Looks through the
-    /// clients only once per pause: doing so for every new client would take too long.
-    fn make_room(&mut self, now: Instant) -> bool {
+impl ClientTable {
+    /// Forgets clients that have not been active recently, and returns whether an entry is free. Looks
+    /// through the clients only once per pause: doing so for every new client would take too long.
+    fn evict_inactive(&mut self, now: Instant) -> bool {
         if self.tidied.is_none_or(|at| now.duration_since(at) >= PAUSE) {
             self.tidied = Some(now);
-            let is_recent = |at: Option<Instant>| at.is_some_and(|at| now.duration_since(at) < REMEMBERED);
+            let is_recent = |at: Option<Instant>| at.is_some_and(|at| now.duration_since(at) < RETENTION);
             self.last.retain(|_, last| is_recent(last.wrote) || is_recent(last.read));
         }
-        self.last.len() < MOST_CLIENTS
+        self.last.len() < MAX_CLIENTS
     }
 }
 
 /// What one connection has recorded in the last seconds.
 #[derive(Debug, Default)]
-pub(crate) struct Noted {
+pub(crate) struct RecordedTopics {
     since: Option<Instant>,
     uses: HashSet<(Uuid, Use)>,
 }
 
-impl Noted {
+impl RecordedTopics {
     fn is_new(&mut self, topic: Uuid, does: Use, now: Instant) -> bool {
         let is_over = self.since.is_none_or(|since| now.duration_since(since) >= PAUSE);
         if is_over {
@@ -146,20 +146,20 @@ impl Noted {
             self.uses.clear();
         }
         // A client that uses more topics than this is recorded for some of them only.
-        self.uses.len() < MOST_NOTED && self.uses.insert((topic, does))
+        self.uses.len() < MAX_RECORDED && self.uses.insert((topic, does))
     }
 }
 
 /// Records which topics a request uses.
-pub(crate) struct Noting<'r> {
+pub(crate) struct UsageRecorder<'r> {
     pub(crate) clients: &'r Clients,
-    pub(crate) noted: &'r mut Noted,
+    pub(crate) noted: &'r mut RecordedTopics,
     pub(crate) by: &'r Identity,
     pub(crate) client_id: &'r str,
     pub(crate) now: Instant,
 }
 
-impl Noting<'_> {
+impl UsageRecorder<'_> {
     /// Records that the client uses a topic. The caller has checked that it may.
     pub(crate) fn note(&mut self, topic: Uuid, does: Use) {
         if self.noted.is_new(topic, does, self.now) {
@@ -180,35 +180,35 @@ mod tests {
         Identity { principal: "User:alice".into(), host: "10.0.0.1".into() }
     }
 
-    fn note(clients: &Clients, noted: &mut Noted, client_id: &str, does: Use, now: Instant) {
-        Noting { clients, noted, by: &alice(), client_id, now }.note(TOPIC, does);
+    fn note(clients: &Clients, noted: &mut RecordedTopics, client_id: &str, does: Use, now: Instant) {
+        UsageRecorder { clients, noted, by: &alice(), client_id, now }.note(TOPIC, does);
     }
 
     #[test]
     fn who_writes_and_reads_is_one_client_and_is_forgotten_after_some_minutes() {
         let (clients, start) = (Clients::default(), Instant::now());
-        let mut noted = Noted::default();
+        let mut noted = RecordedTopics::default();
         note(&clients, &mut noted, "shop", Use::Write, start);
         note(&clients, &mut noted, "shop", Use::Read, start + PAUSE);
         let seen = |at| clients.of(TOPIC, at).clients;
         let client = |wrote, read| RecentClient { client_id: "shop".into(), by: alice(), wrote, read };
         assert_eq!(seen(start + PAUSE), [client(Some(PAUSE), Some(Duration::ZERO))]);
-        assert_eq!(seen(start + REMEMBERED), [client(None, Some(REMEMBERED.saturating_sub(PAUSE)))]);
-        assert_eq!(seen(start + REMEMBERED + PAUSE), []);
+        assert_eq!(seen(start + RETENTION), [client(None, Some(RETENTION.saturating_sub(PAUSE)))]);
+        assert_eq!(seen(start + RETENTION + PAUSE), []);
         assert_eq!(clients.of(Uuid::from_u128(2), start), RecentClients::default());
     }
 
     #[test]
     fn a_connection_notes_the_same_once_in_a_while() {
-        let (mut noted, start) = (Noted::default(), Instant::now());
+        let (mut noted, start) = (RecordedTopics::default(), Instant::now());
         assert!(noted.is_new(TOPIC, Use::Write, start));
         assert!(!noted.is_new(TOPIC, Use::Write, start + PAUSE / 2));
         assert!(noted.is_new(TOPIC, Use::Read, start + PAUSE / 2));
         assert!(noted.is_new(TOPIC, Use::Write, start + PAUSE));
-        for topic in 0..5 * MOST_NOTED as u128 {
+        for topic in 0..5 * MAX_RECORDED as u128 {
             noted.is_new(Uuid::from_u128(topic), Use::Read, start + PAUSE);
         }
-        assert!(noted.uses.len() <= MOST_NOTED);
+        assert!(noted.uses.len() <= MAX_RECORDED);
     }
 
     #[test]
@@ -217,17 +217,17 @@ mod tests {
         let come = |first: usize, count: usize, now| {
             for number in first..first + count {
                 let name = format!("{number}{}", "\u{e9}".repeat(9_000));
-                note(&clients, &mut Noted::default(), &name, Use::Write, now);
+                note(&clients, &mut RecordedTopics::default(), &name, Use::Write, now);
             }
         };
-        come(0, MOST_CLIENTS, start);
+        come(0, MAX_CLIENTS, start);
         assert!(!clients.of(TOPIC, start).is_incomplete);
-        come(MOST_CLIENTS, 5, start);
+        come(MAX_CLIENTS, 5, start);
         let RecentClients { clients: seen, is_incomplete } = clients.of(TOPIC, start);
-        assert_eq!((seen.len(), is_incomplete), (MOST_CLIENTS, true));
+        assert_eq!((seen.len(), is_incomplete), (MAX_CLIENTS, true));
         assert!(seen.iter().all(|client| client.client_id.len() <= MAX_CLIENT_ID));
-        // Those who have gone make room.
-        come(MOST_CLIENTS, 5, start + REMEMBERED);
-        assert_eq!(clients.of(TOPIC, start + REMEMBERED).clients.len(), 5);
+        // Inactive clients are evicted.
+        come(MAX_CLIENTS, 5, start + RETENTION);
+        assert_eq!(clients.of(TOPIC, start + RETENTION).clients.len(), 5);
     }
 }

@@ -1,5 +1,5 @@
-//! One client connection. Its requests start in the order in which they arrive, run concurrently, and are
-//! answered in that order.
+//! One client connection. Its requests start in the order in which they arrive, run concurrently, and get
+//! their responses in that order.
 //!
 //! A single task owns the socket, the running requests and the responses that are not yet written. So the end
 //! of the connection ends everything that was done for it. The task reads no further request while too many
@@ -21,21 +21,21 @@ use tokio::{
 };
 
 use super::{
-    answer::Answer,
     api,
     backend::Backend,
     budget::{Account, Held},
-    clients::Noted,
+    clients::RecordedTopics,
     frame::{FrameError, FrameReader},
     listener::Limits,
-    login::{self, Refused},
+    login::{self, AuthenticationFailed},
     offload::{self, Started},
     outbox::Outbox,
     request::Incoming,
+    response::Response,
+    schema::Malformed,
     session::Session,
-    shape::Malformed,
     socket::Socket,
-    traffic::{Arrived, Traffic},
+    traffic::{InFlightRequest, Traffic},
 };
 
 /// Responses are gathered into one write up to this many bytes. While this many wait to be written, no
@@ -55,29 +55,29 @@ pub(crate) enum Closed {
     #[error("no TLS: {0}")]
     Handshake(io::Error),
     /// No mapping rule turns the subject of the client's certificate into a user name.
-    #[error("no rule (principal_mapping_rules) gives the subject {0:?} of the client's certificate a name")]
+    #[error("no rule in principal_mapping_rules matches the client certificate's subject {0:?}")]
     Nameless(String),
     /// The subject of the client's certificate cannot be read.
     #[error("the subject of the client's certificate cannot be read")]
     Unreadable,
     /// The client did not log in in time.
-    #[error("no log-in within {} seconds", login::TIME.as_secs())]
+    #[error("not authenticated within {} seconds", login::TIME.as_secs())]
     NoLogIn,
-    /// The log-in was refused.
+    /// Authentication failed.
     #[error("{0}")]
-    LogIn(Refused),
-    /// The log-in had expired when the client sent another request (KIP-368).
-    #[error("the log-in has expired")]
+    LogIn(AuthenticationFailed),
+    /// The SASL session had expired when the client sent another request (KIP-368).
+    #[error("the SASL session has expired")]
     Overstayed,
     /// Writing to the socket failed.
     #[error("cannot write: {0}")]
     Write(io::Error),
     /// A request failed that has no response (Produce with acks=0). Only a closed connection can tell the
     /// client.
-    #[error("a request without a response failed")]
+    #[error("a Produce request with acks=0 failed")]
     ByRequest,
     /// The client sends no more.
-    #[error("the client has closed it")]
+    #[error("closed by the client")]
     ByClient,
     /// Nothing was read or written for `connections.max.idle.ms`.
     #[error("idle")]
@@ -95,15 +95,15 @@ struct Received {
     held: Held,
 }
 
-/// A client that logs in again (KIP-368). All its earlier requests have been answered.
-pub(crate) struct Again<R> {
-    /// The `SaslHandshake` that begins the new log-in.
+/// A client that re-authenticates (KIP-368). All its earlier requests have completed.
+pub(crate) struct Reauthentication<R> {
+    /// The `SaslHandshake` that begins re-authentication.
     pub(crate) handshake: Incoming,
     pub(crate) reader: FrameReader<R>,
 }
 
-/// Serves a connection until the client begins to log in again. It can do so only if its log-in expires,
-/// which happens at `until`. `reader` and `writing` go through `socket`, directly or over TLS.
+/// Serves a connection until the client begins to re-authenticate. It can do so only if its SASL session
+/// expires, which happens at `until`. `reader` and `writing` go through `socket`, directly or over TLS.
 ///
 /// # Errors
 /// Returns the reason why the connection ends.
@@ -115,21 +115,21 @@ pub(crate) async fn serve<B: Backend, R: AsyncRead + Unpin, W: AsyncWrite + Unpi
     until: Option<Instant>,
     limits: &Limits,
     traffic: &Arc<Traffic>,
-) -> Result<Again<R>, Closed> {
+) -> Result<Reauthentication<R>, Closed> {
     // The read in progress. It is never restarted: it may hold budget, be next in the queue for more, or be
     // about to time out, and writing responses must not interrupt that.
     let mut receiving = pin!(Fuse::terminated());
     let mut reader = Some(reader);
     let shutdown = session.shutdown.clone();
-    let mut running: FuturesOrdered<BoxFuture<'static, Answer>> = FuturesOrdered::new();
+    let mut running: FuturesOrdered<BoxFuture<'static, Response>> = FuturesOrdered::new();
     let mut outbox = Outbox::default();
-    let mut noted = Noted::default();
+    let mut noted = RecordedTopics::default();
     let mut deadline = Instant::now() + limits.idle_timeout;
-    // Once set, no further request is read. Running requests are answered if they finish in time, and then
-    // this reason is returned.
+    // Once set, no further request is read. Running requests get their responses if they finish in time, and
+    // then this reason is returned.
     let mut ending: Option<Closed> = None;
-    // The request that begins another log-in. Once set, no further request is read, and the earlier ones are
-    // answered first.
+    // The request that begins re-authentication. Once set, no further request is read, and the earlier ones
+    // are completed first.
     let mut handshake: Option<Incoming> = None;
     // The client has closed its side: nothing will come after what has already arrived.
     let mut hung_up = false;
@@ -152,7 +152,7 @@ pub(crate) async fn serve<B: Backend, R: AsyncRead + Unpin, W: AsyncWrite + Unpi
             if let Some(handshake) = handshake.take()
                 && let Some(reader) = reader.take()
             {
-                return Ok(Again { handshake, reader });
+                return Ok(Reauthentication { handshake, reader });
             }
         }
         if reading
@@ -170,8 +170,8 @@ pub(crate) async fn serve<B: Backend, R: AsyncRead + Unpin, W: AsyncWrite + Unpi
             () = shutdown.cancelled(), if reading => Some(Closed::Shutdown),
             happened = write_or_hang_up(&mut outbox, writing, socket), if !outbox.is_empty() || !hung_up => {
                 match happened {
-                    Ok(Happened::Wrote) => {}
-                    Ok(Happened::HungUp) => hung_up = true,
+                    Ok(ConnectionEvent::Wrote) => {}
+                    Ok(ConnectionEvent::HungUp) => hung_up = true,
                     Err(error) => return Err(Closed::Write(error)),
                 }
                 if reading {
@@ -242,7 +242,7 @@ pub(crate) async fn serve<B: Backend, R: AsyncRead + Unpin, W: AsyncWrite + Unpi
     }
 }
 
-enum Happened {
+enum ConnectionEvent {
     Wrote,
     HungUp,
 }
@@ -253,27 +253,27 @@ async fn write_or_hang_up<W: AsyncWrite + Unpin>(
     outbox: &mut Outbox,
     writing: &mut W,
     socket: &Socket,
-) -> io::Result<Happened> {
+) -> io::Result<ConnectionEvent> {
     if outbox.is_empty() {
         socket.hung_up().await?;
-        return Ok(Happened::HungUp);
+        return Ok(ConnectionEvent::HungUp);
     }
     outbox.write(writing).await?;
-    Ok(Happened::Wrote)
+    Ok(ConnectionEvent::Wrote)
 }
 
 /// Moves a response into the outbox, together with the following ones that are ready too.
 fn gather(
-    answer: Answer,
-    running: &mut FuturesOrdered<BoxFuture<'static, Answer>>,
+    answer: Response,
+    running: &mut FuturesOrdered<BoxFuture<'static, Response>>,
     outbox: &mut Outbox,
 ) -> Option<Closed> {
     let mut next = Some(answer);
     while let Some(answer) = next {
         match answer {
-            Answer::Frame { pieces, hold, .. } => outbox.push(pieces, hold),
-            Answer::Nothing => {}
-            Answer::Close => {
+            Response::Frame { pieces, hold, .. } => outbox.push(pieces, hold),
+            Response::Nothing => {}
+            Response::Close => {
                 // Earlier responses are still written, later ones are not.
                 running.clear();
                 return Some(Closed::ByRequest);
@@ -295,15 +295,15 @@ async fn receive<R: AsyncRead + Unpin>(
     };
     let bytes = frame.bytes.len();
     let incoming = Incoming::parse(frame.bytes)?;
-    let held = account.hold(frame.room, incoming.weight()).await;
+    let held = account.hold(frame.reservation, incoming.weight()).await;
     Ok(Some((Received { incoming, bytes, held }, reader)))
 }
 
 fn keep_until_answered(
-    answer: BoxFuture<'static, Answer>,
+    answer: BoxFuture<'static, Response>,
     held: Option<Held>,
-    arrived: Arrived,
-) -> BoxFuture<'static, Answer> {
+    arrived: InFlightRequest,
+) -> BoxFuture<'static, Response> {
     async move {
         let answer = answer.await;
         arrived.answered(&answer);

@@ -1,9 +1,9 @@
 //! Splits the bytes of a connection into frames.
 //!
 //! Memory is taken as bytes arrive, never for an announced length. A small frame arrives in the buffer that
-//! its connection has anyway, and takes room from the node's budget once it is there. A larger frame takes
-//! room for every further step before it is read. So a connection without room stops reading, and TCP slows
-//! the client down.
+//! its connection has anyway, and reserves memory from the node's budget once it is there. A larger frame
+//! reserves memory for every further step before it is read. So a connection that gets no memory stops
+//! reading, and TCP slows the client down.
 
 use std::{io, sync::Arc, time::Duration};
 
@@ -13,19 +13,19 @@ use tokio::{
     time::{Instant, timeout_at},
 };
 
-use super::budget::{Account, Room, SMALL};
+use super::budget::{Account, Reservation, SMALL};
 
 /// Capacity of a connection's buffer: a small frame with its length, or several smaller ones.
 const CHUNK: usize = 4 + SMALL;
 /// The slowest pace at which a frame may arrive, in bytes per second: it holds budget that others wait for.
-const SLOWEST: u32 = 256 * 1024;
+const MIN_BYTES_PER_SECOND: u32 = 256 * 1024;
 
 /// Why no further frame can be read.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum FrameError {
     #[error("announces a frame of {length} bytes; socket.request.max.bytes is {max}")]
     Length { length: i32, max: usize },
-    #[error("the client speaks TLS (security.protocol=SSL or SASL_SSL), and this listener does not")]
+    #[error("the client uses TLS (security.protocol=SSL or SASL_SSL), but this listener does not")]
     Tls,
     #[error("closed in the middle of a frame")]
     Cut,
@@ -35,11 +35,11 @@ pub(crate) enum FrameError {
     Io(#[from] io::Error),
 }
 
-/// One frame without its length prefix, and its room in the budget.
+/// One frame without its length prefix, and its reservation in the budget.
 #[derive(Debug)]
 pub(crate) struct Frame {
     pub(crate) bytes: Bytes,
-    pub(crate) room: Room,
+    pub(crate) reservation: Reservation,
 }
 
 /// The reading half of a connection.
@@ -85,32 +85,38 @@ impl<R: AsyncRead + Unpin> FrameReader<R> {
         while self.buffer.len() < start {
             pace.read(self.read(start)).await?;
         }
-        let mut room = self.account.room(size);
+        let mut reservation = self.account.reservation(size);
         let bytes = if size <= SMALL {
             if size > 0 {
-                room.widen().await;
+                reservation.grow().await;
             }
             self.buffer.split_to(start).freeze().slice(4..)
         } else {
-            self.larger(size, &mut room, pace).await?
+            self.larger(size, &mut reservation, pace).await?
         };
-        Ok(Some(Frame { bytes, room }))
+        Ok(Some(Frame { bytes, reservation }))
     }
 
     /// Reads a frame that does not fit into the buffer, which is full with the frame's beginning. The frame
-    /// gets memory of its own: nothing that lives longer than its room in the budget may share that memory.
-    async fn larger(&mut self, size: usize, room: &mut Room, mut pace: Pace) -> Result<Bytes, FrameError> {
+    /// gets memory of its own: nothing that lives longer than its reservation in the budget may share that
+    /// memory.
+    async fn larger(
+        &mut self,
+        size: usize,
+        reservation: &mut Reservation,
+        mut pace: Pace,
+    ) -> Result<Bytes, FrameError> {
         self.buffer.advance(4);
         let mut bytes = Vec::new();
         while bytes.len() < size {
-            if bytes.len() >= room.bytes() {
-                pace.pause(room.widen()).await;
-                bytes.reserve_exact(room.bytes() - bytes.len());
+            if bytes.len() >= reservation.bytes() {
+                pace.pause(reservation.grow()).await;
+                bytes.reserve_exact(reservation.bytes() - bytes.len());
                 // The buffer has the frame's beginning the first time, and is empty after that.
                 bytes.extend_from_slice(&self.buffer);
                 self.buffer.clear();
             }
-            let spare = room.bytes() - bytes.len();
+            let spare = reservation.bytes() - bytes.len();
             pace.read(self.socket.read_buf(&mut (&mut bytes).limit(spare))).await?;
         }
         Ok(bytes.into())
@@ -169,7 +175,7 @@ impl Pace {
     /// Extends the deadline by the time that these bytes may take at the slowest pace. It is never later than
     /// `patience` from `now`, so a peer cannot save up time by sending fast.
     fn arrived(&mut self, bytes: usize, now: Instant) {
-        let bought = Duration::from_secs(bytes as u64) / SLOWEST;
+        let bought = Duration::from_secs(bytes as u64) / MIN_BYTES_PER_SECOND;
         self.deadline = (self.deadline + bought).min(now + self.patience);
     }
 }
@@ -198,9 +204,9 @@ mod tests {
 
     #[test]
     fn a_fair_pace_may_go_on_and_a_trickle_may_not() {
-        assert_eq!(lasts(SLOWEST as usize), None);
+        assert_eq!(lasts(MIN_BYTES_PER_SECOND as usize), None);
         assert_eq!(lasts(1), Some(30));
-        assert_eq!(lasts(SLOWEST as usize / 2), Some(59));
+        assert_eq!(lasts(MIN_BYTES_PER_SECOND as usize / 2), Some(59));
     }
 
     #[test]
@@ -230,7 +236,7 @@ mod tests {
             for size in sizes {
                 let frame = reader.next().await.unwrap().unwrap();
                 assert!(frame.bytes == content(size), "{size}");
-                assert_eq!((frame.room.bytes(), budget.frames_left()), (size, (512 << 20) - size));
+                assert_eq!((frame.reservation.bytes(), budget.frames_left()), (size, (512 << 20) - size));
             }
             assert!(reader.next().await.unwrap().is_none());
         };

@@ -1,7 +1,7 @@
 //! The Kafka protocol layer: everything between the TCP socket and the node.
 //!
 //! A [`listener`] accepts connections. A [`connection`] reads request frames and writes the responses in the
-//! order of the requests. [`shape`] checks every length in a request before `kafka-protocol` decodes it. Then
+//! order of the requests. [`schema`] checks every length in a request before `kafka-protocol` decodes it. Then
 //! the handler in [`api`], one file per API, calls the [`backend`] and encodes the response. Record batches
 //! pass through unchanged: as slices of the request frame on the way in, as slices shared with the log on the
 //! way out.
@@ -10,26 +10,25 @@
 //! checking it: an announced length allocates nothing, and [`budget`] bounds what one node holds for all its
 //! clients together.
 
-pub(crate) mod answer;
 pub(crate) mod api;
+mod audit_counter;
 pub mod backend;
 pub mod budget;
 mod clients;
 pub(crate) mod connection;
+mod cpu_time;
 pub(crate) mod frame;
 pub mod listener;
+mod log_rate_limiter;
 pub(crate) mod login;
-pub(crate) mod names;
 mod offload;
 pub(crate) mod outbox;
-mod processing;
-mod quiet;
 pub(crate) mod request;
+pub(crate) mod response;
 pub(crate) mod rights;
+pub mod schema;
 pub(crate) mod session;
-pub mod shape;
 pub(crate) mod socket;
-mod tally;
 #[cfg(any(test, feature = "testing"))]
 pub mod testing;
 mod throttle;
@@ -40,11 +39,11 @@ pub(crate) mod versions;
 #[cfg(test)]
 mod tests;
 
+pub use audit_counter::{AuditCounter, AuditEvent, Counted};
 pub use backend::Backend;
 pub use clients::{Clients, RecentClient, RecentClients};
 pub use listener::{Limits, Listener, Server};
-pub use quiet::Quiet;
-pub use tally::{Counted, Deed, Tally};
+pub use log_rate_limiter::LogRateLimiter;
 pub use traffic::{Traffic, TrafficReport};
 pub use unsupported::{Unsupported, UnsupportedCount};
 pub use versions::served_versions;

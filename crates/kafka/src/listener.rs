@@ -2,7 +2,7 @@
 
 use std::{convert::Infallible, io, net::SocketAddr, sync::Arc, time::Duration};
 
-use chronik_common::PrincipalMapping;
+use chronik_config::PrincipalMapping;
 use chronik_quota::{Client, Key, Meters};
 use chronik_sasl::Mechanism;
 use chronik_tls::{Certificate, Tls, client_certificate};
@@ -20,13 +20,13 @@ use super::{
     Unsupported,
     backend::Backend,
     budget::{Account, Budget},
-    connection::{self, Again, Closed},
+    connection::{self, Closed, Reauthentication},
     frame::FrameReader,
-    login::{self, Door, LoggedIn},
-    quiet::Quiet,
+    log_rate_limiter::LogRateLimiter,
+    login::{self, Authenticator, LoggedIn},
     request::Incoming,
+    schema::Malformed,
     session::{ANONYMOUS, Session},
-    shape::Malformed,
     socket::Socket,
     throttle::Throttle,
     traffic::Traffic,
@@ -36,11 +36,11 @@ use super::{
 const HANDSHAKE: Duration = Duration::from_secs(10);
 
 /// The longest that a new connection is held back because its address opens too many. Clients give up a
-/// connection that is not answered for 30 seconds.
-const LONGEST_QUEUE: Duration = Duration::from_secs(10);
+/// connection that gets no response for 30 seconds.
+const MAX_CONNECTION_DELAY: Duration = Duration::from_secs(10);
 
-/// How long a connection is held before it is refused for that reason, as in Kafka.
-const REFUSAL: Duration = Duration::from_secs(1);
+/// How long a connection is held before it is rejected for that reason, as in Kafka.
+const REJECTION_DELAY: Duration = Duration::from_secs(1);
 
 /// See [`Server::hashing`].
 const HASHING: usize = 2;
@@ -53,10 +53,10 @@ pub struct Listener {
     pub socket: TcpListener,
     /// The TLS configuration; `None` for connections without TLS.
     pub tls: Option<Arc<Tls>>,
-    /// Turns the subject of a client's certificate into a user name. A client that logs in by SASL has the
-    /// user name of its log-in instead.
+    /// Turns the subject of a client's certificate into a user name. A client that authenticates by SASL has
+    /// its SASL user name instead.
     pub principal_mapping: PrincipalMapping,
-    /// The SASL mechanisms for logging in. If there are none, nobody has to log in.
+    /// The enabled SASL mechanisms. If there are none, clients do not authenticate by SASL.
     pub sasl: Vec<Mechanism>,
 }
 
@@ -79,8 +79,8 @@ pub struct Limits {
     pub frame_timeout: Duration,
     /// `connections.max.idle.ms`.
     pub idle_timeout: Duration,
-    /// `connections.max.reauth.ms`: how long a log-in lasts before the client has to log in again. `None`: as
-    /// long as the connection.
+    /// `connections.max.reauth.ms`: how long a SASL session lasts before the client has to re-authenticate.
+    /// `None`: as long as the connection.
     pub max_reauth: Option<Duration>,
     /// How long running requests may go on once the node stops.
     pub drain_timeout: Duration,
@@ -103,7 +103,7 @@ impl Default for Limits {
 }
 
 /// A client that has connected and is not yet identified.
-struct Guest {
+struct UnauthenticatedClient {
     peer: SocketAddr,
     account: Arc<Account>,
     /// The certificate that the client presented over TLS.
@@ -119,13 +119,13 @@ pub struct Server<B> {
     limits: Limits,
     budget: Arc<Budget>,
     connections: Arc<Semaphore>,
-    /// Limits how many passwords are hashed at the same time, and so how much a stranger can make this node
-    /// compute.
+    /// Limits how many passwords are hashed at the same time, and so how much an unauthenticated client can
+    /// make this node compute.
     hashing: Arc<Semaphore>,
     traffic: Arc<Traffic>,
     /// What clients have used of their quotas.
     meters: Arc<Meters>,
-    log: Quiet,
+    log: LogRateLimiter,
 }
 
 impl<B: Backend> Server<B> {
@@ -143,7 +143,7 @@ impl<B: Backend> Server<B> {
             limits,
             traffic,
             meters: Arc::default(),
-            log: Quiet::default(),
+            log: LogRateLimiter::default(),
         })
     }
 
@@ -216,21 +216,22 @@ impl<B: Backend> Server<B> {
             () = shutdown.cancelled() => return,
             may_enter = self.may_enter(peer) => if !may_enter {
                 let log = |held_back| {
-                    tracing::warn!(%peer, held_back, "connection closed: its address may not make so many a second");
+                    tracing::warn!(%peer, held_back, "connection closed: the address exceeded its connection rate quota");
                 };
                 return self.tell(log);
             }
         }
         let _open = self.traffic.opened();
-        let guest = Guest { peer, account, certificate: None, shutdown: shutdown.child_token() };
+        let accepted =
+            UnauthenticatedClient { peer, account, certificate: None, shutdown: shutdown.child_token() };
         let mut socket = Socket::new(stream);
         let closed = match &listener.tls {
             None => {
                 let (reading, watched) = (socket.clone(), socket.clone());
-                let Err(closed) = self.converse(listener, reading, &mut socket, &watched, guest).await;
+                let Err(closed) = self.converse(listener, reading, &mut socket, &watched, accepted).await;
                 closed
             }
-            Some(tls) => self.over_tls(listener, tls, &socket, guest).await,
+            Some(tls) => self.over_tls(listener, tls, &socket, accepted).await,
         };
         match closed {
             Closed::ByClient | Closed::Idle | Closed::Shutdown => {}
@@ -251,20 +252,26 @@ impl<B: Backend> Server<B> {
     }
 
     /// Holds a connection back until its address may open another one. If too many wait already, the
-    /// connection is refused after a pause, because some clients try again at once.
+    /// connection is rejected after a pause, because some clients try again at once.
     async fn may_enter(&self, peer: SocketAddr) -> bool {
         let (quotas, now) = (self.node.quotas(), Instant::now().into_std());
         let allowance =
             self.meters.allowance(&quotas, Key::ConnectionCreationRate, Client::At(peer.ip()), now);
         let Some(allowance) = allowance else { return true };
-        let wait = allowance.reserve(1.0, LONGEST_QUEUE, now);
-        tokio::time::sleep(wait.unwrap_or(REFUSAL)).await;
+        let wait = allowance.reserve(1.0, MAX_CONNECTION_DELAY, now);
+        tokio::time::sleep(wait.unwrap_or(REJECTION_DELAY)).await;
         wait.is_some()
     }
 
-    async fn over_tls(&self, listener: &Listener, tls: &Arc<Tls>, socket: &Socket, guest: Guest) -> Closed {
+    async fn over_tls(
+        &self,
+        listener: &Listener,
+        tls: &Arc<Tls>,
+        socket: &Socket,
+        accepted: UnauthenticatedClient,
+    ) -> Closed {
         let agreed = tokio::select! {
-            () = guest.shutdown.cancelled() => return Closed::Shutdown,
+            () = accepted.shutdown.cancelled() => return Closed::Shutdown,
             agreed = timeout(HANDSHAKE, Arc::clone(tls).accept(socket.clone())) => agreed,
         };
         let stream = match agreed {
@@ -272,9 +279,9 @@ impl<B: Backend> Server<B> {
             Ok(Err(error)) => return Closed::Handshake(error),
             Err(_) => return Closed::Handshake(io::ErrorKind::TimedOut.into()),
         };
-        let guest = Guest { certificate: client_certificate(&stream), ..guest };
+        let accepted = UnauthenticatedClient { certificate: client_certificate(&stream), ..accepted };
         let (reading, mut writing) = split(stream);
-        let Err(closed) = self.converse(listener, reading, &mut writing, socket, guest).await;
+        let Err(closed) = self.converse(listener, reading, &mut writing, socket, accepted).await;
         // Clients take a TLS connection that ends without `close_notify` for an attack, or log it as one. If
         // it cannot be sent, the client has already gone.
         let _ = timeout(HANDSHAKE, writing.shutdown()).await;
@@ -288,9 +295,9 @@ impl<B: Backend> Server<B> {
         reading: R,
         writing: &mut W,
         socket: &Socket,
-        guest: Guest,
+        accepted: UnauthenticatedClient,
     ) -> Result<Infallible, Closed> {
-        let Guest { peer, account, certificate, shutdown } = guest;
+        let UnauthenticatedClient { peer, account, certificate, shutdown } = accepted;
         let Limits { max_request_bytes, frame_timeout, .. } = self.limits;
         let mut reader = FrameReader::new(reading, max_request_bytes, frame_timeout, Arc::clone(&account));
         let mut login = None;
@@ -312,8 +319,9 @@ impl<B: Backend> Server<B> {
             let until = login.as_ref().and_then(|login| login.until);
             let serving =
                 connection::serve(reader, writing, socket, &session, until, &self.limits, &self.traffic);
-            let Again { handshake, reader: back } = serving.await.inspect_err(|closed| {
-                // Counted here and not before the log-in, so that an unauthenticated connection cannot degrade health.
+            let Reauthentication { handshake, reader: back } = serving.await.inspect_err(|closed| {
+                // Counted here and not before authentication, so that an unauthenticated connection cannot
+                // degrade health.
                 if let Closed::Malformed(Malformed::NotServed(request)) = closed
                     && request.is_plausible()
                 {
@@ -335,7 +343,7 @@ impl<B: Backend> Server<B> {
         shutdown: &CancellationToken,
         again: Option<(Incoming, LoggedIn)>,
     ) -> Result<LoggedIn, Closed> {
-        let door = Door {
+        let authenticator = Authenticator {
             users: &*self.node,
             mechanisms: &listener.sasl,
             hashing: &self.hashing,
@@ -345,8 +353,8 @@ impl<B: Backend> Server<B> {
         // else meanwhile.
         let time = if again.is_some() { self.limits.idle_timeout } else { login::TIME };
         reader.allow(login::MAX_FRAME);
-        // Boxed, so that the connection's own future does not reserve memory for the log-in.
-        let log_in = Box::pin(login::log_in(reader, writing, &door, again));
+        // Boxed, so that the connection's own future does not reserve memory for authentication.
+        let log_in = Box::pin(login::log_in(reader, writing, &authenticator, again));
         let logged_in = tokio::select! {
             () = shutdown.cancelled() => return Err(Closed::Shutdown),
             logged_in = timeout(time, log_in) => logged_in.unwrap_or(Err(Closed::NoLogIn))?,

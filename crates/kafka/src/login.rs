@@ -4,10 +4,11 @@
 //! after the other, in small frames and within a short time. After a handshake of version 0, which old
 //! clients send, the messages of the mechanism come without a request around them.
 //!
-//! A log-in may expire, and the response then says when. Before that the client logs in again on the same
-//! connection (KIP-368), by the same mechanism and as the same user. Its earlier requests are answered first.
+//! A SASL session may expire, and the response then says when. Before that the client re-authenticates on the
+//! same connection (KIP-368), with the same mechanism and as the same user. Its earlier requests are
+//! completed first.
 //!
-//! Must never: serve anything else to a client that has not logged in, or tell it which users exist.
+//! Must never: serve anything else to a client that has not authenticated, or reveal which users exist.
 
 mod exchange;
 
@@ -30,12 +31,12 @@ use tokio::{
 };
 
 use super::{
-    answer::Answer,
     api,
     backend::Users,
     connection::Closed,
     frame::FrameReader,
     request::{Envelope, Incoming, Request},
+    response::Response,
 };
 use exchange::{Exchange, Step};
 
@@ -43,48 +44,48 @@ use exchange::{Exchange, Step};
 pub(crate) const MAX_FRAME: usize = 64 * 1024;
 /// The time within which a client has to log in.
 pub(crate) const TIME: Duration = Duration::from_secs(10);
-/// How long a refusal is delayed (`connection.failed.authentication.delay.ms`), so that guessing passwords
-/// takes long.
+/// How long an authentication failure is delayed (`connection.failed.authentication.delay.ms`), so that
+/// guessing passwords takes long.
 const DELAY: Duration = Duration::from_millis(100);
 
-/// Why a log-in was refused.
+/// Why authentication failed.
 #[derive(Debug)]
-pub(crate) struct Refused {
+pub(crate) struct AuthenticationFailed {
     /// The user name that the client gave, if it got that far.
     user: Option<String>,
     why: String,
-    /// Whether a later attempt may succeed. The connection is then closed without an answer, so that the
-    /// client tries again: an answer that refuses the log-in would make it give up.
+    /// Whether a later attempt may succeed. The connection is then closed without a response, so that the
+    /// client retries: an authentication error would make it give up.
     is_passing: bool,
 }
 
-impl Refused {
+impl AuthenticationFailed {
     fn new(user: Option<String>, why: String) -> Self {
         Self { user, why, is_passing: false }
     }
 
-    fn stranger(why: String) -> Closed {
+    fn without_user(why: String) -> Closed {
         Closed::LogIn(Self::new(None, why))
     }
 }
 
-impl fmt::Display for Refused {
+impl fmt::Display for AuthenticationFailed {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.user {
-            Some(user) => write!(f, "log-in as user {user:?} refused: {}", self.why),
-            None => write!(f, "log-in refused: {}", self.why),
+            Some(user) => write!(f, "authentication failed for user {user:?}: {}", self.why),
+            None => write!(f, "authentication failed: {}", self.why),
         }
     }
 }
 
 /// How clients log in on a listener.
 #[derive(Debug)]
-pub(crate) struct Door<'a, U> {
+pub(crate) struct Authenticator<'a, U> {
     pub(crate) users: &'a U,
     pub(crate) mechanisms: &'a [Mechanism],
     /// Limits how many passwords are hashed at the same time.
     pub(crate) hashing: &'a Arc<Semaphore>,
-    /// How long a log-in lasts; `None`: as long as the connection.
+    /// How long a SASL session lasts; `None`: as long as the connection.
     pub(crate) lifetime: Option<Duration>,
 }
 
@@ -93,23 +94,24 @@ pub(crate) struct Door<'a, U> {
 pub(crate) struct LoggedIn {
     pub(crate) user: String,
     mechanism: Mechanism,
-    /// When the log-in expires; `None`: it lasts as long as the connection.
+    /// When the SASL session expires; `None`: it lasts as long as the connection.
     pub(crate) until: Option<Instant>,
 }
 
-/// Answers a client until it has logged in. If the client logs in again, `again` has its `SaslHandshake` and
-/// its previous log-in.
+/// Serves a client until it has authenticated. On re-authentication, `again` has its `SaslHandshake` and its
+/// previous session.
 pub(crate) async fn log_in<U: Users, R: AsyncRead + Unpin, W: AsyncWrite + Unpin>(
     reader: &mut FrameReader<R>,
     writer: &mut W,
-    door: &Door<'_, U>,
+    authenticator: &Authenticator<'_, U>,
     again: Option<(Incoming, LoggedIn)>,
 ) -> Result<LoggedIn, Closed> {
     let (handshake, before) = match again {
         Some((handshake, before)) => (served(handshake)?, Some(before)),
         None => (after_versions(reader, writer).await?, None),
     };
-    let mechanisms = before.as_ref().map_or(door.mechanisms, |before| slice::from_ref(&before.mechanism));
+    let mechanisms =
+        before.as_ref().map_or(authenticator.mechanisms, |before| slice::from_ref(&before.mechanism));
     let (mechanism, is_bare) = shake_hands(writer, handshake, mechanisms).await?;
     if mechanism == Mechanism::OAuthBearer {
         reader.allow(MAX_FRAME + MAX_TOKEN_MESSAGE_BYTES);
@@ -123,11 +125,13 @@ pub(crate) async fn log_in<U: Users, R: AsyncRead + Unpin, W: AsyncWrite + Unpin
             let request = request(frame)?;
             if request.envelope.api() != ApiKey::SaslAuthenticate {
                 let asked = request.envelope.api();
-                return Err(Refused::stranger(format!("{asked:?} was asked for instead")));
+                return Err(AuthenticationFailed::without_user(format!(
+                    "the client requested {asked:?} instead"
+                )));
             }
             (request.decode::<SaslAuthenticateRequest>()?.auth_bytes, Some(request.envelope))
         };
-        match exchange.step(door.users, &message, door.hashing).await {
+        match exchange.step(authenticator.users, &message, authenticator.hashing).await {
             Ok(Step::Next(next, message)) => {
                 exchange = next;
                 reply(writer, envelope, message, Duration::ZERO).await?;
@@ -137,9 +141,9 @@ pub(crate) async fn log_in<U: Users, R: AsyncRead + Unpin, W: AsyncWrite + Unpin
                     && was != user
                 {
                     let why = format!("this connection belongs to the user {was:?}");
-                    return Err(refuse(writer, envelope, Refused::new(Some(user), why)).await);
+                    return Err(refuse(writer, envelope, AuthenticationFailed::new(Some(user), why)).await);
                 }
-                let lifetime = [door.lifetime, lifetime].into_iter().flatten().min();
+                let lifetime = [authenticator.lifetime, lifetime].into_iter().flatten().min();
                 let until = lifetime.and_then(|lifetime| Instant::now().checked_add(lifetime));
                 reply(writer, envelope, message, lifetime.unwrap_or_default()).await?;
                 return Ok(LoggedIn { user, mechanism, until });
@@ -149,7 +153,7 @@ pub(crate) async fn log_in<U: Users, R: AsyncRead + Unpin, W: AsyncWrite + Unpin
     }
 }
 
-/// Answers `ApiVersions` as often as the client asks, and returns its first request of another API.
+/// Serves any number of `ApiVersions` requests, and returns its first request of another API.
 async fn after_versions<R: AsyncRead + Unpin, W: AsyncWrite + Unpin>(
     reader: &mut FrameReader<R>,
     writer: &mut W,
@@ -163,7 +167,7 @@ async fn after_versions<R: AsyncRead + Unpin, W: AsyncWrite + Unpin>(
     }
 }
 
-/// Answers a `SaslHandshake`. Returns the mechanism, and whether its messages come without a request around
+/// Handles a `SaslHandshake`. Returns the mechanism, and whether its messages come without a request around
 /// them.
 async fn shake_hands<W: AsyncWrite + Unpin>(
     writer: &mut W,
@@ -171,7 +175,10 @@ async fn shake_hands<W: AsyncWrite + Unpin>(
     mechanisms: &[Mechanism],
 ) -> Result<(Mechanism, bool), Closed> {
     if request.envelope.api() != ApiKey::SaslHandshake {
-        return Err(Refused::stranger(format!("{:?} was asked for before it", request.envelope.api())));
+        return Err(AuthenticationFailed::without_user(format!(
+            "the client sent {:?} before authenticating",
+            request.envelope.api()
+        )));
     }
     let asked = request.decode::<SaslHandshakeRequest>()?.mechanism;
     let found = mechanisms.iter().find(|mechanism| mechanism.name() == &*asked);
@@ -181,8 +188,9 @@ async fn shake_hands<W: AsyncWrite + Unpin>(
     }
     let names = mechanisms.iter().map(|mechanism| StrBytes::from_static_str(mechanism.name()));
     let response = SaslHandshakeResponse::default().with_error_code(error).with_mechanisms(names.collect());
-    write(writer, Answer::encode(request.envelope, &response)).await?;
-    let refused = || Refused::stranger(format!("the mechanism {:?} is not offered", &*asked));
+    write(writer, Response::encode(request.envelope, &response)).await?;
+    let refused =
+        || AuthenticationFailed::without_user(format!("the mechanism {:?} is not enabled", &*asked));
     Ok((*found.ok_or_else(refused)?, request.envelope.version == 0))
 }
 
@@ -197,12 +205,15 @@ fn request(frame: Bytes) -> Result<Request, Closed> {
 fn served(incoming: Incoming) -> Result<Request, Closed> {
     match incoming {
         Incoming::Request(request) => Ok(request),
-        Incoming::ApiVersionsTooNew { .. } => Err(Refused::stranger("ApiVersions comes too late".into())),
+        Incoming::ApiVersionsTooNew { .. } => {
+            Err(AuthenticationFailed::without_user("unexpected ApiVersions after the SASL handshake".into()))
+        }
     }
 }
 
 /// Sends a message of the mechanism, in a response if the client's message came in a request. `lifetime` is
-/// how long the log-in lasts: 0 if it is not complete yet, or lasts as long as the connection.
+/// how long the SASL session lasts: 0 if authentication is not complete yet, or the session lasts as long as
+/// the connection.
 async fn reply<W: AsyncWrite + Unpin>(
     writer: &mut W,
     envelope: Option<Envelope>,
@@ -214,34 +225,34 @@ async fn reply<W: AsyncWrite + Unpin>(
             .with_error_message(Some(StrBytes::default()))
             .with_auth_bytes(message.into())
             .with_session_lifetime_ms(i64::try_from(lifetime.as_millis()).unwrap_or(i64::MAX));
-        Answer::encode(envelope, &response)
+        Response::encode(envelope, &response)
     } else {
         let length = i32::try_from(message.len()).unwrap_or(i32::MAX).to_be_bytes();
-        Answer::of(vec![Bytes::copy_from_slice(&length), message.into()])
+        Response::of(vec![Bytes::copy_from_slice(&length), message.into()])
     };
     write(writer, answer).await
 }
 
-/// Tells the client, after a delay, that its log-in is refused. Sends nothing if the client shall try again.
+/// Reports the authentication failure to the client after a delay. Sends nothing if the client should retry.
 async fn refuse<W: AsyncWrite + Unpin>(
     writer: &mut W,
     envelope: Option<Envelope>,
-    refused: Refused,
+    refused: AuthenticationFailed,
 ) -> Closed {
     sleep(DELAY).await;
     if let Some(envelope) = envelope.filter(|_| !refused.is_passing) {
         let response = SaslAuthenticateResponse::default()
             .with_error_code(ResponseError::SaslAuthenticationFailed.code())
             .with_error_message(Some(StrBytes::from_string(refused.why.clone())));
-        if let Err(closed) = write(writer, Answer::encode(envelope, &response)).await {
+        if let Err(closed) = write(writer, Response::encode(envelope, &response)).await {
             return closed;
         }
     }
     Closed::LogIn(refused)
 }
 
-async fn write<W: AsyncWrite + Unpin>(writer: &mut W, answer: Answer) -> Result<(), Closed> {
-    let Answer::Frame { pieces, .. } = answer else { return Err(Closed::ByRequest) };
+async fn write<W: AsyncWrite + Unpin>(writer: &mut W, answer: Response) -> Result<(), Closed> {
+    let Response::Frame { pieces, .. } = answer else { return Err(Closed::ByRequest) };
     let written: io::Result<()> = async {
         writer.write_all(&pieces.concat()).await?;
         writer.flush().await

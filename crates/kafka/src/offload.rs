@@ -9,19 +9,19 @@ use std::{
     time::Duration,
 };
 
-use chronik_common::blocking;
+use chronik_util::blocking;
 use futures::FutureExt;
 use tokio::sync::{Notify, oneshot};
 
 use super::{
-    answer::Answer,
     api::{self, Pending},
     backend::Backend,
     budget::{Held, Share},
-    clients::Noted,
+    clients::RecordedTopics,
     request::Incoming,
+    response::Response,
+    schema::Malformed,
     session::Session,
-    shape::Malformed,
 };
 
 /// A handler that is polled on the blocking pool. It occupies no thread while it waits.
@@ -47,7 +47,7 @@ impl Offloaded {
 
     /// Polls the handler once, and returns the CPU time that it took. `thread` is held until the poll ends,
     /// even if the caller is dropped.
-    pub(crate) async fn poll(&mut self, thread: Share) -> (Poll<Answer>, Duration) {
+    pub(crate) async fn poll(&mut self, thread: Share) -> (Poll<Response>, Duration) {
         let (handler, waker) = (self.handler.take(), Waker::from(Arc::clone(&self.woken)));
         let poll = move || {
             let _thread = thread;
@@ -56,7 +56,7 @@ impl Offloaded {
             Some((polled.is_pending().then_some(handler), polled))
         };
         let Some((Some((handler, polled)), spent)) = blocking::compute(poll).await else {
-            return (Poll::Ready(Answer::Close), Duration::ZERO);
+            return (Poll::Ready(Response::Close), Duration::ZERO);
         };
         self.handler = handler;
         (polled, spent)
@@ -81,7 +81,7 @@ pub(crate) fn start<B: Backend>(
     let (started, is_started) = oneshot::channel();
     let (session, account) = (Arc::clone(session), Arc::clone(&session.account));
     let handler = async move {
-        match api::start(&session, incoming, &mut held, &mut Noted::default()) {
+        match api::start(&session, incoming, &mut held, &mut RecordedTopics::default()) {
             Ok(answer) => {
                 drop(started.send(Ok(())));
                 let answer = answer.await;
@@ -90,7 +90,7 @@ pub(crate) fn start<B: Backend>(
             }
             Err(malformed) => {
                 drop(started.send(Err(malformed)));
-                Answer::Nothing
+                Response::Nothing
             }
         }
     };

@@ -6,7 +6,7 @@ use bytes::{Buf, Bytes};
 use futures::FutureExt;
 use tokio::io::{AsyncWrite, AsyncWriteExt};
 
-use super::answer::Hold;
+use super::response::Hold;
 
 /// The most pieces in one system call.
 const VECTOR: usize = 64;

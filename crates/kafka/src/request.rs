@@ -9,7 +9,7 @@ use kafka_protocol::{
 use super::{
     Unsupported,
     budget::ELEMENT_BYTES,
-    shape::{Checked, Malformed, Reader, make_legible},
+    schema::{Checked, Malformed, Reader, replace_invalid_utf8},
     versions::{Served, served},
 };
 
@@ -119,11 +119,11 @@ fn client_id(frame: &Bytes, reader: &mut Reader<'_>) -> Result<Option<StrBytes>,
     Ok(Some(legible(frame.slice_ref(reader.bytes("client_id", length)?))))
 }
 
-/// Reads text as Kafka does: bytes that are not UTF-8 are replaced, not refused.
+/// Reads text as Kafka does: bytes that are not UTF-8 are replaced, not rejected.
 fn legible(text: Bytes) -> StrBytes {
     StrBytes::from_utf8(text.clone()).unwrap_or_else(|_| {
         let mut text = BytesMut::from(text);
-        make_legible(&mut text);
+        replace_invalid_utf8(&mut text);
         StrBytes::from_utf8(text.freeze()).unwrap_or_default()
     })
 }

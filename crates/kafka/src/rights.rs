@@ -1,7 +1,7 @@
-//! What the client of a request may do.
+//! The permissions of a request's client.
 //!
-//! The rights are determined when a request begins, and hold until it is answered. A permission that is
-//! revoked meanwhile is missing from the next request on.
+//! The rights are determined when a request begins, and hold until it completes. A permission that is revoked
+//! meanwhile is missing from the next request on.
 //!
 //! Must never: be kept for another request.
 
@@ -11,28 +11,33 @@ use chronik_acl::{Authorizer, CLUSTER_NAME, Operation, ResourceType, Who, operat
 use kafka_protocol::error::ResponseError;
 
 use super::{
+    audit_counter::{AuditCounter, AuditEvent},
     backend::{Backend, Failure, Identity},
     session::Session,
-    tally::{Deed, Tally},
 };
 
 /// What the client of one request may do: everything, while access control lists are not applied.
 #[derive(Debug, Clone)]
-pub(crate) struct Rights(Option<Judged>);
+pub(crate) struct Rights(Option<AclContext>);
 
 #[derive(Debug, Clone)]
-struct Judged {
+struct AclContext {
     authorizer: Arc<Authorizer>,
     identity: Identity,
-    tally: Arc<Tally>,
+    audit_counter: Arc<AuditCounter>,
 }
 
-impl Judged {
-    /// Counts a refusal for the audit log.
+impl AclContext {
+    /// Counts a denial for the audit log.
     fn refuse(&self, operation: Operation, kind: ResourceType, name: &str) {
         let action = operation.name().to_lowercase();
         let object = format!("{} {name}", kind.name().to_lowercase());
-        self.tally.note(Deed { by: self.identity.clone(), action, object, result: "denied".to_owned() });
+        self.audit_counter.note(AuditEvent {
+            by: self.identity.clone(),
+            action,
+            object,
+            result: "denied".to_owned(),
+        });
     }
 
     fn who(&self) -> Who<'_> {
@@ -44,8 +49,8 @@ impl Rights {
     /// Returns the rights that the client of this connection has now.
     pub(crate) fn of<B: Backend>(session: &Session<B>) -> Self {
         let judged = |authorizer| {
-            let tally = Arc::clone(session.node.tally());
-            Judged { authorizer, identity: session.identity.clone(), tally }
+            let audit_counter = Arc::clone(session.node.audit_counter());
+            AclContext { authorizer, identity: session.identity.clone(), audit_counter }
         };
         Self(session.node.authorizer().map(judged))
     }
@@ -55,7 +60,7 @@ impl Rights {
         self.0.is_some()
     }
 
-    /// Whether the client may do this with the resource. A refusal is counted for the audit log.
+    /// Whether the client may do this with the resource. A denial is counted for the audit log.
     pub(crate) fn may(&self, operation: Operation, kind: ResourceType, name: &str) -> bool {
         let may = self.could(operation, kind, name);
         if let (false, Some(judged)) = (may, &self.0) {
@@ -64,7 +69,7 @@ impl Rights {
         may
     }
 
-    /// Like `may`, but without counting a refusal: the client may have another right that suffices, or the
+    /// Like `may`, but without counting a denial: the client may have another right that suffices, or the
     /// response merely leaves something out.
     pub(crate) fn could(&self, operation: Operation, kind: ResourceType, name: &str) -> bool {
         self.0.as_ref().is_none_or(|judged| judged.authorizer.may(&judged.who(), operation, kind, name))
@@ -98,7 +103,7 @@ impl Rights {
     /// Whether the client may do this with at least one topic, which need not exist.
     pub(crate) fn may_any_topic(&self, operation: Operation) -> bool {
         let may =
-            |judged: &Judged| judged.authorizer.may_on_any(&judged.who(), operation, ResourceType::Topic);
+            |judged: &AclContext| judged.authorizer.may_on_any(&judged.who(), operation, ResourceType::Topic);
         self.0.as_ref().is_none_or(may)
     }
 

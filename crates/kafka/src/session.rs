@@ -16,16 +16,15 @@ use tokio_util::sync::CancellationToken;
 use super::{
     backend::{Backend, Client, Identity},
     budget::Account,
-    clients::{Noted, Noting},
+    clients::{RecordedTopics, UsageRecorder},
     request::Request,
     throttle::{Quota, Throttle},
 };
 
-/// The user name of clients on listeners where nobody has to log in.
+/// The user name of clients on listeners without authentication.
 pub(crate) const ANONYMOUS: &str = "ANONYMOUS";
-/// How often a client may ask a node that is cut off who leads or coordinates something, before it is sent
-/// away.
-const PATIENCE: u32 = 3;
+/// How many leader or coordinator look-ups a client may send to an isolated node before it is disconnected.
+const MAX_LOOKUPS_WHILE_ISOLATED: u32 = 3;
 
 /// One connection as its handlers see it.
 #[derive(Debug)]
@@ -44,7 +43,7 @@ pub(crate) struct Session<B: Backend> {
     /// The client's principal and host, which stay the same until the connection ends.
     pub(crate) identity: Identity,
     last_turn: Mutex<Option<oneshot::Receiver<()>>>,
-    /// How often the client has asked who leads or coordinates something since this node was cut off.
+    /// The client's leader or coordinator look-ups since this node became isolated.
     asked_while_cut_off: AtomicU32,
 }
 
@@ -57,9 +56,9 @@ pub(crate) struct Turn {
 
 /// Waits until the previous such response has been written.
 #[derive(Debug)]
-pub(crate) struct Before(Option<oneshot::Receiver<()>>);
+pub(crate) struct PreviousTurn(Option<oneshot::Receiver<()>>);
 
-impl Before {
+impl PreviousTurn {
     pub(crate) async fn over(self) {
         if let Some(before) = self.0 {
             // Nothing is ever sent: the sender signals by being dropped.
@@ -98,15 +97,15 @@ impl<B: Backend> Session<B> {
         }
     }
 
-    /// Called for each request that asks who leads or coordinates something, which any broker can answer.
+    /// Called for each leader or coordinator look-up, which any broker can serve.
     ///
-    /// A node that is cut off may not know it, while the others do. librdkafka would never ask them: it goes on
-    /// asking the broker to which it has last sent something. So after a few such requests the connection ends
-    /// as at a shutdown, with every request answered, and the client asks another broker.
+    /// An isolated node may have stale metadata, while the others do not. librdkafka would never try them: it
+    /// keeps using the broker that it last sent to. So after a few such requests the connection ends as at a
+    /// shutdown, with every request completed, and the client tries another broker.
     pub(crate) fn asks_any_broker(&self) {
         if !self.node.is_cut_off() {
             self.asked_while_cut_off.store(0, Ordering::Relaxed);
-        } else if self.asked_while_cut_off.fetch_add(1, Ordering::Relaxed) + 1 >= PATIENCE {
+        } else if self.asked_while_cut_off.fetch_add(1, Ordering::Relaxed) + 1 >= MAX_LOOKUPS_WHILE_ISOLATED {
             self.shutdown.cancel();
         }
     }
@@ -114,9 +113,9 @@ impl<B: Backend> Session<B> {
     /// Queues a request whose response may be large behind the previous such request. Responses are written
     /// in order anyway. Making each one only after the previous one has been written keeps a slow reader from
     /// piling them up in memory.
-    pub(crate) fn turn(&self) -> (Before, Turn) {
+    pub(crate) fn turn(&self) -> (PreviousTurn, Turn) {
         let (over, next) = oneshot::channel();
-        (Before(self.last_turn.lock().replace(next)), Turn { _over: over })
+        (PreviousTurn(self.last_turn.lock().replace(next)), Turn { _over: over })
     }
 
     /// Returns the quota for `key` of the client that sent this request.
@@ -126,10 +125,20 @@ impl<B: Backend> Session<B> {
     }
 
     /// Returns a recorder for the topics that this request uses. It skips those that the connection has
-    /// recorded lately.
-    pub(crate) fn noting<'r>(&'r self, request: &'r Request, noted: &'r mut Noted) -> Noting<'r> {
+    /// recorded recently.
+    pub(crate) fn noting<'r>(
+        &'r self,
+        request: &'r Request,
+        noted: &'r mut RecordedTopics,
+    ) -> UsageRecorder<'r> {
         let client_id = request.client_id.as_deref().unwrap_or_default();
-        Noting { clients: self.node.clients(), noted, by: &self.identity, client_id, now: Instant::now() }
+        UsageRecorder {
+            clients: self.node.clients(),
+            noted,
+            by: &self.identity,
+            client_id,
+            now: Instant::now(),
+        }
     }
 
     /// Describes the client that sent this request, for the group coordinator.

@@ -1,10 +1,10 @@
 //! Enforces the quotas of clients (KIP-13, KIP-219).
 //!
-//! A client that has exceeded a quota is still answered at once. The response says for how long the node will
-//! not read from the connection. Requests that the client sends meanwhile wait in its own socket, so that no
-//! other client is delayed, except those that share the quota.
+//! A client that has exceeded a quota still gets its response at once. The response says for how long the
+//! node will not read from the connection. Requests that the client sends meanwhile wait in its own socket,
+//! so that no other client is delayed, except those that share the quota.
 //!
-//! Must never: delay an answer, or look anything up while nobody has a quota.
+//! Must never: delay a response, or look anything up while no quota is set.
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
@@ -14,7 +14,7 @@ use tokio::time::Instant;
 
 use super::traffic::Traffic;
 
-/// The longest wait for processor time, as in Kafka (`ClientRequestQuotaManager`).
+/// The longest wait for CPU time, as in Kafka (`ClientRequestQuotaManager`).
 const LONGEST_FOR_TIME: Duration = Duration::from_secs(1);
 
 /// The quotas of one connection's client, and until when the connection is not read because of them.
@@ -23,12 +23,12 @@ pub(crate) struct Throttle {
     meters: Arc<Meters>,
     traffic: Arc<Traffic>,
     until: Mutex<Option<Instant>>,
-    known: Mutex<Option<Known>>,
+    known: Mutex<Option<CachedQuota>>,
 }
 
 /// The client for which quotas were last looked up, and the result.
 #[derive(Debug)]
-struct Known {
+struct CachedQuota {
     from: Arc<Quotas>,
     principal: Arc<str>,
     id: String,
@@ -67,8 +67,7 @@ impl Throttle {
         }
     }
 
-    /// Charges processor time that other threads have spent on a question of this client, if its processor
-    /// time is limited.
+    /// Charges CPU time that other threads have spent on a query of this client, if its CPU time is limited.
     pub(crate) fn charge_time_elsewhere(self: &Arc<Self>, spent: Duration) {
         let known = self.known.lock();
         let allowance =
@@ -92,20 +91,20 @@ impl Throttle {
 
     fn allowance(&self, key: Key, quotas: Arc<Quotas>, principal: Arc<str>, id: &str) -> Option<Allowance> {
         let mut known = self.known.lock();
-        let is_current = |known: &Known| {
+        let is_current = |known: &CachedQuota| {
             Arc::ptr_eq(&known.from, &quotas) && known.principal == principal && known.id == id
         };
         if !known.as_ref().is_some_and(is_current) {
             *known = None;
         }
-        let known = known.get_or_insert_with(|| Known {
+        let known = known.get_or_insert_with(|| CachedQuota {
             from: quotas,
             principal,
             // A copy, because a slice would keep the whole frame in memory.
             id: id.to_owned(),
             allowances: BTreeMap::new(),
         });
-        let Known { from, principal, id, allowances } = known;
+        let CachedQuota { from, principal, id, allowances } = known;
         let user = principal.split_once(':').map_or(&**principal, |(_, name)| name);
         let look_up =
             || self.meters.allowance(from, key, Client::Named { user, id }, Instant::now().into_std());
@@ -124,8 +123,8 @@ impl Quota {
         self.use_up(number(amount), Duration::MAX);
     }
 
-    /// Charges processor time, which is limited in percent of one processor. Each wait is short, because the
-    /// members of a consumer group must be able to send heartbeats.
+    /// Charges CPU time, which is limited in percent of one CPU. Each wait is short, because the members of a
+    /// consumer group must be able to send heartbeats.
     pub(crate) fn charge_time(&self, spent: Duration) {
         self.use_up(100.0 * spent.as_secs_f64(), LONGEST_FOR_TIME);
     }
@@ -137,7 +136,8 @@ impl Quota {
         }
     }
 
-    /// Charges `amount` to the quota without a wait. Only whoever uses the quota next may have to wait.
+    /// Charges `amount` to the quota without a wait. Only the next request that uses the quota may have to
+    /// wait.
     pub(crate) fn take(&self, amount: usize) {
         if let Some(allowance) = &self.allowance {
             allowance.charge(number(amount), Instant::now().into_std());

@@ -6,11 +6,11 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
-use chronik_common::{Latency, LatencyHistogram};
+use chronik_util::{Latency, LatencyHistogram};
 use kafka_protocol::messages::ApiKey;
 use tokio::time::Instant;
 
-use super::answer::Answer;
+use super::response::Response;
 use super::unsupported::{UnsupportedCount, UnsupportedRequests};
 use super::versions::SERVED;
 
@@ -55,11 +55,11 @@ pub struct TrafficReport {
     pub connections: u64,
     /// Bytes of requests that arrived.
     pub received_bytes: u64,
-    /// Bytes of answers.
+    /// Response bytes.
     pub sent_bytes: u64,
     /// Bytes of record batches that were sent to consumers.
     pub records_bytes: u64,
-    /// How long clients were told to wait because they had used up a quota, in milliseconds.
+    /// How long clients were throttled for exceeding a quota, in milliseconds.
     pub throttled_ms: u64,
     /// How long the requests of each API took, from arrival to response. APIs without requests are left out.
     pub requests: Vec<(String, Latency)>,
@@ -76,17 +76,17 @@ impl Drop for Open {
     }
 }
 
-/// A request that has arrived and is not answered yet.
-pub(super) struct Arrived {
+/// A request that has arrived and has no response yet.
+pub(super) struct InFlightRequest {
     traffic: Arc<Traffic>,
     api: ApiKey,
     at: Instant,
 }
 
-impl Arrived {
+impl InFlightRequest {
     /// Counts the response, which is ready to be written, and the time that the request took.
-    pub(super) fn answered(self, answer: &Answer) {
-        if let Answer::Frame { pieces, records, .. } = answer {
+    pub(super) fn answered(self, answer: &Response) {
+        if let Response::Frame { pieces, records, .. } = answer {
             let bytes: usize = pieces.iter().map(bytes::Bytes::len).sum();
             self.traffic.sent.fetch_add(bytes as u64, Relaxed);
             if *records > 0 {
@@ -106,9 +106,9 @@ impl Traffic {
     }
 
     /// Counts a request of this many bytes that has just arrived.
-    pub(super) fn arrived(self: &Arc<Self>, api: ApiKey, bytes: usize) -> Arrived {
+    pub(super) fn arrived(self: &Arc<Self>, api: ApiKey, bytes: usize) -> InFlightRequest {
         self.received.fetch_add(bytes as u64, Relaxed);
-        Arrived { traffic: Arc::clone(self), api, at: Instant::now() }
+        InFlightRequest { traffic: Arc::clone(self), api, at: Instant::now() }
     }
 
     /// Counts time that a quota makes a client wait.

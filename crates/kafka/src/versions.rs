@@ -11,7 +11,7 @@ use chronik_acl::Operation::{self, Alter, AlterConfigs, Describe, DescribeConfig
 use kafka_protocol::messages::ApiKey;
 
 use self::Access::{ByHandler, Cluster, Everybody};
-use super::shape::{Schema, admin, cluster, data, groups, login, quotas, responses, transactions};
+use super::schema::{Schema, admin, cluster, data, groups, login, quotas, responses, transactions};
 
 /// One API and its versions.
 #[derive(Debug, Clone, Copy)]
@@ -36,10 +36,10 @@ pub(crate) struct Served {
 pub(crate) enum Access {
     /// Every client may use the API.
     Everybody,
-    /// Only clients that may do this operation on the cluster. [`super::api`] refuses the others before the
+    /// Only clients that may do this operation on the cluster. [`super::api`] rejects the others before the
     /// handler sees their requests.
     Cluster(Operation),
-    /// The handler checks each topic, group or other resource that a request names, and refuses only those
+    /// The handler checks each topic, group or other resource that a request names, and rejects only those
     /// that the client may not use.
     ByHandler,
 }

@@ -64,7 +64,7 @@ impl BatchHeader {
     /// Reads the header at the start of `bytes` and makes sure that the whole batch is there.
     ///
     /// # Errors
-    /// [`BatchError::Truncated`], [`BatchError::Length`] and [`BatchError::Magic`]; nothing else is judged
+    /// [`BatchError::Truncated`], [`BatchError::Length`] and [`BatchError::Magic`]; nothing else is checked
     /// here.
     pub fn parse(bytes: &[u8]) -> Result<Self, BatchError> {
         let have = bytes.len();

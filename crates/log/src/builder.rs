@@ -103,8 +103,8 @@ impl BatchBuilder {
     }
 }
 
-/// Returns a batch that has this many offsets, at least one, and no records, as Kafka leaves them behind when it compacts a log.
-/// Where records are missing, it keeps the offsets of those behind them.
+/// Returns a batch that spans this many offsets, at least one, and has no records, like those that Kafka's
+/// compaction leaves. It stands for missing records, so that later records keep their offsets.
 pub fn gap(offsets: u32) -> Bytes {
     let none = BatchBuilder { base_timestamp: -1, max_timestamp: -1, ..BatchBuilder::default() };
     none.close(i32::try_from(offsets.saturating_sub(1)).unwrap_or(i32::MAX))

@@ -1,16 +1,19 @@
-//! Cleans the log of a compacted topic: of each key the last record stays, and all offsets stay as they are.
+//! Compacts the log of a topic: keeps the last record of each key, and preserves all offsets.
 //!
-//! First, [`LastOffsets`] reads the records that are new since the last cleaning, and notes where the last one of each key is. Then a
-//! [`Sieve`] goes through the log from its beginning, and leaves out the records that these replace.
+//! First, [`LastOffsets`] reads the records written since the last cleaning and notes the last offset of each
+//! key. Then a [`RecordFilter`] goes through the log from its start and drops the records that these replace.
 //!
-//! A batch keeps its offsets whatever is left of it. Where nothing is left, batches without records take the place, as in Kafka. Those
-//! stay whose idempotent producer may send them again: a replica that is made of the cleaned log must know them.
+//! A batch keeps its offsets however many records remain. Batches without remaining records are replaced by
+//! empty ones, as in Kafka. Batches that an idempotent producer may resend are kept, because a replica built
+//! from the cleaned log must know them.
 //!
-//! Only what is below the last stable offset is cleaned. The records of aborted transactions go, and replace nothing. Markers stay: a
-//! replica may have got the records of a transaction before they were cleaned, and must learn how it ended. They go, with the empty
-//! batches, when the [prefix](super::prefix) is rewritten.
+//! Only records below the last stable offset are cleaned. Records of aborted transactions are dropped and
+//! replace nothing. Markers are kept: a replica may have received the records of a transaction before they
+//! were cleaned, and must learn its outcome. Markers and empty batches are dropped when the
+//! [prefix](super::prefix) is rewritten.
 //!
-//! Must never: leave out the last record of a key, unless it is a tombstone whose time is over; or anything that it cannot read.
+//! Must never: drop the last record of a key, unless it is an expired tombstone, or drop anything that it
+//! cannot read.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, HashMap, HashSet};
@@ -27,25 +30,25 @@ use super::records::{Record, RecordSet};
 use super::transactions::Transactions;
 use super::wire::{DecodeError, Reader, put_i64};
 
-/// What the replicas of a compacted topic have been asked to clean.
+/// The cleaning that the leader has requested from the replicas of a compacted topic.
 ///
-/// A replica that still has a record must not lose the tombstone that deletes it. So tombstones go in two steps: first all replicas are asked
-/// to remove what the tombstones before an offset delete; when all have done so, and consumers have had time to see the tombstones, these
-/// go with a later cleaning.
+/// A replica that still has a record must not lose the tombstone that deletes it. So tombstones are removed
+/// in two steps: first all replicas are asked to remove what the tombstones before an offset delete; when all
+/// have done so, and consumers have had time to see the tombstones, a later cleaning removes these.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Cleaning {
     /// Of the records before this offset, only the last one of each key stays.
     pub below: i64,
-    /// The tombstones before this offset go.
+    /// The tombstones before this offset are removed.
     pub tombstones: i64,
-    /// The tombstones before this offset go next,
+    /// The tombstones before this offset are removed next.
     pub next_tombstones: i64,
-    /// because what they delete was to be removed since then, in ms since the epoch.
+    /// When the removal of the records that they delete was requested, in ms since the epoch.
     pub since_ms: i64,
 }
 
 impl Cleaning {
-    /// Adds what is asked for now.
+    /// Adds a new request.
     pub(super) fn extend(self, below: i64, tombstones: i64, at_ms: i64) -> Self {
         let below = self.below.max(below);
         let tombstones = self.tombstones.max(tombstones.min(self.next_tombstones));
@@ -69,10 +72,11 @@ impl Cleaning {
     }
 }
 
-/// The most bytes that the records of a batch are expanded to. A batch that is larger stays as it is.
+/// The maximum number of bytes that the records of a batch are expanded to. A batch that is larger stays as
+/// it is.
 const MAX_EXPANDED: usize = 64 << 20;
 
-/// A key's digest: half of its SHA-256, so that nobody can find two keys that have the same.
+/// A key's digest: half of its SHA-256, so that a client cannot construct a collision.
 type Key = u128;
 
 /// Which records of transactions are aborted, or may yet be.
@@ -125,7 +129,7 @@ impl Hasher for Folded {
 }
 
 impl LastOffsets {
-    /// Begins without any key, and will pass over these records.
+    /// Begins without any key, and will skip these records.
     pub fn without(aborted: AbortedRecords) -> Self {
         Self { aborted, ..Self::default() }
     }
@@ -162,34 +166,33 @@ fn digest(key: &[u8]) -> Key {
     digest.iter().take(size_of::<Key>()).fold(0, |key, byte| key << 8 | Key::from(*byte))
 }
 
-/// The records of a batch that can be cleaned. What a transaction's coordinator has written stays as it is, and so does what cannot be
-/// read.
+/// The records of a batch that can be cleaned. Control batches and unreadable batches are left unchanged.
 fn readable<'a>(header: &BatchHeader, batch: &'a [u8]) -> Option<RecordSet<'a>> {
     let records = RecordSet::open(batch, MAX_EXPANDED).ok().filter(|_| !header.is_control())?;
     records.iter().all(|record| record.is_ok()).then_some(records)
 }
 
-/// Leaves out the records that others replace.
+/// Drops the records that later ones replace.
 #[derive(Debug)]
-pub struct Sieve<'a> {
+pub struct RecordFilter<'a> {
     /// Where the last record of each key is, as far as that is new.
     pub last: &'a LastOffsets,
     /// Records before this offset are deleted, and cannot come back.
     pub first: i64,
     /// Records from this offset on stay.
     pub below: i64,
-    /// Tombstones before this offset go.
+    /// Tombstones before this offset are removed.
     pub tombstones: i64,
     /// The base offsets of the batches that idempotent producers may send again.
     pub remembered: &'a HashSet<i64>,
 }
 
-/// What the sieve has made of an entry.
+/// The result of cleaning an entry.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Cleaned {
     /// The new body; `None` if all of the old one stays.
     pub body: Option<Bytes>,
-    /// The tombstones that are left before [`Sieve::below`].
+    /// The tombstones that are left before [`RecordFilter::below`].
     pub tombstones: u64,
     /// The batches before that which cannot be read, and stay as they are: there may be records in them that tombstones delete.
     pub unreadable: u64,
@@ -203,7 +206,7 @@ enum Left {
     None,
 }
 
-impl Sieve<'_> {
+impl RecordFilter<'_> {
     /// Cleans an entry of the log whose first record has the offset `base`.
     pub fn clean(&self, body: &[u8], base: i64) -> Cleaned {
         let (mut out, mut is_changed, mut tombstones, mut unreadable) = (BytesMut::new(), false, 0, 0);
@@ -219,7 +222,7 @@ impl Sieve<'_> {
                 Left::All
             };
             if matches!(left, Left::None) {
-                // One batch takes the place of all that are empty, one behind the other.
+                // One batch replaces each run of consecutive empty batches.
                 is_changed |= header.count > 0 || header.has_producer() || empty > 0;
                 empty += offsets;
             } else {
@@ -293,8 +296,8 @@ fn close_gap(out: &mut BytesMut, offsets: &mut u32) {
     }
 }
 
-/// The batch with other records. It forgets its producer if nobody can send it again: then a new replica need not wonder about
-/// the sequence numbers that are missing.
+/// The batch with other records. Its producer id is cleared if it cannot be resent, so that a new replica
+/// sees no gap in the sequence numbers.
 pub(super) fn rebuilt(
     header: &BatchHeader,
     batch: &[u8],

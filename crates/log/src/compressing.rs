@@ -16,20 +16,21 @@ pub struct Compression {
 }
 
 impl Compression {
-    /// With the level that the codec has if nobody says.
+    /// Uses the codec's default level.
     pub fn usual(codec: Codec) -> Self {
         Self { codec, level: if codec == Codec::Zstd { zstd::DEFAULT_COMPRESSION_LEVEL } else { -1 } }
     }
 }
 
-/// snappy-java's stream: the versions that follow its magic, and the most bytes that it compresses at a time.
+/// snappy-java's stream: the versions that follow its magic, and the maximum number of bytes that it
+/// compresses at a time.
 const XERIAL_VERSIONS: [u8; 8] = [0, 0, 0, 1, 0, 0, 0, 1];
 const XERIAL_BLOCK: usize = 32 * 1024;
 
 /// Returns the compressed records.
 ///
 /// # Errors
-/// [`BatchError::Compress`] if the codec gives up, which none does on bytes in memory.
+/// [`BatchError::Compress`] if the codec fails, which none does on bytes in memory.
 pub fn compress(records: &[u8], compression: Compression) -> Result<Vec<u8>, BatchError> {
     let Compression { codec, level } = compression;
     let failed = |what: String| BatchError::Compress { codec, what };

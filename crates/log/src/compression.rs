@@ -155,7 +155,7 @@ fn read_up_to(codec: Codec, decoder: impl Read, size: u64, out: &mut Vec<u8>) ->
 /// Reads the next header or block of snappy-java's format, in which streams may be concatenated. Returns whether
 /// more follows.
 fn read_xerial(rest: &mut &[u8], max: usize, out: &mut Vec<u8>) -> Result<bool, BatchError> {
-    let cut_off = || unreadable(Codec::Snappy, "the stream is cut off");
+    let cut_off = || unreadable(Codec::Snappy, "the stream is truncated");
     if let Some(stream) = rest.strip_prefix(XERIAL_MAGIC) {
         *rest = stream.get(XERIAL_VERSIONS..).ok_or_else(cut_off)?;
     } else {
@@ -176,7 +176,7 @@ fn append_snappy_block(block: &[u8], max: usize, expanded: &mut Vec<u8>) -> Resu
     if end > max {
         return Err(BatchError::Expanded { codec, max });
     }
-    // No Snappy block expands by more than 64 bytes for 3 (its longest copy): refuse a claim before
+    // No Snappy block expands by more than 64 bytes for 3 (its longest copy): reject a claim before
     // allocating it.
     if length > block.len().saturating_mul(32) {
         return Err(unreadable(codec, "the length is more than the block can expand to"));

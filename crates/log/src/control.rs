@@ -22,13 +22,13 @@ const FORGET_DELETED: u8 = 6;
 const CLEAN: u8 = 7;
 const VALIDATED: u8 = 8;
 
-/// What a control entry says.
+/// The content of a control entry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Control {
     /// The records below this offset are deleted (retention, `DeleteRecords`).
     LogStart(i64),
-    /// Nothing is known of idempotent producers any more: the records so far are from another log. Written only where every
-    /// broker knows it, since restored topics need a feature level of the cluster.
+    /// Clears the state of idempotent producers: the records so far are from another log. Written only where
+    /// every broker knows it, since restored topics need a feature level of the cluster.
     ForgetProducers,
     /// The records below this offset are in the archive, and the replicas need not keep them on their disks (KIP-405). This and all that
     /// follows is written only where every broker knows it: it needs a feature level of the cluster.
@@ -40,17 +40,17 @@ pub enum Control {
         /// When, in ms since the epoch, by the leader's clock.
         at_ms: i64,
     },
-    /// The records that were set aside are back.
+    /// The records that were set aside are restored.
     Undelete,
-    /// The records that were set aside are deleted for good.
+    /// The records that were set aside are deleted permanently.
     ForgetDeleted,
     /// The replicas clean a part of the log, each when it has time. See [`Cleaning`](super::cleaning::Cleaning).
     Clean {
         /// Where the part ends.
         below: i64,
-        /// Tombstones before this offset go, too.
+        /// Tombstones before this offset are removed, too.
         tombstones: i64,
-        /// When this was asked for, in ms since the epoch, by the leader's clock.
+        /// When this was requested, in ms since the epoch, by the leader's clock.
         at_ms: i64,
     },
     /// Every later batch has the greatest timestamp of its records in its header, because all brokers correct that field.
@@ -66,7 +66,7 @@ pub enum ControlError {
     #[error("control entries of kind {0} are not known to this version: upgrade this node")]
     Unknown(u8),
     /// The body does not have the length of its kind, or has an impossible value.
-    #[error("a control entry of kind {kind} and {length} bytes makes no sense")]
+    #[error("malformed control entry of kind {kind} ({length} bytes)")]
     Malformed {
         /// Its tag; 0 if there is none.
         kind: u8,

@@ -8,8 +8,8 @@ use bytes::BytesMut;
 
 use super::wire::{DecodeError, Reader, put_i64, put_u64};
 
-/// The most boundaries that are kept; the oldest are dropped first. For a dropped epoch the table answers as if its
-/// records had been deleted, which sends no consumer back.
+/// The maximum number of boundaries that are kept; the oldest are dropped first. For a dropped epoch the
+/// table responds as if its records had been deleted, which makes no consumer rewind.
 pub const MAX_EPOCHS: usize = 1024;
 
 /// The leader epoch that Kafka clients see for a Raft term.
@@ -62,8 +62,8 @@ impl EpochTable {
         Some(self.starts.get(behind.checked_sub(1)?)?.epoch)
     }
 
-    /// Answers `OffsetForLeaderEpoch`: returns the greatest known epoch that is not above `epoch`, and the offset at
-    /// which it ends.
+    /// Serves `OffsetForLeaderEpoch`: returns the greatest known epoch that is not above `epoch`, and the
+    /// offset at which it ends.
     ///
     /// `end_offset` is the end of the log. The result is `None` (epoch −1 and offset −1 on the wire) if `epoch` is
     /// negative or above the newest one. The records of an epoch below all known ones are gone; the result is then

@@ -1,4 +1,4 @@
-//! What can be wrong with a record batch, and with which error code a Kafka client hears of it.
+//! Errors in record batches, and the Kafka error code for each.
 //!
 //! The messages reach operators in logs, and producers in the `error_message` of a Produce response: each says what is
 //! wrong with which batch, and what to do. An error has a retriable code only if sending the same records again can
@@ -8,14 +8,14 @@ use thiserror::Error;
 
 use super::compression::Codec;
 
-/// Why bytes are not a batch that this broker takes or can read.
+/// Why bytes are not a batch that this broker accepts or can read.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum BatchError {
     /// There are no bytes at all.
     #[error("the record set is empty; send exactly one record batch per partition")]
     Empty,
     /// The bytes end before the batch does.
-    #[error("the record batch is cut off: {have} bytes of {need}; send it again")]
+    #[error("the record batch is truncated: {have} bytes of {need}; send it again")]
     Truncated {
         /// Bytes present.
         have: usize,
@@ -77,7 +77,7 @@ pub enum BatchError {
         max: i64,
     },
     /// Producer id, epoch and sequence do not go together.
-    #[error("producer id {id}, epoch {epoch}, sequence {sequence} do not go together in a record batch")]
+    #[error("producer id {id}, epoch {epoch}, sequence {sequence} are inconsistent in a record batch")]
     Producer {
         /// Producer id.
         id: i64,
@@ -141,7 +141,8 @@ pub enum BatchError {
 }
 
 impl BatchError {
-    /// Returns the places in the batch of the records that are at fault, from 0; none if the batch is as a whole.
+    /// Returns the positions in the batch of the records that are at fault, from 0; none if the error
+    /// concerns the whole batch.
     pub fn records(&self) -> Vec<i32> {
         match self {
             Self::Record { index, .. } | Self::RecordTooLarge { index, .. } => vec![*index],
@@ -164,7 +165,7 @@ impl BatchError {
             Self::TooLarge { .. } | Self::Expanded { .. } => MESSAGE_TOO_LARGE,
             Self::LogAppendTime | Self::Timestamp { .. } => INVALID_TIMESTAMP,
             Self::Codec(_) => UNSUPPORTED_COMPRESSION_TYPE,
-            // Not CORRUPT_MESSAGE for a batch with a good CRC: clients retry that one for ever.
+            // Not CORRUPT_MESSAGE for a batch with a good CRC: clients retry that one forever.
             Self::Empty
             | Self::Trailing(_)
             | Self::Count { .. }

@@ -1,11 +1,12 @@
-//! What becomes of a producer's batch before it enters the log: it is checked, and changed if the topic asks for that.
+//! Prepares a producer's batch for the log: validates it, and rewrites it if the topic's settings require
+//! that.
 //!
 //! Most batches enter the log as they came, and nothing is copied. A batch is rewritten only if it is to have another codec
 //! (`compression.type`) or the leader's timestamp (`message.timestamp.type=LogAppendTime`), if the greatest
 //! timestamp in its header is not that of its records, or if it has an old message format.
 //!
-//! Must never: change a record's key, value or headers, or what the batch says about its producer, by which a repetition is
-//! recognised.
+//! Must never: change a record's key, value or headers, or what the batch says about its producer, by which a
+//! duplicate is recognised.
 
 use bytes::{Bytes, BytesMut};
 
@@ -22,10 +23,10 @@ const CHEAP_BYTES: usize = 128 << 10;
 /// A cheap batch expands to at most this many times its size, so that a request with many batches is cheap too.
 const CHEAP_RATIO: usize = 16;
 
-/// What a topic asks of a batch that arrives now.
+/// The topic's rules for an incoming batch.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Rules {
-    /// What the batch must keep to.
+    /// The limits for the batch.
     pub limits: Limits,
     /// How its records are to be compressed; `None`: as they are.
     pub compression: Option<Compression>,
@@ -48,7 +49,7 @@ impl Rules {
 /// Checks the batch of a Produce request, and returns it as it enters the log, with its summary.
 ///
 /// # Errors
-/// The first violation found; [`BatchError::kafka_code`] is the answer to the client.
+/// The first violation found; [`BatchError::kafka_code`] is the error code for the client.
 pub fn prepare(batch: Bytes, rules: &Rules) -> Result<(Bytes, BatchSummary), BatchError> {
     if let Some(codec) = message_set::codec(&batch) {
         return convert(&batch, codec?, rules);

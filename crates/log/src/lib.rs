@@ -5,22 +5,22 @@
 //! producers sent them. From the bodies, in log order, every replica computes the same [`PartitionState`]: offsets,
 //! high watermark, producer sequences, leader epochs and the time index.
 //!
-//! | module | what it answers |
+//! | module | subject |
 //! |---|---|
-//! | [`batch`] | what does the header of a stored batch say; which 16 bytes does Fetch patch |
-//! | [`error`] | what is wrong with a batch, and what does the client hear |
-//! | [`validate`] | may this batch of a Produce request enter the log |
-//! | [`incoming`], [`compressing`] | what does the topic make of it before |
-//! | [`compression`], [`records`] | which records are in a batch |
-//! | [`builder`] | a batch from a few records that the broker itself writes |
-//! | [`producers`], [`tail`] | is this batch new, a duplicate, or out of order (KIP-98) |
-//! | [`transactions`], [`marker`] | which transactions are open or were aborted, and what ends one |
-//! | [`epochs`] | where did a leader epoch end (KIP-101, KIP-320) |
-//! | [`times`] | where to look for a timestamp |
-//! | [`retention`] | which records are old, or too many, and may go |
-//! | [`cleaning`] | which records of a compacted topic may go, and what is left of their batches |
-//! | [`control`] | what is in the log beside records |
-//! | [`state`] | all of it together: apply, snapshot, log start |
+//! | [`batch`] | the header of a stored batch; the 16 bytes that Fetch patches |
+//! | [`error`] | batch errors and their Kafka error codes |
+//! | [`validate`] | validation of the batches of a Produce request |
+//! | [`incoming`], [`compressing`] | recompression and timestamps, as the topic requires |
+//! | [`compression`], [`records`] | decompressing and reading the records of a batch |
+//! | [`builder`] | batches that the broker itself writes |
+//! | [`producers`], [`in_flight`] | idempotence: new, duplicate and out-of-order batches (KIP-98) |
+//! | [`transactions`], [`marker`] | open and aborted transactions, and their markers |
+//! | [`epochs`] | the end offset of each leader epoch (KIP-101, KIP-320) |
+//! | [`times`] | the time index |
+//! | [`retention`] | retention by age and by size |
+//! | [`cleaning`] | log compaction |
+//! | [`control`] | control entries |
+//! | [`state`] | the state machine: apply, snapshot, log start |
 //!
 //! This core must never do I/O, read a clock, or change a record; and no input, however
 //! hostile, may make it panic or grow without bound.
@@ -33,6 +33,7 @@ pub mod compression;
 pub mod control;
 pub mod epochs;
 pub mod error;
+pub mod in_flight;
 pub mod incoming;
 #[cfg(test)]
 mod interop;
@@ -45,7 +46,6 @@ pub mod producers;
 pub mod records;
 pub mod retention;
 pub mod state;
-pub mod tail;
 pub mod times;
 pub mod transactions;
 pub mod validate;
@@ -53,12 +53,13 @@ mod wire;
 
 pub use batch::{BatchHeader, batches, patched_prefix};
 pub use builder::{BatchBuilder, gap};
-pub use cleaning::{AbortedRecords, Cleaned, Cleaning, LastOffsets, Sieve};
+pub use cleaning::{AbortedRecords, Cleaned, Cleaning, LastOffsets, RecordFilter};
 pub use compressing::Compression;
 pub use compression::Codec;
 pub use control::{Control, ControlError};
 pub use epochs::EpochTable;
 pub use error::BatchError;
+pub use in_flight::InFlightBatches;
 pub use incoming::{Rules, prepare, prepare_if_cheap};
 pub use marker::{Marker, NewMarker, Outcome, ProducerEpoch};
 pub use prefix::{Chunk, Condenser, Prefix};
@@ -66,7 +67,6 @@ pub use producers::{Producers, Sequenced, Verdict};
 pub use records::{Record, RecordSet};
 pub use retention::Retention;
 pub use state::{AppliedEntry, ApplyError, Deleted, PartitionState, Position};
-pub use tail::Tail;
 pub use times::TimeIndex;
 pub use transactions::{Aborted, Participant, Transactions};
 pub use validate::{BatchSummary, Limits, greatest_timestamp, validate_produce};

@@ -53,8 +53,8 @@ impl<'a> Frame<'a> {
         !self.has(INDEPENDENT_BLOCKS)
     }
 
-    /// Appends the next block to `out`, which may not grow beyond `max` bytes. Returns `false` at the end mark. As in
-    /// Kafka, the content checksum and any bytes behind it are ignored.
+    /// Appends the next block to `out`, which may not grow beyond `max` bytes. Returns `false` at the end
+    /// mark. As in Kafka, the content checksum and any bytes after it are ignored.
     pub(super) fn read_block(&mut self, out: &mut Vec<u8>, max: usize) -> Result<bool, BatchError> {
         let length = self.number()?;
         let size = (length & !STORED) as usize;
@@ -141,7 +141,7 @@ fn invalid(what: &str) -> BatchError {
 }
 
 fn cut_off() -> BatchError {
-    invalid("the frame is cut off")
+    invalid("the frame is truncated")
 }
 
 #[cfg(test)]

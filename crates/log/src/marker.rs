@@ -1,8 +1,9 @@
 //! Markers: the control batches that end a transaction in a partition (KIP-98).
 //!
-//! A marker is Kafka's, with one more field at the end of its value, which clients pass over: the *serial* of the transaction. The
-//! coordinator gives each transaction of a producer a greater one. So a partition knows a marker that comes twice, however late, even
-//! if the producer's epoch stays the same from one transaction to the next.
+//! A marker is Kafka's, with one more field at the end of its value, which clients skip: the *serial* of the
+//! transaction. The coordinator gives each transaction of a producer a greater one. So a partition recognises
+//! a duplicate marker, however late, even if the producer's epoch stays the same from one transaction to the
+//! next.
 
 use bytes::{Buf, BufMut, Bytes};
 use serde::{Deserialize, Serialize};
@@ -29,11 +30,11 @@ pub struct ProducerEpoch {
 pub enum Outcome {
     /// Its records count.
     Commit,
-    /// Consumers with `read_committed` pass over its records.
+    /// Consumers with `read_committed` skip its records.
     Abort,
 }
 
-/// What a marker says.
+/// The content of a marker.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Marker {
     /// The producer, with the lowest epoch in which it may write from now on.
@@ -46,7 +47,7 @@ pub struct Marker {
     pub serial: i64,
 }
 
-/// A marker that is to be appended, and how to know the transaction that it is for.
+/// A marker that is to be appended, and what identifies its transaction.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum NewMarker {
     /// The coordinator has decided.

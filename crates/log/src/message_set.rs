@@ -53,7 +53,10 @@ pub(super) fn convert(mut set: &[u8], limits: &Limits) -> Result<Bytes, BatchErr
             return Err(BatchError::TooLarge { size, max: limits.max_message_bytes });
         }
         if message.magic != first.magic {
-            return Err(BatchError::Record { index, what: "its format is not that of the first message" });
+            return Err(BatchError::Record {
+                index,
+                what: "its format differs from that of the first message",
+            });
         }
         if message.codec != Codec::None {
             return Err(BatchError::Record { index, what: "only the outer message may be compressed" });
@@ -99,7 +102,7 @@ impl<'a> Message<'a> {
             (Ok(key), Ok(value)) if body.is_empty() => {
                 Ok(Self { magic, codec: codec_of(attributes)?, timestamp, key, value })
             }
-            _ => Err(BatchError::Record { index, what: "its size is not that of its key and value" }),
+            _ => Err(BatchError::Record { index, what: "its size does not match its key and value" }),
         }
     }
 

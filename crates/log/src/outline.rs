@@ -62,7 +62,7 @@ pub(super) fn of_compressed(
     if stream.peek(1)?.is_empty() {
         Ok(())
     } else {
-        Err(stream.malformed("bytes are left behind the last record"))
+        Err(stream.malformed("there are extra bytes after the last record"))
     }
 }
 
@@ -101,7 +101,7 @@ impl Stream<'_> {
             self.skip_nullable(end)?;
         }
         if self.position() != end {
-            return Err(self.malformed("its length is not that of its fields"));
+            return Err(self.malformed("its length does not match its fields"));
         }
         Ok(Outline { index: self.index, size: end - start, offset_delta, timestamp, has_key })
     }

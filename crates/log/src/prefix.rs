@@ -19,7 +19,7 @@ use super::wire::{DecodeError, Reader, put_i64, put_u64};
 /// The tag of a control entry that is a chunk.
 pub(super) const CHUNK: u8 = 9;
 /// The most offsets in one batch without records.
-const WIDEST_GAP: i64 = 1 << 30;
+const MAX_GAP: i64 = 1 << 30;
 
 /// The header of a chunk. Its batches follow.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -72,6 +72,11 @@ impl Prefix {
     /// The Raft indexes of all chunks, in order.
     pub fn indexes(&self) -> impl DoubleEndedIterator<Item = u64> {
         self.chunks.iter().map(|(_, index)| *index)
+    }
+
+    /// The Raft index after the last chunk; 0 if there is none.
+    pub fn next_index(&self) -> u64 {
+        self.chunks.last().map_or(0, |(_, index)| index + 1)
     }
 
     /// Adds a chunk to an incomplete prefix of a log that begins at `first_kept`. Returns whether the prefix is complete.
@@ -166,7 +171,7 @@ impl Condenser {
 
     fn close_gap(&mut self) {
         while self.written.end < self.next {
-            let width = (self.next - self.written.end).min(WIDEST_GAP);
+            let width = (self.next - self.written.end).min(MAX_GAP);
             let batch = gap(width as u32);
             self.out.extend(patched_prefix(&batch, self.written.end, -1).into_iter().flatten());
             self.out.extend_from_slice(&batch[PREFIX_LEN..]);

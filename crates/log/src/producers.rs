@@ -1,21 +1,22 @@
-//! The idempotent producers of a partition (KIP-98). Batches are judged as in Kafka 4, except for the first batch of an
-//! unknown producer (see below).
+//! The idempotent producers of a partition (KIP-98). Batches are checked as in Kafka 4, except for the first
+//! batch of an unknown producer (see below).
 //!
-//! The state has the epoch and the last five batches of each producer id. The leader calls [`Producers::check`] before
-//! it proposes a batch (through [`Tail`](super::Tail), which has the batches in flight). Every replica calls
-//! [`Producers::record`] when it applies a batch. Time here is the time of the log, never a clock, since the replicas
-//! must agree.
+//! The state has the epoch and the last five batches of each producer id. The leader calls
+//! [`Producers::check`] before it proposes a batch (through [`InFlightBatches`](super::Tail), which tracks proposed
+//! batches). Every replica calls [`Producers::record`] when it applies a batch. Time here is the time of the
+//! log, never a clock, since the replicas must agree.
 //!
-//! An unknown producer must begin with sequence number 0, or *insist* on another one: send the same batch again, and
-//! nothing before it. The reason is that clients send several batches before the first is answered. The first may be
-//! refused (too few replicas in sync, no leader yet), and the second may arrive when nothing stands in its way any
-//! more. If the second were accepted, the first would be out of sequence for good, and the Java client would repeat it
-//! until its delivery timeout.
+//! An unknown producer must begin with sequence number 0. Another number is accepted only when the producer
+//! resends the same batch with nothing before it. The reason is that clients send several batches before the
+//! first is acknowledged. The first may be rejected (too few replicas in sync, no leader yet), and the second
+//! may arrive after the cause has gone. If the second were accepted, the first would be permanently out of
+//! sequence, and the Java client would retry it until its delivery timeout.
 //!
-//! A producer may also continue after the partition has forgotten it, or after the topic was deleted and created again.
-//! Then no earlier batch will come, however often this one is sent, so it is accepted in the end. In a partition with
-//! so many producers that some are forgotten all the time, no producer has to insist. Kafka accepts any number at once
-//! (and within transactions only 0, KIP-890); its ISR does not come back as fast.
+//! A producer may also continue after the partition has forgotten it, or after the topic was deleted and
+//! created again. Then no earlier batch will come, however often this one is sent, so it is accepted in the
+//! end. In a partition with so many producers that some are forgotten all the time, no producer has to
+//! resend. Kafka accepts any number at once (and within transactions only 0, KIP-890); its ISR does not come
+//! back as fast.
 
 use std::collections::HashMap;
 
@@ -28,14 +29,14 @@ use super::wire::{DecodeError, Reader, put_i64, put_u64};
 /// The number of batches remembered per producer, which is as many as a client may have in flight
 /// (`max.in.flight.requests.per.connection`).
 pub const REMEMBERED_BATCHES: usize = 5;
-/// The most producers remembered per partition (about 150 bytes each). Beyond it, those that wrote longest ago are
-/// dropped.
+/// The maximum number of producers remembered per partition (about 150 bytes each). Beyond it, those that
+/// wrote longest ago are dropped.
 pub const MAX_PRODUCERS: usize = 4096;
-/// How many producers are dropped together with the one too many, so that the search for the oldest is not needed at
-/// every append.
-const LEAVING: usize = MAX_PRODUCERS / 8;
+/// How many extra producers are evicted when the limit is exceeded, so that the search for the oldest is not
+/// needed at every append.
+const EVICTED_AT_ONCE: usize = MAX_PRODUCERS / 8;
 /// How many producers are left after that. With this many, an unknown producer was probably known once and dropped.
-const CROWDED: usize = MAX_PRODUCERS - LEAVING;
+const KEPT_AFTER_EVICTION: usize = MAX_PRODUCERS - EVICTED_AT_ONCE;
 /// `producer.id.expiration.ms`, Kafka's default: 24 hours.
 pub const EXPIRATION_MS: i64 = 24 * 60 * 60 * 1000;
 
@@ -61,14 +62,15 @@ pub struct Sequenced {
 pub enum Verdict {
     /// The batch may be appended.
     Accept,
-    /// The batch is in the log already. Answer with the offset and timestamp of the first attempt.
+    /// The batch is in the log already. Respond with the offset and timestamp of the first attempt.
     Duplicate {
         /// Its base offset.
         base_offset: i64,
         /// Its greatest timestamp, in ms since the epoch.
         timestamp: i64,
     },
-    /// The batch has been proposed and is not committed yet. Answer when its offset is committed, not before.
+    /// The batch has been proposed and is not committed yet. Respond when its offset is committed, not
+    /// before.
     DuplicateInFlight {
         /// The base offset that it will have.
         base_offset: i64,
@@ -80,8 +82,8 @@ pub enum Verdict {
         /// The sequence number that would be next.
         expected: i32,
     },
-    /// The producer is unknown and does not begin with 0: batches before this one may be on their way. Accept the batch
-    /// only if the producer insists, that is, sends it again and nothing before it.
+    /// The producer is unknown and does not begin with 0: batches before this one may be in flight. Accept
+    /// the batch only if the producer resends it with nothing before it.
     UnknownProducer,
     /// A newer instance of the producer, with a higher epoch, has written: `INVALID_PRODUCER_EPOCH` (47).
     Fenced {
@@ -150,7 +152,7 @@ pub(super) fn next_sequence(last: i32) -> i32 {
     advance_sequence(last, 1)
 }
 
-/// Judges the epoch and the first sequence number of a batch against the newest batch of its producer.
+/// Checks the epoch and the first sequence number of a batch against the newest batch of its producer.
 ///
 /// The rules are those of Kafka's `ProducerAppendInfo`: a lower epoch is fenced, a higher one must begin with 0, and
 /// the same one must continue where it was.
@@ -176,10 +178,10 @@ pub struct Producers {
 }
 
 impl Producers {
-    /// Judges a batch against the applied ones.
+    /// Checks a batch against the applied ones.
     pub fn check(&self, batch: &Sequenced) -> Verdict {
         let Some(producer) = self.known.get(&batch.producer_id) else {
-            let begins = batch.first == 0 || self.known.len() >= CROWDED;
+            let begins = batch.first == 0 || self.known.len() >= KEPT_AFTER_EVICTION;
             return if begins { Verdict::Accept } else { Verdict::UnknownProducer };
         };
         if let Some(original) = self.duplicate_of(batch) {
@@ -196,9 +198,9 @@ impl Producers {
 
     /// Records a batch that is in the log. Returns whether it was in order; its records stay in the log in any case.
     ///
-    /// Every replica treats a batch that was not in order in the same way: a fenced one and a duplicate leave the
-    /// producer as it is; one behind a gap becomes the producer's newest batch. The first sequence number of an unknown
-    /// producer counts as in order, since the producer may have insisted.
+    /// Every replica treats a batch that was not in order in the same way: a fenced one and a duplicate leave
+    /// the producer as it is; one after a gap becomes the producer's newest batch. The first sequence number
+    /// of an unknown producer counts as in order, since the producer may have resent the batch.
     ///
     /// Other producers may be forgotten, but none that has one of the open `transactions`.
     pub fn record(
@@ -220,7 +222,7 @@ impl Producers {
         }
         producer.seen_ms = self.now_ms;
         producer.push(Remembered { first: batch.first, last: batch.last, base_offset, timestamp });
-        self.make_room(is_spared);
+        self.evict_if_full(is_spared);
         matches!(verdict, Verdict::Accept | Verdict::UnknownProducer)
     }
 
@@ -266,8 +268,8 @@ impl Producers {
         }
     }
 
-    /// Drops the producers that wrote longest ago if there are too many: [`CROWDED`] stay.
-    fn make_room(&mut self, is_spared: impl Fn(i64) -> bool) {
+    /// Drops the producers that wrote longest ago if there are too many: [`KEPT_AFTER_EVICTION`] stay.
+    fn evict_if_full(&mut self, is_spared: impl Fn(i64) -> bool) {
         if self.known.len() <= MAX_PRODUCERS {
             return;
         }
@@ -275,7 +277,7 @@ impl Producers {
             if is_spared(*id) { i64::MAX } else { producer.last().map_or(-1, |last| last.base_offset) }
         };
         let mut offsets: Vec<i64> = self.known.iter().map(last_offset).collect();
-        let (_, newest_to_go, _) = offsets.select_nth_unstable(LEAVING);
+        let (_, newest_to_go, _) = offsets.select_nth_unstable(EVICTED_AT_ONCE);
         let newest_to_go = *newest_to_go;
         self.known.retain(|id, producer| last_offset((id, producer)) > newest_to_go);
     }

@@ -123,7 +123,7 @@ impl<'a> Iterator for Records<'a> {
         } else if self.rest.is_empty() {
             return None;
         } else {
-            Err("bytes are left behind the last record")
+            Err("there are extra bytes after the last record")
         };
         self.next = index.saturating_add(1);
         Some(read.map_err(|what| {
@@ -145,7 +145,7 @@ fn read_record<'a>(rest: &mut &'a [u8], header: &BatchHeader) -> Result<Record<'
     let value = read_nullable(&mut body)?;
     skip_headers(&mut body)?;
     if !body.is_empty() {
-        return Err("bytes are left behind its headers");
+        return Err("there are extra bytes after its headers");
     }
     let timestamp = if header.is_log_append_time() {
         header.max_timestamp
@@ -183,7 +183,7 @@ fn take<'a>(bytes: &mut &'a [u8], length: i32) -> Result<&'a [u8], &'static str>
 }
 
 fn take_byte(bytes: &mut &[u8]) -> Result<u8, &'static str> {
-    let (first, rest) = bytes.split_first().ok_or("it is cut off")?;
+    let (first, rest) = bytes.split_first().ok_or("it is truncated")?;
     *bytes = rest;
     Ok(*first)
 }
@@ -196,7 +196,7 @@ pub(super) fn read_varlong(bytes: &mut &[u8]) -> Result<i64, &'static str> {
     read_zigzag(bytes, 10)
 }
 
-/// A zigzag varint as in Protocol Buffers. Longer codings of the same number exist; consumers refuse them.
+/// A zigzag varint as in Protocol Buffers. Longer codings of the same number exist; consumers reject them.
 fn read_zigzag(bytes: &mut &[u8], max_bytes: u32) -> Result<i64, &'static str> {
     let mut value = 0u64;
     for place in 0..max_bytes {

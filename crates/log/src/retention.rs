@@ -1,17 +1,19 @@
 //! Retention: decides which of a partition's oldest records are deleted, by age and by size (Kafka's `retention.ms` and
 //! `retention.bytes`).
 //!
-//! Kafka deletes whole segment files. Chronik deletes whole stretches of the time index, of at least 64 KiB and at
-//! least about a thousandth of the partition. Otherwise the rules are Kafka's:
+//! Kafka deletes whole segment files. Chronik deletes whole intervals of the time index, of at least 64 KiB
+//! and at least about a thousandth of the partition. Otherwise the rules are Kafka's:
 //!
-//! - By age, a stretch is deleted when its newest record is older than `retention.ms` and all stretches before it are
-//!   deleted. So a record with a timestamp in the future keeps everything behind it until that time has passed; how far
-//!   timestamps may lie in the future is limited when they are written (KIP-937). If all stretches are old enough,
-//!   every committed record is deleted, including those in the stretch that is being written.
-//! - By size, the oldest stretch is deleted as long as at least `retention.bytes` remain without it. The remaining
-//!   stretches are then judged by age.
-//! - Records without a timestamp are deleted with the next stretch that has one, since they were written before it.
-//!   (Kafka uses the file's modification time.) If no later record has a timestamp, only their size can end them.
+//! - By age, an interval is deleted when its newest record is older than `retention.ms` and all intervals
+//!   before it are deleted. So a record with a timestamp in the future keeps all later records until that
+//!   time has passed; how far timestamps may lie in the future is limited when they are written (KIP-937). If
+//!   all intervals are old enough, every committed record is deleted, including those in the interval that is
+//!   being written.
+//! - By size, the oldest interval is deleted as long as at least `retention.bytes` remain without it. The
+//!   remaining intervals are then judged by age.
+//! - Records without a timestamp are deleted with the next interval that has one, since they were written
+//!   before it. (Kafka uses the file's modification time.) If no later record has a timestamp, only retention
+//!   by size deletes them.
 //!
 //! One leader decides this at one moment, and sends the result to the other replicas through the log. So a clock and
 //! estimates may be used here. The result must never be an offset beyond the high watermark.
@@ -42,7 +44,7 @@ impl Retention {
                 _ if surplus => start = Some(span.end),
                 Some(newest) if self.is_old(now_ms.saturating_sub(newest)) => start = Some(span.end),
                 Some(_) => break,
-                // The next stretch with a timestamp decides.
+                // The next interval with a timestamp decides.
                 None => {}
             }
         }
@@ -56,7 +58,7 @@ impl Retention {
         let mut newest = None;
         for span in times.spans(high_watermark) {
             newest = newest.max(span.newest);
-            // A stretch without a timestamp is deleted with the next one that has one.
+            // An interval without a timestamp is deleted with the next one that has one.
             if span.end > offset && span.newest.is_some() {
                 return Some(newest?.saturating_add(ms).saturating_add(1));
             }
@@ -86,16 +88,16 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::times::STRETCH_BYTES;
+    use crate::times::INTERVAL_BYTES;
 
     const AGE: Retention = Retention { ms: Some(100), bytes: None };
     const NOW: i64 = 1_000;
 
-    /// A log of one record to a stretch.
+    /// A log of one record to an interval.
     fn log_of(timestamps: &[i64]) -> TimeIndex {
         let mut times = TimeIndex::default();
         for (offset, timestamp) in (0..).zip(timestamps) {
-            times.append(offset, *timestamp, STRETCH_BYTES);
+            times.append(offset, *timestamp, INTERVAL_BYTES);
         }
         times
     }
@@ -137,15 +139,15 @@ mod tests {
     #[test]
     fn no_less_than_the_bytes_asked_for_remain() {
         let keep = |bytes| due(Retention { ms: None, bytes: Some(bytes) }, &[1, 2, 3, 4]);
-        assert_eq!(keep(2 * STRETCH_BYTES), Some(2));
-        assert_eq!(keep(2 * STRETCH_BYTES + 1), Some(1));
-        assert_eq!(keep(4 * STRETCH_BYTES), None);
+        assert_eq!(keep(2 * INTERVAL_BYTES), Some(2));
+        assert_eq!(keep(2 * INTERVAL_BYTES + 1), Some(1));
+        assert_eq!(keep(4 * INTERVAL_BYTES), None);
         assert_eq!(keep(0), Some(4));
     }
 
     #[test]
     fn the_stricter_of_the_two_rules_decides() {
-        let both = |ms, stretches| Retention { ms: Some(ms), bytes: Some(stretches * STRETCH_BYTES) };
+        let both = |ms, intervals| Retention { ms: Some(ms), bytes: Some(intervals * INTERVAL_BYTES) };
         assert_eq!(due(both(100, 1), &[1, 950, 950]), Some(2), "size");
         assert_eq!(due(both(10, 2), &[1, 950, 950]), Some(3), "age");
     }
@@ -213,7 +215,7 @@ mod tests {
         }
 
         #[test]
-        fn by_size_the_bytes_asked_for_remain_and_no_stretch_more(
+        fn by_size_the_bytes_asked_for_remain_and_no_interval_more(
             batches in any_log(),
             keep in 0u64..12_000_000,
         ) {

@@ -22,7 +22,7 @@ use super::times::TimeIndex;
 use super::transactions::Transactions;
 use super::wire::{DecodeError, Reader, put_i64, put_u64};
 
-/// Version 1 has no sizes for the stretches of the time index.
+/// Version 1 has no sizes for the intervals of the time index.
 const VERSION: u8 = 2;
 /// Version 3 also says what the disks have that consumers do not get, or the other way round. It is written only if there is such a
 /// difference, so that an older build can read the state of any partition that it can have.
@@ -64,8 +64,8 @@ pub struct AppliedEntry<'a, B> {
 /// node and rebuild the replica from a peer. The state is as it was before.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum ApplyError {
-    /// The entry is not behind the applied ones.
-    #[error("entry {index} is not behind the applied entry {applied}; rebuild this replica from a peer")]
+    /// The entry does not follow the applied ones.
+    #[error("entry {index} does not follow the applied entry {applied}; rebuild this replica from a peer")]
     NotNext {
         /// Index of the entry.
         index: u64,
@@ -129,7 +129,7 @@ pub struct PartitionState {
     applied: Position,
     log_start: i64,
     deleted: Option<Deleted>,
-    /// Never before the first record that is there or can come back.
+    /// Never before the first record that exists or can be undeleted.
     local_log_start: i64,
     end: i64,
     out_of_sequence: u64,
@@ -141,7 +141,7 @@ pub struct PartitionState {
     epochs: EpochTable,
     producers: Producers,
     transactions: Transactions,
-    /// Begins with the first record that is there or can come back.
+    /// Begins with the first record that exists or can be undeleted.
     times: TimeIndex,
 }
 
@@ -166,13 +166,14 @@ impl PartitionState {
         self.deleted
     }
 
-    /// Offset of the first record that the replicas keep on their disks. If it is behind the log start offset, the records before it
-    /// are in the archive alone (KIP-405); if it is before that, deleted records are kept for a while.
+    /// Offset of the first record that the replicas keep on their disks. If it is after the log start offset,
+    /// the records before it are only in the archive (KIP-405); if it is before that, deleted records are
+    /// kept for a while.
     pub fn local_log_start_offset(&self) -> i64 {
         self.local_log_start
     }
 
-    /// Offset behind the newest committed record: consumers read up to here.
+    /// Offset after the newest committed record: consumers read up to here.
     pub fn high_watermark(&self) -> i64 {
         self.end
     }
@@ -208,8 +209,8 @@ impl PartitionState {
         &self.prefix
     }
 
-    /// Takes note that the records before `below` have only this many bytes left on this replica. This is the one part of the state that is
-    /// not the same on all replicas.
+    /// Records that the records before `below` have only this many bytes left on this replica. This is the
+    /// one part of the state that is not the same on all replicas.
     pub fn note_cleaned(&mut self, below: i64, bytes: u64) {
         self.times.shrink(below, self.end, bytes);
     }
@@ -238,7 +239,7 @@ impl PartitionState {
         &self.times
     }
 
-    /// Offset of the first record that is there or can come back.
+    /// Offset of the first record that exists or can be undeleted.
     pub fn first_kept(&self) -> i64 {
         self.deleted.map_or(self.log_start, |deleted| deleted.from)
     }
@@ -312,11 +313,12 @@ impl PartitionState {
 
     /// Applies an entry with records, and returns how many of its batches were out of sequence.
     ///
-    /// That number is 0 unless there is a bug. A leader judges producers against the applied state and its tail. It
-    /// serves only after it has applied the first entry of its own term, so it knows everything that earlier leaders
-    /// committed, and a proposal of an earlier term that is not in the log by then never will be. Should it happen all
-    /// the same, every replica keeps the records, since their offsets are given, and leaves the producer in the same
-    /// defined state (see [`Producers::record`]). The caller reports it.
+    /// That number is 0 unless there is a bug. A leader checks producers against the applied state and its
+    /// in-flight batches. It serves only after it has applied the first entry of its own term, so it knows
+    /// everything that earlier leaders committed, and a proposal of an earlier term that is not in the log by
+    /// then never will be. Should it happen anyway, every replica keeps the records, since their offsets are
+    /// given, and leaves the producer in the same defined state (see [`Producers::record`]). The caller
+    /// reports it.
     ///
     /// # Errors
     /// [`ApplyError`]; the state has not changed then.
@@ -375,14 +377,14 @@ impl PartitionState {
         Err(ApplyError::NotNext { index: position.index, applied: self.applied.index })
     }
 
-    /// Deletes the records below `offset` (retention, `DeleteRecords`) and returns the new log start offset, which
-    /// never exceeds the high watermark and never goes back. Producers are kept, as in Kafka. If records before them can come back, so
-    /// can these.
+    /// Deletes the records below `offset` (retention, `DeleteRecords`) and returns the new log start offset,
+    /// which never exceeds the high watermark and never goes back. Producers are kept, as in Kafka. If
+    /// records before them can be undeleted, so can these.
     pub fn advance_log_start(&mut self, offset: i64) -> i64 {
         let offset = offset.min(self.end);
         if offset > self.log_start {
             self.log_start = offset;
-            // Epochs that are forgotten are missed by nobody if the records come back: see `EpochTable`.
+            // Dropped epochs are not needed if the records are undeleted: see `EpochTable`.
             self.epochs.truncate_prefix(offset);
             self.drop_deleted();
         }
@@ -394,7 +396,7 @@ impl PartitionState {
         self.drop_deleted();
     }
 
-    /// Forgets the records that can neither be read nor come back.
+    /// Forgets the records that can neither be read nor be undeleted.
     fn drop_deleted(&mut self) {
         let first = self.first_kept();
         self.local_log_start = self.local_log_start.max(first);

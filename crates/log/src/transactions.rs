@@ -14,7 +14,8 @@ use super::marker::{Marker, NewMarker, Outcome, ProducerEpoch};
 use super::producers::MAX_PRODUCERS;
 use super::wire::{DecodeError, Reader, put_i64, put_u64};
 
-/// The most transactions that may be open in a partition. Their producers are never forgotten, and others need room too.
+/// The maximum number of open transactions in a partition. Their producers are never evicted, and other
+/// producers need capacity too.
 pub const MAX_OPEN: usize = MAX_PRODUCERS / 2;
 
 /// What a partition knows of a producer that takes part in transactions.
@@ -44,8 +45,9 @@ impl Participant {
         self.open_since.is_some() && self.epoch == epoch
     }
 
-    /// Whether a transactional batch may follow. `registered` is the serial of the transaction for which the coordinator has promised
-    /// this partition a marker, if it was asked. That marker may have overtaken the batch.
+    /// Whether a transactional batch may follow. `registered` is the serial of the transaction to which the
+    /// coordinator has added this partition, if the coordinator was contacted. That transaction's marker may
+    /// have overtaken the batch.
     pub fn takes_batch(&self, epoch: i16, registered: Option<i64>) -> bool {
         match registered {
             Some(serial) if serial <= self.ended => false,
@@ -150,7 +152,7 @@ impl Transactions {
             }
             self.open.remove(&first);
         }
-        self.make_room();
+        self.evict_if_full();
     }
 
     /// Forgets the aborted transactions that ended before this offset, because their records are gone.
@@ -164,7 +166,7 @@ impl Transactions {
     }
 
     /// If there are too many producers, forgets an eighth of them, so that the search is not needed at every marker.
-    fn make_room(&mut self) {
+    fn evict_if_full(&mut self) {
         if self.participants.len() - self.open.len() > MAX_PRODUCERS {
             let idle = self.participants.values().filter(|known| known.open_since.is_none());
             let mut offsets: Vec<i64> = idle.map(|known| known.last_batch).collect();

@@ -1,7 +1,7 @@
 //! Decides whether the batch of a Produce request may be appended to a partition.
 //!
-//! The check covers everything that the broker relies on later, and changes nothing. It must refuse whatever could make
-//! a replica, a consumer or the time index fail once the bytes are in the log.
+//! The check covers everything that the broker relies on later, and changes nothing. It must reject whatever
+//! could make a replica, a consumer or the time index fail once the bytes are in the log.
 
 use std::ops::RangeInclusive;
 
@@ -13,8 +13,9 @@ use super::producers::Sequenced;
 
 /// "No timestamp"; exempt from timestamp bounds, as in Kafka.
 const NO_TIMESTAMP: i64 = -1;
-/// The most records without a key that an error names: as many as librdkafka puts into a batch unless it is told otherwise.
-const MOST_NAMED: usize = 10_000;
+/// The maximum number of records without a key that an error names: as many as librdkafka puts into a batch
+/// by default.
+const MAX_NAMED: usize = 10_000;
 /// A batch may expand to this many times its size, which keeps the time linear in the size of the request. Only zstd
 /// can exceed this ratio.
 const MAX_RATIO: usize = 1_100;
@@ -71,7 +72,7 @@ pub struct BatchSummary {
     pub base_timestamp: i64,
     /// Greatest timestamp of its records, in ms since the epoch; −1: none.
     pub max_timestamp: i64,
-    /// The compression codec. Refuse [`Codec::Zstd`] below Produce 7 (KIP-110).
+    /// The compression codec. Reject [`Codec::Zstd`] below Produce 7 (KIP-110).
     pub codec: Codec,
     /// Whether the batch belongs to a transaction.
     pub transactional: bool,
@@ -116,13 +117,13 @@ impl BatchSummary {
     }
 }
 
-/// Judges the record set that a Produce request (version 3 or newer) carries for one partition.
+/// Validates the record set that a Produce request (version 3 or newer) carries for one partition.
 ///
 /// The cheap checks come first, and the CRC is checked before any record is read. As in Kafka, all records are checked,
 /// compressed or not, and the greatest timestamp is computed from them: some clients put another one into the header.
 ///
 /// # Errors
-/// The first violation found; [`BatchError::kafka_code`] is the answer to the client.
+/// The first violation found; [`BatchError::kafka_code`] is the error code for the client.
 pub fn validate_produce(bytes: &[u8], limits: &Limits) -> Result<BatchSummary, BatchError> {
     validate_within(bytes, limits, limits.bounds(bytes.len()))
 }
@@ -213,10 +214,13 @@ fn check_records(
             return Err(BatchError::RecordTooLarge { index, size, max });
         }
         if offset_delta != index {
-            return Err(BatchError::Record { index, what: "its offset delta is not its place in the batch" });
+            return Err(BatchError::Record {
+                index,
+                what: "its offset delta does not match its position in the batch",
+            });
         }
         // Records without keys compress to next to nothing, and the response must not outgrow the request by far.
-        if limits.require_keys && !has_key && keyless.len() < MOST_NAMED.min(batch.len()) {
+        if limits.require_keys && !has_key && keyless.len() < MAX_NAMED.min(batch.len()) {
             keyless.push(index);
         }
         greatest = greatest.max(timestamp);
@@ -342,7 +346,7 @@ mod tests {
             validate_produce(&batch.finish().unwrap(), &limits).unwrap_err().records()
         };
         assert_eq!(named(7), [1, 3, 5]);
-        assert_eq!(named(3 * MOST_NAMED).len(), MOST_NAMED);
+        assert_eq!(named(3 * MAX_NAMED).len(), MAX_NAMED);
     }
 
     #[test]

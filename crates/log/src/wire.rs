@@ -12,10 +12,10 @@ pub enum DecodeError {
     #[error("partition state of version {0} is not known; upgrade this node or fetch the state from a peer")]
     Version(u8),
     /// The bytes end too early.
-    #[error("partition state is cut off in {0}; fetch it from a peer")]
+    #[error("partition state is truncated in {0}; fetch it from a peer")]
     CutOff(&'static str),
     /// A value that no partition state has.
-    #[error("partition state is damaged: {0}; fetch it from a peer")]
+    #[error("partition state is corrupt: {0}; fetch it from a peer")]
     Damaged(&'static str),
 }
 
@@ -86,7 +86,11 @@ impl<'a> Reader<'a> {
     }
 
     pub(super) fn finish(self) -> Result<(), DecodeError> {
-        if self.rest.is_empty() { Ok(()) } else { Err(DecodeError::Damaged("bytes are left behind its end")) }
+        if self.rest.is_empty() {
+            Ok(())
+        } else {
+            Err(DecodeError::Damaged("there are extra bytes after its end"))
+        }
     }
 }
 

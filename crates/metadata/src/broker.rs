@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use chronik_common::{DEFAULT_LISTENER, HostPort, VersionRange};
+use chronik_util::{DEFAULT_LISTENER, HostPort, VersionRange};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
@@ -13,7 +13,7 @@ use super::level::first_level_only;
 /// A broker's configured `node_id`.
 pub type BrokerId = i32;
 
-/// The incarnation of a founder of the cluster. Every later one is drawn from the image's counter.
+/// The incarnation of an initial voter. Later ones are allocated from the image's counter.
 pub const FIRST_INCARNATION: u32 = 1;
 
 /// Where a broker is reached. These are the advertised addresses.
@@ -64,7 +64,7 @@ pub struct Broker {
     /// The feature levels that it knows.
     #[serde(default = "first_level_only")]
     pub levels: VersionRange,
-    /// The broker is being removed: it gets no new replicas.
+    /// The broker is being decommissioned and gets no new replicas. Unrelated to `drained`.
     #[serde(default)]
     pub draining: bool,
     /// Leaderships are kept away from the broker, so that it can be stopped; its replicas stay. This holds until an
@@ -89,9 +89,11 @@ impl Broker {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Standing {
-    /// The configuration of the cluster's first start names it. Its disk cannot be replaced under its id.
+    /// An initial voter: it is named in the configuration of the cluster's first start. Its disk cannot be
+    /// replaced under its id.
     #[default]
-    Founder,
+    #[serde(rename = "founder")]
+    InitialVoter,
     /// It was a member, or has been invited.
     Member,
     /// Its configuration lets it join without an invitation.

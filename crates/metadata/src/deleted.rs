@@ -1,6 +1,7 @@
-//! Deleted topics that can still be brought back: the brokers keep the logs of their partitions, and run none of them.
+//! Soft-deleted topics, which can still be undeleted. The brokers keep their partition logs but do not run
+//! them.
 //!
-//! Must never: be seen by clients, or keep a topic's name from another.
+//! Must never: be visible to clients, or prevent a new topic from using the name.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -25,7 +26,7 @@ pub struct DeletedTopic {
 }
 
 impl MetadataImage {
-    /// The deleted topics that can be brought back, by id.
+    /// The deleted topics that can be undeleted, by id.
     pub fn deleted_topics(&self) -> &BTreeMap<Uuid, Arc<DeletedTopic>> {
         &self.deleted
     }
@@ -36,7 +37,7 @@ impl MetadataImage {
         same.max_by_key(|deleted| deleted.at_ms)
     }
 
-    /// The groups of the partitions whose topic can be brought back.
+    /// The groups of the partitions whose topic can be undeleted.
     pub fn kept_groups(&self) -> &Arc<BTreeSet<GroupId>> {
         &self.kept_groups
     }
@@ -58,7 +59,7 @@ impl MetadataImage {
         self.set_deleted(all);
     }
 
-    /// Lets go of those of these topics that were set aside at these times.
+    /// Lets go of those of these topics that were soft-deleted at these times.
     pub(super) fn forget_topics(&mut self, topics: &BTreeMap<Uuid, i64>) -> Outcome {
         let mut all = BTreeMap::clone(&self.deleted);
         all.retain(|id, deleted| topics.get(id) != Some(&deleted.at_ms));
@@ -68,9 +69,9 @@ impl MetadataImage {
 
     /// Counts all topics as deleted at this time.
     pub(super) fn keep_deleted_from(&mut self, at_ms: i64) {
-        let anew =
+        let updated =
             |deleted: &Arc<DeletedTopic>| Arc::new(DeletedTopic { at_ms, ..DeletedTopic::clone(deleted) });
-        self.set_deleted(self.deleted.iter().map(|(id, deleted)| (*id, anew(deleted))).collect());
+        self.set_deleted(self.deleted.iter().map(|(id, deleted)| (*id, updated(deleted))).collect());
     }
 
     /// Takes a topic out of those that are kept.

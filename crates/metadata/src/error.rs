@@ -1,7 +1,7 @@
-//! The reasons why a command is refused. They are part of a command's result, so they are data: the same on every
-//! broker, and sent from the leader to the proposer.
+//! The reasons why a command is rejected. They are part of a command's result, so they are data: the same on
+//! every broker, and sent from the leader to the proposer.
 
-use chronik_common::{HostPort, VersionRange};
+use chronik_util::{HostPort, VersionRange};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
@@ -9,7 +9,7 @@ use super::broker::BrokerId;
 use super::level::Level;
 use super::topic_config::ConfigError;
 
-/// Why a command was refused. A refused command leaves the image unchanged.
+/// Why a command was rejected. A rejected command leaves the image unchanged.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 #[serde(tag = "type", rename_all = "snake_case")]
 pub enum MetadataError {
@@ -19,7 +19,7 @@ pub enum MetadataError {
         /// The name.
         name: String,
     },
-    /// Another topic has the id that the proposer drew.
+    /// Another topic has the id that the proposer generated.
     #[error("topic id {id} already belongs to topic '{owner}'; propose again with a new id")]
     TopicIdTaken {
         /// The id.
@@ -59,10 +59,10 @@ pub enum MetadataError {
         /// Why.
         reason: String,
     },
-    /// A topic setting was refused.
+    /// A topic setting was rejected.
     #[error(transparent)]
     InvalidConfig(#[from] ConfigError),
-    /// Another API key has the id that the proposer drew.
+    /// Another API key has the id that the proposer generated.
     #[error("another API key has the id {id}; create it again")]
     KeyExists {
         /// The id.
@@ -77,7 +77,7 @@ pub enum MetadataError {
     /// The broker id belongs to another data directory.
     #[error(
         "broker id {id} is registered by another data directory (it is {registered}, this one is {offered}); \
-         start this node with an unused node_id, or with the data directory that it had"
+         start this node with an unused node_id, or with its original data directory"
     )]
     BrokerIdTaken {
         /// The broker id.
@@ -96,13 +96,13 @@ pub enum MetadataError {
     NotInvited {
         /// The broker id.
         id: BrokerId,
-        /// Who is a member.
+        /// The ids of the members.
         members: Vec<BrokerId>,
     },
     /// The data directory is that of a removed or replaced broker.
     #[error(
-        "data directory {directory} was that of node {owner}, which has since been removed from the cluster or \
-         replaced; it must never serve again: start node {id} with an empty data directory"
+        "data directory {directory} belonged to node {owner}, which has since been removed from the cluster or \
+         replaced; it cannot be reused: start node {id} with an empty data directory"
     )]
     DirectoryRetired {
         /// The broker id that asked.
@@ -134,7 +134,9 @@ pub enum MetadataError {
         raft: HostPort,
     },
     /// An address belongs to another broker.
-    #[error("node {id} cannot have the address {address}: it is node {owner}'s; give every node its own")]
+    #[error(
+        "node {id} cannot have the address {address}: node {owner} uses it; give every node its own addresses"
+    )]
     AddressTaken {
         /// The broker id that asked.
         id: BrokerId,
@@ -156,7 +158,7 @@ pub enum MetadataError {
         /// One of them.
         example: String,
     },
-    /// The broker is not draining, so it cannot be removed.
+    /// The broker is not being decommissioned, so it cannot be removed.
     #[error("node {id} is not being removed; start its removal first: chronikctl remove-node {id}")]
     BrokerNotDraining {
         /// The broker id.
@@ -185,7 +187,7 @@ pub enum MetadataError {
     },
     /// Another operation is being carried out.
     #[error(
-        "operation {operation} ({what}) is running, and only one does at a time; wait for it or cancel it"
+        "operation {operation} ({what}) is running, and only one can run at a time; wait for it or cancel it"
     )]
     OperationRunning {
         /// Its number.
@@ -194,35 +196,33 @@ pub enum MetadataError {
         what: String,
     },
     /// The operation is not known (any more).
-    #[error("no operation has the number {id}; those that ended long ago are forgotten")]
+    #[error("no operation has the number {id}; only recent operations are kept")]
     UnknownOperation {
         /// The number.
         id: u64,
     },
     /// The partition has another target than the command says (any more).
     #[error(
-        "partition {partition} has another target by now, or has been deleted; go by the newest metadata"
+        "partition {partition} has been reassigned or deleted in the meantime; retry with the latest metadata"
     )]
     StaleMove {
         /// The partition's group.
         group: u64,
-        /// The partition as people know it.
+        /// The partition as shown to operators.
         partition: String,
     },
     /// The new credential keeps an earlier password that is not the user's current one (any more).
-    #[error(
-        "the password of user {user} has just been changed by somebody else; ask again if yours shall hold"
-    )]
+    #[error("the password of user {user} was changed concurrently; repeat the request to overwrite it")]
     StalePassword {
         /// The user's name.
         user: String,
     },
     /// A majority of the partition's replicas is left, so it needs no recovery.
     #[error(
-        "a majority of the replicas of partition {partition} is not lost: start their nodes, and one of them leads it"
+        "a majority of the replicas of partition {partition} is not lost: start their nodes and they will elect a leader"
     )]
     MajorityLeft {
-        /// The partition as people know it.
+        /// The partition as shown to operators.
         partition: String,
     },
     /// A topic of that name does not exist.
@@ -234,10 +234,10 @@ pub enum MetadataError {
     /// The command needs a newer feature level than the one in force, because not every broker could read it.
     #[error(
         "this needs feature level {needed}, and the cluster is at level {level}; {}",
-        how_to_go_up(behind)
+        upgrade_hint(behind)
     )]
     LevelTooLow {
-        /// The level that brought it.
+        /// The level that introduced it.
         needed: Level,
         /// The level in force.
         level: Level,
@@ -245,7 +245,7 @@ pub enum MetadataError {
         behind: Vec<BrokerId>,
     },
     /// Some brokers do not know the feature level that was asked for.
-    #[error("the cluster cannot go up to feature level {level}; {}", how_to_go_up(behind))]
+    #[error("the cluster cannot be upgraded to feature level {level}; {}", upgrade_hint(behind))]
     LevelUnknown {
         /// The level.
         level: Level,
@@ -254,7 +254,7 @@ pub enum MetadataError {
     },
     /// The broker does not know the feature level in force: it could not read the metadata.
     #[error(
-        "node {id} runs version {version}, which knows feature level {known}, and the cluster is at feature level {level}; \
+        "node {id} runs version {version}, which supports feature level {known}, and the cluster is at feature level {level}; \
          start it with {}",
         if known.newest < *level { "the version that the other nodes run" } else { "an older version, and upgrade in steps" }
     )]
@@ -324,11 +324,11 @@ impl MetadataError {
     }
 }
 
-fn how_to_go_up(behind: &[BrokerId]) -> String {
+fn upgrade_hint(behind: &[BrokerId]) -> String {
     if behind.is_empty() {
-        return "all nodes know that level, and the cluster goes up to it by itself before long".into();
+        return "all nodes support that level, and the cluster will upgrade to it automatically".into();
     }
-    format!("these nodes do not know it and have to be upgraded first: {}", listed(behind))
+    format!("these nodes do not support it and must be upgraded first: {}", listed(behind))
 }
 
 /// Formats broker ids for messages: `1, 2, 3`.

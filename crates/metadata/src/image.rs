@@ -57,9 +57,9 @@ pub struct PartitionRef {
     pub index: i32,
 }
 
-/// The key of the admin API that the cluster has drawn. Its `Debug` output hides the key.
+/// The key of the admin API that the cluster has generated. Its `Debug` output hides the key.
 ///
-/// A revoked key is kept as an empty text, because a cluster without a key would draw a new one.
+/// A revoked key is kept as an empty text, because a cluster without a key would generate a new one.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct AdminKey(String);
@@ -89,9 +89,10 @@ impl fmt::Debug for AdminKey {
 
 /// The metadata of the whole cluster.
 ///
-/// Cloning costs a few pointers, and changing one topic costs the logarithm of the number of topics, so the image is
-/// cloned, changed and published for every command. In its serialised form it is the snapshot of the metadata group.
-/// The snapshot has no indexes: they are rebuilt, and a snapshot that contradicts itself is refused.
+/// Cloning costs a few pointers, and changing one topic costs the logarithm of the number of topics, so the
+/// image is cloned, changed and published for every command. In its serialised form it is the snapshot of the
+/// metadata group. The snapshot has no indexes: they are rebuilt, and a snapshot that contradicts itself is
+/// rejected.
 #[derive(Debug, Clone, Default)]
 pub struct MetadataImage {
     pub(super) cluster_id: Option<String>,
@@ -227,7 +228,7 @@ impl MetadataImage {
     /// Returns the image without the running operation, to plan another one from it. What the operation has changed
     /// stays: a broker that is being removed still gets no replicas.
     #[must_use]
-    pub fn at_rest(&self) -> Self {
+    pub fn without_running_operation(&self) -> Self {
         let mut image = self.clone();
         Arc::make_mut(&mut image.operations).retain(|_, operation| !operation.is_running());
         image
@@ -248,14 +249,15 @@ impl MetadataImage {
         self.retired.values().any(|broker| *broker == id)
     }
 
-    /// Whether this image includes the command that drew the incarnation. If not, it is out of date about a replica
-    /// with that incarnation.
-    pub fn has_drawn(&self, incarnation: u32) -> bool {
+    /// Whether this image includes the command that allocated the incarnation. If not, it is out of date
+    /// about a replica with that incarnation.
+    pub fn has_allocated_incarnation(&self, incarnation: u32) -> bool {
         incarnation < self.next_incarnation
     }
 
-    /// The lowest producer id that may be given out now. A producer keeps its id when it moves to a restored or promoted cluster, so
-    /// each cluster uses a range of its own. The ids stay below 2^53, which JSON readers can represent.
+    /// The lowest producer id that may be allocated now. A producer keeps its id when it moves to a restored
+    /// or promoted cluster, so each cluster uses a range of its own. The ids stay below 2^53, which JSON
+    /// readers can represent.
     pub fn lowest_producer_id(&self) -> i64 {
         let Some(id) = self.cluster_id().filter(|_| self.level() >= crate::level::PRODUCER_IDS_LEVEL) else {
             return 0;
@@ -266,7 +268,7 @@ impl MetadataImage {
     }
 
     /// Whether this image includes the command that allocated the producer id.
-    pub fn has_given_out(&self, producer_id: i64) -> bool {
+    pub fn has_allocated_producer_id(&self, producer_id: i64) -> bool {
         producer_id < self.next_producer_id
     }
 
@@ -303,7 +305,8 @@ impl MetadataImage {
         self.topics.get(id)
     }
 
-    /// Returns the topic whose name cannot be told from `name` in metrics, where `a.b` and `a_b` look the same.
+    /// Returns the topic whose name is indistinguishable from `name` in metrics, where `a.b` and `a_b` look
+    /// the same.
     pub fn colliding_topic(&self, name: &str) -> Option<&Arc<Topic>> {
         self.topics.get(self.folded_names.get(&folded(name))?)
     }
@@ -313,9 +316,9 @@ impl MetadataImage {
         self.groups.get(&group).map(|&(topic, index)| PartitionRef { topic, index })
     }
 
-    /// Whether the group belonged to a partition that has been deleted for good. False for a group that this image does not
-    /// know yet: an image may be behind, and a caller must not delete a group that is merely new. Group ids are never
-    /// reused, so a deleted group stays deleted.
+    /// Whether the group belonged to a partition that has been deleted permanently. False for a group that
+    /// this image does not know yet: an image may be behind, and a caller must not delete a group that is
+    /// merely new. Group ids are never reused, so a deleted group stays deleted.
     pub fn was_deleted(&self, group: GroupId) -> bool {
         (FIRST_PARTITION_GROUP..self.next_group).contains(&group)
             && self.partition_of_group(group).is_none()
@@ -337,7 +340,8 @@ impl MetadataImage {
         }
     }
 
-    /// Whether the replica's disk is gone for good: its broker has been removed, or has come back with another disk.
+    /// Whether the replica's disk is permanently gone: its broker has been removed, or has come back with
+    /// another disk.
     pub fn is_lost(&self, replica: &Replica) -> bool {
         self.broker(replica.broker).is_none_or(|b| replica.incarnation < b.incarnation)
     }
@@ -356,8 +360,8 @@ impl MetadataImage {
         2 * voters.iter().filter(is_left).count() > voters.len()
     }
 
-    /// The broker from whose copy the metadata was recovered after a majority of its voters had been lost for good,
-    /// and the time, in milliseconds since 1970.
+    /// The broker from whose copy the metadata was recovered after a majority of its voters had been
+    /// permanently lost, and the time, in milliseconds since 1970.
     pub fn recovered_from(&self) -> Option<(BrokerId, i64)> {
         self.recovered_from
     }

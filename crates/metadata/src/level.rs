@@ -4,10 +4,10 @@
 //! then on. New commands therefore wait until every registered broker knows them. Brokers register the levels that
 //! they know, the image has the level in force, and [`level_of`] returns the level that a command needs.
 //!
-//! Must never: go down, or count what is new to a level that older builds know.
+//! Must never: go down, or assign a new feature to a level that older builds already support.
 
-use chronik_common::VersionRange;
 use chronik_sasl::UserChange;
+use chronik_util::VersionRange;
 
 use super::command::Command;
 use super::topic_config::{
@@ -32,9 +32,9 @@ pub const FIRST_LEVEL: Level = 1;
 /// 5: there is a topic of the cluster's history ([`CLUSTER_HISTORY`]); the password that a user had before can count for a while
 /// (`previous` in [`chronik_sasl::ScramCredential`]).
 /// 6: a cancelled operation says how far it came ([`Command::NoteProgress`]).
-/// 7: deleted topics can be brought back ([`Command::UndeleteTopic`]).
+/// 7: deleted topics can be undeleted ([`Command::UndeleteTopic`]).
 /// 8: topics can be restored from an archive ([`Command::RestoreTopic`]).
-/// 9: old records of a topic can be in the object store alone (`remote.storage.enable`); deleted records can be brought back; a
+/// 9: old records of a topic can be in the object store alone (`remote.storage.enable`); deleted records can be undeleted; a
 /// cluster can follow another one ([`Command::Follow`]); partitions are recovered with what the archive has.
 /// 10: topics can be compacted (`cleanup.policy`), and have every setting that Kafka knows; their defaults can be changed at run
 /// time ([`Command::AlterBrokerConfig`]); partitions know transactions.
@@ -43,47 +43,48 @@ pub const FIRST_LEVEL: Level = 1;
 /// rewritten prefix, and a compacted copy in the archive; producer ids differ from those of other clusters.
 pub const LEVELS: VersionRange = VersionRange { oldest: FIRST_LEVEL, newest: 11 };
 
-/// The level that brought [`Command::Recover`].
+/// The level that introduced [`Command::Recover`].
 pub(super) const RECOVERY_LEVEL: Level = 2;
-/// The level that brought listeners, users and access control lists.
+/// The level that introduced listeners, users and access control lists.
 pub const ACCESS_LEVEL: Level = 3;
-/// The level that brought quotas.
+/// The level that introduced quotas.
 pub(super) const QUOTA_LEVEL: Level = 4;
-/// The level that brought users with two passwords.
+/// The level that introduced users with two passwords.
 pub(super) const TWO_PASSWORDS_LEVEL: Level = 5;
-/// The level that brought the topic of the cluster's history.
+/// The level that introduced the topic of the cluster's history.
 pub const HISTORY_LEVEL: Level = 5;
-/// The level that brought the progress of cancelled operations.
+/// The level that introduced the progress of cancelled operations.
 pub const PROGRESS_LEVEL: Level = 6;
-/// The level that brought deleted topics that can be brought back.
+/// The level that introduced deleted topics that can be undeleted.
 pub const UNDELETE_LEVEL: Level = 7;
-/// The level that brought topics that are restored from an archive.
+/// The level that introduced topics that are restored from an archive.
 pub(super) const RESTORE_LEVEL: Level = 8;
-/// The level that brought tiered topics.
+/// The level that introduced tiered topics.
 pub(super) const TIERING_LEVEL: Level = 9;
-/// The level that brought deleted records that can be brought back.
+/// The level that introduced deleted records that can be undeleted.
 pub const UNDELETE_RECORDS_LEVEL: Level = 9;
-/// The level that brought recoveries with what the archive has.
+/// The level that introduced recoveries with what the archive has.
 pub const RECOVER_FROM_ARCHIVE_LEVEL: Level = 9;
-/// The level that brought compacted topics.
+/// The level that introduced compacted topics.
 pub const COMPACTION_LEVEL: Level = 10;
-/// The level that brought all of Kafka's topic settings, and settings of brokers at run time.
+/// The level that introduced all of Kafka's topic settings, and settings of brokers at run time.
 const SETTINGS_LEVEL: Level = 10;
-/// The level that brought transactions.
+/// The level that introduced transactions.
 pub const TRANSACTION_LEVEL: Level = 10;
-/// The level that brought standby clusters.
+/// The level that introduced standby clusters.
 pub(super) const STANDBY_LEVEL: Level = 9;
 /// The level from which every leader corrects the timestamp in batch headers.
 pub const VALIDATION_LEVEL: Level = 11;
 /// The level from which every coordinator finds the topic id in offset records of version 3.
 pub const OFFSET_RECORD_LEVEL: Level = 11;
-/// The level that brought the compacted prefix of a log.
+/// The level that introduced the compacted prefix of a log.
 pub const PREFIX_LEVEL: Level = 11;
-/// The level that brought compacted copies in the archive.
+/// The level that introduced compacted copies in the archive.
 pub const COMPACTED_COPY_LEVEL: Level = 11;
 /// The level from which producer ids begin at a number that depends on the cluster id.
 pub(super) const PRODUCER_IDS_LEVEL: Level = 11;
-/// The level that brought `max.message.bytes` above [`MAX_MESSAGE_BYTES_LIMIT`], and replication throttles on brokers.
+/// The level that introduced `max.message.bytes` above [`MAX_MESSAGE_BYTES_LIMIT`], and replication throttles
+/// on brokers.
 const WIDER_SETTINGS_LEVEL: Level = 11;
 
 /// The levels of a broker that registered without naming any.
@@ -214,7 +215,8 @@ fn is_above_limit(max_message_bytes: &str) -> bool {
     max_message_bytes.trim().parse::<i32>().is_ok_and(|bytes| bytes > MAX_MESSAGE_BYTES_LIMIT)
 }
 
-/// Returns the level that brought the newest of these topic settings, or of their values. Older builds refuse them.
+/// Returns the level that introduced the newest of these topic settings, or of their values. Older builds
+/// reject them.
 fn level_of_settings<'a>(settings: impl Iterator<Item = (&'a String, &'a str)>) -> Level {
     let level = |(name, value): (&String, &str)| match name.as_str() {
         CLEANUP_POLICY if is_compacted(value) => COMPACTION_LEVEL,

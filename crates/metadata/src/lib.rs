@@ -1,14 +1,11 @@
 //! The metadata group's state machine: which brokers, topics, partitions and
 //! settings the cluster has agreed on.
 //!
-//! Everything here is pure. A [`Command`] is applied to a [`MetadataImage`] in
-//! log order, on every broker, and must give the same image and the same
-//! [`Outcome`] everywhere: no clock, no randomness, no I/O, no liveness.
-//! Whatever needs chance (topic ids, keys) or knowledge of the moment (which
-//! brokers are down) is put into the command by its proposer.
+//! Everything here is pure. A [`Command`] is applied to a [`MetadataImage`] in log order on every broker, and
+//! must give the same image and [`Outcome`] everywhere: no clock, randomness, I/O or liveness. The proposer
+//! puts random values (topic ids, keys) and current state (which brokers are down) into the command.
 //!
-//! What is not here: who leads a partition, and who is in its ISR. Those
-//! belong to the partition's own Raft group.
+//! Partition leaders and ISRs are not stored here. They belong to each partition's own Raft group.
 
 mod apply;
 mod broker;
@@ -49,13 +46,11 @@ pub use partition::{
 pub use placement::{Candidate, Load, place};
 pub use snapshot::level_of_snapshot;
 pub use topic_config::{
-    AtRunTime, BrokerSettings, Compaction, ConfigEntry, ConfigError, ConfigSource, ConfigType, Effect,
+    BrokerSettings, Compaction, ConfigEntry, ConfigError, ConfigSource, ConfigType, DynamicDefaults, Effect,
     Incoming, MAX_MESSAGE_BYTES_LIMIT, REMOTE_STORAGE_ENABLE, Synonym, THROTTLES, TopicDefaults, built_in,
     check_compaction_lags, compaction, deletes_records, describe, describe_defaults, effect, incoming,
     is_tiered, local_retention_bytes, local_retention_ms, max_message_bytes, min_insync_replicas,
     retention_bytes, retention_ms, tidy, validate_config,
 };
-pub use topic_name::{
-    CLUSTER_HISTORY, CONSUMER_OFFSETS, MAX_TOPIC_NAME, TRANSACTION_STATE, is_internal, validate_name,
-};
+pub use topic_name::{CLUSTER_HISTORY, CONSUMER_OFFSETS, TRANSACTION_STATE, is_internal};
 pub use user::{HidingKey, MAX_USERS};

@@ -1,4 +1,4 @@
-//! Operations: long changes of the cluster's shape that can be watched and cancelled.
+//! Operations: long-running changes to the cluster's topology that can be watched and cancelled.
 //!
 //! An operation records only the intent and the result. The moves are part of the partitions, and the progress is
 //! derived from them. Must never: be needed for a partition's move to be carried on.
@@ -19,7 +19,8 @@ pub enum OperationKind {
     RemoveNode {
         /// Which one.
         node: BrokerId,
-        /// The node is gone for good: it is removed at once, and its replicas are made again from the others.
+        /// The node is permanently gone: it is removed at once, and its replicas are made again from the
+        /// others.
         #[serde(default)]
         force: bool,
     },
@@ -34,7 +35,7 @@ pub enum OperationKind {
         /// Only the preferred leaders change, no data moves.
         #[serde(default)]
         leaders_only: bool,
-        /// Why it runs, for people.
+        /// Why it runs, for display.
         #[serde(default)]
         reason: String,
     },
@@ -42,9 +43,9 @@ pub enum OperationKind {
     MoveReplicas {
         /// The partition.
         group: GroupId,
-        /// Its name, for people.
+        /// Its name, for display.
         partition: String,
-        /// The brokers that shall hold it, the preferred leader first.
+        /// The brokers that should hold it, the preferred leader first.
         replicas: Vec<BrokerId>,
     },
 }
@@ -120,7 +121,7 @@ pub struct Progress {
     pub bytes_done: u64,
 }
 
-/// A change of the cluster's shape, running or ended.
+/// A change of the cluster's topology, running or ended.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Operation {
     /// Its number, from 1. Later ones have higher numbers.

@@ -1,6 +1,6 @@
-//! A partition: its Raft group, its replicas, and the change of replicas that is under way.
+//! A partition: its Raft group, its replicas, and the change of replicas that is in progress.
 //!
-//! Must never: say who leads. The leader is known to the partition's own Raft group.
+//! Must never: store the leader, which only the partition's own Raft group knows.
 
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
@@ -20,8 +20,8 @@ pub const FIRST_PARTITION_GROUP: GroupId = 1;
 pub struct Replica {
     /// The broker.
     pub broker: BrokerId,
-    /// The broker's own incarnation if the replica was placed when the partition was created; otherwise one drawn for
-    /// this replica.
+    /// The broker's own incarnation if the replica was placed when the partition was created; otherwise one
+    /// allocated for this replica.
     pub incarnation: u32,
 }
 
@@ -33,15 +33,15 @@ pub struct Partition {
     pub group: GroupId,
     /// Its replicas, the preferred leader first. While it moves: those before the move.
     pub replicas: Vec<Replica>,
-    /// The replicas that initialised the Raft group. A replica that joins later must not initialise it. The list only
-    /// changes if the group is founded anew.
+    /// The replicas that initialised the Raft group. A replica that joins later must not initialise it. The
+    /// list only changes if the group is re-bootstrapped.
     pub founders: Vec<Replica>,
-    /// The change of replicas that is under way.
+    /// The change of replicas that is in progress.
     pub moving: Option<Move>,
     /// An operator has chosen the replicas, and has not asked for a rebalance since. A rebalance that the cluster
     /// starts by itself leaves the partition where it is.
     pub pinned: bool,
-    /// How the partition was recovered, if a majority of its replicas has been lost for good.
+    /// How the partition was recovered, if a majority of its replicas has been permanently lost.
     pub recovery: Option<Recovery>,
     /// The records that the partition gets from an archive before it takes any from producers.
     pub restoring: Option<Restoring>,
@@ -64,7 +64,8 @@ pub struct Restoring {
     /// How many of the offsets between have no record in the archive.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub missing: i64,
-    /// The cluster is a standby: the partition also gets what is archived later, until the cluster goes on by itself.
+    /// The cluster is a standby: the partition also gets what is archived later, until the cluster is
+    /// promoted.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub follows: bool,
     /// The time in the name of the compacted copy that has the first records; `None` if they come from the original objects.
@@ -81,8 +82,8 @@ fn is_zero(number: &i64) -> bool {
 /// lost.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Recovery {
-    /// The replica whose log was used. Its broker continues that log under a new Raft node id, as the group's only
-    /// founder.
+    /// The replica whose log was used. Its broker continues that log under a new Raft node id, as the group's
+    /// only initial voter.
     pub copy: Replica,
     /// The end of that log.
     pub end_offset: i64,
@@ -124,8 +125,8 @@ impl Partition {
         }
     }
 
-    /// The replicas that the partition shall have: the target of its move, or its present replicas if it does not
-    /// move.
+    /// The replicas that the partition should have: the target of its move, or its present replicas if it
+    /// does not move.
     pub fn target(&self) -> &[Replica] {
         self.moving.as_ref().map_or(&self.replicas, |m| &m.target)
     }
@@ -144,7 +145,7 @@ impl Partition {
         self.members().filter(|r| r.broker == broker).max()
     }
 
-    /// Returns the replica whose log `replica` continues, if `replica` founded the group anew.
+    /// Returns the replica whose log `replica` continues, if `replica` re-bootstrapped the group.
     pub fn predecessor(&self, replica: Replica) -> Option<Replica> {
         self.recovery.as_ref().filter(|_| self.founders == [replica]).map(|recovery| recovery.copy)
     }
@@ -179,7 +180,7 @@ impl Partition {
 /// A partition as it is serialised. `founders` is left out if it equals `replicas`, which halves the size for
 /// partitions that never moved and is what earlier versions wrote.
 #[derive(Serialize)]
-struct Written<'a> {
+struct SerializeView<'a> {
     group: GroupId,
     replicas: &'a [Replica],
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -213,7 +214,7 @@ struct Read {
 
 impl Serialize for Partition {
     fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        Written {
+        SerializeView {
             group: self.group,
             replicas: &self.replicas,
             founders: (self.founders != self.replicas).then_some(&self.founders),

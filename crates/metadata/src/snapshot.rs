@@ -1,7 +1,7 @@
 //! The serialised form of the image: the snapshot of the metadata group.
 //!
-//! Indexes are left out and rebuilt. Snapshots of earlier versions can be read; a snapshot that contradicts itself is
-//! refused.
+//! Indexes are left out and rebuilt. Snapshots of earlier versions can be read; a snapshot that contradicts
+//! itself is rejected.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -24,7 +24,7 @@ use super::user::HidingKey;
 
 /// The snapshot as it is written.
 #[derive(Serialize)]
-struct Written<'a> {
+struct SerializeView<'a> {
     level: Level,
     cluster_id: Option<&'a str>,
     admin_key: Option<&'a AdminKey>,
@@ -56,8 +56,8 @@ struct Written<'a> {
     deleted: Vec<&'a DeletedTopic>,
 }
 
-/// The snapshot as it is read. What has a default is missing in snapshots of versions that could not change the
-/// cluster's shape.
+/// The snapshot as it is read. What has a default is missing in snapshots of versions that could not change
+/// the cluster's topology.
 #[derive(Deserialize)]
 struct Read {
     #[serde(default = "first_level")]
@@ -77,7 +77,7 @@ struct Read {
     #[serde(default)]
     broker_settings: BrokerSettings,
     next_group: GroupId,
-    #[serde(default = "first_drawn_incarnation")]
+    #[serde(default = "first_allocated_incarnation")]
     next_incarnation: u32,
     #[serde(default = "first_operation")]
     next_operation: u64,
@@ -112,7 +112,7 @@ pub fn level_of_snapshot(snapshot: &[u8]) -> serde_json::Result<Level> {
     serde_json::from_slice(snapshot).map(|head: Head| head.level)
 }
 
-fn first_drawn_incarnation() -> u32 {
+fn first_allocated_incarnation() -> u32 {
     FIRST_INCARNATION + 1
 }
 
@@ -122,7 +122,7 @@ fn first_operation() -> u64 {
 
 impl Serialize for MetadataImage {
     fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        Written {
+        SerializeView {
             level: self.level,
             cluster_id: self.cluster_id(),
             admin_key: self.admin_key(),
@@ -199,28 +199,29 @@ impl TryFrom<Read> for MetadataImage {
     }
 }
 
-/// Checks that every number in use is below its counter. A number that is drawn again would give two logs one name.
+/// Checks that every number in use is below its counter. Allocating a number twice would give two logs the
+/// same id.
 fn check_counters(read: &Read) -> Result<(), String> {
     if let Some(broker) = read.brokers.iter().find(|b| b.incarnation >= read.next_incarnation) {
-        return Err(not_given_out(format!("broker {}", broker.id), "incarnation", broker.incarnation));
+        return Err(not_allocated(format!("broker {}", broker.id), "incarnation", broker.incarnation));
     }
     if let Some(operation) = read.operations.iter().find(|o| o.id >= read.next_operation) {
-        return Err(not_given_out("an operation".into(), "number", operation.id));
+        return Err(not_allocated("an operation".into(), "number", operation.id));
     }
     for topic in read.topics.iter().chain(read.deleted.iter().map(|deleted| &deleted.topic)) {
         for partition in &topic.partitions {
             let name = || format!("topic '{}'", topic.name);
             if partition.group >= read.next_group {
-                return Err(not_given_out(name(), "group", partition.group));
+                return Err(not_allocated(name(), "group", partition.group));
             }
             if let Some(replica) = partition.members().find(|r| r.incarnation >= read.next_incarnation) {
-                return Err(not_given_out(name(), "incarnation", replica.incarnation));
+                return Err(not_allocated(name(), "incarnation", replica.incarnation));
             }
         }
     }
     Ok(())
 }
 
-fn not_given_out(object: String, what: &str, number: impl std::fmt::Display) -> String {
-    format!("the snapshot contradicts itself: {object} uses {what} {number}, which is not given out yet")
+fn not_allocated(object: String, what: &str, number: impl std::fmt::Display) -> String {
+    format!("the snapshot contradicts itself: {object} uses {what} {number}, which has not been allocated")
 }

@@ -1,8 +1,8 @@
 //! The settings of a topic: their names, types, defaults and valid values.
 //!
-//! Every setting that Kafka describes is accepted, since programs copy them from other clusters and set them when they
-//! create topics. One that can have no effect here says so in its documentation. Only what would break a promise is
-//! refused (`unclean.leader.election.enable=true`).
+//! Every setting that Kafka describes is accepted, since programs copy them from other clusters and set them
+//! when they create topics. One that can have no effect here says so in its documentation. Only what would
+//! break a promise is rejected (`unclean.leader.election.enable=true`).
 //!
 //! - [`definitions`]: the table; [`kinds`]: what it consists of;
 //! - [`mod@describe`]: how settings are shown, with the values in force and where they come from;
@@ -21,11 +21,11 @@ mod tests;
 
 use std::collections::BTreeMap;
 
-pub use chronik_common::config::MAX_MESSAGE_BYTES_LIMIT;
+pub use chronik_config::MAX_MESSAGE_BYTES_LIMIT;
 use serde::{Deserialize, Serialize};
 
 pub use self::brokers::THROTTLES;
-pub use self::brokers::{AtRunTime, BrokerSettings};
+pub use self::brokers::{BrokerSettings, DynamicDefaults};
 pub(super) use self::compaction::is_compacted;
 pub use self::compaction::{Compaction, check_compaction_lags, compaction};
 pub use self::definitions::REMOTE_STORAGE_ENABLE;
@@ -60,18 +60,18 @@ pub struct TopicDefaults {
     /// `retention.bytes`; `None`: no limit.
     pub retention_bytes: Option<u64>,
     /// What was set at run time. It goes before the values above, which are those of the node's configuration.
-    pub at_run_time: AtRunTime,
+    pub at_run_time: DynamicDefaults,
 }
 
 impl TopicDefaults {
     /// Returns the defaults with what this image has for all brokers, and for this one.
     #[must_use]
     pub fn at(&self, image: &MetadataImage, broker: Option<BrokerId>) -> Self {
-        Self { at_run_time: AtRunTime::new(image.broker_settings(), broker), ..*self }
+        Self { at_run_time: DynamicDefaults::new(image.broker_settings(), broker), ..*self }
     }
 }
 
-/// A setting that was refused.
+/// A setting that was rejected.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 #[serde(tag = "config_error", rename_all = "snake_case")]
 pub enum ConfigError {
@@ -84,7 +84,7 @@ pub enum ConfigError {
         known: String,
     },
     /// A setting that Kafka had, and has no more.
-    #[error("topic setting '{name}' is one of older versions of Kafka and has no effect: leave it out")]
+    #[error("topic setting '{name}' belongs to older Kafka versions and has no effect: remove it")]
     NoEffect {
         /// Its name.
         name: String,
@@ -94,7 +94,7 @@ pub enum ConfigError {
     BadValue {
         /// Its name.
         name: String,
-        /// The refused value.
+        /// The rejected value.
         value: String,
         /// What it can be.
         remedy: String,
@@ -114,16 +114,15 @@ pub fn validate_config(config: &BTreeMap<String, String>) -> Result<(), ConfigEr
         Some(policies) => Err(ConfigError::BadValue {
             name: CLEANUP_POLICY.to_owned(),
             value: policies.clone(),
-            remedy: "records of compacted topics stay on the disks; set remote.storage.enable=false"
-                .to_owned(),
+            remedy: "compacted topics cannot use tiered storage; set remote.storage.enable=false".to_owned(),
         }),
     }
 }
 
 fn validate_one(name: &str, value: &str) -> Result<(), ConfigError> {
     let definition = definition(name).ok_or_else(|| unknown(name))?;
-    let refuse = |remedy| ConfigError::BadValue { name: name.to_owned(), value: readable(value), remedy };
-    definition.accepts.check(value).map_err(refuse)
+    let reject = |remedy| ConfigError::BadValue { name: name.to_owned(), value: readable(value), remedy };
+    definition.accepts.check(value).map_err(reject)
 }
 
 /// Returns the effect of a setting; `None` if there is no such setting.

@@ -1,10 +1,11 @@
-//! Collects batches in front of Raft: everything that arrives for a partition until the node's next beat becomes one entry. A Raft round
-//! costs about the same whatever it carries, so fewer rounds mean more throughput. One task runs the [`rounds`](super::rounds), and ends when
-//! nothing is queued.
+//! Collects batches before they enter Raft: everything that arrives for a partition before the node's next
+//! batching tick becomes one entry. A proposal costs about the same whatever its size, so fewer proposals
+//! mean more throughput. One task runs the [`proposer`](super::proposer), and ends when nothing is queued.
 //!
-//! The queues of all partitions together are bounded in bytes. In a healthy cluster they are nearly empty. They fill when a
-//! quorum is lost, while producers time out and try again. Batches whose producer has given up are then dropped (the producer was
-//! told that they may or may not be written), and new batches that still exceed the limit are refused.
+//! The queues of all partitions together are bounded in bytes. In a healthy cluster they are nearly empty.
+//! They fill when a quorum is lost, while producers time out and try again. Batches whose producer has given
+//! up are then dropped (the producer has received an error that leaves the outcome open), and new batches
+//! that still exceed the limit are rejected.
 //!
 //! Must never: reorder the batches of a producer, or leave one queued without a task that takes it.
 
@@ -18,16 +19,16 @@ use parking_lot::Mutex;
 use tokio::runtime::Handle;
 use tokio::sync::{Notify, oneshot};
 
-use super::{LivePartition, rounds};
+use super::{LivePartition, proposer};
 use chronik_log::{BatchSummary, NewMarker};
 use chronik_raft::Group;
 
 /// The size up to which an entry takes in batches. A single larger batch still makes an entry.
 const ENTRY_BYTES: usize = 1024 * 1024;
-/// The most bytes that may wait for a round, over all partitions of the node.
+/// The maximum number of bytes that may wait for a proposal, over all partitions of the node.
 const MAX_QUEUED: usize = 512 * 1024 * 1024;
-/// How often a congested WAL is checked for room.
-const DISK_LOOK: Duration = Duration::from_millis(5);
+/// How often to check whether the WAL is still congested.
+const DISK_CHECK_INTERVAL: Duration = Duration::from_millis(5);
 /// How long a new leader may take to apply the first entry of its term, before waiting producers get an error.
 const READY_WITHIN: Duration = Duration::from_secs(5);
 
@@ -40,7 +41,8 @@ pub struct NewBatch {
     pub summary: BatchSummary,
     /// If set, append the batch in this term or not at all.
     pub only_in_term: Option<u64>,
-    /// Accept the batch from an unknown producer whatever its sequence number, because no earlier batch is on its way.
+    /// Accept the batch from an unknown producer whatever its sequence number, because no earlier batch is in
+    /// flight.
     pub insists: bool,
 }
 
@@ -61,14 +63,14 @@ pub enum AppendError {
     /// This node does not lead the partition (any more). The batch may have been committed by the next leader.
     #[error("this node does not lead the partition")]
     NotLeader,
-    /// Too much waits for this node's disk or quorum. Nothing was appended.
-    #[error("too many batches wait for a quorum: try again later")]
+    /// Too many bytes are waiting for this node's disk or quorum. Nothing was appended.
+    #[error("too many batches are waiting for a quorum: try again later")]
     Overloaded,
     /// This node's disk is full. Nothing was appended.
     #[error("this node's disk is full: nothing was appended")]
     NoRoom,
     /// This replica is damaged.
-    #[error("this node's replica of the partition is damaged and serves nothing")]
+    #[error("this node's replica of the partition is corrupt and cannot serve requests")]
     Unavailable,
     /// Batches of the producer are missing before this one.
     #[error("the producer's batches before this one are missing: expected sequence number {expected}")]
@@ -82,27 +84,29 @@ pub enum AppendError {
         /// The newer epoch.
         epoch: i16,
     },
-    /// The batch would open a transaction for which no marker is promised. The coordinator knows whether there can be one.
-    #[error("the partition is not a part of the producer's transaction now: nothing was appended")]
+    /// The batch would open a transaction to which this partition has not been added. The coordinator knows
+    /// whether it can be added.
+    #[error("the partition is not part of the producer's current transaction: nothing was appended")]
     NotRegistered,
     /// The batch is not transactional, and its producer is in a transaction.
     #[error(
-        "the producer has an open transaction, and the batch is not a part of it: end the transaction first"
+        "the producer has an open transaction, and the batch is not part of it: end the transaction first"
     )]
     InTransaction,
     /// The transaction of a marker has ended here already, on the disks of a quorum.
-    #[error("the transaction has ended already")]
+    #[error("the transaction has already ended")]
     Ended,
 }
 
-/// Gets the answer once what was queued is committed and applied, or has failed.
+/// Receives the result once the queued item is committed and applied, or has failed.
 pub type Appending = oneshot::Receiver<Result<AppendedAt, AppendError>>;
 
 pub(super) type Responder = oneshot::Sender<Result<AppendedAt, AppendError>>;
 
-/// What waits to be appended.
+/// An item in the append queue.
 pub(super) enum Item {
-    /// A batch, and the serial of the transaction for which the partition was registered, if the coordinator was asked.
+    /// A batch, and the serial of the transaction for which the partition was registered, if the coordinator
+    /// was contacted.
     Batch(NewBatch, Option<i64>),
     /// A marker, and the only term in which it may be appended, if there is one.
     Marker(NewMarker, Option<u64>),
@@ -125,7 +129,7 @@ pub(super) struct Queued {
 #[derive(Default)]
 pub(super) struct Queue {
     inner: Mutex<Inner>,
-    /// Wakes the task, which may wait for rounds under way.
+    /// Wakes the task, which may wait for proposals in flight.
     arrived: Notify,
 }
 
@@ -136,8 +140,8 @@ struct Inner {
 }
 
 impl LivePartition {
-    /// Queues a batch. The receiver gets the answer once the batch is committed and applied, or has failed. Batches
-    /// keep the order of the calls.
+    /// Queues a batch. The receiver gets the result once the batch is committed and applied, or has failed.
+    /// Batches keep the order of the calls.
     pub fn append(self: &Arc<Self>, batch: NewBatch) -> Appending {
         self.append_registered(batch, None)
     }
@@ -147,8 +151,8 @@ impl LivePartition {
         let size = item.bytes();
         let start = {
             let mut inner = self.queue.inner.lock();
-            // Checked under the lock, so that every batch that is queued before the leader steps aside is answered by
-            // `send_away_queued`.
+            // Checked under the lock, so that every batch that is queued before the leader steps down is
+            // rejected by `reject_queued`.
             let leads =
                 |group: &Arc<Group>| group.leads().is_some() && !self.unsettled.load(Ordering::Acquire);
             if self.group.load().as_ref().is_some_and(|group| !leads(group)) {
@@ -156,7 +160,7 @@ impl LivePartition {
                 return receiver;
             }
             if self.node.queued.load(Ordering::Relaxed) + size > MAX_QUEUED {
-                self.let_go_of_abandoned(&mut inner);
+                self.drop_abandoned(&mut inner);
                 if self.node.queued.load(Ordering::Relaxed) + size > MAX_QUEUED {
                     reply(answer, Err(AppendError::Overloaded));
                     return receiver;
@@ -168,14 +172,14 @@ impl LivePartition {
         };
         if start {
             let runtime = self.group().map_or_else(Handle::current, |group| group.runtime().clone());
-            runtime.spawn(rounds::run(self.clone()));
+            runtime.spawn(proposer::run(self.clone()));
         } else {
             self.queue.arrived.notify_one();
         }
         receiver
     }
 
-    fn let_go_of_abandoned(&self, inner: &mut Inner) {
+    fn drop_abandoned(&self, inner: &mut Inner) {
         inner.waiting.retain(|queued| {
             let wanted = !queued.answer.is_closed();
             if !wanted {
@@ -186,7 +190,7 @@ impl LivePartition {
     }
 
     /// Whether anything is queued. If not, the task has to end.
-    pub(super) fn goes_on(&self) -> bool {
+    pub(super) fn has_work(&self) -> bool {
         let mut inner = self.queue.inner.lock();
         inner.running = !inner.waiting.is_empty();
         inner.running
@@ -216,8 +220,8 @@ impl LivePartition {
         taken
     }
 
-    /// Answers all queued batches with [`AppendError::NotLeader`].
-    pub(super) fn send_away_queued(&self) {
+    /// Rejects all queued batches with [`AppendError::NotLeader`].
+    pub(super) fn reject_queued(&self) {
         let waiting = std::mem::take(&mut self.queue.inner.lock().waiting);
         let bytes = waiting.iter().map(|queued| queued.item.bytes()).sum();
         self.node.queued.fetch_sub(bytes, Ordering::Relaxed);
@@ -239,14 +243,14 @@ impl LivePartition {
                     return Ok((group.clone(), term));
                 }
                 let Some(term) = group.leads() else { return Err(AppendError::NotLeader) };
-                tokio::select! { () = applied => {}, () = group.steps_aside(term) => {} }
+                tokio::select! { () = applied => {}, () = group.steps_down(term) => {} }
             }
         };
         tokio::time::timeout(READY_WITHIN, wait).await.unwrap_or(Err(AppendError::NotLeader))
     }
 }
 
-/// Answers a producer. It may have stopped waiting, which is no error.
+/// Sends the result to a producer. It may have stopped waiting, which is no error.
 pub(super) fn reply(answer: Responder, result: Result<AppendedAt, AppendError>) {
     let _ = answer.send(result);
 }
@@ -255,6 +259,6 @@ pub(super) fn reply(answer: Responder, result: Result<AppendedAt, AppendError>) 
 /// one. Their entries would then pile up here without a limit.
 pub(super) async fn wait_for_disk(partition: &LivePartition) {
     while partition.group.load().as_ref().is_some_and(|group| group.log().is_congested()) {
-        tokio::time::sleep(DISK_LOOK).await;
+        tokio::time::sleep(DISK_CHECK_INTERVAL).await;
     }
 }

@@ -1,26 +1,26 @@
-//! Cleans this replica's log of a compacted topic, as its leader has asked for ([`Cleaning`]).
+//! Cleans this replica's log of a compacted topic, as its leader has requested ([`Cleaning`]).
 //!
-//! Each replica does that by itself, on its own disk. An entry of the log keeps its place, its term and its offsets, and gets a smaller
-//! body, so that Raft notices nothing. Only entries in sealed files of the WAL are touched: they are committed, and no start applies
-//! them again. The old body is on the disk until the new one is durable.
+//! Each replica cleans its own disk independently. A log entry keeps its index, term and offsets and gets a
+//! smaller body, so Raft is unaffected. Only entries in sealed WAL files are rewritten: they are committed,
+//! and start-up does not apply them again. The old body stays on disk until the new one is durable.
 //!
-//! Must never: hold more keys in memory than [`MOST_KEYS`] and those of one piece of the log, or keep the disk and a processor from those
-//! whom the node serves: after each step it rests for as long as the step took.
+//! Must never: hold more keys in memory than [`MAX_KEYS`] and those of one piece of the log, or starve
+//! clients of disk or CPU time: after each step it pauses for as long as the step took.
 
 use std::collections::HashSet;
 use std::ops::Range;
 use std::sync::Arc;
 
-use chronik_common::blocking;
+use chronik_util::blocking;
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
 use super::{AppendError, LivePartition, ReadError};
-use chronik_log::{AbortedRecords, Chunk, Cleaning, Control, LastOffsets, Retention, Sieve, batches};
+use chronik_log::{AbortedRecords, Chunk, Cleaning, Control, LastOffsets, RecordFilter, Retention, batches};
 use chronik_wal::{GroupLog, Wal, WalError};
 
-/// The most keys in memory, which take some 100 MB. If there are more, the log is gone through several times.
-const MOST_KEYS: usize = 7 << 18;
+/// The maximum number of keys in memory, about 100 MB. With more keys, cleaning takes several passes.
+const MAX_KEYS: usize = 7 << 18;
 /// How many bytes of the log are read at once.
 const PIECE: usize = 4 << 20;
 
@@ -31,7 +31,7 @@ pub struct CleanedLog {
     pub below: i64,
     /// There are no tombstones before this offset.
     pub no_tombstones: i64,
-    /// The number of tombstones behind that.
+    /// The number of tombstones after that.
     pub tombstones: u64,
     /// The number of batches that could not be read, and may have records that tombstones delete.
     #[serde(default)]
@@ -39,7 +39,7 @@ pub struct CleanedLog {
 }
 
 impl CleanedLog {
-    /// Whether this is all that was asked for.
+    /// Whether this completes the requested cleaning.
     pub fn fulfils(&self, order: &Cleaning) -> bool {
         self.below >= order.below && self.no_tombstones >= order.tombstones
     }
@@ -48,13 +48,14 @@ impl CleanedLog {
 /// How much of a log could be cleaned.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Cleanable {
-    /// Offset behind the last record of that part.
+    /// Offset after the last record of that part.
     pub until: i64,
     /// Its size in bytes.
     pub bytes: u64,
     /// How much of it was never cleaned, in bytes.
     pub dirty_bytes: u64,
-    /// When the oldest of these records were written, in ms since the epoch; `None` if they do not say.
+    /// When the oldest of these records were written, in ms since the epoch; `None` if they have no
+    /// timestamps.
     pub since_ms: Option<i64>,
 }
 
@@ -83,8 +84,9 @@ impl LivePartition {
         self.state.lock().cleaning()
     }
 
-    /// How much of the log could be cleaned: what is older than `closed_ms` or has more than `closed_bytes` behind it, and is older than
-    /// `settled_ms`, and before the offset `at_most`. `None` if nothing of that is new.
+    /// How much of the log could be cleaned: what is older than `closed_ms` or has more than `closed_bytes`
+    /// after it, and is older than `settled_ms`, and before the offset `at_most`. `None` if nothing of that
+    /// is new.
     pub fn cleanable(
         &self,
         at_most: i64,
@@ -126,7 +128,7 @@ impl LivePartition {
 
     /// The Raft index after the last chunk of the prefix; 0 if there is none.
     fn after_chunks(&self) -> u64 {
-        self.state.lock().prefix().indexes().next_back().map_or(0, |index| index + 1)
+        self.state.lock().prefix().next_index()
     }
 
     /// How far this replica is known to be clean.
@@ -134,17 +136,20 @@ impl LivePartition {
         *self.cleaned.lock()
     }
 
-    /// The size in bytes of the records that this replica has not cleaned yet, whether it was asked to or not.
+    /// The size in bytes of the records that this replica has not cleaned yet, whether or not cleaning was
+    /// requested.
     pub fn uncompacted_bytes(&self) -> u64 {
         self.bytes_from(self.cleaned().below.max(self.bounds().0))
     }
 
-    /// Notes how far this replica is clean, for [`Self::uncompacted_bytes`]. After a start it does not know by itself.
+    /// Notes how far this replica is clean, for [`Self::uncompacted_bytes`]. The replica does not know this
+    /// after a restart.
     pub fn note_clean(&self, log: &CleanedLog) {
         *self.cleaned.lock() = *log;
     }
 
-    /// Asks all replicas to clean the log below an offset, and to remove the tombstones below another one. On return, a quorum knows.
+    /// Asks all replicas to clean the log below an offset, and to remove the tombstones below another one. On
+    /// return, the request is committed.
     pub async fn propose_cleaning(
         &self,
         below: i64,
@@ -155,20 +160,21 @@ impl LivePartition {
         self.propose(term, Control::Clean { below, tombstones, at_ms: now_ms }).await
     }
 
-    /// Cleans the log as far as the leader has asked for. `before` says how far it is clean already. What is not in a sealed file of the
-    /// WAL yet is left for another time: then the result does not [fulfil](CleanedLog::fulfils) the order.
+    /// Cleans the log as far as the leader has requested. `before` says how far it is clean already. What is
+    /// not in a sealed file of the WAL yet is left for another time: then the result does not
+    /// [fulfil](CleanedLog::fulfils) the request.
     pub async fn clean(&self, wal: &Wal, before: CleanedLog) -> Result<CleanedLog, ReadError> {
         let unavailable = || ReadError::Unavailable("it is starting".to_owned());
         let group = self.group().filter(|_| self.broken().is_none()).ok_or_else(unavailable)?;
         let (log, mut done, first) = (group.log(), before, self.first_kept());
-        // There is nothing before that, and it cannot come back.
+        // No records exist before that offset, and none can be undeleted.
         (done.below, done.no_tombstones) = (done.below.max(first), done.no_tombstones.max(first));
         while let Some(order) = self.cleaning().filter(|order| !done.fulfils(order)) {
             let (prefix, local_start) = {
                 let state = self.state.lock();
                 (state.prefix().clone(), state.local_log_start_offset())
             };
-            let after_chunks = prefix.indexes().next_back().map_or(0, |index| index + 1);
+            let after_chunks = prefix.next_index();
             if after_chunks > log.sealed_next() {
                 break;
             }
@@ -182,7 +188,8 @@ impl LivePartition {
             let remembered = self.state.lock().producers().remembered().collect();
             let archived_below = if local_start > first { local_start } else { 0 };
             let work = Arc::new(Work { last, first, archived_below, below, tombstones, remembered });
-            let Left { tombstones: left, unreadable } = sift(wal, log, end.max(after_chunks), &work).await?;
+            let Left { tombstones: left, unreadable } =
+                filter_entries(wal, log, end.max(after_chunks), &work).await?;
             done = CleanedLog { below, no_tombstones: tombstones, tombstones: left, unreadable };
             let later_chunks = prefix.indexes().filter(|index| *index >= end);
             let bytes =
@@ -193,8 +200,8 @@ impl LivePartition {
         Ok(done)
     }
 
-    /// Reads the keys of the records in `from..below`, or as many as fit into memory. Returns them with the offset where that ended, and the
-    /// index of the entry behind.
+    /// Reads the keys of the records in `from..below`, or as many as fit into memory. Returns them with the
+    /// offset where that ended, and the index of the next entry.
     async fn last_offsets(
         &self,
         log: &GroupLog,
@@ -204,8 +211,8 @@ impl LivePartition {
         let aborted = AbortedRecords::new(self.state.lock().transactions(), below);
         let (mut last, mut reached) = (LastOffsets::without(aborted), from);
         let find = move |log: &GroupLog| log.locate(from as u64);
-        let mut next = apart(log, find).await?.unwrap_or(u64::MAX).min(log.sealed_next());
-        while reached < below && last.len() < MOST_KEYS && is_sealed(log, next) {
+        let mut next = run_blocking(log, find).await?.unwrap_or(u64::MAX).min(log.sealed_next());
+        while reached < below && last.len() < MAX_KEYS && is_sealed(log, next) {
             let began = Instant::now();
             let read = move |log: &GroupLog| {
                 for entry in log.examine(next..u64::MAX, PIECE)? {
@@ -220,7 +227,7 @@ impl LivePartition {
                 }
                 Ok((last, next, reached))
             };
-            (last, next, reached) = apart(log, read).await?;
+            (last, next, reached) = run_blocking(log, read).await?;
             tokio::time::sleep(began.elapsed()).await;
         }
         Ok((last, reached.min(below), next))
@@ -232,17 +239,17 @@ fn is_sealed(log: &GroupLog, index: u64) -> bool {
     index < log.sealed_next()
 }
 
-/// Leaves out what others replace in all entries before `end`.
-async fn sift(wal: &Wal, log: &GroupLog, end: u64, work: &Arc<Work>) -> Result<Left, ReadError> {
+/// Drops the replaced records from all entries before `end`.
+async fn filter_entries(wal: &Wal, log: &GroupLog, end: u64, work: &Arc<Work>) -> Result<Left, ReadError> {
     let (mut next, mut all) = (log.state().first_index(), Left::default());
     while next < end {
         let (began, wal, work, id) = (Instant::now(), wal.clone(), work.clone(), log.id());
         let step = move |_: &GroupLog| work.step(&wal, id, next..end);
-        let (reached, left) = apart(log, step).await?;
+        let (reached, left) = run_blocking(log, step).await?;
         (all.tombstones, all.unreadable) =
             (all.tombstones + left.tombstones, all.unreadable + left.unreadable);
         let purged = log.state().first_index();
-        let cannot = || ReadError::Unavailable(format!("entry {next} cannot be written anew"));
+        let cannot = || ReadError::Unavailable(format!("entry {next} cannot be rewritten"));
         next = reached.or_else(|| (purged > next).then_some(purged)).ok_or_else(cannot)?;
         tokio::time::sleep(began.elapsed()).await;
     }
@@ -252,7 +259,8 @@ async fn sift(wal: &Wal, log: &GroupLog, end: u64, work: &Arc<Work>) -> Result<L
 impl Work {
     fn step(&self, wal: &Wal, group: u64, entries: Range<u64>) -> Result<(Option<u64>, Left), WalError> {
         let Self { last, first, archived_below, below, tombstones, remembered } = self;
-        let sieve = Sieve { last, first: *first, below: *below, tombstones: *tombstones, remembered };
+        let record_filter =
+            RecordFilter { last, first: *first, below: *below, tombstones: *tombstones, remembered };
         let mut left = Left::default();
         let reached = wal.rewrite(group, entries, &mut |entry, body| {
             let (untouched, base) = match entry.count {
@@ -260,7 +268,7 @@ impl Work {
                 _ => first_batch_from(body, entry.base as i64, *archived_below),
             };
             let (head, records) = body.split_at(untouched);
-            let cleaned = sieve.clean(records, base);
+            let cleaned = record_filter.clean(records, base);
             left.tombstones += cleaned.tombstones;
             left.unreadable += cleaned.unreadable;
             cleaned
@@ -282,8 +290,8 @@ fn first_batch_from(body: &[u8], mut base: i64, offset: i64) -> (usize, i64) {
     (body.len(), base)
 }
 
-/// Runs work that waits for the disk.
-pub(super) async fn apart<T: Send + 'static>(
+/// Runs blocking disk work on another thread.
+pub(super) async fn run_blocking<T: Send + 'static>(
     log: &GroupLog,
     work: impl FnOnce(&GroupLog) -> Result<T, WalError> + Send + 'static,
 ) -> Result<T, ReadError> {

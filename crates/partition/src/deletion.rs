@@ -3,10 +3,11 @@
 //! The log start offset is replicated state. The leader proposes a new one in a control entry, and every replica adopts
 //! it when it applies that entry. The disk space is freed later, when a node finds files without any live entry.
 //!
-//! A control entry does not pass through the [`accumulator`](super::accumulator), and may be proposed while a round is
-//! under way. This is safe, because it changes nothing that the round relies on. It counts no records, so the round's
-//! entry begins at the expected offset, whichever of the two comes first. It changes no producer's state, so the
-//! sequence numbers that were checked for the round remain valid. And it is proposed in the same term or refused.
+//! A control entry does not pass through the [`accumulator`](super::accumulator), and may be proposed while
+//! an entry with records is in flight. This is safe, because it changes nothing that that entry relies on. It
+//! counts no records, so that entry begins at the expected offset, whichever of the two comes first. It
+//! changes no producer's state, so the sequence numbers that were checked for it remain valid. And it is
+//! proposed in the same term or rejected.
 //!
 //! Must never: propose an offset beyond the high watermark: what is not committed may still vanish.
 
@@ -95,7 +96,7 @@ impl LivePartition {
         self.delete(offset, Control::LogStart).await
     }
 
-    /// Deletes the records below `offset` by the control entry that `control` makes of it.
+    /// Deletes the records below `offset` by the control entry that `control` builds from it.
     pub(super) async fn delete(
         &self,
         offset: i64,
@@ -114,16 +115,16 @@ impl LivePartition {
         Ok(self.bounds().0)
     }
 
-    /// Lets the replicas drop the records below `offset` from their disks. All of them must be in the archive for good. Returns the
-    /// local log start offset once a quorum has it.
+    /// Lets the replicas drop the records below `offset` from their disks. All of them must be durably
+    /// archived. Returns the local log start offset once a quorum has it.
     pub async fn propose_local_log_start(&self, offset: i64) -> Result<i64, DeleteError> {
         let (_, term) = self.ready().await?;
         self.propose(term, Control::LocalLogStart(offset.min(self.bounds().1))).await?;
         Ok(self.local_log_start_offset())
     }
 
-    /// Sends a control entry to all replicas. On return, a quorum has it, and this one has applied it; after an error it may still come to
-    /// that.
+    /// Sends a control entry to all replicas. On return, a quorum has it, and this one has applied it; after
+    /// an error it may still be committed.
     pub(super) async fn propose(&self, term: u64, control: Control) -> Result<(), AppendError> {
         self.propose_body(term, control.encode().into()).await
     }
@@ -134,7 +135,7 @@ impl LivePartition {
         let command = Command { count: 0, base: 0, body };
         let result = tokio::select! {
             result = group.propose(term, command) => result,
-            () = group.steps_aside(term) => return Err(AppendError::NotLeader),
+            () = group.steps_down(term) => return Err(AppendError::NotLeader),
         };
         match result {
             _ if self.broken().is_some() => Err(AppendError::Unavailable),

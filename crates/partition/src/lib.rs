@@ -2,33 +2,35 @@
 //!
 //! What happens to a produced batch, and where it is durable:
 //! 1. The batch is validated (CRC, counts, sizes) and queued in memory, as a slice of the client's request.
-//! 2. At the node's next [`beat`], all queued batches become one Raft entry, which is proposed ([`rounds`]). This node's WAL writes the entry,
-//!    and the streams send it to the followers. Nothing is durable yet.
+//! 2. At the node's next batching [`tick`], all queued batches become one Raft entry, which is proposed
+//!    ([`proposer`]). This node's WAL writes the entry, and the streams send it to the followers. Nothing is
+//!    durable yet.
 //! 3. Each replica makes the entry durable with an `fdatasync`. When a quorum has done so, the entry is committed.
 //! 4. The state machine applies the entry ([`machine`]): the high watermark moves, and waiting fetches wake.
-//! 5. Only then is the producer answered, whether it asked for `acks=all` or `acks=1`.
+//! 5. Only then does the producer get its response, with `acks=all` or `acks=1`.
 //!
-//! Old records are deleted through the log, too: the leader proposes a new log start offset ([`deletion`]), and every
-//! replica adopts it when it applies that entry. So it is with the local log start offset, before which records are in the archive
-//! alone ([`older`]); and so the replicas of a compacted topic hear what they are to clean ([`cleaning`]).
+//! Old records are deleted through the log, too: the leader proposes a new log start offset ([`deletion`]),
+//! and every replica adopts it when it applies that entry. The local log start offset, before which records
+//! are only in the archive ([`remote_log`]), is replicated in the same way, as are the cleaning requests of a
+//! compacted topic ([`cleaning`]).
 //!
-//! Must never: answer a producer before step 4, show a consumer anything above the high watermark, or copy record
-//! bytes on the way.
+//! Must never: acknowledge a batch before step 4, show a consumer anything above the high watermark, or copy
+//! record bytes on the way.
 
 mod accumulator;
-mod beat;
 mod cleaning;
 mod deletion;
 mod machine;
 mod offsets;
-mod older;
 mod prefix;
+mod proposal;
+mod proposer;
 mod reader;
+mod remote_log;
 mod restoring;
-mod round;
-mod rounds;
 #[cfg(test)]
 mod tests;
+mod tick;
 mod transactions;
 mod undeletion;
 mod unvalidated;
@@ -39,7 +41,7 @@ use std::sync::{Arc, OnceLock};
 
 use arc_swap::ArcSwapOption;
 use bytes::Bytes;
-use chronik_common::LatencyHistogram;
+use chronik_util::LatencyHistogram;
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 use uuid::Uuid;
@@ -52,9 +54,9 @@ pub use cleaning::{Cleanable, CleanedLog};
 pub use deletion::{DeleteError, Expiring};
 pub use machine::PartitionMachine;
 pub use offsets::Found;
-pub use older::OlderRecords;
 pub use prefix::PrefixError;
 pub use reader::{Isolation, ReadError, Slice};
+pub use remote_log::RemoteLogReader;
 pub use transactions::{ActiveProducer, OpenTransaction};
 pub use unvalidated::Checked;
 pub use waiters::{Waiter, Waiting};
@@ -69,7 +71,8 @@ pub struct LivePartition {
     state: Mutex<PartitionState>,
     /// Set when an entry could not be applied: the replica is damaged and serves nothing.
     broken: OnceLock<String>,
-    /// Whether a round is under way whose producers were told that this node does not lead. Its records may still be committed.
+    /// Whether a proposal is in flight whose producers have received a not-leader error. Its records may
+    /// still be committed.
     unsettled: AtomicBool,
     queue: accumulator::Queue,
     waiters: waiters::Waiters,
@@ -92,16 +95,16 @@ pub struct LivePartition {
 
 /// What all partitions of a node share.
 pub struct NodeWide {
-    /// How long the rounds of all partitions took from proposal to answer, while this node led them.
+    /// The time from proposal to response, over all partitions, while this node led them.
     pub commits: LatencyHistogram,
     /// Bytes of record batches that were committed, over all partitions while this node led them.
     pub appended: AtomicU64,
-    /// Bytes of batches that wait for a round, over all partitions.
+    /// Bytes of batches that wait for a proposal, over all partitions.
     queued: AtomicUsize,
-    beat: Arc<beat::Beat>,
+    tick: Arc<tick::BatchingTick>,
     is_any_broken: AtomicBool,
-    /// Where the records are that are in the archive alone.
-    older: older::Older,
+    /// The source of records that are only in the archive.
+    remote_log: remote_log::RemoteLogCell,
     /// Limits how many batches are decompressed at a time to look at their timestamps.
     expanding: Arc<Semaphore>,
 }
@@ -112,23 +115,24 @@ impl Default for NodeWide {
             commits: LatencyHistogram::default(),
             appended: AtomicU64::new(0),
             queued: AtomicUsize::default(),
-            beat: Arc::default(),
+            tick: Arc::default(),
             is_any_broken: AtomicBool::new(false),
-            older: older::Older::new(),
+            remote_log: remote_log::RemoteLogCell::new(),
             expanding: Arc::new(Semaphore::new(offsets::EXPANDED_AT_ONCE)),
         }
     }
 }
 
 impl NodeWide {
-    /// Whether any partition has ever been [broken](LivePartition::broken). If not, nobody has to search for one.
+    /// Whether any partition has ever been [broken](LivePartition::broken). If not, callers need not search
+    /// for one.
     pub fn is_any_broken(&self) -> bool {
         self.is_any_broken.load(Ordering::Acquire)
     }
 
-    /// Says where the records are that the disks no longer have. Only the first call counts.
-    pub fn set_older(&self, older: Arc<dyn OlderRecords>) {
-        drop(self.older.set(older));
+    /// Sets the source of records that are no longer on the local disks. Only the first call counts.
+    pub fn set_remote_log(&self, remote_log: Arc<dyn RemoteLogReader>) {
+        drop(self.remote_log.set(remote_log));
     }
 }
 
@@ -221,7 +225,7 @@ impl LivePartition {
             .then_some(term)
     }
 
-    /// The term of the newest entry applied here: the leader epoch that a follower can vouch for.
+    /// The term of the newest entry applied here: the leader epoch that a follower can confirm.
     pub fn applied_term(&self) -> u64 {
         self.state.lock().applied().term
     }
@@ -239,8 +243,9 @@ impl LivePartition {
 
     /// The largest leader epoch at or below `epoch` and the offset where it ends (KIP-101); `None` if unknown.
     ///
-    /// No record has epoch 0, since Raft's first term is 1. Clients that do not track epochs commit 0 all the same, and a
-    /// consumer that starts from such a commit asks whether the log was truncated. It never is, so epoch 0 reaches to the end.
+    /// No record has epoch 0, since Raft's first term is 1. Clients that do not track epochs commit 0 anyway,
+    /// and a consumer that starts from such a commit asks whether the log was truncated. It never is, so
+    /// epoch 0 reaches to the end.
     pub fn end_offset_for(&self, epoch: i32) -> Option<(i32, i64)> {
         let state = self.state.lock();
         let end = state.high_watermark();
@@ -252,7 +257,7 @@ impl LivePartition {
         self.state.lock().epochs().epoch_of(offset)
     }
 
-    /// Lets go of the Raft group and wakes all waiting fetches, because the partition is leaving this node.
+    /// Releases the Raft group and wakes all waiting fetches, because the partition is leaving this node.
     pub fn close(&self) {
         self.group.store(None);
         self.waiters.wake_all();

@@ -53,7 +53,7 @@ impl StateMachine for PartitionMachine {
             return None;
         }
         let applied = self.advance(entry).inspect_err(|why| {
-            error!(group = self.0.id, topic = %self.0.topic, partition = self.0.index, "this replica is damaged and serves no more: {why}");
+            error!(group = self.0.id, topic = %self.0.topic, partition = self.0.index, "this replica is damaged and has stopped serving: {why}");
             self.0.node.is_any_broken.store(true, Ordering::Release);
             drop(self.0.broken.set(why.clone()));
         });

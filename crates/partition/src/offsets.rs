@@ -11,8 +11,8 @@ use bytes::Bytes;
 
 use super::LivePartition;
 use super::reader::ReadError;
-use chronik_common::blocking;
 use chronik_log::{RecordSet, batches};
+use chronik_util::blocking;
 
 /// An offset and the record there.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -25,14 +25,14 @@ pub struct Found {
     pub leader_epoch: i32,
 }
 
-/// The most bytes that a batch is decompressed to. A larger one is treated as unreadable.
+/// The maximum number of bytes that a batch is decompressed to. A larger one is treated as unreadable.
 const MAX_EXPANDED: usize = 64 * 1024 * 1024;
 /// The number of batches that a node decompresses at a time.
 pub(super) const EXPANDED_AT_ONCE: usize = 2;
 /// The bytes of the log that a search reads in one step.
 const STEP: usize = 1024 * 1024;
 
-/// What a search looks for in a stretch of the log.
+/// What a search looks for in an interval of the log.
 #[derive(Clone, Copy)]
 enum Want {
     NotBefore(i64),
@@ -44,14 +44,14 @@ impl LivePartition {
     pub async fn first_not_before(self: &Arc<Self>, target: i64) -> Result<Option<Found>, ReadError> {
         let mut from = 0;
         loop {
-            let stretch = {
+            let interval = {
                 let state = self.state.lock();
                 state.times().find_from(from, target, state.high_watermark())
             };
-            let Some(stretch) = stretch else { return Ok(None) };
-            from = stretch.end;
-            match self.search(stretch, Want::NotBefore(target)).await {
-                // The stretch may only lack such a record if records were deleted from it.
+            let Some(interval) = interval else { return Ok(None) };
+            from = interval.end;
+            match self.search(interval, Want::NotBefore(target)).await {
+                // The interval may only lack such a record if records were deleted from it.
                 Ok(None) => {}
                 // The records were deleted during the search. The time index is up to date by now.
                 Err(ReadError::OutOfRange { .. }) => from = 0,
@@ -71,9 +71,9 @@ impl LivePartition {
         }
     }
 
-    /// When the record at `offset` was written, at the latest, in ms since the epoch: the greatest timestamp of its
-    /// batch, which needs no decompression. `None` if the batch has no timestamp. Of records that are in the archive alone, the time
-    /// index knows it well enough.
+    /// When the record at `offset` was written, at the latest, in ms since the epoch: the greatest timestamp
+    /// of its batch, which needs no decompression. `None` if the batch has no timestamp. Of records that are
+    /// only in the archive, the time index knows it well enough.
     pub async fn written_ms(&self, offset: i64) -> Result<Option<i64>, ReadError> {
         {
             let state = self.state.lock();
@@ -113,7 +113,7 @@ impl LivePartition {
             sure = self.newest_left().await?;
         }
         let unsure = match unsure {
-            Some(stretch) => self.search(stretch, Want::Newest).await?,
+            Some(interval) => self.search(interval, Want::Newest).await?,
             None => None,
         };
         Ok([unsure, sure].into_iter().flatten().reduce(|a, b| if b.timestamp > a.timestamp { b } else { a }))
@@ -146,12 +146,12 @@ impl LivePartition {
         Ok(best)
     }
 
-    /// Searches the batches that have a record in the stretch, leaving out records before its start.
-    async fn search(&self, stretch: Range<i64>, want: Want) -> Result<Option<Found>, ReadError> {
+    /// Searches the batches that have a record in the interval, leaving out records before its start.
+    async fn search(&self, interval: Range<i64>, want: Want) -> Result<Option<Found>, ReadError> {
         let mut best: Option<Found> = None;
-        let mut at = stretch.start;
-        while at < stretch.end {
-            let pieces = self.pieces(at..stretch.end, STEP).await?;
+        let mut at = interval.start;
+        while at < interval.end {
+            let pieces = self.pieces(at..interval.end, STEP).await?;
             let Some(next) = pieces.last().map(|last| last.end) else { break };
             for piece in &pieces {
                 let mut base = piece.first;
@@ -162,11 +162,11 @@ impl LivePartition {
                             Want::NotBefore(target) => header.max_timestamp >= target,
                             Want::Newest => best.is_none_or(|b| header.max_timestamp > b.timestamp),
                         };
-                        let inside = base < stretch.end && next > stretch.start;
+                        let inside = base < interval.end && next > interval.start;
                         let found = if inside && may_have_it {
                             let batch =
                                 Batch { bytes: chunk.slice(range), base, leader_epoch: piece.leader_epoch };
-                            self.look(batch, stretch.start, want).await
+                            self.look(batch, interval.start, want).await
                         } else {
                             None
                         };

@@ -11,10 +11,10 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bytes::Bytes;
-use chronik_common::blocking;
+use chronik_util::blocking;
 use tokio::sync::MutexGuard;
 
-use super::cleaning::apart;
+use super::cleaning::run_blocking;
 use super::reader::Piece;
 use super::{AppendError, LivePartition, PartitionMachine, ReadError};
 use chronik_log::{AbortedRecords, Chunk, Condenser, Control, batches};
@@ -25,7 +25,7 @@ const CHUNK_BYTES: usize = 1 << 20;
 /// What an entry without live records takes on the disk, in bytes: its frame and an empty batch.
 const DEAD_ENTRY_BYTES: u64 = 139;
 /// Fewer entries than this are not worth a rewrite.
-const FEWEST_ENTRIES: u64 = 128;
+const MIN_ENTRIES: u64 = 128;
 /// How long a purge may take to reach the WAL.
 const PURGED_WITHIN: Duration = Duration::from_secs(5);
 
@@ -83,28 +83,29 @@ impl LivePartition {
         Ok(copy.finish())
     }
 
-    /// Rewrites the prefix up to `below` if the entries that it replaces are at least half as large as its batches. This node must
-    /// lead in `term`, and must have cleaned its log up to that offset. `has_room` says whether another chunk may be appended.
+    /// Rewrites the prefix up to `below` if the entries that it replaces are at least half as large as its
+    /// batches. This node must lead in `term`, and must have cleaned its log up to that offset.
+    /// `has_capacity` says whether another chunk may be appended.
     pub async fn rewrite_prefix(
         &self,
         term: u64,
         below: i64,
-        has_room: impl Fn() -> bool,
+        has_capacity: impl Fn() -> bool,
     ) -> Result<(), PrefixError> {
         let (mut next, prefix_end) = (self.first_kept(), self.state.lock().prefix().end());
         let from = next.max(prefix_end);
-        if below - from < FEWEST_ENTRIES as i64 || self.prefix_considered.load(Ordering::Relaxed) == below {
+        if below - from < MIN_ENTRIES as i64 || self.prefix_considered.load(Ordering::Relaxed) == below {
             return Ok(());
         }
         let group = self.group().ok_or(AppendError::NotLeader)?;
         let count = move |log: &GroupLog| Ok(log.locate(from as u64)?.zip(log.locate(below as u64)?));
-        let entries = apart(group.log(), count).await?.map_or(0, |(first, last)| last - first);
+        let entries = run_blocking(group.log(), count).await?.map_or(0, |(first, last)| last - first);
         let bytes = self.bytes_from(next) - self.bytes_from(below).min(self.bytes_from(next));
-        if entries < FEWEST_ENTRIES || 2 * entries * DEAD_ENTRY_BYTES < bytes {
+        if entries < MIN_ENTRIES || 2 * entries * DEAD_ENTRY_BYTES < bytes {
             self.prefix_considered.store(below, Ordering::Relaxed);
             return Ok(());
         }
-        while next < below && has_room() && self.cleaning().is_some_and(|order| order.below == below) {
+        while next < below && has_capacity() && self.cleaning().is_some_and(|order| order.below == below) {
             let began = tokio::time::Instant::now();
             let (offsets, records) = self.read_condensed(next..below, CHUNK_BYTES, false).await?;
             // The last batch may reach beyond the prefix. Its later offsets are read from its own entry.
@@ -126,10 +127,10 @@ impl LivePartition {
             return Ok(());
         };
         let log = group.log();
-        let first = apart(log, move |log| log.locate(end as u64)).await?;
+        let first = run_blocking(log, move |log| log.locate(end as u64)).await?;
         // The entries must not be purged before the chunks are on this disk: a leader applies what others have stored.
-        let last_chunk = self.state.lock().prefix().indexes().next_back().unwrap_or(0);
-        if apart(log, move |log| log.examine(last_chunk..last_chunk + 1, 1)).await?.is_empty() {
+        let last_chunk = self.state.lock().prefix().next_index().saturating_sub(1);
+        if run_blocking(log, move |log| log.examine(last_chunk..last_chunk + 1, 1)).await?.is_empty() {
             return Ok(());
         }
         if let Some(first) = first.filter(|first| *first > log.state().first_index()) {
@@ -142,7 +143,7 @@ impl LivePartition {
             }
             // A segment is deleted only when all its entries are purged, so the live ones move to a new segment.
             let (wal, id) = (wal.clone(), self.id);
-            apart(log, move |_| wal.rewrite(id, first..first + 1, &mut |_, _| None)).await?;
+            run_blocking(log, move |_| wal.rewrite(id, first..first + 1, &mut |_, _| None)).await?;
         }
         self.prefix_purged.store(end, Ordering::Relaxed);
         Ok(())
@@ -152,7 +153,7 @@ impl LivePartition {
     pub(super) async fn chunk(&self, index: u64, offset: i64) -> Result<Vec<Piece>, ReadError> {
         let missing = || ReadError::Unavailable(format!("entry {index} with compacted records is missing"));
         let group = self.group().ok_or_else(missing)?;
-        let entry = apart(group.log(), move |log| log.read(index..index + 1, 1)).await?.pop();
+        let entry = run_blocking(group.log(), move |log| log.read(index..index + 1, 1)).await?.pop();
         let body = entry.ok_or_else(missing)?.body.to_bytes();
         let (mut next, records) =
             (Chunk::decode(&body).ok_or_else(missing)?.first, body.slice(Chunk::HEADER_LEN..));

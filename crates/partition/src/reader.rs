@@ -3,13 +3,13 @@
 //! A consumer gets a batch as 16 patched bytes (base offset and leader epoch, both outside Kafka's CRC) followed by the
 //! rest of the stored batch, untouched.
 //!
-//! Must never: give out anything at or above the high watermark, or block a runtime thread on the disk.
+//! Must never: return anything at or above the high watermark, or block a runtime thread on the disk.
 
 use std::ops::Range;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use chronik_common::blocking;
+use chronik_util::blocking;
 
 use super::LivePartition;
 use chronik_log::batch::PREFIX_LEN;
@@ -22,7 +22,7 @@ use chronik_wal::{Body, Entry, GroupLog, WalError};
 pub enum Isolation {
     /// Up to the high watermark.
     ReadUncommitted,
-    /// Up to the last stable offset, and it passes over aborted transactions.
+    /// Up to the last stable offset, and it skips aborted transactions.
     ReadCommitted,
 }
 
@@ -45,7 +45,7 @@ pub struct Slice {
     pub offsets: Range<i64>,
 }
 
-/// Where the number of records stands in a batch, behind its patched prefix.
+/// The position of the record count in a batch, after its patched prefix.
 const COUNT: Range<usize> = 57 - PREFIX_LEN..61 - PREFIX_LEN;
 
 impl Slice {
@@ -86,14 +86,14 @@ pub enum ReadError {
         high_watermark: i64,
     },
     /// This replica is damaged or not started.
-    #[error("this replica serves nothing: {0}")]
+    #[error("this replica is unavailable: {0}")]
     Unavailable(String),
     /// The log cannot be read.
     #[error(transparent)]
     Wal(#[from] WalError),
     /// The records are in the archive, which cannot be read now.
-    #[error("the records are in the archive alone, and cannot be had from there now: {0}")]
-    Older(String),
+    #[error("the records exist only in the archive, which cannot be read now: {0}")]
+    Remote(String),
 }
 
 /// Successive batches of the log, written in one leader epoch.
@@ -101,7 +101,7 @@ pub enum ReadError {
 pub(super) struct Piece {
     /// The offset of the first record.
     pub(super) first: i64,
-    /// The offset behind the last record.
+    /// The offset after the last record.
     pub(super) end: i64,
     pub(super) leader_epoch: i32,
     pub(super) body: Body,
@@ -114,7 +114,7 @@ impl From<Entry> for Piece {
     }
 }
 
-/// The most bytes of log entries that are read at a time. A fetch asks again for more.
+/// The maximum number of bytes of log entries that are read at a time. A fetch repeats the read to get more.
 const MAX_READ: usize = 8 * 1024 * 1024;
 
 impl LivePartition {
@@ -216,7 +216,9 @@ impl LivePartition {
             let (local_start, chunk) = place();
             let is_older = offsets.start < local_start;
             let read = match chunk {
-                _ if is_older => self.older(offsets.start..offsets.end.min(local_start), max_bytes).await,
+                _ if is_older => {
+                    self.read_remote(offsets.start..offsets.end.min(local_start), max_bytes).await
+                }
                 Some(index) => self.chunk(index, offsets.start).await,
                 None => self.local(&offsets, max_bytes).await,
             };
@@ -228,7 +230,8 @@ impl LivePartition {
                     high_watermark,
                 });
             }
-            // The disk may have let go of the records during the read. They are in the archive or in another chunk then.
+            // The records may have been purged from the disk during the read. They are in the archive or in
+            // another chunk then.
             let (local_start, chunk_now) = place();
             if is_older || (offsets.start >= local_start && chunk_now == chunk) {
                 return read;

@@ -1,10 +1,10 @@
 //! Appends the records of another log at the offsets that they had there: a partition is restored from an archive.
 //!
-//! The batches go through Raft like those of producers, each entry to the disks of a quorum before the next one is proposed. They are
-//! taken as they are: their producers were judged when they were written first.
+//! The batches go through Raft like those of producers, each entry to the disks of a quorum before the next
+//! one is proposed. They are not validated again: their producers were checked when they were first written.
 //!
-//! Must never: give a record another offset. So nobody else may append meanwhile, and the caller sees to that for the term that it names:
-//! another leader may know better.
+//! Must never: change the offset of a record. Nothing else may append meanwhile. The caller ensures that for
+//! the term that it passes: another leader may have newer information.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -19,7 +19,7 @@ use chronik_raft::{Command, ProposeError, Reply};
 use chronik_wal::Body;
 
 /// The most offsets without records in one batch.
-const WIDEST_GAP: i64 = 1 << 30;
+const MAX_GAP: i64 = 1 << 30;
 
 impl LivePartition {
     /// Appends whole batches, of which the first begins at `first`. If the log ends before that, the offsets between are left without
@@ -52,7 +52,7 @@ impl LivePartition {
             if end >= offset {
                 return Ok(end);
             }
-            let wide = (offset - end).min(WIDEST_GAP) as u32;
+            let wide = (offset - end).min(MAX_GAP) as u32;
             let abort = |open: &OpenTransaction| {
                 self.state.lock().transactions().of(open.producer.id).takes_marker(open.abandon())
             };
@@ -89,8 +89,9 @@ impl LivePartition {
         let mut proposal = tokio::spawn(async move { proposer.propose(term, command).await });
         let result = tokio::select! {
             result = &mut proposal => result,
-            () = group.steps_aside(term) => {
-                // As with the records of producers: the entry may still be committed, and nobody may append before that is known.
+            () = group.steps_down(term) => {
+                // As with the records of producers: the entry may still be committed, and nothing may be
+                // appended until the outcome is known.
                 self.unsettled.store(true, Ordering::Release);
                 let partition = self.clone();
                 tokio::spawn(async move {

@@ -1,7 +1,7 @@
-//! The part that a partition has in transactions: it takes their batches and markers, and tells which are open.
+//! A partition's role in transactions: it appends their batches and markers, and reports which are open.
 //!
-//! Markers wait in the same queue as batches, and share their entries. Like a batch, a marker is on the disks of a quorum when it is
-//! answered.
+//! Markers wait in the same queue as batches, and share their entries. Like a batch, a marker is on the disks
+//! of a quorum when it is acknowledged.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -44,14 +44,14 @@ pub struct ActiveProducer {
 }
 
 impl LivePartition {
-    /// Like [`LivePartition::append`]. The batch may open a transaction if `registered` is the serial of one for which the coordinator
-    /// has promised this partition a marker.
+    /// Like [`LivePartition::append`]. The batch may open a transaction if `registered` is the serial of one
+    /// to which the coordinator has added this partition.
     pub fn append_registered(self: &Arc<Self>, batch: NewBatch, registered: Option<i64>) -> Appending {
         self.enqueue(Item::Batch(batch, registered))
     }
 
-    /// Queues a marker. If it is not needed, the answer is [`AppendError::Ended`](super::AppendError::Ended). See [`NewBatch`] for
-    /// `only_in_term`.
+    /// Queues a marker. If it is not needed, the result is [`AppendError::Ended`](super::AppendError::Ended).
+    /// See [`NewBatch`] for `only_in_term`.
     pub fn append_marker(self: &Arc<Self>, marker: NewMarker, only_in_term: Option<u64>) -> Appending {
         self.enqueue(Item::Marker(marker, only_in_term))
     }

@@ -1,13 +1,14 @@
-//! Takes back the last deletion of records: for a while the replicas keep what was deleted on their disks.
+//! Undoes the last deletion of records. The replicas keep deleted records on disk for a while to allow this.
 //!
-//! Must never: keep records that somebody needs the room for.
+//! Must never: keep deleted records when their disk space is needed.
 
 use super::deletion::DeleteError;
 use super::{AppendError, LivePartition};
 use chronik_log::{Control, Deleted, Retention};
 
-/// More than this, in bytes, that retention has deleted since is not kept for the sake of a deletion that was smaller.
-const MOST_BEHIND: u64 = 64 << 20;
+/// If retention has since deleted more than this many bytes, they are not kept for the sake of a smaller
+/// deletion.
+const MAX_EXTRA_BYTES: u64 = 64 << 20;
 
 impl LivePartition {
     /// The records that can be undeleted.
@@ -15,13 +16,13 @@ impl LivePartition {
         self.state.lock().deleted()
     }
 
-    /// Offset of the first record that is there or can be undeleted.
+    /// Offset of the first record that exists or can be undeleted.
     pub fn first_kept(&self) -> i64 {
         self.state.lock().first_kept()
     }
 
-    /// Deletes the records below `offset`, as [`LivePartition::propose_log_start`] does, so that they can come back. What was set aside
-    /// before them is deleted for good.
+    /// Deletes the records below `offset`, as [`LivePartition::propose_log_start`] does, but keeps them for
+    /// undeletion. What was set aside before them is deleted permanently.
     pub async fn set_aside(&self, offset: i64, now_ms: i64) -> Result<i64, DeleteError> {
         self.delete(offset, |below| Control::SetAside { below, at_ms: now_ms }).await
     }
@@ -33,21 +34,22 @@ impl LivePartition {
         Ok(self.bounds().0)
     }
 
-    /// Deletes for good what could be undeleted.
+    /// Permanently deletes the records that could be undeleted.
     pub async fn forget_deleted(&self) -> Result<(), AppendError> {
         let (_, term) = self.ready().await?;
         self.propose(term, Control::ForgetDeleted).await
     }
 
-    /// Whether the records that can be undeleted keep more on the disks than they are themselves: what was deleted since, or could be in
-    /// the object store alone up to `archived`, cannot leave the disks before them.
+    /// Whether the records that can be undeleted hold back more disk space than they take themselves. Records
+    /// that were deleted since, or that need only be in the object store (up to `archived`), cannot leave the
+    /// disks before them.
     pub fn keeps_too_much(&self, archived: i64) -> bool {
         let state = self.state.lock();
         let Some(Deleted { from, until, .. }) = state.deleted() else { return false };
         let bytes_from = |offset| state.all_times().bytes_from(offset, state.high_watermark());
         let (all, later) = (bytes_from(from), bytes_from(until));
         later - bytes_from(state.log_start_offset().max(archived).min(state.high_watermark()))
-            > all - later + MOST_BEHIND
+            > all - later + MAX_EXTRA_BYTES
     }
 
     /// Whether retention would at once delete again all that could be undeleted.

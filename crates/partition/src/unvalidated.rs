@@ -11,8 +11,8 @@ use tokio::time::Instant;
 
 use super::reader::{Piece, ReadError};
 use super::{AppendError, LivePartition};
-use chronik_common::blocking;
 use chronik_log::{Control, batches, greatest_timestamp};
+use chronik_util::blocking;
 
 /// The bytes of the log that are read in one step.
 const STEP: usize = 1024 * 1024;

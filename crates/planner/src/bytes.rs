@@ -16,7 +16,7 @@ const COPIED_PER_GAIN: u128 = 4;
 /// steps.
 const LEAST_GAIN: u128 = 1000;
 /// How many of the smallest replicas are considered for the way back.
-const LOOKED_AT: usize = 32;
+const MAX_CANDIDATES: usize = 32;
 
 /// A replica that moves to the emptier broker, and perhaps one that moves back.
 struct Exchange {
@@ -87,7 +87,7 @@ fn best_exchange(spread: &Spread, full: usize, empty: usize) -> Option<Exchange>
     {
         return Some(found);
     }
-    let exchanges = spread.smallest(empty, full).take(LOOKED_AT).filter_map(|back| {
+    let exchanges = spread.smallest(empty, full).take(MAX_CANDIDATES).filter_map(|back| {
         let there = spread.closest(full, empty, gap / 2 + size(back)).next()?;
         exchange(there, Some(back))
     });

@@ -20,7 +20,7 @@ pub(super) struct Node {
     pub staying: bool,
     /// Whether leaderships are kept away from the broker.
     pub drained: bool,
-    /// Whether the disk has little room left.
+    /// Whether the disk is low on space.
     pub full: bool,
     /// The number of replicas that the broker holds.
     pub replicas: u64,

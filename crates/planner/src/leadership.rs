@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// Who leads a partition, and who should lead it.
+/// The current and the preferred leader of a partition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Leadership<'a> {
     /// The partition's Raft group.

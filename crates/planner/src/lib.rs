@@ -6,7 +6,7 @@
 //! Once all moves of a plan are carried out, the same goal gives an empty plan. Equal views give equal plans,
 //! whatever the order of their brokers and partitions.
 //!
-//! - `mend` replaces replicas that are lost ([`Goal::Repair`]) or on a broker that is being removed
+//! - `repair` replaces replicas that are lost ([`Goal::Repair`]) or on a broker that is being removed
 //!   ([`Goal::RemoveNode`]);
 //! - `factor`, `spread`, `bytes`, `leaders` and `load` are the steps of [`Goal::Rebalance`]; `load` alone is
 //!   [`Goal::EvenLoad`];
@@ -19,7 +19,7 @@ mod factor;
 mod leaders;
 mod leadership;
 mod load;
-mod mend;
+mod repair;
 mod spread;
 #[cfg(test)]
 mod tests;
@@ -56,7 +56,7 @@ pub struct Broker {
     pub draining: bool,
     /// Whether leaderships are kept away from the broker. It then neither gains nor loses preferred leaderships.
     pub drained: bool,
-    /// Whether the disk has little room left. The broker then gets no new replicas, and gives away what it can.
+    /// Whether the disk is low on space. The broker then gets no new replicas and sheds what it can.
     pub full: bool,
 }
 
@@ -79,8 +79,8 @@ pub struct Partition {
     pub wanted: Option<usize>,
     /// Whether the partition may end up with fewer replicas if too few brokers are left for all of them.
     pub allow_shrink: bool,
-    /// Whether the partition lost a majority of its replicas and goes on with those that are left. Replacing its
-    /// replicas then requires neither a majority nor the original number of replicas.
+    /// Whether the partition lost a majority of its replicas and continues with those that are left.
+    /// Replacing its replicas then requires neither a majority nor the original number of replicas.
     pub is_recovered: bool,
 }
 
@@ -133,7 +133,7 @@ pub struct Move {
     pub from: Vec<i32>,
     /// The brokers that will hold the replicas, the preferred leader first.
     pub to: Vec<i32>,
-    /// Brokers in both lists whose replica is lost and has to be copied anew.
+    /// Brokers in both lists whose replica is lost and has to be copied again.
     pub renew: Vec<i32>,
     /// The bytes to copy, for all new replicas together.
     pub bytes: u64,
@@ -176,8 +176,8 @@ pub struct Blocker {
 /// What is in the way of a move.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Reason {
-    /// No broker can take a replica: each one holds a replica already, is down, is being removed or has little room
-    /// left on its disk.
+    /// No broker can take a replica: each one already holds one, is down, is being removed or is low on disk
+    /// space.
     NoBroker,
     /// Every replica has lost its data.
     AllLost,
@@ -197,8 +197,8 @@ pub fn plan(view: &View, goal: Goal) -> Plan {
     let leaving = if let Goal::RemoveNode(broker) = goal { Some(broker) } else { None };
     let mut cluster = Cluster::new(view, leaving);
     match goal {
-        Goal::Repair => mend::repair(&mut cluster),
-        Goal::RemoveNode(broker) => mend::remove_node(&mut cluster, broker),
+        Goal::Repair => repair::repair(&mut cluster),
+        Goal::RemoveNode(broker) => repair::remove_node(&mut cluster, broker),
         Goal::Rebalance { leaders_only: true } => spread_leaders(&mut cluster),
         Goal::Rebalance { leaders_only: false } => rebalance(&mut cluster),
         Goal::EvenLoad { exchanges } => load::even_out(&mut cluster, exchanges),
@@ -234,14 +234,14 @@ impl fmt::Display for Why {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::Repair => "replaces a lost replica",
-            Self::Drain => "its broker is being drained",
+            Self::Drain => "its broker is being removed",
             Self::ReplicationFactor => "changes the replication factor",
             Self::Racks => "spreads the replicas over more racks",
-            Self::Replicas => "evens out the number of replicas per broker",
-            Self::Bytes => "evens out the bytes per broker",
-            Self::Asked => "asked for",
-            Self::Leaders => "evens out the preferred leaders per broker",
-            Self::Load => "evens out the load that the brokers lead",
+            Self::Replicas => "balances the number of replicas per broker",
+            Self::Bytes => "balances the bytes per broker",
+            Self::Asked => "requested by an operator",
+            Self::Leaders => "balances the preferred leaders per broker",
+            Self::Load => "balances the leader load per broker",
         })
     }
 }
@@ -249,7 +249,7 @@ impl fmt::Display for Why {
 impl fmt::Display for Reason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::NoBroker => f.write_str("no node left to put it on"),
+            Self::NoBroker => f.write_str("no eligible node for the replica"),
             Self::AllLost => f.write_str("all replicas are lost"),
             Self::NoQuorum { sound, of } => {
                 write!(f, "no quorum: {sound} of {of} replicas are up and have their data")

@@ -15,13 +15,13 @@ use super::cluster::Cluster;
 use super::{Move, View, Why};
 
 /// A broker that leads less than this many bytes per second is never too busy.
-const BUSY: u128 = 1 << 20;
+const MIN_BUSY_LOAD: u128 = 1 << 20;
 /// A broker is too busy if it leads more than this many hundredths of the average.
-const TOO_MUCH: u128 = 120;
+const OVERLOAD_PERCENT: u128 = 120;
 /// Once a broker is too busy, all brokers that lead more than this many hundredths of the average give load away.
-const ENOUGH: u128 = 105;
+const TARGET_PERCENT: u128 = 105;
 /// An exchange must relieve the broker that gives of at least its load divided by this number.
-const WORTH_IT: u128 = 200;
+const MIN_GAIN_DIVISOR: u128 = 200;
 
 /// The load of the partitions of which a broker is the preferred leader, in bytes per second.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -58,7 +58,7 @@ pub(super) fn even_out(cluster: &mut Cluster, exchanges: usize) {
     if loads.is_uneven() {
         for _ in 0..exchanges {
             let Some(exchange) = loads.next_exchange() else { return };
-            loads.carry_out(&exchange);
+            loads.apply(&exchange);
         }
     }
 }
@@ -106,21 +106,21 @@ impl<'c, 'v> Loads<'c, 'v> {
 
     fn is_uneven(&self) -> bool {
         let busiest = self.open.iter().map(|n| self.load(*n)).max().unwrap_or(0);
-        busiest >= BUSY && busiest * 100 > self.mean * TOO_MUCH
+        busiest >= MIN_BUSY_LOAD && busiest * 100 > self.mean * OVERLOAD_PERCENT
     }
 
     /// Finds an exchange that relieves the busiest broker that can be relieved.
     fn next_exchange(&self) -> Option<Exchange> {
         let mut open = self.open.clone();
         open.sort_unstable_by_key(|n| (self.load(*n), self.cluster.nodes[*n].id));
-        let busy = open.iter().rev().filter(|n| self.load(**n) * 100 > self.mean * ENOUGH);
+        let busy = open.iter().rev().filter(|n| self.load(**n) * 100 > self.mean * TARGET_PERCENT);
         busy.copied().find_map(|from| {
             let fewer: Vec<usize> =
                 open.iter().copied().filter(|to| self.load(*to) < self.load(from)).collect();
             let best = |among: Vec<Exchange>| among.into_iter().rev().max_by_key(|exchange| exchange.gain);
             let direct = fewer.iter().filter_map(|to| self.direct(from, *to)).collect();
             best(direct)
-                .or_else(|| best(fewer.iter().filter_map(|to| self.roundabout(from, *to, &fewer)).collect()))
+                .or_else(|| best(fewer.iter().filter_map(|to| self.indirect(from, *to, &fewer)).collect()))
         })
     }
 
@@ -156,8 +156,8 @@ impl<'c, 'v> Loads<'c, 'v> {
 
     /// Finds the best exchange in which other brokers pass on what `from` gets for what it gives to `to`. Only
     /// brokers of `among` take part; all of them lead less load than `from`.
-    fn roundabout(&self, from: usize, to: usize, among: &[usize]) -> Option<Exchange> {
-        let way = self.way_back(to, from, among)?;
+    fn indirect(&self, from: usize, to: usize, among: &[usize]) -> Option<Exchange> {
+        let way = self.return_path(to, from, among)?;
         let mut after: Vec<(usize, u128)> = way.iter().map(|n| (*n, self.load(*n))).collect();
         let mut handovers = Vec::new();
         for hop in 0..way.len() - 1 {
@@ -190,7 +190,7 @@ impl<'c, 'v> Loads<'c, 'v> {
 
     /// Finds the shortest way along which leaderships can be handed on from `start`: to `end`, or to a broker that
     /// leads fewer partitions than `end`.
-    fn way_back(&self, start: usize, end: usize, among: &[usize]) -> Option<Vec<usize>> {
+    fn return_path(&self, start: usize, end: usize, among: &[usize]) -> Option<Vec<usize>> {
         let leaders = |n: usize| self.cluster.nodes[n].leaders;
         let mut before: Vec<Option<usize>> = vec![None; self.cluster.nodes.len()];
         let mut reached = VecDeque::from([start]);
@@ -215,14 +215,14 @@ impl<'c, 'v> Loads<'c, 'v> {
     }
 
     fn is_worth_it(&self, from: usize, exchange: &Exchange) -> bool {
-        exchange.gain > 0 && exchange.gain * WORTH_IT >= self.load(from)
+        exchange.gain > 0 && exchange.gain * MIN_GAIN_DIVISOR >= self.load(from)
     }
 
     fn offers(&self, from: usize, to: usize) -> &[ByLoad] {
         &self.offers[from * self.cluster.nodes.len() + to]
     }
 
-    fn carry_out(&mut self, exchange: &Exchange) {
+    fn apply(&mut self, exchange: &Exchange) {
         for &(p, to) in &exchange.handovers {
             let key = by_load(self.cluster, p);
             for way in ways(self.cluster, p) {
@@ -250,8 +250,8 @@ fn ways(cluster: &Cluster, p: usize) -> Vec<usize> {
     let nodes = &cluster.nodes;
     match &*cluster.partitions[p].replicas {
         [leader, followers @ ..] if nodes[*leader].may_lead() => {
-            let heirs = followers.iter().filter(|n| nodes[**n].may_lead());
-            heirs.map(|heir| leader * nodes.len() + heir).collect()
+            let targets = followers.iter().filter(|n| nodes[**n].may_lead());
+            targets.map(|target| leader * nodes.len() + target).collect()
         }
         _ => Vec::new(),
     }

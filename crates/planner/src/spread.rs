@@ -1,8 +1,8 @@
 //! Spreads replicas over racks and brokers.
 //!
-//! Replicas move only between brokers that are up and not being removed, never to a broker whose disk has little
-//! room, and never so that the replicas of a partition share racks more than before. A replica that moves keeps its
-//! place in the partition's list: a preferred leadership moves along with it.
+//! Replicas move only between brokers that are up and not being removed, never to a broker that is low on
+//! disk space, and never so that a partition's replicas share racks more than before. A moved replica keeps
+//! its position in the replica list, so a preferred leadership moves with it.
 
 use std::collections::BTreeSet;
 

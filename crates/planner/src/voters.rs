@@ -1,7 +1,7 @@
 //! Chooses the brokers that vote in the metadata group.
 //!
-//! In a small cluster all brokers vote. In a larger one, more voters would only make every commit wait for more
-//! nodes. Membership changes have a price too, so a broker that votes goes on voting.
+//! In a small cluster all brokers vote. In a larger one, more voters would only make every commit wait for
+//! more nodes. Membership changes have a price too, so a broker that votes keeps voting.
 
 use super::Broker;
 

@@ -17,23 +17,23 @@ use crate::{
 };
 
 /// The most meters that are kept for clients that share them.
-const MOST: usize = 50_000;
+const MAX_METERS: usize = 50_000;
 
 /// Below this number of meters, unused ones are not removed.
-const FEW: usize = 1_000;
+const EVICTION_THRESHOLD: usize = 1_000;
 
-/// Shortest time between two searches for unused meters while there are `MOST` meters.
-const REST: Duration = Duration::from_secs(1);
+/// Shortest time between two searches for unused meters while there are `MAX_METERS` meters.
+const EVICTION_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The recent use of every limit, on one node.
 ///
 /// A meter is kept while a client holds it, or until its use has drained. If there are too many meters, each further
 /// client gets a meter of its own, which is not shared.
 #[derive(Debug, Default)]
-pub struct Meters(Mutex<Kept>);
+pub struct Meters(Mutex<MeterTable>);
 
 #[derive(Debug, Default)]
-struct Kept {
+struct MeterTable {
     meters: HashMap<(Key, Entity), Arc<Mutex<Meter>>>,
     /// The number of meters that remained after unused ones were last removed.
     needed: usize,
@@ -63,20 +63,21 @@ impl Meters {
     }
 }
 
-impl Kept {
+impl MeterTable {
     fn meter(&mut self, of: (Key, Entity), limit: Limit, now: Instant) -> Arc<Mutex<Meter>> {
         if let Some(meter) = self.meters.get(&of) {
             return Arc::clone(meter);
         }
-        let has_rested = self.looked.is_none_or(|looked| now.saturating_duration_since(looked) >= REST);
-        let (kept, is_full) = (self.meters.len(), self.meters.len() >= MOST);
-        if kept >= FEW.max(2 * self.needed).min(MOST) && (has_rested || !is_full) {
+        let has_rested =
+            self.looked.is_none_or(|looked| now.saturating_duration_since(looked) >= EVICTION_INTERVAL);
+        let (kept, is_full) = (self.meters.len(), self.meters.len() >= MAX_METERS);
+        if kept >= EVICTION_THRESHOLD.max(2 * self.needed).min(MAX_METERS) && (has_rested || !is_full) {
             self.looked = Some(now);
             self.meters.retain(|_, meter| Arc::strong_count(meter) > 1 || !meter.lock().is_idle(now));
             self.needed = self.meters.len();
         }
         let meter = Arc::new(Mutex::new(Meter::new(limit, now)));
-        if self.meters.len() < MOST {
+        if self.meters.len() < MAX_METERS {
             self.meters.insert(of, Arc::clone(&meter));
         }
         meter
@@ -148,14 +149,14 @@ mod tests {
         let of = |id: &str, now| meters.allowance(&quotas, KEY, client("", id), now).unwrap();
         of("greedy", now).charge(100.0, now);
         let held = of("idle", now);
-        for n in 0..3 * FEW {
+        for n in 0..3 * EVICTION_THRESHOLD {
             of(&format!("passer-by {n}"), now);
         }
-        assert!(meters.0.lock().meters.len() <= FEW);
+        assert!(meters.0.lock().meters.len() <= EVICTION_THRESHOLD);
         assert_eq!(of("greedy", now).wait(now), Duration::from_secs(89));
         assert!(Arc::ptr_eq(&held.meter, &of("idle", now).meter));
         let later = now + Duration::from_secs(100);
-        for n in 0..FEW {
+        for n in 0..EVICTION_THRESHOLD {
             of(&format!("{n}"), later);
         }
         let shared_by = serde_json::from_str(r#"{"client-id":"greedy"}"#).unwrap();
@@ -177,8 +178,8 @@ mod tests {
     fn there_are_never_more_meters_than_are_allowed_for() {
         let (quotas, meters, now) = (quotas(r#"{"client-id":null}"#, 1.0), Meters::default(), Instant::now());
         let of = |id: &str| meters.allowance(&quotas, KEY, client("", id), now).unwrap();
-        let held: Vec<_> = (0..=MOST).map(|n| of(&n.to_string())).collect();
-        assert_eq!(meters.0.lock().meters.len(), MOST);
+        let held: Vec<_> = (0..=MAX_METERS).map(|n| of(&n.to_string())).collect();
+        assert_eq!(meters.0.lock().meters.len(), MAX_METERS);
         let last = held.last().unwrap();
         assert!(last.charge(20.0, now) > Duration::ZERO, "who comes too late is limited by himself");
     }

@@ -24,7 +24,7 @@ pub struct QuotaChange {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum InvalidChange {
     /// There is no limit of this name.
-    #[error("{name:?} is not a quota that this cluster applies: use one of {}", names(.entity))]
+    #[error("{name:?} is not a supported quota: use one of {}", names(.entity))]
     UnknownKey {
         /// The name in the request.
         name: String,

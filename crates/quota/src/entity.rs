@@ -52,16 +52,16 @@ pub enum InvalidEntity {
     #[error("{0:?} cannot have a quota: use user, client-id or ip")]
     UnknownType(String),
     /// A type appears more than once.
-    #[error("{} is there more than once", .0.name())]
+    #[error("{} is specified more than once", .0.name())]
     Repeated(EntityType),
     /// A name is empty.
-    #[error("the name of {} is empty; for all that have no quota of their own, leave it out", .0.name())]
+    #[error("the name of {} is empty; omit the name to set the default quota", .0.name())]
     EmptyName(EntityType),
     /// A name is longer than [`MAX_NAME`].
     #[error("the name of {} is longer than {MAX_NAME} bytes", .0.name())]
     LongName(EntityType),
     /// The name is not an IP address. Host names are not resolved, because each broker might find another address.
-    #[error("{0:?} is no IP address")]
+    #[error("{0:?} is not an IP address")]
     NoAddress(String),
     /// The parts are empty, or combine an address with something else.
     #[error("a quota is for a user, a client-id, both together, or an ip alone")]

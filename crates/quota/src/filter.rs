@@ -7,13 +7,13 @@ use crate::entity::{Entity, EntityType, address};
 /// Selects entities by their types and names.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Filter {
-    wanted: BTreeMap<EntityType, Wanted>,
+    wanted: BTreeMap<EntityType, NameMatch>,
     /// Whether entities with other types are excluded.
     strict: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-enum Wanted {
+enum NameMatch {
     /// This name, or the default.
     Exactly(Option<String>),
     /// Any name, or the default.
@@ -34,16 +34,16 @@ pub struct WireComponent {
 /// Why a filter is not valid.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum InvalidFilter {
-    /// Kafka answers `UNSUPPORTED_VERSION`: later versions may know the type.
+    /// Kafka responds with `UNSUPPORTED_VERSION`: later versions may know the type.
     #[error("Unsupported entity type {0}")]
     UnknownType(String),
-    /// Kafka answers `INVALID_REQUEST`.
+    /// Kafka responds with `INVALID_REQUEST`.
     #[error("Entity type {} cannot appear more than once in the filter.", .0.name())]
     Repeated(EntityType),
-    /// Kafka answers `INVALID_REQUEST`.
+    /// Kafka responds with `INVALID_REQUEST`.
     #[error("A name is needed for match type 0, and only for that; there is no match type above 2.")]
     MatchType,
-    /// Kafka answers `INVALID_REQUEST`.
+    /// Kafka responds with `INVALID_REQUEST`.
     #[error("The entity type ip should not be used together with user or client-id.")]
     Combination,
 }
@@ -62,11 +62,11 @@ impl Filter {
             let kind = EntityType::from_name(&entity_type).ok_or(InvalidFilter::UnknownType(entity_type))?;
             let component = match (match_type, name) {
                 (0, Some(name)) if kind == EntityType::Ip => {
-                    Wanted::Exactly(Some(address(&name).unwrap_or(name)))
+                    NameMatch::Exactly(Some(address(&name).unwrap_or(name)))
                 }
-                (0, Some(name)) => Wanted::Exactly(Some(name)),
-                (1, None) => Wanted::Exactly(None),
-                (2, None) => Wanted::Any,
+                (0, Some(name)) => NameMatch::Exactly(Some(name)),
+                (1, None) => NameMatch::Exactly(None),
+                (2, None) => NameMatch::Any,
                 _ => return Err(InvalidFilter::MatchType),
             };
             if wanted.insert(kind, component).is_some() {
@@ -81,9 +81,9 @@ impl Filter {
 
     /// Whether the filter selects this entity.
     pub fn matches(&self, entity: &Entity) -> bool {
-        let is_wanted = |(kind, wanted): (&EntityType, &Wanted)| match wanted {
-            Wanted::Any => entity.has(*kind),
-            Wanted::Exactly(name) => entity.is_called(*kind, name.as_deref()),
+        let is_wanted = |(kind, wanted): (&EntityType, &NameMatch)| match wanted {
+            NameMatch::Any => entity.has(*kind),
+            NameMatch::Exactly(name) => entity.is_called(*kind, name.as_deref()),
         };
         (!self.strict || entity.parts().len() == self.wanted.len()) && self.wanted.iter().all(is_wanted)
     }

@@ -12,9 +12,9 @@ use crate::entity::{Entity, EntityType};
 pub enum Key {
     /// Bytes of Produce requests a second.
     ProducerByteRate,
-    /// Bytes of Fetch answers a second.
+    /// Fetch response bytes per second.
     ConsumerByteRate,
-    /// Percent of the time of one processor.
+    /// Percent of the time of one CPU.
     RequestPercentage,
     /// Partitions created and deleted a second.
     ControllerMutationRate,

@@ -5,7 +5,7 @@
 //! quotas, for `DescribeClientQuotas`. [`Meters`] track recent use, from which the throttle time follows: an
 //! [`Allowance`] is the limit and the meter of one client.
 //!
-//! Must never: read a clock, know requests and their answers, or grow with what clients send.
+//! Must never: read a clock, depend on request and response types, or grow with what clients send.
 
 mod allowance;
 mod change;

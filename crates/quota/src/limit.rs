@@ -17,9 +17,7 @@ impl Eq for Limit {}
 
 /// The value is not a number above 0. With a limit of 0, a client could never continue.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error(
-    "a limit has to be a number above 0; who shall do nothing at all is kept out by access control lists"
-)]
+#[error("a limit must be a number above 0; use ACLs to block a client entirely")]
 pub struct InvalidLimit;
 
 impl Limit {

@@ -12,7 +12,7 @@ use crate::limit::Limit;
 pub const WINDOW: Duration = Duration::from_secs(11);
 
 /// The longest throttle time: the most milliseconds that a response can hold.
-const LONGEST: Duration = Duration::from_millis(i32::MAX as u64);
+const MAX_THROTTLE_TIME: Duration = Duration::from_millis(i32::MAX as u64);
 
 /// The recent use of one limit.
 #[derive(Debug, Clone, Copy)]
@@ -40,7 +40,7 @@ impl Meter {
     /// Returns how long it takes until the remaining amount is within the limit.
     pub(crate) fn wait(&self, limit: Limit, now: Instant) -> Duration {
         let beyond = self.left(now) / limit.a_second() - WINDOW.as_secs_f64();
-        Duration::try_from_secs_f64(beyond.max(0.0)).unwrap_or(LONGEST).min(LONGEST)
+        Duration::try_from_secs_f64(beyond.max(0.0)).unwrap_or(MAX_THROTTLE_TIME).min(MAX_THROTTLE_TIME)
     }
 
     /// Whether everything has drained. Such a meter is equivalent to a new one.
@@ -93,11 +93,11 @@ mod tests {
         let (limit, now) = (limit(f64::MIN_POSITIVE), Instant::now());
         let mut meter = Meter::new(limit, now);
         meter.charge(f64::MAX, limit, now);
-        assert_eq!(meter.wait(limit, now), LONGEST);
+        assert_eq!(meter.wait(limit, now), MAX_THROTTLE_TIME);
     }
 
     proptest! {
-        /// Whoever waits as long as he is told gets what the limit allows, and no more.
+        /// A client that observes its throttle times gets what the limit allows, and no more.
         #[test]
         fn who_waits_as_told_is_held_to_the_limit(
             rate in 0.5..1e9,

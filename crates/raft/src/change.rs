@@ -57,7 +57,8 @@ impl Group {
                 Err(RaftError::APIError(ClientWriteError::ForwardToLeader(forward)))
                     if matches!(forward.reason, ForwardReason::LeaseExpired) && self.leads().is_some() =>
                 {
-                    // The lease of an idle leader has run out. One heartbeat renews it, as in `Group::propose`.
+                    // The lease of an idle leader has expired. One heartbeat renews it, as in
+                    // `Group::propose`.
                     instance.raft.trigger().heartbeat().await.map_err(|e| failed(e.to_string()))?;
                     tokio::time::sleep(pause).await;
                     pause = (pause * 2).min(Duration::from_millis(50));
@@ -67,29 +68,29 @@ impl Group {
         }
     }
 
-    /// Hands the leadership over to the first of the voters `heirs` that takes it. The heirs should be alive and caught
-    /// up. Returns whether this node no longer leads.
+    /// Transfers leadership to the first voter in `targets` that accepts it. The targets should be alive and
+    /// caught up. Returns whether this node no longer leads.
     ///
-    /// From the first offer on, openraft's leader refuses proposals for the rest of its term. If no heir takes the
-    /// leadership, it is therefore offered again, in the end to every other voter. The offers continue even if the
-    /// caller stops waiting, because the node that asked for the hand-over may be gone. If all offers fail, this node
-    /// leads nothing more in this term, and the other voters elect a leader when they are back.
-    pub async fn hand_over(self: &Arc<Self>, heirs: &[RaftNodeId]) -> bool {
-        let (group, heirs) = (self.clone(), heirs.to_vec());
-        self.runtime.spawn(async move { group.offer(&heirs).await }).await.unwrap_or(true)
+    /// From the first attempt on, openraft's leader rejects proposals for the rest of its term. If no target
+    /// takes over, the transfer is therefore retried, finally with every other voter. The attempts continue
+    /// even if the caller stops waiting, because the requesting node may be gone. If all fail, this node does
+    /// not lead again in this term, and the other voters elect a leader when they return.
+    pub async fn hand_over(self: &Arc<Self>, targets: &[RaftNodeId]) -> bool {
+        let (group, targets) = (self.clone(), targets.to_vec());
+        self.runtime.spawn(async move { group.offer(&targets).await }).await.unwrap_or(true)
     }
 
-    /// Makes the offers of [`Group::hand_over`]. A leader that has merely stepped aside has not handed over, because it
-    /// may lead again in the same term.
-    async fn offer(self: &Arc<Self>, heirs: &[RaftNodeId]) -> bool {
+    /// Makes the offers of [`Group::hand_over`]. A leader that has merely stepped down has not handed over,
+    /// because it may lead again in the same term.
+    async fn offer(self: &Arc<Self>, targets: &[RaftNodeId]) -> bool {
         let Some(term) = self.elected() else { return true };
         let others: Vec<RaftNodeId> = self.voters().into_iter().filter(|v| *v != self.me()).collect();
-        let offers = heirs.iter().chain(heirs).chain(others.iter().cycle().take(others.len() * 2));
+        let offers = targets.iter().chain(targets).chain(others.iter().cycle().take(others.len() * 2));
         let Ok(instance) = self.awake().await else { return true };
         let mut was_offered = false;
-        for heir in offers {
+        for target in offers {
             was_offered = true;
-            if instance.raft.trigger().transfer_leader(heir.raw()).await.is_err() {
+            if instance.raft.trigger().transfer_leader(target.raw()).await.is_err() {
                 return true;
             }
             let deadline = Instant::now() + self.election_timeout;
@@ -101,7 +102,7 @@ impl Group {
             }
         }
         if was_offered {
-            self.spend(term);
+            self.abandon_term(term);
         }
         self.elected() != Some(term)
     }

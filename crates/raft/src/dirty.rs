@@ -4,8 +4,8 @@
 //! A group marks itself dirty when its log, its vote or its state changes. The progress of followers alone does not
 //! mark the leader's group, so code that waits for it has to poll.
 //!
-//! Must never: lose a change (one that comes while the set is taken is in that set or in the next), or grow while nobody takes
-//! it.
+//! Must never: lose a change (one that happens while the set is taken is in that set or the next), or grow
+//! without bound.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -15,7 +15,7 @@ use parking_lot::Mutex;
 use super::types::GroupId;
 
 /// The most groups that the set can name, including stopped ones. Beyond this number, any group may have changed.
-const NAMED: usize = 100_000;
+const MAX_TRACKED: usize = 100_000;
 
 /// The dirty groups, each once.
 #[derive(Debug, Default)]
@@ -53,7 +53,7 @@ impl DirtySet {
 
     fn add(&self, flag: Arc<DirtyFlag>) {
         let mut flags = self.flags.lock();
-        if flags.raised.len() >= NAMED {
+        if flags.raised.len() >= MAX_TRACKED {
             flags.there_were_more = true;
             for flag in flags.raised.drain(..) {
                 flag.lower();
@@ -104,10 +104,10 @@ mod tests {
     #[test]
     fn more_than_can_be_named_is_said_and_takes_no_more_memory() {
         let dirty = Arc::new(DirtySet::default());
-        for group in 0..NAMED as GroupId * 3 {
+        for group in 0..MAX_TRACKED as GroupId * 3 {
             dirty.flag(group).raise();
         }
-        assert!(dirty.flags.lock().raised.len() <= NAMED);
+        assert!(dirty.flags.lock().raised.len() <= MAX_TRACKED);
         assert_eq!(dirty.take(), None);
         dirty.flag(7).raise();
         assert_eq!(dirty.take(), Some(vec![7]));

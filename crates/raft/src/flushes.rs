@@ -1,11 +1,11 @@
 //! Hands the appends of all groups of one thread to the WAL's writer together, and takes them back together.
 //!
-//! One frame from a leader has entries for many groups. If the first of them woke the writer, it would get a flush of its own, and the
-//! others would wait for a second one. So the writer is woken when the thread has nothing else to do. Likewise the writer wakes the thread
-//! once for the whole *bundle*, and not once for each group.
+//! One frame from a leader has entries for many groups. If the first of them woke the writer, it would get a
+//! flush of its own and the others would wait for a second one. So the writer is woken when the thread is
+//! otherwise idle. Likewise, the writer wakes the thread once per batch ([`FlushBatch`]), not once per group.
 //!
-//! What is on the disk when: an append is in the WAL's queue, and readable, on return. openraft hears that it is flushed after the
-//! `fdatasync` that covers the last append of its bundle, which is never earlier than its own.
+//! Durability: on return, an append is in the WAL's queue and readable. It is reported to openraft as flushed
+//! after the `fdatasync` that covers the last append of its batch, which is never earlier than its own.
 //!
 //! Must never: report an append as flushed before the WAL has, or leave one in the queue without waking the writer.
 
@@ -22,12 +22,12 @@ use chronik_wal::{Entry, GroupLog, WalError};
 /// The appends of the groups of one runtime.
 pub(super) struct Flushes {
     runtime: Handle,
-    /// The bundle for which the writer has not been woken yet.
-    open: Mutex<Option<Arc<Bundle>>>,
+    /// The batch for which the writer has not been woken yet.
+    open: Mutex<Option<Arc<FlushBatch>>>,
 }
 
-/// Appends that go to the writer together. Each holds the bundle until the writer has done with it.
-struct Bundle {
+/// Appends that go to the writer together. Each holds the batch until the writer has done with it.
+struct FlushBatch {
     runtime: Handle,
     done: Mutex<Vec<(IOFlushed<TypeConfig>, io::Result<()>)>>,
 }
@@ -49,25 +49,25 @@ impl Flushes {
         entries: Vec<Entry>,
         flushed: IOFlushed<TypeConfig>,
     ) -> Result<(), WalError> {
-        // Held until the entries are queued, so that their bundle is not closed before.
+        // Held until the entries are queued, so that their batch is not closed before.
         let mut open = self.open.lock();
         let bundle = open.get_or_insert_with(|| {
             self.runtime.spawn(self.clone().close(log.clone()));
-            Arc::new(Bundle { runtime: self.runtime.clone(), done: Mutex::default() })
+            Arc::new(FlushBatch { runtime: self.runtime.clone(), done: Mutex::default() })
         });
         let bundle = bundle.clone();
         log.append_quietly(entries, Box::new(move |result| bundle.done.lock().push((flushed, result))))
     }
 
     async fn close(self: Arc<Self>, log: GroupLog) {
-        // tokio goes on here when no other task is ready, or after some dozens have run.
+        // tokio continues here when no other task is ready, or after some dozens have run.
         tokio::task::yield_now().await;
         drop(self.open.lock().take());
         log.wake_writer();
     }
 }
 
-impl Drop for Bundle {
+impl Drop for FlushBatch {
     fn drop(&mut self) {
         let done = std::mem::take(self.done.get_mut());
         self.runtime.spawn(async move {

@@ -1,9 +1,10 @@
 //! Replication to a replica whose disk is full.
 //!
-//! Such a replica refuses entries with records, but accepts all others: the first entries of new leaders, membership
-//! changes, and changes of the log start offset. It answers with a partial success, from which Raft can continue. The
-//! group therefore keeps working, and the replica receives the missing entries as soon as it has room. Until then the
-//! leader holds back entries that the replica would refuse: it knows from the node's gossip that the disk is full.
+//! Such a replica rejects entries with records but accepts all others: the first entries of new leaders,
+//! membership changes, and changes of the log start offset. It responds with a partial success, from which
+//! Raft can continue. The group therefore keeps working, and the replica receives the missing entries once it
+//! has space. Until then the leader, which learns of the full disk from gossip, holds back the entries that
+//! the replica would reject.
 //!
 //! If the leader has already purged entries that the replica lacks, it sends its snapshot. The replica then drops its
 //! whole log, which frees space.
@@ -16,12 +17,12 @@ use tokio::time::Instant;
 
 use super::liveness::Liveness;
 use super::types::{Entry, EntryPayload};
-use chronik_wal::Room;
+use chronik_wal::DiskSpaceLevel;
 
-/// How long a message with records waits for room on the peer's disk. Then openraft learns that the entries were not
-/// accepted, because it may have a snapshot to send instead.
-const PATIENCE: Duration = Duration::from_secs(5);
-const LOOK: Duration = Duration::from_millis(100);
+/// How long a message with records waits for space on the peer's disk. After that, openraft is informed that
+/// the entries were not accepted, because it may have a snapshot to send instead.
+const TIMEOUT: Duration = Duration::from_secs(5);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Removes the first entry with records from a message, and all entries behind it. Returns whether there was one.
 pub(super) fn hold_back_records(entries: &mut Vec<Entry>) -> bool {
@@ -34,16 +35,16 @@ fn holds_records(entry: &Entry) -> bool {
     matches!(&entry.payload, EntryPayload::Normal(command) if command.count > 0)
 }
 
-/// Removes entries with records from a message if the peer's disk is full. If the message begins with such an entry,
-/// this function first waits up to `PATIENCE` for room. Returns whether entries were removed.
-pub(super) async fn wait_for_room(entries: &mut Vec<Entry>, peer: i32, liveness: &Liveness) -> bool {
-    let is_full = || liveness.room(peer) == Room::Full;
+/// Removes entries with records from a message if the peer's disk is full. If the message begins with such an
+/// entry, this function first waits up to `TIMEOUT` for space. Returns whether entries were removed.
+pub(super) async fn wait_for_disk_space(entries: &mut Vec<Entry>, peer: i32, liveness: &Liveness) -> bool {
+    let is_full = || liveness.room(peer) == DiskSpaceLevel::Full;
     if !is_full() || !entries.iter().any(holds_records) {
         return false;
     }
     let begun = Instant::now();
-    while entries.first().is_some_and(holds_records) && is_full() && begun.elapsed() < PATIENCE {
-        tokio::time::sleep(LOOK).await;
+    while entries.first().is_some_and(holds_records) && is_full() && begun.elapsed() < TIMEOUT {
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
     is_full() && hold_back_records(entries)
 }

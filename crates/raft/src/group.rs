@@ -1,9 +1,10 @@
-//! One Raft group on this node, awake or [asleep](super::sleep).
+//! One Raft group on this node, awake or [quiesced](super::quiesce).
 //!
-//! openraft ends a group's task, its *core*, for good at the first error of its storage: when an entry that the state
-//! machine needs cannot be read or applied, when an append is refused, or when the process may open no more files. Such
-//! a group neither leads nor votes. [`Groups`](super::Groups) then removes it from the running groups, tells the peers
-//! that this node no longer leads it, and notifies the layer that started it, which may start it again.
+//! openraft ends a group's task, its *core*, permanently at the first error of its storage: when an entry
+//! that the state machine needs cannot be read or applied, when an append is rejected, or when the process
+//! may open no more files. Such a group neither leads nor votes. [`Groups`](super::Groups) then removes it
+//! from the running groups, informs the peers that this node no longer leads it, and notifies the layer that
+//! started it, which may start it again.
 //!
 //! Must never: lead without having applied everything committed before its term (a proposal is only accepted for
 //! the term that its proposer believes in, and callers wait for [`Group::leads`] and the term's first entry).
@@ -27,8 +28,8 @@ use super::flushes::Flushes;
 use super::groups::WeakGroups;
 use super::machine::Machine;
 use super::membership::Members;
+use super::quiesce::QuiesceState;
 use super::replication::SharedMoment;
-use super::sleep::Slumber;
 use super::types::{GroupId, Raft, RaftNodeId, StoredMembership, Vote};
 use chronik_wal::{GroupLog, Vote as DurableVote};
 
@@ -49,15 +50,16 @@ impl Voted {
     }
 }
 
-/// The term in which this node was elected but has stepped aside, if there is one.
-pub(super) type Aside = watch::Sender<Option<u64>>;
+/// The term in which this node was elected but has stepped down, if there is one.
+pub(super) type SteppedDown = watch::Sender<Option<u64>>;
 
-/// Counts this node as having stepped aside in a term that others have ended, unless it has done so in a later one.
-pub(super) fn deposed(aside: &Aside, term: u64) {
-    aside.send_if_modified(|aside| {
-        let is_news = aside.is_none_or(|known| known < term);
+/// Counts this node as having stepped down in a term that others have ended, unless it has done so in a later
+/// one.
+pub(super) fn deposed(stepped_down: &SteppedDown, term: u64) {
+    stepped_down.send_if_modified(|stepped_down| {
+        let is_news = stepped_down.is_none_or(|known| known < term);
         if is_news {
-            *aside = Some(term);
+            *stepped_down = Some(term);
         }
         is_news
     });
@@ -70,8 +72,8 @@ pub struct Group {
     /// The brokers that should lead, the most preferred first.
     preference: ArcSwap<Vec<i32>>,
     pub(super) groups: WeakGroups,
-    pub(super) slumber: Mutex<Slumber>,
-    /// Held by whoever starts or ends an instance.
+    pub(super) quiesce_state: Mutex<QuiesceState>,
+    /// Held while an instance is started or stopped.
     pub(super) transition: tokio::sync::Mutex<()>,
     /// Keeps the leader's messages in their order while they wait for the group to wake.
     pub(super) appends_in_order: tokio::sync::Mutex<()>,
@@ -79,11 +81,10 @@ pub struct Group {
     log: GroupLog,
     pub(super) flushes: Arc<Flushes>,
     pub(super) voted: Arc<Mutex<Option<Voted>>>,
-    pub(super) aside: Aside,
-    /// The newest term in which this node has offered the leadership to all other voters, and none has taken it; 0 if
-    /// there is none.
-    spent: AtomicU64,
-    /// Cancelled when the group ends, which it does not by falling asleep.
+    pub(super) stepped_down: SteppedDown,
+    /// The newest term in which a leadership transfer to every other voter failed; 0 if there is none.
+    abandoned_term: AtomicU64,
+    /// Cancelled when the group ends. Quiescing does not end it.
     end: CancellationToken,
     pub(super) why_ended: OnceLock<String>,
     /// The replicas that have reported their log as damaged.
@@ -108,7 +109,7 @@ pub(super) struct Parts {
 }
 
 impl Group {
-    /// Makes a group that is asleep.
+    /// Creates a quiesced group.
     pub(super) fn new(parts: Parts) -> Self {
         let Parts { id, me, preference, groups, machine, log, flushes, election_timeout } = parts;
         Self {
@@ -116,7 +117,7 @@ impl Group {
             me,
             preference: ArcSwap::from_pointee(preference),
             groups,
-            slumber: Mutex::new(Slumber::new(machine.membership())),
+            quiesce_state: Mutex::new(QuiesceState::new(machine.membership())),
             transition: tokio::sync::Mutex::default(),
             appends_in_order: tokio::sync::Mutex::default(),
             machine,
@@ -124,8 +125,8 @@ impl Group {
             runtime: flushes.runtime().clone(),
             flushes,
             voted: Arc::default(),
-            aside: Aside::new(None),
-            spent: AtomicU64::new(0),
+            stepped_down: SteppedDown::new(None),
+            abandoned_term: AtomicU64::new(0),
             end: CancellationToken::new(),
             why_ended: OnceLock::new(),
             damaged: Mutex::default(),
@@ -134,7 +135,7 @@ impl Group {
         }
     }
 
-    /// The runtime that the group runs on. Whoever proposes from there wakes no other thread.
+    /// The runtime that the group runs on. Proposing from it wakes no other thread.
     pub fn runtime(&self) -> &Handle {
         &self.runtime
     }
@@ -187,9 +188,9 @@ impl Group {
             instance
                 .metrics(|m| (m.membership_config.clone(), *m.membership_config.log_id() <= m.last_applied))
         });
-        // An instance that has only just started has not told of any members yet.
+        // An instance that has just started has not reported any members yet.
         told.filter(|(stored, _)| stored.log_id().is_some())
-            .unwrap_or_else(|| (self.slumber.lock().membership.clone(), true))
+            .unwrap_or_else(|| (self.quiesce_state.lock().membership.clone(), true))
     }
 
     /// Whether the voters for which `heard` returns true are a majority. During a joint change they must be a majority
@@ -243,7 +244,7 @@ impl Group {
     /// The term that this node leads, if it does: it was elected in that term, knows of no later one, and hears a
     /// majority of the voters.
     pub fn leads(&self) -> Option<u64> {
-        self.elected().filter(|term| *self.aside.borrow() != Some(*term))
+        self.elected().filter(|term| *self.stepped_down.borrow() != Some(*term))
     }
 
     /// The newest term known here, if this node was elected in it. Unlike [`Group::leads`], this includes a leader that
@@ -252,15 +253,15 @@ impl Group {
         self.leader().filter(|(_, node)| *node == self.me).map(|(term, _)| term)
     }
 
-    /// Marks the leadership of that term as useless: openraft accepts no more proposals in it, or another node leads since. If nobody
-    /// does, the other voters have to elect a leader.
-    pub(super) fn spend(&self, term: u64) {
-        self.spent.store(term, Ordering::Release);
+    /// Abandons the leadership of that term: openraft accepts no more proposals in it, or another node has
+    /// taken over. If none has, the other voters must elect a leader.
+    pub(super) fn abandon_term(&self, term: u64) {
+        self.abandoned_term.store(term, Ordering::Release);
     }
 
-    /// Whether the leadership of that term was marked as useless.
-    pub(super) fn is_spent(&self, term: u64) -> bool {
-        self.spent.load(Ordering::Acquire) == term
+    /// Whether the leadership of that term was abandoned.
+    pub(super) fn is_abandoned(&self, term: u64) -> bool {
+        self.abandoned_term.load(Ordering::Acquire) == term
     }
 
     /// How long ago this replica last voted or accepted a leader; zero if it has not done so since it started.
@@ -268,17 +269,18 @@ impl Group {
         self.voted.lock().map_or(Duration::ZERO, |v| v.at.elapsed())
     }
 
-    /// Sets the term in which this node has stepped aside, although it was elected. [`Group::leads`] is `None` for that
-    /// term until another value is set. Returns whether the value has changed.
-    pub(super) fn step_aside(&self, term: Option<u64>) -> bool {
-        self.aside.send_if_modified(|aside| std::mem::replace(aside, term) != term)
+    /// Sets the term in which this node has stepped down, although it was elected. [`Group::leads`] is `None`
+    /// for that term until another value is set. Returns whether the value has changed.
+    pub(super) fn step_down(&self, term: Option<u64>) -> bool {
+        self.stepped_down.send_if_modified(|stepped_down| std::mem::replace(stepped_down, term) != term)
     }
 
-    /// Waits until this node, elected in that term, has stepped aside, or until others have ended that term an election timeout ago: a
-    /// node that hears of a later term may hear nothing else of it. Outstanding proposals may still be committed.
-    pub async fn steps_aside(&self, term: u64) {
-        let mut aside = self.aside.subscribe();
-        if aside.wait_for(|aside| *aside == Some(term)).await.is_err() {
+    /// Waits until this node, elected in that term, has stepped down, or until others have ended that term an
+    /// election timeout ago: a node that hears of a later term may hear nothing else of it. Outstanding
+    /// proposals may still be committed.
+    pub async fn steps_down(&self, term: u64) {
+        let mut stepped_down = self.stepped_down.subscribe();
+        if stepped_down.wait_for(|stepped_down| *stepped_down == Some(term)).await.is_err() {
             std::future::pending::<()>().await;
         }
     }
@@ -288,9 +290,9 @@ impl Group {
         self.tell(|raft| async move { drop(raft.trigger().elect(true).await) });
     }
 
-    /// Makes this replica a candidate even if the lease of the lost leader has not run out yet. openraft gets the
-    /// request by which that leader would have handed over its leadership. This is safe: the lease only spares the
-    /// group needless elections, and votes and logs decide as always.
+    /// Makes this replica a candidate even if the lease of the lost leader has not expired yet. openraft gets
+    /// the request by which that leader would have handed over its leadership. This is safe: the lease only
+    /// spares the group needless elections, and votes and logs decide as always.
     pub(super) fn take_over(self: &Arc<Self>) {
         let Some(vote) = self.vote_followed() else { return self.elect() };
         let from = vote_of(vote.term, vote.leader, true);
@@ -341,7 +343,7 @@ impl Group {
         self.why_ended.get().cloned().unwrap_or_default()
     }
 
-    /// Ends a group that has no running instance, for good.
+    /// Ends a group that has no running instance, permanently.
     pub(super) fn finish(&self, why: String) {
         drop(self.why_ended.set(why));
         self.end.cancel();
@@ -379,12 +381,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_term_that_others_have_ended_does_not_hide_that_this_node_stepped_aside_in_a_later_one() {
-        let aside = Aside::new(None);
-        deposed(&aside, 3);
-        assert_eq!(*aside.borrow(), Some(3));
-        aside.send_replace(Some(7));
-        deposed(&aside, 5);
-        assert_eq!(*aside.borrow(), Some(7));
+    fn a_term_that_others_have_ended_does_not_hide_that_this_node_stepped_down_in_a_later_one() {
+        let stepped_down = SteppedDown::new(None);
+        deposed(&stepped_down, 3);
+        assert_eq!(*stepped_down.borrow(), Some(3));
+        stepped_down.send_replace(Some(7));
+        deposed(&stepped_down, 5);
+        assert_eq!(*stepped_down.borrow(), Some(7));
     }
 }

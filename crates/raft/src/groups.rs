@@ -14,10 +14,10 @@ use parking_lot::{Mutex, RwLock};
 use tokio::sync::Notify;
 use tracing::error;
 
+use super::bootstrap::{bootstrap, rebootstrap};
 use super::codec::decode_checkpoint;
 use super::dirty::DirtySet;
 use super::flushes::Flushes;
-use super::founding::{found, found_anew};
 use super::group::{Group, Parts};
 use super::instance::Common;
 use super::liveness::Liveness;
@@ -35,12 +35,12 @@ pub struct GroupSpec {
     pub id: GroupId,
     /// The Raft id of this node's replica.
     pub me: RaftNodeId,
-    /// The voters that the group is founded with. If this replica is one of them and its log is empty, it founds the
-    /// group. Any other replica waits until the group's leader adds it.
+    /// The voters that the group is bootstrapped with. If this replica is one of them and its log is empty,
+    /// it bootstraps the group. Any other replica waits until the group's leader adds it.
     pub founders: Vec<RaftNodeId>,
-    /// Set if a majority of the group is lost for good: an earlier replica of this node, whose log this replica takes
-    /// over. As long as the log still belongs to the earlier replica, the start founds the group anew, with this
-    /// replica as its only member.
+    /// Set if a majority of the group is permanently lost: an earlier replica of this node, whose log this
+    /// replica takes over. As long as the log still belongs to the earlier replica, the start re-bootstraps
+    /// the group, with this replica as its only member.
     pub predecessor: Option<RaftNodeId>,
     /// The brokers that should lead, the most preferred first.
     pub preference: Vec<i32>,
@@ -71,12 +71,12 @@ struct Inner {
     /// One for each runtime of the groups.
     flushes: Vec<Arc<Flushes>>,
     groups: RwLock<HashMap<GroupId, Arc<Group>>>,
-    /// The groups that are awake, and those that have fallen asleep since the liveness driver last asked.
+    /// The groups that are awake, and those that have quiesced since the liveness driver last checked.
     awake: Mutex<BTreeSet<GroupId>>,
     dirty: Arc<DirtySet>,
     /// Woken when the core of a group has ended by itself.
-    fallen: Notify,
-    has_any_fallen: AtomicBool,
+    failed: Notify,
+    has_any_failed: AtomicBool,
     /// The states of the groups that do not run: found in the WAL at the start, or kept when a group stopped.
     checkpoints: Mutex<HashMap<GroupId, Bytes>>,
 }
@@ -98,8 +98,8 @@ impl Groups {
             groups: RwLock::default(),
             awake: Mutex::default(),
             dirty: Arc::default(),
-            fallen: Notify::new(),
-            has_any_fallen: AtomicBool::new(false),
+            failed: Notify::new(),
+            has_any_failed: AtomicBool::new(false),
             checkpoints: Mutex::new(checkpoints),
         };
         let groups = Self { inner: Arc::new(inner) };
@@ -137,7 +137,7 @@ impl Groups {
         self.inner.groups.read().keys().copied().collect()
     }
 
-    /// The groups that are awake, and some that have just fallen asleep.
+    /// The groups that are awake, and some that have just quiesced.
     pub(super) fn all_awake(&self) -> Vec<Arc<Group>> {
         let ids = self.inner.awake.lock().clone();
         let groups = self.inner.groups.read();
@@ -149,15 +149,16 @@ impl Groups {
         self.inner.awake.lock().insert(id);
     }
 
-    /// Takes the group out of those that are [awake](Groups::all_awake) if it sleeps, and returns whether it does.
-    pub(super) fn note_if_asleep(&self, group: &Group) -> bool {
+    /// Removes the group from the [awake](Groups::all_awake) set if it is quiesced, and returns whether it
+    /// is.
+    pub(super) fn note_if_quiesced(&self, group: &Group) -> bool {
         // Locked first: a group that wakes meanwhile is noted after this.
         let mut awake = self.inner.awake.lock();
-        let is_asleep = group.is_asleep();
-        if is_asleep {
+        let is_quiesced = group.is_quiesced();
+        if is_quiesced {
             awake.remove(&group.id());
         }
-        is_asleep
+        is_quiesced
     }
 
     /// Returns the groups whose log, vote or state has changed since the last call, and those that have stopped since
@@ -173,18 +174,19 @@ impl Groups {
 
     /// Waits until the core of some group has ended by itself, or returns at once if that has happened since the last
     /// call. Only one task may wait.
-    pub async fn fallen(&self) {
-        self.inner.fallen.notified().await;
+    pub async fn wait_for_failure(&self) {
+        self.inner.failed.notified().await;
     }
 
-    /// Whether the core of any group has ever ended by itself. If not, nobody has to search for one.
-    pub fn has_any_fallen(&self) -> bool {
-        self.inner.has_any_fallen.load(Ordering::Acquire)
+    /// Whether the core of any group has ever ended by itself. If not, callers need not search for one.
+    pub fn has_any_failed(&self) -> bool {
+        self.inner.has_any_failed.load(Ordering::Acquire)
     }
 
-    /// Starts this node's replica of a group. It continues where its log ends; if the log is empty and the replica is a
-    /// founder, it founds the group. A replica that knows its whole log to be committed begins asleep, as the founder of a
-    /// partition does. The liveness driver sees to it that the group gets a leader.
+    /// Starts this node's replica of a group. It continues where its log ends; if the log is empty and the
+    /// replica is an initial voter, it bootstraps the group. A replica that knows its whole log to be
+    /// committed begins quiesced, as the initial voter of a partition does. The liveness driver sees to it
+    /// that the group gets a leader.
     pub async fn start(&self, spec: GroupSpec) -> io::Result<Arc<Group>> {
         let flushes = self.inner.flushes[spec.id as usize % self.inner.flushes.len()].clone();
         let this = self.clone();
@@ -192,7 +194,8 @@ impl Groups {
         let group = started.await.map_err(io::Error::other)??;
         self.inner.groups.write().insert(group.id(), group.clone());
         self.inner.checkpoints.lock().remove(&group.id());
-        // The driver is not woken. Until its next tick, the other founders of a new group have mostly started too.
+        // The driver is not woken. Until its next tick, the other initial voters of a new group have mostly
+        // started too.
         self.inner.common.liveness.check_leader(group.id());
         self.take_out_if_ended(&group);
         Ok(group)
@@ -216,7 +219,7 @@ impl Groups {
             machine.claim_log().await?;
         }
         if log.state().last.is_none() && founders.contains(&me) {
-            found(&log, &founders).await?;
+            bootstrap(&log, &founders).await?;
         }
         // An earlier core may have left writes in the WAL's queue, and openraft assumes that everything it finds in the
         // log is durable.
@@ -246,7 +249,7 @@ impl Groups {
         &self,
         log: GroupLog,
         me: RaftNodeId,
-        is_founder: bool,
+        is_initial_voter: bool,
     ) -> io::Result<(GroupLog, Option<wire::Snapshot>)> {
         let id = log.id();
         let checkpoint = self.known_checkpoint(id)?;
@@ -256,10 +259,10 @@ impl Groups {
         }
         if let Some(newer) = owner.filter(|owner| *owner > me.raw()).map(RaftNodeId::from_raw) {
             return Err(io::Error::other(format!(
-                "the log belongs to {newer}, a later replica than {me}: the metadata on this node is behind"
+                "this node's metadata is stale: it expects replica {me}, but the log belongs to the newer replica {newer}"
             )));
         }
-        let is_ours = owner.map_or(is_founder, |owner| owner == me.raw());
+        let is_ours = owner.map_or(is_initial_voter, |owner| owner == me.raw());
         let is_empty = checkpoint.is_none() && log.state().last.is_none() && log.state().vote.is_none();
         if is_ours || is_empty {
             return Ok((log, checkpoint));
@@ -274,8 +277,8 @@ impl Groups {
         predecessor == me || self.owner(log.id()) != Some(me)
     }
 
-    /// Founds the group anew with the log of an earlier replica, and returns the state to continue from. An empty log
-    /// is refused, because the partition would lose all its records without anybody noticing.
+    /// Re-bootstraps the group from the log of an earlier replica and returns the state to continue from. An
+    /// empty log is rejected, because the partition would silently lose all its records.
     async fn take_over(
         &self,
         log: &GroupLog,
@@ -289,7 +292,9 @@ impl Groups {
         }
         let is_predecessors = self.owner(id).is_none_or(|owner| owner == predecessor);
         if !is_predecessors || log.state().last.is_none() {
-            return Err(io::Error::other("the log is not here with which the group shall be founded anew"));
+            return Err(io::Error::other(
+                "cannot recover the group: the log is not here (missing or owned by another replica)",
+            ));
         }
         let (checkpoint, dirty) = (self.known_checkpoint(id)?, self.inner.dirty.flag(id));
         let (machine, is_ahead) = Machine::open(predecessor, app, log.clone(), checkpoint, dirty)?;
@@ -298,7 +303,7 @@ impl Groups {
         }
         let checkpoint = machine.checkpoint();
         self.inner.checkpoints.lock().insert(id, checkpoint.clone());
-        found_anew(log, me).await?;
+        rebootstrap(log, me).await?;
         decode_checkpoint(&checkpoint)
     }
 
@@ -309,7 +314,8 @@ impl Groups {
         checkpoint.map(|bytes| decode_checkpoint(&bytes)).transpose()
     }
 
-    /// The replica that owns this group's log in the WAL, if the log names one. The log of a founder may name none.
+    /// The replica that owns this group's log in the WAL, if the log names one. The log of an initial voter
+    /// may name none.
     pub fn owner(&self, id: GroupId) -> Option<RaftNodeId> {
         if let Some(group) = self.get(id) {
             return Some(group.me());
@@ -332,9 +338,9 @@ impl Groups {
             _ => return,
         };
         error!(group = group.id(), "this replica has stopped: {why}");
-        self.inner.has_any_fallen.store(true, Ordering::Release);
+        self.inner.has_any_failed.store(true, Ordering::Release);
         self.inner.has_stopped(group, led);
-        self.inner.fallen.notify_one();
+        self.inner.failed.notify_one();
     }
 
     /// Ends a group's tasks; its log stays.

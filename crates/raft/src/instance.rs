@@ -1,7 +1,7 @@
 //! An *instance* of openraft: the tasks and queues that a group has while it is awake.
 //!
 //! An instance keeps nothing that matters. Vote and log are in the WAL and the state is in the state machine, so a group can end one
-//! instance and start another, as often as it likes ([`sleep`](super::sleep)).
+//! instance and start another, as often as it likes ([`quiesce`](super::quiesce)).
 //!
 //! Must never: resume a leadership from before the group was started. A crash may have cost that leader entries which its followers
 //! have, and it would write others in their place under the same term.
@@ -25,20 +25,21 @@ use super::timing::Timing;
 use super::transport::{Peers, network::Factory};
 use super::types::{Raft, TypeConfig, Vote};
 
-/// How many sleepers may wait at a time for the answer of a node that is back. Each may have to wake.
-const HEARTBEATS_IN_SLEEP: usize = 128;
+/// How many quiesced groups may wait at a time for a heartbeat response from a returned node. Each may have
+/// to wake.
+const MAX_QUIESCED_HEARTBEATS: usize = 128;
 
 /// What the instances of all groups of a node share.
 pub(super) struct Common {
     pub(super) peers: Peers,
     pub(super) liveness: Liveness,
     pub(super) timing: Timing,
-    /// Has a permit for each further heartbeat of a sleeper that may be under way.
+    /// One permit per in-flight heartbeat of a quiesced group.
     pub(super) heartbeats: Arc<Semaphore>,
     throttle: Arc<Throttle>,
     /// For a replica that does not lead.
     following: Arc<Config>,
-    /// For a replica that fell asleep as the leader, and goes on in its term.
+    /// For a replica that quiesced as the leader and resumes its term.
     resuming: Arc<Config>,
 }
 
@@ -48,17 +49,18 @@ impl Common {
             timing.openraft_config().validate().map_err(|e| io::Error::other(format!("Raft timing: {e}")))?;
         let resuming = Arc::new(Config { enable_leader_restore: Some(true), ..following.clone() });
         let throttle = Arc::new(Throttle::new(timing.catch_up_rate));
-        let heartbeats = Arc::new(Semaphore::new(HEARTBEATS_IN_SLEEP));
+        let heartbeats = Arc::new(Semaphore::new(MAX_QUIESCED_HEARTBEATS));
         Ok(Self { peers, liveness, timing, heartbeats, throttle, following: Arc::new(following), resuming })
     }
 }
 
-/// A running openraft. Whoever waits for it holds it, which keeps the group awake.
+/// A running openraft. Callers hold it while they wait for it, which keeps the group awake.
 pub(super) struct Instance {
     pub(super) raft: Raft,
     /// Cancelled when its core ends, for whatever reason.
     pub(super) end: CancellationToken,
-    /// The index before which it was told to purge the log. It puts that off while it sends these entries to a follower.
+    /// The index before which it was instructed to purge the log. It puts that off while it sends these
+    /// entries to a follower.
     pub(super) purges_before: AtomicU64,
     is_used: AtomicBool,
 }
@@ -97,17 +99,17 @@ impl Instance {
         Ok(Self { raft, end, purges_before: AtomicU64::new(0), is_used: AtomicBool::new(true) })
     }
 
-    /// Notes that somebody has work for the instance.
+    /// Marks the instance as used.
     pub(super) fn note_use(&self) {
         self.is_used.store(true, Ordering::Relaxed);
     }
 
-    /// Whether somebody has had work for the instance since the last call.
+    /// Whether the instance was used since the last call.
     pub(super) fn take_use(&self) -> bool {
         self.is_used.swap(false, Ordering::Relaxed)
     }
 
-    /// Looks at what openraft has last told of itself.
+    /// Reads openraft's latest metrics.
     pub(super) fn metrics<T>(&self, look: impl FnOnce(&RaftMetrics<TypeConfig>) -> T) -> T {
         look(&self.raft.metrics().borrow_watched())
     }
@@ -121,10 +123,11 @@ impl Instance {
     }
 }
 
-/// Tells the group and the liveness driver of each vote that has become durable.
+/// Notifies the group and the liveness driver of each vote that has become durable.
 fn vote_hook(group: &Group, liveness: Liveness) -> VoteHook {
     let (id, me, election_timeout) = (group.id(), group.me(), group.election_timeout);
-    let (voted, aside, runtime) = (group.voted.clone(), group.aside.clone(), group.runtime.clone());
+    let (voted, stepped_down, runtime) =
+        (group.voted.clone(), group.stepped_down.clone(), group.runtime.clone());
     Arc::new(move |vote: &Vote| {
         let now = Voted::now(vote);
         let before = voted.lock().replace(now);
@@ -133,10 +136,10 @@ fn vote_hook(group: &Group, liveness: Liveness) -> VoteHook {
         } else if let Some(led) = before.filter(|before| before.leads && before.node == me) {
             liveness.renounces(id, led.term);
             // Mostly the next leader commits what is outstanding, and says so within this time.
-            let aside = aside.clone();
+            let stepped_down = stepped_down.clone();
             runtime.spawn(async move {
                 tokio::time::sleep(election_timeout).await;
-                deposed(&aside, led.term);
+                deposed(&stepped_down, led.term);
             });
         }
     })

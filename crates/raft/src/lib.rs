@@ -1,23 +1,24 @@
 //! Raft for thousands of groups on one node, built on openraft.
 //!
-//! Each partition has its own Raft [`Group`], and so has the cluster's metadata. All groups of a node write to one WAL
-//! and share the same streams to each peer. One [`liveness`] driver per node detects lost leaders, so that no group
-//! needs timers for that. A group that nobody uses falls asleep, and has no tasks and no queues until it is needed again.
+//! Each partition has its own Raft [`Group`], and so does the cluster metadata. All groups of a node write to
+//! one WAL and share the same streams to each peer. One [`liveness`] driver per node detects lost leaders, so
+//! groups need no timers. An idle group quiesces and has no tasks or queues until it is needed again.
 //!
 //! How a proposal becomes durable before it is answered:
 //! 1. The leader appends the entry to its WAL, which holds it in memory at first, and sends it to its followers at once.
 //! 2. The WAL writer of each replica makes the entry durable with the next `fdatasync`, and only then reports it as flushed.
 //! 3. A follower answers the `Append` after its own flush. The leader counts its own copy after its own flush.
-//! 4. The entry is committed when a quorum of voters has it *on disk*. Then it is applied, and the proposer gets its answer.
+//! 4. The entry is committed when a quorum of voters has it *on disk*. Then it is applied, and the proposer
+//!    gets its response.
 //!
 //! Must never: know what an entry's body means (that is the state machine's business), acknowledge anything before a
 //! quorum's fsync, or expose a type of openraft outside this crate: its alphas change from one to the next.
 
+mod bootstrap;
 mod change;
 mod codec;
 mod dirty;
 mod flushes;
-mod founding;
 mod full_disk;
 mod group;
 mod groups;
@@ -27,11 +28,11 @@ mod machine;
 pub mod membership;
 mod placeholders;
 mod proposals;
+mod quiesce;
 mod reader;
 mod replication;
 mod rpc;
 mod runtimes;
-mod sleep;
 mod storage;
 mod throttle;
 mod timing;

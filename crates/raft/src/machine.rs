@@ -7,7 +7,7 @@
 //! base and then the log, so that it has every record that is retained. The base is part of each WAL checkpoint. It is made
 //! durable before the log is purged up to it ([`Machine::rebase`]), and before an installed snapshot counts as applied.
 //!
-//! Must never: apply an entry twice or out of order, or drop the answer to a proposal.
+//! Must never: apply an entry twice or out of order, or drop the response to a proposal.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -15,7 +15,7 @@ use std::pin::pin;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use chronik_common::now_ms;
+use chronik_util::now_ms;
 use futures::{Stream, TryStreamExt};
 use openraft::storage::{EntryResponder, RaftStateMachine};
 use openraft::{OptionalSend, RaftLogReader, RaftSnapshotBuilder};
@@ -59,9 +59,9 @@ pub enum Payload<'a> {
 ///
 /// Calls come one at a time, in log order. All methods must be quick and must not block.
 pub trait StateMachine: Send + Sync + 'static {
-    /// Applies one entry and returns the answer to its proposer. `None` means that the application can apply neither
-    /// this entry nor any later one, and that its state stays as it is. The replica still keeps the log and votes, and
-    /// a newer version of the program may be able to apply the entry.
+    /// Applies one entry and returns the response to its proposer. `None` means that the application can
+    /// apply neither this entry nor any later one, and that its state stays as it is. The replica still keeps
+    /// the log and votes, and a newer version of the program may be able to apply the entry.
     fn apply(&self, entry: &Applied<'_>) -> Option<Reply>;
     /// Called after a run of entries was applied, to wake the tasks that wait for them.
     fn settled(&self) {}
@@ -185,8 +185,8 @@ impl Machine {
         &self.dirty
     }
 
-    /// Applies the entries behind the state, if the whole log is known to be committed. Such a group can begin asleep. Any other is left to
-    /// openraft.
+    /// Applies the entries behind the state, if the whole log is known to be committed. Such a group can
+    /// begin quiesced. Any other is left to openraft.
     pub(super) async fn replay_if_committed(&self) -> io::Result<()> {
         let (state, next) = (self.log.state(), self.applied().map_or(0, |index| index + 1));
         let is_committed = state.committed.map(id_from_wal) == state.last.map(id_from_wal);
@@ -354,7 +354,7 @@ impl RaftSnapshotBuilder<TypeConfig> for Machine {
     async fn build_snapshot(&mut self) -> io::Result<Snapshot> {
         match self.position.lock().base.as_deref() {
             Some(base) => snapshot_of(base),
-            None => Err(invalid("a snapshot was asked for before there was a purge point")),
+            None => Err(invalid("a snapshot was requested before the log had a purge point")),
         }
     }
 }

@@ -91,13 +91,13 @@ pub fn next_step(
     if wanted.contains(&me) {
         return Step::ChangeVoters(wanted);
     }
-    let heirs: Vec<_> =
+    let targets: Vec<_> =
         goal.voters.iter().filter(|id| voters.contains(id) && !behind.contains(id)).copied().collect();
-    if heirs.is_empty() {
+    if targets.is_empty() {
         // None of the remaining voters can lead yet, so the new replicas first become voters beside the old ones.
         return Step::ChangeVoters(&voters | &wanted);
     }
-    Step::HandOver(heirs)
+    Step::HandOver(targets)
 }
 
 #[cfg(test)]

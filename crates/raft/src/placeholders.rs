@@ -1,13 +1,15 @@
-//! Placeholders for old entries, by which a group that wakes up reads nothing from the disk.
+//! Placeholders for old entries, which let a group wake without reading from disk.
 //!
-//! A new instance of openraft reads single entries only to learn their terms. As a leader it then searches for the end of each follower's
-//! log by sending it entries from the middle of its own, again and again. But the WAL has all terms in memory, and a follower of a group
-//! that has slept nearly always has every entry.
+//! A new instance of openraft reads single entries only to learn their terms. As a leader it then searches
+//! for the end of each follower's log by sending it entries from the middle of its own, again and again. But
+//! the WAL has all terms in memory, and a follower of a group that was quiesced nearly always has every
+//! entry.
 //!
-//! So openraft gets placeholders for the entries that had been applied when it started. A message with placeholders goes out without
-//! entries, and asks whether the follower has the last of them (the consistency check, section 5.3 of the Raft paper). Once a follower says
-//! that it does not, the search is made with real entries. The search itself stays: it halves the distance with each round trip, so the first
-//! record after a sleep waits for about 17 of them if the log has a million entries.
+//! So openraft gets placeholders for the entries that had been applied when it started. A message with
+//! placeholders goes out without entries, and asks whether the follower has the last of them (the consistency
+//! check, section 5.3 of the Raft paper). Once a follower says that it does not, the search is made with real
+//! entries. The search itself stays: it halves the distance with each round trip, so the first record after
+//! quiescence waits for about 17 of them if the log has a million entries.
 //!
 //! Must never: let a placeholder reach a follower or a state machine.
 
@@ -22,7 +24,7 @@ use super::types::{Command, Entry, EntryPayload, TypeConfig};
 use chronik_wal::GroupLog;
 
 /// The base offset by which a placeholder is known. No entry of a log has it.
-const NOWHERE: u64 = u64::MAX;
+const PLACEHOLDER_BASE: u64 = u64::MAX;
 
 /// Says for which entries one instance gets placeholders.
 #[derive(Debug, Default)]
@@ -41,7 +43,7 @@ impl Placeholders {
     /// The placeholder for the entry at `index`, if there is one.
     pub(super) fn at(&self, log: &GroupLog, index: u64) -> Option<Entry> {
         let id = log.id_at(index).ok()?.filter(|_| Some(index) <= self.last)?;
-        let nothing = Command { count: 0, base: NOWHERE, body: Bytes::new().into() };
+        let nothing = Command { count: 0, base: PLACEHOLDER_BASE, body: Bytes::new().into() };
         Some(Entry { log_id: id_from_wal(id), payload: EntryPayload::Normal(nothing) })
     }
 
@@ -60,10 +62,9 @@ impl Placeholders {
     }
 }
 
-/// Turns a message with placeholders into the question whether the follower has the last of them. Returns whether it had any.
+/// Turns a message with placeholders into a probe for the last of them. Returns whether it had any.
 pub(crate) fn take_out(message: &mut AppendEntriesRequest<TypeConfig>) -> bool {
-    let is_placeholder =
-        |entry: &Entry| matches!(&entry.payload, EntryPayload::Normal(command) if command.base == NOWHERE);
+    let is_placeholder = |entry: &Entry| matches!(&entry.payload, EntryPayload::Normal(command) if command.base == PLACEHOLDER_BASE);
     let Some(last) = message.entries.iter().rposition(is_placeholder) else { return false };
     message.prev_log_id = message.entries.drain(..=last).next_back().map(|entry| entry.log_id);
     true

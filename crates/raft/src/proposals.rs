@@ -36,9 +36,9 @@ pub enum ProposeError {
 }
 
 impl Group {
-    /// Proposes a command in the given term. Returns the state machine's answer once the command is committed and
-    /// applied on this node. Two proposals at once may get into the log in either order, unless the first is there before the second
-    /// is made.
+    /// Proposes a command in the given term. Returns the state machine's response once the command is
+    /// committed and applied on this node. Two proposals at once may get into the log in either order, unless
+    /// the first is there before the second is made.
     pub async fn propose(self: &Arc<Self>, term: u64, command: Command) -> Result<Reply, ProposeError> {
         let stopped = |why: String| ProposeError::Stopped { group: self.id(), why };
         let instance = self.awake().await.map_err(stopped)?;
@@ -56,8 +56,9 @@ impl Group {
                     if matches!(forward.reason, ForwardReason::LeaseExpired)
                         && self.leads() == Some(term) =>
                 {
-                    // If no quorum has answered in time, the proposal is tried again as long as this node leads.
-                    self.ask_quorum().await.map_err(stopped)?;
+                    // If no quorum has responded in time, the proposal is tried again as long as this node
+                    // leads.
+                    self.confirm_quorum().await.map_err(stopped)?;
                 }
                 Ok(Err(_)) => return Err(ProposeError::NotLeader { group: self.id(), term }),
                 Err(_) => return Err(stopped("the proposal was dropped".into())),
@@ -65,12 +66,12 @@ impl Group {
         }
     }
 
-    /// Sends one heartbeat to the followers, and returns whether a quorum has answered it within an election timeout.
-    /// The answers renew the leader's lease, which runs out while a group is idle.
+    /// Sends one heartbeat to the followers, and returns whether a quorum has responded to it within an
+    /// election timeout. The responses renew the leader's lease, which expires while a group is idle.
     ///
     /// A busy node would not answer several heartbeats any sooner than one. The heartbeat is therefore only repeated by
     /// a further call, in case this one was lost.
-    async fn ask_quorum(self: &Arc<Self>) -> Result<bool, String> {
+    async fn confirm_quorum(self: &Arc<Self>) -> Result<bool, String> {
         let instance = self.awake().await?;
         let asked = TypeConfig::now();
         instance.raft.trigger().heartbeat().await.map_err(|e| e.to_string())?;
@@ -79,7 +80,7 @@ impl Group {
         };
         let wait = instance.raft.wait(Some(self.election_timeout));
         match wait.metrics(|m| m.state != ServerState::Leader || acked(m), "a quorum has answered").await {
-            Err(WaitError::ShuttingDown) => Err("it shuts down".into()),
+            Err(WaitError::ShuttingDown) => Err("it is shutting down".into()),
             Ok(metrics) => Ok(acked(&metrics)),
             Err(WaitError::Timeout(..)) => Ok(false),
         }
@@ -90,7 +91,7 @@ impl Group {
     /// leads, and lack entries that a later leader has committed.
     pub async fn leads_a_majority(self: &Arc<Self>) -> Option<u64> {
         let term = self.leads()?;
-        (self.ask_quorum().await == Ok(true) && self.leads() == Some(term)).then_some(term)
+        (self.confirm_quorum().await == Ok(true) && self.leads() == Some(term)).then_some(term)
     }
 
     /// Whether the replica answers this leader's heartbeat within an election timeout. A node may be alive while its

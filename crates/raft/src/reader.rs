@@ -14,7 +14,7 @@ use std::ops::{Bound, Range, RangeBounds};
 use std::sync::Arc;
 use std::time::Duration;
 
-use chronik_common::blocking;
+use chronik_util::blocking;
 use openraft::{OptionalSend, RaftLogReader};
 use parking_lot::Mutex;
 use tracing::warn;
@@ -146,7 +146,7 @@ impl RaftLogReader<TypeConfig> for LogReader {
                     warn!(
                         group = self.log.id(),
                         entry = start,
-                        "a follower waits for what cannot be read: {e}"
+                        "cannot read entries that a follower needs: {e}"
                     );
                 }
                 tokio::time::sleep(RETRY).await;

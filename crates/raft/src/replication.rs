@@ -1,6 +1,7 @@
 //! The replication progress of a group's members, as the leader sees it.
 //!
-//! Must never: decide what is committed. It only shows what openraft knows, or knew before the group last fell asleep.
+//! Must never: decide what is committed. It only shows what openraft knows, or knew before the group last
+//! quiesced.
 
 use openraft::RaftMetrics;
 use openraft::alias::InstantOf;
@@ -17,7 +18,7 @@ pub struct Progress {
     pub node: RaftNodeId,
     /// The last index that is known to be on this replica's disk.
     pub matched: Option<u64>,
-    /// When the leader sent the newest message that this replica has answered.
+    /// When the leader sent the newest message that this replica has acknowledged.
     pub acked: Option<Instant>,
     /// Whether it votes; a learner does not.
     pub votes: bool,
@@ -69,11 +70,11 @@ impl Group {
         let told =
             self.instance().and_then(|instance| instance.metrics(|metrics| self.replication_by(metrics)));
         let elected = self.elected();
-        let slumber = self.slumber.lock();
-        let Some((_, before)) = slumber.led.as_ref().filter(|(term, _)| Some(*term) == elected) else {
+        let quiesce_state = self.quiesce_state.lock();
+        let Some((_, before)) = quiesce_state.led.as_ref().filter(|(term, _)| Some(*term) == elected) else {
             return told;
         };
-        // A leader that has just woken has not heard from anybody. Its followers are no less in sync for that.
+        // A leader that has just woken has no responses yet, but its followers are still in sync.
         let Some(mut told) = told else { return Some(before.clone()) };
         told.committed = told.committed.max(before.committed);
         for follower in &mut told.followers {

@@ -1,4 +1,4 @@
-//! The receiving side of Raft's RPCs: a group's answers to candidates and to its leader.
+//! The receiving side of Raft's RPCs: a group's responses to candidates and to its leader.
 //!
 //! Must never: take a message that is meant for another replica (the caller has compared the ids).
 
@@ -16,20 +16,21 @@ use super::group::Group;
 use super::storage::durable;
 use super::transport::wire::{self, append_reply::Status, envelope::Body};
 use super::types::{Entry, LogId, Snapshot, SnapshotMeta, TypeConfig, Vote, term_of};
-use chronik_wal::Room;
+use chronik_wal::DiskSpaceLevel;
 
 impl Group {
-    /// Processes a peer's message, and returns the answer.
+    /// Processes a peer's message, and returns the response.
     ///
     /// # Errors
     /// Why there is none.
     pub async fn handle(self: &Arc<Self>, message: Body) -> Result<Body, String> {
         if matches!(&message, Body::Append(append) if append.entries.is_empty()) {
-            // A leader's last heartbeat comes just when its followers fall asleep too, and shall not wake them again.
-            self.finish_dozing().await;
+            // A leader's last heartbeat arrives just as its followers quiesce too, and must not wake them
+            // again.
+            self.finish_quiescing().await;
         }
         match message {
-            Body::Append(append) if self.accepts_in_sleep(&append) => {
+            Body::Append(append) if self.accepts_while_quiesced(&append) => {
                 Ok(Body::AppendReply(wire::AppendReply {
                     status: Status::Success.into(),
                     matched: None,
@@ -37,7 +38,7 @@ impl Group {
                 }))
             }
             Body::Append(append) => self.handle_append(append).await,
-            // Boxed, so that the future of every `Append` need not have room for these.
+            // Boxed to keep the future of every `Append` small.
             Body::Vote(vote) => Box::pin(self.handle_vote(vote)).await,
             Body::TransferLeader(transfer) => Box::pin(self.handle_transfer(transfer)).await,
             Body::Snapshot(snapshot) => Box::pin(self.handle_snapshot(snapshot)).await,
@@ -55,9 +56,9 @@ impl Group {
         let mut entries = entries.map_err(text)?;
         let (vote, prev_log_id) = (vote_of_leader(append.vote)?, id_from_wire(append.prev));
         if !continue_a_log(prev_log_id, &entries, vote.leader_id.term) {
-            return Err("the entries do not follow one another".into());
+            return Err("the entries are not consecutive".into());
         }
-        let held_back = self.log().room() == Room::Full && hold_back_records(&mut entries);
+        let held_back = self.log().room() == DiskSpaceLevel::Full && hold_back_records(&mut entries);
         let taken = entries.last().map(|entry| entry.log_id).or(prev_log_id);
         let rpc =
             AppendEntriesRequest { vote, prev_log_id, entries, leader_commit: id_from_wire(append.commit) };
@@ -81,8 +82,9 @@ impl Group {
         Ok(Body::AppendReply(reply))
     }
 
-    /// Hands the message to openraft behind those that came before it. A message that overtook another would be refused as a conflict, and
-    /// the leader, which hears of both in its own order, would conclude that this replica has lost an entry.
+    /// Hands the message to openraft behind those that came before it. A message that overtook another would
+    /// be rejected as a conflict, and the leader, which hears of both in its own order, would conclude that
+    /// this replica has lost an entry.
     async fn append_in_order(
         self: &Arc<Self>,
         rpc: AppendEntriesRequest<TypeConfig>,
@@ -115,8 +117,8 @@ impl Group {
 
     async fn handle_transfer(self: &Arc<Self>, transfer: wire::TransferLeader) -> Result<Body, String> {
         let from = vote_from_wire(transfer.from).map_err(text)?;
-        // An heir waits until the leader's last entry is on its disk. openraft knows that only of entries that it has heard of since the group
-        // woke, so the WAL is asked instead.
+        // A transfer target waits until the leader's last entry is on its disk. openraft tracks that only for
+        // entries received since the group woke, so the WAL is checked instead.
         let has_all = transfer.last.is_some_and(|last| self.has_entry(last));
         if has_all {
             durable(|done| self.log().settle(done)).await.map_err(text)?;

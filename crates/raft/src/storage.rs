@@ -9,7 +9,7 @@
 use std::io;
 use std::sync::Arc;
 
-use chronik_common::blocking;
+use chronik_util::blocking;
 use openraft::OptionalSend;
 use openraft::storage::{IOFlushed, LogState, RaftLogStorage};
 use tokio::sync::oneshot;
@@ -70,17 +70,17 @@ pub(super) async fn durable(op: impl FnOnce(chronik_wal::Done) -> Result<(), Wal
 
 /// Like `durable`, for an operation that may have to read the disk first. It runs on a blocking thread, so that it does
 /// not hold up the other groups of this runtime.
-async fn durable_apart(
+async fn durable_blocking(
     log: &GroupLog,
     op: impl FnOnce(&GroupLog, chronik_wal::Done) -> Result<(), WalError> + Send + 'static,
 ) -> io::Result<()> {
     let (tx, rx) = oneshot::channel();
-    apart(log, move |log| op(log, Box::new(move |result| drop(tx.send(result))))).await?;
+    run_blocking(log, move |log| op(log, Box::new(move |result| drop(tx.send(result))))).await?;
     rx.await.map_err(|_| io::Error::other("the WAL was closed"))?
 }
 
 /// Runs an operation that may read the disk on a blocking thread.
-async fn apart<T: Send + 'static>(
+async fn run_blocking<T: Send + 'static>(
     log: &GroupLog,
     act: impl FnOnce(&GroupLog) -> Result<T, WalError> + Send + 'static,
 ) -> io::Result<T> {
@@ -158,7 +158,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
                  from a log that lacks it"
             )));
         }
-        durable_apart(self.log(), move |log, done| log.truncate_after(last, done)).await?;
+        durable_blocking(self.log(), move |log, done| log.truncate_after(last, done)).await?;
         self.machine.dirty().raise();
         Ok(())
     }
@@ -166,21 +166,19 @@ impl RaftLogStorage<TypeConfig> for LogStore {
     async fn purge(&mut self, upto: LogId) -> io::Result<()> {
         let state = self.log().state();
         let behind = upto.index + 1..upto.index + 2;
-        let next = apart(self.log(), |log| log.headers(behind, usize::MAX)).await?.first().copied();
+        let next = run_blocking(self.log(), |log| log.headers(behind, usize::MAX)).await?.first().copied();
         let base_after = match next {
             Some(next) => next.base,
             None if state.last.is_some_and(|last| last.index == upto.index) => state.end,
             // A snapshot was installed, and the log continues behind it.
             None => self.machine.end_at(&upto).ok_or_else(|| {
-                io::Error::other(format!(
-                    "purge up to {upto}, of which there is neither an entry nor a snapshot"
-                ))
+                io::Error::other(format!("cannot purge up to {upto}: no entry or snapshot at that position"))
             })?,
         };
         let unknown = chronik_wal::LogId { term: term_of(&upto), leader: 0, index: upto.index };
         let known = self.log().id_at(upto.index).map_err(to_io)?.filter(|id| id.term == unknown.term);
         let upto = known.unwrap_or(unknown);
-        durable_apart(self.log(), move |log, done| log.purge(upto, base_after, done)).await?;
+        durable_blocking(self.log(), move |log, done| log.purge(upto, base_after, done)).await?;
         self.machine.dirty().raise();
         Ok(())
     }

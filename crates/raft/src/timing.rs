@@ -11,7 +11,7 @@ pub struct Timing {
     pub heartbeat: Duration,
     /// The election timeout: a peer that has been silent for this long counts as dead.
     pub election: Duration,
-    /// How long a group that has got records may be idle before it falls asleep.
+    /// How long a group that has received records may be idle before it quiesces.
     pub sleep_after: Duration,
     /// A follower that has not caught up with the leader's log for this long leaves the ISR (`replica.lag.time.max.ms`).
     pub replica_lag_max: Duration,
@@ -19,10 +19,11 @@ pub struct Timing {
     pub catch_up_rate: u64,
 }
 
-/// The length of a leader's lease in openraft, in election timeouts. A leader whose lease has run out must hear from a
-/// quorum before it can propose, which costs another round trip. A lease of several timeouts spares this round trip to
-/// partitions that are written to every second or two. The lease does not delay a failover: when a majority of the
-/// voters no longer hears the leader, a candidate takes over without waiting for the lease to run out.
+/// The length of a leader's lease in openraft, in election timeouts. A leader whose lease has expired must
+/// hear from a quorum before it can propose, which costs another round trip. A lease of several timeouts
+/// spares this round trip to partitions that are written to every second or two. The lease does not delay a
+/// failover: when a majority of the voters no longer hears the leader, a candidate takes over without waiting
+/// for the lease to expire.
 const LEASE: u64 = 4;
 
 impl Timing {

@@ -68,7 +68,7 @@ pub struct Command {
     pub count: u32,
     /// Offset of the first record: set by the WAL in log order, 0 in a proposal.
     pub base: u64,
-    /// The bytes, shared with whoever produced them.
+    /// The bytes, shared with their producer.
     pub body: Body,
 }
 
@@ -84,14 +84,14 @@ impl fmt::Display for Command {
     }
 }
 
-/// The state machine's answer to a command.
+/// The state machine's response to a command.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Reply {
-    /// The command has no answer.
+    /// The command has no response.
     None,
     /// The offset of the command's first record.
     BaseOffset(u64),
-    /// An answer in the state machine's own encoding.
+    /// A response in the state machine's own encoding.
     Bytes(Bytes),
 }
 

@@ -1,7 +1,7 @@
 //! The stored form of a password (RFC 5802, section 3).
 //!
-//! Nobody can log in with a stolen credential, but the thief can try out passwords with it, and can pretend to be the
-//! broker.
+//! A stolen credential is not enough to authenticate, but an attacker can try out passwords with it, and can
+//! impersonate the broker.
 //!
 //! Must never: contain a password, or show keys or salts in logs.
 
@@ -71,7 +71,7 @@ struct Previous {
 }
 
 impl ScramCredential {
-    /// Creates the credential for a password. This takes milliseconds of processor time.
+    /// Creates the credential for a password. This takes milliseconds of CPU time.
     ///
     /// The salt should be the bytes of a `random_text`.
     pub fn from_password(
@@ -92,8 +92,8 @@ impl ScramCredential {
     /// Creates the credential for a password that a client has salted, as in the request `AlterUserScramCredentials`
     /// (KIP-554).
     ///
-    /// Like Apache Kafka, this accepts salted passwords of any length. Nobody can log in with a credential made from
-    /// one of the wrong length.
+    /// Like Apache Kafka, this accepts salted passwords of any length. A credential made from one of the
+    /// wrong length never authenticates.
     pub fn from_salted_password(
         mechanism: ScramMechanism,
         salted_password: &[u8],
@@ -108,8 +108,8 @@ impl ScramCredential {
         Ok(Self { mechanism, iterations, salt, keys, previous: None })
     }
 
-    /// Creates the credential for a new password. The present password stays valid until `until_ms`. Times are in
-    /// milliseconds since 1970. This takes milliseconds of processor time.
+    /// Creates the credential for a new password. The present password stays valid until `until_ms`. Times
+    /// are in milliseconds since 1970. This takes milliseconds of CPU time.
     ///
     /// If `password` is the present one, the previous password is kept if it is still valid at `now_ms`, but not
     /// prolonged. A repeated request therefore neither ends nor prolongs the validity of a password.
@@ -134,9 +134,9 @@ impl ScramCredential {
         Some(Self { keys, previous: None, ..self.clone() })
     }
 
-    /// Creates a credential with which nobody can log in.
+    /// Creates a credential that never authenticates.
     ///
-    /// Its stored key is zero, and nobody knows a client key with this hash.
+    /// Its stored key is zero, and no client key with this hash is known.
     pub(crate) fn without_password(mechanism: ScramMechanism, salt: Vec<u8>, iterations: NonZeroU32) -> Self {
         let key = vec![0; mechanism.hash_bytes()];
         let keys = Keys { stored_key: key.clone(), server_key: key };
@@ -183,7 +183,7 @@ impl ScramCredential {
         })
     }
 
-    /// Whether a password is valid at `now_ms`, in milliseconds since 1970. This takes milliseconds of processor
+    /// Whether a password is valid at `now_ms`, in milliseconds since 1970. This takes milliseconds of CPU
     /// time, whatever the result.
     pub fn verifies(&self, password: &str, now_ms: i64) -> bool {
         let salted_password = self.mechanism.salted_password(password, &self.salt, self.iterations);
@@ -202,8 +202,8 @@ impl ScramCredential {
         Some(self.mechanism.hmac(&keys.server_key, auth_message.as_bytes()))
     }
 
-    /// Returns the keys of the valid passwords. If there is only one, it is returned twice, so that the duration of a
-    /// log-in does not reveal whether a password has been changed.
+    /// Returns the keys of the valid passwords. If there is only one, it is returned twice, so that the
+    /// duration of authentication does not reveal whether a password has been changed.
     fn both_keys(&self, now_ms: i64) -> [&Keys; 2] {
         [&self.keys, self.old(now_ms).map_or(&self.keys, |old| &old.keys)]
     }

@@ -1,10 +1,10 @@
-//! Why a client could not log in.
+//! Why authentication failed.
 //!
 //! The text of an error goes both to the client (error code 58,
 //! `SASL_AUTHENTICATION_FAILED`) and to the log of the broker. Where Apache Kafka
 //! has a text for the client, the text is the same.
 //!
-//! Must never: say or show whether a user exists.
+//! Must never: reveal whether a user exists.
 
 use crate::{Mechanism, ScramMechanism};
 
@@ -19,7 +19,7 @@ pub enum SaslError {
         /// The greatest length for its mechanism.
         limit: usize,
     },
-    /// The message does not have the form that its RFC asks for.
+    /// The message does not have the form that its RFC requires.
     #[error("The SASL message is not valid: {0}.")]
     Malformed(&'static str),
     /// A PLAIN message does not have three parts separated by NUL; this is their number.
@@ -44,10 +44,10 @@ pub enum SaslError {
     #[error("The token is not accepted: {0}.")]
     Token(&'static str),
     /// No known key has signed the token. The issuer may have newer keys.
-    #[error("The token is not accepted: none of the keys that are known here has signed it.")]
+    #[error("The token is not accepted: it is not signed by any known key.")]
     UnknownKey,
     /// The keys of the issuer are not known yet.
-    #[error("No token is accepted: the keys of who signs them are not known yet.")]
+    #[error("No token is accepted: the issuer's signing keys have not been loaded yet.")]
     NoKeys,
     /// The token's key is not known, and the issuer's keys could not be read again in time.
     #[error("The key of the token is not known, and the issuer's keys have not been refreshed yet.")]

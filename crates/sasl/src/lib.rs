@@ -1,5 +1,5 @@
 //! The server side of SASL PLAIN, SCRAM and OAUTHBEARER (RFC 4616, RFC 5802, RFC 7677, RFC 7628),
-//! as the brokers of Apache Kafka speak it.
+//! as the brokers of Apache Kafka implement it, and the client side of SCRAM.
 //!
 //! The modules read and write the messages that the requests `SaslAuthenticate`
 //! carry. The caller reads the requests, looks up credentials and keys, and gives

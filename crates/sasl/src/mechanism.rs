@@ -116,7 +116,7 @@ impl ScramMechanism {
         hmac::sign(&hmac::Key::new(self.hmac_algorithm(), key), message)
     }
 
-    /// `Hi` of RFC 5802. It takes milliseconds of processor time.
+    /// `Hi` of RFC 5802. It takes milliseconds of CPU time.
     ///
     /// The password is not normalized by `SASLprep`, because Apache Kafka and its
     /// clients do not do so (`ScramFormatter.normalize`).

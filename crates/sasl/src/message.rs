@@ -1,13 +1,13 @@
 //! What the messages of all SASL mechanisms have in common.
 //!
-//! Must never: accept more than the limits say. Whoever connects can send messages.
+//! Must never: accept more than the limits say. Any unauthenticated client can send messages.
 
 use crate::SaslError;
 
 /// The longest SASL message that is read, in bytes.
 ///
-/// Two user names of the greatest length fit into it, even if each of their
-/// characters is escaped, and leave room for a nonce or a long password.
+/// Two user names of the greatest length fit into it, even if each of their characters is escaped, and leave
+/// space for a nonce or a long password.
 pub const MAX_MESSAGE_BYTES: usize = 16 * 1024;
 
 /// The longest message with a token, which may list thousands of groups: Kafka's `sasl.server.max.receive.size`.

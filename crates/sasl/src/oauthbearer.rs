@@ -44,7 +44,7 @@ impl Login {
             }
         };
         let pairs = rest.strip_prefix(SEPARATOR).and_then(|rest| rest.strip_suffix(SEPARATOR));
-        let pairs = pairs.ok_or(SaslError::Malformed("its parts are not where they belong"))?;
+        let pairs = pairs.ok_or(SaslError::Malformed("its fields are malformed or out of order"))?;
         let credentials = pairs.split(SEPARATOR).find_map(|pair| pair.strip_prefix("auth="));
         let token = credentials.and_then(|credentials| credentials.split_once(' '));
         let token = token.filter(|(scheme, _)| scheme.eq_ignore_ascii_case("bearer"));

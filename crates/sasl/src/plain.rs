@@ -54,7 +54,7 @@ impl Login {
     /// Checks the password. `credential` is one of the user's, or `None` if there is no
     /// such user. `now_ms` is the time in milliseconds since 1970.
     ///
-    /// It takes milliseconds of processor time, even if there is no such user.
+    /// It takes milliseconds of CPU time, even if there is no such user.
     pub fn verify(
         &self,
         credential: Option<&ScramCredential>,

@@ -1,7 +1,7 @@
 //! Nonces and salts that look like those of Apache Kafka.
 //!
-//! Kafka's tools make the salt of a new credential in this way. A salt of another
-//! form would tell users that exist from users that do not.
+//! Kafka's tools make the salt of a new credential in this way. A salt of another form would distinguish
+//! users that exist from users that do not.
 //!
 //! Must never: change the form of the text.
 

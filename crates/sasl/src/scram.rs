@@ -1,13 +1,13 @@
 //! SASL SCRAM: the client proves that it knows its password, and the broker that it
 //! knows the credential (RFC 5802, RFC 7677).
 //!
-//! The client sends two messages. [`ClientFirst`] is the first one. The answer to it is a [`Challenge`], which the
-//! second message must meet.
+//! The client sends two messages. [`ClientFirst`] is the first one. The response to it is a [`Challenge`],
+//! which the second message must meet.
 //!
 //! Every message that Apache Kafka 4 accepts is accepted, and so is the repeated nonce of old librdkafka versions.
 //! In addition, user names need not be ASCII, and a client may declare that it supports channel binding (`y`), as the RFC allows.
 //!
-//! Must never: answer differently for a user that does not exist, before the proof turns out to be wrong.
+//! Must never: respond differently for a user that does not exist, before the proof turns out to be wrong.
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -15,6 +15,7 @@ use base64::engine::general_purpose::STANDARD;
 use crate::message::{decode_name, text};
 use crate::{RANDOM_BYTES, SaslError, ScramCredential, ScramMechanism, UnknownUsers, random_text};
 
+pub mod client;
 #[cfg(test)]
 mod tests;
 
@@ -81,7 +82,7 @@ impl ClientFirst {
         &self.user
     }
 
-    /// Answers the message.
+    /// Responds to the message.
     ///
     /// `random` must be new random bytes for each login. `credential` is that of the user for this mechanism, or
     /// `None` if there is none.
@@ -112,7 +113,7 @@ impl ClientFirst {
     }
 }
 
-/// The answer to the client's first message: what the client must prove.
+/// The response to the client's first message: what the client must prove.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Challenge {
     first: ClientFirst,
@@ -147,7 +148,7 @@ impl Challenge {
         let mut attributes = without_proof.split(',');
         let header = attributes.next().and_then(|attribute| attribute.strip_prefix("c="));
         if header != Some(STANDARD.encode(&self.first.header).as_str()) {
-            return Err(SaslError::Malformed("the channel binding (c=) is not that of the first message"));
+            return Err(SaslError::Malformed("the channel binding (c=) does not match the first message"));
         }
         let nonce = attributes.next().and_then(|attribute| attribute.strip_prefix("r="));
         // librdkafka before 2.6.1 puts its own nonce in front once more. The proof covers the message as it was sent.

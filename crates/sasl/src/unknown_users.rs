@@ -1,6 +1,6 @@
 //! Credentials for users that do not exist, so that a client cannot find out which users do.
 //!
-//! The broker continues as if the user had a password that nobody knows. The login fails at the same point as with a
+//! The broker continues as if the user had an unknown password. The login fails at the same point as with a
 //! wrong password, and takes the same time.
 //!
 //! This hides only users whose credentials have the usual number of iterations, and a salt from `random_text` or from
@@ -27,7 +27,7 @@ impl UnknownUsers {
         Self(hmac::Key::new(hmac::HMAC_SHA256, secret))
     }
 
-    /// Returns a credential with which nobody can log in. It is always the same for the same user.
+    /// Returns a credential that never authenticates. It is always the same for the same user.
     pub fn credential(&self, mechanism: ScramMechanism, user: &str) -> ScramCredential {
         let tag = hmac::sign(&self.0, format!("{mechanism} {user}").as_bytes());
         let random = tag.as_ref().first_chunk().copied().unwrap_or_default();

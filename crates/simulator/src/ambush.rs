@@ -1,7 +1,8 @@
 //! Each step of a transaction meets each failure of each node that it depends on, in both protocols.
 //!
-//! A trap waits until a producer takes the step. The fault comes some milliseconds later, as the seed has it, and so before, during or after
-//! the write that the step waits for. Then everything is mended, and the producer has to commit again before the next trap is set.
+//! A trap waits until a producer takes the step. The fault comes some milliseconds later, as the seed has it,
+//! and so before, during or after the write that the step waits for. Then everything is repaired, and the
+//! producer has to commit again before the next trap is set.
 
 use std::time::Duration;
 
@@ -35,7 +36,7 @@ struct Ambush<'a> {
     nemesis: &'a mut Nemesis,
 }
 
-/// Goes through all cases. Returns, as a whole sentence, after which one the producer could not go on.
+/// Goes through all cases. Returns, as a whole sentence, after which one the producer could not continue.
 pub fn run(cluster: &mut Cluster, clients: &mut Clients, nemesis: &mut Nemesis) -> Option<String> {
     // An older version has no transactions.
     for machine in cluster.machines.values_mut() {
@@ -72,9 +73,9 @@ impl Ambush<'_> {
         self.nemesis.cause(self.cluster, fault, [involved[victim]; 2], LASTS);
         self.pass(LASTS, || false);
         self.nemesis.mend_everything(self.cluster);
-        let (before, doors) = (notes.lock().commits[producer], self.cluster.doors.clone());
+        let (before, endpoints) = (notes.lock().commits[producer], self.cluster.endpoints.clone());
         let goes_on =
-            || notes.lock().commits[producer] > before && doors.lock().contains_key(&involved[victim]);
+            || notes.lock().commits[producer] > before && endpoints.lock().contains_key(&involved[victim]);
         self.pass(PATIENCE, goes_on);
         (notes.lock().commits[producer] > before).then_some(())
     }

@@ -59,7 +59,7 @@ pub fn run(plan: Plan, trace: &Trace) -> (String, Vec<String>) {
     let mut workload = Workload::new(plan.seed, store.objects.clone(), has_true_clocks, plan.time);
     let (mut findings, mut faults) = (Vec::new(), 0);
     loop {
-        let task = clients.archive(workload, [&primary.cluster.doors, &standby.cluster.doors], trace);
+        let task = clients.archive(workload, [&primary.cluster.endpoints, &standby.cluster.endpoints], trace);
         while !task.is_finished() {
             clients.run(STEP);
             if let Some(conditions) = plan.faults_every.and_then(|_| store.act(primary.cluster.now)) {

@@ -1,41 +1,40 @@
 //! The machines of a cluster, their network, and the time that passes for all of them.
 //!
-//! Time goes on in steps. In each step every machine runs for the same time, one after the other, in an order that changes; what
-//! they send each other arrives between two steps. So the order of everything follows from the seed.
+//! Time advances in steps. In each step every machine runs for the same time, one after the other, in an
+//! order that changes; what they send each other arrives between two steps. So the order of everything
+//! follows from the seed.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use chronik_common::HostPort;
-use chronik_common::config::{
-    Environment, Flags, Formation, NodeConfig, ObjectStoreConfig, Peer, Seed, load,
-};
+use chronik_config::{Environment, Flags, Formation, NodeConfig, ObjectStoreConfig, Peer, Seed, load};
 use chronik_metadata::LEVELS;
+use chronik_util::HostPort;
 use parking_lot::Mutex;
 use rand::rngs::StdRng;
 use rand::seq::SliceRandom;
 use rand::{Rng, RngExt, SeedableRng};
 
-use crate::machine::{Door, Ending, Machine, STARTED_AGAIN_AFTER};
+use crate::machine::{Ending, Endpoint, Machine, STARTED_AGAIN_AFTER};
 use crate::network::{MachineId, Network};
 use crate::store::{KEEP_DELETED, SharedStore};
 use crate::system;
 use crate::trace::Trace;
 
-/// How long a step is. Whatever machines tell each other arrives after the step in which it was sent.
+/// How long a step is. A message between machines arrives after the step in which it was sent.
 pub const STEP: Duration = Duration::from_millis(5);
 
 /// The ways to the nodes that serve, for clients.
-pub type Doors = Arc<Mutex<BTreeMap<MachineId, Door>>>;
+pub type Endpoints = Arc<Mutex<BTreeMap<MachineId, Endpoint>>>;
 
 /// A cluster.
 pub struct Cluster {
     pub machines: BTreeMap<MachineId, Machine>,
     pub network: Network,
     pub now: Duration,
-    pub doors: Doors,
+    pub endpoints: Endpoints,
     pub trace: Trace,
     /// What should not have happened, in whole sentences.
     pub findings: Vec<String>,
@@ -55,7 +54,7 @@ impl Cluster {
             machines: BTreeMap::new(),
             network,
             now: Duration::ZERO,
-            doors: Doors::default(),
+            endpoints: Endpoints::default(),
             trace,
             findings: Vec::new(),
             store,
@@ -136,18 +135,18 @@ impl Cluster {
                 self.trace.line(self.now, format_args!("node {id} {why}"));
             }
         }
-        self.open_doors();
+        self.open_endpoints();
     }
 
-    fn open_doors(&self) {
-        let mut doors = self.doors.lock();
+    fn open_endpoints(&self) {
+        let mut endpoints = self.endpoints.lock();
         for (id, machine) in &self.machines {
-            match machine.door() {
-                Some(door) if !doors.get(id).is_some_and(|known| known.is_same(&door)) => {
-                    doors.insert(*id, door);
+            match machine.endpoint() {
+                Some(endpoint) if !endpoints.get(id).is_some_and(|known| known.is_same(&endpoint)) => {
+                    endpoints.insert(*id, endpoint);
                 }
                 Some(_) => {}
-                None => drop(doors.remove(id)),
+                None => drop(endpoints.remove(id)),
             }
         }
     }

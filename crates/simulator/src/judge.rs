@@ -1,7 +1,8 @@
 //! The replicas at the end of a run, as they are on the disks. The checker compares them with each other.
 //!
-//! Each replica of a compacted topic cleans its own log, when it has time. Where it may have done so, not the entries are compared, but what
-//! somebody finds in the log who reads it from the beginning: the last value of each key.
+//! Each replica of a compacted topic cleans its own log, when it has time. Where it may have done so, not the
+//! entries are compared, but what a consumer finds that reads the log from the beginning: the last value of
+//! each key.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -107,7 +108,8 @@ impl Replicas {
         let mut findings = Vec::new();
         for (group, logs) in &self.groups {
             let (below, term) = (cleaned_below(logs), logs.values().map(|log| log.term).max());
-            // Whoever has cleaned knew all records before that offset. A replica that does not know them yet may have other last values.
+            // A replica that has cleaned knew all records before that offset. A replica that does not know
+            // them yet may have other last values.
             let logs: Vec<_> =
                 logs.iter().filter(|(_, log)| Some(log.term) == term && log.end >= below.max(1)).collect();
             let Some(end) = logs.iter().map(|(_, log)| log.end).min().filter(|_| below > 0) else { continue };

@@ -9,9 +9,9 @@ use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering};
 use std::time::Duration;
 
 use chronik_broker::last_lines::LastLines;
-use chronik_broker::node::{Node, StartError, World, start};
-use chronik_common::clock;
-use chronik_common::config::{Formation, NodeConfig};
+use chronik_broker::{Host, Node, StartError, start};
+use chronik_config::{Formation, NodeConfig};
+use chronik_util::clock;
 use chronik_wal::disk::{Access, Disk, MemoryDisk};
 use parking_lot::Mutex;
 use rand::rngs::StdRng;
@@ -42,7 +42,7 @@ pub struct Machine {
     process: Option<Process>,
     /// How often the machine was started.
     life: u64,
-    /// When the service manager starts the process; `None`: it runs, or somebody wants it to be down.
+    /// When the service manager starts the process; `None`: it runs, or it is meant to be down.
     starts_at: Option<Duration>,
     /// Since when the process stands still.
     frozen_since: Option<Duration>,
@@ -74,7 +74,7 @@ struct Life {
     is_over: AtomicBool,
     ending: Mutex<Option<Ending>>,
     stop: Notify,
-    /// When the process went on after it had stood still, in milliseconds since 1970.
+    /// When the process continued after it had stood still, in milliseconds since 1970.
     woke_at: AtomicI64,
 }
 
@@ -93,18 +93,18 @@ pub enum Ending {
 
 /// The way from a client to a node that runs.
 #[derive(Clone)]
-pub struct Door {
+pub struct Endpoint {
     node: Node,
     runtime: Handle,
     life: Arc<Life>,
 }
 
-/// How long groups may be idle before they fall asleep, drawn at each start. Mostly they do between two records, so that every fault meets
-/// groups that sleep, fall asleep and wake.
+/// How long groups may be idle before they quiesce, chosen at random at each start. Mostly they do between
+/// two records, so that every fault meets groups that are quiesced, quiescing and waking.
 const SLEEPS_AFTER: [Duration; 3] =
     [Duration::from_millis(50), Duration::from_millis(500), Duration::from_secs(10)];
 
-impl Door {
+impl Endpoint {
     /// Whether this leads to the same process.
     pub fn is_same(&self, other: &Self) -> bool {
         Arc::ptr_eq(&self.life, &other.life)
@@ -155,10 +155,10 @@ impl Machine {
     }
 
     /// The way to the node, once it serves.
-    pub fn door(&self) -> Option<Door> {
+    pub fn endpoint(&self) -> Option<Endpoint> {
         let Process { runtime, life, .. } = self.process.as_ref()?;
         let node = life.node.lock().clone()?;
-        Some(Door { node, runtime: runtime.handle().clone(), life: life.clone() })
+        Some(Endpoint { node, runtime: runtime.handle().clone(), life: life.clone() })
     }
 
     /// What is on the disk, as another process would find it.
@@ -199,7 +199,7 @@ impl Machine {
             (NodeConfig { sleep_after, ..self.config.clone() }, life.clone(), self.disk_rests.clone());
         let store = self.store.as_ref().map(SharedStore::for_node);
         let ran_until = runtime.block_on(async move {
-            let mut world = World::simulated(disk, seed);
+            let mut world = Host::simulated(disk, seed);
             let dying = about.clone();
             world.wal.on_fatal = Arc::new(move |why| {
                 dying.is_over.store(true, Ordering::Relaxed);
@@ -252,7 +252,7 @@ impl Machine {
         self.has_rotted = false;
     }
 
-    /// Lets the disk refuse every change after so many more, until the process is started again.
+    /// Lets the disk reject every change after so many more, until the process is started again.
     pub fn fail_disk_after(&self, changes: u64) {
         self.disk.fail_after(changes);
     }
@@ -287,7 +287,7 @@ impl Machine {
         }
     }
 
-    /// Lets the process go on. It finds that time has passed.
+    /// Lets the process continue. It finds that time has passed.
     pub fn thaw(&mut self, now: Duration) {
         let Some(missed) = self.frozen_since.take().map(|since| now.saturating_sub(since)) else { return };
         self.set_clock();
@@ -326,8 +326,8 @@ impl Machine {
     }
 }
 
-/// Gives back the memory of a disk that nobody will use again. The services of a node refer to each other, so whatever they have open
-/// stays open in this process.
+/// Gives back the memory of a disk that will not be used again. The services of a node refer to each other,
+/// so whatever they have open stays open in this process.
 fn discard(disk: &MemoryDisk) {
     disk.fail_after(u64::MAX);
     let mut directories = vec![PathBuf::from("/")];
@@ -342,7 +342,7 @@ fn discard(disk: &MemoryDisk) {
 }
 
 /// What `chronik-server` does, from its start to its end.
-async fn run(config: NodeConfig, world: World, life: Arc<Life>) {
+async fn run(config: NodeConfig, world: Host, life: Arc<Life>) {
     let ending = match start(config, world, LastLines::default()).await {
         Err(StartError::Retired(why)) => Ending::Retired(why),
         Err(error @ (StartError::MetadataDamaged { .. } | StartError::Identity(_))) => {

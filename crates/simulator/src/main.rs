@@ -1,7 +1,8 @@
 //! Whole clusters in one process: real nodes on simulated disks and a simulated network, in virtual time, with faults.
 //!
-//! A run follows from its seed alone: the same seed gives the same trace, to the byte. Each node is the code that `chronik-server`
-//! runs, from the Kafka door inwards; only sockets, disks, clocks and random numbers are simulated.
+//! A run follows from its seed alone: the same seed gives the same trace, to the byte. Each node is the code
+//! that `chronik-server` runs, from the Kafka adapter inwards; only sockets, disks, clocks and random numbers
+//! are simulated.
 //!
 //! - [`cluster`]: the machines and their time; [`machine`]: a disk, a clock and a process; [`network`]: what is between them.
 //! - [`run`]: a run from its beginning to its judgement.
@@ -43,24 +44,24 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 /// The longest time that one step of a simulation, or its judgement, may take.
 const PATIENCE: Duration = Duration::from_mins(1);
 
-/// Whether anything has panicked. A node would go on without the task that did.
+/// Whether anything has panicked. A node would continue without the task that did.
 static HAS_PANICKED: AtomicBool = AtomicBool::new(false);
 
-/// Runs a cluster in virtual time, breaks it, and judges what its clients were told
+/// Runs a cluster in virtual time, injects faults, and checks the responses that its clients got
 #[derive(Parser)]
 #[command(version)]
 #[expect(clippy::struct_excessive_bools, reason = "they are flags")]
 struct Args {
-    /// What everything follows from
+    /// The random seed, which determines the whole run
     #[arg(long, default_value_t = 1)]
     seed: u64,
     /// How long the cluster runs, in virtual minutes
     #[arg(long, default_value_t = 10)]
     minutes: u64,
-    /// The number of nodes that found the cluster
+    /// The initial number of nodes
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(i32).range(3..=7))]
     nodes: i32,
-    /// The average time between two faults, in virtual seconds; 0: nothing breaks
+    /// The average time between two faults, in virtual seconds; 0 disables faults
     #[arg(long, default_value_t = 20)]
     faults_every: u64,
     /// In the end, lose two disks at once: more than the cluster promises to survive
@@ -98,7 +99,8 @@ fn main() -> ExitCode {
         HAS_PANICKED.store(true, Ordering::Relaxed);
         usual(what);
     }));
-    // The random state of this thread's hash maps was drawn before the seed was known: the run gets a thread of its own.
+    // The random state of this thread's hash maps was generated before the seed was known: the run gets a
+    // thread of its own.
     let simulation = std::thread::Builder::new().stack_size(64 << 20).spawn(move || simulate(&args));
     simulation.expect("a thread").join().unwrap_or(ExitCode::FAILURE)
 }
@@ -128,12 +130,12 @@ fn simulate(args: &Args) -> ExitCode {
         println!("{details}");
     }
     if !is_good {
-        tell_how_to_repeat();
+        print_repeat_command();
     }
     if is_good { ExitCode::SUCCESS } else { ExitCode::FAILURE }
 }
 
-fn tell_how_to_repeat() {
+fn print_repeat_command() {
     let command: Vec<String> = std::env::args().filter(|argument| argument != "--quiet").collect();
     println!("To see it again: {} --trace trace.txt", command.join(" "));
 }
@@ -145,7 +147,7 @@ fn watch() {
         std::thread::sleep(PATIENCE);
         if system::date_ms() == before {
             println!("The virtual time has stood still for {PATIENCE:?}: a node works without end.");
-            tell_how_to_repeat();
+            print_repeat_command();
             std::process::exit(2);
         }
     }

@@ -1,4 +1,4 @@
-//! Breaks things: one or several at a time, and never more than the cluster promises to survive.
+//! Injects faults: one or several at a time, and never more than the cluster promises to survive.
 //!
 //! The promise: what was acknowledged is on the disks of a majority. So any number of processes may die and all power may fail,
 //! but only one disk may lose what was synced to it, as often as it likes. Once that disk is replaced and the cluster says that it is
@@ -46,11 +46,11 @@ pub enum Fault {
     DateJumps,
     /// The clock of a machine runs too fast or too slowly.
     ClockDrifts,
-    /// A disk refuses all writes from some moment on, until the process is started again.
+    /// A disk rejects all writes from some moment on, until the process is started again.
     DiskFails,
     /// Every flush of a disk takes long.
     SlowDisk,
-    /// A sector of a disk is damaged, or holds what belongs elsewhere.
+    /// A sector of a disk is corrupt, or holds what belongs elsewhere.
     DiskRots,
     /// A machine comes back with an empty disk.
     DiskIsLost,
@@ -93,7 +93,7 @@ const SAME_DISK: Duration = Duration::from_mins(8);
 /// The largest cluster.
 const MOST_NODES: usize = 6;
 
-/// The one who breaks things.
+/// The fault injector.
 pub struct Nemesis {
     random: StdRng,
     /// The average time between two faults.
@@ -135,12 +135,12 @@ impl Nemesis {
         }
     }
 
-    /// Lets a cluster that is founded at `now` start before anything breaks.
+    /// Lets a cluster that is bootstrapped at `now` start before anything breaks.
     pub fn begin_at(&mut self, now: Duration) {
         self.next += now;
     }
 
-    /// Breaks something if it is time to, and mends what was broken for long enough.
+    /// Breaks something if it is time to, and repairs what was broken for long enough.
     pub fn act(&mut self, cluster: &mut Cluster) {
         let now = cluster.now;
         for (_, end) in self.ends.extract_if(.., |(at, _)| *at <= now) {
@@ -157,7 +157,7 @@ impl Nemesis {
         cluster.now >= self.unlucky_until
     }
 
-    /// Mends everything, and replaces the bad disk by an empty one.
+    /// Repairs everything, and replaces the bad disk by an empty one.
     pub fn replace_disk(&mut self, cluster: &mut Cluster) {
         cluster.trace.line(cluster.now, format_args!("node {} gets another disk", self.unlucky));
         self.mend_everything(cluster);
@@ -180,7 +180,7 @@ impl Nemesis {
         }
     }
 
-    /// Goes on, and may damage the disk of another machine from now on. The cluster must be healthy.
+    /// Continues, and may damage the disk of another machine from now on. The cluster must be healthy.
     pub fn choose_disk(&mut self, cluster: &Cluster) {
         self.unlucky = cluster.members().choose(&mut self.random).copied().unwrap_or(self.unlucky);
         (self.unlucky_until, self.next) = (cluster.now + SAME_DISK, cluster.now + self.pause);
@@ -191,7 +191,7 @@ impl Nemesis {
         &self.caused
     }
 
-    /// Mends everything that can be mended.
+    /// Repairs everything that can be repaired.
     pub fn mend_everything(&mut self, cluster: &mut Cluster) {
         for (_, end) in self.ends.drain(..) {
             mend(cluster, end);

@@ -14,8 +14,8 @@ use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
 use bytes::{Buf, Bytes};
-use chronik_common::HostPort;
-use chronik_raft::transport::{Wire, Wires};
+use chronik_raft::transport::{PeerNetwork, PeerStream};
+use chronik_util::HostPort;
 use futures::StreamExt;
 use futures::channel::mpsc;
 use futures::future::BoxFuture;
@@ -30,7 +30,7 @@ pub type MachineId = i32;
 
 /// How long a sender waits before it sends again what was not acknowledged.
 const SENT_AGAIN_AFTER: Duration = Duration::from_millis(200);
-/// The most bytes that are under way in one direction of a connection.
+/// The most bytes that are in flight in one direction of a connection.
 const WINDOW: usize = 1 << 20;
 
 /// The network. Clones are the same one.
@@ -42,7 +42,7 @@ struct State {
     random: StdRng,
     /// The machines that have power, and how often each was started.
     powered: BTreeMap<MachineId, u64>,
-    listeners: BTreeMap<String, mpsc::UnboundedSender<io::Result<Wire>>>,
+    listeners: BTreeMap<String, mpsc::UnboundedSender<io::Result<PeerStream>>>,
     pipes: BTreeMap<u64, Pipe>,
     next_pipe: u64,
     /// When to look at a pipe.
@@ -75,8 +75,8 @@ struct Pipe {
     to: End,
     /// The pipe in the other direction.
     back: u64,
-    /// What is under way, with the time at which it arrives.
-    sent: VecDeque<(Duration, Parcel)>,
+    /// What is in flight, with the time at which it arrives.
+    sent: VecDeque<(Duration, Packet)>,
     sent_bytes: usize,
     arrived: VecDeque<Bytes>,
     /// Why nothing more arrives.
@@ -85,7 +85,7 @@ struct Pipe {
     writer: Option<Waker>,
 }
 
-enum Parcel {
+enum Packet {
     Bytes(Bytes),
     End(Ending),
 }
@@ -130,8 +130,8 @@ impl Network {
     }
 
     /// Returns the network as this machine uses it.
-    pub fn of(&self, machine: MachineId) -> Arc<dyn Wires> {
-        Arc::new(Card { network: self.clone(), machine })
+    pub fn of(&self, machine: MachineId) -> Arc<dyn PeerNetwork> {
+        Arc::new(Interface { network: self.clone(), machine })
     }
 
     /// Cuts one direction between two machines.
@@ -177,11 +177,11 @@ impl State {
     }
 
     /// Sends something through a pipe.
-    fn send(&mut self, id: u64, parcel: Parcel) {
+    fn send(&mut self, id: u64, parcel: Packet) {
         let due = self.now + self.delay();
         let Some(pipe) = self.pipes.get_mut(&id) else { return };
         let due = pipe.sent.back().map_or(due, |(last, _)| due.max(*last));
-        if let Parcel::Bytes(bytes) = &parcel {
+        if let Packet::Bytes(bytes) = &parcel {
             pipe.sent_bytes += bytes.len();
         }
         pipe.sent.push_back((due, parcel));
@@ -202,29 +202,29 @@ impl State {
         let mut is_unknown = false;
         while pipe.sent.front().is_some_and(|(due, _)| *due <= now) {
             match pipe.sent.pop_front() {
-                Some((_, Parcel::Bytes(bytes))) if knows => {
+                Some((_, Packet::Bytes(bytes))) if knows => {
                     pipe.arrived.push_back(bytes);
                 }
-                Some((_, Parcel::Bytes(_))) => is_unknown = true,
-                Some((_, Parcel::End(ending))) => pipe.ended = Some(ending),
+                Some((_, Packet::Bytes(_))) => is_unknown = true,
+                Some((_, Packet::End(ending))) => pipe.ended = Some(ending),
                 None => {}
             }
         }
         woken.extend(pipe.reader.take());
         if pipe.ended.is_some() {
-            // Who learns that the other side is gone cannot write to it either.
+            // A side that learns that the other side is gone cannot write to it either.
             if let Some(back) = self.pipes.get_mut(&back) {
                 woken.extend(back.writer.take());
             }
         }
         if is_unknown {
             self.pipes.remove(&id);
-            self.send(back, Parcel::End(Ending::Reset));
+            self.send(back, Packet::End(Ending::Reset));
         }
     }
 
-    /// Connects a machine to an address. `None`: nobody answers.
-    fn open(&mut self, network: &Network, from: MachineId, address: &str) -> Option<io::Result<Wire>> {
+    /// Connects a machine to an address. `None`: there is no response.
+    fn open(&mut self, network: &Network, from: MachineId, address: &str) -> Option<io::Result<PeerStream>> {
         let to = address.strip_prefix("node-")?.split(':').next()?.parse().ok()?;
         let [there, back] = [(from, to), (to, from)].map(|way| !self.cuts.contains(&way));
         let (near, far) = (*self.powered.get(&from)?, *self.powered.get(&to)?);
@@ -240,7 +240,7 @@ impl State {
         self.pipes.insert(out, Pipe::new(near, far, into));
         self.pipes.insert(into, Pipe::new(far, near, out));
         let wire =
-            |end, reads, writes| Wire::new(Connection { network: network.clone(), end, reads, writes });
+            |end, reads, writes| PeerStream::new(Connection { network: network.clone(), end, reads, writes });
         drop(listener.unbounded_send(Ok(wire(far, out, into))));
         Some(Ok(wire(near, into, out)))
     }
@@ -263,13 +263,13 @@ impl Pipe {
 }
 
 /// The network as one machine uses it.
-struct Card {
+struct Interface {
     network: Network,
     machine: MachineId,
 }
 
-impl Wires for Card {
-    fn connect(&self, address: &str) -> BoxFuture<'static, io::Result<Wire>> {
+impl PeerNetwork for Interface {
+    fn connect(&self, address: &str) -> BoxFuture<'static, io::Result<PeerStream>> {
         let (network, machine, address) = (self.network.clone(), self.machine, address.to_owned());
         Box::pin(async move {
             loop {
@@ -287,7 +287,7 @@ impl Wires for Card {
         })
     }
 
-    fn listen(&self, address: &HostPort) -> io::Result<BoxStream<'static, io::Result<Wire>>> {
+    fn listen(&self, address: &HostPort) -> io::Result<BoxStream<'static, io::Result<PeerStream>>> {
         let (sender, incoming) = mpsc::unbounded();
         self.network.0.lock().listeners.insert(address.to_string(), sender);
         Ok(incoming.boxed())
@@ -349,7 +349,7 @@ impl AsyncWrite for Connection {
             return Poll::Pending;
         }
         let taken = buf.len().min(room);
-        state.send(self.writes, Parcel::Bytes(Bytes::copy_from_slice(&buf[..taken])));
+        state.send(self.writes, Packet::Bytes(Bytes::copy_from_slice(&buf[..taken])));
         Poll::Ready(Ok(taken))
     }
 
@@ -358,7 +358,7 @@ impl AsyncWrite for Connection {
     }
 
     fn poll_shutdown(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<io::Result<()>> {
-        self.network.0.lock().send(self.writes, Parcel::End(Ending::Closed));
+        self.network.0.lock().send(self.writes, Packet::End(Ending::Closed));
         Poll::Ready(Ok(()))
     }
 }
@@ -367,10 +367,11 @@ impl Drop for Connection {
     fn drop(&mut self) {
         let mut state = self.network.0.lock();
         let waker = if state.alive(self.end) {
-            state.send(self.writes, Parcel::End(Ending::Closed));
+            state.send(self.writes, Packet::End(Ending::Closed));
             state.pipes.remove(&self.reads).and_then(|pipe| pipe.reader)
         } else {
-            // Without power it tells nobody. What others send waits until the machine is back, which then knows nothing of it.
+            // Without power it notifies no peer. What others send waits until the machine is back, which then
+            // knows nothing of it.
             state.pipes.get_mut(&self.reads).and_then(|pipe| pipe.reader.take())
         };
         drop(state);
@@ -390,8 +391,8 @@ mod tests {
         network: Network,
         now: Duration,
         runtime: Runtime,
-        near: Wire,
-        far: Wire,
+        near: PeerStream,
+        far: PeerStream,
     }
 
     impl Wired {
@@ -455,7 +456,7 @@ mod tests {
     fn a_machine_that_lost_its_power_says_nothing_until_it_is_back_and_then_knows_no_connection() {
         let mut wired = Wired::new();
         wired.network.power_off(2);
-        drop(std::mem::replace(&mut wired.far, Wire::new(tokio::io::empty())));
+        drop(std::mem::replace(&mut wired.far, PeerStream::new(tokio::io::empty())));
         wired.write(b"hello?").unwrap();
         wired.pass(LONG);
         wired.write(b"still nobody says no").unwrap();
@@ -470,7 +471,7 @@ mod tests {
         let mut wired = Wired::new();
         let refused = wired.runtime.block_on(wired.network.of(2).connect("node-1:9094"));
         assert_eq!(refused.unwrap_err().kind(), io::ErrorKind::ConnectionRefused);
-        drop(std::mem::replace(&mut wired.near, Wire::new(tokio::io::empty())));
+        drop(std::mem::replace(&mut wired.near, PeerStream::new(tokio::io::empty())));
         wired.pass(LONG);
         assert_eq!(wired.read().unwrap().unwrap(), b"", "the end");
     }

@@ -21,7 +21,7 @@ use crate::trace::Trace;
 /// then on until it is healthy.
 const HEALS_WITHIN: Duration = Duration::from_mins(5);
 
-/// How long the cluster goes on after it has lost more than it promises to survive.
+/// How long the cluster continues after it has lost more than it promises to survive.
 const AFTERMATH: Duration = Duration::from_mins(5);
 
 /// What a run is made of. The same plan gives the same run.
@@ -32,8 +32,8 @@ pub struct Plan {
     pub nodes: MachineId,
     /// The average time between two faults; `None`: nothing breaks.
     pub faults_every: Option<Duration>,
-    /// Whether two disks are lost at once in the end, which is more than the cluster promises to survive. Then it need not heal, and it
-    /// must still tell nobody anything that is false.
+    /// Whether two disks are lost at once in the end, which is more than the cluster promises to survive.
+    /// Then it need not heal, and it must still never return a false response.
     pub beyond: bool,
     /// Whether the run begins with an [`ambush`] at each step of a transaction.
     pub ambush: bool,
@@ -51,7 +51,7 @@ pub struct Outcome {
     /// What should not have happened besides, in whole sentences.
     findings: Vec<String>,
     caused: BTreeMap<Fault, u64>,
-    /// The virtual time, and the processor time that it took.
+    /// The virtual time, and the CPU time that it took.
     time: [Duration; 2],
     trace: u32,
 }
@@ -63,7 +63,7 @@ pub fn run(plan: Plan, trace: &Trace) -> Outcome {
     let mut clients = Clients::new();
     let load =
         Load { topics: 3, clients: 4, transactional: plan.transactional, rest: Duration::from_millis(500) };
-    clients.start(load, &cluster.doors, trace, plan.seed);
+    clients.start(load, &cluster.endpoints, trace, plan.seed);
     let mut nemesis = plan.faults_every.map(|pause| Nemesis::new(plan.seed, pause));
     let mut findings = Vec::new();
     if let Some(nemesis) = nemesis.as_mut().filter(|_| plan.ambush) {
@@ -76,7 +76,7 @@ pub fn run(plan: Plan, trace: &Trace) -> Outcome {
         nemesis.act(&mut cluster);
         if nemesis.is_done_with_disk(&cluster) {
             nemesis.replace_disk(&mut cluster);
-            let health = clients.wait_for_health(load, &cluster.doors, trace, HEALS_WITHIN);
+            let health = clients.wait_for_health(load, &cluster.endpoints, trace, HEALS_WITHIN);
             findings.extend(wait_for(health, &mut clients, &mut cluster));
             nemesis.choose_disk(&cluster);
         }
@@ -96,13 +96,13 @@ pub fn run(plan: Plan, trace: &Trace) -> Outcome {
     if let Some(nemesis) = &mut nemesis {
         nemesis.mend_everything(&mut cluster);
     }
-    let finale = clients.finish(load, &cluster.doors, trace, HEALS_WITHIN);
+    let finale = clients.finish(load, &cluster.endpoints, trace, HEALS_WITHIN);
     let unserved = wait_for(finale, &mut clients, &mut cluster);
     if !plan.beyond {
         findings.extend(unserved);
-        let health = clients.wait_for_health(load, &cluster.doors, trace, HEALS_WITHIN);
+        let health = clients.wait_for_health(load, &cluster.endpoints, trace, HEALS_WITHIN);
         findings.extend(wait_for(health, &mut clients, &mut cluster));
-        let audit = clients.audit(load, &cluster.doors, trace, HEALS_WITHIN);
+        let audit = clients.audit(load, &cluster.endpoints, trace, HEALS_WITHIN);
         findings.extend(wait_for(audit, &mut clients, &mut cluster));
         let report = transactions::check(&clients.transactions.lock().history);
         findings.extend((!report.is_clean()).then(|| report.to_string()));
@@ -135,7 +135,7 @@ impl Outcome {
         self.findings.is_empty() && self.report.is_clean()
     }
 
-    /// Tells what happened, and what was wrong.
+    /// Reports what happened, and what was wrong.
     pub fn tell(&self) -> impl fmt::Display + '_ {
         fmt::from_fn(|f| {
             for (fault, times) in &self.caused {
@@ -169,7 +169,7 @@ impl fmt::Display for Outcome {
     }
 }
 
-/// The processor time that this process has taken.
+/// The CPU time that this process has taken.
 pub fn processor_time() -> Duration {
     let time = clock_gettime(ClockId::ProcessCPUTime);
     Duration::new(time.tv_sec as u64, time.tv_nsec as u32)

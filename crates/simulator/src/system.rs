@@ -1,11 +1,12 @@
 //! The clock and the random numbers that every crate in this program gets from the operating system: simulated ones.
 //!
-//! A run must follow from its seed alone. The nodes are given their time and random numbers (`World`), but libraries are not:
-//! std seeds each hash map from `getrandom`, and so the order in which its entries are visited; tokio seeds the order in which
-//! `select!` looks at its branches in the same way; HTTP/2 answers carry the date. None of them can be given another source, so
-//! this program defines the two functions of the C library that they all call.
+//! A run must follow from its seed alone. The nodes are given their time and random numbers (`Host`), but
+//! libraries are not: std seeds each hash map from `getrandom`, and so the order in which its entries are
+//! visited; tokio seeds the order in which `select!` looks at its branches in the same way; HTTP/2 answers
+//! carry the date. None of them can be given another source, so this program defines the two functions of the
+//! C library that they all call.
 //!
-//! Must never: be linked into a program that serves anybody.
+//! Must never: be linked into a program that serves real clients.
 
 #![allow(unsafe_code, reason = "functions of the C library can be replaced in no other way")]
 

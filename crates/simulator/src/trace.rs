@@ -10,10 +10,10 @@ use parking_lot::Mutex;
 
 /// The trace of a run. Clones write to the same one.
 #[derive(Clone, Default)]
-pub struct Trace(Arc<Mutex<Kept>>);
+pub struct Trace(Arc<Mutex<TraceState>>);
 
 #[derive(Default)]
-struct Kept {
+struct TraceState {
     file: Option<BufWriter<File>>,
     line: String,
     checksum: u32,
@@ -23,7 +23,7 @@ impl Trace {
     /// Also writes the trace into a file, if one is given.
     pub fn new(file: Option<File>) -> Self {
         let file = file.map(BufWriter::new);
-        Self(Arc::new(Mutex::new(Kept { file, ..Kept::default() })))
+        Self(Arc::new(Mutex::new(TraceState { file, ..TraceState::default() })))
     }
 
     /// Adds a line.

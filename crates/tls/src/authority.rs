@@ -1,6 +1,6 @@
 //! A certificate authority, and the certificates that it signs.
 //!
-//! Must never: read or write a file, or sign a certificate that outlives the authority.
+//! Must never: read or write a file, or sign a certificate that outlives the CA.
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
@@ -14,23 +14,23 @@ use x509_cert::Certificate as Parsed;
 use x509_cert::der::Decode;
 
 const DAY: Duration = Duration::from_hours(24);
-/// How long an authority is valid.
-const AUTHORITY_LASTS: Duration = Duration::from_hours(24 * 3650);
+/// How long a CA is valid.
+const CA_VALIDITY: Duration = Duration::from_hours(24 * 3650);
 /// Certificates become valid earlier by this much, because the clocks of others may be behind.
-const CLOCKS_DIFFER_BY: Duration = Duration::from_hours(1);
+const CLOCK_SKEW: Duration = Duration::from_hours(1);
 /// The longest common name that a certificate can have, in characters (RFC 5280, appendix A.1).
-const LONGEST_NAME: usize = 64;
+const MAX_NAME: usize = 64;
 
-/// Why an authority cannot be used, or cannot sign.
+/// Why a CA cannot be used, or cannot sign.
 #[derive(Debug, thiserror::Error)]
 pub enum AuthorityError {
     /// The certificate is not one that [`Authority::create`] made with this key.
     #[error(
-        "it was not made by this program with the key beside it; another authority signs with tools of its own"
+        "it was not created by this program with the accompanying key; to sign with another authority, use that CA's own tools"
     )]
     Foreign,
-    /// The authority has expired, so nobody would trust its signatures.
-    #[error("the authority has run out")]
+    /// The CA certificate has expired, so no peer would trust its signatures.
+    #[error("the CA certificate has expired")]
     Expired,
     /// A key cannot be used, or a name cannot be in a certificate.
     #[error(transparent)]
@@ -72,10 +72,10 @@ pub fn new_key() -> Result<String, AuthorityError> {
 }
 
 impl Authority {
-    /// Creates an authority with this private key (PEM). `purpose` is the first part of its name.
+    /// Creates a CA with this private key (PEM). `purpose` is the first part of its name.
     pub fn create(purpose: &str, key: &str) -> Result<Self, AuthorityError> {
         let key = KeyPair::from_pem(key)?;
-        let ends = SystemTime::now() + AUTHORITY_LASTS;
+        let ends = SystemTime::now() + CA_VALIDITY;
         let mut params = lasting_until(ends);
         params.distinguished_name = named(&format!("{purpose} {}", mark(&key)));
         params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
@@ -84,13 +84,13 @@ impl Authority {
         Ok(Self { pem, issuer: Issuer::new(params, key), ends })
     }
 
-    /// Opens an authority that was created before. `pem` is its certificate and `key` its private key, both PEM.
+    /// Opens a CA that was created before. `pem` is its certificate and `key` its private key, both PEM.
     pub fn open(pem: &str, key: &str) -> Result<Self, AuthorityError> {
         let key = KeyPair::from_pem(key)?;
         let der = CertificateDer::from_pem_slice(pem.as_bytes()).map_err(|_| AuthorityError::Foreign)?;
         let parsed = Parsed::from_der(&der).map_err(|_| AuthorityError::Foreign)?;
         let about = parsed.tbs_certificate();
-        // Signed certificates must name the authority exactly as its own certificate does, so only names of the form
+        // Signed certificates must name the CA exactly as its own certificate does, so only names of the form
         // that `create` makes are accepted.
         let subject = about.subject().to_string();
         let name = subject.strip_prefix("CN=").filter(|name| name.ends_with(&mark(&key)));
@@ -100,13 +100,13 @@ impl Authority {
         Ok(Self { pem: pem.to_owned(), issuer: Issuer::new(params, key), ends })
     }
 
-    /// Returns the authority's own certificate, as PEM.
+    /// Returns the CA's own certificate, as PEM.
     pub fn pem(&self) -> &str {
         &self.pem
     }
 
-    /// Signs a certificate for the holder of this private key; both are PEM. It is valid for `days`, but not longer
-    /// than the authority.
+    /// Signs a certificate for the holder of this private key; both are PEM. It is valid for `days`, but not
+    /// longer than the CA.
     pub fn sign(&self, holder: &Holder<'_>, key: &str, days: u32) -> Result<String, AuthorityError> {
         let now = SystemTime::now();
         if self.ends <= now {
@@ -115,7 +115,7 @@ impl Authority {
         let mut params = lasting_until(self.ends.min(now + DAY * days));
         params.subject_alt_names = CertificateParams::new(holder.hosts)?.subject_alt_names;
         // A host name that is too long for the common name is still among the hosts.
-        let fits = holder.name.chars().count() <= LONGEST_NAME;
+        let fits = holder.name.chars().count() <= MAX_NAME;
         params.distinguished_name = if fits { named(holder.name) } else { DistinguishedName::new() };
         params.use_authority_key_identifier_extension = true;
         params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
@@ -130,7 +130,7 @@ impl Authority {
 
 fn lasting_until(ends: SystemTime) -> CertificateParams {
     let mut params = CertificateParams::default();
-    params.not_before = (SystemTime::now() - CLOCKS_DIFFER_BY).into();
+    params.not_before = (SystemTime::now() - CLOCK_SKEW).into();
     params.not_after = ends.into();
     params
 }
@@ -141,7 +141,7 @@ fn named(name: &str) -> DistinguishedName {
     distinguished
 }
 
-/// The part of an authority's name that distinguishes it from others of the same purpose.
+/// The part of a CA's name that distinguishes it from others of the same purpose.
 fn mark(key: &KeyPair) -> String {
     let identifier = CertificateParams::default().key_identifier(key);
     let first = identifier.first_chunk().map_or(0, |first| u32::from_be_bytes(*first));

@@ -15,7 +15,7 @@ use x509_cert::ext::pkix::name::GeneralName;
 
 use super::subject;
 
-/// A certificate of a trusted authority. Cheap to clone.
+/// A certificate of a trusted CA. Cheap to clone.
 #[derive(Debug, Clone)]
 pub struct Certificate(Arc<CertificateDer<'static>>);
 
@@ -47,7 +47,7 @@ impl Certificate {
     }
 }
 
-/// Returns the host names and IP addresses that a certificate claims, whoever signed it.
+/// Returns the host names and IP addresses that a certificate claims, regardless of its issuer.
 pub fn hosts(certificate: &CertificateDer<'_>) -> Vec<String> {
     let told = |name: GeneralName| match name {
         GeneralName::DnsName(name) => Some(name.to_string()),

@@ -1,7 +1,7 @@
 //! TLS for the ports of a node. Certificates can be renewed while the node runs.
 //!
 //! - [`Tls`]: for the admin API and Kafka clients. [`NodeTls`]: between nodes.
-//! - `authority`: creates certificates for users without an authority of their own. Nodes never do that.
+//! - `authority`: creates certificates for users without their own CA. Nodes never do that.
 //!
 //! Must never: fall back to a connection without TLS, or accept clients without a certificate where one is required.
 
@@ -9,6 +9,7 @@
 pub mod authority;
 mod certificate;
 mod nodes;
+pub mod pem;
 mod renewal;
 mod subject;
 #[cfg(any(test, feature = "testing"))]
@@ -20,8 +21,8 @@ use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
-use chronik_common::config::TlsFiles;
-use chronik_common::pem::{self, PemError};
+use crate::pem::PemError;
+use chronik_config::TlsFiles;
 use rustls::crypto::ring::default_provider;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::server::{NoServerSessionStorage, WebPkiClientVerifier};
@@ -42,8 +43,8 @@ pub enum TlsError {
     /// A file contains no certificate or key, or the key does not belong to the certificate.
     #[error(transparent)]
     Pem(#[from] PemError),
-    /// The certificates of the authorities cannot be used.
-    #[error("{path} cannot be used to check certificates: {cause}; it must hold certificates of authorities")]
+    /// The certificates of the CAs cannot be used.
+    #[error("{path} cannot be used to check certificates: {cause}; it must contain CA certificates")]
     Ca {
         /// The file.
         path: String,
@@ -51,22 +52,22 @@ pub enum TlsError {
         cause: String,
     },
     /// The certificate cannot be used.
-    #[error("{path} cannot be used: {cause}; it must hold a certificate for a server")]
+    #[error("{path} cannot be used: {cause}; it must contain a server certificate")]
     Certificate {
         /// The file.
         path: String,
         /// Why.
         cause: String,
     },
-    /// Other nodes would refuse the certificate.
+    /// Other nodes would reject the certificate.
     #[error(
-        "the other nodes would refuse {cert}: {cause}; it must be signed by an authority in {ca}, for servers and for clients, \
-         and hold the host names by which they reach this node"
+        "the other nodes would reject {cert}: {cause}; it must be signed by a CA in {ca}, be valid for server and client use, \
+         and contain the host names by which they reach this node"
     )]
     Refused {
         /// The file of the certificate.
         cert: String,
-        /// The file of the authorities.
+        /// The file of the CAs.
         ca: String,
         /// Why.
         cause: String,
@@ -126,7 +127,7 @@ fn in_plain_words(error: io::Error) -> io::Error {
     let cause = error.get_ref().and_then(|cause| cause.downcast_ref::<rustls::Error>());
     match cause {
         Some(rustls::Error::InvalidMessage(InvalidMessage::InvalidContentType)) => {
-            io::Error::new(error.kind(), "the client does not speak TLS, and this port speaks nothing else")
+            io::Error::new(error.kind(), "the client does not use TLS, but this port requires it")
         }
         _ => error,
     }
@@ -175,8 +176,8 @@ fn acceptor(
     Ok(TlsAcceptor::from(Arc::new(config)))
 }
 
-/// Requires a certificate of one of the file's authorities. If certificates are optional, clients without one are
-/// accepted, but not clients with one of another authority.
+/// Requires a certificate of one of the file's CAs. If certificates are optional, clients without one are
+/// accepted, but not clients with one of another CA.
 fn verifier(
     path: &Path,
     is_optional: bool,

@@ -2,16 +2,17 @@
 //!
 //! While a cluster is being switched over to TLS, connections to nodes that do not support it yet may be unencrypted.
 //!
-//! Must never: speak to a node with a certificate of another authority or for another host, with TLS or without; or
-//! let a node in over TLS that shows no certificate of the authority.
+//! Must never: speak to a node with a certificate of another CA or for another host, with TLS or without; or
+//! let a node in over TLS that shows no certificate of the CA.
 
 use std::collections::BTreeSet;
 use std::io;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
-use chronik_common::config::NodeTlsConfig;
-use chronik_common::{HostPort, pem};
+use crate::pem;
+use chronik_config::NodeTlsConfig;
+use chronik_util::HostPort;
 use parking_lot::Mutex;
 use rustls::client::{Resumption, WebPkiServerVerifier};
 use rustls::crypto::ring::default_provider;
@@ -62,7 +63,7 @@ impl NodeTls {
     ///
     /// # Errors
     /// A file is missing or invalid, the key does not belong to the certificate, or other nodes with the same
-    /// authorities would refuse the certificate.
+    /// CAs would reject the certificate.
     pub fn open(config: &NodeTlsConfig, hosts: Vec<String>) -> Result<Self, TlsError> {
         let NodeTlsConfig { cert_file, key_file, ca_file, required } = config.clone();
         let (files, config) = (vec![cert_file, key_file, ca_file], config.clone());
@@ -80,7 +81,7 @@ impl NodeTls {
     /// allowed. The caller limits the time.
     ///
     /// # Errors
-    /// The node presents no certificate of the authority, does not speak TLS, or has disconnected (`UnexpectedEof`).
+    /// The node presents no certificate of the CA, does not speak TLS, or has disconnected (`UnexpectedEof`).
     pub async fn accept(self: &Arc<Self>, stream: TcpStream) -> io::Result<NodeStream> {
         let mut first = [0];
         if stream.peek(&mut first).await? == 0 {
@@ -100,7 +101,7 @@ impl NodeTls {
     /// address again. The caller limits the time.
     ///
     /// # Errors
-    /// The connection fails, or the node presents no certificate of the authority for this host.
+    /// The connection fails, or the node presents no certificate of the CA for this host.
     pub async fn connect(self: &Arc<Self>, node: &HostPort, stream: TcpStream) -> io::Result<NodeStream> {
         let address = stream.peer_addr()?;
         let name = ServerName::try_from(node.host.clone()).map_err(io::Error::other)?;
@@ -115,7 +116,7 @@ impl NodeTls {
             Err(_) if self.is_required => Err(no_tls()),
             Err(_) => {
                 if self.in_the_clear.lock().insert(node.clone()) {
-                    tracing::warn!(%node, "speaks no TLS yet: what is said to it is not encrypted");
+                    tracing::warn!(%node, "speaks no TLS yet: traffic to this node is not encrypted");
                 }
                 let stream = TcpStream::connect(address).await?;
                 stream.set_nodelay(true)?;
@@ -164,7 +165,7 @@ fn check(
     clients: &dyn ClientCertVerifier,
 ) -> Result<(), rustls::Error> {
     let Some((own, between)) = chain.split_first() else { return Ok(()) };
-    // The authority's clock may be ahead, so a certificate that is not valid yet is accepted here.
+    // The CA's clock may be ahead, so a certificate that is not valid yet is accepted here.
     let begins = Parsed::from_der(own).map(|c| c.tbs_certificate().validity().not_before.to_unix_duration());
     let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
     let now = UnixTime::since_unix_epoch(now.max(begins.unwrap_or(Duration::ZERO)));
@@ -212,14 +213,17 @@ fn sides(
 }
 
 fn no_tls() -> io::Error {
-    io::Error::new(io::ErrorKind::InvalidData, "it speaks no TLS, which [node_tls] demands of all nodes")
+    io::Error::new(
+        io::ErrorKind::InvalidData,
+        "the peer does not use TLS, which [node_tls] requires of all nodes",
+    )
 }
 
 fn cause(error: &io::Error) -> Option<&rustls::Error> {
     error.get_ref()?.downcast_ref()
 }
 
-/// Whether the other side has answered without TLS: a node without TLS sends its HTTP/2 settings at once.
+/// Whether the other side has responded without TLS: a node without TLS sends its HTTP/2 settings at once.
 fn speaks_something_else(error: &io::Error) -> bool {
     matches!(cause(error), Some(rustls::Error::InvalidMessage(InvalidMessage::InvalidContentType)))
 }
@@ -233,14 +237,14 @@ fn in_plain_words(error: io::Error) -> io::Error {
 
 fn told(error: &rustls::Error) -> String {
     match error {
-        // A bad signature comes from an authority that has the same name as a trusted one.
+        // A bad signature comes from a CA that has the same name as a trusted one.
         rustls::Error::InvalidCertificate(
             CertificateError::UnknownIssuer | CertificateError::BadSignature,
-        ) => "the certificate is of an authority that is not trusted".into(),
+        ) => "the certificate is signed by an untrusted CA".into(),
         rustls::Error::InvalidCertificate(CertificateError::NotValidForNameContext { expected, .. }) => {
             format!("the certificate is not valid for {}", expected.to_str())
         }
-        rustls::Error::NoCertificatesPresented => "no certificate was shown".into(),
+        rustls::Error::NoCertificatesPresented => "no certificate was presented".into(),
         other => other.to_string(),
     }
 }

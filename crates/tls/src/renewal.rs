@@ -1,4 +1,4 @@
-//! Values that are made from files, and made again when the files change. Thereby certificates are renewed while a
+//! Values that are loaded from files, and reloaded when the files change. This renews certificates while a
 //! node runs.
 //!
 //! Must never: replace a usable value because the new files cannot be used.
@@ -11,7 +11,7 @@ use parking_lot::Mutex;
 use super::TlsError;
 
 /// Shortest time between two checks for changed files.
-const LOOK_INTERVAL: Duration = Duration::from_secs(1);
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 type Read<T> = Box<dyn Fn() -> Result<T, TlsError> + Send + Sync>;
 
@@ -22,10 +22,10 @@ pub(crate) struct Renewed<T> {
     files: Vec<PathBuf>,
     read: Read<T>,
     pub look_interval: Duration,
-    held: Mutex<Held<T>>,
+    held: Mutex<Loaded<T>>,
 }
 
-struct Held<T> {
+struct Loaded<T> {
     value: T,
     stamps: Stamps,
     looked_at: Instant,
@@ -43,9 +43,9 @@ impl<T: Clone> Renewed<T> {
     ) -> Result<Self, TlsError> {
         // The stamps are taken before the files are read, so that a change in between is noticed by the next check.
         let stamps = stamps(&files);
-        let held = Held { value: read()?, stamps, looked_at: Instant::now() };
+        let held = Loaded { value: read()?, stamps, looked_at: Instant::now() };
         let (read, held) = (Box::new(read), Mutex::new(held));
-        Ok(Self { port, files, read, look_interval: LOOK_INTERVAL, held })
+        Ok(Self { port, files, read, look_interval: CHECK_INTERVAL, held })
     }
 
     /// Returns the value, made again if the files have changed. If the new files cannot be used, the old value is
@@ -62,7 +62,7 @@ impl<T: Clone> Renewed<T> {
             match (self.read)() {
                 Ok(value) => {
                     held.value = value;
-                    tracing::info!(port = self.port, "the certificates have been read again");
+                    tracing::info!(port = self.port, "certificates reloaded");
                 }
                 Err(error) => tracing::error!(port = self.port, %error, "the old certificates stay in use"),
             }

@@ -6,7 +6,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use chronik_common::config::{NodeTlsConfig, TlsFiles};
+use chronik_config::{NodeTlsConfig, TlsFiles};
 pub use rcgen::DnType;
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DistinguishedName, IsCa, KeyPair};
 use rustls::crypto::ring::default_provider;
@@ -62,10 +62,10 @@ impl Authority {
         (params.signed_by(&key, &self.0).unwrap().pem(), key.serialize_pem())
     }
 
-    /// Does the TLS handshake as a client that trusts only this authority.
+    /// Does the TLS handshake as a client that trusts only this CA.
     ///
     /// # Errors
-    /// The other side speaks no TLS, or has a certificate of another authority.
+    /// The other side speaks no TLS, or has a certificate of another CA.
     pub async fn connect<S: AsyncRead + AsyncWrite + Unpin>(&self, stream: S) -> io::Result<TlsStream<S>> {
         self.connect_with(None, stream).await
     }
@@ -73,7 +73,7 @@ impl Authority {
     /// Like [`Self::connect`], with a client certificate and its private key, as PEM.
     ///
     /// # Errors
-    /// As for [`Self::connect`]. If the other side refuses the certificate, this only shows later.
+    /// As for [`Self::connect`]. If the other side rejects the certificate, this only shows later.
     pub async fn connect_with<S: AsyncRead + AsyncWrite + Unpin>(
         &self,
         own: Option<&(String, String)>,
@@ -97,7 +97,7 @@ impl Authority {
         TlsConnector::from(Arc::new(config)).connect(name, stream).await
     }
 
-    /// Returns the authority's own certificate, as PEM.
+    /// Returns the CA's own certificate, as PEM.
     pub fn pem(&self) -> String {
         self.0.pem()
     }
@@ -125,7 +125,7 @@ impl Folder {
         path
     }
 
-    /// Writes a node's files, with a certificate of this authority.
+    /// Writes a node's files, with a certificate of this CA.
     pub fn node(&self, authority: &Authority) -> TlsFiles {
         let (cert, key) = authority.issue();
         TlsFiles {
@@ -136,8 +136,8 @@ impl Folder {
         }
     }
 
-    /// Writes the files of the node `name`, with a certificate of this authority for these hosts. The node trusts
-    /// only this authority.
+    /// Writes the files of the node `name`, with a certificate of this CA for these hosts. The node trusts
+    /// only this CA.
     pub fn peer(&self, name: &str, authority: &Authority, hosts: &[&str]) -> NodeTlsConfig {
         let (cert, key) = authority.issue_for(hosts);
         NodeTlsConfig {

@@ -1,4 +1,4 @@
-//! TLS over a pipe, with certificates of authorities made for the test.
+//! TLS over a pipe, with certificates of CAs made for the test.
 
 use std::path::Path;
 use std::time::Duration;
@@ -15,7 +15,7 @@ fn port(files: TlsFiles) -> Arc<Tls> {
     Arc::new(tls)
 }
 
-/// Whether a client that trusts this authority alone is served.
+/// Whether a client that trusts this CA alone is served.
 async fn serves(tls: &Arc<Tls>, trusted: &Authority) -> bool {
     let (near, far) = duplex(1 << 16);
     let accepted = tokio::spawn(tls.clone().accept(far));
@@ -45,7 +45,7 @@ async fn a_client_that_does_not_speak_tls_is_told_apart() {
     let (mut near, far) = duplex(1 << 10);
     near.write_all(&[0, 0, 0, 30, 0, 18, 0, 3]).await.unwrap();
     let error = port.accept(far).await.unwrap_err();
-    assert_eq!(error.to_string(), "the client does not speak TLS, and this port speaks nothing else");
+    assert_eq!(error.to_string(), "the client does not use TLS, but this port requires it");
 }
 
 #[test]
@@ -69,8 +69,7 @@ fn files_that_cannot_be_used_are_told_at_the_start() {
     let other = folder.write("other.key", &ours.issue().1);
     let unfit = told(TlsFiles { key_file: other, ..files.clone() });
     assert!(
-        unfit
-            .starts_with("the private key in DIR/other.key does not go with the certificate in DIR/node.pem"),
+        unfit.starts_with("the private key in DIR/other.key does not match the certificate in DIR/node.pem"),
         "{unfit}"
     );
     let empty = folder.write("empty.pem", "");

@@ -1,10 +1,12 @@
-//! Measures what the dashboard costs in processor time: 10,000 partitions, one delta a second, and a frame after each.
+//! Measures what the dashboard costs in CPU time: 10,000 partitions, one delta a second, and a frame after
+//! each.
 //!
 //! `cargo run --release -p chronik-tui --example cost [SECONDS]`
 //!
-//! Nothing is waited for: the work of so many seconds is done at once, and the processor time of the process is divided
-//! by their number. What is measured is what `chronikctl top` does with the text of a delta: it parses the text,
-//! applies the delta and draws a frame. Receiving the text, and the terminal, are not measured.
+//! Nothing is waited for: the work of so many seconds is done at once, and the CPU time of the process is
+//! divided by their number. What is measured is what `chronikctl top` does with the text of a delta: it
+//! parses the text, applies the delta and draws a frame. Receiving the text, and the terminal, are not
+//! measured.
 
 #![expect(clippy::cast_precision_loss, reason = "a share of a core is rounded for people")]
 
@@ -82,7 +84,7 @@ fn run(view: View, keys: &str, changed: i32, seconds: i32) -> Outcome<()> {
     Ok(())
 }
 
-/// Processor time of this process, in nanoseconds.
+/// CPU time of this process, in nanoseconds.
 fn processor_ns() -> i64 {
     let time = clock_gettime(ClockId::ProcessCPUTime);
     time.tv_sec * 1_000_000_000 + time.tv_nsec

@@ -1,4 +1,4 @@
-//! Changes of the cluster that the dashboard can ask for, how they are made, and questions about what is selected.
+//! Cluster changes that the dashboard can request, their execution, and queries about the selection.
 
 use chronik_common::CommandLine;
 use chronik_common::admin::v1::{DrainAnswer, DrainRequest, MoveReplicasRequest, TransferLeaderRequest};
@@ -80,13 +80,13 @@ impl Act {
     }
 }
 
-/// Makes changes of a cluster, and answers questions about it.
+/// Executes cluster changes and queries.
 pub trait Acts: Send + Sync {
     /// Returns what the change would do, one line each. Changes nothing.
     fn plan(&self, act: Act) -> BoxFuture<'_, Result<Vec<String>, String>>;
     /// Makes the change, and returns its outcome.
     fn perform(&self, act: Act) -> BoxFuture<'_, Result<String, String>>;
-    /// Answers a question about what is selected; `None` if no answer can be had now.
+    /// Runs a query about the selection; `None` if no result is available now.
     fn answer(&self, question: Question) -> BoxFuture<'_, Option<Answer>>;
 }
 
@@ -132,7 +132,7 @@ async fn carry_out(client: &AdminClient, act: &Act, dry_run: bool) -> Result<Vec
         Act::TransferLeader { topic, partition, to } => {
             let request = TransferLeaderRequest { to: Some(*to), dry_run, reason };
             client.transfer_leader(topic, *partition, &request).await.map(|answer| {
-                let from = answer.change.from.map_or("nobody".into(), |from| format!("node {from}"));
+                let from = answer.change.from.map_or("none".into(), |from| format!("node {from}"));
                 vec![format!("leader: {from} -> node {}", answer.change.to), answer.message]
             })
         }
@@ -179,7 +179,7 @@ fn started(view: &OperationView) -> String {
 
 fn stopped(view: &OperationView) -> Vec<String> {
     vec![
-        format!("It stops with {} of {} partitions done.", view.partitions_done, view.partitions_total),
+        format!("It will stop with {} of {} partitions done.", view.partitions_done, view.partitions_total),
         view.message.clone(),
     ]
 }

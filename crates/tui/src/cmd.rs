@@ -3,15 +3,15 @@
 use crate::event::Key;
 use crate::views::View;
 
-/// A command that the person gives with a key.
+/// A command that the user gives with a key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Cmd {
     /// Leave the dashboard.
     Quit,
     /// Move so many rows down, or up if negative.
     Rows(i32),
-    /// In the map, move so many cells to the right, or to the left if negative. In rows, go into what is selected, or
-    /// back.
+    /// In the map, move so many cells to the right, or to the left if negative. In rows, go into the
+    /// selection, or back.
     Across(i32),
     /// Move so many pages down, or up if negative.
     Pages(i32),
@@ -23,13 +23,13 @@ pub enum Cmd {
     Show(View),
     /// Go so many views forward, or back if negative.
     Views(i32),
-    /// Go into what is selected.
+    /// Go into the selection.
     Into,
-    /// Go back: out of a filter, or of what the person went into.
+    /// Go back: out of a filter, or of what the user went into.
     Back,
     /// Go to the next panel of the overview.
     Panel,
-    /// Copy the command of what is selected.
+    /// Copy the command of the selection.
     Copy,
     /// Show the keys.
     Help,
@@ -43,7 +43,7 @@ pub enum Cmd {
     Turn,
     /// Show only rows with a fault, or all rows again.
     Faults,
-    /// Ask for a change of what is selected.
+    /// Ask for a change of the selection.
     Ask(Wish),
     /// Move in the last hour, or in a recording.
     Steer(Steer),
@@ -56,7 +56,7 @@ pub enum Cmd {
 pub enum Scene {
     /// A cluster.
     Cluster,
-    /// A recording: the person can move in it, and change nothing.
+    /// A recording: the user can move in it, and change nothing.
     Recording,
     /// A demonstration, whose nodes may be killed.
     Demo,
@@ -167,7 +167,7 @@ pub fn manual() -> String {
     let always: Vec<_> = LOOK.iter().chain(LEAVE).copied().collect();
     [
         section("Keys", &always),
-        section("Keys that go back in time", TRAVEL),
+        section("Keys for history", TRAVEL),
         section("Keys with --rw", CHANGE),
         section("Keys with --replay", STEER),
     ]

@@ -33,11 +33,11 @@ pub enum Event {
     Planned(Act, Result<Vec<String>, String>),
     /// The outcome of a change.
     Done(Result<String, String>),
-    /// The answer to a question about what is selected.
+    /// The result of a query about the selection.
     Answered(Answer),
 }
 
-/// A question about something that is not in the stream. It is asked while that is shown.
+/// A query for data that is not in the stream. It is sent while that data is shown.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Question {
@@ -47,13 +47,13 @@ pub enum Question {
     CanStop(i32),
 }
 
-/// The answer to a [`Question`].
+/// The response to a [`Question`].
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Answer {
-    /// The answer to [`Question::Group`].
+    /// The response to [`Question::Group`].
     Group(Box<v1::GroupDetail>),
-    /// The answer to [`Question::CanStop`].
+    /// The response to [`Question::CanStop`].
     CanStop(v1::CanStop),
 }
 

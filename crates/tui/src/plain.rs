@@ -18,13 +18,12 @@ pub fn healthy(data: Data<'_>) -> bool {
     data.model.cluster.as_ref().is_some_and(|cluster| cluster.health.verdict == Verdict::Healthy)
 }
 
-/// Renders the verdict, and the rows of the view as a table, the worst first. The overview consists of what there is to
-/// do, the nodes, and who is behind.
+/// Renders the verdict, and the rows of the view as a table, worst first. The overview consists of the
+/// findings, the nodes, and the highest lags.
 pub fn render(state: &State) -> String {
     let data = state.data();
     let leader = data.model.cluster.as_ref().and_then(|cluster| cluster.leader_id);
-    let leader =
-        leader.map_or("no node leads the metadata".into(), |id| format!("metadata led by node {id}"));
+    let leader = leader.map_or("no metadata leader".into(), |id| format!("metadata led by node {id}"));
     let mut out = format!("{}  {leader}\n", head::title(data));
     if state.view != View::Overview {
         table(&mut out, state.view.rows(), data, &state.listed);
@@ -44,7 +43,7 @@ fn table(out: &mut String, rows: &dyn Rows, data: Data<'_>, listed: &[usize]) {
         return;
     }
     let all = rows.columns();
-    let shown: Vec<usize> = (0..all.len()).filter(|&index| !all[index].is_picture).collect();
+    let shown: Vec<usize> = (0..all.len()).filter(|&index| !all[index].is_graphic).collect();
     let mut lines = vec![shown.iter().map(|&index| all[index].title.to_uppercase()).collect::<Vec<_>>()];
     lines.extend(
         listed

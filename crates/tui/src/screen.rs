@@ -206,13 +206,13 @@ fn overview(look: Look<'_>, body: Rect, most: (u16, u16)) -> Vec<Band<Place>> {
             let map = map(columns * 2 / 3);
             let (mut beside, mut below): (Vec<_>, Vec<_>) =
                 (vec![map], nodes.into_iter().chain(busiest).collect());
-            // A weave is low, which leaves room below it.
-            let is_weave = map.best < 14;
-            if is_weave {
+            // A replica grid is short, which leaves space below it.
+            let is_grid = map.best < 14;
+            if is_grid {
                 beside.append(&mut below);
             }
             // The curves end in the same row as the lanes.
-            let rows = if is_weave { 9 } else { (map.best.saturating_sub(2) / 3).clamp(4, 9) };
+            let rows = if is_grid { 9 } else { (map.best.saturating_sub(2) / 3).clamp(4, 9) };
             let chart = |which, has_axis| want(Place::Chart(which, has_axis), (4, rows));
             let curves = vec![
                 chart(Chart::Throughput, false),
@@ -248,8 +248,8 @@ fn overview(look: Look<'_>, body: Rect, most: (u16, u16)) -> Vec<Band<Place>> {
     bands
 }
 
-/// Lays out a table, and below it the details of what is selected. If there is no room for both, only one of them is
-/// shown.
+/// Lays out a table, and below it the details of the selection. If there is no room for both, only one of
+/// them is shown.
 fn table(look: Look<'_>, body: Rect, gap: u16) -> Vec<(Place, Rect)> {
     const ROWS: u16 = 10;
     let state = look.state;

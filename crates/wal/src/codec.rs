@@ -28,8 +28,8 @@ impl<'a> Cursor<'a> {
         self.array().map(u64::from_le_bytes)
     }
 
-    /// A count of things that take at least `each` bytes: refused if the rest cannot hold them, so
-    /// that it is safe to allocate for it.
+    /// A count of things that take at least `each` bytes: rejected if the rest cannot hold them, so that it
+    /// is safe to allocate for it.
     pub fn count(&mut self, each: usize) -> Option<usize> {
         let count = self.u32()? as usize;
         (count.checked_mul(each)? <= self.rest.len()).then_some(count)

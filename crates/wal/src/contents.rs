@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use super::extent::Extent;
 use super::file::WalFile;
 use super::footer;
 use super::frame::FrameType;
 use super::group::located;
 use super::index::LogIndex;
 use super::scan::{Found, Scanner, read_footer, read_trailer};
-use super::stretch::Stretch;
 use super::{GroupId, WalError};
 
 /// What a sealed file holds.
@@ -18,7 +18,7 @@ pub struct Contents {
     ///
     /// The slots stay in the footer. If there is none they stay in memory until the file is deleted: such files are
     /// few, and a scan for each lookup would cost more.
-    pub stretches: Vec<(GroupId, Stretch)>,
+    pub extents: Vec<(GroupId, Extent)>,
     /// What is wrong with the file, and where.
     pub damage: Vec<Flaw>,
     /// The damage in which entries may be lost.
@@ -51,21 +51,21 @@ pub struct Scanned {
 impl Contents {
     /// Reads the contents of `file`.
     pub fn of(file: &WalFile) -> Result<Self, WalError> {
-        if let Some(stretches) = in_footer(file)? {
+        if let Some(extents) = in_footer(file)? {
             let trailer = read_trailer(file).map_err(WalError::io("read", &file.path))?;
             let origin = trailer.map_or(0, |trailer| trailer.base);
-            return Ok(Self { stretches, origin, ..Self::default() });
+            return Ok(Self { extents, origin, ..Self::default() });
         }
         let Scanned { groups, damage, holes } = scan(file)?;
-        let stretches = groups.into_iter().flat_map(|(group, index)| {
-            index.into_stretches().into_iter().map(move |stretch| (group, stretch))
-        });
-        Ok(Self { stretches: stretches.collect(), damage, holes, origin: 0 })
+        let extents = groups
+            .into_iter()
+            .flat_map(|(group, index)| index.into_extents().into_iter().map(move |extent| (group, extent)));
+        Ok(Self { extents: extents.collect(), damage, holes, origin: 0 })
     }
 }
 
-/// Returns the stretches in the footer of a sealed file; `None` if it has no intact footer.
-pub fn in_footer(file: &WalFile) -> Result<Option<Vec<(GroupId, Stretch)>>, WalError> {
+/// Returns the extents in the footer of a sealed file; `None` if it has no intact footer.
+pub fn in_footer(file: &WalFile) -> Result<Option<Vec<(GroupId, Extent)>>, WalError> {
     let footer = read_footer(file).map_err(WalError::io("read", &file.path))?;
     Ok(footer.and_then(|(at, body)| footer::decode(&body, at, file.seq)))
 }

@@ -1,9 +1,9 @@
 //! Damage that is found while the WAL is in use: by reads, or by comparing the log with other replicas.
 //!
-//! Start-up quarantines a group whose state may be lost. Damage that a read finds is less: one entry is not what was
-//! written, while the state and all other entries are intact. So the group stays in use, and the caller, who knows
-//! which replicas there are, decides what to do. The damage is not recorded on disk: after a restart, the next read of
-//! the entry finds it again.
+//! Start-up quarantines a group whose state may be lost. Damage that a read finds is less severe: one entry
+//! is not what was written, while the state and all other entries are intact. So the group stays in use, and
+//! the caller, which knows the other replicas, decides what to do. The damage is not recorded on disk: after
+//! a restart, the next read of the entry finds it again.
 
 use std::collections::BTreeMap;
 

@@ -5,14 +5,14 @@ use std::ops::Range;
 
 use bytes::{BufMut, BytesMut};
 
-use super::stretch::{Size, Slot};
+use super::extent::{Size, Slot};
 
 /// The number of slots in a block. Slots are read back a block at a time.
 pub const BLOCK: usize = if cfg!(test) { 3 } else { 2048 };
 /// Length of a slot in a footer.
 pub const SLOT: usize = 13;
 
-/// The digest of the slots of one stretch.
+/// The digest of the slots of one extent.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Digest {
     /// The offset of the first slot in the file.
@@ -30,7 +30,7 @@ pub struct Digest {
 /// The digest of a block.
 #[derive(Debug, PartialEq, Eq)]
 struct Block {
-    /// Base of the first entry, relative to the stretch's.
+    /// Base of the first entry, relative to the extent's.
     base: u32,
     /// CRC32C of the slots as they are in the footer.
     crc: u32,
@@ -39,9 +39,9 @@ struct Block {
 }
 
 impl Digest {
-    /// Returns the digest of the `encoded` slots that lie at offset `at`. They belong to a stretch with `base` at its
-    /// first entry and `end` after its last one. Returns `None` if the slots are not what the index relies on: there is
-    /// at least one, and the bases ascend from 0 and stay within the stretch.
+    /// Returns the digest of the `encoded` slots that lie at offset `at`. They belong to an extent with
+    /// `base` at its first entry and `end` after its last one. Returns `None` if the slots are not what the
+    /// index relies on: there is at least one, and the bases ascend from 0 and stay within the extent.
     pub fn of(encoded: &[u8], at: u64, base: u64, end: u64) -> Option<Self> {
         let parts = encoded.chunks(BLOCK * SLOT);
         let (mut blocks, mut begin, mut last) = (Vec::with_capacity(parts.len()), None, 0);
@@ -95,8 +95,8 @@ impl Digest {
         self.blocks.partition_point(|block| u64::from(block.base) <= base).saturating_sub(1)
     }
 
-    /// Returns the size of the blocks that lie entirely within `slots`, and the slots that are left over before and
-    /// behind them.
+    /// Returns the size of the blocks that lie entirely within `slots`, and the slots that are left over
+    /// before and after them.
     pub fn size_within(&self, slots: Range<usize>) -> (Size, [Range<usize>; 2]) {
         let start = slots.start.div_ceil(BLOCK);
         let end = if slots.end == self.count { self.blocks.len() } else { slots.end / BLOCK };

@@ -8,7 +8,7 @@ use super::GroupId;
 /// An error of the WAL.
 #[derive(Debug, thiserror::Error)]
 pub enum WalError {
-    /// The operating system refused.
+    /// An operating system call failed.
     #[error("WAL: cannot {what} {path}: {source}; check the disk, its free space and its permissions")]
     Io {
         /// The operation.
@@ -45,7 +45,7 @@ pub enum WalError {
         got: u64,
     },
     /// The queue to the disk has reached its hard limit: nothing was appended.
-    #[error("WAL queue holds {queued} bytes, the limit is {limit}; wait until earlier appends are done")]
+    #[error("WAL queue holds {queued} bytes, the limit is {limit}; wait until earlier appends complete")]
     Busy {
         /// Bytes in the queue.
         queued: u64,
@@ -75,14 +75,14 @@ pub enum WalError {
         offset: u64,
     },
     /// The checkpoint at the head of a file is damaged. Nothing of it is served.
-    #[error("the checkpoint at the head of WAL file {file} is damaged; use the one of a newer file")]
+    #[error("the checkpoint at the head of WAL file {file} is damaged; use the checkpoint of a newer file")]
     DamagedCheckpoint {
         /// The file.
         file: PathBuf,
     },
     /// There is no such file, or no longer.
     #[error(
-        "there is no WAL file {file:016x}: it was deleted when nothing in it was alive; look the file up again"
+        "there is no WAL file {file:016x}: it was deleted because it had no live entries; look the file up again"
     )]
     NoSuchFile {
         /// Its sequence number.
@@ -95,13 +95,13 @@ pub enum WalError {
     Purged {
         /// The group.
         group: GroupId,
-        /// The index asked for.
+        /// The index requested.
         index: u64,
         /// Index at which the log starts.
         first: u64,
     },
     /// The group of this handle has been removed.
-    #[error("group {group} has been removed; take a new handle to begin it anew")]
+    #[error("group {group} has been removed; open a new handle to recreate it")]
     Removed {
         /// The group.
         group: GroupId,

@@ -44,7 +44,7 @@ pub struct WalFile {
     pub seed: u32,
     /// Its length on disk in bytes.
     len: AtomicU64,
-    /// The end of the last page that the disk could not read; 0 if it could read all that was asked for.
+    /// The end of the last page that the disk could not read; 0 if it could read everything requested.
     unreadable_end: AtomicU64,
     disk: Arc<dyn Disk>,
     handle: Handle,
@@ -143,7 +143,7 @@ impl WalFile {
         }
     }
 
-    /// Opens file `seq` at `path` and judges its header page.
+    /// Opens file `seq` at `path` and checks its header page.
     pub fn open(disk: &Arc<dyn Disk>, path: &Path, seq: u64) -> io::Result<Opened> {
         let file = disk.open(path, Access::Write)?;
         let len = file.size()?;
@@ -221,7 +221,7 @@ impl WalFile {
         self.with(|file| file.read_exact_at(buf, offset))
     }
 
-    /// Fills `buf` from `offset` with bytes that nobody else is about to read: see [`DiskFile::read_once_at`].
+    /// Fills `buf` from `offset` with bytes that no other reader needs soon: see [`DiskFile::read_once_at`].
     pub fn read_once(&self, buf: &mut [u8], offset: u64) -> io::Result<()> {
         self.with(|file| file.read_once_at(buf, offset))
     }
@@ -303,7 +303,7 @@ fn parse_record(page: &[u8; PAGE as usize], at: usize, seq: u64) -> Option<(u32,
 mod tests {
     use super::*;
     use crate::disk::LocalDisk;
-    use crate::room::is_out_of_room;
+    use crate::disk_pressure::is_out_of_space;
 
     #[test]
     fn names_tell_the_sequence_number() {
@@ -365,10 +365,10 @@ mod tests {
         let Ok(dir) = tempfile::tempdir_in("/dev/shm") else { return };
         let path = dir.path().join(file_name(1));
         let too_large = || create(&path, 1, 8 << 40).unwrap_err();
-        assert!(is_out_of_room(&too_large()));
+        assert!(is_out_of_space(&too_large()));
         assert!(!path.exists());
         create(&path, 1, 8192).unwrap();
-        assert!(is_out_of_room(&too_large()));
+        assert!(is_out_of_space(&too_large()));
         assert_eq!(create(&path, 2, PAGE).unwrap().len(), 8192, "its blocks are taken over");
         assert!(matches!(open(&path, 2), Opened::Intact(_)));
     }

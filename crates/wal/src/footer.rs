@@ -1,14 +1,14 @@
 //! The footer of a sealed file: which entries of which groups lie where. Pure encoding.
 //!
-//! The footer lists the entries that were alive when the file was sealed. With the footers of the older files and the
-//! checkpoint of the newest, start-up knows where every entry is without reading one.
+//! The footer lists the entries that were live when the file was sealed. With the footers of the older files
+//! and the checkpoint of the newest, start-up knows where every entry is without reading one.
 
 use bytes::{BufMut, Bytes, BytesMut};
 
 use super::codec::Cursor;
 use super::digest::{self, Digest, SLOT};
+use super::extent::{Extent, Run};
 use super::frame::HEADER_LEN;
-use super::stretch::{Run, Stretch};
 use super::{Body, GroupId};
 
 const RUN: usize = 8 * 3;
@@ -27,17 +27,17 @@ impl FooterBuilder {
         Self { out: BytesMut::new(), at: end + HEADER_LEN as u64 }
     }
 
-    /// Adds a stretch of `group`. Returns the digest that takes the place of the slots in memory once the footer is
+    /// Adds an extent of `group`. Returns the digest that replaces the slots in memory once the footer is
     /// durable. If the slots are not in memory, returns `None` and adds nothing.
-    pub fn add(&mut self, group: GroupId, stretch: &Stretch) -> Option<Digest> {
-        let slots = stretch.kept()?;
+    pub fn add(&mut self, group: GroupId, extent: &Extent) -> Option<Digest> {
+        let slots = extent.kept()?;
         let out = &mut self.out;
         out.put_u64_le(group);
-        out.put_u64_le(stretch.first);
-        out.put_u64_le(stretch.base);
-        out.put_u64_le(stretch.end());
-        out.put_u32_le(stretch.runs().len() as u32);
-        for run in stretch.runs() {
+        out.put_u64_le(extent.first);
+        out.put_u64_le(extent.base);
+        out.put_u64_le(extent.end());
+        out.put_u32_le(extent.runs().len() as u32);
+        for run in extent.runs() {
             out.put_u64_le(run.first);
             out.put_u64_le(run.term);
             out.put_u64_le(run.leader);
@@ -45,7 +45,7 @@ impl FooterBuilder {
         out.put_u32_le(slots.len() as u32);
         let at = out.len();
         digest::encode(slots, out);
-        Digest::of(&out[at..], self.at + at as u64, stretch.base, stretch.end())
+        Digest::of(&out[at..], self.at + at as u64, extent.base, extent.end())
     }
 
     /// The finished body.
@@ -54,20 +54,21 @@ impl FooterBuilder {
     }
 }
 
-/// Reads the body of the footer of `file`, which begins at `at`. `None` if it makes no sense.
-pub fn decode(body: &Bytes, at: u64, file: u64) -> Option<Vec<(GroupId, Stretch)>> {
+/// Reads the body of the footer of `file`, which begins at `at`. `None` if it is malformed.
+pub fn decode(body: &Bytes, at: u64, file: u64) -> Option<Vec<(GroupId, Extent)>> {
     let end = at + body.len() as u64;
     let mut cursor = Cursor::new(body);
-    let mut stretches = Vec::new();
+    let mut extents = Vec::new();
     while let Some(group) = cursor.u64() {
-        stretches.push((group, decode_stretch(&mut cursor, end, file)?));
+        extents.push((group, decode_extent(&mut cursor, end, file)?));
     }
-    cursor.rest().is_empty().then_some(stretches)
+    cursor.rest().is_empty().then_some(extents)
 }
 
-/// Reads a stretch of a footer whose body ends at `end`. Returns `None` unless the stretch is what the index relies on:
-/// it has entries and a run that begins with the first of them, runs and bases ascend, and nothing overflows.
-fn decode_stretch(cursor: &mut Cursor<'_>, end: u64, file: u64) -> Option<Stretch> {
+/// Reads an extent of a footer whose body ends at `end`. Returns `None` unless the extent is what the index
+/// relies on: it has entries and a run that begins with the first of them, runs and bases ascend, and nothing
+/// overflows.
+fn decode_extent(cursor: &mut Cursor<'_>, end: u64, file: u64) -> Option<Extent> {
     let (first, base, end_base) = (cursor.u64()?, cursor.u64()?, cursor.u64()?);
     let count = cursor.count(RUN)?;
     let mut runs = Vec::with_capacity(count);
@@ -80,43 +81,43 @@ fn decode_stretch(cursor: &mut Cursor<'_>, end: u64, file: u64) -> Option<Stretc
     let sane = runs.first()?.first == first
         && runs.is_sorted_by(|a, b| a.first < b.first)
         && first.checked_add(count as u64).is_some();
-    sane.then(|| Stretch::filed(file, first, base, runs, digest))
+    sane.then(|| Extent::filed(file, first, base, runs, digest))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::stretch::Located;
+    use crate::extent::Located;
     use crate::{EntryHeader, LogId};
     use proptest::prelude::*;
 
     /// Two entries, written in two terms.
-    fn stretch() -> Stretch {
-        let mut stretch = Stretch::empty(4, 10, 100);
+    fn extent() -> Extent {
+        let mut extent = Extent::empty(4, 10, 100);
         for (index, term, base, count) in [(10, 1, 100, 4), (11, 2, 104, 6)] {
             let id = LogId { term, leader: 2, index };
             let header = EntryHeader { id, kind: term as u8, base, count, body_len: 9 };
-            stretch.push(&Located { file: 4, offset: 4096 + 80 * index, header });
+            extent.push(&Located { file: 4, offset: 4096 + 80 * index, header });
         }
-        stretch
+        extent
     }
 
     #[test]
-    fn stretches_survive_the_round_trip_and_their_slots_stay_in_the_footer() {
+    fn extents_survive_the_round_trip_and_their_slots_stay_in_the_footer() {
         let mut footer = FooterBuilder::new(5000);
         let filed = [7, 8].map(|group| {
-            let mut stretch = stretch();
-            stretch.file_away(footer.add(group, &stretch).unwrap());
-            (group, stretch)
+            let mut extent = extent();
+            extent.move_slots_to_footer(footer.add(group, &extent).unwrap());
+            (group, extent)
         });
         assert!(footer.add(9, &filed[0].1).is_none(), "its slots are not in memory");
         let body = footer.finish().to_bytes();
         let found = decode(&body, 5064, 4).unwrap();
         assert_eq!(found, filed);
-        assert!(found.iter().all(|(_, found)| found.is_like(&stretch())));
+        assert!(found.iter().all(|(_, found)| found.is_like(&extent())));
         let place = found[1].1.digest().unwrap().place_of(0);
         let slots = &body[(place.start - 5064) as usize..(place.end - 5064) as usize];
-        assert!(digest::decode(slots).eq(stretch().kept().unwrap().iter().copied()));
+        assert!(digest::decode(slots).eq(extent().kept().unwrap().iter().copied()));
     }
 
     proptest! {
@@ -125,15 +126,15 @@ mod tests {
             patches in proptest::collection::vec((any::<usize>(), any::<u8>()), 0..8), cut: usize,
         ) {
             let mut footer = FooterBuilder::new(0);
-            footer.add(7, &stretch());
+            footer.add(7, &extent());
             let mut bytes = footer.finish().to_bytes().to_vec();
             for (at, byte) in patches {
                 let at = at % bytes.len();
                 bytes[at] = byte;
             }
             bytes.truncate(cut % (bytes.len() + 1));
-            for (_, stretch) in decode(&Bytes::from(bytes), 64, 4).unwrap_or_default() {
-                prop_assert!(stretch.next() > stretch.first && stretch.id(stretch.first).is_some());
+            for (_, extent) in decode(&Bytes::from(bytes), 64, 4).unwrap_or_default() {
+                prop_assert!(extent.next() > extent.first && extent.id(extent.first).is_some());
             }
         }
     }

@@ -17,12 +17,12 @@
 //! 64  body, zero padding to 8 bytes
 //! ```
 //!
-//! All integers are little-endian. There are two checksums for three reasons. If only the body of a frame is damaged,
-//! the header still tells the frame's group and where the next frame begins. A search for frames behind damaged bytes
-//! reads 64 bytes per candidate, whatever length the candidate claims. And the thread that appends can compute the
-//! body's checksum before the position of the frame is known. The header's checksum also covers a random salt of the
-//! file and the offset: bytes left over from another file, or a frame hidden in a client's record, never pass for a
-//! frame.
+//! All integers are little-endian. There are two checksums for three reasons. If only the body of a frame is
+//! damaged, the header still gives the frame's group and where the next frame begins. A search for frames
+//! after damaged bytes reads 64 bytes per candidate, whatever length the candidate claims. And the thread
+//! that appends can compute the body's checksum before the position of the frame is known. The header's
+//! checksum also covers a random salt of the file and the offset: bytes left over from another file, or a
+//! frame hidden in a client's record, never pass for a frame.
 
 use super::Body;
 
@@ -32,7 +32,7 @@ pub const HEADER_LEN: usize = 64;
 /// Frames begin at multiples of this.
 pub const ALIGN: u64 = 8;
 
-/// What a frame says.
+/// The type of a frame.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
 pub enum FrameType {
@@ -42,7 +42,7 @@ pub enum FrameType {
     Vote = 2,
     /// The commit point: the id of the newest committed entry.
     Committed = 3,
-    /// Entries from `index` on are void.
+    /// Entries from `index` on are discarded.
     Truncate = 4,
     /// Entries up to the id are purged; the next entry has base `base`.
     Purge = 5,
@@ -111,7 +111,7 @@ pub struct Header {
     pub body_crc: u32,
     /// Length of the body.
     pub len: u32,
-    /// What the frame says.
+    /// The type of the frame.
     pub frame: FrameType,
     /// The caller's tag of an entry, or flags.
     pub kind: u8,
@@ -164,8 +164,8 @@ impl Header {
         if self.frame == FrameType::Synced { self.batch_start } else { offset }
     }
 
-    /// Whether the frame, beginning at `offset`, lies within a file of `file_len` bytes, and its flush did not begin
-    /// behind it.
+    /// Whether the frame, beginning at `offset`, lies within a file of `file_len` bytes, and its flush did
+    /// not begin after it.
     pub fn fits(&self, offset: u64, file_len: u64) -> bool {
         self.batch_start <= offset
             && file_len.checked_sub(offset).is_some_and(|room| self.frame_len() <= room)

@@ -9,9 +9,9 @@ use std::ops::Range;
 use bytes::Bytes;
 use parking_lot::{Mutex, MutexGuard};
 
+use super::extent::{Extent, Located};
 use super::frame::{FrameType, Header};
 use super::index::LogIndex;
-use super::stretch::{Located, Stretch};
 use super::{Entry, EntryHeader, GroupId, GroupState, LogId, Vote, WalError};
 
 impl GroupState {
@@ -83,8 +83,8 @@ impl Durable {
         true
     }
 
-    /// The last remaining id and the next base come from the frame, not from the index: the files that held the voided
-    /// entries may have been deleted already.
+    /// The last remaining id and the next base come from the frame, not from the index: the files that held
+    /// the discarded entries may have been deleted already.
     fn truncate(&mut self, header: &Header) -> bool {
         let &Header { term, leader, index: from, base, .. } = header;
         if from < self.state.first_index() {
@@ -100,11 +100,11 @@ impl Durable {
         true
     }
 
-    /// Whether the index has every entry that belongs to the log according to the state. `base_at` returns the base of
-    /// an entry in a stretch, or the base after its last entry.
+    /// Whether the index has every entry that belongs to the log according to the state. `base_at` returns
+    /// the base of an entry in an extent, or the base after its last entry.
     pub fn is_complete<E>(
         &self,
-        mut base_at: impl FnMut(&Stretch, u64) -> Result<Option<u64>, E>,
+        mut base_at: impl FnMut(&Extent, u64) -> Result<Option<u64>, E>,
     ) -> Result<bool, E> {
         let entries = self.state.first_index()..self.state.next_index();
         if entries.is_empty() {
@@ -147,19 +147,20 @@ pub struct Log {
     hot: VecDeque<Entry>,
     /// Hot entries below this index are on disk and in `durable.index`.
     flushed_next: u64,
-    /// The number of truncations. Entries that were written for an older version may have been voided since.
+    /// The number of truncations. Entries that were written for an older version may have been truncated
+    /// since.
     pub version: u64,
     /// Whether the group has been removed.
     pub removed: bool,
 }
 
-/// An index or a base, as far as memory knows it.
+/// An index or a base, looked up in memory.
 #[derive(Debug)]
-pub enum Known<'a> {
+pub enum Lookup<'a> {
     /// The number.
     Is(u64),
-    /// Only the disk has it, in the slots of this stretch.
-    In(&'a Stretch),
+    /// Only the disk has it, in the slots of this extent.
+    In(&'a Extent),
 }
 
 impl Group {
@@ -215,16 +216,16 @@ impl Log {
         self.state.next_index().min(self.flushed_next)
     }
 
-    /// The stretch with the entry at `index`, if the log holds it and it is durable.
-    pub fn on_disk(&self, index: u64) -> Option<&Stretch> {
+    /// The extent with the entry at `index`, if the log holds it and it is durable.
+    pub fn on_disk(&self, index: u64) -> Option<&Extent> {
         let on_disk = self.state.first_index()..self.durable_end();
         on_disk.contains(&index).then(|| self.durable.index.at(index))?
     }
 
-    /// Returns the sum of the body lengths of the entries in `range` that the log holds; the part of the range that is
-    /// on disk; and the stretches that the sum leaves out, because only the disk knows how much of them is in the
-    /// range.
-    pub fn bytes(&self, range: Range<u64>) -> (u64, Range<u64>, Vec<&Stretch>) {
+    /// Returns the sum of the body lengths of the entries in `range` that the log holds; the part of the
+    /// range that is on disk; and the extents that the sum leaves out, because only the disk knows how much
+    /// of them is in the range.
+    pub fn bytes(&self, range: Range<u64>) -> (u64, Range<u64>, Vec<&Extent>) {
         let start = range.start.max(self.state.first_index());
         let end = range.end.min(self.state.next_index());
         let durable = start..end.min(self.flushed_next);
@@ -248,31 +249,31 @@ impl Log {
     }
 
     /// The base of the entry at `index`; for the index after the last entry, the base of the entry to come.
-    pub fn base_at(&self, index: u64) -> Option<Known<'_>> {
+    pub fn base_at(&self, index: u64) -> Option<Lookup<'_>> {
         if index == self.state.next_index() {
-            return Some(Known::Is(self.state.end));
+            return Some(Lookup::Is(self.state.end));
         }
         if !self.holds(index) {
             return None;
         }
         if let Some(entry) = self.hot_at(index) {
-            return Some(Known::Is(entry.base));
+            return Some(Lookup::Is(entry.base));
         }
-        let stretch = self.durable.index.at(index)?;
-        Some(stretch.base_at(index).map_or(Known::In(stretch), Known::Is))
+        let extent = self.durable.index.at(index)?;
+        Some(extent.base_at(index).map_or(Lookup::In(extent), Lookup::Is))
     }
 
     /// The index of the entry that holds the record at `offset`.
-    pub fn locate(&self, offset: u64) -> Option<Known<'_>> {
+    pub fn locate(&self, offset: u64) -> Option<Lookup<'_>> {
         if offset < self.state.purged_base || offset >= self.state.end {
             return None;
         }
         let in_memory = self.hot.partition_point(|entry| entry.base <= offset);
         if let Some(at) = in_memory.checked_sub(1) {
-            return Some(Known::Is(self.hot_first() + at as u64));
+            return Some(Lookup::Is(self.hot_first() + at as u64));
         }
-        let stretch = self.durable.index.with_offset(offset)?;
-        Some(stretch.locate(offset).map_or(Known::In(stretch), Known::Is))
+        let extent = self.durable.index.with_offset(offset)?;
+        Some(extent.locate(offset).map_or(Lookup::In(extent), Lookup::Is))
     }
 
     /// Checks that `entries` continue the log; sets their bases.
@@ -299,8 +300,8 @@ impl Log {
         }
     }
 
-    /// Voids the entries from index `from` on. `base` is the base of the first of them. Returns the frame to be
-    /// written, or `None` if there are no such entries.
+    /// Discards the entries from index `from` on. `base` is the base of the first of them. Returns the frame
+    /// to be written, or `None` if there are no such entries.
     pub fn truncate(
         &mut self,
         group: GroupId,
@@ -308,7 +309,7 @@ impl Log {
         base: Option<u64>,
     ) -> Result<Option<Header>, WalError> {
         if from < self.state.first_index() {
-            return Err(WalError::invalid(group, format!("truncation from {from} on, which is purged")));
+            return Err(WalError::invalid(group, format!("cannot truncate from {from}, which is purged")));
         }
         let Some(base) = base.filter(|_| self.holds(from)) else {
             return Ok(None);
@@ -335,7 +336,7 @@ impl Log {
         known: Option<u64>,
     ) -> Result<bool, WalError> {
         if upto.index == u64::MAX {
-            return Err(WalError::invalid(group, "purge of the last index there is"));
+            return Err(WalError::invalid(group, "cannot purge the largest possible index"));
         }
         if upto.index < self.state.first_index() {
             return Ok(false);

@@ -10,7 +10,7 @@ use parking_lot::MutexGuard;
 use super::frame::{FrameType, Header, body_crc, frame_len};
 use super::group::{Group, Log};
 use super::queue::{Done, Op, id_frame};
-use super::{Body, Entry, GroupId, GroupState, LogId, Room, Shared, Vote, WalError};
+use super::{Body, DiskSpaceLevel, Entry, GroupId, GroupState, LogId, Shared, Vote, WalError};
 
 /// The longest body of an entry, in bytes.
 pub const MAX_BODY: usize = 1 << 30;
@@ -50,8 +50,8 @@ impl GroupLog {
         self.append_quietly(entries, done).map(|()| self.wake_writer())
     }
 
-    /// Like [`append`](Self::append), but a writer that rests is not woken, so that further appends get into the same flush. The caller
-    /// must call [`wake_writer`](Self::wake_writer) after the last of them.
+    /// Like [`append`](Self::append), but an idle writer is not woken, so that further appends get into the
+    /// same flush. The caller must call [`wake_writer`](Self::wake_writer) after the last of them.
     pub fn append_quietly(&self, mut entries: Vec<Entry>, done: Done) -> Result<(), WalError> {
         let group = self.group.id;
         if entries.iter().any(|entry| entry.body.len() > MAX_BODY) {
@@ -77,7 +77,7 @@ impl GroupLog {
         Ok(())
     }
 
-    /// Has the writer flush what all groups have appended quietly.
+    /// Wakes the writer to flush what all groups have appended without waking it.
     pub fn wake_writer(&self) {
         self.shared.queue.wake();
     }
@@ -114,8 +114,8 @@ impl GroupLog {
         self.change(done, |_| Ok(Some((header, body))))
     }
 
-    /// Voids the entries after index `last_kept`, or all entries if that is `None`. Fails if this would bring purged
-    /// entries back. May read the disk, unless the first voided entry [is hot](Self::is_hot).
+    /// Discards the entries after index `last_kept`, or all entries if that is `None`. Fails if this would
+    /// bring purged entries back. May read the disk, unless the first discarded entry [is hot](Self::is_hot).
     pub fn truncate_after(&self, last_kept: Option<u64>, done: Done) -> Result<(), WalError> {
         let from = |log: &Log| last_kept.map_or(log.state.first_index(), |index| index.saturating_add(1));
         let (log, base) = self.lock_with_base(from)?;
@@ -125,9 +125,9 @@ impl GroupLog {
         })
     }
 
-    /// Purges the entries up to and including `upto`; `base_after` is the base of the entry after `upto`. If `upto`
-    /// lies behind the last entry, because a snapshot was installed, the log is empty afterwards and continues after
-    /// `upto`. May read the disk, unless the entry after `upto` [is hot](Self::is_hot).
+    /// Purges the entries up to and including `upto`; `base_after` is the base of the entry after `upto`. If
+    /// `upto` lies after the last entry, because a snapshot was installed, the log is empty afterwards and
+    /// continues after `upto`. May read the disk, unless the entry after `upto` [is hot](Self::is_hot).
     pub fn purge(&self, upto: LogId, base_after: u64, done: Done) -> Result<(), WalError> {
         let (log, known) = self.lock_with_base(|_| upto.index.saturating_add(1))?;
         self.change_locked(log, done, |log| {
@@ -145,7 +145,7 @@ impl GroupLog {
     /// Removes the group, even if it is quarantined. A handle that is taken afterwards has a new, empty log.
     pub fn remove(&self, done: Done) -> Result<(), WalError> {
         let group = self.group.id;
-        // Lock the map first: nobody may take a new handle and write before the tombstone.
+        // Lock the map first: no caller may take a new handle and write before the tombstone.
         let mut groups = self.shared.groups.write();
         let mut log = self.group.lock();
         if log.removed {
@@ -168,8 +168,8 @@ impl GroupLog {
         self.group.lock().state
     }
 
-    /// Returns how much room there is on the disk of the WAL.
-    pub fn room(&self) -> Room {
+    /// Returns the free-space level of the WAL's disk.
+    pub fn room(&self) -> DiskSpaceLevel {
         self.shared.gauge.room()
     }
 
@@ -191,8 +191,8 @@ impl GroupLog {
         (held == entry).then_some(entry.index)
     }
 
-    /// Takes the entry at `index` for damaged, although its checksum is right: other replicas of the log show that it is
-    /// not what was written. Returns whether that is news.
+    /// Marks the entry at `index` as damaged, although its checksum is right: other replicas of the log show
+    /// that it is not what was written. Returns whether this was not known yet.
     pub fn distrust(&self, index: u64) -> bool {
         let entry = self.group.lock_usable().ok().and_then(|log| log.held_id(index));
         entry.is_some_and(|entry| self.shared.damage.note(self.group.id, entry))

@@ -24,7 +24,7 @@ pub enum Head {
     Damaged,
 }
 
-/// Adds a checkpoint of all groups that are alive.
+/// Adds a checkpoint of all groups that are live.
 pub fn add_checkpoint(shared: &Shared, batch: &mut Batch) {
     let source = shared.source.read().clone();
     let live = shared.live_groups();

@@ -1,193 +1,194 @@
 //! The index of a group's log: where its entries lie on disk. Pure.
 //!
-//! The index is a list of stretches, each of which has consecutive entries in one file. When a file is sealed, its
-//! stretches are written to the footer and the positions of single entries leave memory. Adding an entry voids
-//! everything at its index and behind: **the live entry at an index is the last one written there**. That one rule
-//! makes footers of different files mergeable.
+//! The index is a list of extents, each of which has consecutive entries in one file. When a file is sealed,
+//! its extents are written to the footer and the positions of single entries leave memory. Adding an entry
+//! discards everything at its index and behind: **the live entry at an index is the last one written there**.
+//! That one rule makes footers of different files mergeable.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::ops::Range;
 
 use super::digest::Digest;
-use super::stretch::{Located, Size, Stretch};
+use super::extent::{Extent, Located, Size};
 
 /// Where a group's entries lie.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct LogIndex {
-    stretches: VecDeque<Stretch>,
+    extents: VecDeque<Extent>,
 }
 
 impl LogIndex {
-    /// Adds an entry; it voids what was at its index and behind.
+    /// Adds an entry; it discards what was at its index and behind.
     pub fn push(&mut self, entry: &Located) {
         self.truncate(entry.header.id.index);
-        if let Some(last) = self.stretches.back_mut()
+        if let Some(last) = self.extents.back_mut()
             && last.takes(entry)
         {
             return last.push(entry);
         }
         let (id, base) = (entry.header.id, entry.header.base);
-        let mut stretch = Stretch::empty(entry.file, id.index, base);
-        stretch.push(entry);
-        self.stretches.push_back(stretch);
+        let mut extent = Extent::empty(entry.file, id.index, base);
+        extent.push(entry);
+        self.extents.push_back(extent);
     }
 
-    /// Adds a stretch written later than all others.
-    pub fn extend(&mut self, stretch: Stretch) {
-        self.truncate(stretch.first);
-        self.stretches.push_back(stretch);
+    /// Adds an extent written later than all others.
+    pub fn extend(&mut self, extent: Extent) {
+        self.truncate(extent.first);
+        self.extents.push_back(extent);
     }
 
-    /// Voids entries from `index` on.
+    /// Discards entries from `index` on.
     pub fn truncate(&mut self, index: u64) {
-        while self.stretches.back().is_some_and(|stretch| stretch.first >= index) {
-            self.stretches.pop_back();
+        while self.extents.back().is_some_and(|extent| extent.first >= index) {
+            self.extents.pop_back();
         }
-        if let Some(last) = self.stretches.back_mut() {
+        if let Some(last) = self.extents.back_mut() {
             last.truncate(index);
         }
     }
 
-    /// Forgets the stretches that end before `first`.
+    /// Forgets the extents that end before `first`.
     pub fn purge(&mut self, first: u64) {
-        while self.stretches.front().is_some_and(|stretch| stretch.next() <= first) {
-            self.stretches.pop_front();
+        while self.extents.front().is_some_and(|extent| extent.next() <= first) {
+            self.extents.pop_front();
         }
     }
 
-    /// The stretch with the entry at `index`.
-    pub fn at(&self, index: u64) -> Option<&Stretch> {
-        let after = self.stretches.partition_point(|stretch| stretch.first <= index);
-        self.stretches.get(after.checked_sub(1)?).filter(|stretch| index < stretch.next())
+    /// The extent with the entry at `index`.
+    pub fn at(&self, index: u64) -> Option<&Extent> {
+        let after = self.extents.partition_point(|extent| extent.first <= index);
+        self.extents.get(after.checked_sub(1)?).filter(|extent| index < extent.next())
     }
 
-    /// The stretch with the last entry whose base is at most `offset`.
-    pub fn with_offset(&self, offset: u64) -> Option<&Stretch> {
-        let after = self.stretches.partition_point(|stretch| stretch.base <= offset);
-        self.stretches.get(after.checked_sub(1)?)
+    /// The extent with the last entry whose base is at most `offset`.
+    pub fn with_offset(&self, offset: u64) -> Option<&Extent> {
+        let after = self.extents.partition_point(|extent| extent.base <= offset);
+        self.extents.get(after.checked_sub(1)?)
     }
 
-    /// Must be called when the slots of the stretch that begins at `first` are durable in the footer of `file`: only
-    /// their digest stays in memory.
-    pub fn file_away(&mut self, file: u64, first: u64, digest: Digest) {
-        let is_meant = |stretch: &&mut Stretch| stretch.file == file && stretch.first == first;
-        if let Some(stretch) = self.stretches.iter_mut().rev().find(is_meant) {
-            stretch.file_away(digest);
+    /// Must be called when the slots of the extent that begins at `first` are durable in the footer of
+    /// `file`: only their digest stays in memory.
+    pub fn move_slots_to_footer(&mut self, file: u64, first: u64, digest: Digest) {
+        let is_expected = |extent: &&mut Extent| extent.file == file && extent.first == first;
+        if let Some(extent) = self.extents.iter_mut().rev().find(is_expected) {
+            extent.move_slots_to_footer(digest);
         }
     }
 
-    /// Replaces a stretch by `filed`, which has the same entries and was read from a footer.
-    pub fn replace(&mut self, filed: Stretch) {
-        if let Some(stretch) = self.stretches.iter_mut().rev().find(|stretch| stretch.is_like(&filed)) {
-            *stretch = filed;
+    /// Replaces an extent by `filed`, which has the same entries and was read from a footer.
+    pub fn replace(&mut self, filed: Extent) {
+        if let Some(extent) = self.extents.iter_mut().rev().find(|extent| extent.is_like(&filed)) {
+            *extent = filed;
         }
     }
 
     /// Sets the size of the live entries of `counted`, which are those in `range`.
-    pub fn count(&mut self, counted: &Stretch, range: Range<u64>, size: Size) {
-        let is_meant = |stretch: &&mut Stretch| {
-            (stretch.file, stretch.first, stretch.next()) == (counted.file, counted.first, counted.next())
+    pub fn count(&mut self, counted: &Extent, range: Range<u64>, size: Size) {
+        let is_expected = |extent: &&mut Extent| {
+            (extent.file, extent.first, extent.next()) == (counted.file, counted.first, counted.next())
         };
-        if let Some(stretch) = self.stretches.iter_mut().find(is_meant) {
-            stretch.count(range, size);
+        if let Some(extent) = self.extents.iter_mut().find(is_expected) {
+            extent.count(range, size);
         }
     }
 
     /// The range from the first to the last entry of the index; `None` if it has no entries.
     pub fn range(&self) -> Option<Range<u64>> {
-        Some(self.stretches.front()?.first..self.stretches.back()?.next())
+        Some(self.extents.front()?.first..self.extents.back()?.next())
     }
 
-    /// The stretches, in order.
-    pub fn stretches(&self) -> impl DoubleEndedIterator<Item = &Stretch> {
-        self.stretches.iter()
+    /// The extents, in order.
+    pub fn extents(&self) -> impl DoubleEndedIterator<Item = &Extent> {
+        self.extents.iter()
     }
 
-    /// The stretches, in order.
-    pub fn into_stretches(self) -> VecDeque<Stretch> {
-        self.stretches
+    /// The extents, in order.
+    pub fn into_extents(self) -> VecDeque<Extent> {
+        self.extents
     }
 
-    /// Points the index to `copies`, for the entries that still lie in the files `from`: others may have been voided,
-    /// replaced or purged since they were copied. Returns false if no entry still lies there.
+    /// Points the index to `copies`, for the entries that still lie in the files `from`: others may have been
+    /// discarded, replaced or purged since they were copied. Returns false if no entry still lies there.
     pub fn relocate(&mut self, from: &BTreeSet<u64>, mut copies: Self) -> bool {
         let Some(range) = copies.range() else { return false };
-        let copied = |stretch: &Stretch| {
-            from.contains(&stretch.file) && stretch.first < range.end && range.start < stretch.next()
+        let copied = |extent: &Extent| {
+            from.contains(&extent.file) && extent.first < range.end && range.start < extent.next()
         };
-        let Some(start) = self.stretches.iter().position(copied) else { return false };
-        let mut rest = self.stretches.split_off(start);
+        let Some(start) = self.extents.iter().position(copied) else { return false };
+        let mut rest = self.extents.split_off(start);
         let mut end = range.start;
-        while let Some(stretch) = rest.pop_front_if(|stretch| copied(stretch)) {
-            end = stretch.next();
+        while let Some(extent) = rest.pop_front_if(|extent| copied(extent)) {
+            end = extent.next();
         }
         copies.truncate(end);
-        self.stretches.append(&mut copies.stretches);
-        self.stretches.append(&mut rest);
+        self.extents.append(&mut copies.extents);
+        self.extents.append(&mut rest);
         true
     }
 
     /// Uses the entries of `segment` in place of the same ones in the WAL file `origin` and in older ones, from which they were copied:
     /// they may have smaller bodies there. Entries before `first` are purged.
     ///
-    /// Stretches count as a whole, as they did when the segment was written, but for what was truncated since. A stretch has the same
-    /// entries if its last one has the same id: so it is in Raft's logs.
+    /// Extents count as a whole, as they did when the segment was written, except for what was truncated
+    /// since. An extent has the same entries if its last one has the same id: Raft's Log Matching Property
+    /// guarantees that.
     pub fn prefer(&mut self, mut segment: Self, origin: u64, first: u64) {
-        let (Some(range), Some(file)) = (segment.range(), segment.stretches.back().map(|last| last.file))
+        let (Some(range), Some(file)) = (segment.range(), segment.extents.back().map(|last| last.file))
         else {
             return;
         };
-        let Some(start) = self.stretches.iter().position(|one| one.next() > range.start) else { return };
-        let mut next = self.stretches[start].first;
+        let Some(start) = self.extents.iter().position(|one| one.next() > range.start) else { return };
+        let mut next = self.extents[start].first;
         if next != range.start && range.start > first {
             return;
         }
-        let is_same = |one: &&Stretch| {
+        let is_same = |one: &&Extent| {
             let last = one.next() - 1;
             let follows = one.first == std::mem::replace(&mut next, one.next());
             let is_older = one.file == file || one.file <= origin;
             follows && is_older && segment.at(last).is_some_and(|same| same.id(last) == one.id(last))
         };
-        let same: Vec<&Stretch> = self.stretches.range(start..).take_while(is_same).collect();
+        let same: Vec<&Extent> = self.extents.range(start..).take_while(is_same).collect();
         let Some(next) = same.last().map(|last| last.next()) else { return };
         if same.iter().any(|one| one.file != file) {
-            let rest = self.stretches.split_off(start + same.len());
-            self.stretches.truncate(start);
+            let rest = self.extents.split_off(start + same.len());
+            self.extents.truncate(start);
             segment.truncate(next);
-            self.stretches.extend(segment.stretches);
-            self.stretches.extend(rest);
+            self.extents.extend(segment.extents);
+            self.extents.extend(rest);
         }
     }
 
     /// Whether all entries of `range` are there.
     pub fn covers(&self, range: Range<u64>) -> bool {
         let mut next = range.start;
-        for stretch in &self.stretches {
-            if stretch.first <= next {
-                next = next.max(stretch.next());
+        for extent in &self.extents {
+            if extent.first <= next {
+                next = next.max(extent.next());
             }
         }
         next >= range.end
     }
 
-    /// Returns the size of the entries with an index in `range`, and the stretches that it leaves out, because only the
-    /// disk knows how much of them is in the range.
-    pub fn size_of(&self, range: &Range<u64>) -> (Size, Vec<&Stretch>) {
-        let first = self.stretches.partition_point(|stretch| stretch.next() <= range.start);
-        let within = self.stretches.range(first..).take_while(|stretch| stretch.first < range.end);
+    /// Returns the size of the entries with an index in `range`, and the extents that it leaves out, because
+    /// only the disk knows how much of them is in the range.
+    pub fn size_of(&self, range: &Range<u64>) -> (Size, Vec<&Extent>) {
+        let first = self.extents.partition_point(|extent| extent.next() <= range.start);
+        let within = self.extents.range(first..).take_while(|extent| extent.first < range.end);
         let (mut size, mut unknown) = (Size::default(), Vec::new());
-        for stretch in within {
-            match stretch.size_of(range) {
+        for extent in within {
+            match extent.size_of(range) {
                 Some(known) => size = size.plus(known),
-                None => unknown.push(stretch),
+                None => unknown.push(extent),
             }
         }
         (size, unknown)
     }
 
-    /// The stretches in `file`.
-    pub fn in_file(&self, file: u64) -> impl Iterator<Item = &Stretch> {
-        self.stretches.iter().filter(move |stretch| stretch.file == file)
+    /// The extents in `file`.
+    pub fn in_file(&self, file: u64) -> impl Iterator<Item = &Extent> {
+        self.extents.iter().filter(move |extent| extent.file == file)
     }
 }
 
@@ -248,7 +249,7 @@ mod tests {
     }
 
     #[test]
-    fn an_offset_is_found_in_the_last_stretch_that_begins_with_it() {
+    fn an_offset_is_found_in_the_last_extent_that_begins_with_it() {
         let index = index_of(&[
             entry(1, 0, 1, 0, 0),
             entry(1, 1, 1, 0, 5),
@@ -260,7 +261,7 @@ mod tests {
     }
 
     #[test]
-    fn bases_beyond_32_bits_open_a_new_stretch() {
+    fn bases_beyond_32_bits_open_a_new_extent() {
         let big = u32::MAX;
         let entries = [
             entry(1, 0, 1, 0, big),
@@ -288,11 +289,11 @@ mod tests {
 
     /// The files that hold the entries, in order.
     fn files(index: &LogIndex) -> Vec<u64> {
-        index.stretches().map(|stretch| stretch.file).collect()
+        index.extents().map(|extent| extent.file).collect()
     }
 
     #[test]
-    fn purging_forgets_whole_stretches_only() {
+    fn purging_forgets_whole_extents_only() {
         let mut index = index_of(&[entry(1, 0, 1, 0, 1), entry(1, 1, 1, 1, 1), entry(2, 2, 1, 2, 1)]);
         index.purge(1);
         assert_eq!(files(&index), [1, 2]);
@@ -340,8 +341,8 @@ mod tests {
         assert!(purged.relocate(&from, copies()));
         assert_eq!(get(&purged, 3), Some(entry(50, 3, 1, 3, 1)));
 
-        let mut begun_anew = index_of(&in_file(9, 0..3));
-        assert!(!begun_anew.relocate(&from, copies()));
-        assert_eq!(files(&begun_anew), [9]);
+        let mut recreated = index_of(&in_file(9, 0..3));
+        assert!(!recreated.relocate(&from, copies()));
+        assert_eq!(files(&recreated), [9]);
     }
 }

@@ -2,9 +2,9 @@
 //! entries with opaque bodies. All groups append to one sequence of preallocated files. A single writer writes whatever
 //! is queued and makes it durable with one fsync.
 //!
-//! It must never acknowledge what is not durable, never serve a byte that it has not verified or been
-//! given, never skip damage in silence, and never make a caller wait for the disk, save a read of old
-//! entries. It knows nothing of who votes, who leads, or what a body means.
+//! It must never acknowledge what is not durable, never serve a byte that it has not verified or been given,
+//! never skip damage silently, and never make a caller wait for the disk, except for a read of old entries.
+//! It does not interpret votes, leadership or bodies.
 //!
 //! # On disk (format version 4)
 //!
@@ -13,12 +13,12 @@
 //! footer (`footer.rs`) and a trailer. `*.wal.new` is the next file: it is allocated before it is needed, and stays on
 //! disk while the WAL is closed. A lock on `LOCK` keeps a second process out.
 //!
-//! A segment, `segments/<group>-<first index>-<number>.seg`, holds entries of one group. They outlived the other
-//! entries of their WAL file, and were copied so that the file could be deleted (`policy.rs` says when). A segment has
-//! the same header page, with its own number in place of the sequence number, then the group's application state from
-//! before the entries, if that is known, the entries in the same frames, and the same footer and trailer. It is written
-//! once and never changed; `*.seg.new` is a segment that was not finished. Segments say only where entries are. Which
-//! entries are alive follows from the WAL files alone.
+//! A segment, `segments/<group>-<first index>-<number>.seg`, holds entries of one group. They outlived the
+//! other entries of their WAL file, and were copied so that the file could be deleted (`policy.rs` says
+//! when). A segment has the same header page, with its own number in place of the sequence number, then the
+//! group's application state from before the entries, if that is known, the entries in the same frames, and
+//! the same footer and trailer. It is written once and never changed; `*.seg.new` is a segment that was not
+//! finished. Segments say only where entries are. Which entries are live follows from the WAL files alone.
 //!
 //! What is durable when:
 //!
@@ -28,15 +28,15 @@
 //! - *a new file*: part of the WAL once its checkpoint is durable; until then the file before it is the tail.
 //! - *a segment*: valid from the moment it has its final name. Until that name is durable, its entries are also still
 //!   in the WAL files and segments from which they were copied.
-//! - *a WAL file is deleted* only if it is the oldest, nothing in it is alive, and whatever voided its entries (a
-//!   purge, a truncation, a tombstone, a newer checkpoint, a copy in a segment) is durable. *A segment* need not be the
-//!   oldest; otherwise the same holds.
+//! - *a WAL file is deleted* only if it is the oldest, nothing in it is live, and whatever discarded its
+//!   entries (a purge, a truncation, a tombstone, a newer checkpoint, a copy in a segment) is durable. *A
+//!   segment* need not be the oldest; otherwise the same holds.
 //!
 //! Memory has the newest entries, and the positions of all entries in the file that is being written. The positions of
 //! older entries are in the footers, from which `slots.rs` reads them.
 //!
-//! `recover.rs` says how start-up reads this, `scan.rs` how a torn tail is told from damage, `reclaim.rs`
-//! what is on disk at each step of a relocation.
+//! `recover.rs` describes how start-up reads this, `scan.rs` how a torn tail is distinguished from damage,
+//! and `reclaim.rs` what is on disk at each step of a relocation.
 
 mod batch;
 mod checkpoint;
@@ -45,44 +45,44 @@ mod contents;
 mod damage;
 mod digest;
 pub mod disk;
-mod doubts;
+mod disk_pressure;
 mod error;
+mod extent;
+mod failed_flush;
 mod file;
 mod footer;
 pub mod forge;
 mod frame;
+mod full_disk;
 mod group;
 mod handle;
 mod head;
 mod index;
-mod janitor;
 mod lookup;
 mod mark;
 mod options;
 mod pages;
 mod policy;
+mod preallocator;
 mod queue;
 mod read;
 mod reclaim;
 mod recover;
 mod relocate;
 mod replay;
-mod room;
 mod scan;
 mod sealing;
 mod segment;
-mod shortage;
 mod slots;
 mod space;
 mod stats;
-mod stretch;
-mod survey;
+mod suspect_ranges;
 #[cfg(test)]
 mod tests;
 mod threads;
-mod turns;
+mod trigger;
 mod types;
-mod unwritten;
+mod usage;
 mod writer;
 
 use std::collections::{BTreeMap, HashMap, HashSet};
@@ -96,28 +96,28 @@ use std::sync::atomic::Ordering::Relaxed;
 use bytes::Bytes;
 use parking_lot::RwLock;
 
+pub use disk_pressure::DiskSpaceLevel;
 pub use error::WalError;
 pub use handle::{GroupLog, MAX_BODY};
 pub use options::{Clock, OnFatal, Options, Threads};
 pub use queue::Done;
 pub use recover::{Corruption, TornTail};
-pub use room::Room;
 pub use space::{FileKind, FileSpace, Space};
 pub use stats::{FSYNC_BUCKETS_US, Stats};
 pub use types::{Body, CheckpointSource, Entry, EntryHeader, GroupId, GroupState, LogId, Vote};
 
 use damage::Damage;
 use disk::{Disk, DiskLock};
+use disk_pressure::{Gauge, is_out_of_space};
 use file::WalFile;
 use group::{Durable, Group};
 use queue::Queue;
 use reclaim::Reclaimer;
-use room::{Gauge, is_out_of_room};
 use segment::Segment;
 use slots::SlotCache;
 use stats::Counters;
 use threads::Inner;
-use turns::Turns;
+use trigger::Trigger;
 use writer::Writer;
 
 /// What start-up found.
@@ -147,8 +147,8 @@ struct Shared {
     segments: RwLock<BTreeMap<u64, Arc<Segment>>>,
     /// The positions of entries in sealed files that were looked up lately.
     slots: SlotCache,
-    /// Asks for a run of the reclaimer when entries may have been voided, so that space can perhaps be freed.
-    reclaim: Turns,
+    /// Triggers the reclaimer when entries may have been discarded, so that space can perhaps be freed.
+    reclaim: Trigger,
     source: RwLock<Option<Arc<dyn CheckpointSource>>>,
     /// The damaged entries that were found since the start.
     damage: Damage,
@@ -225,7 +225,7 @@ impl Wal {
     pub fn open(dir: &Path, mut options: Options) -> Result<(Self, Recovered), WalError> {
         let disk = options.disk.clone();
         disk.create_dir(dir).map_err(WalError::io("create", dir))?;
-        options.file_size = room::file_size(&*disk, dir, options.file_size);
+        options.file_size = disk_pressure::file_size(&*disk, dir, options.file_size);
         let size = options.clamped_file_size();
         let lock = lock(&*disk, dir)?;
         let image = recover::recover(&disk, dir)?;
@@ -236,7 +236,7 @@ impl Wal {
         };
         let groups: BTreeMap<_, _> =
             image.groups.into_iter().map(|(id, durable)| (id, Arc::new(Group::new(id, durable)))).collect();
-        let make = || janitor::make(&options, dir, image.next_seq);
+        let make = || preallocator::make(&options, dir, image.next_seq);
         let mut next = make();
         if let Some((seq, end)) = image.tail
             && let Some(tail) = image.files.get(&seq)
@@ -246,11 +246,11 @@ impl Wal {
             let groups: Vec<_> = groups.values().cloned().collect();
             let seal = || sealing::seal(tail, end, end, &groups);
             tail.sync()
-                .and_then(|()| shortage::borrowing(next.as_ref().ok(), size, seal))
+                .and_then(|()| full_disk::borrowing(next.as_ref().ok(), size, seal))
                 .map_err(WalError::io("seal", &tail.path))?;
         }
-        if next.as_ref().is_err_and(is_out_of_room) {
-            // Sealing the tail has freed the space behind its frames.
+        if next.as_ref().is_err_and(is_out_of_space) {
+            // Sealing the tail has freed the space after its frames.
             next = make();
         }
         let next = next.map_err(WalError::io("begin a file in", dir))?;
@@ -264,7 +264,7 @@ impl Wal {
             live: RwLock::new(groups),
             files: RwLock::new(image.files),
             segments: RwLock::new(image.segments),
-            reclaim: Turns::default(),
+            reclaim: Trigger::default(),
             source: RwLock::default(),
             damage: Damage::default(),
         });
@@ -367,9 +367,10 @@ impl Wal {
         self.inner.reclaim()
     }
 
-    /// Writes entries of a group anew, the first ones of `range` that are in sealed files, with the bodies that `rewrite` returns. They
-    /// keep their place in the log and their number of records. All of them must be committed. Returns the index after the last entry
-    /// that it has seen, which may lie behind `range`; `None` if there was none. Durable on return.
+    /// Rewrites entries of a group, the first ones of `range` that are in sealed files, with the bodies that
+    /// `rewrite` returns. They keep their place in the log and their number of records. All of them must be
+    /// committed. Returns the index after the last entry that it has seen, which may lie after `range`;
+    /// `None` if there was none. Durable on return.
     ///
     /// Reads and writes about half a file at a time, on the calling thread. Must not be called from a callback.
     pub fn rewrite(
@@ -381,10 +382,10 @@ impl Wal {
         self.inner.rewrite(group, range, rewrite)
     }
 
-    /// Begins a new file, if `file` is still the one that is being written, so that what is in it can be rewritten or freed. Does not
-    /// wait. Does nothing if the disk has little room.
+    /// Begins a new file, if `file` is still the one that is being written, so that what is in it can be
+    /// rewritten or freed. Does not wait. Does nothing if the disk has little free space.
     pub fn end_file(&self, file: u64) {
-        if self.room() == Room::Ample {
+        if self.room() == DiskSpaceLevel::Ample {
             self.inner.shared.queue.end_file(file);
         }
     }
@@ -394,9 +395,9 @@ impl Wal {
         self.inner.shared.counters.queued_bytes.load(Relaxed)
     }
 
-    /// Returns how much room there is on the disk. Callers must check it before they append records, since the WAL
-    /// refuses none.
-    pub fn room(&self) -> Room {
+    /// Returns the free-space level of the disk. Callers must check it before they append records, since the
+    /// WAL rejects none.
+    pub fn room(&self) -> DiskSpaceLevel {
         self.inner.shared.gauge.room()
     }
 
@@ -406,8 +407,9 @@ impl Wal {
         self.inner.shared.is_congested()
     }
 
-    /// Writes the queued requests, seals the file and ends the writer. Later changes are refused; reads still work.
-    /// Must not be called from a callback. The error is [`WalError::Closed`] if the WAL has failed.
+    /// Writes the queued requests, seals the file and ends the writer. Later changes are rejected; reads
+    /// still work. Must not be called from a callback. The error is [`WalError::Closed`] if the WAL has
+    /// failed.
     pub fn close(&self) -> Result<(), WalError> {
         self.inner.close();
         if self.inner.shared.queue.has_failed() { Err(WalError::Closed) } else { Ok(()) }

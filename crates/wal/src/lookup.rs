@@ -8,13 +8,13 @@ use std::sync::Arc;
 
 use parking_lot::MutexGuard;
 
+use super::extent::{Extent, Located};
 use super::file::WalFile;
-use super::group::{Known, Log};
+use super::group::{Log, Lookup};
 use super::handle::GroupLog;
 use super::read::{Failed, Planned, fetch};
 use super::segment::is_sealed;
 use super::slots::SlotReader;
-use super::stretch::{Located, Stretch};
 use super::{Entry, EntryHeader, LogId, WalError};
 
 /// Where entries are, as far as memory knows. Each source holds its file: as soon as the group's lock is released, the
@@ -24,8 +24,8 @@ enum Source {
     Hot(Entry),
     /// On disk.
     Cold(Arc<WalFile>, Located),
-    /// On disk: the entries with an index in the range. The slots of the stretch, in the footer, say where.
-    Filed(Arc<WalFile>, Stretch, Range<u64>),
+    /// On disk: the entries with an index in the range. The slots of the extent, in the footer, say where.
+    InFooter(Arc<WalFile>, Extent, Range<u64>),
 }
 
 impl GroupLog {
@@ -35,7 +35,7 @@ impl GroupLog {
     pub fn read(&self, mut range: Range<u64>, max_bytes: usize) -> Result<Vec<Entry>, WalError> {
         loop {
             let read = || fetch(self.group.id, self.plan(range.clone(), max_bytes)?, WalFile::read_exact);
-            match self.again_if_outdated(read) {
+            match self.retry_if_outdated(read) {
                 Err(error @ WalError::Corrupt { index, .. }) => {
                     self.shared.note_damage(&error);
                     if index <= range.start {
@@ -57,7 +57,7 @@ impl GroupLog {
             let sources = self.sources(on_disk, max_bytes, false)?;
             fetch(self.group.id, self.located(sources, max_bytes)?, WalFile::read_once)
         };
-        self.again_if_outdated(read).inspect_err(|error| self.shared.note_damage(error))
+        self.retry_if_outdated(read).inspect_err(|error| self.shared.note_damage(error))
     }
 
     /// Whether reading from `index` on does not touch the disk.
@@ -68,38 +68,37 @@ impl GroupLog {
     /// Returns the entries that [`read`](Self::read) would return, without their bodies. May read the disk, unless the
     /// first entry [is hot](Self::is_hot).
     pub fn headers(&self, range: Range<u64>, max_bytes: usize) -> Result<Vec<EntryHeader>, WalError> {
-        let planned = self.again_if_outdated(|| self.plan(range.clone(), max_bytes))?;
+        let planned = self.retry_if_outdated(|| self.plan(range.clone(), max_bytes))?;
         Ok(planned.iter().map(Planned::header).collect())
     }
 
     /// Returns the number of the file that holds the entry at `index`: the sequence number of a WAL file, or the number
     /// of a segment (2^52 and above). `None` if the entry is not on disk yet, or not in the log.
     pub fn file_of(&self, index: u64) -> Option<u64> {
-        self.group.lock_usable().ok()?.on_disk(index).map(|stretch| stretch.file)
+        self.group.lock_usable().ok()?.on_disk(index).map(|extent| extent.file)
     }
 
     /// Returns the index after the last entry that is in a sealed file: see [`Wal::rewrite`](super::Wal::rewrite).
     pub fn sealed_next(&self) -> u64 {
         let tail = self.shared.files.read().last_key_value().map_or(0, |(seq, _)| *seq);
         let log = self.group.lock();
-        let mut sealed =
-            log.durable.index.stretches().rev().skip_while(|stretch| !is_sealed(stretch.file, tail));
-        sealed.next().map_or(log.state.first_index(), Stretch::next)
+        let mut sealed = log.durable.index.extents().rev().skip_while(|extent| !is_sealed(extent.file, tail));
+        sealed.next().map_or(log.state.first_index(), Extent::next)
     }
 
     /// Returns the sum of the body lengths of the entries in `range` that the log holds. May read the disk if the range
     /// begins or ends between entries that are not [hot](Self::is_hot).
     pub fn bytes(&self, range: Range<u64>) -> u64 {
-        let counted = self.again_if_outdated(|| {
+        let counted = self.retry_if_outdated(|| {
             let log = self.group.lock();
             let (mut bytes, durable, unknown) = log.bytes(range.clone());
-            let unknown: Vec<_> = unknown.into_iter().map(|stretch| self.with_file(stretch)).collect();
+            let unknown: Vec<_> = unknown.into_iter().map(|extent| self.with_file(extent)).collect();
             drop(log);
-            for stretch in unknown {
-                let (file, stretch) = stretch?;
-                bytes += match self.slots(&file, &stretch).size_of(&durable) {
+            for extent in unknown {
+                let (file, extent) = extent?;
+                bytes += match self.slots(&file, &extent).size_of(&durable) {
                     // If the slots cannot be read, use the size that was counted last.
-                    Err(Failed::Error(_)) => stretch.live_size(&durable).bodies,
+                    Err(Failed::Error(_)) => extent.live_size(&durable).bodies,
                     size => size?.bodies,
                 };
             }
@@ -122,15 +121,15 @@ impl GroupLog {
     /// Returns the index of the entry that holds the record at `offset`; `None` if no entry does. May read the disk,
     /// unless that entry [is hot](Self::is_hot).
     pub fn locate(&self, offset: u64) -> Result<Option<u64>, WalError> {
-        self.again_if_outdated(|| {
+        self.retry_if_outdated(|| {
             let Ok(log) = self.group.lock_usable() else { return Ok(None) };
-            let (file, stretch) = match log.locate(offset) {
+            let (file, extent) = match log.locate(offset) {
                 None => return Ok(None),
-                Some(Known::Is(index)) => return Ok(Some(index)),
-                Some(Known::In(stretch)) => self.with_file(stretch)?,
+                Some(Lookup::Is(index)) => return Ok(Some(index)),
+                Some(Lookup::In(extent)) => self.with_file(extent)?,
             };
             drop(log);
-            self.slots(&file, &stretch).locate(offset).map(Some)
+            self.slots(&file, &extent).locate(offset).map(Some)
         })
     }
 
@@ -138,8 +137,8 @@ impl GroupLog {
     pub fn locate_hot(&self, offset: u64) -> Option<u64> {
         let log = self.group.lock_usable().ok()?;
         match log.locate(offset)? {
-            Known::Is(index) => Some(index).filter(|index| *index >= log.hot_first()),
-            Known::In(_) => None,
+            Lookup::Is(index) => Some(index).filter(|index| *index >= log.hot_first()),
+            Lookup::In(_) => None,
         }
     }
 
@@ -147,8 +146,8 @@ impl GroupLog {
     pub fn file_with(&self, offset: u64) -> Option<u64> {
         let log = self.group.lock_usable().ok()?;
         match log.locate(offset)? {
-            Known::Is(index) => log.on_disk(index).map(|stretch| stretch.file),
-            Known::In(stretch) => Some(stretch.file),
+            Lookup::Is(index) => log.on_disk(index).map(|extent| extent.file),
+            Lookup::In(extent) => Some(extent.file),
         }
     }
 
@@ -162,20 +161,20 @@ impl GroupLog {
         loop {
             let log = self.group.lock_usable()?;
             let index = index(&log);
-            let (file, stretch) = match log.base_at(index) {
+            let (file, extent) = match log.base_at(index) {
                 None => return Ok((log, None)),
-                Some(Known::Is(base)) => return Ok((log, Some(base))),
-                Some(Known::In(stretch)) => match read {
+                Some(Lookup::Is(base)) => return Ok((log, Some(base))),
+                Some(Lookup::In(extent)) => match read {
                     // An entry keeps its base as long as nothing is truncated.
                     Some((version, of, base)) if (version, of) == (log.version, index) => {
                         return Ok((log, Some(base)));
                     }
-                    _ => self.with_file(stretch)?,
+                    _ => self.with_file(extent)?,
                 },
             };
             let version = log.version;
             drop(log);
-            match self.slots(&file, &stretch).base_at(index) {
+            match self.slots(&file, &extent).base_at(index) {
                 Ok(base) => read = Some((version, index, base)),
                 Err(failed) if self.is_outdated(&failed) => {}
                 Err(failed) => return Err(failed.into_error()),
@@ -202,18 +201,18 @@ impl GroupLog {
                 index += 1;
                 continue;
             }
-            let missing = move || WalError::invalid(group, format!("entry {index} has no known place"));
-            let stretch = log.durable.index.at(index).ok_or_else(missing)?;
-            let file = self.shared.file(stretch.file).ok_or_else(missing)?;
-            let upto = if hot { end.min(log.hot_first()) } else { end }.min(stretch.next());
-            if stretch.digest().is_some() {
-                bytes += stretch.size_at_least(&(index..upto)).bodies as usize;
-                sources.push(Source::Filed(file, stretch.clone(), index..upto));
+            let missing = move || WalError::invalid(group, format!("entry {index} has no known position"));
+            let extent = log.durable.index.at(index).ok_or_else(missing)?;
+            let file = self.shared.file(extent.file).ok_or_else(missing)?;
+            let upto = if hot { end.min(log.hot_first()) } else { end }.min(extent.next());
+            if extent.digest().is_some() {
+                bytes += extent.size_at_least(&(index..upto)).bodies as usize;
+                sources.push(Source::InFooter(file, extent.clone(), index..upto));
                 index = upto;
                 continue;
             }
             while index < upto && bytes <= max_bytes {
-                let located = stretch.get(index).ok_or_else(missing)?;
+                let located = extent.get(index).ok_or_else(missing)?;
                 bytes += located.header.body_len as usize;
                 sources.push(Source::Cold(file.clone(), located));
                 index += 1;
@@ -239,8 +238,8 @@ impl GroupLog {
             let fits = match source {
                 Source::Hot(entry) => take(Planned::Hot(entry)),
                 Source::Cold(file, located) => take(Planned::Cold(file, located)),
-                Source::Filed(file, stretch, range) => {
-                    let mut slots = self.slots(&file, &stretch);
+                Source::InFooter(file, extent, range) => {
+                    let mut slots = self.slots(&file, &extent);
                     for index in range {
                         if !take(Planned::Cold(file.clone(), slots.get(index)?)) {
                             break 'full;
@@ -256,18 +255,18 @@ impl GroupLog {
         Ok(planned)
     }
 
-    fn slots<'a>(&'a self, file: &'a Arc<WalFile>, stretch: &'a Stretch) -> SlotReader<'a> {
-        SlotReader::new(self.group.id, file, stretch, Some(&self.shared.slots))
+    fn slots<'a>(&'a self, file: &'a Arc<WalFile>, extent: &'a Extent) -> SlotReader<'a> {
+        SlotReader::new(self.group.id, file, extent, Some(&self.shared.slots))
     }
 
-    /// Returns a copy of the stretch with its file, for use without the group's lock.
-    fn with_file(&self, stretch: &Stretch) -> Result<(Arc<WalFile>, Stretch), WalError> {
-        let file = self.shared.file(stretch.file).ok_or(WalError::NoSuchFile { file: stretch.file })?;
-        Ok((file, stretch.clone()))
+    /// Returns a copy of the extent with its file, for use without the group's lock.
+    fn with_file(&self, extent: &Extent) -> Result<(Arc<WalFile>, Extent), WalError> {
+        let file = self.shared.file(extent.file).ok_or(WalError::NoSuchFile { file: extent.file })?;
+        Ok((file, extent.clone()))
     }
 
     /// Calls `look`, and calls it again as long as it fails because entries were moved or purged meanwhile.
-    fn again_if_outdated<T>(&self, mut look: impl FnMut() -> Result<T, Failed>) -> Result<T, WalError> {
+    fn retry_if_outdated<T>(&self, mut look: impl FnMut() -> Result<T, Failed>) -> Result<T, WalError> {
         loop {
             match look() {
                 Err(failed) if self.is_outdated(&failed) => {}

@@ -1,10 +1,11 @@
-//! Marks: frames that say that everything before them is durable, and in what state the groups are that have changed
-//! lately.
+//! Marks: frames that certify that everything before them is durable, and record the state of the groups that
+//! have changed recently.
 //!
-//! If damage before a mark has destroyed even the headers of frames, nothing in the damaged bytes tells which groups
-//! have lost something. The mark does: those groups whose recovered state differs from the state in the mark, and those
-//! that have lost a *cut* (a truncation or a tombstone). The state alone does not show a lost cut: if the entries that
-//! replaced the old ones are lost with it, the log ends as it should and has the old entries in the middle.
+//! If damage before a mark has destroyed even the headers of frames, nothing in the damaged bytes shows which
+//! groups have lost something. The mark does: those groups whose recovered state differs from the state in
+//! the mark, and those that have lost a *cut* (a truncation or a tombstone). The state alone does not show a
+//! lost cut: if the entries that replaced the old ones are lost with it, the log ends as it should and has
+//! the old entries in the middle.
 //!
 //! Each mark lists the groups that have changed since the last mark but one, so that it also makes up for the mark
 //! before it. Pure.
@@ -39,20 +40,20 @@ struct Change {
     cuts: u32,
 }
 
-/// What a mark says of one group.
+/// The record of one group in a mark.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Marked {
     /// The group.
     pub group: GroupId,
     /// Its state at the mark.
-    pub standing: Standing,
+    pub state_at_mark: MarkedState,
     /// How many frames have cut its log behind the offset in the mark's `index`. Older versions wrote 0.
     pub cuts: u32,
 }
 
 /// The state of a group, as a mark has it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Standing {
+pub enum MarkedState {
     /// It was removed.
     Gone,
     /// The log and the vote, and with `app` also the application's state, have this checksum.
@@ -94,9 +95,13 @@ impl Changes {
         frame_len((self.earlier.len() + self.since_last.len()) * 16)
     }
 
-    /// Returns the mark to be written at `offset`. `standing` returns the state of a group, including the application's
-    /// state if its second argument is true.
-    pub fn mark(&mut self, offset: u64, standing: impl Fn(GroupId, bool) -> Standing) -> (Header, Body) {
+    /// Returns the mark to be written at `offset`. `state_at_mark` returns the state of a group, including the
+    /// application's state if its second argument is true.
+    pub fn mark(
+        &mut self,
+        offset: u64,
+        state_at_mark: impl Fn(GroupId, bool) -> MarkedState,
+    ) -> (Header, Body) {
         let mut groups = std::mem::take(&mut self.earlier);
         for (group, later) in &self.since_last {
             let change = groups.entry(*group).or_default();
@@ -106,7 +111,7 @@ impl Changes {
         let mut out = BytesMut::with_capacity(groups.len() * 16);
         for (group, change) in &groups {
             out.put_u64_le(*group);
-            out.put_u64_le(standing(*group, change.app).encode() | u64::from(change.cuts) << CUTS_SHIFT);
+            out.put_u64_le(state_at_mark(*group, change.app).encode() | u64::from(change.cuts) << CUTS_SHIFT);
         }
         let body = Body::from(out.freeze());
         let (len, count) = (body.len() as u32, groups.len() as u32);
@@ -118,7 +123,7 @@ impl Changes {
     }
 }
 
-impl Standing {
+impl MarkedState {
     /// Returns the state of a group, where `None` is a group that does not exist.
     pub fn of(group: Option<&Durable>, app: bool) -> Self {
         let Some(group) = group else { return Self::Gone };
@@ -160,7 +165,11 @@ pub fn decode(body: &Bytes) -> Vec<Marked> {
     let mut cursor = Cursor::new(body);
     let mut next = || {
         let (group, encoded) = (cursor.u64()?, cursor.u64()?);
-        Some(Marked { group, standing: Standing::decode(encoded), cuts: (encoded >> CUTS_SHIFT) as u32 })
+        Some(Marked {
+            group,
+            state_at_mark: MarkedState::decode(encoded),
+            cuts: (encoded >> CUTS_SHIFT) as u32,
+        })
     };
     std::iter::from_fn(&mut next).collect()
 }
@@ -181,7 +190,7 @@ mod tests {
             for group in groups {
                 changes.note(*group, [FrameType::Entry].into_iter());
             }
-            let (header, body) = changes.mark(offset, |_, _| Standing::Gone);
+            let (header, body) = changes.mark(offset, |_, _| MarkedState::Gone);
             let named: Vec<_> = decode(&body.to_bytes()).iter().map(|marked| marked.group).collect();
             assert_eq!(header.count as usize, named.len());
             (header.index, named)
@@ -196,12 +205,14 @@ mod tests {
     #[test]
     fn a_mark_counts_the_cuts_since_the_last_but_one() {
         use FrameType::{Entry, Purge, Tombstone, Truncate};
-        let standing = Standing::Is { app: true, crc: u32::MAX };
+        let state_at_mark = MarkedState::Is { app: true, crc: u32::MAX };
         let mut changes = Changes::begin(4096);
         let mut cuts = |frames: &[FrameType], offset| {
             changes.note(1, frames.iter().copied());
-            let [marked] = decode(&changes.mark(offset, |_, _| standing).1.to_bytes())[..] else { panic!() };
-            assert_eq!(marked.standing, standing);
+            let [marked] = decode(&changes.mark(offset, |_, _| state_at_mark).1.to_bytes())[..] else {
+                panic!()
+            };
+            assert_eq!(marked.state_at_mark, state_at_mark);
             marked.cuts
         };
         assert_eq!(cuts(&[Truncate, Entry, Tombstone], 5000), 2);
@@ -212,14 +223,17 @@ mod tests {
 
     #[test]
     fn a_standing_tells_groups_apart_and_commit_points_do_not_count() {
-        let standing = Standing::of(Some(&group(1, "a")), true);
-        assert_eq!(Standing::decode(standing.encode()), standing);
-        assert_eq!(Standing::decode(Standing::Gone.encode()), Standing::Gone);
+        let state_at_mark = MarkedState::of(Some(&group(1, "a")), true);
+        assert_eq!(MarkedState::decode(state_at_mark.encode()), state_at_mark);
+        assert_eq!(MarkedState::decode(MarkedState::Gone.encode()), MarkedState::Gone);
         let mut same = group(1, "a");
         same.state.committed = Some(crate::LogId { term: 1, leader: 1, index: 1 });
-        assert!(standing.is_that_of(Some(&same)));
-        assert!(!standing.is_that_of(Some(&group(1, "b"))) && !standing.is_that_of(Some(&group(2, "a"))));
-        assert!(Standing::of(Some(&group(1, "a")), false).is_that_of(Some(&group(1, "b"))));
-        assert!(!standing.is_that_of(None) && Standing::Gone.is_that_of(None));
+        assert!(state_at_mark.is_that_of(Some(&same)));
+        assert!(
+            !state_at_mark.is_that_of(Some(&group(1, "b")))
+                && !state_at_mark.is_that_of(Some(&group(2, "a")))
+        );
+        assert!(MarkedState::of(Some(&group(1, "a")), false).is_that_of(Some(&group(1, "b"))));
+        assert!(!state_at_mark.is_that_of(None) && MarkedState::Gone.is_that_of(None));
     }
 }

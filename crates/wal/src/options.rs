@@ -16,21 +16,21 @@ pub type OnFatal = Arc<dyn Fn(&str) + Send + Sync>;
 pub struct Options {
     /// Size of a file in bytes. Clamped to 64 KiB ..= 4 GiB.
     pub file_size: u64,
-    /// The most memory for the newest entries of all groups together, in bytes.
+    /// The maximum memory for the newest entries of all groups together, in bytes.
     pub cache_bytes: u64,
-    /// The most memory for the positions of older entries of all groups together, in bytes.
+    /// The maximum memory for the positions of older entries of all groups together, in bytes.
     pub index_bytes: u64,
-    /// The number of bytes waiting for the disk at which callers should pause. At four times this number appends are
-    /// refused with [`WalError::Busy`](super::WalError::Busy).
+    /// The number of bytes waiting for the disk at which callers should pause. At four times this number
+    /// appends are rejected with [`WalError::Busy`](super::WalError::Busy).
     pub queue_bytes: u64,
-    /// The most bytes that are moved to segments in a second; 0: no limit.
+    /// The maximum number of bytes that are moved to segments in a second; 0: no limit.
     pub relocation_bytes_per_second: u64,
     /// How long the log must be without a request before the writer marks it as durable up to its end. The next request
     /// then begins on a fresh page.
     pub quiet: Duration,
-    /// Called when a write or an fsync fails, after which the WAL cannot promise durability any more. The default
-    /// prints the message and ends the process with status 70. If the callback returns, all waiting requests are
-    /// answered with an error, and the WAL is closed.
+    /// Called when a write or an fsync fails, after which the WAL cannot promise durability any more. The
+    /// default prints the message and ends the process with status 70. If the callback returns, all waiting
+    /// requests fail, and the WAL is closed.
     pub on_fatal: OnFatal,
     /// Where the files are.
     pub disk: Arc<dyn Disk>,
@@ -38,7 +38,7 @@ pub struct Options {
     pub threads: Threads,
     /// The clock that the WAL reads, and waits by.
     pub clock: Arc<dyn Clock>,
-    /// Draws the salt of a new file: 16 bytes that no other file has.
+    /// Generates the salt of a new file: 16 bytes that no other file has.
     pub salt: Arc<dyn Fn() -> [u8; 16] + Send + Sync>,
     /// Called after each step of the reclaimer.
     #[cfg(test)]
@@ -57,12 +57,12 @@ pub enum Threads {
     None,
 }
 
-/// The WAL's source of time. Threads of the WAL that wait for each other use the machine's clock all the same.
+/// The WAL's source of time. Threads of the WAL that wait for each other use the machine's clock anyway.
 pub trait Clock: Send + Sync {
     /// Returns the present time.
     fn now(&self) -> Instant;
 
-    /// Blocks the thread for `time`. The WAL sleeps while a full disk has no room, and to keep to
+    /// Blocks the thread for `time`. The WAL sleeps while the disk is full, and to keep to
     /// [`Options::relocation_bytes_per_second`].
     fn sleep(&self, time: Duration);
 }

@@ -1,7 +1,7 @@
-//! Reads at start-up. They return what the disk holds, even if the page cache has something else, and go on behind
-//! pages that cannot be read.
+//! Reads at start-up. They return what the disk holds, even if the page cache has something else, and
+//! continue past pages that cannot be read.
 //!
-//! Must never: pass a page that cannot be read for one that was never written. Behind it may be what was acknowledged.
+//! Must never: mistake an unreadable page for one that was never written. Acknowledged data may follow it.
 
 use std::io;
 use std::path::Path;
@@ -20,7 +20,8 @@ const UNREADABLE: u8 = 0xeb;
 /// Applications Recover from fsync Failures?", USENIX ATC 2020). So what is read from the page cache may be on no disk.
 pub fn settle(disk: &dyn Disk, path: &Path) -> io::Result<()> {
     let file = disk.open(path, Access::Read)?;
-    // The first sync may report an earlier failure, once. Recovery judges what was lost by what is on the disk.
+    // The first sync may report an earlier failure, once. Recovery determines what was lost by what is on the
+    // disk.
     file.sync_all().or_else(|_| file.sync_all())?;
     file.drop_cache()
 }

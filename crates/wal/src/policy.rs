@@ -1,18 +1,18 @@
 //! Decides when entries are moved to segments, and which. Pure.
 //!
-//! A WAL file can be deleted only when it is the oldest and nothing in it is alive. The live entries of the oldest file
-//! are moved to segments
+//! A WAL file can be deleted only when it is the oldest and nothing in it is live. The live entries of the
+//! oldest file are moved to segments
 //!
 //! - when they take less than half of the file: half of the space comes back at once, or
-//! - when the files behind it have more dead bytes than all files have live ones: then the oldest file holds back more
-//!   than it costs to move everything.
+//! - when the later files have more dead bytes than all files have live ones: then the oldest file holds back
+//!   more than it costs to move everything.
 //!
-//! Entries that are not committed yet will usually be committed or void soon. So a file with such entries waits, but
-//! only until the files behind it would give back more than its own size: the group of these entries may have lost its
-//! quorum for good.
+//! Entries that are not committed yet will usually be committed or truncated soon. So a file with such
+//! entries waits, but only until the later files would free more than its own size: the group of these
+//! entries may have lost its quorum permanently.
 //!
-//! On a disk with little room it is enough that an eighth of the bytes is dead: a topic that was deleted to make room
-//! shared its files with other topics.
+//! On a disk with little free space it is enough that an eighth of the bytes is dead: a topic that was
+//! deleted to free space shared its files with other topics.
 //!
 //! As a result, WAL files take at most twice the space of their live entries, plus the oldest file. A byte is moved out
 //! of a WAL file at most once, and only if it outlives the other bytes of the file.
@@ -29,7 +29,7 @@ pub struct FileUse {
     pub seq: u64,
     /// Its length.
     pub bytes: u64,
-    /// Length of the frames in it that are alive.
+    /// Length of the frames in it that are live.
     pub live: u64,
     /// The number of groups with live frames in it.
     pub groups: u64,
@@ -44,7 +44,7 @@ pub struct SegmentUse {
     pub number: u64,
     /// Its length.
     pub bytes: u64,
-    /// Length of the frames in it that are alive.
+    /// Length of the frames in it that are live.
     pub live: u64,
     /// Whether the live frames may be moved.
     pub movable: bool,
@@ -84,8 +84,8 @@ pub fn plan(files: &[FileUse], segments: &[SegmentUse], slack: u64) -> Option<Re
     empty(files).map(Reclamation::Empty).or_else(|| rewrite(segments, slack).map(Reclamation::Rewrite))
 }
 
-/// Returns the next step if the disk has little room.
-pub fn plan_in_need(files: &[FileUse], segments: &[SegmentUse]) -> Option<Reclamation> {
+/// Returns the next step if the disk has little free space.
+pub fn plan_when_low(files: &[FileUse], segments: &[SegmentUse]) -> Option<Reclamation> {
     let is_worth_it = |dead: u64, bytes: u64| dead > bytes / 8;
     let dead = files.iter().map(|file| file.bytes.saturating_sub(file.cost())).sum();
     let oldest = files.first().filter(|_| is_worth_it(dead, files.iter().map(|file| file.bytes).sum()));
@@ -156,7 +156,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_whose_survivors_would_take_more_room_in_segments_stays() {
+    fn a_file_whose_survivors_would_take_more_space_in_segments_stays() {
         let many_groups = FileUse { bytes: 100 << 10, groups: 20, ..file(1, 5 << 10) };
         assert_eq!(plan(&[many_groups], &[], 0), None);
     }
@@ -174,12 +174,12 @@ mod tests {
     #[test]
     fn in_need_an_eighth_that_is_dead_is_worth_moving_the_rest() {
         let files = |dead| [file(1, MIB), file(2, MIB - 2 * dead)];
-        assert_eq!(plan_in_need(&files(MIB / 16), &[]), None);
-        assert_eq!(plan_in_need(&files(MIB / 4), &[]), Some(Reclamation::Empty(1)));
+        assert_eq!(plan_when_low(&files(MIB / 16), &[]), None);
+        assert_eq!(plan_when_low(&files(MIB / 4), &[]), Some(Reclamation::Empty(1)));
         assert_eq!(plan(&files(MIB / 4), &[], 0), None);
         let segment = |live| SegmentUse { number: 9, bytes: MIB, live, movable: true };
-        assert_eq!(plan_in_need(&[], &[segment(MIB - MIB / 16)]), None);
-        assert_eq!(plan_in_need(&[], &[segment(MIB / 2)]), Some(Reclamation::Rewrite(9)));
+        assert_eq!(plan_when_low(&[], &[segment(MIB - MIB / 16)]), None);
+        assert_eq!(plan_when_low(&[], &[segment(MIB / 2)]), Some(Reclamation::Rewrite(9)));
     }
 
     #[test]
@@ -221,7 +221,7 @@ mod tests {
     }
 
     proptest! {
-        /// Files are written, each with some share that stays alive for ever; the plan is followed.
+        /// Files are written, each with some share that stays alive forever; the plan is followed.
         #[test]
         fn disk_use_stays_near_twice_what_is_alive(shares in prop::collection::vec(0..=100u64, 1..120)) {
             let (mut files, mut segments, mut moved) = (Vec::new(), 0, 0);

@@ -38,7 +38,7 @@ pub struct Taken {
 }
 
 impl Taken {
-    /// Whether the writer need not look at this now.
+    /// Whether the writer can defer this.
     fn can_wait(&self) -> bool {
         self.ops.is_empty() && self.ended.is_none()
     }
@@ -73,7 +73,7 @@ impl Queue {
         self.wake();
     }
 
-    /// Wakes the writer, if it rests.
+    /// Wakes the writer, if it is idle.
     pub fn wake(&self) {
         self.wake.notify_one();
     }
@@ -84,18 +84,19 @@ impl Queue {
         self.wake.notify_one();
     }
 
-    /// Refuses further requests. The writer ends when it has taken those that are queued.
+    /// Rejects further requests. The writer ends when it has taken those that are queued.
     pub fn close(&self) {
         self.waiting.lock().closing = true;
         self.wake.notify_one();
     }
 
-    /// Whether the queue refuses requests because the WAL is being closed.
+    /// Whether the queue rejects requests because the WAL is being closed.
     pub fn is_closing(&self) -> bool {
         self.waiting.lock().closing
     }
 
-    /// Refuses further requests, because the disk has failed. Returns the queued ones, which the caller must answer.
+    /// Rejects further requests, because the disk has failed. Returns the queued ones, which the caller must
+    /// complete.
     pub fn fail(&self) -> Taken {
         let mut waiting = self.waiting.lock();
         waiting.failed = true;
@@ -124,7 +125,7 @@ impl Queue {
     }
 
     /// Waits for a request, at most for `time`. Returns true if none came in that time.
-    pub fn rests_for(&self, time: Duration) -> bool {
+    pub fn is_idle_for(&self, time: Duration) -> bool {
         let mut waiting = self.waiting.lock();
         let rests = |waiting: &mut Waiting| waiting.taken.can_wait() && !waiting.closing;
         self.wake.wait_while_for(&mut waiting, rests, time).timed_out()

@@ -6,19 +6,19 @@ use std::sync::Arc;
 use bytes::Bytes;
 
 use super::disk::is_unreadable;
+use super::extent::Located;
 use super::file::WalFile;
 use super::frame::{FrameType, HEADER_LEN, Header};
-use super::stretch::Located;
 use super::{Entry, EntryHeader, GroupId, LogId, WalError};
 
 /// Two entries of a group are read at once if at most this many bytes lie between them.
 const MAX_GAP: u64 = 64 << 10;
-/// The most bytes that are read at once, unless a single entry is longer.
+/// The maximum number of bytes that are read at once, unless a single entry is longer.
 const MAX_SPAN: u64 = 1 << 20;
 
 impl Located {
     /// Whether `header` is that of this entry of `group`.
-    pub fn is_meant(&self, header: &Header, group: GroupId) -> bool {
+    pub fn is_expected(&self, header: &Header, group: GroupId) -> bool {
         let meant = self.header;
         let LogId { term, leader, index } = meant.id;
         header.frame == FrameType::Entry
@@ -70,7 +70,7 @@ pub enum Failed {
 }
 
 impl Failed {
-    /// What callers are told.
+    /// The error that callers get.
     pub fn into_error(self) -> WalError {
         match self {
             Self::NotFound(file) => WalError::io("read", &file.path)(io::ErrorKind::NotFound.into()),
@@ -168,7 +168,8 @@ fn read_run(
 fn verify(file: &WalFile, group: GroupId, located: &Located, frame: &Bytes) -> Option<Entry> {
     let header = Header::decode(frame.first_chunk()?, file.seed, located.offset)?;
     let meant = located.header;
-    let intact = located.is_meant(&header, group) && crc32c::crc32c(&frame[HEADER_LEN..]) == header.body_crc;
+    let intact =
+        located.is_expected(&header, group) && crc32c::crc32c(&frame[HEADER_LEN..]) == header.body_crc;
     let body = || frame.slice(HEADER_LEN..HEADER_LEN + header.len as usize).into();
     intact.then(|| Entry {
         id: meant.id,

@@ -1,8 +1,8 @@
-//! The reclaimer frees disk space: it deletes files in which nothing is alive, and moves the live entries of old files
-//! to segments.
+//! The reclaimer frees disk space: it deletes files in which nothing is live, and moves the live entries of
+//! old files to segments.
 //!
-//! What is on disk at each step of a relocation (of what is alive in the oldest WAL file F, or in a
-//! segment that is mostly dead):
+//! What is on disk at each step of a relocation (of what is live in the oldest WAL file F, or in a segment
+//! that is mostly dead):
 //!
 //! 1. F, and copies of its live entries under temporary names (`*.seg.new`): one file for each group, which also takes
 //!    in small segments of that group. Start-up deletes files with temporary names.
@@ -10,20 +10,22 @@
 //! 3. F, and the copies get their final names one after the other. F and the merged segments still hold the same
 //!    entries. If the process dies now, start-up finds two copies of an entry, and either is right: an entry in F is
 //!    used before one in a segment, and one in a newer segment before one in an older segment.
-//! 4. The directory is synced, so the names are durable. Only now do the groups' indexes point to the copies, for the
-//!    entries that have not been voided or purged meanwhile. Then nothing refers to F and the merged segments any more.
-//!    Reads that were planned before either still have the file open or are planned again.
+//! 4. The directory is synced, so the names are durable. Only now do the groups' indexes point to the copies,
+//!    for the entries that have not been discarded or purged meanwhile. Then nothing refers to F and the
+//!    merged segments any more. Reads that were planned before either still have the file open or are planned
+//!    again.
 //! 5. The merged segments are deleted, and the directory is synced.
 //! 6. F is deleted, and the directory is synced. Only then does the next relocation begin: start-up must never find a
 //!    deleted file again beside a segment that was written later.
 //!
-//! The entries of a quarantined group cannot be moved, since its index may be incomplete. Files from before the start
-//! that no other group needs are *set aside* for it: they go to a directory that start-up does not read, and are
-//! deleted once no group is quarantined. Files that the disk could not read completely are set aside as well, because a
-//! later read may succeed; deleting those is up to the operator.
+//! The entries of a quarantined group cannot be moved, since its index may be incomplete. Files from before
+//! the start that no other group needs are *set aside* for it: they move to a directory that start-up does
+//! not read, and are deleted once no group is quarantined. Files that the disk could not read completely are
+//! set aside as well, because a later read may succeed; deleting those is up to the operator.
 //!
-//! Entries whose bodies shrink ([`Wal::rewrite`](super::Wal::rewrite)) go the same way, out of files that stay. From step 3 on, start-up
-//! prefers a segment to WAL files that have the same entries, so that the old bodies do not come back.
+//! Entries whose bodies shrink ([`Wal::rewrite`](super::Wal::rewrite)) are relocated in the same way, but
+//! their source files are kept. From step 3 on, start-up prefers a segment to WAL files that have the same
+//! entries, so that the old bodies do not come back.
 //!
 //! So at every moment each live entry is in a file that is durable under its name. If a step fails, the remaining ones
 //! are left to the next run.
@@ -44,16 +46,16 @@ use super::policy::{self, Reclamation};
 use super::relocate::{Copied, Rewrite, Selection};
 use super::segment::{self, Segment};
 use super::space::Holder;
-use super::survey::Survey;
-use super::{GroupId, Room, Shared, WalError};
+use super::usage::Usage;
+use super::{DiskSpaceLevel, GroupId, Shared, WalError};
 
 /// The longest sleep before the reclaimer checks again whether the WAL is being closed.
-const NAP: Duration = Duration::from_millis(100);
+const MAX_SLEEP: Duration = Duration::from_millis(100);
 
-/// How long the reclaimer rests after a run, as a multiple of the time that its last survey took. Every purge asks for a run, and each run goes
-/// through all groups.
-const REST_PER_SURVEY: u32 = 20;
-const MAX_REST: Duration = Duration::from_secs(1);
+/// How long the reclaimer pauses after a run, as a multiple of the time that its last usage scan took. Every
+/// purge triggers a run, and each run goes through all groups.
+const PAUSE_FACTOR: u32 = 20;
+const MAX_PAUSE: Duration = Duration::from_secs(1);
 
 /// The directory for files that could not be read. They may hold the only copy of entries, so the operator deletes them.
 pub const UNREADABLE: &str = "unreadable";
@@ -71,7 +73,7 @@ pub struct Reclaimer {
     /// The first WAL file of this process. Groups that were quarantined at start-up have no entries in it or in later
     /// files.
     begun: u64,
-    survey_took: Duration,
+    usage_took: Duration,
 }
 
 impl Reclaimer {
@@ -81,12 +83,12 @@ impl Reclaimer {
         let next_number = newest.map_or(FIRST_SEGMENT, |newest| newest + 1);
         let (dir, directory) = (dir.to_path_buf(), segment::directory(dir));
         let begun = shared.files.read().last_key_value().map_or(0, |(seq, _)| *seq);
-        Self { shared, dir, directory, next_number, unsettled: true, begun, survey_took: Duration::ZERO }
+        Self { shared, dir, directory, next_number, unsettled: true, begun, usage_took: Duration::ZERO }
     }
 
     /// How long the next run should wait.
     pub fn pause(&self) -> Duration {
-        (self.survey_took * REST_PER_SURVEY).min(MAX_REST)
+        (self.usage_took * PAUSE_FACTOR).min(MAX_PAUSE)
     }
 
     /// Frees all space that can be freed now. The error is [`WalError::Closed`] if the WAL is closed or has failed.
@@ -100,7 +102,7 @@ impl Reclaimer {
     pub fn step(&mut self) -> Result<bool, WalError> {
         match self.delete_and_move() {
             Err(error) if !matches!(error, WalError::Closed) => {
-                tracing::warn!(%error, "WAL: space cannot be given back now; tried again later");
+                tracing::warn!(%error, "WAL: cannot reclaim space now; will retry");
                 Ok(false)
             }
             done => done,
@@ -111,20 +113,20 @@ impl Reclaimer {
         self.check_open()?;
         self.settle()?;
         let began = self.shared.options.clock.now();
-        let mut survey = Survey::take(&self.shared);
-        self.survey_took = self.shared.options.clock.now().duration_since(began);
-        self.delete_segments(&mut survey)?;
-        self.delete_files(&mut survey)?;
+        let mut usage = Usage::take(&self.shared);
+        self.usage_took = self.shared.options.clock.now().duration_since(began);
+        self.delete_segments(&mut usage)?;
+        self.delete_files(&mut usage)?;
         let slack = self.shared.options.clamped_file_size();
-        let (files, segments) = (survey.file_uses(), survey.segment_uses());
+        let (files, segments) = (usage.file_uses(), usage.segment_uses());
         let plan = match self.shared.gauge.room() {
-            Room::Ample => policy::plan(&files, &segments, slack),
-            Room::Low | Room::Full => policy::plan_in_need(&files, &segments),
+            DiskSpaceLevel::Ample => policy::plan(&files, &segments, slack),
+            DiskSpaceLevel::Low | DiskSpaceLevel::Full => policy::plan_when_low(&files, &segments),
         };
         match plan {
             None => Ok(false),
             Some(Reclamation::Empty(file) | Reclamation::Rewrite(file)) => {
-                let movable = survey.holders_of(file).iter().filter(|holder| !holder.quarantined);
+                let movable = usage.holders_of(file).iter().filter(|holder| !holder.quarantined);
                 self.relocate(file, &movable.copied().collect::<Vec<_>>())
             }
         }
@@ -160,21 +162,21 @@ impl Reclaimer {
         if over { Err(WalError::Closed) } else { Ok(()) }
     }
 
-    /// Deletes the segments in which nothing is alive, except those of a quarantined group, whose index may be
+    /// Deletes the segments in which nothing is live, except those of a quarantined group, whose index may be
     /// incomplete.
-    fn delete_segments(&mut self, survey: &mut Survey) -> Result<(), WalError> {
+    fn delete_segments(&mut self, usage: &mut Usage) -> Result<(), WalError> {
         let is_dead = |segment: &Arc<Segment>| {
-            survey.holders_of(segment.name.number).is_empty()
-                && !survey.quarantined.contains(&segment.name.group)
+            usage.holders_of(segment.name.number).is_empty()
+                && !usage.quarantined.contains(&segment.name.group)
         };
-        let (dead, kept) = survey.segments.iter().cloned().partition::<Vec<_>, _>(is_dead);
-        survey.segments = kept;
+        let (dead, kept) = usage.segments.iter().cloned().partition::<Vec<_>, _>(is_dead);
+        usage.segments = kept;
         self.unsettled |= !dead.is_empty();
         for segment in dead {
             // Remove the segment from the map first: a read that does not find the file then knows that its entries
             // were moved.
             self.shared.segments.write().remove(&segment.name.number);
-            if let Err(error) = self.give_back(&segment.file, false) {
+            if let Err(error) = self.release_file(&segment.file, false) {
                 self.shared.segments.write().insert(segment.name.number, segment);
                 return Err(error);
             }
@@ -183,17 +185,17 @@ impl Reclaimer {
         self.settle()
     }
 
-    /// Deletes the oldest WAL files as long as nothing in them is alive, or sets them aside. Whatever voided their
-    /// entries is durable.
-    fn delete_files(&self, survey: &mut Survey) -> Result<(), WalError> {
-        if survey.quarantined.is_empty() && self.is_dir(&self.aside()) {
+    /// Deletes the oldest WAL files as long as nothing in them is live, or sets them aside. Whatever
+    /// discarded their entries is durable.
+    fn delete_files(&self, usage: &mut Usage) -> Result<(), WalError> {
+        if usage.quarantined.is_empty() && self.is_dir(&self.aside()) {
             self.disk().remove_dir(&self.aside()).map_err(WalError::io("delete", &self.aside()))?;
         }
         let is_over =
-            |file: &&Arc<WalFile>| survey.holders_of(file.seq).iter().all(|holder| holder.quarantined);
-        let over = survey.files.iter().take_while(is_over).count();
-        for file in survey.files.drain(..over).collect::<Vec<_>>() {
-            self.give_back(&file, !survey.quarantined.is_empty() && file.seq < self.begun)?;
+            |file: &&Arc<WalFile>| usage.holders_of(file.seq).iter().all(|holder| holder.quarantined);
+        let over = usage.files.iter().take_while(is_over).count();
+        for file in usage.files.drain(..over).collect::<Vec<_>>() {
+            self.release_file(&file, !usage.quarantined.is_empty() && file.seq < self.begun)?;
             self.sync(&self.dir)?;
             self.shared.files.write().remove(&file.seq);
             self.passed(Step::FileDeleted);
@@ -204,7 +206,7 @@ impl Reclaimer {
     /// Moves a WAL file with an unreadable header page out of the way, so that later starts do not report it again. The
     /// checkpoint that quarantines its groups must be durable. If the move fails, the next start repeats it.
     pub fn set_aside_unreadable(&self, file: &Path) {
-        let why = "its header page is unreadable; delete it once you have given it up";
+        let why = "its header page is unreadable; delete it if you do not intend to recover its data";
         if let Err(error) =
             self.set_aside(file, &self.dir.join(UNREADABLE), why).and_then(|()| self.sync(&self.dir))
         {
@@ -218,12 +220,12 @@ impl Reclaimer {
     }
 
     /// Deletes a file that no index refers to. Sets it aside instead if it may have the only copy of something.
-    fn give_back(&self, file: &WalFile, is_suspect: bool) -> Result<(), WalError> {
+    fn release_file(&self, file: &WalFile, is_suspect: bool) -> Result<(), WalError> {
         if file.is_unreadable_in_part() {
-            let why = "the disk could not read all of it; delete it once you have given it up";
+            let why = "the disk could not read all of it; delete it if you do not intend to recover its data";
             self.set_aside(&file.path, &self.dir.join(UNREADABLE), why)
         } else if is_suspect {
-            self.set_aside(&file.path, &self.aside(), "quarantined groups may have something in it")
+            self.set_aside(&file.path, &self.aside(), "it may contain entries of quarantined groups")
         } else {
             match self.disk().remove_file(&file.path) {
                 // An earlier run has deleted the file and failed afterwards.
@@ -255,7 +257,7 @@ impl Reclaimer {
         Ok(self.install(copied, copying)? && all)
     }
 
-    /// Writes entries anew: [`Wal::rewrite`](super::Wal::rewrite).
+    /// Rewrites entries: [`Wal::rewrite`](super::Wal::rewrite).
     pub fn rewrite(
         &mut self,
         group: GroupId,
@@ -289,8 +291,8 @@ impl Reclaimer {
         self.settle()
     }
 
-    /// Puts finished copies in the place of the entries. Returns false if nothing of one of them is alive any more. If `copying` has failed,
-    /// discards them.
+    /// Puts finished copies in the place of the entries. Returns false if nothing of one of them is live any
+    /// more. If `copying` has failed, discards them.
     fn install(&mut self, copied: Vec<Copied>, copying: Result<(), WalError>) -> Result<bool, WalError> {
         if let Err(error) = copying.and_then(|()| self.name(&copied)) {
             self.unsettled = true;
@@ -328,7 +330,8 @@ impl Reclaimer {
         Ok(())
     }
 
-    /// Copies the selection to the next segment. `state` is the one at the head of the file that it begins in, if that is at hand.
+    /// Copies the selection to the next segment. `state` is the one at the head of the file that it begins
+    /// in, if that is available.
     fn copy(
         &self,
         selection: Selection,
@@ -348,7 +351,7 @@ impl Reclaimer {
     fn rest(&self, mut left: Duration) -> Result<(), WalError> {
         loop {
             self.check_open()?;
-            let nap = left.min(NAP);
+            let nap = left.min(MAX_SLEEP);
             if nap.is_zero() {
                 return Ok(());
             }
@@ -360,7 +363,7 @@ impl Reclaimer {
     /// The states that the new segments begin with. Where they cannot be read, the logs can be purged up to the next segment.
     fn states_at_head(&self, file: u64, groups: HashSet<GroupId>) -> HashMap<GroupId, Bytes> {
         self.shared.states_at_head(file, &groups).unwrap_or_else(|error| {
-            tracing::warn!(%error, "WAL: segments are written without the states before them");
+            tracing::warn!(%error, "WAL: writing segments without their initial application state");
             HashMap::new()
         })
     }

@@ -1,17 +1,18 @@
-//! Start-up: from the files of a directory to the logs of all groups.
+//! Start-up recovery: rebuilds the logs of all groups from the files of a directory.
 //!
 //! 0. The newest file, the only one in which writes may have failed, is synced and dropped from the page cache
 //!    ([`pages`](super::pages)): all later reads return what the disk holds.
-//! 1. Every file's header page is read. The newest file whose checkpoint is entire is the **start**:
-//!    state comes from that checkpoint and from the frames behind it, nothing else is scanned.
+//! 1. Every file's header page is read. The newest file whose checkpoint is complete is the **start**: state
+//!    comes from that checkpoint and from the frames after it, nothing else is scanned.
 //! 2. Segments and older files contribute only the positions of their entries: from their footers, or from a scan if a
 //!    footer is missing or damaged. The live entry at an index is the last one written there. What is in segments was
 //!    written earlier than what is left of the WAL files, or is a copy of it. The copy counts in the end, because it may have a smaller
 //!    body.
-//! 3. The checkpoint says which of these entries are alive. If one of them is in no file, its group is quarantined.
-//!    So is a group whose entries may have been replaced in a part of an older file that is lost ([`doubts`](super::doubts)).
-//! 4. The start and all files behind it (normally there are none) are replayed frame by frame. Bad
-//!    bytes are judged as `scan` says: a torn tail is cut, damage is reported.
+//! 3. The checkpoint says which of these entries are live. If one of them is in no file, its group is
+//!    quarantined. So is a group whose entries may have been replaced in a part of an older file that is lost
+//!    ([`suspect_ranges`](super::suspect_ranges)).
+//! 4. The start and all files after it (normally there are none) are replayed frame by frame. Bad bytes are
+//!    classified by `scan`: a torn tail is cut, damage is reported.
 //! 5. A newest file whose checkpoint never became durable holds nothing that was acknowledged: it is
 //!    deleted, and the file before it is the tail.
 //!
@@ -24,7 +25,7 @@ use std::sync::Arc;
 
 use super::contents::{Contents, in_footer};
 use super::disk::Disk;
-use super::doubts::Doubts;
+use super::extent::Extent;
 use super::file::{Opened, PAGE, WalFile, file_name, is_blank, parse_name};
 use super::group::Durable;
 use super::head::{self, Head, head_of};
@@ -35,7 +36,7 @@ use super::reclaim::UNREADABLE;
 use super::replay::Replay;
 use super::segment::{self, Segment};
 use super::slots::SlotReader;
-use super::stretch::Stretch;
+use super::suspect_ranges::SuspectRanges;
 use super::{GroupId, WalError};
 
 /// Damage found at start-up.
@@ -64,7 +65,7 @@ pub struct TornTail {
 /// The report on a group that was quarantined by an earlier start and not removed since.
 pub const EARLIER: &str = "quarantined since an earlier start";
 
-/// What recovery made of a directory.
+/// The result of recovering a directory.
 #[derive(Debug, Default)]
 pub struct Image {
     /// The groups.
@@ -91,11 +92,11 @@ impl Image {
         self.files.get(&number).or_else(|| self.segments.get(&number).map(|segment| &segment.file))
     }
 
-    /// Returns the base of an entry in a stretch of `group`, or the base after its last entry; `None` if the slot is
-    /// damaged or its file is missing.
-    fn base_at(&self, group: GroupId, stretch: &Stretch, index: u64) -> Result<Option<u64>, WalError> {
-        let Some(file) = self.file(stretch.file) else { return Ok(None) };
-        match SlotReader::new(group, file, stretch, None).base_at(index).map_err(Failed::into_error) {
+    /// Returns the base of an entry in an extent of `group`, or the base after its last entry; `None` if the
+    /// slot is damaged or its file is missing.
+    fn base_at(&self, group: GroupId, extent: &Extent, index: u64) -> Result<Option<u64>, WalError> {
+        let Some(file) = self.file(extent.file) else { return Ok(None) };
+        match SlotReader::new(group, file, extent, None).base_at(index).map_err(Failed::into_error) {
             Ok(base) => Ok(Some(base)),
             Err(WalError::Corrupt { .. }) => Ok(None),
             Err(error) => Err(error),
@@ -106,8 +107,8 @@ impl Image {
 /// Reads the directory.
 pub fn recover(disk: &Arc<dyn Disk>, dir: &Path) -> Result<Image, WalError> {
     let image = Image { next_seq: 1, ..Image::default() };
-    let (segments, lost, doubts, unexplained) = Default::default();
-    let mut recovery = Recovery { disk, dir, image, segments, lost, doubts, unexplained };
+    let (segments, lost, suspect_ranges, unexplained) = Default::default();
+    let mut recovery = Recovery { disk, dir, image, segments, lost, suspect_ranges, unexplained };
     recovery.load_segments()?;
     recovery.open_files()?;
     if recovery.image.next_seq > 1 {
@@ -119,7 +120,7 @@ pub fn recover(disk: &Arc<dyn Disk>, dir: &Path) -> Result<Image, WalError> {
     Ok(recovery.image)
 }
 
-/// Start-up under way.
+/// A recovery in progress.
 pub struct Recovery<'a> {
     disk: &'a Arc<dyn Disk>,
     dir: &'a Path,
@@ -130,7 +131,7 @@ pub struct Recovery<'a> {
     /// Files that are missing or unreadable.
     lost: BTreeSet<u64>,
     /// Entries that damage to the files before the start may have brought back.
-    doubts: Doubts,
+    suspect_ranges: SuspectRanges,
     /// Indexes in [`Image::corruptions`] of damage behind the start's checkpoint that may have hit any group.
     pub unexplained: BTreeSet<usize>,
 }
@@ -179,11 +180,11 @@ impl Recovery<'_> {
         for (offset, what) in contents.damage {
             self.report(path, offset, what);
         }
-        for (group, stretch) in contents.stretches {
+        for (group, extent) in contents.extents {
             if group == name.group {
-                index.extend(stretch);
+                index.extend(extent);
             } else {
-                self.report(path, PAGE, "the segment holds entries of another group than its name says");
+                self.report(path, PAGE, "the segment holds entries of a group that does not match its name");
             }
         }
         Ok((file, index, origin))
@@ -263,7 +264,7 @@ impl Recovery<'_> {
         Ok(())
     }
 
-    /// The file from which to replay: the newest with an entire checkpoint, else the oldest.
+    /// The file from which to replay: the newest with a complete checkpoint, else the oldest.
     fn find_start(&self) -> Result<u64, WalError> {
         for (seq, file) in self.image.files.iter().rev() {
             if head_of(file)? == Head::Entire {
@@ -281,7 +282,7 @@ impl Recovery<'_> {
             if had_holes || self.lost.range(unread..file.seq).next().is_some() {
                 for (group, state) in head::logs(&file)? {
                     let index = self.image.groups.get(&group).map(|group| &group.index);
-                    self.doubts.compare_end(group, index, &state, file.seq);
+                    self.suspect_ranges.compare_end(group, index, &state, file.seq);
                 }
             }
             if file.seq < start {
@@ -294,14 +295,14 @@ impl Recovery<'_> {
 
     /// Indexes the entries in one file before the start. Returns whether some may be lost.
     fn load_file(&mut self, file: &WalFile) -> Result<bool, WalError> {
-        let Contents { stretches, damage, holes, .. } = Contents::of(file)?;
+        let Contents { extents, damage, holes, .. } = Contents::of(file)?;
         for (offset, what) in damage {
             self.report(&file.path, offset, what);
         }
-        for (group, stretch) in stretches {
+        for (group, extent) in extents {
             let index = &mut self.image.groups.entry(group).or_default().index;
-            self.doubts.compare_leaders(group, index, &stretch, &holes);
-            index.extend(stretch);
+            self.suspect_ranges.compare_leaders(group, index, &extent, &holes);
+            index.extend(extent);
         }
         Ok(!holes.is_empty())
     }
@@ -322,25 +323,25 @@ impl Recovery<'_> {
             }
             if end.is_none() {
                 // The file is sealed: replace the slots in memory by the footer's digest of them.
-                for (group, stretch) in in_footer(&file)?.unwrap_or_default() {
+                for (group, extent) in in_footer(&file)?.unwrap_or_default() {
                     if let Some(group) = self.image.groups.get_mut(&group) {
-                        group.index.replace(stretch);
+                        group.index.replace(extent);
                     }
                 }
             }
         }
         // This goes by the files in which the entries were found, so it comes before segments take their place.
-        let doubted = self.doubts.remaining(&self.image.groups);
+        let suspected = self.suspect_ranges.remaining(&self.image.groups);
         for (group, segments) in std::mem::take(&mut self.segments) {
             if let Some(group) = self.image.groups.get_mut(&group).filter(|group| !group.quarantined) {
-                // The newest first: no older one counts over it.
+                // Newest first, so that no older segment overrides a newer one.
                 for (segment, origin) in segments.into_iter().rev() {
                     group.index.prefer(segment, origin, group.state.first_index());
                 }
             }
         }
-        self.find_missing_entries(start, older_damage, &doubted)?;
-        self.suspect_everyone(start);
+        self.find_missing_entries(start, older_damage, &suspected)?;
+        self.quarantine_all(start);
         self.forget_removed_groups();
         Ok(())
     }
@@ -354,18 +355,19 @@ impl Recovery<'_> {
         self.image.corruptions.retain(|report| report.what != EARLIER || !report.groups.is_empty());
     }
 
-    /// Quarantines the groups that miss entries or are `doubted`, and names them in the reports on the older files.
-    /// Called after the replay, since a purge in the last frames may be the reason why a file was deleted.
+    /// Quarantines the groups that miss entries or are `suspected`, and names them in the reports on the
+    /// older files. Called after the replay, since a purge in the last frames may be the reason why a file
+    /// was deleted.
     fn find_missing_entries(
         &mut self,
         start: u64,
         older_damage: usize,
-        doubted: &BTreeSet<GroupId>,
+        suspected: &BTreeSet<GroupId>,
     ) -> Result<(), WalError> {
         let mut missing = Vec::new();
         for (id, group) in &self.image.groups {
-            let base_at = |stretch: &Stretch, index| self.image.base_at(*id, stretch, index);
-            if !group.quarantined && (doubted.contains(id) || !group.is_complete(base_at)?) {
+            let base_at = |extent: &Extent, index| self.image.base_at(*id, extent, index);
+            if !group.quarantined && (suspected.contains(id) || !group.is_complete(base_at)?) {
                 missing.push(*id);
             }
         }
@@ -384,7 +386,7 @@ impl Recovery<'_> {
         }
         if !unexplained.is_empty() {
             let file = self.dir.join(file_name(start));
-            self.report(&file, PAGE, "entries named by the checkpoint are in no file");
+            self.report(&file, PAGE, "entries listed in the checkpoint are missing from all files");
             if let Some(report) = self.image.corruptions.last_mut() {
                 report.groups = unexplained;
             }
@@ -392,8 +394,8 @@ impl Recovery<'_> {
         Ok(())
     }
 
-    /// Quarantines every group if state may be lost and nothing tells which group it belonged to.
-    fn suspect_everyone(&mut self, start: u64) {
+    /// Quarantines every group if state may be lost and its group cannot be determined.
+    fn quarantine_all(&mut self, start: u64) {
         let lost: BTreeSet<_> = self.lost.range(start..).map(|seq| self.dir.join(file_name(*seq))).collect();
         if self.unexplained.is_empty() && lost.is_empty() {
             return;

@@ -4,8 +4,8 @@
 //! The segment begins with the application state that the group had when the entries were written. With it the log can
 //! be purged up to these entries, so that the space of everything before them can be freed.
 //!
-//! It must never make a damaged entry look sound, and never hold more than some buffers in memory, or one entry that gets another
-//! body.
+//! It must never make a damaged entry look intact, and never hold more than some buffers in memory, or one
+//! entry that gets another body.
 
 pub mod source;
 
@@ -18,6 +18,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 
 use self::source::{Checked, Source};
+use super::extent::{Extent, Located};
 use super::file::{PAGE, WalFile};
 use super::frame::{FrameType, Header, body_crc, padding};
 use super::group::Group;
@@ -25,7 +26,6 @@ use super::index::LogIndex;
 use super::read::Failed;
 use super::segment::{self, Name, Segment};
 use super::slots::SlotReader;
-use super::stretch::{Located, Stretch};
 use super::{Body, EntryHeader, GroupId, Options, Shared, WalError, policy, sealing};
 
 /// The number of bytes that are read and written at once.
@@ -41,8 +41,8 @@ pub type Rewrite<'a> = dyn FnMut(&EntryHeader, &Bytes) -> Option<Bytes> + 'a;
 pub struct Selection {
     group: Arc<Group>,
     /// Where they lie.
-    stretches: Vec<Stretch>,
-    /// Index of the first of them that is alive.
+    extents: Vec<Extent>,
+    /// Index of the first of them that is live.
     first: u64,
 }
 
@@ -69,13 +69,13 @@ impl Selection {
     pub fn of(group: &Arc<Group>, file: u64, limit: u64) -> Option<Self> {
         let log = group.lock();
         let first = log.durable.state.first_index();
-        let all: Vec<&Stretch> = log.durable.index.stretches().collect();
-        let begin = all.iter().position(|stretch| stretch.file == file)?;
-        let end = all.iter().rposition(|stretch| stretch.file == file)? + 1;
-        let live = |stretches: &[&Stretch]| {
-            stretches.iter().map(|stretch| stretch.live_size(&(first..u64::MAX)).frames).sum::<u64>()
+        let all: Vec<&Extent> = log.durable.index.extents().collect();
+        let begin = all.iter().position(|extent| extent.file == file)?;
+        let end = all.iter().rposition(|extent| extent.file == file)? + 1;
+        let live = |extents: &[&Extent]| {
+            extents.iter().map(|extent| extent.live_size(&(first..u64::MAX)).frames).sum::<u64>()
         };
-        let before: Vec<&[&Stretch]> = all[..begin].chunk_by(|one, other| one.file == other.file).collect();
+        let before: Vec<&[&Extent]> = all[..begin].chunk_by(|one, other| one.file == other.file).collect();
         let sizes: Vec<u64> = before.iter().map(|segment| live(segment)).collect();
         let absorbed = if segment::is_segment(file) {
             0
@@ -86,33 +86,33 @@ impl Selection {
         let chosen = &all[begin..end];
         let consecutive = chosen.is_sorted_by(|one, next| one.next() == next.first);
         let movable = !log.durable.quarantined && consecutive;
-        let stretches = chosen.iter().map(|stretch| (*stretch).clone()).collect();
-        movable.then(|| Self { group: group.clone(), stretches, first: first.max(chosen[0].first) })
+        let extents = chosen.iter().map(|extent| (*extent).clone()).collect();
+        movable.then(|| Self { group: group.clone(), extents, first: first.max(chosen[0].first) })
     }
 
-    /// Selects entries of `group` from the one at `range.start` on, until they are more than `limit` bytes or all of `range` is
-    /// there. Some before and behind it may come along: a segment is taken as a whole, because start-up drops what is left of one
-    /// within which a newer one begins. `None` if there are no such entries in sealed files, or if they may not be moved.
+    /// Selects entries of `group` from the one at `range.start` on, until they are more than `limit` bytes or
+    /// all of `range` is there. Some before and after it may come along: a segment is taken as a whole,
+    /// because start-up drops what is left of one within which a newer one begins. `None` if there are no
+    /// such entries in sealed files, or if they may not be moved.
     pub fn within(group: &Arc<Group>, range: Range<u64>, tail: u64, limit: u64) -> Option<Self> {
         let log = group.lock();
         let first = log.durable.state.first_index();
-        let sealed =
-            log.durable.index.stretches().take_while(|stretch| segment::is_sealed(stretch.file, tail));
-        let all: Vec<&Stretch> = sealed.collect();
+        let sealed = log.durable.index.extents().take_while(|extent| segment::is_sealed(extent.file, tail));
+        let all: Vec<&Extent> = sealed.collect();
         let files = all.chunk_by(|one, other| one.file == other.file && segment::is_segment(one.file));
-        let (mut chosen, mut bytes): (Vec<&Stretch>, u64) = (Vec::new(), 0);
+        let (mut chosen, mut bytes): (Vec<&Extent>, u64) = (Vec::new(), 0);
         for file in files {
             let is_before = file.last().is_none_or(|last| last.next() <= range.start.max(first));
             if is_before || bytes > limit || file[0].first >= range.end {
                 continue;
             }
-            bytes += file.iter().map(|stretch| stretch.live_size(&(first..u64::MAX)).frames).sum::<u64>();
+            bytes += file.iter().map(|extent| extent.live_size(&(first..u64::MAX)).frames).sum::<u64>();
             chosen.extend(file);
         }
         let consecutive = chosen.is_sorted_by(|one, next| one.next() == next.first);
         let movable = !log.durable.quarantined && consecutive && !chosen.is_empty();
-        let stretches: Vec<Stretch> = chosen.into_iter().cloned().collect();
-        movable.then(|| Self { group: group.clone(), first: first.max(stretches[0].first), stretches })
+        let extents: Vec<Extent> = chosen.into_iter().cloned().collect();
+        movable.then(|| Self { group: group.clone(), first: first.max(extents[0].first), extents })
     }
 
     /// The group.
@@ -122,12 +122,12 @@ impl Selection {
 
     /// Index after the last of the entries.
     pub fn next(&self) -> u64 {
-        self.stretches.last().map_or(self.first, Stretch::next)
+        self.extents.last().map_or(self.first, Extent::next)
     }
 
     /// The file that holds the first of the entries.
     pub fn head(&self) -> Option<u64> {
-        self.stretches.first().map(|stretch| stretch.file)
+        self.extents.first().map(|extent| extent.file)
     }
 
     /// Copies the entries to a file in `directory` and syncs it. The file begins with `state`, which comes from the
@@ -152,12 +152,12 @@ impl Selection {
         if let Some(state) = state {
             copy.state(self.group.id, state.into())?;
         }
-        for stretch in &self.stretches {
-            let gone = WalError::NoSuchFile { file: stretch.file };
-            let file = shared.file(stretch.file).ok_or(gone)?;
+        for extent in &self.extents {
+            let gone = WalError::NoSuchFile { file: extent.file };
+            let file = shared.file(extent.file).ok_or(gone)?;
             let mut source = Source::new(&file);
-            let mut slots = SlotReader::new(self.group.id, &file, stretch, None);
-            for index in stretch.first.max(self.first)..stretch.next() {
+            let mut slots = SlotReader::new(self.group.id, &file, extent, None);
+            for index in extent.first.max(self.first)..extent.next() {
                 let entry = slots.get(index).map_err(Failed::into_error);
                 let entry = entry.inspect_err(|error| shared.note_damage(error))?;
                 source.ahead(&slots, &entry)?;
@@ -168,7 +168,7 @@ impl Selection {
         }
         copy.flush()?;
         let (mut index, end) = (copy.index, copy.at);
-        let from: BTreeSet<u64> = self.stretches.iter().map(|stretch| stretch.file).collect();
+        let from: BTreeSet<u64> = self.extents.iter().map(|extent| extent.file).collect();
         let origin = from.iter().map(|file| origin_of(shared, *file)).max().unwrap_or(0);
         let sealed = sealing::seal_segment(&begun, end, name.group, &mut index, origin);
         sealed.map_err(WalError::io("write", &path))?;
@@ -188,8 +188,8 @@ impl Copied {
         self.file.len()
     }
 
-    /// Points the group's index to the segment, which has its final name in `directory` by now. Returns false if none
-    /// of its entries is alive any more.
+    /// Points the group's index to the segment, which has its final name in `directory` by now. Returns false
+    /// if none of its entries is live any more.
     pub fn install(self, shared: &Shared, directory: &Path) -> bool {
         let path = directory.join(self.name.file_name());
         let segment =
@@ -215,7 +215,7 @@ fn origin_of(shared: &Shared, file: u64) -> u64 {
     }
 }
 
-/// A copy under way.
+/// A copy in progress.
 struct Copy<'a> {
     to: &'a WalFile,
     /// Bytes that are not written yet; they end at `at`.
@@ -263,7 +263,7 @@ impl Copy<'_> {
             self.rewritten(group, entry, body.into())?;
             return Ok(true);
         }
-        // Each frame claims a flush of its own, so that any frame behind it proves that it was durable.
+        // Each frame claims a flush of its own, so that any frame after it proves that it was durable.
         let offset = self.at;
         let header = Header { batch_start: offset, body_crc, ..entry.frame_header(group) };
         self.write(&header.encode(self.to.seed, offset))?;

@@ -12,7 +12,7 @@ use bytes::Bytes;
 use super::checkpoint::{self, GroupCheckpoint};
 use super::file::{PAGE, WalFile};
 use super::frame::{FrameType, Header, frame_len};
-use super::mark::{self, Marked, Standing};
+use super::mark::{self, Marked, MarkedState};
 use super::recover::{Corruption, EARLIER, Recovery, TornTail};
 use super::scan::{Found, Rest, Scanner, read_body};
 use super::{GroupId, WalError};
@@ -90,7 +90,7 @@ impl<'a, 'b> Replay<'a, 'b> {
             }
             FrameType::CheckpointGroup if self.in_head => match GroupCheckpoint::decode(&body()?) {
                 Some(checkpoint) => self.checkpoint(offset, header.group, checkpoint),
-                None => self.quarantine(offset, "a checkpoint that makes no sense", header.group),
+                None => self.quarantine(offset, "malformed checkpoint", header.group),
             },
             FrameType::AppState => self.recovery.group(header.group).app = Some(body()?),
             FrameType::Tombstone => drop(self.recovery.image.groups.remove(&header.group)),
@@ -131,7 +131,7 @@ impl<'a, 'b> Replay<'a, 'b> {
         }
         let Some(listed) = self.listed.take() else {
             if self.is_start {
-                return self.suspect_everyone(PAGE, "damaged checkpoint");
+                return self.quarantine_all(PAGE, "damaged checkpoint");
             }
             let unseen = self.recovery.image.groups.keys().filter(|id| !self.seen.contains(id));
             return self.lose(unseen.copied().collect());
@@ -149,7 +149,7 @@ impl<'a, 'b> Replay<'a, 'b> {
         }
     }
 
-    fn suspect_everyone(&mut self, offset: u64, what: &str) {
+    fn quarantine_all(&mut self, offset: u64, what: &str) {
         self.recovery.unexplained.insert(self.recovery.image.corruptions.len());
         self.corruption(offset, what, vec![]);
     }
@@ -162,12 +162,13 @@ impl<'a, 'b> Replay<'a, 'b> {
             return;
         }
         self.holes.retain(|(offset, _)| !mark::covers(header, *offset));
-        for Marked { group: id, standing, cuts } in mark::decode(body) {
+        for Marked { group: id, state_at_mark, cuts } in mark::decode(body) {
             let found = self.cuts.get(&id).into_iter().flatten().filter(|offset| **offset >= header.index);
-            if found.count() >= cuts as usize && standing.is_that_of(self.recovery.image.groups.get(&id)) {
+            if found.count() >= cuts as usize && state_at_mark.is_that_of(self.recovery.image.groups.get(&id))
+            {
                 continue;
             }
-            if standing == Standing::Gone {
+            if state_at_mark == MarkedState::Gone {
                 self.recovery.image.groups.remove(&id);
                 continue;
             }
@@ -193,12 +194,12 @@ impl<'a, 'b> Replay<'a, 'b> {
                 self.quarantine(offset, "damaged frame", header.group);
             }
             Some(_) => {
-                self.corruption(offset, "a damaged frame that holds nothing of any group", vec![]);
+                self.corruption(offset, "damaged frame without group data", vec![]);
             }
             None => {
                 self.leave_head();
                 self.holes.push((offset, self.recovery.image.corruptions.len()));
-                self.corruption(offset, "damaged frames, whose nobody can tell", vec![]);
+                self.corruption(offset, "damaged frames of unknown groups", vec![]);
             }
         }
     }
@@ -213,9 +214,9 @@ impl<'a, 'b> Replay<'a, 'b> {
             self.recovery.image.files.last_key_value().is_some_and(|(seq, _)| *seq == self.file.seq);
         if !is_newest && !self.sealed {
             // A newer file was begun: everything in this one was durable.
-            self.suspect_everyone(offset, "the end of the file is damaged or missing");
+            self.quarantine_all(offset, "the end of the file is damaged or missing");
         } else if rest == Rest::Unreadable && is_newest {
-            self.suspect_everyone(offset, "the disk cannot read the end of the file");
+            self.quarantine_all(offset, "the disk cannot read the end of the file");
         } else if rest == Rest::Torn && is_newest {
             self.recovery.image.torn = Some(TornTail { file: self.file.path.clone(), offset });
         }

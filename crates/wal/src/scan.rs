@@ -1,25 +1,25 @@
 //! Walks through the frames of one file, and decides whether bytes that are not a frame are the end, a torn tail, or
 //! damage.
 //!
-//! Every frame names the offset at which its flush began, and a flush begins only after the fsync of
-//! the one before. So a bad frame at P was once durable, and is **damage**, as soon as any frame
-//! behind it belongs to a flush that began behind P. If all frames behind it (the disk may have
-//! written the later sectors first) belong to a flush that began at or before P, that flush never
-//! finished, nobody was told of it, and P is a **torn tail**.
+//! Every frame names the offset at which its flush began, and a flush begins only after the fsync of the one
+//! before. So a bad frame at P was once durable, and is **damage**, as soon as any frame after it belongs to
+//! a flush that began after P. If all frames after it (the disk may have written the later sectors first)
+//! belong to a flush that began at or before P, that flush never finished, it was never acknowledged, and P
+//! is a **torn tail**.
 //!
 //! Frames follow one another without gaps, with one exception: the mark of a node that was quiet begins on the next
 //! page ([`FrameType::Synced`]).
 //!
-//! One case is ambiguous: damage to the very last flush, if the process died after the fsync and before the idle writer
-//! had written a mark. It is taken for a torn tail, which is reported. A page that the disk cannot read is never taken
-//! for one.
+//! One case is ambiguous: damage to the very last flush, if the process died after the fsync and before the
+//! idle writer had written a mark. It is treated as a torn tail, which is reported. A page that the disk
+//! cannot read is never treated as one.
 
 use std::io;
 
 use super::file::{PAGE, WalFile};
 use super::frame::{ALIGN, FrameType, HEADER_LEN, Header};
 
-/// What the scanner comes to next.
+/// The next item that the scanner finds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Found {
     /// An intact frame.
@@ -44,19 +44,19 @@ pub enum Found {
     End {
         /// Where the intact frames end.
         offset: u64,
-        /// What lies behind them.
+        /// What lies after them.
         rest: Rest,
     },
 }
 
-/// What lies behind the last intact frame of a file.
+/// What lies after the last intact frame of a file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Rest {
     /// Nothing was ever written there.
     Blank,
     /// Bytes of a flush that never finished.
     Torn,
-    /// Pages that the disk cannot read: nobody knows what they held.
+    /// Pages that the disk cannot read: their content is unknown.
     Unreadable,
 }
 
@@ -112,7 +112,7 @@ impl<'a> Scanner<'a> {
         Ok(mark.map(|mark| (offset, mark)))
     }
 
-    /// Judges the bad frame at `offset`, which ends at `behind` or earlier.
+    /// Classifies the bad frame at `offset`, which ends at `behind` or earlier.
     fn judge(&mut self, offset: u64, header: Option<Header>, behind: u64) -> io::Result<Found> {
         // Most of the newest file was never written. Ask for the end before reading: pages that a read has brought into
         // the page cache count as written.
@@ -122,11 +122,11 @@ impl<'a> Scanner<'a> {
         while let Some((found_at, found)) = self.search(at, written)? {
             let (next, end) = *next.get_or_insert((found_at, found.end_of_previous(found_at).max(offset)));
             self.proof = self.proof.max(found.batch_start);
-            // Headers from earlier searches count as well: every frame lies behind the start of its flush.
+            // Headers from earlier searches count as well: every frame lies after the start of its flush.
             if self.proof > offset {
                 if header.is_some() {
-                    // The header is intact, so the end of the frame is known. What lies behind it is judged separately,
-                    // since it may belong to another group.
+                    // The header is intact, so the end of the frame is known. What lies after it is
+                    // classified separately, since it may belong to another group.
                     self.at = behind;
                     return Ok(Found::Damage { offset, header, end: behind, next });
                 }
@@ -148,17 +148,19 @@ impl<'a> Scanner<'a> {
     /// The header of the one frame, or of the one mark, that was between `offset` and `end`, if a single flipped bit is all that
     /// is wrong with it.
     fn lost_header(&mut self, offset: u64, end: u64) -> io::Result<Option<Header>> {
-        if let Some(header) = self.mended(offset)?.filter(|header| offset + header.frame_len() == end) {
+        if let Some(header) =
+            self.repaired_header(offset)?.filter(|header| offset + header.frame_len() == end)
+        {
             return Ok(Some(header));
         }
         let page = offset.next_multiple_of(PAGE);
-        let mark = self.mended(page)?.filter(|header| is_mark(header, offset));
+        let mark = self.repaired_header(page)?.filter(|header| is_mark(header, offset));
         Ok(mark.filter(|header| page + header.frame_len() == end))
     }
 
     /// The header at `offset`, if a single flipped bit is all that is wrong with it. Only used to find the group of the
     /// frame: in a header this short, the checksum never mistakes two to four flipped bits for a single one.
-    fn mended(&mut self, offset: u64) -> io::Result<Option<Header>> {
+    fn repaired_header(&mut self, offset: u64) -> io::Result<Option<Header>> {
         let (seed, len) = (self.file.seed, self.len);
         let Some(bytes) = self.bytes(offset, HEADER_LEN)?.first_chunk() else {
             return Ok(None);

@@ -18,14 +18,14 @@ pub fn seal(file: &WalFile, flush_start: u64, end: u64, groups: &[Arc<Group>]) -
     let mut footer = FooterBuilder::new(end);
     let mut digests = Vec::new();
     for group in groups {
-        for stretch in group.lock().durable.index.in_file(file.seq) {
-            let digest = footer.add(group.id, stretch).ok_or_else(no_slots)?;
-            digests.push((group, stretch.first, digest));
+        for extent in group.lock().durable.index.in_file(file.seq) {
+            let digest = footer.add(group.id, extent).ok_or_else(no_slots)?;
+            digests.push((group, extent.first, digest));
         }
     }
     close(file, flush_start, end, footer, 0)?;
     for (group, first, digest) in digests {
-        group.lock().durable.index.file_away(file.seq, first, digest);
+        group.lock().durable.index.move_slots_to_footer(file.seq, first, digest);
     }
     Ok(())
 }
@@ -41,18 +41,18 @@ pub fn seal_segment(
 ) -> io::Result<()> {
     let mut footer = FooterBuilder::new(end);
     let mut digests = Vec::new();
-    for stretch in index.stretches() {
-        digests.push((stretch.first, footer.add(group, stretch).ok_or_else(no_slots)?));
+    for extent in index.extents() {
+        digests.push((extent.first, footer.add(group, extent).ok_or_else(no_slots)?));
     }
     close(file, end, end, footer, origin)?;
     for (first, digest) in digests {
-        index.file_away(file.seq, first, digest);
+        index.move_slots_to_footer(file.seq, first, digest);
     }
     Ok(())
 }
 
-/// Writes the footer and the trailer of `file`, whose frames end at `end`, syncs the file, and frees the unused space
-/// behind them.
+/// Writes the footer and the trailer of `file`, whose frames end at `end`, syncs the file, and frees the
+/// unused space after them.
 fn close(file: &WalFile, flush_start: u64, end: u64, footer: FooterBuilder, origin: u64) -> io::Result<()> {
     let footer = footer.finish();
     let mut batch = Batch::new(flush_start, end);

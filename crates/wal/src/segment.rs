@@ -1,8 +1,8 @@
 //! Segments: files that hold consecutive entries of one group, copied from elsewhere in the WAL. This module has their
 //! names, and decides which segment counts where two hold the same entries. Pure.
 //!
-//! A segment is complete from the moment it has its final name, and never changes. It says nothing about the group's
-//! state: which of its entries are alive follows from the WAL files alone.
+//! A segment is complete from the moment it has its final name, and never changes. It says nothing about the
+//! group's state: which of its entries are live follows from the WAL files alone.
 
 use std::ops::Range;
 use std::path::{Path, PathBuf};
@@ -15,7 +15,7 @@ use super::index::LogIndex;
 /// The numbers of segments.
 const NUMBERS: Range<u64> = FIRST_SEGMENT..2 * FIRST_SEGMENT;
 
-/// What the name of a segment file tells.
+/// The fields of a segment's file name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Name {
     /// The group.
@@ -29,7 +29,7 @@ pub struct Name {
 /// A segment on disk.
 #[derive(Debug)]
 pub struct Segment {
-    /// What its name tells.
+    /// The fields of its name.
     pub name: Name,
     /// The file.
     pub file: Arc<WalFile>,
@@ -75,9 +75,9 @@ impl Name {
 
 /// Merges the indexes of all segments of a group, oldest segment first.
 ///
-/// The entries of a segment were alive when it got its name, so where two segments overlap the newer one counts. If the
-/// newer one begins within an older one, the rest of the older one is dropped: it was copied to the newer one, or was
-/// void.
+/// The entries of a segment were live when it got its name, so where two segments overlap the newer one
+/// counts. If the newer one begins within an older one, the rest of the older one is dropped: it was copied
+/// to the newer one, or was discarded.
 pub fn layered(segments: Vec<LogIndex>) -> LogIndex {
     let mut layers: Vec<LogIndex> = Vec::with_capacity(segments.len());
     for newer in segments {
@@ -91,14 +91,14 @@ pub fn layered(segments: Vec<LogIndex>) -> LogIndex {
     }
     layers.sort_by_key(|layer| layer.range().map(|range| range.start));
     let mut all = LogIndex::default();
-    layers.into_iter().flat_map(LogIndex::into_stretches).for_each(|stretch| all.extend(stretch));
+    layers.into_iter().flat_map(LogIndex::into_extents).for_each(|extent| all.extend(extent));
     all
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::stretch::Located;
+    use crate::extent::Located;
     use crate::{EntryHeader, LogId};
 
     #[test]
@@ -133,7 +133,7 @@ mod tests {
     fn holders(index: &LogIndex) -> Vec<Option<(u64, u64)>> {
         let end = index.range().map_or(0, |range| range.end);
         let at = |index: Option<Located>| index.map(|at| (at.file - FIRST_SEGMENT, at.header.id.term));
-        (0..end).map(|entry| at(index.at(entry).and_then(|stretch| stretch.get(entry)))).collect()
+        (0..end).map(|entry| at(index.at(entry).and_then(|extent| extent.get(entry)))).collect()
     }
 
     #[test]

@@ -14,10 +14,10 @@ use parking_lot::Mutex;
 
 use super::contents::scan;
 use super::digest::{self, BLOCK, Digest};
+use super::extent::{Extent, Located, Size, Slot};
 use super::file::WalFile;
 use super::index::LogIndex;
 use super::read::{Failed, is_lost};
-use super::stretch::{Located, Size, Slot, Stretch};
 use super::{GroupId, WalError};
 
 /// A block of slots.
@@ -25,8 +25,8 @@ type Slots = Arc<[Slot]>;
 /// Where a block lies: number of the file, offset.
 type Place = (u64, u64);
 
-/// The offset in the slot of an entry that a scan has not found. It lies behind the end of any file, so that a read of
-/// the entry reports it as damaged.
+/// The offset in the slot of an entry that a scan has not found. It lies past the end of any file, so that a
+/// read of the entry reports it as damaged.
 const LOST: u32 = u32::MAX;
 /// The approximate memory for a block beside its slots, in bytes.
 const OVERHEAD: u64 = 200;
@@ -34,7 +34,7 @@ const OVERHEAD: u64 = 200;
 /// The blocks that were used last, of all groups together.
 #[derive(Debug)]
 pub struct SlotCache {
-    /// The most memory for them, in bytes.
+    /// The maximum memory for them, in bytes.
     limit: u64,
     blocks: Mutex<Blocks>,
 }
@@ -99,11 +99,11 @@ fn size(slots: &Slots) -> u64 {
     OVERHEAD + size_of_val(&**slots) as u64
 }
 
-/// Looks up entries of one stretch, wherever their slots are.
+/// Looks up entries of one extent, wherever their slots are.
 pub struct SlotReader<'a> {
     group: GroupId,
     file: &'a Arc<WalFile>,
-    stretch: &'a Stretch,
+    extent: &'a Extent,
     /// The cache for blocks. `None` if each block is needed only once.
     cache: Option<&'a SlotCache>,
     /// The block that was used last, and its number.
@@ -111,68 +111,68 @@ pub struct SlotReader<'a> {
 }
 
 impl<'a> SlotReader<'a> {
-    /// Returns a reader for a stretch of `group` in `file`.
+    /// Returns a reader for an extent of `group` in `file`.
     pub fn new(
         group: GroupId,
         file: &'a Arc<WalFile>,
-        stretch: &'a Stretch,
+        extent: &'a Extent,
         cache: Option<&'a SlotCache>,
     ) -> Self {
-        Self { group, file, stretch, cache, block: None }
+        Self { group, file, extent, cache, block: None }
     }
 
-    /// The entry at `index`, which the stretch has.
+    /// The entry at `index`, which the extent has.
     pub fn get(&mut self, index: u64) -> Result<Located, Failed> {
-        self.load(self.stretch.place_of(index) / BLOCK)?;
-        self.at_hand(index).ok_or_else(|| self.damaged(index))
+        self.load(self.extent.place_of(index) / BLOCK)?;
+        self.get_cached(index).ok_or_else(|| self.damaged(index))
     }
 
     /// The entry at `index`, if the disk need not be read for it.
-    pub fn at_hand(&self, index: u64) -> Option<Located> {
-        let Some(digest) = self.stretch.digest() else { return self.stretch.get(index) };
-        let at = self.stretch.place_of(index);
+    pub fn get_cached(&self, index: u64) -> Option<Located> {
+        let Some(digest) = self.extent.digest() else { return self.extent.get(index) };
+        let at = self.extent.place_of(index);
         let (number, slots) = self.block.as_ref().filter(|(number, _)| *number == at / BLOCK)?;
         let next = slots.get(at % BLOCK + 1).map(|slot| slot.base).or_else(|| digest.base_of(number + 1));
-        let after = next.map_or(digest.end, |relative| self.stretch.base + u64::from(relative));
-        self.stretch.located(index, slots.get(at % BLOCK)?, after)
+        let after = next.map_or(digest.end, |relative| self.extent.base + u64::from(relative));
+        self.extent.located(index, slots.get(at % BLOCK)?, after)
     }
 
     /// The base of the entry at `index`, or after the last one.
     pub fn base_at(&mut self, index: u64) -> Result<u64, Failed> {
-        if let Some(base) = self.stretch.base_at(index) {
+        if let Some(base) = self.extent.base_at(index) {
             return Ok(base);
         }
-        let at = self.stretch.place_of(index);
+        let at = self.extent.place_of(index);
         let (slots, at) = (self.load(at / BLOCK)?, at % BLOCK);
         // Of several lost entries in a row only the first has a known base: the end of the entry before it.
         let is_known = |slot: &&Slot| slot.offset != LOST || at == 0 || slots[at - 1].offset != LOST;
         let slot = slots.get(at).filter(is_known).copied();
-        slot.map(|slot| self.stretch.base + u64::from(slot.base)).ok_or_else(|| self.damaged(index))
+        slot.map(|slot| self.extent.base + u64::from(slot.base)).ok_or_else(|| self.damaged(index))
     }
 
     /// The last entry whose base is at most `offset`, which is not less than the first one's.
     pub fn locate(&mut self, offset: u64) -> Result<u64, Failed> {
-        let Some(digest) = self.stretch.digest() else {
-            return Ok(self.stretch.locate(offset).unwrap_or(self.stretch.first));
+        let Some(digest) = self.extent.digest() else {
+            return Ok(self.extent.locate(offset).unwrap_or(self.extent.first));
         };
-        let relative = offset.saturating_sub(self.stretch.base);
+        let relative = offset.saturating_sub(self.extent.base);
         let block = digest.block_with(relative);
         let slots = self.load(block)?;
         let within = slots.partition_point(|slot| u64::from(slot.base) <= relative);
         let is_lost = within.checked_sub(1).is_some_and(|at| slots[at].offset == LOST);
-        let after = self.stretch.first + (block * BLOCK + within) as u64;
-        let index = after.min(self.stretch.next()).saturating_sub(1);
+        let after = self.extent.first + (block * BLOCK + within) as u64;
+        let index = after.min(self.extent.next()).saturating_sub(1);
         if is_lost { Err(self.damaged(index)) } else { Ok(index) }
     }
 
     /// How much the entries in `range` hold.
     pub fn size_of(&mut self, range: &Range<u64>) -> Result<Size, Failed> {
-        let known = self.stretch.size_of(range);
-        let (None, Some(digest)) = (known, self.stretch.digest()) else {
+        let known = self.extent.size_of(range);
+        let (None, Some(digest)) = (known, self.extent.digest()) else {
             return Ok(known.unwrap_or_default());
         };
-        let range = self.stretch.clamp(range);
-        let slots = self.stretch.place_of(range.start)..self.stretch.place_of(range.end);
+        let range = self.extent.clamp(range);
+        let slots = self.extent.place_of(range.start)..self.extent.place_of(range.end);
         let (mut size, rest) = digest.size_within(slots);
         for Range { mut start, end } in rest {
             while start < end {
@@ -185,10 +185,10 @@ impl<'a> SlotReader<'a> {
         Ok(size)
     }
 
-    /// The slots of a block; all of the stretch, if they are in memory.
+    /// The slots of a block; all of the extent, if they are in memory.
     fn load(&mut self, number: usize) -> Result<&[Slot], Failed> {
-        let Some(digest) = self.stretch.digest() else {
-            return Ok(self.stretch.kept().unwrap_or_default());
+        let Some(digest) = self.extent.digest() else {
+            return Ok(self.extent.kept().unwrap_or_default());
         };
         if self.block.as_ref().is_none_or(|(loaded, _)| *loaded != number) {
             let place = (self.file.seq, digest.place_of(number).start);
@@ -233,13 +233,13 @@ impl<'a> SlotReader<'a> {
     /// Returns the slots of a block according to the entries that a scan has `found`. An entry that is itself damaged
     /// is [`LOST`].
     fn found_in(&self, found: &LogIndex, digest: &Digest, number: usize) -> Slots {
-        let Stretch { first, base, .. } = *self.stretch;
+        let Extent { first, base, .. } = *self.extent;
         let mut after = digest.base_of(number).unwrap_or_default();
         let slot = |at: usize| {
             let index = first + at as u64;
-            let entry = found.at(index).and_then(|stretch| stretch.get(index));
+            let entry = found.at(index).and_then(|extent| extent.get(index));
             // The scan may have found an older entry at this index.
-            let entry = entry.filter(|entry| Some(entry.header.id) == self.stretch.id(index));
+            let entry = entry.filter(|entry| Some(entry.header.id) == self.extent.id(index));
             let slot = entry.map(|entry| (entry.slot(base), entry.header.count));
             let lost = (Slot { offset: LOST, base: after, len: 0, kind: 0 }, 0);
             let (slot, count) = slot.filter(|(slot, _)| slot.base >= after).unwrap_or(lost);
@@ -256,7 +256,7 @@ impl<'a> SlotReader<'a> {
     }
 
     fn damaged(&self, index: u64) -> Failed {
-        let (group, file, offset) = (self.group, self.file.path.clone(), self.stretch.begin());
+        let (group, file, offset) = (self.group, self.file.path.clone(), self.extent.begin());
         Failed::Error(WalError::Corrupt { group, index, file, offset })
     }
 }

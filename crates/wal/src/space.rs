@@ -4,10 +4,10 @@ use std::collections::HashMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use super::extent::Extent;
 use super::file::WalFile;
 use super::group::Log;
 use super::slots::SlotReader;
-use super::stretch::Stretch;
 use super::{GroupId, Shared};
 
 /// How many groups [`FileSpace::pinned_by`] names.
@@ -71,9 +71,9 @@ pub struct Holder {
 /// The shares of the groups in each file, by the file's number, according to what is durable.
 pub type Holders = HashMap<u64, Vec<Holder>>;
 
-/// Updates the size of the live entries in the groups' indexes. If a part of a stretch has been purged, the size of the
-/// rest must be read from the disk. Must be called without any lock. A stretch that cannot be read keeps the size that
-/// was counted last.
+/// Updates the size of the live entries in the groups' indexes. If a part of an extent has been purged, the
+/// size of the rest must be read from the disk. Must be called without any lock. An extent that cannot be
+/// read keeps the size that was counted last.
 pub fn count_live(shared: &Shared) {
     for group in shared.live_groups() {
         let (live, unknown) = {
@@ -82,10 +82,10 @@ pub fn count_live(shared: &Shared) {
             let unknown = log.durable.index.size_of(&live).1.into_iter().cloned().collect::<Vec<_>>();
             (live, unknown)
         };
-        for stretch in unknown {
-            let Some(file) = shared.file(stretch.file) else { continue };
-            match SlotReader::new(group.id, &file, &stretch, None).size_of(&live) {
-                Ok(size) => group.lock().durable.index.count(&stretch, stretch.clamp(&live), size),
+        for extent in unknown {
+            let Some(file) = shared.file(extent.file) else { continue };
+            match SlotReader::new(group.id, &file, &extent, None).size_of(&live) {
+                Ok(size) => group.lock().durable.index.count(&extent, extent.clamp(&live), size),
                 Err(failed) => tracing::debug!("WAL: live bytes not counted: {}", failed.into_error()),
             }
         }
@@ -97,9 +97,9 @@ pub fn holders(shared: &Shared) -> Holders {
     let mut holders = Holders::new();
     for group in shared.live_groups() {
         let log = group.lock();
-        for stretch in log.durable.index.stretches() {
-            let share = share(group.id, &log, stretch);
-            let of_file = holders.entry(stretch.file).or_default();
+        for extent in log.durable.index.extents() {
+            let share = share(group.id, &log, extent);
+            let of_file = holders.entry(extent.file).or_default();
             match of_file.last_mut().filter(|last| last.group == group.id) {
                 Some(last) => {
                     last.live += share.live;
@@ -113,11 +113,11 @@ pub fn holders(shared: &Shared) -> Holders {
     holders
 }
 
-fn share(group: GroupId, log: &Log, stretch: &Stretch) -> Holder {
-    let live = stretch.live_size(&(log.durable.state.first_index()..u64::MAX)).frames;
+fn share(group: GroupId, log: &Log, extent: &Extent) -> Holder {
+    let live = extent.live_size(&(log.durable.state.first_index()..u64::MAX)).frames;
     let committed = log.state.committed.map_or(0, |id| id.index.saturating_add(1));
-    let (committed, quarantined) = (stretch.next() <= committed, log.durable.quarantined);
-    Holder { group, live, begin: stretch.begin(), committed, quarantined }
+    let (committed, quarantined) = (extent.next() <= committed, log.durable.quarantined);
+    Holder { group, live, begin: extent.begin(), committed, quarantined }
 }
 
 impl Space {

@@ -1,6 +1,6 @@
 //! Runs the writer and the reclaimer: on threads of the WAL, or in calls to [`Wal::step`](super::Wal::step).
 //!
-//! Must never: let a panic of the writer pass in silence. Nothing would ever be answered again.
+//! Must never: ignore a panic of the writer. No request would ever complete again.
 
 use std::io;
 use std::ops::Range;
@@ -69,11 +69,11 @@ impl Inner {
     }
 
     fn step_of_writer(&self) -> bool {
-        let mut by_hand = self.writer.lock();
-        let Some(writer) = by_hand.as_mut() else { return false };
+        let mut manual_steps = self.writer.lock();
+        let Some(writer) = manual_steps.as_mut() else { return false };
         let done = fatal_if_it_panics(&self.shared, || writer.step());
         done.and_then(io::Result::ok).unwrap_or_else(|| {
-            *by_hand = None;
+            *manual_steps = None;
             false
         })
     }
@@ -97,8 +97,8 @@ impl Inner {
     pub fn close(&self) {
         self.shared.queue.close();
         self.shared.reclaim.end();
-        let by_hand = self.writer.lock().take();
-        if let Some(writer) = by_hand {
+        let manual_steps = self.writer.lock().take();
+        if let Some(writer) = manual_steps {
             write(&self.shared, writer);
         }
         for thread in std::mem::take(&mut *self.threads.lock()) {
@@ -141,7 +141,7 @@ fn reclaim(shared: &Shared, reclaimer: &Mutex<Reclaimer>) {
         }
     };
     if catch_unwind(AssertUnwindSafe(work)).is_err() {
-        tracing::error!("WAL: the reclaimer has panicked; no space is given back until the next start");
+        tracing::error!("WAL: the reclaimer has panicked; no space is reclaimed until the node restarts");
     }
     shared.reclaim.end();
 }

@@ -7,7 +7,7 @@ use bytes::{Bytes, BytesMut};
 /// The number of a group, which names its log among those that share the WAL.
 pub type GroupId = u64;
 
-/// Where an entry stands in its group's log: `index` counts from 0, `(term, leader)` say who wrote it.
+/// The position of an entry in its group's log: `index` counts from 0, `(term, leader)` identify its writer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct LogId {
     /// The term in which the entry was written.
@@ -29,7 +29,7 @@ pub struct Vote {
     pub committed: bool,
 }
 
-/// An opaque body as a rope: bytes shared with whoever produced them, gathered only by the disk write.
+/// An opaque body as a rope: bytes shared with their producer, gathered only by the disk write.
 #[derive(Clone, Debug)]
 pub enum Body {
     /// One slice.
@@ -168,8 +168,8 @@ impl GroupState {
 
 /// Opaque application state of the groups, put into the checkpoint at the head of each new file.
 ///
-/// The writer calls it without holding a lock, and waits for the answer: answer from memory, at once. The state may
-/// already include entries that are appended but not yet durable here.
+/// The writer calls it without holding a lock, and waits for the result: return it from memory, at once. The
+/// state may already include entries that are appended but not yet durable here.
 pub trait CheckpointSource: Send + Sync {
     /// Returns the state of `group`, or `None` to keep the one of the last checkpoint.
     fn app_state(&self, group: GroupId) -> Option<Bytes>;

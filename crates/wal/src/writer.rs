@@ -1,5 +1,5 @@
-//! The writer: it takes all queued requests, writes them to the file, makes them durable with one fsync, and then
-//! answers the callers.
+//! The writer: it takes all queued requests, writes them to the file, makes them durable with one fsync, and
+//! then calls the callbacks.
 //!
 //! During a flush the disk has all frames of earlier flushes, and, between `pwritev` and the return of `fdatasync`, any
 //! subset of the sectors of this flush. Only after `fdatasync` are the frames replayed into the groups' durable state,
@@ -14,12 +14,13 @@
 //! up as well, the writer waits for free space: nothing is acknowledged, nothing is lost, and requests stay in the
 //! queue. After any other error the writer cuts off what the failed flush was to write, of which nothing was acknowledged, and ends.
 //!
-//! After a pause without requests, the writer opens the next flush early, with a *mark*: a `Synced` frame, which is not
-//! synced itself. If the mark survives a crash, it proves that everything before it was durable, so that damage there
-//! can be told from a torn tail. The mark begins on the next page, and the flush continues behind it. So no page with
-//! frames of earlier flushes is written again, which a disk could tear if the power fails. On a busy node flushes share
-//! pages all the same, since its files would otherwise be mostly gaps; there the writer adds marks between other
-//! frames. `mark.rs` says what marks tell about groups.
+//! After a pause without requests, the writer opens the next flush early, with a *mark*: a `Synced` frame,
+//! which is not synced itself. If the mark survives a crash, it proves that everything before it was durable,
+//! so that damage there can be distinguished from a torn tail. The mark begins on the next page, and the
+//! flush continues after it. So no page with frames of earlier flushes is written again, which a disk could
+//! tear if the power fails. On a busy node flushes share pages anyway, since its files would otherwise be
+//! mostly gaps; there the writer adds marks between other frames. `mark.rs` describes what marks record about
+//! groups.
 
 use std::collections::VecDeque;
 use std::io;
@@ -30,16 +31,16 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::time::Instant;
 
 use super::batch::Batch;
+use super::disk_pressure::is_out_of_space;
 use super::file::{PAGE, WalFile};
 use super::frame::{FrameType, Header};
+use super::full_disk::{borrowing, retry_until_space};
 use super::group::Group;
 use super::head::add_checkpoint;
-use super::janitor::{Janitor, adopt};
-use super::mark::{Changes, Standing};
+use super::mark::{Changes, MarkedState};
+use super::preallocator::{Preallocator, adopt};
 use super::queue::{Done, Op, Taken, id_frame};
-use super::room::is_out_of_room;
-use super::shortage::{borrowing, patiently};
-use super::{Body, GroupId, Shared, sealing, unwritten};
+use super::{Body, GroupId, Shared, failed_flush, sealing};
 
 /// The approximate number of marks in a file of a busy node.
 const MARKS: u64 = 64;
@@ -64,9 +65,9 @@ struct Cached {
 pub struct Writer {
     shared: Arc<Shared>,
     dir: PathBuf,
-    janitor: Janitor,
+    preallocator: Preallocator,
     file: Arc<WalFile>,
-    /// Where the next flush begins. `end` lies behind it if a mark has opened that flush already.
+    /// Where the next flush begins. `end` lies after it if a mark has opened that flush already.
     flush_start: u64,
     end: u64,
     /// The offset at which the file is full.
@@ -87,13 +88,13 @@ pub struct Writer {
 impl Writer {
     /// Begins `first`, a prepared file, with a checkpoint of all groups.
     pub fn start(shared: Arc<Shared>, dir: PathBuf, first: WalFile) -> io::Result<Self> {
-        let janitor = Janitor::start(&dir, shared.clone())?;
+        let preallocator = Preallocator::start(&dir, shared.clone())?;
         let file = adopt(&*shared.options.disk, &dir, first)?;
         let flushed = shared.options.clock.now();
         let mut writer = Self {
             shared,
             dir,
-            janitor,
+            preallocator,
             file,
             flush_start: 0,
             end: 0,
@@ -120,17 +121,17 @@ impl Writer {
         }
         match self.mark_synced().and_then(|()| self.seal()) {
             Ok(()) => {}
-            Err(error) if is_out_of_room(&error) => {
-                tracing::info!("WAL: the disk is full: the next start seals the file");
+            Err(error) if is_out_of_space(&error) => {
+                tracing::info!("WAL: the disk is full: the file will be sealed at the next start");
             }
             Err(error) => self.fail(&error),
         }
     }
 
-    /// Does one round of [`run`](Self::run), without waiting for requests. Returns false if there were none. After an
-    /// error all callers have been answered, and the writer must not be used again.
+    /// Does one iteration of [`run`](Self::run), without waiting for requests. Returns false if there were
+    /// none. After an error all callbacks have been called, and the writer must not be used again.
     pub fn step(&mut self) -> io::Result<bool> {
-        self.janitor.step();
+        self.preallocator.step();
         let rests =
             || self.shared.options.clock.now().duration_since(self.flushed) >= self.shared.options.quiet;
         let done = match self.shared.queue.take_requests() {
@@ -143,13 +144,14 @@ impl Writer {
 
     /// Waits for the next request. If none comes for `Options::quiet`, marks the end of the log as durable.
     fn rest(&mut self) -> io::Result<()> {
-        if self.shared.queue.rests_for(self.shared.options.quiet) { self.mark_synced() } else { Ok(()) }
+        if self.shared.queue.is_idle_for(self.shared.options.quiet) { self.mark_synced() } else { Ok(()) }
     }
 
     fn write(&mut self, taken: Taken) -> io::Result<()> {
         self.ops.extend(taken.ops);
         if self.changes.unmarked(self.end) >= self.shared.options.clamped_file_size() / MARKS {
-            let (header, body) = self.changes.mark(self.end, |group, app| standing(&self.shared, group, app));
+            let (header, body) =
+                self.changes.mark(self.end, |group, app| state_at_mark(&self.shared, group, app));
             self.batch.add(header, body);
         }
         while let Some(op) = self.ops.pop_front() {
@@ -222,7 +224,7 @@ impl Writer {
 
     fn write_batch(&mut self) -> io::Result<()> {
         let counters = &self.shared.counters;
-        patiently(&self.shared, || self.batch.write(&self.file))?;
+        retry_until_space(&self.shared, || self.batch.write(&self.file))?;
         let clock = &self.shared.options.clock;
         let begun = clock.now();
         self.file.sync()?;
@@ -245,7 +247,11 @@ impl Writer {
         let mut log = group.lock();
         for (offset, header, body) in frames {
             if !log.durable.apply(header, self.file.seq, *offset) {
-                tracing::error!(group = group.id, ?header, "a frame does not fit its log: group quarantined");
+                tracing::error!(
+                    group = group.id,
+                    ?header,
+                    "a frame does not continue its log: group quarantined"
+                );
                 log.durable.quarantined = true;
             }
             match header.frame {
@@ -291,23 +297,23 @@ impl Writer {
         }
     }
 
-    /// Seals the file and begins the next one, with room for a frame of `frame_len` bytes.
+    /// Seals the file and begins the next one, with space for a frame of `frame_len` bytes.
     fn rotate(&mut self, frame_len: u64) -> io::Result<()> {
-        let next = self.janitor.take(&self.shared)?.ok_or(io::ErrorKind::StorageFull)?;
+        let next = self.preallocator.take(&self.shared)?.ok_or(io::ErrorKind::StorageFull)?;
         let size = self.shared.options.clamped_file_size();
-        patiently(&self.shared, || borrowing(Some(&next), size, || self.seal()))?;
+        retry_until_space(&self.shared, || borrowing(Some(&next), size, || self.seal()))?;
         self.file = adopt(&*self.shared.options.disk, &self.dir, next)?;
         self.begin_file()?;
         self.shared.reclaim.want();
         if self.end + frame_len > self.capacity {
             self.capacity = self.end + frame_len;
-            patiently(&self.shared, || self.file.reserve(self.capacity))?;
+            retry_until_space(&self.shared, || self.file.reserve(self.capacity))?;
         }
         self.batch = Batch::new(self.flush_start, self.end);
         Ok(())
     }
 
-    /// Writes and syncs the footer of the file, then frees the unused space behind it.
+    /// Writes and syncs the footer of the file, then frees the unused space after it.
     fn seal(&self) -> io::Result<()> {
         sealing::seal(&self.file, self.flush_start, self.end, &self.shared.live_groups())
     }
@@ -321,9 +327,9 @@ impl Writer {
         self.capacity = size.max(self.batch.end() + size / 2);
         match self.file.reserve(self.capacity) {
             // The disk was too full for a file of the regular size: use the size that the file has.
-            Err(error) if is_out_of_room(&error) => {
+            Err(error) if is_out_of_space(&error) => {
                 self.capacity = self.file.len().max(self.batch.end());
-                patiently(&self.shared, || self.file.reserve(self.capacity))?;
+                retry_until_space(&self.shared, || self.file.reserve(self.capacity))?;
             }
             reserved => reserved?,
         }
@@ -332,7 +338,7 @@ impl Writer {
         self.shared.gauge.next_taken(self.capacity - self.end);
         self.batch = Batch::new(self.flush_start, self.end);
         self.shared.files.write().insert(self.file.seq, self.file.clone());
-        self.janitor.prepare(self.file.seq + 1);
+        self.preallocator.prepare(self.file.seq + 1);
         Ok(())
     }
 
@@ -343,11 +349,11 @@ impl Writer {
             return Ok(());
         }
         let mut mark = Batch::new(self.flush_start, page);
-        let (header, body) = self.changes.mark(page, |group, app| standing(&self.shared, group, app));
+        let (header, body) = self.changes.mark(page, |group, app| state_at_mark(&self.shared, group, app));
         mark.add(header, body);
         match mark.write(&self.file) {
             // The mark only helps recovery; the log is complete without it.
-            Err(error) if is_out_of_room(&error) => return Ok(()),
+            Err(error) if is_out_of_space(&error) => return Ok(()),
             written => written?,
         }
         self.end = mark.end();
@@ -355,18 +361,18 @@ impl Writer {
         Ok(())
     }
 
-    /// Answers all waiting requests with an error; nothing is acknowledged any more. Calls `on_fatal`, unless the WAL
-    /// was closed while it waited for free space: that is no reason to end the process.
+    /// Fails all waiting requests; nothing is acknowledged any more. Calls `on_fatal`, unless the WAL was
+    /// closed while it waited for free space: that is no reason to end the process.
     fn fail(&mut self, error: &io::Error) {
         let message = format!(
-            "WAL: cannot write to {}: {error}; nothing more is acknowledged. Check the disk, then start again",
+            "WAL: cannot write to {}: {error}; nothing more is acknowledged. Check the disk, then restart the node",
             self.file.path.display()
         );
         tracing::error!("{message}");
-        let gives_up = is_out_of_room(error) && self.shared.queue.is_closing();
+        let gives_up = is_out_of_space(error) && self.shared.queue.is_closing();
         let waiting = self.shared.queue.fail();
         if !gives_up {
-            unwritten::cut_off(&self.file, self.flush_start, self.shared.options.threads);
+            failed_flush::cut_off(&self.file, self.flush_start, self.shared.options.threads);
             (self.shared.options.on_fatal)(&message);
         }
         let refuse = || Err(io::Error::other(message.clone()));
@@ -379,12 +385,12 @@ impl Writer {
 }
 
 /// Returns the durable state of the group in the form in which a mark lists it.
-fn standing(shared: &Shared, group: GroupId, app: bool) -> Standing {
+fn state_at_mark(shared: &Shared, group: GroupId, app: bool) -> MarkedState {
     let group = shared.live.read().get(&group).cloned();
-    group.map_or(Standing::Gone, |group| Standing::of(Some(&group.lock().durable), app))
+    group.map_or(MarkedState::Gone, |group| MarkedState::of(Some(&group.lock().durable), app))
 }
 
-/// Whether a frame can void entries.
+/// Whether a frame can discard entries.
 fn may_free(frame: FrameType) -> bool {
     frame.is_cut() || frame == FrameType::Purge
 }

@@ -2,12 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use chronik_common::HostPort;
 use chronik_metadata::{
     AccessKey, AdminKey, Assignment, BrokerId, Command, Endpoints, HidingKey, LEVELS, MoveRequest,
     OperationKind, OperationResult, Progress, RecoverRequest, Replica, Standing,
 };
 use chronik_sasl::{MIN_ITERATIONS, ScramCredential, ScramMechanism};
+use chronik_util::HostPort;
 use serde_json::{Value, from_value, json};
 use uuid::Uuid;
 
@@ -42,7 +42,7 @@ fn create(name: &str, id: u128, assignment: Assignment) -> Command {
 
 /// A cluster is founded, and gets topics.
 pub fn founding() -> Vec<Command> {
-    let found = |id| register(id, id as u128, Standing::Founder);
+    let found = |id| register(id, id as u128, Standing::InitialVoter);
     let explicit = Assignment::Explicit(vec![vec![1, 2, 3], vec![2, 3, 1]]);
     vec![
         Command::SetClusterId { cluster_id: "cluster".into(), level: 1 },

@@ -1,6 +1,6 @@
 //! See [`crate::groups`].
 
-use chronik_common::admin::v1::{AuditEntry, ChangedValue, Event, EventKind};
+use chronik_admin_types::v1::{AuditEntry, ChangedValue, Event, EventKind};
 use chronik_coordinator::records::{CommittedOffset, GroupMetadata, Key, MemberMetadata, OffsetFormat};
 use chronik_history::{Entry, entry};
 use kafka_protocol::protocol::StrBytes;

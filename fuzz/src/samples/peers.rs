@@ -4,13 +4,13 @@ use bytes::Bytes;
 use chronik_log::BatchBuilder;
 use chronik_raft::RaftNodeId;
 use chronik_raft::transport::PeerAddress;
-use chronik_raft::transport::hello::{Founder, Joined};
+use chronik_raft::transport::hello::{InitialVoter, Joined};
 use chronik_raft::transport::wire::{
     self, Append, Envelope, Frame, Gossip, Hearsay, Leadership, LogId, RaftVote, TransferLeader,
     envelope::Body,
 };
-use chronik_survey::NodeSurvey;
-use chronik_survey::samples::{NODES, picture};
+use chronik_status::NodeReport;
+use chronik_status::samples::{NODES, cluster_snapshot};
 use prost::Message;
 use uuid::Uuid;
 
@@ -76,12 +76,12 @@ fn gossip(sent_at: u64, hears: Vec<u32>) -> Vec<u8> {
 }
 
 /// What a node reports of itself.
-fn reports() -> Vec<NodeSurvey> {
-    let told = |known: &chronik_survey::Known| {
+fn reports() -> Vec<NodeReport> {
+    let told = |known: &chronik_status::Known| {
         let groups = known.groups.values().map(|group| (**group).clone()).collect();
-        NodeSurvey { groups, life: 1, version: 2, ..known.node.clone() }
+        NodeReport { groups, life: 1, version: 2, ..known.node.clone() }
     };
-    picture().surveys.values().map(|known| told(known)).collect()
+    cluster_snapshot().reports.values().map(|known| told(known)).collect()
 }
 
 pub fn peers() -> Vec<Vec<u8>> {
@@ -98,7 +98,7 @@ pub fn peers() -> Vec<Vec<u8>> {
             [vec![4], told(node, &report.encode_to_vec()), told(node, &later.encode_to_vec())].concat(),
         );
     }
-    let founder = Founder { id: 1, directory_id: Uuid::from_u128(1) };
+    let founder = InitialVoter { id: 1, directory_id: Uuid::from_u128(1) };
     let address = PeerAddress { raft: "host2:5001".into(), wal: "host2:9291".into() };
     let joined = Joined {
         cluster_id: "cluster".into(),

@@ -2,7 +2,7 @@
 
 use chronik_cluster::identity::Identity;
 use chronik_metadata::{FIRST_INCARNATION, FIRST_LEVEL};
-use chronik_raft::transport::hello::Founder;
+use chronik_raft::transport::hello::InitialVoter;
 use uuid::Uuid;
 
 use crate::input::piece;
@@ -45,7 +45,7 @@ pub fn wal() -> Vec<Vec<u8>> {
         incarnation: FIRST_INCARNATION,
         directory_id,
         registered: true,
-        founders: vec![Founder { id: 1, directory_id }],
+        founders: vec![InitialVoter { id: 1, directory_id }],
         founding_level: FIRST_LEVEL,
     };
     let identity = serde_json::to_vec(&identity).expect("text and numbers");

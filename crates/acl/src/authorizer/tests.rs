@@ -167,7 +167,7 @@ fn few_of_100_000_bindings_are_looked_at() {
     }
 }
 
-/// Goes over all bindings, as the documentation of `StandardAuthorizer` tells it.
+/// Checks all bindings, as the documentation of `StandardAuthorizer` describes.
 fn decide_naively(
     settings: &Settings,
     bindings: &[Binding],

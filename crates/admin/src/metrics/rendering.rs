@@ -3,7 +3,7 @@
 use std::fmt;
 use std::time::Duration;
 
-use chronik_common::Latency;
+use chronik_util::Latency;
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::DescriptorEncoder;
 use prometheus_client::registry::Registry;

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use chronik_common::Latency;
+use chronik_util::Latency;
 
 use chronik_kafka::TrafficReport;
 
@@ -38,7 +38,7 @@ pub struct MetricsSnapshot {
     pub replica_moves: Option<u64>,
     /// Partitions in a bad state, in the whole cluster.
     pub partition_counts: Option<PartitionCounts>,
-    /// Damaged replicas on this node.
+    /// Corrupt replicas on this node.
     pub damaged: Option<u64>,
     /// Groups led by this node whose replicas differ.
     pub differing: Option<u64>,
@@ -66,9 +66,9 @@ pub struct MetricsSnapshot {
     pub group_lags: Vec<GroupLag>,
     /// Groups that are left out of `consumer_groups` and `group_lags`.
     pub consumer_groups_omitted: Option<u64>,
-    /// When the first certificate of the node's ports runs out, in seconds since 1970; `None` without TLS.
+    /// When the first certificate of the node's ports expires, in seconds since 1970; `None` without TLS.
     pub certificate_expires: Option<i64>,
-    /// Requests that the admin API refused, by HTTP status. The API fills this in.
+    /// Requests that the admin API rejected, by HTTP status. The API fills this in.
     pub admin_refused: Vec<(u16, u64)>,
     /// The resources that this process uses.
     pub process: Option<ProcessMetrics>,
@@ -92,7 +92,7 @@ pub struct PartitionCounts {
 /// The resources that this process uses.
 #[derive(Debug, Clone, Copy)]
 pub struct ProcessMetrics {
-    /// Processor time since it started.
+    /// CPU time since it started.
     pub cpu: Duration,
     /// Memory in RAM, in bytes.
     pub resident_bytes: u64,
@@ -109,7 +109,7 @@ pub struct ProcessMetrics {
 pub struct PeerRpc {
     /// The other node.
     pub peer: i32,
-    /// Time from a message to its answer.
+    /// Time from a message to its response.
     pub latency: Option<Latency>,
     /// Messages that failed, since this node started.
     pub errors: Option<u64>,

@@ -1,21 +1,19 @@
-//! The `OpenAPI` document, made from the table of routes and the schemas of the types.
+//! The `OpenAPI` document, made from the declarations of the routes and the schemas of the types.
 
 use std::collections::BTreeMap;
 
 use axum::http::Method;
-use chronik_common::admin::v1::{Delta, Past};
-use chronik_common::admin::{API_KEY_HEADER, PROBLEM_JSON, Problem};
+use chronik_admin_types::v1::{Delta, Past};
+use chronik_admin_types::{API_KEY_HEADER, PROBLEM_JSON, Problem};
 use serde_json::{Map, Value, json};
 
-use super::route::{Content, Route, Shape};
-use super::table::routes;
 use crate::auth::{name, needed};
+use crate::route::{Content, Route, SchemaType};
 
 /// The whole document.
-pub(super) fn document() -> Value {
-    let routes = routes();
+pub(crate) fn document(routes: &[Route]) -> Value {
     let mut paths = Map::new();
-    for route in &routes {
+    for route in routes {
         let path = paths.entry(route.path).or_insert_with(|| json!({}));
         path[route.method] = operation(route);
     }
@@ -24,12 +22,13 @@ pub(super) fn document() -> Value {
         "info": {
             "title": "Chronik admin API",
             "version": env!("CARGO_PKG_VERSION"),
-            "description": "Any node answers for the whole cluster. Fields are only ever added. Whole numbers may \
-                            pass 2^53; until version 2.3 those were strings. Errors are problem details (RFC 9457) with a code and a hint.",
+            "description": "Any node serves requests for the whole cluster. Fields are only ever added. Integers may \
+                            exceed 2^53; until version 2.3 those were strings. Errors are problem details (RFC 9457) \
+                            with a code and a hint.",
         },
         "paths": paths,
         "components": {
-            "schemas": schemas(&routes),
+            "schemas": schemas(routes),
             "securitySchemes": { "key": { "type": "apiKey", "in": "header", "name": API_KEY_HEADER } },
         },
     })
@@ -41,14 +40,14 @@ fn schemas(routes: &[Route]) -> BTreeMap<String, Value> {
         if let Some((request, _)) = route.request {
             (request.collect)(&mut found);
         }
-        if let Content::Json(shape) | Content::Events(shape) = route.answer {
-            (shape.collect)(&mut found);
+        if let Content::Json(schema) | Content::Events(schema) = route.response {
+            (schema.collect)(&mut found);
         }
     }
     // These schemas are only mentioned in summaries.
-    (Shape::of::<Delta>().collect)(&mut found);
-    (Shape::of::<Past>().collect)(&mut found);
-    (Shape::of::<Problem>().collect)(&mut found);
+    (SchemaType::of::<Delta>().collect)(&mut found);
+    (SchemaType::of::<Past>().collect)(&mut found);
+    (SchemaType::of::<Problem>().collect)(&mut found);
     found.into_iter().map(|(name, schema)| (name, json!(schema))).collect()
 }
 
@@ -63,10 +62,9 @@ fn operation(route: &Route) -> Value {
         operation["security"] = json!([{ "key": [] }]);
         operation["x-role"] = json!(role(route));
     }
-    if let Some((shape, example)) = route.request {
+    if let Some((schema, example)) = route.request {
         let example: Value = serde_json::from_str(example).unwrap_or_default();
-        operation["requestBody"] =
-            json!({ "content": { "application/json": { "schema": shape.reference(), "example": example } } });
+        operation["requestBody"] = json!({ "content": { "application/json": { "schema": schema.reference(), "example": example } } });
     }
     operation
 }
@@ -88,36 +86,32 @@ fn parameters(route: &Route) -> Vec<Value> {
         })
     };
     let parts = route.path.split('/').filter_map(|part| part.strip_prefix('{')?.strip_suffix('}'));
-    let in_path = parts.map(|name| parameter("path", name, "which one"));
+    let in_path = parts.map(|name| parameter("path", name, "identifies the resource"));
     let in_query = route.query.iter().map(|(name, meaning)| parameter("query", name, meaning));
     let in_head = route.headers.iter().map(|(name, meaning)| parameter("header", name, meaning));
     let repeated = (route.method != "get").then(|| {
-        parameter(
-            "header",
-            "Idempotency-Key",
-            "sent again with the same one, the first answer is given again",
-        )
+        parameter("header", "Idempotency-Key", "a retry with the same key returns the first response")
     });
     in_path.chain(in_query).chain(in_head).chain(repeated).collect()
 }
 
 fn responses(route: &Route) -> Value {
-    let content = match route.answer {
-        Content::Json(shape) => json!({ "application/json": { "schema": shape.reference() } }),
-        Content::Events(shape) => {
-            let description = format!("server-sent events whose data are JSON, such as {}", (shape.name)());
+    let content = match route.response {
+        Content::Json(schema) => json!({ "application/json": { "schema": schema.reference() } }),
+        Content::Events(schema) => {
+            let description = format!("server-sent events whose data are JSON, such as {}", (schema.name)());
             json!({ "text/event-stream": { "schema": { "type": "string", "description": description } } })
         }
         Content::Text(media) => json!({ media: { "schema": { "type": "string" } } }),
     };
     let mut responses = json!({
         "default": {
-            "description": "a problem",
-            "content": { PROBLEM_JSON: { "schema": Shape::of::<Problem>().reference() } },
+            "description": "problem details",
+            "content": { PROBLEM_JSON: { "schema": SchemaType::of::<Problem>().reference() } },
         },
     });
     for status in route.statuses {
-        responses[status.to_string()] = json!({ "description": "the answer", "content": content });
+        responses[status.to_string()] = json!({ "description": "the response", "content": content });
     }
     responses
 }

@@ -1,16 +1,9 @@
-use std::collections::BTreeSet;
 use std::path::Path;
 
 use super::*;
-use crate::{routes, v1};
 
-#[test]
-fn every_route_is_in_the_document_and_nothing_else_is() {
-    let document = document();
-    let described: BTreeSet<&str> =
-        document["paths"].as_object().unwrap().keys().map(String::as_str).collect();
-    let served = [&routes::ROUTES[..], &v1::ACTS, &v1::SIGHTS].concat();
-    assert_eq!(described, served.into_iter().collect::<BTreeSet<_>>());
+fn document() -> Value {
+    super::document(&crate::router::routes())
 }
 
 #[test]
@@ -45,7 +38,7 @@ fn every_reference_leads_to_a_schema() {
 }
 
 #[test]
-fn roles_are_those_that_the_door_asks_for() {
+fn documented_roles_are_those_that_authentication_requires() {
     let document = document();
     for (path, method, role) in [
         ("/admin/status", "get", "read"),
@@ -61,7 +54,7 @@ fn roles_are_those_that_the_door_asks_for() {
 
 #[tokio::test]
 async fn the_page_shows_every_route_and_names_no_other_host() {
-    let (headers, Html(page)) = docs().await;
+    let (headers, Html(page)) = docs(Extension(AllRoutes(crate::router::routes))).await;
     assert!(headers[0].1.starts_with("default-src 'none'; "));
     for path in document()["paths"].as_object().unwrap().keys() {
         assert!(page.contains(&format!("<code>{path}</code>")), "{path}");

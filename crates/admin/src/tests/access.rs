@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::OnceLock;
 
 use bytes::Bytes;
-use chronik_common::admin::v1::{
+use chronik_admin_types::v1::{
     AclEntry, AclFilter, Acls, AuditLog, ChangedAcls, DebugBundle, KeyView, Keys, NewKey, NewPassword,
     QuotaEntity, QuotaView, Quotas, UserView, quota_entity_text,
 };
@@ -146,7 +146,7 @@ impl Served {
     fn with_neighbour(&self) -> Arc<FakeNode> {
         let neighbour = Arc::new(FakeNode::default());
         neighbour.access.node_id.set(2).unwrap();
-        let recorder = neighbour.sight.recorder.clone();
+        let recorder = neighbour.observer.recorder.clone();
         assert!(self.node.access.neighbour.set(Api::new(neighbour.clone(), recorder)).is_ok());
         neighbour
     }
@@ -187,7 +187,7 @@ async fn a_key_opens_what_its_role_allows_and_nothing_more() {
             assert_eq!(answer.status, status, "{role}: {method} {path}");
             if status == 403 {
                 assert_eq!(answer.problem().code, "forbidden");
-                assert!(answer.problem().detail.starts_with("this needs the role "));
+                assert!(answer.problem().detail.starts_with("this request requires the role "));
             }
         }
     }
@@ -321,9 +321,9 @@ async fn passed_on(served: &Served, to: i32, forwarded: bool, path: &str, body: 
     let principal = Principal {
         key_id: "k1".into(),
         key_name: "one".into(),
-        role: chronik_common::admin::v1::Role::Operator,
+        role: chronik_admin_types::v1::Role::Operator,
     };
-    let recorder = served.node.sight.recorder.clone();
+    let recorder = served.node.observer.recorder.clone();
     let caller = Caller { principal, host: String::new(), forwarded, recorder };
     let call = Call::new(&Method::POST, &path.parse().unwrap());
     let body: serde_json::Value = serde_json::from_str(body).unwrap();

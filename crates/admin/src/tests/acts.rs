@@ -1,6 +1,6 @@
 //! Routes that change topics, partitions, nodes, consumer groups and transactions, and the fake node's answers to them.
 
-use chronik_common::admin::v1::{
+use chronik_admin_types::v1::{
     AbortTransactionRequest, AbortedTransaction, AlterTopicRequest, ArchivedClusters, CreateTopicRequest,
     DeleteGroupRequest, DeleteTopicRequest, DeletedTopics, DrainAnswer, DrainRequest, GroupAnswer,
     GroupDetail, GroupSummary, Groups, LeadershipMove, MoveReplicasRequest, PromoteRequest, Promoted,
@@ -282,5 +282,5 @@ async fn nobody_acts_without_the_key_and_other_methods_are_named() {
     assert_eq!((answer.status, served.asked_last().as_str()), (401, ""));
     let answer = served.act("PUT", "/admin/v1/topics/orders", "", "").await;
     assert_eq!((answer.status, answer.problem().code.as_str()), (405, "method_not_allowed"));
-    assert!(answer.head.contains("allow: patch,delete"), "{}", answer.head);
+    assert!(answer.head.contains("allow: get, head, patch, delete"), "{}", answer.head);
 }

@@ -78,7 +78,7 @@ async fn a_body_that_is_not_understood_changes_nothing() {
         ("/admin/remove-node", "{", 400, "EOF while parsing"),
         ("/admin/remove-node", "node_id=4", 400, "expected ident"),
         ("/admin/remove-node", "\u{0}", 400, "expected value"),
-        ("/admin/remove-node", r#"{"node_id": "4"}"#, 422, "node_id: expected a whole number, got a string"),
+        ("/admin/remove-node", r#"{"node_id": "4"}"#, 422, "node_id: expected an integer, got a string"),
         ("/admin/remove-node", r#"{"node_id": 4294967296}"#, 422, "node_id: 4294967296 is out of range"),
         ("/admin/remove-node", r#"{"node_id": 4, "dry-run": true}"#, 422, "unknown field `dry-run`"),
         ("/admin/remove-node", r#"{"node_id": 4} {}"#, 400, "trailing characters"),

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use axum::Json;
 use serde_json::Value;
 
 use super::*;
-use crate::openapi::openapi;
+use crate::openapi::document;
+use crate::router::routes;
 
 const METHODS: [&str; 5] = ["get", "post", "put", "patch", "delete"];
 
@@ -49,8 +49,8 @@ fn filled(path: &str) -> String {
     known.into_iter().fold(path.to_owned(), |path, (parameter, value)| path.replace(parameter, value))
 }
 
-async fn documented() -> Vec<Documented> {
-    let Json(document) = openapi().await;
+fn documented() -> Vec<Documented> {
+    let document = document(&routes());
     let mut all = Vec::new();
     for (path, methods) in document["paths"].as_object().unwrap() {
         for method in METHODS {
@@ -76,7 +76,7 @@ impl Served {
 #[tokio::test]
 async fn a_path_has_the_methods_that_are_documented_and_no_others() {
     let served = served().await;
-    let all = documented().await;
+    let all = documented();
     let paths: BTreeSet<&str> = all.iter().map(|d| d.path.as_str()).collect();
     for path in paths {
         for method in METHODS {
@@ -92,7 +92,7 @@ async fn a_path_has_the_methods_that_are_documented_and_no_others() {
 #[tokio::test]
 async fn every_documented_request_is_understood_and_answered_with_a_documented_status() {
     let served = served().await;
-    for operation in documented().await.iter().filter(|d| !d.is_stream()) {
+    for operation in documented().iter().filter(|d| !d.is_stream()) {
         let Documented { method, path, about } = operation;
         let answer = served.try_out(method, path, &operation.example()).await;
         let told = format!("{method} {path}: {} {}", answer.status, answer.body);
@@ -110,7 +110,7 @@ async fn every_documented_request_is_understood_and_answered_with_a_documented_s
 #[tokio::test]
 async fn a_question_takes_the_documented_parameters_and_no_others() {
     let served = served().await;
-    for operation in documented().await.iter().filter(|d| d.method == "get") {
+    for operation in documented().iter().filter(|d| d.method == "get") {
         let documented = operation.query();
         // Routes of groups have always ignored unknown parameters, and `chronikctl` sends `consistency` there.
         if documented.is_empty() || operation.path.starts_with("/admin/v1/groups/") {

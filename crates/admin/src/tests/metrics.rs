@@ -1,6 +1,6 @@
 //! Which metrics there are, and under which names.
 
-use chronik_common::LatencyHistogram;
+use chronik_util::LatencyHistogram;
 
 use super::*;
 use chronik_kafka::TrafficReport;

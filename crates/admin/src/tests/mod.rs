@@ -14,7 +14,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use chronik_common::admin::{
+use chronik_admin_types::{
     Membership, OperationKind, OperationState, Problem, Reason, StorageFile, StorageFileKind,
 };
 use serde::de::DeserializeOwned;
@@ -36,11 +36,11 @@ const KEY: &str = "correct-horse";
 struct FakeNode {
     unhealthy: AtomicBool,
     forgot_key: AtomicBool,
-    /// Whether changes get no answer, ever.
+    /// Whether changes get no response, ever.
     hangs: AtomicBool,
     asked: Mutex<Vec<String>>,
     access: access::FakeAccess,
-    sight: observe::FakeSight,
+    observer: observe::FakeObserver,
 }
 
 impl FakeNode {
@@ -174,7 +174,7 @@ struct Served {
 }
 
 async fn served() -> Served {
-    // On a loaded machine a test may be slow to send; nobody is cut off for it.
+    // On a loaded machine a test may be slow to send, which must not cause a timeout.
     served_within(Limits { connections: 128, head: PATIENCE, connection: PATIENCE }).await
 }
 
@@ -183,7 +183,7 @@ async fn served_within(limits: Limits) -> Served {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap();
     let stop = CancellationToken::new();
-    let api = Api::new(node.clone(), node.sight.recorder.clone());
+    let api = Api::new(node.clone(), node.observer.recorder.clone());
     tokio::spawn(api.serve_within(limits, listener, stop.clone()));
     Served { node, address, stop: stop.clone(), _stop_at_the_end: stop.drop_guard() }
 }
@@ -210,7 +210,7 @@ impl Answered {
 impl Served {
     async fn raw(&self, request: &[u8]) -> Answered {
         let mut stream = TcpStream::connect(self.address).await.unwrap();
-        // A server that refuses may close before all is written.
+        // A server that rejects may close before all is written.
         let _ = stream.write_all(request).await;
         let mut bytes = Vec::new();
         let _ = stream.read_to_end(&mut bytes).await;

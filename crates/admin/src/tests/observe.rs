@@ -1,42 +1,42 @@
 //! Routes that show the cluster, plain and as streams.
 
-use chronik_common::admin::v1::{
+use chronik_admin_types::v1::{
     CanStop, Delta, Events, HealthReport, NodeView, Nodes, PartitionView, Partitions, Past, RaftGroups,
     RaftView, Snapshot, Timeline, TopicDetail, Topics, Verdict, VerdictFrom,
 };
 use parking_lot::Mutex as Lock;
 
 use super::*;
-use chronik_common::admin::v1::{Event, EventKind};
+use chronik_admin_types::v1::{Event, EventKind};
 use chronik_history::{Entry, Page, Recalled, Recorder, Values, Wanted};
-use chronik_survey::Picture;
-use chronik_survey::samples::{picture, without_node_3};
+use chronik_status::ClusterSnapshot;
+use chronik_status::samples::{cluster_snapshot, without_node_3};
 
 /// What a fake node sees. What was recorded is not in a topic, but in memory.
-pub(super) struct FakeSight {
-    picture: Lock<Picture>,
+pub(super) struct FakeObserver {
+    snapshot: Lock<ClusterSnapshot>,
     /// Nothing more is seen.
     blind: AtomicBool,
     pub(super) recorder: Arc<Recorder>,
 }
 
-impl Default for FakeSight {
+impl Default for FakeObserver {
     fn default() -> Self {
         let recorder = Arc::new(Recorder::open(1, 7, None, |_| Values::default()));
-        Self { picture: Lock::new(picture()), blind: AtomicBool::new(false), recorder }
+        Self { snapshot: Lock::new(cluster_snapshot()), blind: AtomicBool::new(false), recorder }
     }
 }
 
 impl Observe for FakeNode {
-    fn picture(&self) -> Answer<Arc<Picture>> {
-        if self.sight.blind.load(Ordering::Acquire) {
+    fn cluster_snapshot(&self) -> Answer<Arc<ClusterSnapshot>> {
+        if self.observer.blind.load(Ordering::Acquire) {
             return Box::pin(std::future::pending());
         }
-        let picture = Arc::new(self.sight.picture.lock().clone());
-        Box::pin(std::future::ready(Ok(picture)))
+        let snapshot = Arc::new(self.observer.snapshot.lock().clone());
+        Box::pin(std::future::ready(Ok(snapshot)))
     }
 
-    fn remember(&self, report: HealthReport, _: &Picture) -> HealthReport {
+    fn remember(&self, report: HealthReport, _: &ClusterSnapshot) -> HealthReport {
         HealthReport { since_ms: Some(5), ..report }
     }
 
@@ -46,7 +46,7 @@ impl Observe for FakeNode {
     }
 
     fn recall(&self, wanted: Wanted) -> BoxFuture<'static, Recalled> {
-        let mut entries = self.sight.recorder.waiting(usize::MAX);
+        let mut entries = self.observer.recorder.waiting(usize::MAX);
         let end = Some(entries.len() as i64);
         entries.retain(|entry| wanted.includes(entry));
         entries.drain(..entries.len().saturating_sub(wanted.limit));
@@ -54,7 +54,7 @@ impl Observe for FakeNode {
     }
 
     fn follow(&self, from: Option<i64>) -> BoxFuture<'static, Page> {
-        let recorder = self.sight.recorder.clone();
+        let recorder = self.observer.recorder.clone();
         Box::pin(async move {
             loop {
                 let entries: Vec<(i64, Entry)> = (0..).zip(recorder.waiting(usize::MAX)).collect();
@@ -87,7 +87,7 @@ impl Served {
 }
 
 fn happens(served: &Served, what: &str) {
-    let recorder = &served.node.sight.recorder;
+    let recorder = &served.node.observer.recorder;
     recorder.record(Entry::Event(Event {
         id: recorder.ids().next(),
         at_ms: 7,
@@ -122,7 +122,7 @@ async fn what_is_not_there_names_what_is() {
         ("/admin/v1/nodes/9/can-stop", "unknown_node", "the nodes are 1, 2, 3"),
         ("/admin/v1/topics/order", "unknown_topic", "did you mean orders?"),
         ("/admin/v1/partitions?topic=order", "unknown_topic", "did you mean orders?"),
-        ("/admin/v1/partitions/orders/9", "unknown_partition", "it has the partitions 0 to 2"),
+        ("/admin/v1/partitions/orders/9", "unknown_partition", "its partitions are 0 to 2"),
         ("/admin/v1/raft/orders-22", "unknown_group", "did you mean orders-2? "),
     ] {
         let (status, problem) = served.refused(path).await;
@@ -134,7 +134,7 @@ async fn what_is_not_there_names_what_is() {
 #[tokio::test]
 async fn partitions_are_filtered_sorted_and_paged() {
     let served = served().await;
-    *served.node.sight.picture.lock() = without_node_3();
+    *served.node.observer.snapshot.lock() = without_node_3();
     let names = |page: &Partitions| page.partitions.iter().map(|p| p.partition).collect::<Vec<_>>();
     let worst: Partitions = served.see("/admin/v1/partitions?sort=lag&limit=2").await;
     assert_eq!((names(&worst), worst.total, worst.missing_nodes.clone()), (vec![2, 0], 3, vec![3]));
@@ -154,7 +154,7 @@ async fn an_unchanged_list_is_not_sent_twice() {
     let tag = first.head.split("etag: ").nth(1).unwrap().split("\r\n").next().unwrap().to_owned();
     let again = served.ask("GET", "/admin/v1/partitions", &[key, ("If-None-Match", &tag)]).await;
     assert_eq!((again.status, again.body.as_str()), (304, ""));
-    *served.node.sight.picture.lock() = without_node_3();
+    *served.node.observer.snapshot.lock() = without_node_3();
     assert_eq!(served.ask("GET", "/admin/v1/partitions", &[key, ("If-None-Match", &tag)]).await.status, 200);
 }
 
@@ -182,7 +182,7 @@ async fn questions_that_are_not_understood_are_refused() {
 #[tokio::test]
 async fn without_a_quorum_only_who_asks_for_it_is_told_what_may_be_behind() {
     let served = served().await;
-    served.node.sight.picture.lock().leader = None;
+    served.node.observer.snapshot.lock().leader = None;
     for path in ["nodes", "topics", "partitions", "raft", "nodes/1", "topics/orders"] {
         let (status, problem) = served.refused(&format!("/admin/v1/{path}")).await;
         assert_eq!((status, problem.code.as_str()), (503, "no_leader"), "{path}");
@@ -260,12 +260,12 @@ async fn events_are_told_as_they_happen_and_resumed_where_they_broke_off() {
     let served = served().await;
     happens(&served, "before");
     let mut reader = Reader::open(&served, "/admin/v1/events", "").await;
-    // It is told from when it has begun, which its first sign of life shows.
+    // The stream reports events from its start, which its first keep-alive marks.
     reader.until(": alive").await;
     happens(&served, "first");
     let (name, data) = reader.next().await;
     assert_eq!(name, "event");
-    let first: chronik_common::admin::v1::Event = serde_json::from_str(&data).unwrap();
+    let first: chronik_admin_types::v1::Event = serde_json::from_str(&data).unwrap();
     assert_eq!(first.object, "first");
     drop(reader);
     happens(&served, "second");
@@ -307,7 +307,7 @@ async fn dashboards_get_everything_then_once_what_was_before_and_then_what_chang
     let (name, data) = reader.next().await;
     assert_eq!(name, "past");
     assert_eq!(serde_json::from_str::<Past>(&data).unwrap().verdicts.len(), 1);
-    *served.node.sight.picture.lock() = without_node_3();
+    *served.node.observer.snapshot.lock() = without_node_3();
     loop {
         let (name, data) = reader.next().await;
         assert_eq!(name, "delta");
@@ -325,7 +325,7 @@ async fn who_opens_a_dashboard_sees_at_once_what_others_see_and_does_not_wait_fo
     let served = served().await;
     let mut first = Reader::open(&served, "/admin/v1/watch", "").await;
     assert_eq!(first.next().await.0, "snapshot");
-    served.node.sight.blind.store(true, Ordering::Release);
+    served.node.observer.blind.store(true, Ordering::Release);
     let mut second = Reader::open(&served, "/admin/v1/watch", "").await;
     let (name, data) = second.next().await;
     assert_eq!(name, "snapshot");

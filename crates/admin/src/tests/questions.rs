@@ -1,4 +1,4 @@
-//! Routes that answer questions, and what strangers may do to the server.
+//! Read-only routes, and the limits on unauthenticated clients.
 
 use std::io::Read;
 
@@ -33,7 +33,7 @@ async fn both_headers_carry_the_key() {
 #[tokio::test]
 async fn without_the_right_key_nothing_is_told() {
     for path in ["/admin/status", "/admin/cluster/members", "/admin/v1/operations", "/admin/v1/storage"] {
-        // A node for each: who fails too often is told to wait.
+        // One node per case, because a client that fails too often is rate-limited.
         let served = served().await;
         for headers in [
             &[][..],
@@ -134,7 +134,7 @@ async fn a_connection_that_takes_too_long_is_dropped() {
     assert_eq!(timeout(PATIENCE, slow.read_to_end(&mut Vec::new())).await.unwrap().unwrap(), 0);
 }
 
-/// Nobody is cut off for want of time here: only a newcomer makes a place free.
+/// No connection times out here: only a new connection causes an eviction.
 #[tokio::test]
 async fn idle_connections_make_room_however_often_somebody_connects() {
     let served = served_within(Limits { connections: 4, head: PATIENCE, connection: PATIENCE }).await;

@@ -6,8 +6,9 @@ use std::time::Duration;
 
 use axum::routing::get;
 use axum::{Json, Router};
-use chronik_common::admin::{AdminClient, AdminError, AdminUrl, ClientTls, Health};
-use chronik_common::config::TlsFiles;
+use chronik_admin_types::Health;
+use chronik_common::admin::{AdminClient, AdminError, AdminUrl, ClientTls};
+use chronik_config::TlsFiles;
 use chronik_tls::Tls;
 use chronik_tls::testing::{Authority, Folder};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -45,7 +46,7 @@ fn patient() -> Limits {
 }
 
 impl Served {
-    /// What a client with these files is told.
+    /// The response that a client with these files receives.
     async fn ask(&self, scheme: &str, tls: &ClientTls) -> Result<Health, AdminError> {
         let url: AdminUrl = format!("{scheme}://{}", self.address).parse().unwrap();
         AdminClient::with_tls(vec![url], None, tls).unwrap().health().await

@@ -1,7 +1,7 @@
 //! The trait that the routes for changes need of the node.
 
-use chronik_common::admin::OperationView;
-use chronik_common::admin::v1::{
+use chronik_admin_types::OperationView;
+use chronik_admin_types::v1::{
     AbortTransactionRequest, AbortedTransaction, AlterTopicRequest, ArchivedClusters, CreateTopicRequest,
     DeleteGroupRequest, DeleteTopicRequest, DeletedTopics, DrainAnswer, DrainRequest, GroupAnswer,
     GroupDetail, Groups, MoveReplicasRequest, PromoteRequest, Promoted, RecoveryAnswer, RecoveryRequest,
@@ -18,8 +18,8 @@ use crate::{Answer, Requester};
 pub trait Act {
     /// Creates a topic. Problems: `topic_exists` (409), `invalid_…` (422), `limit_reached`, `feature_level_too_low` (409).
     fn create_topic(&self, request: CreateTopicRequest) -> Answer<TopicAnswer>;
-    /// Adds partitions to a topic and changes its settings; if one of the two is refused, neither happens. Problems:
-    /// `invalid_…` (422), `internal_topic` (409) for another number of partitions.
+    /// Adds partitions to a topic and changes its settings; if one of the two is rejected, neither happens.
+    /// Problems: `invalid_…` (422), `internal_topic` (409) for another number of partitions.
     fn alter_topic(&self, topic: String, request: AlterTopicRequest) -> Answer<TopicAnswer>;
     /// Deletes a topic. Problems: `internal_topic` (409).
     fn delete_topic(&self, topic: String, request: DeleteTopicRequest) -> Answer<TopicAnswer>;
@@ -47,8 +47,8 @@ pub trait Act {
         expected_epoch: Option<i32>,
         request: MoveReplicasRequest,
     ) -> Answer<OperationView>;
-    /// Recovers partitions that have lost a majority of their replicas for good, each from a surviving log. Problems:
-    /// `unknown_node` (404), `node_alive`, `too_few_nodes`, `feature_level_too_low` (409).
+    /// Recovers partitions that have permanently lost a majority of their replicas, each from a surviving
+    /// log. Problems: `unknown_node` (404), `node_alive`, `too_few_nodes`, `feature_level_too_low` (409).
     fn recover(&self, request: RecoveryRequest) -> Answer<RecoveryAnswer>;
     /// The clusters in the object store. Problems: `no_archive` (409), `archive_unavailable` (503), as in the next two.
     fn archived_clusters(&self) -> Answer<ArchivedClusters>;
@@ -59,7 +59,7 @@ pub trait Act {
     ///
     /// Users and ACLs are restored only for an admin.
     fn restore(&self, request: RestoreRequest, by: Requester) -> Answer<RestoreAnswer>;
-    /// Lets a standby go on by itself. Problem: `not_a_standby` (409).
+    /// Promotes a standby. Problem: `not_a_standby` (409).
     fn promote(&self, request: PromoteRequest) -> Answer<Promoted>;
     /// Moves the leaderships of a node away and keeps them away (`drained`), or allows them to return.
     fn drain(&self, node: i32, drained: bool, request: DrainRequest) -> Answer<DrainAnswer>;

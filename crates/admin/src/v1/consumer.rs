@@ -3,16 +3,16 @@
 use axum::Json;
 use axum::body::Body;
 use axum::extract::State;
-use chronik_common::admin::v1::{
+use chronik_admin_types::v1::{
     ChangedValue, DeleteGroupRequest, GroupAnswer, GroupDetail, Groups, ResetOffsetsAnswer,
     ResetOffsetsRequest,
 };
 
+use crate::api_error::ApiError;
 use crate::audit::Audit;
 use crate::body::{RequestBody, read};
 use crate::name::Name;
-use crate::refusal::Refusal;
-use crate::routes::Backend;
+use crate::route::{Backend, NAME, Route};
 
 /// The most offsets of one reset that the audit notes.
 const MAX_VALUES: usize = 1000;
@@ -25,22 +25,45 @@ impl RequestBody for ResetOffsetsRequest {
     const EXAMPLE: &str = r#"{"topics": ["orders"], "to": "earliest", "dry_run": true}"#;
 }
 
-pub(super) async fn list(State(backend): Backend) -> Result<Json<Groups>, Refusal> {
+pub(super) fn routes() -> Vec<Route> {
+    vec![
+        Route::json::<Groups>("consumer groups", "get", "/admin/v1/groups")
+            .summary("List consumer groups with their lag.")
+            .handler(list),
+        Route::json::<GroupDetail>("consumer groups", "get", "/admin/v1/groups/{group}")
+            .summary("Describe a consumer group.")
+            .query(&[NAME])
+            .handler(describe),
+        Route::json::<GroupAnswer>("consumer groups", "delete", "/admin/v1/groups/{group}")
+            .summary("Delete a consumer group that has no members.")
+            .query(&[NAME])
+            .body::<DeleteGroupRequest>()
+            .handler(delete),
+        Route::json::<ResetOffsetsAnswer>(
+            "consumer groups",
+            "post",
+            "/admin/v1/groups/{group}/reset-offsets",
+        )
+        .summary("Set the committed offsets of a consumer group that has no members.")
+        .query(&[NAME])
+        .body::<ResetOffsetsRequest>()
+        .handler(reset_offsets),
+    ]
+}
+
+async fn list(State(backend): Backend) -> Result<Json<Groups>, ApiError> {
     Ok(Json(backend.list_groups().await?))
 }
 
-pub(super) async fn describe(
-    State(backend): Backend,
-    Name(group): Name,
-) -> Result<Json<GroupDetail>, Refusal> {
+async fn describe(State(backend): Backend, Name(group): Name) -> Result<Json<GroupDetail>, ApiError> {
     Ok(Json(backend.describe_group(group).await?))
 }
 
-pub(super) async fn reset_offsets(
+async fn reset_offsets(
     State(backend): Backend,
     Name(group): Name,
     body: Body,
-) -> Result<Json<ResetOffsetsAnswer>, Refusal> {
+) -> Result<Json<ResetOffsetsAnswer>, ApiError> {
     let request: ResetOffsetsRequest = read(body).await?;
     let object = format!("group {group}");
     let audit = Audit::new("group.reset_offsets", object, request.dry_run, request.reason.as_ref());
@@ -57,11 +80,11 @@ fn offsets(answer: &ResetOffsetsAnswer) -> Vec<ChangedValue> {
     changed.take(MAX_VALUES).collect()
 }
 
-pub(super) async fn delete(
+async fn delete(
     State(backend): Backend,
     Name(group): Name,
     body: Body,
-) -> Result<Json<GroupAnswer>, Refusal> {
+) -> Result<Json<GroupAnswer>, ApiError> {
     let request: DeleteGroupRequest = read(body).await?;
     let object = format!("group {group}");
     let audit = Audit::new("group.delete", object, request.dry_run, request.reason.as_ref());

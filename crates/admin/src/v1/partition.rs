@@ -5,14 +5,14 @@ use axum::body::Body;
 use axum::extract::{Path, State};
 use axum::http::header::IF_MATCH;
 use axum::http::{HeaderMap, StatusCode};
-use chronik_common::admin::OperationView;
-use chronik_common::admin::v1::{MoveReplicasRequest, TransferLeaderAnswer, TransferLeaderRequest};
+use chronik_admin_types::OperationView;
+use chronik_admin_types::v1::{MoveReplicasRequest, TransferLeaderAnswer, TransferLeaderRequest};
 
 use super::number;
+use crate::api_error::ApiError;
 use crate::audit::Audit;
 use crate::body::{RequestBody, read};
-use crate::refusal::Refusal;
-use crate::routes::Backend;
+use crate::route::{ACCEPTED_OR_DRY_RUN, Backend, Route};
 
 impl RequestBody for TransferLeaderRequest {
     const EXAMPLE: &str = r#"{"to": 2, "dry_run": true}"#;
@@ -22,25 +22,48 @@ impl RequestBody for MoveReplicasRequest {
     const EXAMPLE: &str = r#"{"replicas": [2, 3, 4], "dry_run": true}"#;
 }
 
-pub(super) async fn transfer_leader(
+pub(super) fn routes() -> Vec<Route> {
+    vec![
+        Route::json::<TransferLeaderAnswer>(
+            "partitions",
+            "post",
+            "/admin/v1/partitions/{topic}/{partition}/leader",
+        )
+        .summary("Transfer a partition's leadership; returns once the new leader has taken over.")
+        .body::<TransferLeaderRequest>()
+        .handler(transfer_leader),
+        Route::json::<OperationView>(
+            "partitions",
+            "post",
+            "/admin/v1/partitions/{topic}/{partition}/replicas",
+        )
+        .summary("Reassign a partition's replicas. 200 for a dry run.")
+        .body::<MoveReplicasRequest>()
+        .headers(&[("If-Match", "the leader epoch in quotes: 412 if it does not match")])
+        .statuses(ACCEPTED_OR_DRY_RUN)
+        .handler(move_replicas),
+    ]
+}
+
+async fn transfer_leader(
     State(backend): Backend,
     Path((topic, partition)): Path<(String, String)>,
     body: Body,
-) -> Result<Json<TransferLeaderAnswer>, Refusal> {
-    let partition = number(&partition, "a partition's number")?;
+) -> Result<Json<TransferLeaderAnswer>, ApiError> {
+    let partition = number(&partition, "a partition number")?;
     let request: TransferLeaderRequest = read(body).await?;
     let object = format!("partition {topic}-{partition}");
     let audit = Audit::new("leader.transfer", object, request.dry_run, request.reason.as_ref());
     audit.record(backend.transfer_leader(topic, partition, request)).await.map(Json)
 }
 
-pub(super) async fn move_replicas(
+async fn move_replicas(
     State(backend): Backend,
     Path((topic, partition)): Path<(String, String)>,
     headers: HeaderMap,
     body: Body,
-) -> Result<(StatusCode, Json<OperationView>), Refusal> {
-    let partition = number(&partition, "a partition's number")?;
+) -> Result<(StatusCode, Json<OperationView>), ApiError> {
+    let partition = number(&partition, "a partition number")?;
     let expected_epoch = expected_epoch(&headers)?;
     let request: MoveReplicasRequest = read(body).await?;
     let dry_run = request.dry_run;
@@ -52,12 +75,12 @@ pub(super) async fn move_replicas(
 }
 
 /// Parses the leader epoch in `If-Match`, with or without the quotes of an entity tag.
-fn expected_epoch(headers: &HeaderMap) -> Result<Option<i32>, Refusal> {
+fn expected_epoch(headers: &HeaderMap) -> Result<Option<i32>, ApiError> {
     let Some(value) = headers.get(IF_MATCH) else { return Ok(None) };
     let epoch = value.to_str().ok().and_then(|text| text.trim_matches('"').parse().ok());
     epoch.map(Some).ok_or_else(|| {
         let detail = "If-Match is not a leader epoch";
         let hint = "send the partition's leader_epoch in quotes, such as If-Match: \"5\"";
-        Refusal::invalid_request(StatusCode::BAD_REQUEST, detail, hint)
+        ApiError::invalid_request(StatusCode::BAD_REQUEST, detail, hint)
     })
 }

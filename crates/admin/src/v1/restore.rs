@@ -1,31 +1,46 @@
-//! What is in the archive, and restoring topics from there.
+//! Inspects the archive and restores topics from it.
 
 use axum::body::Body;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use axum::{Extension, Json};
-use chronik_common::admin::v1::{
+use chronik_admin_types::v1::{
     ArchivedClusters, PromoteRequest, Promoted, RestoreAnswer, RestoreRequest, Role, VerifiedLog,
 };
 
 use super::number;
+use crate::api_error::ApiError;
 use crate::audit::Audit;
 use crate::auth::allow;
 use crate::body::{RequestBody, read};
 use crate::caller::Principal;
-use crate::refusal::Refusal;
-use crate::routes::Backend;
+use crate::route::{Backend, Route};
 
 impl RequestBody for RestoreRequest {
     const EXAMPLE: &str =
         r#"{"topic": "orders", "new_name": "orders-at-noon", "at_ms": 1800000000000, "dry_run": true}"#;
 }
 
-pub(super) async fn restore(
+pub(super) fn routes() -> Vec<Route> {
+    vec![
+        Route::json::<ArchivedClusters>("partitions", "get", "/admin/v1/backup/clusters")
+            .summary("List the clusters in the object store.").handler(clusters),
+        Route::json::<VerifiedLog>("partitions", "get", "/admin/v1/backup/verify/{topic}/{partition}/{offset}")
+            .summary("Verify a partition's archive by reading it back for a few seconds, starting at an offset.").handler(verify),
+        Route::json::<RestoreAnswer>("partitions", "post", "/admin/v1/restore")
+            .summary("Restore topics from the archive. Users and ACLs are restored only with the role admin, which follow requires.")
+            .body::<RestoreRequest>().handler(restore),
+        Route::json::<Promoted>("partitions", "post", "/admin/v1/promote")
+            .summary("Promote a standby, so that it accepts records.")
+            .body::<PromoteRequest>().handler(promote),
+    ]
+}
+
+async fn restore(
     State(backend): Backend,
     Extension(key): Extension<Principal>,
     body: Body,
-) -> Result<Json<RestoreAnswer>, Refusal> {
+) -> Result<Json<RestoreAnswer>, ApiError> {
     let request: RestoreRequest = read(body).await?;
     let named = request.new_name.as_ref().or(request.topic.as_ref());
     let object = named.map_or_else(|| "all topics".to_owned(), |topic| format!("topic {topic}"));
@@ -44,24 +59,24 @@ impl RequestBody for PromoteRequest {
     const EXAMPLE: &str = r#"{"reason": "the other region is lost"}"#;
 }
 
-pub(super) async fn promote(State(backend): Backend, body: Body) -> Result<Json<Promoted>, Refusal> {
+async fn promote(State(backend): Backend, body: Body) -> Result<Json<Promoted>, ApiError> {
     let request: PromoteRequest = read(body).await?;
     let audit = Audit::new("cluster.promote", "the cluster".to_owned(), false, request.reason.as_ref());
     audit.record(backend.promote(request)).await.map(Json)
 }
 
-pub(super) async fn clusters(State(backend): Backend) -> Result<Json<ArchivedClusters>, Refusal> {
+async fn clusters(State(backend): Backend) -> Result<Json<ArchivedClusters>, ApiError> {
     Ok(Json(backend.archived_clusters().await?))
 }
 
-pub(super) async fn verify(
+async fn verify(
     State(backend): Backend,
     Path((topic, partition, from)): Path<(String, String, String)>,
-) -> Result<Json<VerifiedLog>, Refusal> {
+) -> Result<Json<VerifiedLog>, ApiError> {
     let partition = number(&partition, "a partition")?;
     let from = from.parse().ok().filter(|offset| *offset >= 0).ok_or_else(|| {
-        let detail = "an offset is a whole number from 0 on";
-        Refusal::invalid_request(StatusCode::BAD_REQUEST, detail, "begin with 0")
+        let detail = "an offset must be a non-negative integer";
+        ApiError::invalid_request(StatusCode::BAD_REQUEST, detail, "start at 0")
     })?;
     Ok(Json(backend.verify_backup(topic, partition, from).await?))
 }

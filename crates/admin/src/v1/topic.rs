@@ -4,15 +4,15 @@ use axum::Json;
 use axum::body::Body;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
-use chronik_common::admin::v1::{
+use chronik_admin_types::v1::{
     AlterTopicRequest, CreateTopicRequest, DeleteTopicRequest, DeletedTopics, TopicAnswer, TopicClients,
     UndeleteTopicRequest,
 };
 
+use crate::api_error::ApiError;
 use crate::audit::Audit;
 use crate::body::{RequestBody, read};
-use crate::refusal::Refusal;
-use crate::routes::Backend;
+use crate::route::{Backend, Route};
 
 impl RequestBody for CreateTopicRequest {
     const EXAMPLE: &str = r#"{"topic": "orders", "partitions": 6, "replication_factor": 3, "config": {"retention.ms": "3600000"}}"#;
@@ -31,10 +31,37 @@ impl RequestBody for UndeleteTopicRequest {
     const EXAMPLE: &str = r#"{"new_name": "orders-as-they-were"}"#;
 }
 
-pub(super) async fn create(
-    State(backend): Backend,
-    body: Body,
-) -> Result<(StatusCode, Json<TopicAnswer>), Refusal> {
+pub(super) fn routes() -> Vec<Route> {
+    vec![
+        Route::json::<TopicAnswer>("topics", "post", "/admin/v1/topics")
+            .summary("Create a topic. 200 for a dry run.")
+            .body::<CreateTopicRequest>()
+            .statuses(&[200, 201])
+            .handler(create),
+        Route::json::<TopicAnswer>("topics", "patch", "/admin/v1/topics/{topic}")
+            .summary("Add partitions to a topic and change its settings, atomically.")
+            .body::<AlterTopicRequest>()
+            .handler(alter),
+        Route::json::<TopicAnswer>("topics", "delete", "/admin/v1/topics/{topic}")
+            .summary("Delete a topic.")
+            .body::<DeleteTopicRequest>()
+            .handler(delete),
+        Route::json::<DeletedTopics>("topics", "get", "/admin/v1/deleted-topics")
+            .summary("List deleted topics that can be restored.")
+            .handler(deleted),
+        Route::json::<TopicAnswer>("topics", "post", "/admin/v1/topics/{topic}/undelete")
+            .summary("Restore a deleted topic.")
+            .body::<UndeleteTopicRequest>()
+            .handler(undelete),
+        Route::json::<TopicClients>("topics", "get", "/admin/v1/topics/{topic}/clients")
+            .summary(
+                "Clients that produced to or consumed from a topic in the last five minutes, on any node.",
+            )
+            .handler(clients),
+    ]
+}
+
+async fn create(State(backend): Backend, body: Body) -> Result<(StatusCode, Json<TopicAnswer>), ApiError> {
     let request: CreateTopicRequest = read(body).await?;
     let dry_run = request.dry_run;
     let object = format!("topic {}", request.topic);
@@ -43,11 +70,11 @@ pub(super) async fn create(
     Ok((if dry_run { StatusCode::OK } else { StatusCode::CREATED }, Json(answer)))
 }
 
-pub(super) async fn alter(
+async fn alter(
     State(backend): Backend,
     Path(topic): Path<String>,
     body: Body,
-) -> Result<Json<TopicAnswer>, Refusal> {
+) -> Result<Json<TopicAnswer>, ApiError> {
     let request: AlterTopicRequest = read(body).await?;
     let object = format!("topic {topic}");
     let partitions = request.partitions.map(|_| "partitions".to_owned());
@@ -56,11 +83,11 @@ pub(super) async fn alter(
     audit.record(backend.alter_topic(topic, request)).await.map(Json)
 }
 
-pub(super) async fn delete(
+async fn delete(
     State(backend): Backend,
     Path(topic): Path<String>,
     body: Body,
-) -> Result<Json<TopicAnswer>, Refusal> {
+) -> Result<Json<TopicAnswer>, ApiError> {
     let request: DeleteTopicRequest = read(body).await?;
     let object = format!("topic {topic}");
     let audit = Audit::new("topic.delete", object, request.dry_run, request.reason.as_ref());
@@ -68,24 +95,21 @@ pub(super) async fn delete(
     audit.record_values(backend.delete_topic(topic, request), |answer| answer.changes.clone()).await.map(Json)
 }
 
-pub(super) async fn deleted(State(backend): Backend) -> Result<Json<DeletedTopics>, Refusal> {
+async fn deleted(State(backend): Backend) -> Result<Json<DeletedTopics>, ApiError> {
     Ok(Json(backend.deleted_topics().await?))
 }
 
-pub(super) async fn undelete(
+async fn undelete(
     State(backend): Backend,
     Path(topic): Path<String>,
     body: Body,
-) -> Result<Json<TopicAnswer>, Refusal> {
+) -> Result<Json<TopicAnswer>, ApiError> {
     let request: UndeleteTopicRequest = read(body).await?;
     let object = format!("topic {topic}");
     let audit = Audit::new("topic.undelete", object, request.dry_run, request.reason.as_ref());
     audit.record(backend.undelete_topic(topic, request)).await.map(Json)
 }
 
-pub(super) async fn clients(
-    State(backend): Backend,
-    Path(topic): Path<String>,
-) -> Result<Json<TopicClients>, Refusal> {
+async fn clients(State(backend): Backend, Path(topic): Path<String>) -> Result<Json<TopicClients>, ApiError> {
     Ok(Json(backend.topic_clients(topic).await?))
 }

@@ -3,22 +3,34 @@
 use axum::Json;
 use axum::body::Body;
 use axum::extract::State;
-use chronik_common::admin::v1::{AbortTransactionRequest, AbortedTransaction, UnfinishedTransactions};
+use chronik_admin_types::v1::{AbortTransactionRequest, AbortedTransaction, UnfinishedTransactions};
 
+use crate::api_error::ApiError;
 use crate::audit::Audit;
 use crate::body::{RequestBody, read};
-use crate::refusal::Refusal;
-use crate::routes::Backend;
+use crate::route::{Backend, Route};
 
 impl RequestBody for AbortTransactionRequest {
     const EXAMPLE: &str = r#"{"transactional_id": "checkout-1", "dry_run": true}"#;
 }
 
-pub(super) async fn list(State(backend): Backend) -> Result<Json<UnfinishedTransactions>, Refusal> {
+pub(super) fn routes() -> Vec<Route> {
+    vec![
+        Route::json::<UnfinishedTransactions>("transactions", "get", "/admin/v1/transactions")
+            .summary("List open transactions, oldest first.")
+            .handler(list),
+        Route::json::<AbortedTransaction>("transactions", "post", "/admin/v1/transactions/abort")
+            .summary("Abort the open transaction of a transactional id, in all its partitions.")
+            .body::<AbortTransactionRequest>()
+            .handler(abort),
+    ]
+}
+
+async fn list(State(backend): Backend) -> Result<Json<UnfinishedTransactions>, ApiError> {
     Ok(Json(backend.list_transactions().await?))
 }
 
-pub(super) async fn abort(State(backend): Backend, body: Body) -> Result<Json<AbortedTransaction>, Refusal> {
+async fn abort(State(backend): Backend, body: Body) -> Result<Json<AbortedTransaction>, ApiError> {
     let request: AbortTransactionRequest = read(body).await?;
     let object = format!("transaction {}", request.transactional_id);
     let audit = Audit::new("transaction.abort", object, request.dry_run, request.reason.as_ref());

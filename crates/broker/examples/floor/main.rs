@@ -2,10 +2,10 @@
 //!
 //! `cargo run --release -p chronik-broker --example floor -- [--groups 1,100,1000] [--seconds 5]`
 //!
-//! It measures CRC-32C over blocks as large as a small batch and a large one, and rounds of openraft. The three replicas of each
-//! group run in this process and on one thread, with logs in memory and function calls as messages. The program prints the time
-//! that a round costs all three together, and the memory that a replica takes when it is new and after it has worked. Each group
-//! has one proposal under way at a time.
+//! It measures CRC-32C over blocks as large as a small batch and a large one, and rounds of openraft. The
+//! three replicas of each group run in this process and on one thread, with logs in memory and function calls
+//! as messages. The program prints the time that a round costs all three together, and the memory that a
+//! replica takes when it is new and after it has worked. Each group has one proposal in flight at a time.
 
 #![allow(clippy::cast_precision_loss)]
 

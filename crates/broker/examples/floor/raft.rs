@@ -162,7 +162,7 @@ struct Content {
     vote: Option<VoteOf<Types>>,
 }
 
-/// How many entries a log keeps: more than can be under way to a follower.
+/// How many entries a log keeps: more than can be in flight to a follower.
 const KEPT: usize = 64;
 
 impl RaftLogReader<Types> for Log {

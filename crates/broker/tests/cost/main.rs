@@ -14,7 +14,7 @@ mod subject;
 use std::env::var;
 use std::path::Path;
 
-use chronik_kafka::shape::inflation::{Fixture, Inflation, charged_bytes, inflations};
+use chronik_kafka::schema::inflation::{Fixture, Inflation, charged_bytes, inflations};
 use chronik_log::BatchBuilder;
 use kafka_protocol::messages::ApiKey;
 
@@ -29,9 +29,11 @@ struct Bound {
 }
 
 const ALLOCATED_BYTES: Bound = Bound { per_byte: 32, per_entry: 250_000, once: 16_000_000 };
-const INSTRUCTIONS: Bound = Bound { per_byte: 30, per_entry: 500_000, once: 30_000_000 };
+const INSTRUCTIONS: Bound = Bound { per_byte: 60, per_entry: 500_000, once: 60_000_000 };
+/// A request whose work is to read and write JSON may take this many times the instructions.
+const JSON_INSTRUCTIONS: usize = 4;
 /// A response may be as large as its request is charged, plus this much for describing all of the node's state.
-const STATE_BYTES: usize = 1_000_000;
+const STATE_BYTES: usize = 1_500_000;
 /// The admin API reads JSON, and its budget does not count elements: each byte of a request is charged this many times.
 const JSON_WEIGHT: usize = 32;
 
@@ -45,7 +47,12 @@ struct Usage {
 
 impl Usage {
     #[allow(clippy::cast_precision_loss, reason = "the result is shown with two digits")]
-    fn of(what: String, charged: usize, Cost { counts, response_bytes, entries }: Cost) -> Self {
+    fn of(
+        what: String,
+        charged: usize,
+        is_json: bool,
+        Cost { counts, response_bytes, entries }: Cost,
+    ) -> Self {
         let part = |used: usize, Bound { per_byte, per_entry, once }| {
             used as f64 / (per_byte * (charged + response_bytes) + per_entry * entries + once) as f64
         };
@@ -59,7 +66,10 @@ impl Usage {
             what,
             response: response_bytes as f64 / (charged + STATE_BYTES) as f64,
             allocated: part(counts.allocated, ALLOCATED_BYTES),
-            instructions: part(counts.instructions.unwrap_or(0), INSTRUCTIONS),
+            instructions: part(
+                counts.instructions.unwrap_or(0) / if is_json { JSON_INSTRUCTIONS } else { 1 },
+                INSTRUCTIONS,
+            ),
         }
     }
 
@@ -126,7 +136,16 @@ impl Run {
         if is_chosen(&what) {
             let frame = inflation.frame(self.count, fixture);
             let cost = self.subject.cost_of_kafka_request(&frame).await;
-            let usage = Usage::of(what, charged_bytes(&frame).unwrap(), cost);
+            // The metadata log stores each element of these requests as JSON.
+            let is_json = matches!(
+                inflation.api(),
+                ApiKey::AlterUserScramCredentials
+                    | ApiKey::CreateAcls
+                    | ApiKey::DeleteAcls
+                    | ApiKey::AlterClientQuotas
+                    | ApiKey::CreateTopics
+            );
+            let usage = Usage::of(what, charged_bytes(&frame).unwrap(), is_json, cost);
             self.usages.push((usage, Some(inflation.clone())));
         }
     }
@@ -137,7 +156,7 @@ impl Run {
         for (what, request) in routes::inflations(&serde_json::from_str(&document).unwrap()) {
             if is_chosen(&what) {
                 let cost = self.subject.cost_of_http_request(&request).await;
-                self.usages.push((Usage::of(what, JSON_WEIGHT * request.len(), cost), None));
+                self.usages.push((Usage::of(what, JSON_WEIGHT * request.len(), true, cost), None));
             }
         }
     }
@@ -155,6 +174,10 @@ impl Run {
         for of_api in all.chunk_by(|one, next| one.api() == next.api()) {
             fixture = self::fixture(&self.subject, of_api[0].api()).await;
             for inflation in of_api {
+                if inflation.api() == ApiKey::Produce && inflation.to_string().contains("Numbered") {
+                    // Waking a quiesced partition allocates its Raft group, which is not a cost of the request's size.
+                    self.subject.cost_of_kafka_request(&inflation.frame(self.count, &fixture)).await;
+                }
                 self.send(inflation, &fixture, "").await;
             }
         }

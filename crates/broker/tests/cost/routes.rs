@@ -3,7 +3,7 @@
 
 use serde_json::{Map, Value, json};
 
-use crate::subject::{Subject, numbered};
+use crate::subject::{Subject, loopback_address, numbered};
 
 /// The size to which a body is inflated; the API accepts 64 KiB.
 const BODY_BYTES: usize = 60_000;
@@ -45,6 +45,12 @@ pub fn inflations(document: &Value) -> Vec<(String, String)> {
 fn example(example: &Value, schema: &Value) -> Value {
     let mut example: Value =
         serde_json::from_str(&example.to_string().replace("\"orders\"", "\"topic\"")).unwrap();
+    // The node connects to an invited node, so that one gets closed ports at this test's own address.
+    for (port, name) in (1..).zip(["kafka_addr", "wal_addr", "raft_addr"]) {
+        if let Some(address) = example.get_mut(name) {
+            *address = json!(format!("{}:{port}", loopback_address()));
+        }
+    }
     for (name, property) in schema["properties"].as_object().into_iter().flatten() {
         let is = |kind: &str| property["type"] == kind || property["type"][0] == kind;
         let value = match () {

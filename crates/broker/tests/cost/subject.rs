@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use chronik_broker::last_lines::LastLines;
-use chronik_broker::node::{Running, World, start};
+use chronik_broker::{Host, Running, start};
 use chronik_common::HostPort;
 use chronik_common::config::{Environment, Flags, load};
 use chronik_wal::disk::MemoryDisk;
@@ -51,6 +51,12 @@ pub fn numbered(name: &str, number: usize) -> String {
     if number == 0 { name.to_owned() } else { format!("{name}{number}") }
 }
 
+/// An address at which no other test binds ports.
+pub fn loopback_address() -> String {
+    let [_, _, high, low] = std::process::id().to_be_bytes();
+    format!("127.77.{high}.{low}")
+}
+
 fn text(text: impl Into<String>) -> StrBytes {
     StrBytes::from_string(text.into())
 }
@@ -67,9 +73,7 @@ impl Subject {
         chronik_common::clock::simulate(1_800_000_000_000);
         let flags = Flags { data_dir: Some("/data".into()), ..Flags::default() };
         let mut config = load(&flags, &Environment::default().or("CHRONIK_ADMIN_API_KEY", KEY)).unwrap();
-        // No other test binds ports at this loopback address.
-        let [_, _, high, low] = std::process::id().to_be_bytes();
-        let host = format!("127.77.{high}.{low}");
+        let host = loopback_address();
         let free = [(); 4].map(|()| TcpListener::bind((&*host, 0)).unwrap());
         let [kafka, admin, wal, raft] =
             free.map(|port| HostPort::new(&host, port.local_addr().unwrap().port()));
@@ -81,9 +85,9 @@ impl Subject {
         config.acl.enabled = true;
         // Waking a quiesced group allocates its queues, whichever request does it.
         config.sleep_after = Duration::from_hours(24);
-        let mut world = World::simulated(MemoryDisk::default(), seed);
-        world.rest = std::sync::Arc::new(|| Duration::from_millis(1));
-        let running = start(config, world, LastLines::default()).await.unwrap();
+        let mut host = Host::simulated(MemoryDisk::default(), seed);
+        host.rest = std::sync::Arc::new(|| Duration::from_millis(1));
+        let running = start(config, host, LastLines::default()).await.unwrap();
         let mut subject = Self { running, kafka, admin, topic_ids: Vec::new() };
         subject.fill().await;
         subject

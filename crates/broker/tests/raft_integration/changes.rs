@@ -22,7 +22,7 @@ async fn advance(cluster: &Cluster, goal: &[RaftNodeId]) -> bool {
         Step::AddLearners(ids) => group.add_learners(&ids).await.unwrap(),
         Step::ChangeVoters(ids) => drop(group.change_voters(&ids).await),
         Step::DropLearners(ids) => group.drop_learners(&ids).await.unwrap(),
-        Step::HandOver(heirs) => assert!(group.hand_over(&heirs).await),
+        Step::HandOver(transfer_targets) => assert!(group.hand_over(&transfer_targets).await),
         Step::Await(_) => tokio::task::yield_now().await,
     }
     false
@@ -106,9 +106,9 @@ async fn a_leader_without_a_majority_cannot_say_that_it_leads_one() {
 #[tokio::test]
 async fn a_leader_whose_heir_is_dead_does_not_stay_mute() {
     let mut cluster = Cluster::start().await;
-    let (leader, heir, _) = cluster.roles().await;
-    cluster.kill(heir).await;
-    assert!(cluster.node(leader).group().hand_over(&[replica(heir)]).await, "another one takes it");
+    let (leader, target, _) = cluster.roles().await;
+    cluster.kill(target).await;
+    assert!(cluster.node(leader).group().hand_over(&[replica(target)]).await, "another one takes it");
     until("it is known", || cluster.node(leader).group().leads().is_none()).await;
     assert_eq!(cluster.leader().await.append(&batch("a")).await, Ok(0));
 }
@@ -116,11 +116,11 @@ async fn a_leader_whose_heir_is_dead_does_not_stay_mute() {
 #[tokio::test]
 async fn a_hand_over_goes_on_though_who_asked_for_it_is_gone() {
     let mut cluster = Cluster::start().await;
-    let (leader, heir, _) = cluster.roles().await;
-    cluster.kill(heir).await;
+    let (leader, target, _) = cluster.roles().await;
+    cluster.kill(target).await;
     let group = cluster.node(leader).group();
-    let heirs = [replica(heir)];
-    drop(tokio::time::timeout(Duration::from_millis(10), group.hand_over(&heirs)).await);
+    let transfer_targets = [replica(target)];
+    drop(tokio::time::timeout(Duration::from_millis(10), group.hand_over(&transfer_targets)).await);
     until("another one leads", || group.leads().is_none()).await;
     assert_eq!(cluster.leader().await.append(&batch("a")).await, Ok(0));
 }
@@ -128,11 +128,11 @@ async fn a_hand_over_goes_on_though_who_asked_for_it_is_gone() {
 #[tokio::test]
 async fn a_leader_that_nobody_could_take_over_from_is_replaced_once_the_others_are_back() {
     let mut cluster = Cluster::start().await;
-    let (leader, heir, third) = cluster.roles().await;
-    cluster.kill(heir).await;
+    let (leader, target, third) = cluster.roles().await;
+    cluster.kill(target).await;
     cluster.kill(third).await;
-    assert!(!cluster.node(leader).group().hand_over(&[replica(heir)]).await, "nobody is there");
-    cluster.revive(heir).await;
+    assert!(!cluster.node(leader).group().hand_over(&[replica(target)]).await, "nobody is there");
+    cluster.revive(target).await;
     cluster.revive(third).await;
     assert_eq!(cluster.leader().await.append(&batch("a")).await, Ok(0));
 }

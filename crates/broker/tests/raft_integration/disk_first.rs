@@ -54,7 +54,7 @@ async fn votes_and_entries_are_on_the_disk_before_anybody_hears_of_them() {
         body: vec![batch("a")],
     };
     let append = |entries| Body::Append(Append { vote: vote(true), prev: last, commit: None, entries });
-    // The new leader's first message has no entries: the replica only writes down who leads.
+    // The new leader's first message has no entries: the replica only records the leader.
     for message in [Body::Vote(candidate), append(vec![]), append(vec![entry])] {
         works.store(false, Relaxed);
         let mut answer = Box::pin(group.handle(message));

@@ -80,7 +80,7 @@ async fn a_follower_that_lacks_what_the_leader_cannot_read_waits_and_all_others_
     cluster.settle(11).await;
     // openraft reads what it sends before it waits for the next try: only a group that sleeps has no sound copy on its way.
     cluster.all_sleep().await;
-    // The value is damaged on both nodes, so that neither can read it as the leader.
+    // The value is corrupt on both nodes, so that neither can read it as the leader.
     let dirs = cluster.nodes.iter().map(|node| cluster.dir.path().join(replica(node.id).to_string()));
     let damaged: Vec<_> = dirs.flat_map(|dir| damage(&dir, needle.as_bytes())).collect();
 

@@ -64,9 +64,9 @@ impl CallHandler for NoCalls {
 }
 
 /// Admits every node.
-struct OpenDoor;
+struct AdmitAll;
 
-impl Admission for OpenDoor {
+impl Admission for AdmitAll {
     fn join(&self, _: Bytes, _: String, _: Option<Certificate>) -> BoxFuture<Verdict> {
         Box::pin(std::future::ready(Verdict::Later("nobody joins here".into())))
     }
@@ -144,7 +144,7 @@ impl Node {
         let service = Service {
             me: id,
             announced: Announced::new(introduction()),
-            admission: Arc::new(OpenDoor),
+            admission: Arc::new(AdmitAll),
             stop: CancellationToken::new(),
             parts: Arc::new(OnceLock::from(parts)),
         };
@@ -223,7 +223,8 @@ pub(crate) async fn try_open_partition(groups: &Groups, me: RaftNodeId) -> io::R
     try_open_as(groups, me, [1, 2, 3].map(replica).into(), None).await
 }
 
-/// Opens the partition with a group of these founders. The replica takes over the log of `predecessor`, if there is one.
+/// Opens the partition with a group of these initial voters. The replica takes over the log of `predecessor`,
+/// if there is one.
 pub(crate) async fn try_open_as(
     groups: &Groups,
     me: RaftNodeId,
@@ -255,7 +256,7 @@ pub(crate) fn batch(value: &str) -> Bytes {
 
 pub(crate) type Addresses = HashMap<i32, SocketAddr>;
 
-/// The founders 1, 2 and 3 and the nodes that have joined, without those that are down.
+/// The initial voters 1, 2 and 3 and the nodes that have joined, without those that are down.
 pub(crate) struct Cluster {
     pub(crate) dir: TempDir,
     pub(crate) addresses: Addresses,
@@ -268,7 +269,7 @@ impl Cluster {
         Self::found(TIMING, Node::start).await
     }
 
-    /// Starts a cluster whose group falls asleep a moment after a record.
+    /// Starts a cluster whose group quiesces a moment after a record.
     pub(crate) async fn start_sleepy() -> Self {
         Self::found(Timing { sleep_after: Duration::from_millis(100), ..TIMING }, Node::start).await
     }
@@ -330,7 +331,7 @@ impl Cluster {
             .push(Node::start(me, self.directory(me), self.addresses.clone(), listener, self.timing).await);
     }
 
-    /// Starts a node that is not among the founders; the others learn its address.
+    /// Starts a node that is not among the initial voters; the others learn its address.
     pub(crate) async fn join(&mut self, me: RaftNodeId) {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let address = listener.local_addr().unwrap();
@@ -372,8 +373,8 @@ impl Cluster {
             }
             let leads = from.partition.ready_term();
             if leads.is_some() && leads != asked_in {
-                let (group, heir) = (from.group().clone(), to.group().me());
-                tokio::spawn(async move { group.hand_over(&[heir]).await });
+                let (group, target) = (from.group().clone(), to.group().me());
+                tokio::spawn(async move { group.hand_over(&[target]).await });
                 asked_in = leads;
             }
             assert!(Instant::now() < deadline, "node {} does not lead within {PATIENCE:?}", to.id);
@@ -389,7 +390,7 @@ impl Cluster {
 
     /// Waits until the group sleeps on all nodes that run.
     pub(crate) async fn all_sleep(&self) {
-        until("all sleep", || self.nodes.iter().all(|node| node.group().is_asleep())).await;
+        until("all sleep", || self.nodes.iter().all(|node| node.group().is_quiesced())).await;
     }
 
     pub(crate) async fn assert_equal_logs(&self) {

@@ -10,11 +10,11 @@
     reason = "a test fails by panicking, in its helpers too"
 )]
 
+mod bootstrap;
 mod changes;
 mod disk_first;
 mod failing;
-mod founding;
 mod harness;
+mod quiescence;
 mod recovery;
 mod replication;
-mod sleeping;

@@ -1,4 +1,4 @@
-//! After a majority is lost for good, one replica continues alone with its log.
+//! After a majority is permanently lost, one replica continues alone with its log.
 
 use std::sync::Arc;
 

@@ -1,11 +1,12 @@
-//! Where a log starts and ends. The end never moves back. The start never moves back either, and only as far on as somebody asked.
+//! Checks the start and end offsets of a log. Neither moves back, and the start advances only as far as a
+//! client requested.
 
 use super::Log;
 use crate::history::{Action, Outcome, Which};
 use crate::marks::{Mark, Marks};
 use crate::{Kind, Report};
 
-/// Judges each answer about the log's bounds, and what is there after the run.
+/// Checks each response about the log's bounds, and the final state after the run.
 pub(super) fn judge(log: &Log, report: &mut Report) {
     ends(log, report);
     starts(log, report);
@@ -36,7 +37,7 @@ fn ends(log: &Log, report: &mut Report) {
         };
         if let Some(mark) = before.filter(|mark| mark.level > end) {
             report.add(Kind::EndWentBack, [mark.by, by], || {
-                format!("{log} was told to end at {end}, after it was known to reach {}.", mark.level)
+                format!("{log} was reported to end at {end}, after it was known to reach {}.", mark.level)
             });
         }
     }
@@ -78,7 +79,7 @@ fn starts(log: &Log, report: &mut Report) {
         let request = asked.at(settled);
         if log.retention.is_none_or(|since| since > settled) && start > request.map_or(0, |mark| mark.level) {
             report.add(Kind::DeletedUnasked, request.map(|mark| mark.by).into_iter().chain([by]), || {
-                format!("{log} starts at {start}, and nobody asked for that.")
+                format!("{log} starts at {start}, but no client requested that deletion.")
             });
         }
         if let Some(mark) = known.before(operation.began).filter(|mark| is_newest && mark.level > start) {

@@ -5,7 +5,7 @@ use super::places::Place;
 use crate::history::Action;
 use crate::{Kind, Report};
 
-/// Judges all fetches by what is known to be in the log.
+/// Checks all fetches against the known contents of the log.
 pub(super) fn judge(log: &Log, places: &[Place], report: &mut Report) {
     let mut offsets: Vec<u64> = places.iter().map(|place| place.offset).collect();
     offsets.dedup();

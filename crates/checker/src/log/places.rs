@@ -5,12 +5,12 @@ use std::iter;
 use super::Log;
 use crate::history::Action;
 
-/// A record at an offset, as one client or more saw it or were told.
+/// A record at an offset, as fetched by or acknowledged to one or more clients.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Place {
     pub offset: u64,
     pub value: u64,
-    /// The operation by which its producer was told this offset.
+    /// The operation that acknowledged this offset to the producer.
     pub told: Option<usize>,
     /// The operation that read it, during the run or after it.
     pub read: Option<usize>,

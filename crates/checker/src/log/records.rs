@@ -1,4 +1,5 @@
-//! What became of each record: it is there once if it was acknowledged, once or never if nobody knows, and never if it was refused.
+//! Checks the fate of each record: it appears once if it was acknowledged, at most once if the outcome is
+//! unknown, and never if it was rejected.
 
 use std::iter;
 
@@ -115,10 +116,10 @@ fn too_many(log: &Log, record: &Record, allowed: usize, report: &mut Report) {
     let offsets = || places.iter().map(|p| p.offset.to_string()).collect::<Vec<_>>().join(" and ");
     match (places.iter().find(|p| p.read.is_none()), places.iter().find(|p| p.read.is_some())) {
         _ if sent.is_empty() => report.add(Kind::NeverSent, operations, || {
-            format!("{log} has record {value} at {}, and nobody sent it there.", offsets())
+            format!("{log} has record {value} at {}, but no client sent it there.", offsets())
         }),
         _ if allowed == 0 => report.add(Kind::RefusedButThere, operations, || {
-            format!("{log} has record {value} at {}, though it was refused.", offsets())
+            format!("{log} has record {value} at {}, though it was rejected.", offsets())
         }),
         (Some(told), Some(read)) if places.len() == 2 => report.add(Kind::Misplaced, operations, || {
             format!(

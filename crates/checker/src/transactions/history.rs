@@ -1,6 +1,6 @@
 //! The history of a run with transactions: a list of [`Event`]s in any order. In a file each is one line of JSON.
 //!
-//! These rules hold for whoever writes one:
+//! These rules hold for every history:
 //! - A *partition* is any name that stands for one, such as `orders-0`. Nothing is deleted from it, and only the transactions of
 //!   the history write to it.
 //! - A *value* is a number that stands for one record in the whole history. What is tried again after an abort has other values.
@@ -21,7 +21,7 @@ pub enum Event {
     Transaction(Transaction),
     /// A consumer read with `read_committed` during the run.
     Read {
-        /// Who read.
+        /// The consumer.
         reader: Name,
         /// The partition.
         partition: Name,
@@ -56,8 +56,8 @@ pub enum Event {
 /// A transaction as its producer saw it.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Transaction {
-    /// Who made it: a transactional id that is used by one instance after the other. Instances that are at work at the same
-    /// time need names of their own.
+    /// The producer: a transactional id that is used by one instance at a time. Concurrent instances need
+    /// their own names.
     pub producer: Name,
     /// Its number. A later transaction of the same producer has a higher one.
     pub id: u64,
@@ -82,7 +82,7 @@ pub enum Outcome {
     Committed,
     /// No commit was ever asked for, or it certainly has no effect.
     Aborted,
-    /// All that it sent was acknowledged if a commit was asked for, and nobody knows what became of that.
+    /// If a commit was requested, all its records were acknowledged, but the outcome is unknown.
     #[default]
     Unknown,
 }

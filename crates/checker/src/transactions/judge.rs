@@ -98,7 +98,8 @@ impl<'a> Judge<'a> {
     /// Notes that a value was seen, and returns its transaction and its place there.
     fn value(&mut self, reader: &str, partition: Option<&str>, value: u64) -> Option<(usize, usize)> {
         let Some(&Write { transaction: index, place, .. }) = self.writes.get(&value) else {
-            self.report.add(Kind::NeverSent, format_args!("{reader} got value {value}, which nobody sent"));
+            self.report
+                .add(Kind::NeverSent, format_args!("{reader} got value {value}, which no client sent"));
             return None;
         };
         let transaction = self.transactions[index];
@@ -121,7 +122,8 @@ impl<'a> Judge<'a> {
     /// Notes that a committed offset was seen, and returns its transaction.
     fn offset(&mut self, cursor: &'a str, offset: i64) -> Option<usize> {
         let Some(&index) = self.commits.get(&(cursor, offset)) else {
-            self.report.add(Kind::NeverSent, format_args!("{cursor} had offset {offset}, which nobody sent"));
+            self.report
+                .add(Kind::NeverSent, format_args!("{cursor} had offset {offset}, which no client sent"));
             return None;
         };
         self.seen[index] = true;
@@ -250,7 +252,7 @@ impl<'a> Judge<'a> {
             match last.cmp(&Some(index)) {
                 Ordering::Equal => some_there = true,
                 Ordering::Less if took_effect => {
-                    missing.get_or_insert_with(|| format!("{cursor} has not come to offset {offset}"));
+                    missing.get_or_insert_with(|| format!("{cursor} has not reached offset {offset}"));
                 }
                 _ => (),
             }

@@ -1,11 +1,11 @@
-//! Judges transactions by what producers were told, and by what consumers read with `read_committed`.
+//! Checks transactions against the responses to producers and the records read with `read_committed`.
 //!
-//! It needs no times, and reports only what Kafka promises. So two transactions may be in one order in one partition and in the
-//! other order in another, and a commit that was answered need not be visible at once. A transaction of which nobody knows the
-//! outcome counts as committed as soon as anything of it was seen.
+//! It needs no timestamps and checks only Kafka's guarantees. Two transactions may therefore be ordered
+//! differently in two partitions, and an acknowledged commit need not be visible at once. A transaction with
+//! an unknown outcome counts as committed as soon as any part of it is seen.
 //!
-//! [`Event`] says what a history is made of, [`Kind`] what is promised. But for one sorting of the transactions and one binary
-//! search for each read, the time is linear in the length of the history.
+//! [`Event`] defines the input format and [`Kind`] lists the guarantees. Apart from one sort of the
+//! transactions and one binary search per read, the time is linear in the length of the history.
 
 mod cycles;
 mod history;
@@ -17,7 +17,7 @@ mod tests;
 pub use history::{Event, Outcome, Transaction};
 pub use report::{Figures, Kind, Report};
 
-/// Finds all that contradicts what is promised of transactions.
+/// Finds all violations of the transactional guarantees.
 pub fn check(history: &[Event]) -> Report {
     judge::judge(history)
 }

@@ -17,7 +17,7 @@ pub enum Kind {
     Lost,
     /// A record is in the log more than once.
     Doubled,
-    /// A record or an offset was seen where nobody sent it.
+    /// A record or an offset was seen where no client sent it.
     NeverSent,
     /// A reader went past a committed record.
     Skipped,
@@ -48,7 +48,7 @@ pub struct Figures {
     pub offsets_seen: usize,
 }
 
-/// The judgement of a history. Displayed, it tells the findings and how much was checked.
+/// The result of checking a history. `Display` prints the findings and how much was checked.
 #[derive(Debug, Clone, Default)]
 pub struct Report {
     /// What was found; of each kind the first ones only.
@@ -80,7 +80,7 @@ impl fmt::Display for Report {
             writeln!(f, "{kind:?}: {what}.")?;
         }
         for (kind, &found) in self.found.iter().filter(|(_, found)| **found > DESCRIBED) {
-            writeln!(f, "Of {kind:?} there are {found}; the first {DESCRIBED} are above.")?;
+            writeln!(f, "{kind:?}: {found} violations; the first {DESCRIBED} are shown above.")?;
         }
         let Figures { committed, aborted, unknown, unknown_committed, read, offsets_seen } = self.figures;
         writeln!(

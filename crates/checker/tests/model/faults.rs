@@ -58,7 +58,7 @@ fn tells_a_wrong_offset(history: &mut Vec<Operation>, pick: usize) -> Option<()>
 
 fn leaves_out_a_record(history: &mut Vec<Operation>, pick: usize) -> Option<()> {
     let record = fetched(history, pick)?.remove(1);
-    // Else nobody may know that it was ever at this offset: a record that is sent again is acknowledged at another one.
+    // Otherwise it may never be seen at this offset: a retried record is acknowledged at another one.
     let acknowledged = |operation: &Operation| match &operation.action {
         Action::Produce { values, offset: Some(base), .. } if operation.outcome == Outcome::Done => {
             (*base..).zip(values.iter().copied()).any(|place| place == record)

@@ -20,7 +20,7 @@ pub struct Step {
     pick: u64,
     /// How long after the step before.
     after: u64,
-    /// How long the request is under way, and then its answer.
+    /// How long the request is in flight, and then its response.
     under_way: (u64, u64),
     fate: Fate,
 }
@@ -178,7 +178,7 @@ struct Log {
 }
 
 impl Cluster {
-    /// Does what is asked, all at once, and fills in the answer. Returns whether it was accepted.
+    /// Does what is asked, all at once, and fills in the response. Returns whether it was accepted.
     fn serve(&mut self, client: usize, action: &mut Action) -> bool {
         match action {
             Action::Produce { partition, values, producer, offset, .. } => {

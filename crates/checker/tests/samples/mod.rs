@@ -14,7 +14,7 @@ pub fn operation(client: &str, when: Range<u64>, action: Action) -> Operation {
     }
 }
 
-/// Nobody knows whether it happened.
+/// The outcome is unknown.
 pub fn unknown(operation: Operation) -> Operation {
     Operation { outcome: Outcome::Unknown, ended: None, ..operation }
 }
@@ -23,7 +23,7 @@ pub fn refused(operation: Operation) -> Operation {
     Operation { outcome: Outcome::Refused, ..operation }
 }
 
-/// The producer is not idempotent. `offset`: as it was told.
+/// The producer is not idempotent. `offset` is the acknowledged offset.
 pub fn send(when: Range<u64>, values: &[u64], offset: Option<u64>) -> Operation {
     let (topic, values) = ("t".into(), values.to_vec());
     operation("p", when, Action::Produce { topic, partition: 0, values, producer: None, offset })

@@ -1,14 +1,14 @@
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use chronik_common::HostPort;
 use chronik_tls::testing::Authority;
+use chronik_util::HostPort;
 use parking_lot::Mutex;
 use tokio::sync::watch;
 
 use super::*;
 use chronik_metadata::{Broker, LEVELS, OperationKind};
-use chronik_raft::transport::hello::{Founder, Introduction};
+use chronik_raft::transport::hello::{InitialVoter, Introduction};
 
 const CLUSTER: &str = "c";
 
@@ -24,8 +24,8 @@ pub(crate) struct FakeRegistry {
 }
 
 impl FakeRegistry {
-    /// The registry of a cluster that these directories have founded. None of its brokers is alive.
-    pub fn founded_by(founders: &[Founder]) -> Arc<Self> {
+    /// The registry of a cluster that these directories have bootstrapped. None of its brokers is alive.
+    pub fn founded_by(founders: &[InitialVoter]) -> Arc<Self> {
         let registry = Self {
             image: Mutex::new(MetadataImage::new()),
             alive: Mutex::default(),
@@ -37,7 +37,7 @@ impl FakeRegistry {
             registry.apply(registration(
                 founder.id,
                 founder.directory_id,
-                chronik_metadata::Standing::Founder,
+                chronik_metadata::Standing::InitialVoter,
             ));
         }
         Arc::new(registry)
@@ -96,9 +96,9 @@ fn registration(id: BrokerId, directory_id: Uuid, standing: chronik_metadata::St
     Command::RegisterBroker { id, directory_id, endpoints, rack, version, levels, standing }
 }
 
-/// The directory that the node had when the cluster was founded.
-fn founder(id: BrokerId) -> Founder {
-    Founder { id, directory_id: Uuid::from_u128(id as u128) }
+/// The directory that the node had when the cluster was bootstrapped.
+fn founder(id: BrokerId) -> InitialVoter {
+    InitialVoter { id, directory_id: Uuid::from_u128(id as u128) }
 }
 
 const OTHER_DIRECTORY: Uuid = Uuid::from_u128(1000);
@@ -106,7 +106,7 @@ const OTHER_DIRECTORY: Uuid = Uuid::from_u128(1000);
 /// Node 1 of a cluster of three.
 struct Asked {
     registry: Arc<FakeRegistry>,
-    doorkeeper: Doorkeeper,
+    doorkeeper: JoinAdmission,
 }
 
 impl Asked {
@@ -118,7 +118,7 @@ impl Asked {
         let announced =
             Announced::new(Introduction { directory_id, peers, levels: LEVELS, cluster: Some(cluster) });
         let registry = FakeRegistry::founded_by(&founders);
-        let doorkeeper = Doorkeeper::new(1, announced);
+        let doorkeeper = JoinAdmission::new(1, announced);
         doorkeeper.open(registry.clone());
         Self { registry, doorkeeper }
     }
@@ -240,7 +240,7 @@ async fn a_member_is_known_by_the_certificate_of_its_host_and_a_newcomer_may_hav
 }
 
 #[tokio::test]
-async fn what_the_log_refuses_is_refused() {
+async fn what_the_log_refuses_is_rejected() {
     let asked = Asked::new();
     asked.registry.invite(4);
     let mut command = registration(4, OTHER_DIRECTORY, chronik_metadata::Standing::Member);
@@ -262,23 +262,23 @@ async fn without_a_metadata_leader_a_node_is_asked_to_come_again() {
 #[tokio::test]
 async fn a_node_that_is_still_starting_puts_everybody_off_and_turns_nobody_away() {
     let asked = Asked::new();
-    let starting = Doorkeeper::new(1, asked.doorkeeper.announced.clone());
+    let starting = JoinAdmission::new(1, asked.doorkeeper.announced.clone());
     is_put_off(&starting.join(Bytes::new(), String::new(), None).await, "still starting");
     assert_eq!(starting.standing(2, &OTHER_DIRECTORY.to_string()), Standing::Good);
 }
 
 #[tokio::test]
-async fn what_is_not_a_registration_for_this_cluster_is_refused() {
+async fn what_is_not_a_registration_for_this_cluster_is_rejected() {
     let asked = Asked::new();
     let member =
         serde_json::to_vec(&registration(4, OTHER_DIRECTORY, chronik_metadata::Standing::Member)).unwrap();
-    is_refused(&asked.doorkeeper.join(member.into(), "other".into(), None).await, "it means cluster other");
+    is_refused(&asked.doorkeeper.join(member.into(), "other".into(), None).await, "it expects cluster other");
     is_refused(
         &asked.doorkeeper.join(Bytes::from_static(b"{"), CLUSTER.into(), None).await,
         "cannot be read",
     );
     is_refused(&asked.answers(&Command::CancelInvitation { id: 4 }).await, "not a registration");
-    let founds = registration(4, OTHER_DIRECTORY, chronik_metadata::Standing::Founder);
-    is_refused(&asked.answers(&founds).await, "a founder does not join");
+    let founds = registration(4, OTHER_DIRECTORY, chronik_metadata::Standing::InitialVoter);
+    is_refused(&asked.answers(&founds).await, "an initial voter cannot send a join request");
     assert_eq!(asked.proposals(), 0);
 }

@@ -1,4 +1,4 @@
-//! Which service of a node answers which call.
+//! Routes each call to the service that handles it.
 //!
 //! Must never: answer for a service that is not there yet. A node can be called as soon as its raft port is open, and its services
 //! start one after the other.
@@ -23,8 +23,8 @@ pub struct Handlers {
 }
 
 impl Handlers {
-    /// From now on, the service answers calls of this type. What `answer` does before it returns its future is done
-    /// in the order in which the calls come in.
+    /// Registers the service for calls of this type. The synchronous part of `answer` runs in the order in
+    /// which calls arrive.
     pub fn serve<S, C, A>(&self, service: &S, answer: fn(S, C) -> A)
     where
         S: Clone + Send + Sync + 'static,
@@ -52,12 +52,12 @@ impl CallHandler for Handlers {
         body: Vec<Bytes>,
     ) -> BoxFuture<Result<Bytes, String>> {
         let handler = self.by_method.read().get(&method).cloned();
-        handler.map_or_else(|| unanswered(method), |handler| handler(Message { header, body }))
+        handler.map_or_else(|| unhandled(method), |handler| handler(Message { header, body }))
     }
 }
 
-fn unanswered(method: u32) -> BoxFuture<Result<Bytes, String>> {
-    let why = format!("method {method} is not answered: the node is starting, or older than the call");
+fn unhandled(method: u32) -> BoxFuture<Result<Bytes, String>> {
+    let why = format!("no handler for method {method}: the node is starting or runs an older version");
     std::future::ready(Err(why)).boxed()
 }
 
@@ -83,7 +83,7 @@ mod tests {
             handlers.call(1, method, Bytes::from_static(header.as_bytes()), Vec::new())
         };
         let past = Method::Past as u32;
-        assert!(call(past, "21").await.unwrap_err().starts_with("method 12 is not answered"));
+        assert!(call(past, "21").await.unwrap_err().starts_with("no handler for method 12"));
 
         handlers.serve(&2, |factor: u32, Double(number)| async move { Ok(factor * number) });
         assert_eq!(call(past, "21").await, Ok(Bytes::from_static(b"42")));

@@ -1,10 +1,10 @@
 //! Calls: requests that one node makes of another.
 //!
-//! The type of a call says what is asked, which method it has, and what type the reply has ([`Call`]). A [`Caller`]
-//! sends the call, and the [`Handlers`] of the other node pass it to the service that answers. Most calls are JSON
-//! ([`JsonCall`]); those that carry records, or come every second, have their own encoding.
+//! A call's type defines its request, method and response type ([`Call`]). A [`Caller`] sends the call, and
+//! the other node's [`Handlers`] dispatch it to a service. Most calls are JSON ([`JsonCall`]); those that
+//! carry records or are sent every second have their own encoding.
 //!
-//! A request that reached the wrong node is passed to the right one once; it is never passed on again.
+//! A request that reaches the wrong node is forwarded at most once.
 
 mod handlers;
 mod message;
@@ -20,7 +20,7 @@ use chronik_raft::transport::{Class, Dialer, LinkError, Peers, wire, wire::envel
 pub use handlers::Handlers;
 pub use message::{Call, JsonCall, Message, read_json, write_json};
 
-/// What a call asks for. The numbers are sent to other nodes, so they must not change.
+/// The method of a call. The numbers are sent between nodes, so they must not change.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[repr(u32)]
 pub enum Method {
@@ -32,7 +32,7 @@ pub enum Method {
     ListOffset = 3,
     /// Move the log start offset at the partition's leader.
     DeleteRecords = 4,
-    /// Tell how large the groups on the node are, and how far replicas being added have come.
+    /// Report the size of the node's groups and the progress of replicas that are being added.
     Report = 5,
     /// Hand leadership of a partition to its preferred replica, or to one that is named.
     HandOver = 6,
@@ -40,31 +40,32 @@ pub enum Method {
     Admin = 7,
     /// Report on the node itself, and on the groups that it leads.
     Survey = 8,
-    /// Read a group's log through for a node whose own is damaged, and tell whether it is whole.
+    /// Verify the node's copy of a group's log, on behalf of a node whose own copy is corrupt.
     Vouch = 9,
     /// Report what the node has of groups that have no leader.
     Logs = 10,
-    /// Tell what is in the topic of the cluster's history.
+    /// Read the cluster history topic.
     History = 11,
-    /// Report what the node has measured of itself in the last hour.
+    /// Report the node's own measurements of the last hour.
     Past = 12,
-    /// Read a range of a group's log from the disk, and tell its checksum.
+    /// Read a range of a group's log from disk and return its checksum.
     Scrub = 13,
-    /// Take in what comparing the replicas of a group has shown.
+    /// Deliver the result of comparing a group's replicas.
     Scrubbed = 14,
-    /// About consumer groups, at their coordinator, and the bounds of partitions, at their leader.
+    /// Query consumer groups at their coordinator, and partition offsets at their leader.
     Groups = 20,
-    /// Tell what a change of a topic does to the partitions that the node leads, and who used the topic there lately.
+    /// Report how a topic change affects the partitions that the node leads, and which clients used the topic
+    /// there recently.
     Effect = 21,
     /// Bring back the records that were deleted last, at the partition's leader.
     UndeleteRecords = 22,
-    /// Tell how far the node's replica of a compacted partition is clean.
+    /// Report the compaction progress of the node's replica of a partition.
     Cleaned = 23,
-    /// Make sure that partitions are a part of a transaction, at its coordinator.
+    /// Add partitions to a transaction, at its coordinator.
     Register = 24,
     /// Append the marker of a transaction, at the leader of the partitions.
     WriteMarkers = 25,
-    /// Tell the unfinished transactions that the node coordinates.
+    /// List the open transactions that the node coordinates.
     Unfinished = 26,
     /// Abort a transaction for an operator, at its coordinator.
     AbortTransaction = 27,
@@ -99,17 +100,17 @@ impl Method {
     }
 }
 
-/// Why a call has no answer.
+/// Why a call failed.
 #[derive(Debug, Clone, thiserror::Error)]
 pub enum CallError {
-    /// The stream to the node is down, broke, or the node refused.
+    /// The stream to the node is down, broke, or the node rejected.
     #[error(transparent)]
     Link(#[from] LinkError),
     /// The node is not known.
     #[error("node {0} is not known here")]
     UnknownNode(i32),
     /// The request cannot be encoded, or the reply cannot be decoded.
-    #[error("it cannot be encoded or decoded: {0}")]
+    #[error("cannot encode or decode the call: {0}")]
     Malformed(String),
 }
 
@@ -140,7 +141,8 @@ impl Caller {
         self.peers.link(node, Class::Control).is_some_and(|link| link.is_up())
     }
 
-    /// Returns the nodes at whose address something answers that refuses this node's streams, and what it says.
+    /// Returns the nodes whose address is served by something that rejects this node's streams, with its
+    /// message.
     pub fn wrong_answers(&self) -> BTreeMap<i32, String> {
         self.peers.wrong_answers()
     }
@@ -166,7 +168,8 @@ impl Caller {
         }
     }
 
-    /// Like [`Caller::call`], for a caller that goes on without the reply if it fails or does not come in time.
+    /// Like [`Caller::call`], for a caller that continues without the reply if it fails or does not come in
+    /// time.
     pub fn call_within<C: Call>(
         &self,
         timeout: Duration,

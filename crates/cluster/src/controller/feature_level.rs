@@ -1,8 +1,8 @@
-//! When the cluster goes up to a newer feature level.
+//! Decides when to raise the cluster's feature level.
 //!
-//! The controller does this by itself, so that nobody has to remember a command at the end of a rolling upgrade. It
-//! does not do it at once, because a node can only go back to the previous version until then: all nodes must have
-//! known the newer level, and been up, for a while.
+//! The controller raises it automatically, so a rolling upgrade needs no final command. It waits until all
+//! nodes have been up and supported the newer level for a while, because nodes can only be downgraded until
+//! the level is raised.
 //!
 //! Must never: read a clock.
 
@@ -12,26 +12,26 @@ use std::time::Duration;
 use chronik_metadata::{BrokerId, Level, MetadataImage};
 use tokio::time::Instant;
 
-/// Waits for the end of an upgrade.
+/// Tracks whether a rolling upgrade has finished.
 #[derive(Debug)]
-pub(super) struct Ascent {
+pub(super) struct FeatureLevelUpgrade {
     /// How long all nodes must have been ready.
     after: Duration,
     /// The newest level that all nodes know, and since when that has been so.
     ready: Option<(Level, Instant)>,
 }
 
-impl Ascent {
+impl FeatureLevelUpgrade {
     pub(super) fn new(after: Duration) -> Self {
         Self { after, ready: None }
     }
 
-    /// Begins anew, because this node no longer leads the metadata group.
+    /// Resets the state because this node no longer leads the metadata group.
     pub(super) fn forget(&mut self) {
         self.ready = None;
     }
 
-    /// Returns the level that the cluster shall go up to now, if any. To be called at every look.
+    /// Returns the level to upgrade to now, if any. Call this on every tick.
     pub(super) fn due(
         &mut self,
         image: &MetadataImage,
@@ -51,8 +51,8 @@ impl Ascent {
 
 #[cfg(test)]
 mod tests {
-    use chronik_common::{HostPort, VersionRange};
     use chronik_metadata::{Command, Endpoints, Standing};
+    use chronik_util::{HostPort, VersionRange};
     use uuid::Uuid;
 
     use super::*;
@@ -63,7 +63,7 @@ mod tests {
         let at = |port| HostPort::new(format!("host{id}"), port);
         let endpoints = Endpoints { kafka: at(9092), wal: at(9291), raft: at(5001), admin: at(10_000) };
         let (directory_id, rack, version) = (Uuid::from_u128(id as u128), None, String::new());
-        let (levels, standing) = (VersionRange { oldest: 1, newest }, Standing::Founder);
+        let (levels, standing) = (VersionRange { oldest: 1, newest }, Standing::InitialVoter);
         let command =
             Command::RegisterBroker { id, directory_id, endpoints, rack, version, levels, standing };
         image.apply(command).unwrap();
@@ -71,33 +71,35 @@ mod tests {
 
     #[test]
     fn the_level_goes_up_some_time_after_the_last_node_was_upgraded() {
-        let (mut image, mut ascent, start) = (MetadataImage::new(), Ascent::new(AFTER), Instant::now());
+        let (mut image, mut level_upgrade, start) =
+            (MetadataImage::new(), FeatureLevelUpgrade::new(AFTER), Instant::now());
         let all = BTreeSet::from([1, 2]);
         register(&mut image, 1, 3);
         register(&mut image, 2, 1);
-        assert_eq!(ascent.due(&image, &all, start + AFTER * 9), None, "node 2 has not been upgraded");
+        assert_eq!(level_upgrade.due(&image, &all, start + AFTER * 9), None, "node 2 has not been upgraded");
 
         register(&mut image, 2, 2);
         let upgraded = start + AFTER * 10;
-        assert_eq!(ascent.due(&image, &all, upgraded), None);
-        assert_eq!(ascent.due(&image, &all, upgraded + AFTER / 2), None);
-        assert_eq!(ascent.due(&image, &all, upgraded + AFTER), Some(2));
+        assert_eq!(level_upgrade.due(&image, &all, upgraded), None);
+        assert_eq!(level_upgrade.due(&image, &all, upgraded + AFTER / 2), None);
+        assert_eq!(level_upgrade.due(&image, &all, upgraded + AFTER), Some(2));
         image.apply(Command::RaiseLevel { level: 2 }).unwrap();
-        assert_eq!(ascent.due(&image, &all, upgraded + AFTER), None, "it is there");
+        assert_eq!(level_upgrade.due(&image, &all, upgraded + AFTER), None, "it is there");
     }
 
     #[test]
-    fn a_node_that_is_down_or_goes_back_or_further_makes_the_time_begin_anew() {
-        let (mut image, mut ascent, start) = (MetadataImage::new(), Ascent::new(AFTER), Instant::now());
+    fn a_node_that_is_down_or_goes_back_or_further_makes_the_time_begin_again() {
+        let (mut image, mut level_upgrade, start) =
+            (MetadataImage::new(), FeatureLevelUpgrade::new(AFTER), Instant::now());
         let all = BTreeSet::from([1, 2]);
         (1..=2).for_each(|id| register(&mut image, id, 2));
-        assert_eq!(ascent.due(&image, &all, start), None);
-        assert_eq!(ascent.due(&image, &BTreeSet::from([1]), start + AFTER), None, "node 2 is down");
-        assert_eq!(ascent.due(&image, &all, start + AFTER), None);
+        assert_eq!(level_upgrade.due(&image, &all, start), None);
+        assert_eq!(level_upgrade.due(&image, &BTreeSet::from([1]), start + AFTER), None, "node 2 is down");
+        assert_eq!(level_upgrade.due(&image, &all, start + AFTER), None);
         register(&mut image, 2, 1);
-        assert_eq!(ascent.due(&image, &all, start + AFTER * 2), None, "node 2 went back");
+        assert_eq!(level_upgrade.due(&image, &all, start + AFTER * 2), None, "node 2 went back");
         (1..=2).for_each(|id| register(&mut image, id, 3));
-        assert_eq!(ascent.due(&image, &all, start + AFTER * 3), None);
-        assert_eq!(ascent.due(&image, &all, start + AFTER * 4), Some(3));
+        assert_eq!(level_upgrade.due(&image, &all, start + AFTER * 3), None);
+        assert_eq!(level_upgrade.due(&image, &all, start + AFTER * 4), Some(3));
     }
 }

@@ -2,20 +2,20 @@ use std::net::TcpListener;
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 
-use chronik_common::config::Seed;
-use chronik_common::{HostPort, VersionRange};
+use chronik_config::Seed;
+use chronik_util::{HostPort, VersionRange};
 use tempfile::TempDir;
 use tokio::task::JoinHandle;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
 use super::*;
-use crate::admission::Doorkeeper;
+use crate::admission::JoinAdmission;
 use crate::admission::tests::{FakeRegistry, endpoints};
 use chronik_metadata::LEVELS;
 use chronik_raft::transport::server::{Service, serve};
 use chronik_wal::disk::{Disk, LocalDisk};
 
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The ports and disks of nodes. While a node is down, its port keeps the connections that are made to it.
 struct Machines {
@@ -50,8 +50,8 @@ impl Machines {
         DataDir::new(Arc::new(disk), &path)
     }
 
-    fn directory(&self, id: i32) -> Founder {
-        Founder { id, directory_id: self.data_dir(id).id(None, Uuid::new_v4).unwrap() }
+    fn directory(&self, id: i32) -> InitialVoter {
+        InitialVoter { id, directory_id: self.data_dir(id).id(None, Uuid::new_v4).unwrap() }
     }
 
     fn wipe(&self, id: i32) {
@@ -75,7 +75,7 @@ impl Machines {
         let directory_id = data_dir.id(known.as_ref(), Uuid::new_v4).unwrap();
         let levels = *self.levels.get(&id).unwrap_or(&LEVELS);
         let announced = Announced::new(introduction(id, directory_id, levels, formation, known.as_ref()));
-        let doorkeeper = Arc::new(Doorkeeper::new(id, announced.clone()));
+        let doorkeeper = Arc::new(JoinAdmission::new(id, announced.clone()));
         let stop = CancellationToken::new();
         let service = Service {
             me: id,
@@ -91,7 +91,7 @@ impl Machines {
             let (rack, version) = (None, "v".into());
             let (endpoints, dialer, new_cluster) = (endpoints(id), Dialer::default(), Uuid::new_v4());
             let newcomer =
-                Newcomer { id, directory_id, new_cluster, endpoints, rack, version, levels, dialer };
+                JoiningNode { id, directory_id, new_cluster, endpoints, rack, version, levels, dialer };
             match known {
                 Some(identity) => Ok(Entry { identity, members: BTreeMap::new() }),
                 None => enter(&data_dir, &newcomer, &formation, &says).await,
@@ -100,7 +100,7 @@ impl Machines {
         Node { announced, doorkeeper, entering, _stop: stop.drop_guard() }
     }
 
-    /// Puts a founder's identity on a disk, as if the node had died right after that.
+    /// Puts an initial voter's identity on a disk, as if the node had died right after that.
     fn store_founder(&self, id: i32, founders: &[i32], registered: bool) {
         let founders: Vec<_> = founders.iter().map(|id| self.directory(*id)).collect();
         let identity = Identity {
@@ -135,14 +135,14 @@ impl Machines {
 /// A node that runs until it is dropped.
 struct Node {
     announced: Announced,
-    doorkeeper: Arc<Doorkeeper>,
+    doorkeeper: Arc<JoinAdmission>,
     entering: JoinHandle<Result<Entry, JoinError>>,
     _stop: DropGuard,
 }
 
 impl Node {
     async fn ends(&mut self) -> Result<Entry, JoinError> {
-        tokio::time::timeout(PATIENCE, &mut self.entering).await.expect("an end of its waiting").unwrap()
+        tokio::time::timeout(TIMEOUT, &mut self.entering).await.expect("an end of its waiting").unwrap()
     }
 
     async fn enters(&mut self) -> Entry {
@@ -158,15 +158,15 @@ impl Node {
     }
 }
 
-/// Waits until a node has looked at the metadata once more.
+/// Waits until a node has checked the metadata once more.
 async fn asked(registry: &FakeRegistry) {
     let mut looked = registry.looked.subscribe();
     looked.borrow_and_update();
-    tokio::time::timeout(PATIENCE, looked.changed()).await.expect("a look at the metadata").unwrap();
+    tokio::time::timeout(TIMEOUT, looked.changed()).await.expect("a look at the metadata").unwrap();
 }
 
 #[tokio::test]
-async fn three_fresh_nodes_found_one_cluster_in_whatever_order_they_start() {
+async fn three_fresh_nodes_bootstrap_one_cluster_in_whatever_order_they_start() {
     for order in [[1, 2, 3], [1, 3, 2], [2, 1, 3], [2, 3, 1], [3, 1, 2], [3, 2, 1]] {
         let machines = Machines::new([1, 2, 3]);
         let peers = machines.peers([1, 2, 3]);
@@ -174,7 +174,7 @@ async fn three_fresh_nodes_found_one_cluster_in_whatever_order_they_start() {
         let mut clusters = Vec::new();
         for (id, node) in &mut nodes {
             let Entry { identity, members } = node.enters().await;
-            assert!(identity.is_founder());
+            assert!(identity.is_initial_voter());
             assert_eq!(identity.founders, [1, 2, 3].map(|id| machines.directory(id)));
             assert_eq!(members.len(), 2);
             assert_eq!(machines.data_dir(*id).identity(*id).unwrap().as_ref(), Some(&identity));
@@ -186,7 +186,7 @@ async fn three_fresh_nodes_found_one_cluster_in_whatever_order_they_start() {
 }
 
 #[tokio::test]
-async fn a_cluster_is_founded_at_the_newest_level_that_all_founders_know() {
+async fn a_cluster_is_bootstrapped_at_the_newest_level_that_all_initial_voters_know() {
     let mut machines = Machines::new([1, 2, 3]);
     machines.levels =
         [(1, 5), (2, 3), (3, 4)].map(|(id, newest)| (id, VersionRange { oldest: 1, newest })).into();
@@ -209,31 +209,31 @@ async fn a_node_that_does_not_know_the_clusters_level_is_told_what_to_do() {
 }
 
 #[tokio::test]
-async fn a_lone_node_founds_its_own_cluster() {
+async fn a_lone_node_bootstraps_its_own_cluster() {
     let machines = Machines::new([1]);
     for formation in [Formation::Standalone, Formation::Seeds(Vec::new()), machines.peers([1])] {
         let identity = machines.start(1, &formation).enters().await.identity;
-        assert!(identity.is_founder());
+        assert!(identity.is_initial_voter());
         assert_eq!(identity.founders, [machines.directory(1)]);
         machines.wipe(1);
     }
 }
 
 #[tokio::test]
-async fn the_others_take_the_cluster_from_a_founder_that_died_before_it_could_answer() {
+async fn the_others_take_the_cluster_from_an_initial_voter_that_died_before_it_could_answer() {
     let machines = Machines::new([1, 2, 3]);
     machines.store_founder(1, &[1, 2, 3], false);
     let peers = machines.peers([1, 2, 3]);
     let mut nodes = [3, 2, 1].map(|id| machines.start(id, &peers));
     for node in &mut nodes {
         let identity = node.enters().await.identity;
-        assert!(identity.is_founder());
+        assert!(identity.is_initial_voter());
         assert_eq!(identity.cluster_id, "c");
     }
 }
 
 #[tokio::test]
-async fn a_node_that_dies_before_the_founding_is_the_same_node_when_it_is_back() {
+async fn a_node_that_dies_before_the_bootstrap_is_the_same_node_when_it_is_back() {
     let machines = Machines::new([1, 2, 3]);
     let peers = machines.peers([1, 2, 3]);
     let mut second = machines.start(2, &peers);
@@ -255,7 +255,7 @@ async fn a_fourth_node_waits_for_its_invitation_and_joins() {
 
     registry.invite(4);
     let Entry { identity, members } = fourth.enters().await;
-    assert!(!identity.is_founder());
+    assert!(!identity.is_initial_voter());
     let registered = registry.broker(4).unwrap();
     assert_eq!(identity.incarnation, registered.incarnation);
     assert_eq!(identity.directory_id, registered.directory_id);
@@ -264,7 +264,7 @@ async fn a_fourth_node_waits_for_its_invitation_and_joins() {
 }
 
 #[tokio::test]
-async fn a_wiped_founder_with_the_lowest_id_joins_its_old_cluster_while_the_others_live() {
+async fn a_wiped_initial_voter_with_the_lowest_id_joins_its_old_cluster_while_the_others_live() {
     let machines = Machines::new([1, 2, 3]);
     let (registry, mut nodes) = machines.formed_cluster();
     let old = machines.directory(1);
@@ -272,7 +272,7 @@ async fn a_wiped_founder_with_the_lowest_id_joins_its_old_cluster_while_the_othe
     machines.wipe(1);
     let identity = machines.start(1, &machines.peers([1, 2, 3])).enters().await.identity;
     assert_eq!(identity.cluster_id, "c");
-    assert!(!identity.is_founder() && identity.incarnation > FIRST_INCARNATION);
+    assert!(!identity.is_initial_voter() && identity.incarnation > FIRST_INCARNATION);
     assert!(registry.image.lock().is_retired(&old.directory_id));
 }
 
@@ -292,7 +292,7 @@ async fn a_wiped_node_is_turned_away_while_its_old_directory_serves() {
 }
 
 #[tokio::test]
-async fn a_node_that_the_others_do_not_name_founds_nothing_with_them() {
+async fn a_node_that_the_others_do_not_name_bootstraps_nothing_with_them() {
     let machines = Machines::new([1, 2, 3, 4]);
     let others = machines.peers([2, 3, 4]);
     let mut stranger = machines.start(1, &machines.peers([1, 2, 3, 4]));
@@ -309,7 +309,7 @@ async fn a_node_that_the_others_do_not_name_founds_nothing_with_them() {
         node.doorkeeper.open(registry.clone());
     }
     let identity = stranger.enters().await.identity;
-    assert!(!identity.is_founder());
+    assert!(!identity.is_initial_voter());
     assert_eq!(identity.founders, founders);
 }
 
@@ -337,7 +337,7 @@ async fn a_node_whose_peers_belong_to_different_clusters_ends() {
     let peers = machines.peers([1, 2, 3]);
     let _nodes = [1, 2].map(|id| machines.start(id, &machines.peers([id])));
     let error = machines.start(3, &peers).ends().await.unwrap_err();
-    assert!(matches!(error, JoinError::Hopeless(Hopeless::MixedClusters { .. })), "{error}");
+    assert!(matches!(error, JoinError::BootstrapError(BootstrapError::MixedClusters { .. })), "{error}");
 }
 
 #[tokio::test]
@@ -357,17 +357,17 @@ async fn nodes_with_seeds_join_one_after_the_other_without_an_invitation() {
     for node in [&mut second, &mut third] {
         let identity = node.enters().await.identity;
         assert_eq!((&identity.cluster_id, &identity.founders), (&founder.cluster_id, &founder.founders));
-        assert!(!identity.is_founder());
+        assert!(!identity.is_initial_voter());
     }
 }
 
 #[test]
 fn a_reason_to_wait_is_logged_once_however_many_give_it() {
-    let mut complaints = Complaints::default();
-    assert!(complaints.is_news(1, "no leader"));
-    assert!(!complaints.is_news(1, "no leader"));
-    assert!(!complaints.is_news(2, "no leader"));
-    assert!(complaints.is_news(1, "not invited"));
-    assert!(!complaints.is_news(2, "not invited"));
-    assert!(complaints.is_news(1, "no leader"), "it had gone");
+    let mut wait_reasons = WaitReasons::default();
+    assert!(wait_reasons.is_news(1, "no leader"));
+    assert!(!wait_reasons.is_news(1, "no leader"));
+    assert!(!wait_reasons.is_news(2, "no leader"));
+    assert!(wait_reasons.is_news(1, "not invited"));
+    assert!(!wait_reasons.is_news(2, "not invited"));
+    assert!(wait_reasons.is_news(1, "no leader"), "it had gone");
 }

@@ -1,10 +1,10 @@
-//! `JoinGroup`: which clients are let in, which have to come back with a member id, and which joins start a
+//! `JoinGroup`: which clients are admitted, which must retry with a member id, and which joins start a
 //! rebalance.
 
 use kafka_protocol::ResponseError;
 use kafka_protocol::protocol::StrBytes;
 
-use super::members::{Member, Protocol, told_bytes};
+use super::members::{Member, Protocol, metadata_bytes};
 use super::{
     AfterAppend, Append, Effects, Group, Joined, JoinedMember, MAX_PENDING_JOINS, Now, State,
     StaticReplacement, Ticket,
@@ -42,7 +42,7 @@ pub struct Join {
 impl Join {
     /// Returns the bytes that the member would hold in memory.
     pub fn bytes(&self) -> usize {
-        told_bytes(&self.client_id, &self.protocols)
+        metadata_bytes(&self.client_id, &self.protocols)
     }
 }
 
@@ -51,12 +51,12 @@ impl Group {
     pub fn join(&mut self, join: Join, now: Now) -> Effects {
         let mut effects = Effects::default();
         let newcomer = join.member_id.is_empty();
-        if !self.has_room_for(&join.member_id) {
+        if !self.has_capacity_for(&join.member_id) {
             effects.refuse_join(join.ticket, ResponseError::GroupMaxSizeReached, &StrBytes::new());
             self.drop_member(&join.member_id.clone(), &mut effects);
         } else if self.bytes_with(&join) > self.limits.max_bytes {
-            // The group keeps what the member said before: without the member, its partitions would wait for a
-            // rebalance that nobody begins.
+            // The group keeps the member's previous metadata: without the member, its partitions would wait
+            // for a rebalance that never starts.
             effects.refuse_join(join.ticket, ResponseError::GroupMaxSizeReached, &join.member_id);
         } else if self.state == State::Dead {
             effects.refuse_join(join.ticket, ResponseError::CoordinatorNotAvailable, &join.member_id);
@@ -70,9 +70,9 @@ impl Group {
         effects
     }
 
-    /// Whether the group has room for the member. During a rebalance only the members that have rejoined count. So if
-    /// a group is too large, the last ones to rejoin do not fit.
-    fn has_room_for(&self, id: &StrBytes) -> bool {
+    /// Whether the member fits within the group's size limit. During a rebalance only the members that have
+    /// rejoined count. So if a group is too large, the last ones to rejoin do not fit.
+    fn has_capacity_for(&self, id: &StrBytes) -> bool {
         match self.state {
             State::Empty | State::Dead => true,
             State::PreparingRebalance => {
@@ -139,7 +139,7 @@ impl Group {
         }
         let unchanged = self.members.get(&id).is_some_and(|m| m.protocols == join.protocols);
         match self.state {
-            // The member did not receive the first answer: repeat it.
+            // The member did not receive the first response: repeat it.
             State::CompletingRebalance if unchanged => {
                 effects.joins.push((join.ticket, Ok(self.joined(&id))));
             }
@@ -265,7 +265,7 @@ impl Group {
     ) {
         let new_id = &replacement.new_id;
         match result {
-            // A rebalance that began meanwhile answers the join itself.
+            // A rebalance that began meanwhile responds to the join itself.
             Ok(()) if self.state != State::Stable || self.generation != replacement.generation => {}
             Ok(()) => {
                 let Some(ticket) = self.members.take_join(new_id) else { return };

@@ -29,8 +29,8 @@ pub fn size_of_protocols(lengths: impl Iterator<Item = (usize, usize)>) -> usize
     lengths.map(|(name, metadata)| PROTOCOL_OVERHEAD + name + metadata).sum()
 }
 
-/// Returns the bytes of what a member says about itself.
-pub fn told_bytes(client_id: &StrBytes, protocols: &[Protocol]) -> usize {
+/// Returns the size of a member's metadata in bytes.
+pub fn metadata_bytes(client_id: &StrBytes, protocols: &[Protocol]) -> usize {
     client_id.len() + size_of_protocols(protocols.iter().map(|p| (p.name.len(), p.metadata.len())))
 }
 
@@ -71,11 +71,11 @@ impl Member {
 
     /// Returns the bytes that the member holds in memory.
     pub fn bytes(&self) -> usize {
-        told_bytes(&self.client_id, &self.protocols) + self.assignment.len()
+        metadata_bytes(&self.client_id, &self.protocols) + self.assignment.len()
     }
 
-    /// Whether a parked request shows that the member is alive. That of a new member does not: nobody can tell
-    /// whether its client is still there, so its join times out.
+    /// Whether a parked request shows that the member is alive. A new member's request does not: the
+    /// coordinator cannot know whether its client is still there, so its join times out.
     pub fn is_alive_by_waiting(&self) -> bool {
         !self.is_new && (self.awaiting_join.is_some() || self.awaiting_sync.is_some())
     }
@@ -187,7 +187,7 @@ impl Members {
         self.by_id.insert(member.id.clone(), member);
     }
 
-    /// Removes a member and hands it back, so that its parked requests can be answered.
+    /// Removes a member and hands it back, so that its parked requests can get a response.
     pub fn remove(&mut self, id: &StrBytes) -> Option<Member> {
         let member = self.by_id.remove(id)?;
         self.count_protocols(&member.protocols, false);

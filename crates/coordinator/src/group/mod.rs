@@ -1,6 +1,6 @@
-//! One classic consumer group as a pure state machine: requests and times go in, [`Effects`] come out (answers to
-//! send, metadata to store). It behaves like Kafka's `ClassicGroup`, error codes included (KIP-62, KIP-134, KIP-345,
-//! KIP-394, KIP-814).
+//! One classic consumer group as a pure state machine: requests and times go in, [`Effects`] come out
+//! (responses to send, metadata to store). It behaves like Kafka's `ClassicGroup`, error codes included
+//! (KIP-62, KIP-134, KIP-345, KIP-394, KIP-814).
 //!
 //! Must never read a clock, draw a random number or do I/O: every run of the same inputs gives the same outputs,
 //! which is how its tests can be transcripts.
@@ -24,7 +24,7 @@ pub use session::{Leave, LeaveResults, Sync};
 
 use super::records::{GroupMetadata, MemberMetadata};
 
-/// The number of a parked request. The shard knows which client waits for its answer.
+/// The number of a parked request. The shard knows which client waits for its response.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Ticket(pub u64);
 
@@ -50,8 +50,8 @@ pub struct GroupLimits {
     pub new_member_join_timeout_ms: u64,
 }
 
-/// How many member ids a group may have handed out (KIP-394) that are not in use yet. This bounds what clients can
-/// occupy that ask for ids and never return. Each id is forgotten after its session timeout.
+/// How many member ids a group may have handed out (KIP-394) that are not in use yet. This bounds the memory
+/// taken by clients that request ids and never return. Each id is forgotten after its session timeout.
 pub const MAX_PENDING_JOINS: usize = 10_000;
 /// The approximate size of a group without its strings and members, in bytes.
 const GROUP: usize = 500;
@@ -116,9 +116,9 @@ pub struct JoinedMember {
     pub metadata: Bytes,
 }
 
-/// A refused `JoinGroup`.
+/// A rejected `JoinGroup`.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct JoinRefused {
+pub struct JoinRejected {
     /// The error that the client gets.
     pub error: ResponseError,
     /// The member id that the client gets. With `MEMBER_ID_REQUIRED` it is the id to join with.
@@ -136,9 +136,9 @@ pub struct Synced {
     pub assignment: Bytes,
 }
 
-/// Answer to a `JoinGroup`.
-pub type JoinReply = Result<Joined, JoinRefused>;
-/// Answer to a `SyncGroup`.
+/// Response to a `JoinGroup`.
+pub type JoinReply = Result<Joined, JoinRejected>;
+/// Response to a `SyncGroup`.
 pub type SyncReply = Result<Synced, ResponseError>;
 
 /// Group metadata that must be committed before the group goes on.
@@ -183,9 +183,9 @@ pub struct StaticReplacement {
 /// What the caller has to do after a step of the group.
 #[derive(Debug, Default, PartialEq)]
 pub struct Effects {
-    /// Answers to parked or just received `JoinGroup` requests.
+    /// Responses to parked or just received `JoinGroup` requests.
     pub joins: Vec<(Ticket, JoinReply)>,
-    /// Answers to parked or just received `SyncGroup` requests.
+    /// Responses to parked or just received `SyncGroup` requests.
     pub syncs: Vec<(Ticket, SyncReply)>,
     /// Metadata to commit, in this order.
     pub appends: Vec<Append>,
@@ -193,7 +193,7 @@ pub struct Effects {
 
 impl Effects {
     fn refuse_join(&mut self, ticket: Ticket, error: ResponseError, member_id: &StrBytes) {
-        self.joins.push((ticket, Err(JoinRefused { error, member_id: member_id.clone() })));
+        self.joins.push((ticket, Err(JoinRejected { error, member_id: member_id.clone() })));
     }
 
     fn refuse_sync(&mut self, ticket: Ticket, error: ResponseError) {
@@ -233,7 +233,7 @@ pub struct Group {
 }
 
 impl Group {
-    /// Creates a group that nobody has joined.
+    /// Creates a group without members.
     pub fn new(id: StrBytes, limits: GroupLimits) -> Self {
         Self {
             id,
@@ -323,8 +323,8 @@ impl Group {
         GROUP + self.id.len() + protocol_type + self.pending_joins.len() * PENDING_JOIN + self.members.bytes()
     }
 
-    /// Whether the group has no members, and nobody is about to become one.
-    pub fn is_deserted(&self) -> bool {
+    /// Whether the group has neither members nor pending members.
+    pub fn has_no_members(&self) -> bool {
         self.state == State::Empty && self.pending_joins.is_empty()
     }
 
@@ -348,9 +348,9 @@ impl Group {
         &self.members
     }
 
-    /// Whether the group holds nothing that anybody could miss, so that it need not be kept.
+    /// Whether the group holds no state, so that it can be dropped.
     pub fn is_blank(&self) -> bool {
-        self.is_deserted() && self.generation == 0
+        self.has_no_members() && self.generation == 0
     }
 
     /// When [`Group::tick`] is due, in milliseconds of the monotonic clock. May be too early, never
@@ -359,11 +359,11 @@ impl Group {
         self.wake_at
     }
 
-    /// Begins the deletion of the group: nobody can join any more.
+    /// Begins the deletion of the group: further joins are rejected.
     ///
     /// # Errors
-    /// `NON_EMPTY_GROUP` while there are members. `COORDINATOR_NOT_AVAILABLE` while another deletion is under way,
-    /// which may still fail.
+    /// `NON_EMPTY_GROUP` while there are members. `COORDINATOR_NOT_AVAILABLE` while another deletion is in
+    /// progress, which may still fail.
     pub fn begin_delete(&mut self) -> Result<(), ResponseError> {
         match self.state {
             State::Empty => {

@@ -1,4 +1,4 @@
-//! Rebalances: gathering the members, choosing a leader, and removing members that do not answer in time.
+//! Rebalances: gathering the members, choosing a leader, and removing members that do not respond in time.
 
 use std::collections::BTreeMap;
 
@@ -8,8 +8,8 @@ use kafka_protocol::protocol::StrBytes;
 
 use super::{AfterAppend, Append, Effects, Group, JoinTimer, Now, State, Synced};
 
-/// The least time between two attempts to complete a rebalance that nobody joins, in milliseconds. A client may ask
-/// for a rebalance timeout of 0, and the timer must not fire without a pause.
+/// The least time between two attempts to complete a rebalance that no member joins, in milliseconds. A
+/// client may request a rebalance timeout of 0, and the timer must not fire without a pause.
 const MIN_GATHERING_MS: u64 = 1_000;
 
 impl Group {
@@ -22,7 +22,7 @@ impl Group {
             self.pending_joins.iter().filter(|(_, at)| due(**at)).map(|(id, _)| id.clone()).collect();
         for id in forgotten {
             self.pending_joins.remove(&id);
-            self.complete_join_if_all_here(now, &mut effects);
+            self.complete_join_if_all_joined(now, &mut effects);
         }
         let silent: Vec<StrBytes> = self
             .members
@@ -60,15 +60,15 @@ impl Group {
             return;
         }
         if member.is_alive_by_waiting() {
-            // The answer to its parked request starts its next session.
+            // The response to its parked request starts its next session.
             self.members.set_session_deadline(id, None);
             return;
         }
-        tracing::info!(group = %self.id, member = %id, "member is silent for longer than its session; removing it");
+        tracing::info!(group = %self.id, member = %id, "member session timed out; removing the member");
         self.drop_member(id, effects);
         match self.state {
             State::Stable | State::CompletingRebalance => self.prepare_rebalance(now, effects),
-            State::PreparingRebalance => self.complete_join_if_all_here(now, effects),
+            State::PreparingRebalance => self.complete_join_if_all_joined(now, effects),
             State::Empty | State::Dead => {}
         }
     }
@@ -144,11 +144,11 @@ impl Group {
     /// Completes the join if all members are here. The first rebalance of a group always waits for its delay.
     pub(super) fn maybe_complete_join(&mut self, now: Now, effects: &mut Effects) {
         if self.previous_state != State::Empty {
-            self.complete_join_if_all_here(now, effects);
+            self.complete_join_if_all_joined(now, effects);
         }
     }
 
-    pub(super) fn complete_join_if_all_here(&mut self, now: Now, effects: &mut Effects) {
+    pub(super) fn complete_join_if_all_joined(&mut self, now: Now, effects: &mut Effects) {
         if self.state == State::PreparingRebalance && self.all_here() {
             self.complete_join(now, effects);
         }
@@ -183,7 +183,7 @@ impl Group {
             return;
         }
         self.transition(State::CompletingRebalance, now);
-        tracing::info!(group = %self.id, generation = self.generation, members = self.members.len(), "rebalance: everybody joined");
+        tracing::info!(group = %self.id, generation = self.generation, members = self.members.len(), "rebalance: all members joined");
         for id in self.members.ids() {
             if let Some(ticket) = self.members.take_join(&id) {
                 effects.joins.push((ticket, Ok(self.joined(&id))));
@@ -197,7 +197,7 @@ impl Group {
         self.wake_by(deadline);
     }
 
-    /// Removes a member and refuses its parked requests. To come back, the member has to join as a newcomer.
+    /// Removes a member and rejects its parked requests. To come back, the member has to join as a newcomer.
     pub(super) fn drop_member(&mut self, id: &StrBytes, effects: &mut Effects) {
         self.pending_joins.remove(id);
         self.pending_syncs.remove(id);

@@ -41,7 +41,8 @@ pub struct Leave {
 pub type LeaveResults = Vec<Result<(), ResponseError>>;
 
 impl Group {
-    /// Handles a member that asks for its assignment. The leader's request brings the assignments of all members.
+    /// Handles a member that requests its assignment. The leader's request brings the assignments of all
+    /// members.
     pub fn sync(&mut self, sync: Sync, now: Now) -> Effects {
         let mut effects = Effects::default();
         if let Err(error) = self.validate_sync(&sync) {

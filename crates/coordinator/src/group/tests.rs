@@ -301,7 +301,7 @@ fn absent_static_members_hold_their_place_until_their_session_ends() {
 }
 
 #[test]
-fn strangers_and_latecomers_are_told_what_is_wrong() {
+fn unknown_and_stale_members_get_specific_errors() {
     after_stable(
         "join stranger
          -> #6 refused: UnknownMemberId stranger

@@ -47,7 +47,7 @@ impl<S: OffsetStore> GroupRequest<S> for ListGroupsRequest {
         }
         let mut groups = Vec::new();
         for partition in 0..coordinator.store.partitions() {
-            let listed = coordinator.ask(partition, |shard, answer| {
+            let listed = coordinator.call_shard(partition, |shard, answer| {
                 let _ = answer.send(Ok(shard.groups().map(|entry| listed(&entry.group)).collect::<Vec<_>>()));
             });
             match listed.await {
@@ -66,7 +66,7 @@ impl<S: OffsetStore> GroupRequest<S> for ListGroupsRequest {
 }
 
 impl<S: OffsetStore> Coordinator<S> {
-    /// `DeleteGroups`: answers when the tombstones are stored.
+    /// `DeleteGroups`: responds when the tombstones are stored.
     pub async fn delete_groups(&self, request: DeleteGroupsRequest) -> DeleteGroupsResponse {
         let mut results = Vec::with_capacity(request.groups_names.len());
         for id in request.groups_names {
@@ -76,7 +76,7 @@ impl<S: OffsetStore> Coordinator<S> {
         DeleteGroupsResponse::default().with_results(results)
     }
 
-    /// Deletes one group: answers when the tombstones are stored.
+    /// Deletes one group: responds when the tombstones are stored.
     ///
     /// # Errors
     /// `GROUP_ID_NOT_FOUND`, `NON_EMPTY_GROUP`, or why it cannot be stored now.
@@ -87,7 +87,7 @@ impl<S: OffsetStore> Coordinator<S> {
     async fn delete_group(&self, id: &StrBytes) -> Result<(), ResponseError> {
         let partition = self.partition_of(id)?;
         let id = detached(id);
-        self.ask(partition, move |shard, answer| shard.delete_group(&id, answer)).await
+        self.call_shard(partition, move |shard, answer| shard.delete_group(&id, answer)).await
     }
 }
 
@@ -125,7 +125,7 @@ fn described(group: &Group) -> DescribedGroup {
         .with_protocol_data(protocol)
 }
 
-/// Up to version 5 a group that does not exist is answered as dead, without an error (KIP-1043).
+/// Up to version 5 a group that does not exist is reported as dead, without an error (KIP-1043).
 fn undescribed(api_version: i16, id: GroupId, error: ResponseError) -> DescribedGroup {
     let dead = DescribedGroup::default().with_group_state(StrBytes::from_static_str(State::Dead.name()));
     match error {

@@ -30,12 +30,12 @@ use crate::records::CommittedOffset;
 use crate::shard::{Commit, FetchedTopic, Shard};
 use crate::{KnownTopic, OffsetStore};
 
-/// The first version of `OffsetFetch` that asks for several groups.
+/// The first version of `OffsetFetch` that requests several groups.
 const FETCHES_GROUPS: i16 = 8;
 
 impl<S: OffsetStore> GroupRequest<S> for OffsetCommitRequest {
-    /// Answers when the offsets are stored. Clients name the topic, which is taken for the topic that has the name
-    /// now. Partitions that do not exist are answered with `UNKNOWN_TOPIC_OR_PARTITION`.
+    /// Responds when the offsets are stored. Clients name the topic, which resolves to the topic that has
+    /// that name now. Partitions that do not exist fail with `UNKNOWN_TOPIC_OR_PARTITION`.
     async fn answered_by(self, coordinator: &Coordinator<S>, client: Client<'_>) -> OffsetCommitResponse {
         let (answers, offsets) = coordinator.check_offsets(&self.topics);
         let result = if are_all_unknown(&answers) {
@@ -48,7 +48,7 @@ impl<S: OffsetStore> GroupRequest<S> for OffsetCommitRequest {
 }
 
 impl<S: OffsetStore> GroupRequest<S> for OffsetFetchRequest {
-    /// If `topics` is null, the client asks for every offset that the group has.
+    /// If `topics` is null, the client requests every offset that the group has.
     async fn answered_by(self, coordinator: &Coordinator<S>, client: Client<'_>) -> OffsetFetchResponse {
         if client.api_version >= FETCHES_GROUPS {
             return coordinator.fetch_groups(self).await;
@@ -76,12 +76,12 @@ impl<S: OffsetStore> GroupRequest<S> for OffsetFetchRequest {
 }
 
 impl<S: OffsetStore> Coordinator<S> {
-    /// Returns which partitions are refused by themselves, and the offsets of the others. Of a partition that is
-    /// named several times, the last offset counts.
+    /// Returns which partitions are rejected individually, and the offsets of the others. Of a partition that
+    /// is named several times, the last offset counts.
     pub(super) fn check_offsets(
         &self,
         topics: &[OffsetCommitRequestTopic],
-    ) -> (CommitAnswers, Vec<(TopicPartition, CommittedOffset)>) {
+    ) -> (CommitResults, Vec<(TopicPartition, CommittedOffset)>) {
         let mut answers = Vec::with_capacity(topics.len());
         let mut offsets = BTreeMap::new();
         for topic in topics {
@@ -134,7 +134,7 @@ impl<S: OffsetStore> Coordinator<S> {
             retention_ms: request.retention_time_ms,
             is_limited: true,
         };
-        self.ask(partition, move |shard, answer| shard.commit(&group, commit, answer)).await
+        self.call_shard(partition, move |shard, answer| shard.commit(&group, commit, answer)).await
     }
 
     /// Sets offsets (topic, partition, offset) of a group without members, for an operator. Returns when they are
@@ -170,7 +170,7 @@ impl<S: OffsetStore> Coordinator<S> {
             is_limited: false,
         };
         let partition = self.partition_of(&group)?;
-        self.ask(partition, move |shard, answer| shard.commit(&group, commit, answer)).await
+        self.call_shard(partition, move |shard, answer| shard.commit(&group, commit, answer)).await
     }
 
     async fn fetch_groups(&self, request: OffsetFetchRequest) -> OffsetFetchResponse {
@@ -193,7 +193,7 @@ impl<S: OffsetStore> Coordinator<S> {
         OffsetFetchResponse::default().with_groups(groups)
     }
 
-    /// Handles `OffsetDelete`, and answers when the tombstones are stored.
+    /// Handles `OffsetDelete`, and responds when the tombstones are stored.
     pub async fn offset_delete(&self, request: OffsetDeleteRequest) -> OffsetDeleteResponse {
         if request.group_id.is_empty() {
             return OffsetDeleteResponse::default().with_error_code(ResponseError::InvalidGroupId.code());
@@ -242,17 +242,17 @@ fn distinct(topics: impl Iterator<Item = (TopicName, Vec<i32>)>) -> Vec<(StrByte
     distinct.collect()
 }
 
-pub(super) type CommitAnswers = Vec<(TopicName, Vec<(i32, Option<ResponseError>)>)>;
+pub(super) type CommitResults = Vec<(TopicName, Vec<(i32, Option<ResponseError>)>)>;
 
-/// Whether none of the partitions exists, so that the group need not be asked.
-pub(super) fn are_all_unknown(answers: &CommitAnswers) -> bool {
+/// Whether none of the partitions exists, so that the group need not be consulted.
+pub(super) fn are_all_unknown(answers: &CommitResults) -> bool {
     let mut all = answers.iter().flat_map(|(_, partitions)| partitions);
     all.all(|(_, refused)| *refused == Some(ResponseError::UnknownTopicOrPartition))
 }
 
 /// Builds the response. An error of the group is the error of every partition that exists.
 pub(super) fn commit_response(
-    answers: CommitAnswers,
+    answers: CommitResults,
     result: Result<(), ResponseError>,
 ) -> OffsetCommitResponse {
     let topics = answers.into_iter().map(|(name, partitions)| {
@@ -272,7 +272,8 @@ pub(super) fn commit_response(
     OffsetCommitResponse::default().with_topics(topics.collect())
 }
 
-/// Returns offset, leader epoch, metadata and error code as they are answered. An offset of −1 means that nothing is committed.
+/// Returns offset, leader epoch, metadata and error code for the response. An offset of −1 means that nothing
+/// is committed.
 fn offset_or_none(offset: Result<Option<CommittedOffset>, ResponseError>) -> (i64, i32, StrBytes, i16) {
     match offset {
         Ok(Some(o)) => (o.offset, o.leader_epoch, o.metadata, 0),

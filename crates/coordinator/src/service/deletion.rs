@@ -1,4 +1,4 @@
-//! Forgetting the committed offsets of deleted topics.
+//! Deletes the committed offsets of deleted topics.
 
 use kafka_protocol::ResponseError;
 
@@ -17,7 +17,7 @@ impl<S: OffsetStore> Coordinator<S> {
         let mut affected = Vec::new();
         for partition in 0..self.store.partitions() {
             let is_kept = self.is_kept();
-            let has_orphans = self.ask(partition, move |shard, answer| {
+            let has_orphans = self.call_shard(partition, move |shard, answer| {
                 let _ = answer.send(Ok(shard.has_orphans(&is_kept)));
             });
             // A partition that is being loaded looks for such offsets itself.
@@ -31,7 +31,7 @@ impl<S: OffsetStore> Coordinator<S> {
         self.store.know_all_topics().await.map_err(coordinator_error)?;
         for partition in affected {
             let is_kept = self.is_kept();
-            let forgotten = self.ask(partition, move |shard, answer| {
+            let forgotten = self.call_shard(partition, move |shard, answer| {
                 shard.forget_orphans(&is_kept);
                 let _ = answer.send(Ok(()));
             });

@@ -14,29 +14,29 @@ use kafka_protocol::protocol::StrBytes;
 
 use super::{Client, Coordinator, GroupRequest, code, detached, detached_bytes, detached_option};
 use crate::OffsetStore;
-use crate::group::{Join, JoinRefused, JoinReply, Joined, Leave, Protocol, Sync, Synced, size_of_protocols};
+use crate::group::{Join, JoinRejected, JoinReply, Joined, Leave, Protocol, Sync, Synced, size_of_protocols};
 
 /// Kafka's limit of names (`Topic.MAX_NAME_LENGTH`), which its clients apply to instance ids.
 const MAX_NAME: usize = 249;
 
 impl<S: OffsetStore> GroupRequest<S> for JoinGroupRequest {
-    /// Answers when the rebalance that the request belongs to has gathered its members.
+    /// Responds when the rebalance that the request belongs to has gathered its members.
     async fn answered_by(self, coordinator: &Coordinator<S>, client: Client<'_>) -> JoinGroupResponse {
         let reply = match coordinator.check_join(&self) {
             Err(error) => Err(error),
             Ok(partition) => {
                 let group = detached(&self.group_id);
                 let join = coordinator.join_input(client, &self);
-                coordinator.ask(partition, move |shard, answer| shard.join(&group, join, answer)).await
+                coordinator.call_shard(partition, move |shard, answer| shard.join(&group, join, answer)).await
             }
         };
-        let reply = reply.unwrap_or_else(|error| Err(JoinRefused { error, member_id: self.member_id }));
+        let reply = reply.unwrap_or_else(|error| Err(JoinRejected { error, member_id: self.member_id }));
         join_response(client.api_version, reply)
     }
 }
 
 impl<S: OffsetStore> GroupRequest<S> for SyncGroupRequest {
-    /// Answers when the leader's assignment is stored.
+    /// Responds when the leader's assignment is stored.
     async fn answered_by(self, coordinator: &Coordinator<S>, client: Client<'_>) -> SyncGroupResponse {
         match coordinator.sync(client.api_version, &self).await {
             Ok(synced) => SyncGroupResponse::default()
@@ -60,7 +60,7 @@ impl<S: OffsetStore> GroupRequest<S> for HeartbeatRequest {
                 })
                 .await
         };
-        // While the group is being loaded, nobody can say that the member is not in it.
+        // While the group is loading, it is not known whether the member belongs to it.
         let result = if result == Err(ResponseError::CoordinatorLoadInProgress) { Ok(()) } else { result };
         HeartbeatResponse::default().with_error_code(code(result))
     }
@@ -172,7 +172,7 @@ impl<S: OffsetStore> Coordinator<S> {
                 .map(|a| (detached(&a.member_id), detached_bytes(&a.assignment)))
                 .collect(),
         };
-        self.ask(partition, move |shard, answer| shard.sync(&group, sync, answer)).await
+        self.call_shard(partition, move |shard, answer| shard.sync(&group, sync, answer)).await
     }
 }
 
@@ -206,7 +206,7 @@ fn join_response(api_version: i16, reply: JoinReply) -> JoinGroupResponse {
     // Up to version 6 the protocol name cannot be null.
     let none = || (api_version < 7).then(StrBytes::new);
     match reply {
-        Err(JoinRefused { error, member_id }) => JoinGroupResponse::default()
+        Err(JoinRejected { error, member_id }) => JoinGroupResponse::default()
             .with_error_code(error.code())
             .with_member_id(member_id)
             .with_protocol_name(none()),

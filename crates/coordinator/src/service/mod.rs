@@ -23,13 +23,13 @@ use uuid::Uuid;
 
 pub use self::reporting::{GroupReport, MemberReport};
 use super::group::Ticket;
+use super::memory_budget::GroupMemory;
 use super::offsets::is_kept;
 use super::records::CommittedOffset;
-use super::room::GroupMemory;
 use super::shard::{self, Operation, Responder, Shard};
 use super::{CoordinatorConfig, OffsetStore};
 
-/// How many operations may wait for one shard. Further senders wait for room.
+/// How many operations may wait for one shard. Further senders wait for a free slot.
 const OPERATIONS: usize = 256;
 
 struct Handle {
@@ -37,8 +37,8 @@ struct Handle {
     operations: mpsc::Sender<Operation>,
 }
 
-/// The consumer-group coordinator of this node. It answers for the groups whose partition of `__consumer_offsets`
-/// this node leads, and with `NOT_COORDINATOR` for all others.
+/// The consumer-group coordinator of this node. It serves the groups whose partition of `__consumer_offsets`
+/// this node leads, and returns `NOT_COORDINATOR` for all others.
 ///
 /// Every future may be dropped while it waits. The request then runs its course, as if its client had lost the
 /// connection: a member that waited stays in the group until its session ends.
@@ -63,10 +63,10 @@ pub struct Client<'a> {
 
 /// A request that may be passed to the coordinator just as the client sent it.
 ///
-/// `DeleteGroups` and `OffsetDelete` are methods of [`Coordinator`] instead, so that nobody passes them on by
-/// accident, without recording who asked for the deletion.
+/// `DeleteGroups` and `OffsetDelete` are methods of [`Coordinator`] instead, so that a caller cannot forward
+/// them by accident without recording who requested the deletion.
 pub trait GroupRequest<S>: Request + Send + 'static {
-    /// Waits for the coordinator's answer.
+    /// Waits for the coordinator's response.
     fn answered_by(
         self,
         coordinator: &Coordinator<S>,
@@ -108,7 +108,7 @@ impl<S: OffsetStore> Coordinator<S> {
     fn shard(&self, partition: u32) -> Result<mpsc::Sender<Operation>, ResponseError> {
         let mut shards = self.shards.lock();
         let Some(term) = self.store.leads(partition) else {
-            // Closing the channel ends the task, which answers all clients that wait for it.
+            // Closing the channel ends the task, which responds to all clients that wait for it.
             shards.remove(&partition);
             return Err(ResponseError::NotCoordinator);
         };
@@ -133,8 +133,8 @@ impl<S: OffsetStore> Coordinator<S> {
         self.partition_for(group_id).ok_or(ResponseError::CoordinatorNotAvailable)
     }
 
-    /// Runs `operation` in the shard of the partition, and waits for its answer.
-    async fn ask<T: Send + 'static>(
+    /// Runs `operation` in the shard of the partition, and waits for its response.
+    async fn call_shard<T: Send + 'static>(
         &self,
         partition: u32,
         operation: impl FnOnce(&mut Shard, Responder<T>) + Send + 'static,
@@ -146,7 +146,7 @@ impl<S: OffsetStore> Coordinator<S> {
                 let _ = answer.send(Err(error));
             }
         });
-        // A task that ended in this very moment drops the operation or its answer.
+        // A task that ended in this very moment drops the operation or its response.
         let gone = ResponseError::NotCoordinator;
         self.shard(partition)?.send(operation).await.map_err(|_| gone)?;
         answered.await.unwrap_or(Err(gone))
@@ -160,13 +160,13 @@ impl<S: OffsetStore> Coordinator<S> {
     ) -> Result<T, ResponseError> {
         let partition = self.partition_of(group_id)?;
         let group_id = detached(group_id);
-        self.ask(partition, move |shard, answer| {
+        self.call_shard(partition, move |shard, answer| {
             let _ = answer.send(operation(shard, &group_id));
         })
         .await
     }
 
-    /// Returns a function from a topic's name to its id. It answers with what this node knows at the time of the
+    /// Returns a function from a topic's name to its id. It uses this node's metadata at the time of the
     /// call.
     fn topics(&self) -> impl Fn(&str) -> Option<Uuid> + Send + Sync + 'static + use<S> {
         let store = self.store.clone();

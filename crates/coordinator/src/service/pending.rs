@@ -18,8 +18,9 @@ use crate::OffsetStore;
 use crate::shard::Commit;
 
 impl<S: OffsetStore> Coordinator<S> {
-    /// Handles `TxnOffsetCommit`, and answers when the offsets are stored. `register` makes sure that the group's partition of
-    /// `__consumer_offsets` is a part of the transaction, and returns the serial of that.
+    /// Handles `TxnOffsetCommit`, and responds when the offsets are stored. `register` makes sure that the
+    /// group's partition of `__consumer_offsets` is a part of the transaction, and returns the serial of
+    /// that.
     pub async fn commit_pending<F: Future<Output = Result<i64, ResponseError>>>(
         &self,
         request: &TxnOffsetCommitRequest,
@@ -41,7 +42,7 @@ impl<S: OffsetStore> Coordinator<S> {
             self.store.leads(partition).ok_or(ResponseError::NotCoordinator)?;
             let producer = ProducerEpoch { id: request.producer_id.0, epoch: request.producer_epoch };
             let registered = register(partition, producer).await?;
-            self.ask(partition, move |shard, answer| {
+            self.call_shard(partition, move |shard, answer| {
                 shard.commit_pending(&group, commit, producer, registered, answer);
             })
             .await
@@ -56,7 +57,7 @@ impl<S: OffsetStore> Coordinator<S> {
     /// # Errors
     /// Why that cannot be done here and now. The marker may be appended all the same.
     pub async fn append_marker(&self, partition: u32, marker: NewMarker) -> Result<(), ResponseError> {
-        self.ask(partition, move |shard, answer| shard.append_marker(marker, answer)).await
+        self.call_shard(partition, move |shard, answer| shard.append_marker(marker, answer)).await
     }
 }
 

@@ -25,8 +25,8 @@ pub struct GroupReport {
     pub members: Vec<MemberReport>,
     /// Committed offsets: topic, partition, offset; ordered.
     pub offsets: Vec<(String, i32, i64)>,
-    /// Since when the group has been at each of these offsets, in ms since the epoch. Empty if a node of an older
-    /// version answered.
+    /// Since when the group has been at each of these offsets, in ms since the epoch. Empty if a node of an
+    /// older version responded.
     #[serde(default)]
     pub since_ms: Vec<i64>,
 }
@@ -59,7 +59,7 @@ impl<S: OffsetStore> Coordinator<S> {
         let mut groups = Vec::new();
         for partition in 0..self.store.partitions() {
             let topics = self.topics();
-            let told = self.ask(partition, move |shard, answer| {
+            let told = self.call_shard(partition, move |shard, answer| {
                 let groups = shard.groups().map(|entry| reported(entry, &topics));
                 let _ = answer.send(Ok(groups.collect::<Vec<_>>()));
             });

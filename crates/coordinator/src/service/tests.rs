@@ -131,7 +131,7 @@ impl StateLog for Node {
         if self.topic_exists.load(Ordering::SeqCst) { PARTITIONS } else { 0 }
     }
 
-    /// The append goes on even if nobody waits for it any more, as in a quorum.
+    /// The append goes on even if no client waits for it any more, as in a quorum.
     async fn append(&self, partition: u32, term: u64, records: Vec<StateRecord>) -> Result<i64, i16> {
         let me = self.me.upgrade().ok_or(-1i16)?;
         tokio::spawn(async move { me.store(partition, term, records).await }).await.map_err(|_| -1i16)?
@@ -294,7 +294,7 @@ async fn until(condition: impl Fn() -> bool) {
     .expect("the condition holds in time");
 }
 
-/// Waits until the node has received the request `waiting`, which it does not answer yet.
+/// Waits until the node has received the request `waiting`, which it does not respond to yet.
 async fn started<T: Send + 'static>(
     waiting: impl Future<Output = T> + Send + 'static,
 ) -> tokio::task::JoinHandle<T> {

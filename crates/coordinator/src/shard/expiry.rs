@@ -1,4 +1,4 @@
-//! Offsets that nobody needs any more (KIP-211).
+//! Expires committed offsets that are no longer used (KIP-211).
 //!
 //! An offset is kept for the retention time, and longer while its group is in use. The retention time begins:
 //!
@@ -8,8 +8,7 @@
 //!   are kept;
 //! - for consumers that only store offsets here, without a group, with the commit.
 //!
-//! Old clients may say themselves until when an offset is kept. A group without members is deleted with its last
-//! offset.
+//! Old clients may set how long an offset is kept. A group without members is deleted with its last offset.
 //!
 //! Must never: forget what is just being committed, or queue more at a time than clients may.
 
@@ -58,13 +57,13 @@ impl Shard {
             let Some(entry) = self.groups.get_mut(&id) else { continue };
             let expired = expired(&entry.group, &entry.offsets, now_ms, retention_ms);
             let nobody = oneshot::channel().0;
-            if expired.len() == entry.offsets.len() && entry.group.is_deserted() {
+            if expired.len() == entry.offsets.len() && entry.group.has_no_members() {
                 if entry.group.begin_delete().is_ok() {
-                    tracing::info!(group = %id, offsets = expired.len(), "forgets a group that nobody uses");
+                    tracing::info!(group = %id, offsets = expired.len(), "deleting an unused group");
                     self.store_deletion(&id, expired, nobody);
                 }
             } else if !expired.is_empty() {
-                tracing::info!(group = %id, offsets = expired.len(), "forgets offsets that have expired");
+                tracing::info!(group = %id, offsets = expired.len(), "deleting expired offsets");
                 let changes = expired.into_iter().map(|partition| (partition, None)).collect();
                 self.change_offsets(&id, changes, nobody);
             }

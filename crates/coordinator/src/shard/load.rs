@@ -1,6 +1,6 @@
 //! Reading a partition of `__consumer_offsets` back into groups and offsets.
 //!
-//! Must never stop at a record that it cannot read: what the others say must not be lost.
+//! Must never stop at a record that it cannot read: the other records must not be lost.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -13,9 +13,9 @@ use super::Shard;
 use super::pending::PendingOffsets;
 use super::rewriting::Rewriting;
 use crate::group::Group;
+use crate::memory_budget::GroupMemory;
 use crate::offsets::{Offsets, TopicPartition, is_kept};
 use crate::records::{CommittedOffset, GroupMetadata, Key, RecordError};
-use crate::room::GroupMemory;
 use crate::{CoordinatorConfig, Logged, OffsetStore};
 
 /// The groups and offsets that the records add up to.
@@ -140,8 +140,8 @@ pub async fn load<S: OffsetStore>(
             partition,
             records = loaded.records,
             skipped = loaded.skipped,
-            "records of __consumer_offsets could not be read and were skipped, and the log stays as long as it is; debug \
-             logging says why"
+            "records of __consumer_offsets could not be read and were skipped, so the log will not be truncated; debug \
+             logging shows the cause"
         );
     }
     let topics = |name: &str| store.topic(name).map(|topic| topic.id);

@@ -1,10 +1,10 @@
 //! One partition of `__consumer_offsets`: its groups, their offsets and timers, and the requests that wait. One task
 //! owns all of this (see `task`), so nothing here locks or waits.
 //!
-//! While no append is under way, memory and log agree. If it is unknown how an append ended, the shard waits until it
-//! is known, however long that takes; the clients that wait for the append get an error meanwhile.
+//! While no append is in flight, memory and log agree. If it is unknown how an append ended, the shard waits
+//! until it is known, however long that takes; the clients that wait for the append get an error meanwhile.
 //!
-//! Must never change offsets, or let a group go on, before the records that say so are stored.
+//! Must never change offsets, or advance a group, before the corresponding records are stored.
 
 mod expiry;
 mod load;
@@ -19,25 +19,25 @@ use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 
 use bytes::Bytes;
-use chronik_common::now_ms;
+use chronik_util::now_ms;
 use kafka_protocol::ResponseError;
 use kafka_protocol::protocol::StrBytes;
 use tokio::sync::oneshot;
 
 use self::pending::PendingOffsets;
-use self::queue::{AppendQueue, Then};
+use self::queue::{AppendQueue, OnStored};
 use self::rewriting::Rewriting;
 use super::group::{
     AfterAppend, Effects, Group, GroupLimits, Join, JoinReply, Leave, LeaveResults, Now, Sync, Synced, Ticket,
 };
+use super::memory_budget::{GroupMemory, Share};
 use super::offsets::Offsets;
 use super::records::{Key, OffsetFormat};
-use super::room::{GroupMemory, Share};
 use crate::{CoordinatorConfig, StateRecord};
 pub use offsets::{Commit, FetchedTopic};
 pub use task::{Operation, coordinator_error, run};
 
-/// Where an answer goes. A dropped receiver (the client went away) is no error.
+/// Where a response goes. A dropped receiver (the client went away) is no error.
 pub type Responder<T> = oneshot::Sender<Result<T, ResponseError>>;
 
 /// A group with its offsets.
@@ -145,9 +145,9 @@ impl Shard {
             let _ = answer.send(Err(ResponseError::CoordinatorNotAvailable));
             return;
         }
-        if !self.memory.members.is_there_for(more) {
-            // Other groups have taken all the room: the client tries again.
-            tracing::debug!(%group, bytes = more, "there is no room for what a member tells of itself");
+        if !self.memory.members.admits(more) {
+            // Other groups have exhausted the memory budget: the client retries.
+            tracing::debug!(%group, bytes = more, "member metadata rejected: the group memory limit is reached");
             let _ = answer.send(Err(ResponseError::CoordinatorNotAvailable));
             return;
         }
@@ -223,7 +223,7 @@ impl Shard {
                 }
                 Ok((key, value)) => {
                     let record = (key, Some(value.clone()));
-                    let then = Then::Group { group: group.clone(), value, then: append.then };
+                    let then = OnStored::Group { group: group.clone(), value, then: append.then };
                     self.queue.push(vec![record], then);
                 }
                 Err(error) => {
@@ -243,7 +243,7 @@ impl Shard {
         }
     }
 
-    /// Keeps `wakeups` and the room taken in step with the group, and forgets a group that holds nothing.
+    /// Keeps `wakeups` and the memory budget in step with the group, and removes a group that holds nothing.
     fn reschedule(&mut self, group: &StrBytes) {
         let Some(entry) = self.groups.get_mut(group) else { return };
         let own = entry.group.bytes() + entry.stored.as_ref().map_or(0, Bytes::len);
@@ -292,13 +292,13 @@ impl Shard {
         !self.joins.is_empty() || !self.syncs.is_empty()
     }
 
-    /// Returns the records to append next; `None` if there are none, or while an append is under way.
+    /// Returns the records to append next; `None` if there are none, or while an append is in flight.
     fn next_batch(&mut self) -> Option<Vec<StateRecord>> {
         if self.queue.is_busy() {
             return None;
         }
         if let Some(part) = self.next_part() {
-            self.queue.begin(Then::Part);
+            self.queue.begin(OnStored::Part);
             return Some(part);
         }
         let records = self.queue.next_batch()?;
@@ -306,22 +306,22 @@ impl Shard {
         Some(records)
     }
 
-    /// Applies the result of the append under way: the offset of its first record, or an error, which means that none
-    /// of its records is stored.
+    /// Applies the result of the append in flight: the offset of its first record, or an error, which means
+    /// that none of its records is stored.
     fn append_ended(&mut self, result: Result<i64, ResponseError>) {
         let result = result.map_err(as_coordinator_error);
-        for then in self.queue.take_under_way() {
+        for then in self.queue.take_in_flight() {
             self.settle(then, result);
         }
     }
 
-    /// Handles an append that takes too long. The clients that wait for it get an error, but its records may still be
-    /// stored: then they take effect, and nothing else is stored before that is known. So a group whose deletion has
-    /// not been answered is neither alive nor gone until then, and cannot come to life only to be deleted. The
-    /// requests that wait behind the append fail for good.
+    /// Handles an append that takes too long. The clients that wait for it get an error, but its records may
+    /// still be stored: then they take effect, and nothing else is stored before that is known. So a group
+    /// whose deletion has had no response is neither alive nor gone until then, and cannot come to life only
+    /// to be deleted. The requests that wait behind the append fail permanently.
     fn append_is_late(&mut self) {
         let error = as_coordinator_error(ResponseError::RequestTimedOut);
-        for (group, then) in self.queue.send_away_under_way(error) {
+        for (group, then) in self.queue.reject_in_flight(error) {
             self.appended(&group, then, Err(error));
         }
         for then in self.queue.take_waiting() {
@@ -329,11 +329,11 @@ impl Shard {
         }
     }
 
-    fn settle(&mut self, then: Then, stored: Result<i64, ResponseError>) {
+    fn settle(&mut self, then: OnStored, stored: Result<i64, ResponseError>) {
         let result = stored.map(|_| ());
         match then {
-            Then::Part => self.rewriting.part_ended(stored.ok().map(|at| self.pending.first_needed(at))),
-            Then::Pending { group, producer_id, changes, reply } => {
+            OnStored::Part => self.rewriting.part_ended(stored.ok().map(|at| self.pending.first_needed(at))),
+            OnStored::Pending { group, producer_id, changes, reply } => {
                 if let Ok(at) = stored {
                     for change in changes {
                         self.pending.add(producer_id, at, group.clone(), change);
@@ -342,13 +342,13 @@ impl Shard {
                 }
                 let _ = reply.send(result);
             }
-            Then::Marker { marker, reply } => {
+            OnStored::Marker { marker, reply } => {
                 if result.is_ok() {
                     self.marker_is_stored(marker);
                 }
                 let _ = reply.send(result);
             }
-            Then::Group { group, value, then } => {
+            OnStored::Group { group, value, then } => {
                 if result.is_ok()
                     && let Some(entry) = self.groups.get_mut(&group)
                 {
@@ -356,7 +356,7 @@ impl Shard {
                 }
                 self.appended(&group, then, result);
             }
-            Then::Offsets { group, changes, reply } => {
+            OnStored::Offsets { group, changes, reply } => {
                 if result.is_ok() {
                     let offsets = &mut self.entry(&group).offsets;
                     for (partition, offset) in changes {
@@ -366,7 +366,7 @@ impl Shard {
                 let _ = reply.send(result);
                 self.reschedule(&group);
             }
-            Then::DeleteGroup { group, reply } => {
+            OnStored::DeleteGroup { group, reply } => {
                 if result.is_ok() {
                     if let Some(entry) = self.groups.remove(&group)
                         && let Some(at) = entry.scheduled
@@ -381,7 +381,7 @@ impl Shard {
         }
     }
 
-    /// Answers all waiting clients with `NOT_COORDINATOR`, because this node no longer leads the partition.
+    /// Returns `NOT_COORDINATOR` to all waiting clients, because this node no longer leads the partition.
     fn abandon(&mut self) {
         let lost = ResponseError::NotCoordinator;
         for (_, answer) in self.joins.drain() {
@@ -390,8 +390,8 @@ impl Shard {
         for (_, answer) in self.syncs.drain() {
             let _ = answer.send(Err(lost));
         }
-        for mut then in self.queue.take_under_way().into_iter().chain(self.queue.take_waiting()) {
-            then.send_away(lost);
+        for mut then in self.queue.take_in_flight().into_iter().chain(self.queue.take_waiting()) {
+            then.reject(lost);
         }
     }
 }

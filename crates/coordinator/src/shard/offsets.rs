@@ -6,14 +6,14 @@ use std::collections::BTreeSet;
 use kafka_protocol::ResponseError;
 use kafka_protocol::protocol::StrBytes;
 
-use super::queue::{OffsetChange, Then};
+use super::queue::{OffsetChange, OnStored};
 use super::{Responder, Shard};
 use crate::StateRecord;
 use crate::group::{Group, State};
 use crate::offsets::{Offsets, TopicPartition, Topics};
 use crate::records::{CommittedOffset, Key, OffsetFormat, RecordError, subscribed_topics};
 
-/// An `OffsetCommit`, without the partitions that were refused already.
+/// An `OffsetCommit`, without the partitions that were rejected already.
 pub struct Commit {
     /// The member; empty for a simple consumer.
     pub member_id: StrBytes,
@@ -25,7 +25,7 @@ pub struct Commit {
     pub knows_group_id_not_found: bool,
     /// The offsets to commit. Their commit timestamps are set when the commit is handled.
     pub offsets: Vec<(TopicPartition, CommittedOffset)>,
-    /// How long the offsets are kept, in milliseconds; negative: as the broker's settings say.
+    /// How long the offsets are kept, in milliseconds; negative: the broker's default.
     pub retention_ms: i64,
     /// Whether the limits on the size of offsets apply. An operator's reset or restore is exempt.
     pub is_limited: bool,
@@ -37,13 +37,13 @@ const ORDINARY_ID_BYTES: usize = 255;
 /// rewrite of the group holds that much in memory.
 const MAX_REPEATED_ID_BYTES: usize = 2 << 20;
 
-/// The partitions that an `OffsetFetch` asks for; `None`: all that have an offset.
+/// The partitions that an `OffsetFetch` requests; `None`: all that have an offset.
 pub type Selection = Option<Vec<(StrBytes, Vec<i32>)>>;
 /// A topic's partitions with their offsets; `None`: nothing is committed.
 pub type FetchedTopic = (StrBytes, Vec<(i32, Result<Option<CommittedOffset>, ResponseError>)>);
 
 impl Shard {
-    /// Handles `OffsetCommit`, and answers once the offsets are stored.
+    /// Handles `OffsetCommit`, and responds once the offsets are stored.
     pub fn commit(&mut self, group: &StrBytes, commit: Commit, answer: Responder<()>) {
         match self.prepare_commit(group, commit, false) {
             Err(error) => {
@@ -125,7 +125,7 @@ impl Shard {
         }
         match records_of(group, &changes, self.offset_format) {
             Ok(records) => {
-                self.queue.push(records, Then::Offsets { group: group.clone(), changes, reply: answer });
+                self.queue.push(records, OnStored::Offsets { group: group.clone(), changes, reply: answer });
             }
             Err(error) => {
                 let _ = answer.send(Err(error));
@@ -133,8 +133,9 @@ impl Shard {
         }
     }
 
-    /// Handles `OffsetFetch`. A group that does not exist has committed nothing. If the offsets must be `stable`, those that
-    /// an open transaction may still change are `UNSTABLE_OFFSET_COMMIT`, and the client asks again (KIP-447).
+    /// Handles `OffsetFetch`. A group that does not exist has committed nothing. If the offsets must be
+    /// `stable`, those that an open transaction may still change are `UNSTABLE_OFFSET_COMMIT`, and the client
+    /// retries (KIP-447).
     pub fn fetch(
         &self,
         group: &StrBytes,
@@ -196,7 +197,7 @@ impl Shard {
             .chain([Key::Group { group: group.clone() }]);
         match keys.map(|key| Ok((key.encode()?, None))).collect::<Result<Vec<_>, RecordError>>() {
             Ok(records) => {
-                self.queue.push(records, Then::DeleteGroup { group: group.clone(), reply: answer });
+                self.queue.push(records, OnStored::DeleteGroup { group: group.clone(), reply: answer });
             }
             Err(error) => {
                 tracing::error!(%group, %error, "the group cannot be deleted");

@@ -30,7 +30,7 @@ impl Shard {
             forgotten.entry(group).or_default().push((partition, None));
         }
         for (group, changes) in forgotten {
-            tracing::info!(%group, offsets = changes.len(), "forgets offsets: their topics were deleted");
+            tracing::info!(%group, offsets = changes.len(), "deleting offsets of deleted topics");
             self.change_offsets(&group, changes, oneshot::channel().0);
         }
     }

@@ -3,7 +3,8 @@
 //! They are in the log as a transactional batch, and *pending* in memory, until the marker of their transaction is in the log too. If it
 //! commits, they take effect at that place of the log. Markers pass through the shard's queue, so that memory follows the log's order.
 //!
-//! Must never: show a pending offset, or let a consumer that asks for stable offsets begin at one that a transaction may still replace.
+//! Must never: show a pending offset, or let a consumer that requests stable offsets begin at one that a
+//! transaction may still replace.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,7 +13,7 @@ use kafka_protocol::ResponseError;
 use kafka_protocol::protocol::StrBytes;
 
 use super::offsets::records_of;
-use super::queue::{OffsetChange, Then};
+use super::queue::{OffsetChange, OnStored};
 use super::{Commit, Responder, Shard, as_coordinator_error};
 use crate::TransactionStep;
 use crate::offsets::{TopicPartition, offset_bytes};
@@ -79,7 +80,8 @@ impl PendingOffsets {
 }
 
 impl Shard {
-    /// Handles `TxnOffsetCommit`, and answers once the offsets are stored. See [`TransactionStep`] for `registered`.
+    /// Handles `TxnOffsetCommit`, and responds once the offsets are stored. See [`TransactionStep`] for
+    /// `registered`.
     pub fn commit_pending(
         &mut self,
         group: &StrBytes,
@@ -91,7 +93,8 @@ impl Shard {
         let changes = self.prepare_commit(group, commit, true);
         match changes.and_then(|changes| Ok((records_of(group, &changes, self.offset_format)?, changes))) {
             Ok((records, changes)) if !changes.is_empty() => {
-                let then = Then::Pending { group: group.clone(), producer_id: producer.id, changes, reply };
+                let then =
+                    OnStored::Pending { group: group.clone(), producer_id: producer.id, changes, reply };
                 self.queue.push_step(TransactionStep::Offsets { producer, registered, records }, then);
             }
             nothing => drop(reply.send(nothing.map(drop))),
@@ -99,9 +102,9 @@ impl Shard {
         self.reschedule(group);
     }
 
-    /// Appends a marker, and answers once its transaction has ended here.
+    /// Appends a marker, and responds once its transaction has ended here.
     pub fn append_marker(&mut self, marker: NewMarker, reply: Responder<()>) {
-        self.queue.push_step(TransactionStep::Marker(marker), Then::Marker { marker, reply });
+        self.queue.push_step(TransactionStep::Marker(marker), OnStored::Marker { marker, reply });
     }
 
     /// The partitions whose offsets in this group an open transaction may still change.
@@ -126,12 +129,13 @@ impl Shard {
         Some(steps)
     }
 
-    /// Applies the results of the steps under way: see [`OffsetStore::append_steps`](crate::OffsetStore::append_steps).
+    /// Applies the results of the steps in flight: see
+    /// [`OffsetStore::append_steps`](crate::OffsetStore::append_steps).
     pub(super) fn steps_ended(&mut self, results: Vec<Result<Option<i64>, ResponseError>>) {
-        for (then, result) in self.queue.take_under_way().into_iter().zip(results) {
+        for (then, result) in self.queue.take_in_flight().into_iter().zip(results) {
             match (then, result.map_err(as_coordinator_error).transpose()) {
                 (then, Some(stored)) => self.settle(then, stored),
-                (Then::Marker { reply, .. }, None) => drop(reply.send(Ok(()))),
+                (OnStored::Marker { reply, .. }, None) => drop(reply.send(Ok(()))),
                 (_, None) => {}
             }
         }

@@ -1,7 +1,7 @@
 //! Records that wait to be appended to one partition, and what takes effect once they are stored.
 //!
-//! While one append is under way, the next records gather here, so that a busy partition spends one Raft round on
-//! many commits. The order is kept: what was queued first is stored first and takes effect first.
+//! While one append is in flight, the next records gather here, so that a busy partition spends one Raft
+//! round on many commits. The order is kept: what was queued first is stored first and takes effect first.
 
 use std::collections::VecDeque;
 
@@ -23,7 +23,7 @@ pub type OffsetChange = (TopicPartition, Option<CommittedOffset>);
 pub type Reply = oneshot::Sender<Result<(), ResponseError>>;
 
 /// What takes effect once its records are stored.
-pub enum Then {
+pub enum OnStored {
     /// A step of the group's state machine.
     Group {
         /// The group.
@@ -33,7 +33,7 @@ pub enum Then {
         /// What the group waits for.
         then: AfterAppend,
     },
-    /// A part of the live records is written anew (see `rewriting`).
+    /// A part of the live records is rewritten (see `rewriting`).
     Part,
     /// Offsets are set or removed.
     Offsets {
@@ -71,9 +71,9 @@ pub enum Then {
     },
 }
 
-impl Then {
-    /// Answers the client that waits, if there is one, with an error. The rest may still take effect.
-    pub fn send_away(&mut self, error: ResponseError) {
+impl OnStored {
+    /// Sends an error to the waiting client, if any. The rest may still take effect.
+    pub fn reject(&mut self, error: ResponseError) {
         match self {
             Self::Part | Self::Group { .. } => {}
             Self::Offsets { reply, .. }
@@ -95,7 +95,7 @@ struct Waiting {
     /// In place of the records: what a transaction writes needs a batch of its own.
     step: Option<TransactionStep>,
     bytes: usize,
-    then: Then,
+    then: OnStored,
 }
 
 /// Requests are combined into batches of at most this size. A larger request has a batch of its own.
@@ -106,7 +106,7 @@ pub const BATCH_BYTES: usize = 512 << 10;
 pub struct AppendQueue {
     waiting: VecDeque<Waiting>,
     waiting_bytes: usize,
-    under_way: Vec<Then>,
+    in_flight: Vec<OnStored>,
 }
 
 impl AppendQueue {
@@ -115,20 +115,20 @@ impl AppendQueue {
         self.waiting_bytes
     }
 
-    /// Whether an append is under way.
+    /// Whether an append is in flight.
     pub fn is_busy(&self) -> bool {
-        !self.under_way.is_empty()
+        !self.in_flight.is_empty()
     }
 
     /// Queues records.
-    pub fn push(&mut self, records: Vec<StateRecord>, then: Then) {
+    pub fn push(&mut self, records: Vec<StateRecord>, then: OnStored) {
         let bytes = bytes_of(&records);
         self.waiting_bytes += bytes;
         self.waiting.push_back(Waiting { records, step: None, bytes, then });
     }
 
     /// Queues a step of a transaction.
-    pub fn push_step(&mut self, step: TransactionStep, then: Then) {
+    pub fn push_step(&mut self, step: TransactionStep, then: OnStored) {
         let bytes = match &step {
             TransactionStep::Offsets { records, .. } => bytes_of(records),
             TransactionStep::Marker(marker) => size_of_val(marker),
@@ -137,7 +137,7 @@ impl AppendQueue {
         self.waiting.push_back(Waiting { records: Vec::new(), step: Some(step), bytes, then });
     }
 
-    /// Returns the steps at the head of the queue; `None` while an append is under way or none is there.
+    /// Returns the steps at the head of the queue; `None` while an append is in flight or none is there.
     pub fn next_steps(&mut self) -> Option<Vec<TransactionStep>> {
         if self.is_busy() {
             return None;
@@ -146,70 +146,70 @@ impl AppendQueue {
         while let Some(next) = self.waiting.pop_front_if(|next| next.step.is_some()) {
             self.waiting_bytes -= next.bytes;
             steps.extend(next.step);
-            self.under_way.push(next.then);
+            self.in_flight.push(next.then);
         }
         (!steps.is_empty()).then_some(steps)
     }
 
-    /// Returns the records of the next append; `None` while an append is under way or no records are next.
+    /// Returns the records of the next append; `None` while an append is in flight or no records are next.
     pub fn next_batch(&mut self) -> Option<Vec<StateRecord>> {
         if self.is_busy() {
             return None;
         }
         let first = self.waiting.pop_front_if(|first| first.step.is_none())?;
         let (mut records, mut bytes) = (first.records, first.bytes);
-        self.under_way.push(first.then);
+        self.in_flight.push(first.then);
         while let Some(next) =
             self.waiting.pop_front_if(|next| next.step.is_none() && bytes + next.bytes <= BATCH_BYTES)
         {
             bytes += next.bytes;
             records.extend(next.records);
-            self.under_way.push(next.then);
+            self.in_flight.push(next.then);
         }
         self.waiting_bytes -= bytes;
         Some(records)
     }
 
     /// Notes that an append of records that did not wait here has begun.
-    pub fn begin(&mut self, then: Then) {
-        self.under_way.push(then);
+    pub fn begin(&mut self, then: OnStored) {
+        self.in_flight.push(then);
     }
 
-    /// Answers the clients that wait for the append under way with an error, and returns the steps of groups that
+    /// Sends an error to the clients that wait for the append in flight, and returns the steps of groups that
     /// wait for it. What the append changes is kept, and takes effect if its records are stored after all.
-    pub fn send_away_under_way(&mut self, error: ResponseError) -> Vec<(StrBytes, AfterAppend)> {
+    pub fn reject_in_flight(&mut self, error: ResponseError) -> Vec<(StrBytes, AfterAppend)> {
         let mut steps = Vec::new();
-        for then in &mut self.under_way {
+        for then in &mut self.in_flight {
             match then {
-                Then::Part | Then::Group { then: AfterAppend::Nothing, .. } => {}
-                Then::Group { group, then, .. } => {
+                OnStored::Part | OnStored::Group { then: AfterAppend::Nothing, .. } => {}
+                OnStored::Group { group, then, .. } => {
                     steps.push((group.clone(), std::mem::replace(then, AfterAppend::Nothing)));
                 }
-                other => other.send_away(error),
+                other => other.reject(error),
             }
         }
         steps
     }
 
-    /// Returns what takes effect, or fails, because the append under way has ended.
-    pub fn take_under_way(&mut self) -> Vec<Then> {
-        std::mem::take(&mut self.under_way)
+    /// Returns what takes effect, or fails, because the append in flight has ended.
+    pub fn take_in_flight(&mut self) -> Vec<OnStored> {
+        std::mem::take(&mut self.in_flight)
     }
 
     /// Empties the queue, and returns what waited in it.
-    pub fn take_waiting(&mut self) -> Vec<Then> {
+    pub fn take_waiting(&mut self) -> Vec<OnStored> {
         self.waiting_bytes = 0;
         self.waiting.drain(..).map(|waiting| waiting.then).collect()
     }
 
-    fn all(&self) -> impl Iterator<Item = &Then> {
-        self.under_way.iter().chain(self.waiting.iter().map(|waiting| &waiting.then))
+    fn all(&self) -> impl Iterator<Item = &OnStored> {
+        self.in_flight.iter().chain(self.waiting.iter().map(|waiting| &waiting.then))
     }
 
     /// Returns the groups and partitions of the offsets that will be pending once they are stored.
     pub fn pending(&self) -> impl Iterator<Item = (&StrBytes, &TopicPartition)> {
         let of_commits = self.all().filter_map(|then| match then {
-            Then::Pending { group, changes, .. } => {
+            OnStored::Pending { group, changes, .. } => {
                 Some(changes.iter().map(move |(partition, _)| (group, partition)))
             }
             _ => None,
@@ -217,27 +217,28 @@ impl AppendQueue {
         of_commits.flatten()
     }
 
-    /// Returns the groups of everything that is under way or in the queue. A group may occur several times.
+    /// Returns the groups of everything that is in flight or in the queue. A group may occur several times.
     pub fn groups(&self) -> impl Iterator<Item = &StrBytes> {
         self.all().filter_map(|then| match then {
-            Then::Group { group, .. }
-            | Then::Offsets { group, .. }
-            | Then::DeleteGroup { group, .. }
-            | Then::Pending { group, .. } => Some(group),
-            Then::Part | Then::Marker { .. } => None,
+            OnStored::Group { group, .. }
+            | OnStored::Offsets { group, .. }
+            | OnStored::DeleteGroup { group, .. }
+            | OnStored::Pending { group, .. } => Some(group),
+            OnStored::Part | OnStored::Marker { .. } => None,
         })
     }
 
-    /// Returns the partitions of `group` whose offsets will be changed by an append under way or in the queue.
+    /// Returns the partitions of `group` whose offsets will be changed by an append in flight or in the
+    /// queue.
     pub fn partitions_of(&self, group: &StrBytes) -> Vec<TopicPartition> {
         let of_group = self.changes().filter(|(owner, _)| *owner == group);
         of_group.map(|(_, (partition, _))| partition.clone()).collect()
     }
 
-    /// Returns the changes of offsets that are under way or in the queue, each with its group, in order.
+    /// Returns the changes of offsets that are in flight or in the queue, each with its group, in order.
     pub fn changes(&self) -> impl Iterator<Item = (&StrBytes, &OffsetChange)> {
         self.all().flat_map(|then| match then {
-            Then::Offsets { group, changes, .. } => {
+            OnStored::Offsets { group, changes, .. } => {
                 changes.iter().map(move |c| (group, c)).collect::<Vec<_>>()
             }
             _ => Vec::new(),
@@ -253,8 +254,8 @@ mod tests {
         (Bytes::from(vec![0; bytes]), None)
     }
 
-    fn nothing() -> Then {
-        Then::Group { group: StrBytes::new(), value: Bytes::new(), then: AfterAppend::Nothing }
+    fn nothing() -> OnStored {
+        OnStored::Group { group: StrBytes::new(), value: Bytes::new(), then: AfterAppend::Nothing }
     }
 
     #[test]
@@ -267,7 +268,7 @@ mod tests {
         while let Some(batch) = queue.next_batch() {
             assert!(queue.next_batch().is_none(), "one append at a time");
             batches.push(batch.iter().map(|(key, _)| key.len()).collect::<Vec<_>>());
-            assert_eq!(queue.take_under_way().len(), batch.len());
+            assert_eq!(queue.take_in_flight().len(), batch.len());
         }
         assert_eq!(batches, [vec![10, 20], vec![BATCH_BYTES], vec![BATCH_BYTES * 2], vec![30]]);
         assert_eq!(queue.waiting_bytes(), 0);

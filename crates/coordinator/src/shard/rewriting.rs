@@ -15,7 +15,7 @@
 //!    nobody proposes it, because the leader has changed, the log stays longer than necessary until the next time.
 //!    It does not move beyond the offsets of transactions that were open when the first part was stored: no part has them.
 //!
-//! Must never: let go of a record that nobody here can read. A log that has such records is left as it is.
+//! Must never: discard a record that this node cannot decode. A log that has such records is left unchanged.
 
 use bytes::Bytes;
 use kafka_protocol::protocol::StrBytes;
@@ -26,7 +26,7 @@ use crate::StateRecord;
 use crate::offsets::TopicPartition;
 use crate::records::{Key, OffsetFormat, RecordError};
 
-/// How long the log is, and what is being written anew.
+/// How long the log is, and what is being rewritten.
 #[derive(Debug)]
 pub struct Rewriting {
     /// How many records there are from the log start offset on.
@@ -100,14 +100,14 @@ impl Rewriting {
     }
 }
 
-/// Returns how long the log gets before the next pass begins: long enough that no more is written anew than clients
-/// have written meanwhile.
+/// Returns how long the log gets before the next pass begins: long enough that no more is rewritten than
+/// clients have written meanwhile.
 fn limit(live: u64, slack: u64) -> u64 {
     live.saturating_mul(2).saturating_add(slack.max(1))
 }
 
 impl Shard {
-    /// Returns the next part of the records to write anew, if it is time for it. No append may be under way.
+    /// Returns the next part of the records to rewrite, if it is time for it. No append may be in flight.
     pub(super) fn next_part(&mut self) -> Option<Vec<StateRecord>> {
         let Rewriting { logged, limit, .. } = self.rewriting;
         if self.rewriting.pass.is_none() && logged < limit {
@@ -135,7 +135,7 @@ impl Shard {
                 Some(records)
             }
             Err(error) => {
-                tracing::error!(%error, "consumer groups cannot be written anew; their log stays as it is");
+                tracing::error!(%error, "cannot rewrite consumer group records; the log is not truncated");
                 self.rewriting = Rewriting::never();
                 None
             }
@@ -161,8 +161,8 @@ impl Shard {
             pass.after = None;
         }
         if records.is_empty() {
-            // The log has to begin with some record: a tombstone for the metadata of a group without a name, which
-            // nobody can join.
+            // The log has to begin with some record: a tombstone for the metadata of a group without a name,
+            // which no client can join.
             records.push((Key::Group { group: StrBytes::new() }.encode()?, None));
         }
         Ok(records)

@@ -1,8 +1,8 @@
-//! The task of one partition in one leader term. It runs operations one by one, keeps one append under way, fires
-//! timers, and ends when this node no longer leads the partition.
+//! The task of one partition in one leader term. It runs operations one by one, keeps one append in flight,
+//! fires timers, and ends when this node no longer leads the partition.
 //!
-//! Must never wake up while it has no operation, no append, no timer and nobody waiting, but for looking for offsets
-//! that have expired, if it has any.
+//! Must never wake up while it has no operation, append, timer or waiting request, except to look for expired
+//! offsets if it holds any offsets.
 
 use std::future::Future;
 use std::pin::Pin;
@@ -14,7 +14,7 @@ use tokio::sync::mpsc;
 use tokio::time::Instant;
 
 use super::{Shard, as_coordinator_error};
-use crate::room::GroupMemory;
+use crate::memory_budget::GroupMemory;
 use crate::{CoordinatorConfig, OffsetStore};
 
 /// A request to the shard. It gets the shard, or the reason why the shard is not available.
@@ -110,7 +110,7 @@ pub async fn run<S: OffsetStore>(
     refuse_all(&mut operations, ResponseError::NotCoordinator);
 }
 
-/// Loads the partition. Requests that would have to wait too long are answered with `COORDINATOR_LOAD_IN_PROGRESS`.
+/// Loads the partition. Requests that would have to wait too long fail with `COORDINATOR_LOAD_IN_PROGRESS`.
 async fn load_while_refusing<S: OffsetStore>(
     store: &S,
     partition: u32,
@@ -169,11 +169,11 @@ pub fn coordinator_error(code: i16) -> ResponseError {
     as_coordinator_error(ResponseError::try_from_code(code).unwrap_or(ResponseError::UnknownServerError))
 }
 
-/// Moves the log start offset to where all live records have been written anew. This is right whoever leads the
-/// partition by now.
+/// Moves the log start offset to the start of the rewritten live records. This is correct even if the leader
+/// has changed meanwhile.
 async fn let_begin<S: OffsetStore>(store: Arc<S>, partition: u32, start: i64) {
     if let Err(code) = store.let_begin(partition, start).await {
-        tracing::debug!(partition, start, code, "the log of consumer groups stays longer than it need be");
+        tracing::debug!(partition, start, code, "could not truncate the consumer group log");
     }
 }
 

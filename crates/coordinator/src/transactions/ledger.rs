@@ -1,8 +1,8 @@
 //! The transactional ids of one partition of `__transaction_state`, and which of them have to be written.
 //!
-//! A change is made in memory at once, and stored with the next *flush*, which has one record for each id that has changed, however often.
-//! So memory is ahead of the log: nobody may be told of a change, and no marker sent, before its flush is stored. If a flush fails, the
-//! ledger is thrown away and read again.
+//! A change is made in memory at once, and stored with the next *flush*, which has one record for each id
+//! that has changed, however often. So memory is ahead of the log: no change may be reported, and no marker
+//! sent, before its flush is stored. If a flush fails, the ledger is thrown away and read again.
 //!
 //! The log stays short as that of consumer groups does: when enough of it is out of date, all ids are written once more, some with each
 //! flush, and then the log begins at the first of these flushes.
@@ -16,17 +16,17 @@ use tokio::time::Instant;
 use super::records::{decode_key, encode_key};
 use super::transaction::{Ending, Phase, Transaction};
 use crate::StateRecord;
+use crate::memory_budget::{MemoryBudget, Share};
 use crate::records::RecordError;
-use crate::room::{Room, Share};
 
-/// `transactional.id.expiration.ms`, Kafka's default: an id that nobody has used for a week is forgotten.
+/// `transactional.id.expiration.ms`, Kafka's default: an id that is unused for a week expires.
 const EXPIRATION_MS: i64 = 7 * 24 * 60 * 60 * 1000;
 /// How many records may be out of date, however few ids there are.
 const SUPERSEDED_RECORDS: usize = 20_000;
 /// The size in bytes from which on a flush takes no further record.
 const FLUSH_BYTES: usize = 512 << 10;
 /// No producer has this id. Its tombstone is what a coordinator writes to find out whether it still leads.
-pub const NOBODY: &str = "";
+pub const LEADERSHIP_PROBE_ID: &str = "";
 
 /// Counts changes. A change is stored once [`Ledger::has_stored`] says so of its ticket.
 pub type Ticket = u64;
@@ -43,14 +43,14 @@ struct Entry {
 pub struct Flush {
     /// The records.
     pub records: Vec<StateRecord>,
-    /// The decisions in these records whose markers nobody writes yet.
+    /// The decisions in these records whose markers are not being written yet.
     pub endings: Vec<(String, Ending)>,
     /// All changes before this one are in the records, or stored already.
     below: Ticket,
     bytes: usize,
 }
 
-/// All ids are being written anew.
+/// All ids are being rewritten.
 struct Pass {
     left: Vec<String>,
     /// The offset of its first flush.
@@ -59,7 +59,7 @@ struct Pass {
 
 /// The ids of a partition.
 pub struct Ledger {
-    room: Arc<Room>,
+    budget: Arc<MemoryBudget>,
     ids: BTreeMap<String, Entry>,
     /// When each open transaction is aborted.
     deadlines: BTreeMap<String, Instant>,
@@ -67,7 +67,8 @@ pub struct Ledger {
     ending: BTreeSet<String>,
     /// The ids that have changed, each with the ticket of the first change that is in no flush.
     changed: BTreeMap<String, Ticket>,
-    /// The ids whose last marker is written. Nobody waits until that is stored, and the next transaction often says it anyway.
+    /// The ids whose last marker is written. No request waits for that to be stored, and the next
+    /// transaction's record often implies it anyway.
     completed: BTreeSet<String>,
     last_ticket: Ticket,
     stored_below: Ticket,
@@ -78,10 +79,10 @@ pub struct Ledger {
 
 impl Ledger {
     /// A ledger without ids.
-    pub fn new(room: Arc<Room>) -> Self {
+    pub fn new(budget: Arc<MemoryBudget>) -> Self {
         let (ids, deadlines, ending, changed, completed) = Default::default();
         Self {
-            room,
+            budget,
             ids,
             deadlines,
             ending,
@@ -116,7 +117,7 @@ impl Ledger {
 
     /// Adds an id.
     pub fn insert(&mut self, id: String, transaction: Transaction) {
-        let mut share = self.room.share();
+        let mut share = self.budget.share();
         share.set(bytes_of(&id, &transaction));
         self.ids.insert(id, Entry { transaction, ticket: 0, share });
     }
@@ -191,7 +192,7 @@ impl Ledger {
         over.filter_map(|(id, _)| Some((id.clone(), self.ids.get(id)?.transaction.serial))).collect()
     }
 
-    /// Forgets the ids that nobody uses any more.
+    /// Removes the ids that have expired.
     pub fn forget_expired(&mut self, now_ms: i64) {
         for id in
             self.ids_where(|one| one.is_at_rest() && now_ms.saturating_sub(one.updated_ms) >= EXPIRATION_MS)
@@ -205,7 +206,7 @@ impl Ledger {
     pub fn next_flush(&mut self) -> Result<Flush, RecordError> {
         if self.pass.is_none() && self.logged >= 2 * self.ids.len() + SUPERSEDED_RECORDS {
             // The log has to begin with some record, even if there is no id.
-            let left = self.ids.keys().cloned().chain([NOBODY.to_owned()]).collect();
+            let left = self.ids.keys().cloned().chain([LEADERSHIP_PROBE_ID.to_owned()]).collect();
             (self.pass, self.logged) = (Some(Pass { left, begins_at: None }), 0);
         }
         let mut flush = Flush { below: self.last_ticket + 1, ..Flush::default() };
@@ -256,8 +257,8 @@ fn bytes_of(id: &str, transaction: &Transaction) -> usize {
     size_of::<(String, Entry)>() + id.len() + partitions.sum::<usize>()
 }
 
-/// When an open transaction is aborted. The date says how much of its time has passed under other coordinators; from now on, a date that
-/// jumps changes nothing.
+/// When an open transaction is aborted. Wall-clock time gives the part of its timeout that passed under other
+/// coordinators; later clock jumps have no effect.
 fn deadline(transaction: &Transaction, now_ms: i64) -> Instant {
     let passed_ms = now_ms.saturating_sub(transaction.started_ms).max(0);
     let left_ms = i64::from(transaction.timeout_ms).saturating_sub(passed_ms).max(0);
@@ -269,15 +270,15 @@ mod tests {
     use super::*;
 
     /// A ledger with its log.
-    struct Kept {
+    struct Fixture {
         ledger: Ledger,
         log: Vec<StateRecord>,
         start: usize,
     }
 
-    impl Kept {
+    impl Fixture {
         fn new() -> Self {
-            Self { ledger: Ledger::new(Room::new(usize::MAX)), log: Vec::new(), start: 0 }
+            Self { ledger: Ledger::new(MemoryBudget::new(usize::MAX)), log: Vec::new(), start: 0 }
         }
 
         fn set(&mut self, id: &str, producer_id: i64) -> Ticket {
@@ -303,7 +304,7 @@ mod tests {
 
     #[test]
     fn a_change_that_did_not_fit_into_a_flush_does_not_count_as_stored() {
-        let mut kept = Kept::new();
+        let mut kept = Fixture::new();
         let tickets: Vec<_> = (0..30).map(|n| kept.set(&format!("{n:030000}"), n)).collect();
         kept.flush();
         assert_eq!(tickets.iter().filter(|ticket| kept.ledger.has_stored(**ticket)).count(), kept.log.len());
@@ -314,7 +315,7 @@ mod tests {
 
     #[test]
     fn the_log_stays_short_and_keeps_the_ids_that_rest() {
-        let mut kept = Kept::new();
+        let mut kept = Fixture::new();
         for n in 0..100 {
             kept.set(&format!("{n:030000}"), n);
         }
@@ -328,7 +329,7 @@ mod tests {
 
     #[test]
     fn an_id_expires_after_a_week_unless_it_is_open() {
-        let mut kept = Kept::new();
+        let mut kept = Fixture::new();
         kept.set("open", 1);
         kept.set("resting", 2);
         kept.ledger.get_mut("open").unwrap().phase = Phase::Ongoing;

@@ -2,15 +2,16 @@
 //!
 //! What is on whose disk at each step of a transaction:
 //!
-//! 1. A partition is *added*, by the producer or by the partition's leader. When that is answered, a quorum of the coordinator's
+//! 1. A partition is *added*, by the producer or by the partition's leader. When that returns, a quorum of the coordinator's
 //!    partition has it: whoever coordinates from then on owes that partition a marker.
 //! 2. Only then does the partition take the transaction's records, onto the disks of its own quorum.
-//! 3. `EndTxn` is answered when a quorum of the coordinator's partition has the decision. From that moment the transaction is committed or
+//! 3. `EndTxn` returns when a quorum of the coordinator's partition has the decision. From that moment the transaction is committed or
 //!    aborted, whoever fails.
 //! 4. The markers go to the disks of each partition's quorum. Until it is stored that all are there, a new coordinator sends them again.
 //!
-//! Step 1 of the next transaction is answered after step 4, instead of being refused with `CONCURRENT_TRANSACTIONS` as by Kafka; with
-//! `transaction.version` 2 it is stored meanwhile. Nobody waits for a record which says that step 4 is done.
+//! Step 1 of the next transaction gets its response after step 4, instead of being rejected with
+//! `CONCURRENT_TRANSACTIONS` as by Kafka; with `transaction.version` 2 it is stored meanwhile. No request
+//! waits for a record which says that step 4 is done.
 //!
 //! - `transaction`: one id, as a pure state machine; `records`: how it is stored;
 //! - `ledger`: the ids of one partition; `shard`: the task around them.
@@ -24,25 +25,25 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use chronik_common::now_ms;
 use chronik_log::{NewMarker, Outcome, ProducerEpoch};
+use chronik_util::now_ms;
 use kafka_protocol::ResponseError;
 use parking_lot::Mutex;
 
-use self::ledger::{Ledger, NOBODY};
+use self::ledger::{LEADERSHIP_PROBE_ID, Ledger};
 pub use self::records::State;
 use self::shard::Shard;
-pub use self::transaction::{Ending, Partitions, Phase, Protocol, Refusal, Transaction};
+pub use self::transaction::{Ending, Partitions, Phase, Protocol, Rejection, Transaction};
 use crate::StateLog;
-use crate::room::Room;
+use crate::memory_budget::MemoryBudget;
 use crate::service::partition_for;
 
-/// How long a request waits here before its client is told to ask again.
+/// How long a request waits here before its client gets a retriable error.
 pub const PATIENCE: Duration = Duration::from_secs(5);
 
 /// What the coordinator needs of the rest of the cluster.
 pub trait Cluster: Send + Sync + 'static {
-    /// Returns a producer id that nobody has had.
+    /// Returns a producer id that has never been used.
     fn unused_producer_id(&self) -> impl Future<Output = Result<i64, ResponseError>> + Send;
 
     /// Returns when each of the partitions that still exists has the marker on the disks of a quorum, however long that takes.
@@ -55,7 +56,7 @@ pub struct TransactionCoordinator<L, C> {
     log: Arc<L>,
     cluster: Arc<C>,
     max_timeout_ms: i32,
-    room: Arc<Room>,
+    budget: Arc<MemoryBudget>,
     shards: Mutex<HashMap<u32, Arc<Shard<C>>>>,
 }
 
@@ -63,7 +64,7 @@ impl<L: StateLog, C: Cluster> TransactionCoordinator<L, C> {
     /// Creates a coordinator. `max_timeout_ms` is Kafka's `transaction.max.timeout.ms`. All transactional ids of the
     /// node may take `max_bytes` together.
     pub fn new(log: Arc<L>, cluster: Arc<C>, max_timeout_ms: i32, max_bytes: usize) -> Self {
-        Self { log, cluster, max_timeout_ms, room: Room::new(max_bytes), shards: Mutex::default() }
+        Self { log, cluster, max_timeout_ms, budget: MemoryBudget::new(max_bytes), shards: Mutex::default() }
     }
 
     /// Takes over the partitions that this node has come to lead, and lets go of the others. Returns those that it leads.
@@ -85,9 +86,10 @@ impl<L: StateLog, C: Cluster> TransactionCoordinator<L, C> {
             if let Some(transaction) = ledger.get_mut(id) {
                 return transaction.init(known, timeout_ms, unused);
             }
-            // As a large one: ids may take three quarters of the room, and the rest is left to the transactions of those that exist.
-            self.check_room(usize::from(u16::MAX))?;
-            let first = Transaction::new(unused.ok_or(Refusal::NeedsProducerId)?, known, timeout_ms);
+            // Counted as a large allocation: ids may take three quarters of the budget, and the rest is left
+            // for the transactions of existing ids.
+            self.check_budget(usize::from(u16::MAX))?;
+            let first = Transaction::new(unused.ok_or(Rejection::NeedsProducerId)?, known, timeout_ms);
             let producer = first.producer;
             ledger.insert(id.to_owned(), first);
             Ok(producer)
@@ -105,14 +107,15 @@ impl<L: StateLog, C: Cluster> TransactionCoordinator<L, C> {
         partitions: &Partitions,
     ) -> Result<i64, ResponseError> {
         let shard = self.shard_of(id)?;
-        self.check_room(1)?;
+        self.check_budget(1)?;
         let add = |ledger: &mut Ledger, _| known(ledger, id)?.add(producer, partitions, now_ms());
         let serial = in_time(shard.change(id, add)).await?;
         in_time(shard.ended(id, serial)).await.map(|()| serial)
     }
 
-    /// Answers the leader of partitions that has got the first batches of a transaction: with the serial of that, once they may be
-    /// appended. In the older protocol, the producer must have added the partitions.
+    /// Responds to a partition leader that has received the first batches of a transaction: returns the
+    /// transaction's serial once they may be appended. In the older protocol, the producer must have added
+    /// the partitions.
     pub async fn register(
         &self,
         id: &str,
@@ -127,7 +130,7 @@ impl<L: StateLog, C: Cluster> TransactionCoordinator<L, C> {
         };
         let verify = |ledger: &mut Ledger, _| Ok(known(ledger, id)?.verify(producer, partitions)?);
         let serial = match in_time(shard.until(|ledger| Some(added(ledger)))).await? {
-            // Nothing need be written. If this is out of date, the partitions can tell by the serial.
+            // Nothing need be written. If this is out of date, the partitions detect it by the serial.
             Some((serial, ticket)) => in_time(shard.stored(ticket)).await.map(|()| serial)?,
             None if protocol == Protocol::Version2 => return self.add(id, producer, partitions).await,
             None => in_time(shard.change(id, verify)).await?,
@@ -171,20 +174,24 @@ impl<L: StateLog, C: Cluster> TransactionCoordinator<L, C> {
     ) -> Result<Vec<T>, ResponseError> {
         let shard = self.shard(partition)?;
         let list = |ledger: &mut Ledger| {
-            let ticket = if confirmed { ledger.note_change(NOBODY, now_ms()) } else { ledger.last_ticket() };
+            let ticket = if confirmed {
+                ledger.note_change(LEADERSHIP_PROBE_ID, now_ms())
+            } else {
+                ledger.last_ticket()
+            };
             Some((ledger.iter().filter_map(|(id, transaction)| select(id, transaction)).collect(), ticket))
         };
         let (listed, ticket) = in_time(shard.until(list)).await?;
         in_time(shard.stored(ticket)).await.map(|()| listed)
     }
 
-    fn check_room(&self, bytes: usize) -> Result<(), ResponseError> {
-        if self.room.is_there_for(bytes) { Ok(()) } else { Err(ResponseError::CoordinatorNotAvailable) }
+    fn check_budget(&self, bytes: usize) -> Result<(), ResponseError> {
+        if self.budget.admits(bytes) { Ok(()) } else { Err(ResponseError::CoordinatorNotAvailable) }
     }
 
     fn shard_of(&self, id: &str) -> Result<Arc<Shard<C>>, ResponseError> {
         // Ids are stored with a 16-bit length.
-        if id == NOBODY || id.len() > i16::MAX as usize {
+        if id == LEADERSHIP_PROBE_ID || id.len() > i16::MAX as usize {
             return Err(ResponseError::InvalidRequest);
         }
         self.shard(partition_for(id, self.log.partitions()).ok_or(ResponseError::NotCoordinator)?)
@@ -203,7 +210,8 @@ impl<L: StateLog, C: Cluster> TransactionCoordinator<L, C> {
             None => {}
         }
         let term = term.ok_or(ResponseError::NotCoordinator)?;
-        let shard = Shard::start(self.log.clone(), self.cluster.clone(), self.room.clone(), partition, term);
+        let shard =
+            Shard::start(self.log.clone(), self.cluster.clone(), self.budget.clone(), partition, term);
         shards.insert(partition, shard.clone());
         Ok(shard)
     }

@@ -1,5 +1,6 @@
-//! The records of `__transaction_state`, in Kafka's format: `TransactionLogKey` 0 and `TransactionLogValue` 1. What that format has no
-//! place for is in a tagged field, which Kafka's tools pass over. Each record says all about its transactional id.
+//! The records of `__transaction_state`, in Kafka's format: `TransactionLogKey` 0 and
+//! `TransactionLogValue` 1. Additional state is in a tagged field, which Kafka's tools skip. Each record
+//! holds the full state of its transactional id.
 //!
 //! Must never panic on what it reads.
 

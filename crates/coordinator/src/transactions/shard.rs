@@ -1,15 +1,16 @@
-//! One partition of `__transaction_state` in one leader term: its ledger, the requests that wait for it, and the task that stores its
-//! changes, sends its markers and ends what takes too long.
+//! One partition of `__transaction_state` in one leader term: its ledger, the requests that wait for it, and
+//! the task that stores its changes, sends its markers and aborts transactions that time out.
 //!
-//! Must never: answer a request, or send a marker, before the change behind it is on the disks of a quorum.
+//! Must never: respond to a request, or send a marker, before the change behind it is on the disks of a
+//! quorum.
 
 use std::convert::Infallible;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use chronik_common::now_ms;
 use chronik_log::epochs::leader_epoch;
+use chronik_util::now_ms;
 use futures::future::join_all;
 use kafka_protocol::ResponseError;
 use parking_lot::Mutex;
@@ -18,16 +19,16 @@ use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
 use super::Cluster;
-use super::ledger::{Ledger, NOBODY, Ticket};
-use super::transaction::Refusal;
+use super::ledger::{LEADERSHIP_PROBE_ID, Ledger, Ticket};
+use super::transaction::Rejection;
+use crate::memory_budget::MemoryBudget;
 use crate::records::RecordError;
-use crate::room::Room;
 use crate::shard::coordinator_error;
 use crate::{Logged, StateLog};
 
 /// How often open transactions are looked at.
 const TICK: Duration = Duration::from_secs(1);
-/// How often ids that nobody uses are looked for.
+/// The interval between checks for expired ids.
 const EXPIRY_CHECK: Duration = Duration::from_hours(1);
 
 /// The coordinator of one partition.
@@ -48,7 +49,7 @@ impl<C: Cluster> Shard<C> {
     pub fn start(
         log: Arc<impl StateLog>,
         cluster: Arc<C>,
-        room: Arc<Room>,
+        budget: Arc<MemoryBudget>,
         partition: u32,
         term: u64,
     ) -> Arc<Self> {
@@ -57,7 +58,7 @@ impl<C: Cluster> Shard<C> {
         let shard = Arc::new(Self { term, cluster, ledger, changed, progressed, has_ended });
         let running = shard.clone();
         tokio::spawn(async move {
-            let Err(error) = running.run(&*log, room, partition).await;
+            let Err(error) = running.run(&*log, budget, partition).await;
             tracing::debug!(partition, term, %error, "no longer coordinator of these transactions");
             running.close();
             if error != ResponseError::NotCoordinator {
@@ -69,7 +70,7 @@ impl<C: Cluster> Shard<C> {
         shard
     }
 
-    /// Sends away all who wait, and ends the task.
+    /// Fails all waiting requests, and ends the task.
     pub fn close(&self) {
         *self.ledger.lock() = Err(ResponseError::NotCoordinator);
         self.changed.notify_one();
@@ -81,7 +82,7 @@ impl<C: Cluster> Shard<C> {
         self.has_ended.load(Ordering::Acquire)
     }
 
-    /// Asks the ledger whenever something has happened to it, until there is an answer.
+    /// Polls the ledger after each change, until the closure returns a result.
     pub async fn until<T>(&self, mut ask: impl FnMut(&mut Ledger) -> Option<T>) -> Result<T, ResponseError> {
         loop {
             let progressed = self.progressed.notified();
@@ -104,21 +105,24 @@ impl<C: Cluster> Shard<C> {
         self.until(|ledger| ledger.has_stored(ticket).then_some(())).await
     }
 
-    /// Changes an id, and returns once that is stored. `change` gets an unused producer id after it has asked for one.
+    /// Changes an id, and returns once that is stored. `change` gets an unused producer id after it has
+    /// requested one.
     ///
     /// Something is stored even if nothing changes. A coordinator that was deposed without knowing it would otherwise tell a producer that
     /// it is fenced, or that its transaction is committed, because of an earlier one.
     pub async fn change<T>(
         &self,
         id: &str,
-        change: impl Fn(&mut Ledger, Option<i64>) -> Result<T, Refusal>,
+        change: impl Fn(&mut Ledger, Option<i64>) -> Result<T, Rejection>,
     ) -> Result<T, ResponseError> {
         let mut unused = None;
         loop {
             let attempt = |ledger: &mut Ledger| match change(ledger, unused) {
-                Err(Refusal::Ending) => None,
-                Err(Refusal::NeedsProducerId) => Some(None),
-                Err(Refusal::Error(error)) => Some(Some((Err(error), ledger.note_change(NOBODY, now_ms())))),
+                Err(Rejection::Ending) => None,
+                Err(Rejection::NeedsProducerId) => Some(None),
+                Err(Rejection::Error(error)) => {
+                    Some(Some((Err(error), ledger.note_change(LEADERSHIP_PROBE_ID, now_ms()))))
+                }
                 Ok(answer) => Some(Some((Ok(answer), ledger.note_change(id, now_ms())))),
             };
             if let Some((answer, ticket)) = self.until(attempt).await? {
@@ -144,10 +148,10 @@ impl<C: Cluster> Shard<C> {
     async fn run(
         self: &Arc<Self>,
         log: &impl StateLog,
-        room: Arc<Room>,
+        budget: Arc<MemoryBudget>,
         partition: u32,
     ) -> Result<Infallible, ResponseError> {
-        let loaded = load(log, room, partition).await?;
+        let loaded = load(log, budget, partition).await?;
         if let ledger @ Err(ResponseError::CoordinatorLoadInProgress) = &mut *self.ledger.lock() {
             *ledger = Ok(loaded);
         }
@@ -225,9 +229,13 @@ impl<C: Cluster> Shard<C> {
     }
 }
 
-/// Reads the ledger. A record that cannot be read may be a decision, so nobody goes on without it.
-async fn load(log: &impl StateLog, room: Arc<Room>, partition: u32) -> Result<Ledger, ResponseError> {
-    let (mut ledger, mut read) = (Ledger::new(room), Ok(()));
+/// Loads the ledger. An unreadable record may be a decision, so loading fails rather than skip it.
+async fn load(
+    log: &impl StateLog,
+    budget: Arc<MemoryBudget>,
+    partition: u32,
+) -> Result<Ledger, ResponseError> {
+    let (mut ledger, mut read) = (Ledger::new(budget), Ok(()));
     let mut visit = |logged| {
         if let Logged::Record(record) = logged {
             read = read.and_then(|()| ledger.replay(record));

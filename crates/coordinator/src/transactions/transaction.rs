@@ -1,6 +1,7 @@
 //! One transactional id as a pure state machine: its producer, and its latest transaction (KIP-98, KIP-360, KIP-890).
 //!
-//! Must never: change when it refuses, take back a decision, or forget one before all its markers are written.
+//! Must never: change state when it rejects a request, take back a decision, or forget one before all its
+//! markers are written.
 
 use std::collections::BTreeSet;
 use std::mem::take;
@@ -34,16 +35,16 @@ pub enum Phase {
 
 /// Why a request has changed nothing.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Refusal {
-    /// The client is told so.
+pub enum Rejection {
+    /// The client receives this error.
     Error(ResponseError),
     /// The markers of the last transaction have to be written first.
     Ending,
-    /// It takes a producer id that nobody has had.
+    /// It needs a producer id that has never been used.
     NeedsProducerId,
 }
 
-impl From<ResponseError> for Refusal {
+impl From<ResponseError> for Rejection {
     fn from(error: ResponseError) -> Self {
         Self::Error(error)
     }
@@ -112,14 +113,15 @@ impl Transaction {
         }
     }
 
-    /// `InitProducerId`: aborts what is open, and fences every earlier producer. A producer that recovers from an error says what it is
-    /// `known` as, and is refused if another one has taken over. `unused` is a producer id for when the epochs are used up.
+    /// `InitProducerId`: aborts what is open, and fences every earlier producer. A producer that recovers
+    /// from an error passes its `known` identity, and is rejected if another one has taken over. `unused` is
+    /// a producer id for when the epochs are used up.
     pub fn init(
         &mut self,
         known: Option<ProducerEpoch>,
         timeout_ms: i32,
         unused: Option<i64>,
-    ) -> Result<ProducerEpoch, Refusal> {
+    ) -> Result<ProducerEpoch, Rejection> {
         if known.is_some_and(|known| known != self.producer) {
             if known != self.previous {
                 return Err(ProducerFenced.into());
@@ -139,11 +141,11 @@ impl Transaction {
         producer: ProducerEpoch,
         partitions: &Partitions,
         now_ms: i64,
-    ) -> Result<i64, Refusal> {
+    ) -> Result<i64, Rejection> {
         self.check(producer)?;
         // Within one epoch, a partition that has forgotten the producer could not tell that a marker was sent again.
         if self.ending.as_ref().is_some_and(|ending| ending.producer == producer) {
-            return Err(Refusal::Ending);
+            return Err(Rejection::Ending);
         }
         if self.phase != Phase::Ongoing {
             // With the clock, serials grow even if the end of the coordinator's log was lost in a disaster.
@@ -168,7 +170,7 @@ impl Transaction {
         outcome: Outcome,
         protocol: Protocol,
         unused: Option<i64>,
-    ) -> Result<ProducerEpoch, Refusal> {
+    ) -> Result<ProducerEpoch, Rejection> {
         if self.previous == Some(producer) {
             return Ok(self.end_again(outcome, protocol)?);
         }
@@ -185,7 +187,8 @@ impl Transaction {
         Ok(self.producer)
     }
 
-    /// Answers a producer that has not heard how its transaction ended: the answer was lost, or the coordinator has aborted it.
+    /// Responds to a producer that does not know how its transaction ended: the response was lost, or the
+    /// coordinator aborted it.
     fn end_again(&self, outcome: Outcome, protocol: Protocol) -> Result<ProducerEpoch, ResponseError> {
         match (self.phase, outcome, protocol) {
             (Phase::Decided(Outcome::Commit), Outcome::Commit, _)
@@ -196,7 +199,7 @@ impl Transaction {
     }
 
     /// Aborts the transaction with this serial without its producer, if it is still open. The producer is fenced, and may recover.
-    pub fn abort(&mut self, serial: i64, unused: Option<i64>) -> Result<(), Refusal> {
+    pub fn abort(&mut self, serial: i64, unused: Option<i64>) -> Result<(), Rejection> {
         if self.phase != Phase::Ongoing || self.serial != serial {
             return Err(InvalidTxnState.into());
         }
@@ -219,19 +222,19 @@ impl Transaction {
     }
 
     /// The producer in its next epoch. The greatest epoch is left to the markers that fence the one before it.
-    fn successor(&self, unused: Option<i64>) -> Result<ProducerEpoch, Refusal> {
+    fn successor(&self, unused: Option<i64>) -> Result<ProducerEpoch, Rejection> {
         if self.producer.epoch < i16::MAX - 1 {
             return Ok(ProducerEpoch { epoch: self.producer.epoch + 1, ..self.producer });
         }
-        unused.map(|id| ProducerEpoch { id, epoch: 0 }).ok_or(Refusal::NeedsProducerId)
+        unused.map(|id| ProducerEpoch { id, epoch: 0 }).ok_or(Rejection::NeedsProducerId)
     }
 
     /// Decides the open transaction, if there is one, and goes on with the producer `next`.
-    fn decide(&mut self, outcome: Outcome, next: ProducerEpoch) -> Result<(), Refusal> {
+    fn decide(&mut self, outcome: Outcome, next: ProducerEpoch) -> Result<(), Rejection> {
         let (producer, fences) = (self.producer, next != self.producer);
         if self.phase == Phase::Ongoing {
             if self.ending.is_some() {
-                return Err(Refusal::Ending);
+                return Err(Rejection::Ending);
             }
             let (next_epoch, partitions) =
                 (producer.epoch.saturating_add(fences.into()), take(&mut self.partitions));

@@ -13,7 +13,7 @@ use crate::complete;
 /// Entries, as all combinations of what is given.
 #[derive(Debug, Clone, Args)]
 pub struct EntryArgs {
-    /// Principal, such as User:alice, or User:* for everybody; may be repeated
+    /// Principal, such as User:alice, or User:* for all users; may be repeated
     #[arg(long, value_name = "TYPE:NAME", value_parser = principal)]
     pub principal: Vec<String>,
 
@@ -25,15 +25,15 @@ pub struct EntryArgs {
     #[arg(long, value_parser = operation, add = complete::acl_operations(), conflicts_with_all = ["producer", "consumer"])]
     pub operation: Vec<Operation>,
 
-    /// All that a producer needs: to write, describe and create the topic
+    /// Producer permissions: write, describe and create on the topic
     #[arg(long, conflicts_with = "deny")]
     pub producer: bool,
 
-    /// All that a consumer needs: to read and describe the topic, and to read as the group
+    /// Consumer permissions: read and describe on the topic, and read on the group
     #[arg(long, conflicts_with = "deny")]
     pub consumer: bool,
 
-    /// Deny it, even if another entry allows it
+    /// Deny the operation, even if another entry allows it
     #[arg(long)]
     pub deny: bool,
 
@@ -41,7 +41,7 @@ pub struct EntryArgs {
     #[command(flatten)]
     pub resource: ResourceArgs,
 
-    /// Whether the name is that of one resource, or the prefix of many
+    /// Whether the name is a literal resource name or a prefix
     #[arg(long, value_parser = pattern(), ignore_case = true, default_value = "literal")]
     pub pattern_type: PatternType,
 }
@@ -69,7 +69,7 @@ pub struct ResourceArgs {
 /// Reads a principal. A name without a type is the name of a user.
 pub(super) fn principal(text: &str) -> Result<String, String> {
     match text.split_once(':') {
-        _ if text.is_empty() => Err("it is empty; name a user, such as User:alice".to_owned()),
+        _ if text.is_empty() => Err("the principal is empty; specify a user, such as User:alice".to_owned()),
         Some(_) => Ok(text.to_owned()),
         None => Ok(format!("User:{text}")),
     }
@@ -127,7 +127,7 @@ impl EntryArgs {
             }
             if operations.is_empty() {
                 return lacks(&format!(
-                    "--producer and --consumer mean nothing for {kind} {name}: use --operation"
+                    "--producer and --consumer do not apply to {kind} {name}: use --operation"
                 ));
             }
             operations.sort_unstable();
@@ -176,7 +176,7 @@ impl EntryArgs {
     pub(super) fn to_delete(&self) -> Result<Vec<AclFilter>, CommandError> {
         let grants = self.grants()?;
         if self.principal.is_empty() && grants.is_empty() {
-            let text = "this would delete all entries: name a principal or a resource";
+            let text = "this would delete all entries: specify a principal or a resource";
             return Err(CommandError::Usage(text.into()));
         }
         let resources: Vec<_> = if grants.is_empty() {

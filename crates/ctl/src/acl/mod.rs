@@ -17,14 +17,14 @@ use crate::guard::{ChangeArgs, IntentArgs, Risk};
 use crate::table::{Column, prose, render, text, word};
 use entries::{EntryArgs, ResourceArgs, principal};
 
-/// What can be done with access control lists.
+/// The subcommands for access control lists.
 #[derive(Debug, Clone, Subcommand)]
 pub enum AclCommand {
-    /// List the entries, and whether they are applied
+    /// List ACL entries, and show whether they are enforced
     List(ListArgs),
-    /// Create entries, which allow or deny something
+    /// Create ACL entries that allow or deny operations
     Create(CreateArgs),
-    /// Delete entries: what "create" made of the same arguments, or more if fewer are given
+    /// Delete the entries that "create" adds with the same arguments; fewer arguments match more entries
     Delete(DeleteArgs),
 }
 
@@ -40,11 +40,11 @@ pub struct ListArgs {
     #[command(flatten)]
     pub resource: ResourceArgs,
 
-    /// Which entries are about a resource: by default all that decide about it
+    /// How to match resource names; by default, all entries that apply to the resource
     #[arg(long, value_enum, default_value = "match")]
     pub pattern_type: Compared,
 
-    /// Whom to ask and how to show the answer.
+    /// Connection and output options.
     #[command(flatten)]
     pub common: CommonArgs,
 }
@@ -62,11 +62,11 @@ pub struct CreateArgs {
     #[command(flatten)]
     pub entries: EntryArgs,
 
-    /// Whether it is meant, and why.
+    /// Confirmation and audit options.
     #[command(flatten)]
     pub intent: IntentArgs,
 
-    /// Whom to ask and how to show the answer.
+    /// Connection and output options.
     #[command(flatten)]
     pub common: CommonArgs,
 }
@@ -82,29 +82,29 @@ pub struct DeleteArgs {
     #[command(flatten)]
     pub entries: EntryArgs,
 
-    /// How careful to be.
+    /// Dry-run and confirmation options.
     #[command(flatten)]
     pub change: ChangeArgs,
 
-    /// Whom to ask and how to show the answer.
+    /// Connection and output options.
     #[command(flatten)]
     pub common: CommonArgs,
 }
 
-const NOBODY: &str = "There is no such entry. To let somebody write to a topic";
+const NO_ENTRIES: &str = "No matching entries. To allow a user to write to a topic";
 const CREATE: &str = "acl create --principal User:NAME --producer --topic TOPIC";
 
 /// Which entries a name selects.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, ValueEnum)]
 #[serde(rename_all = "snake_case")]
 pub enum Compared {
-    /// All that decide about the resource of that name, prefixes and * among them
+    /// All entries that apply to the named resource, including prefixes and *
     Match,
-    /// Those of both types that have exactly that name
+    /// Literal and prefixed entries with exactly this name
     Any,
-    /// Those for exactly that name
+    /// Literal entries with this name
     Literal,
-    /// Those for all names that begin with it
+    /// Prefixed entries with this prefix
     Prefixed,
 }
 
@@ -122,7 +122,7 @@ impl ListArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let resources = self.resource.named();
         if resources.len() > 1 {
-            return Err(CommandError::Usage("name one resource, or none for all".into()));
+            return Err(CommandError::Usage("specify one resource, or none to list all".into()));
         }
         let mut query: Vec<_> =
             self.principal.into_iter().map(|principal| ("principal", principal)).collect();
@@ -137,7 +137,7 @@ impl ListArgs {
         let acls = client.acls(&query).await?;
         call.warn_if_stale(&client);
         let table = |width| match &*acls.acls {
-            [] => listed(&acls, width) + &call.next(NOBODY, CREATE, &self.common),
+            [] => listed(&acls, width) + &call.next(NO_ENTRIES, CREATE, &self.common),
             _ => listed(&acls, width),
         };
         answer(&self.common, "Acls", &acls, table, || names(&acls.acls))
@@ -182,7 +182,7 @@ fn names(acls: &[AclEntry]) -> Vec<String> {
 fn changed(common: &CommonArgs, kind: &str, acls: &ChangedAcls, done: &str) -> Result<Report, CommandError> {
     let told = |width| {
         if acls.acls.is_empty() {
-            return "There is no such entry.\n".to_owned();
+            return "No matching entries.\n".to_owned();
         }
         format!("{done}:\n{}", table(&acls.acls, width))
     };
@@ -207,7 +207,10 @@ fn listed(acls: &Acls, width: Option<u16>) -> String {
     }
     let shown = u64::try_from(acls.acls.len()).unwrap_or(u64::MAX);
     if shown < acls.count {
-        line(&mut out, format_args!("{} more; name a principal or a resource.", grouped(acls.count - shown)));
+        line(
+            &mut out,
+            format_args!("{} more; filter by principal or resource.", grouped(acls.count - shown)),
+        );
     }
     out
 }

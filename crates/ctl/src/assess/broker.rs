@@ -8,7 +8,7 @@ use kafka_protocol::error::ResponseError;
 use kafka_protocol::messages::{ApiKey, ApiVersionsRequest, ApiVersionsResponse};
 use kafka_protocol::protocol::{Decodable, Request, StrBytes, VersionRange};
 
-use crate::kafka::entry::Entry;
+use crate::kafka::security::Security;
 use crate::kafka::{Caller, Connection, Failure, checked};
 
 const CALLER: Caller = Caller {
@@ -27,8 +27,8 @@ pub struct Broker {
 impl Broker {
     /// Connects, and asks which APIs the broker offers. Brokers before Kafka 2.4 know only older versions of that
     /// request.
-    pub async fn greet(address: &str, entry: &Entry) -> Result<Self, Failure> {
-        let mut connection = entry.open(address, CALLER).await?;
+    pub async fn greet(address: &str, security: &Security) -> Result<Self, Failure> {
+        let mut connection = security.open(address, CALLER).await?;
         let request = ApiVersionsRequest::default()
             .with_client_software_name(StrBytes::from_static_str("chronikctl"))
             .with_client_software_version(StrBytes::from_static_str(env!("CARGO_PKG_VERSION")));
@@ -58,7 +58,7 @@ impl Broker {
         let common = self.offers.get(&R::KEY).map(|offered| offered.intersect(&R::VERSIONS));
         let Some(common) = common.filter(|common| !common.is_empty()) else {
             let api = ApiKey::try_from(R::KEY).map_or_else(|()| R::KEY.to_string(), |api| format!("{api:?}"));
-            return Err(Failure::Refused(format!("it does not offer {api}")));
+            return Err(Failure::Refused(format!("the broker does not support {api}")));
         };
         self.connection.call(common.max, request).await
     }

@@ -1,9 +1,9 @@
 //! Judges what would work on Chronik and what would not: turns facts into verdicts.
 //!
-//! What Chronik supports is looked up in the tables by which its nodes decide: [`served_versions`] for everything that
-//! needs an API of its own, and those in [`super::topics`] for settings.
+//! What Chronik supports is looked up in the tables by which its nodes decide: [`served_versions`] for
+//! everything that needs an API of its own, and those in [`super::topics`] for settings.
 //!
-//! Must never: ask anybody anything.
+//! Must never: send a request.
 
 use chronik_kafka::served_versions;
 use kafka_protocol::messages::ApiKey;
@@ -121,7 +121,7 @@ fn transactions(facts: &Facts) -> Option<Finding> {
     let ids = facts.transactional_ids.clone().unwrap_or_default();
     let used = !ids.is_empty() || (facts.transactional_ids.is_err() && facts.transaction_log);
     let finding = Finding::new(Verdict::Note, "open transactions are not copied")
-        .instead("let their producers end them before the last copy");
+        .instead("let their producers finish them before the final copy");
     used.then(|| finding.about("transactional ids", ids))
 }
 
@@ -135,7 +135,7 @@ fn groups(facts: &Facts) -> Vec<Finding> {
         let is_missing = served_versions(api).is_none() && !groups.is_empty();
         is_missing.then(|| Finding::new(verdict, message).about("groups", groups))
     };
-    let classic = "set group.protocol=classic in their programs";
+    let classic = "set group.protocol=classic in these clients";
     let consumer = ApiKey::ConsumerGroupHeartbeat as i16;
     let share = ApiKey::ShareGroupHeartbeat as i16;
     [
@@ -163,27 +163,31 @@ fn groups(facts: &Facts) -> Vec<Finding> {
 fn unsupported_requests(facts: &Facts) -> Option<Finding> {
     let requests: Vec<_> = facts.requests.as_ref()?.unsupported.iter().map(ToString::to_string).collect();
     let finding = Finding::new(Verdict::Change, "clients send requests that Chronik does not support")
-        .instead("upgrade them, or set a Kafka version from 0.11 on and group.protocol=classic in them");
+        .instead(
+            "upgrade these clients, or configure them for Kafka 0.11 or later and group.protocol=classic",
+        );
     (!requests.is_empty()).then(|| finding.about("requests", requests))
 }
 
-/// Judges what keeps clients apart: who may log in, who may do what, and how much.
+/// Assesses authentication, ACLs and quotas.
 fn security(facts: &Facts) -> Vec<Finding> {
-    let count = |told: &Fact<usize>| told.as_ref().ok().copied().filter(|count| *count > 0);
+    let count = |fact: &Fact<usize>| fact.as_ref().ok().copied().filter(|count| *count > 0);
     let logins: Vec<_> =
         facts.protocols.iter().flatten().filter(|name| name.starts_with("SASL")).cloned().collect();
     let users = (!logins.is_empty()).then(|| {
-        Finding::new(Verdict::Note, "users are not copied: Kafka keeps no passwords that could be read")
+        Finding::new(Verdict::Note, "users are not copied: Kafka does not store recoverable passwords")
             .about("listeners", logins)
             .instead("create them again, with chronikctl user create or kafka-configs")
     });
     let acls = count(&facts.acls).map(|count| {
-        Finding::new(Verdict::Note, format!("ACLs are not copied; this Kafka has {count}"))
-            .instead("list them with kafka-acls, create them here with it, and switch on [acl]")
+        Finding::new(Verdict::Note, format!("ACLs are not copied; this Kafka has {count}")).instead(
+            "list them with kafka-acls, recreate them on Chronik with the same tool, and enable [acl]",
+        )
     });
     let quotas = count(&facts.quotas).map(|count| {
-        Finding::new(Verdict::Note, format!("quotas are not copied; this Kafka has {count}"))
-            .instead("list them with kafka-configs, and set them here with it or with chronikctl quota")
+        Finding::new(Verdict::Note, format!("quotas are not copied; this Kafka has {count}")).instead(
+            "list them with kafka-configs, and set them on Chronik with the same tool or chronikctl quota",
+        )
     });
     [users, acls, quotas].into_iter().flatten().collect()
 }
@@ -192,18 +196,18 @@ fn two_replicas(facts: &Facts) -> Option<Finding> {
     let topics = facts.topics.iter().filter(|topic| topic.replicas == 2 * topic.partitions);
     let topics: Vec<_> = topics.map(|topic| topic.name.clone()).collect();
     let finding =
-        Finding::new(Verdict::Note, "of two replicas, both must be up for a write: a quorum of two is two");
+        Finding::new(Verdict::Note, "with two replicas, writes need both: a majority of two is two");
     (!topics.is_empty())
-        .then(|| finding.about("topics", topics).instead("take three replicas, of which one may be down"))
+        .then(|| finding.about("topics", topics).instead("use three replicas, which tolerates one failure"))
 }
 
 fn unseen(facts: &Facts) -> Vec<Unseen> {
-    let mut unseen = Vec::from_iter(clients(facts).map(|why| Unseen { what: "versions of clients", why }));
+    let mut unseen = Vec::from_iter(clients(facts).map(|why| Unseen { what: "client versions", why }));
     let silent = facts.silent.iter().cloned();
     unseen.extend(silent.map(|why| Unseen { what: "groups, transactions and sizes of a broker", why }));
     let untold = facts.topics.iter().filter(|topic| topic.settings.is_none()).count();
     if untold > 0 {
-        unseen.push(Unseen { what: "settings of topics", why: format!("those of {untold} were not told") });
+        unseen.push(Unseen { what: "topic settings", why: format!("not reported for {untold}") });
     }
     let mut add = |what, why: Option<&String>| unseen.extend(why.cloned().map(|why| Unseen { what, why }));
     add("sizes", facts.bytes.as_ref().err());
@@ -224,7 +228,7 @@ fn clients(facts: &Facts) -> Option<String> {
         ""
     };
     let why = match &facts.requests {
-        None => "give the brokers' kafka-request.log with --request-log",
+        None => "pass the brokers' kafka-request.log with --request-log",
         Some(requests) if requests.count == 0 => "the request log has no requests",
         Some(_) => return None,
     };

@@ -1,12 +1,12 @@
 //! `assess`: reads a running Kafka cluster, and reports what of it would work on Chronik.
 //!
-//! [`ask`] collects the facts over [`broker`]; [`judge`] and [`topics`] are pure and judge them; [`render`] writes the
-//! page.
+//! [`collect`] collects the facts over [`broker`]; [`judge`] and [`topics`] are pure and judge them;
+//! [`render`] writes the page.
 //!
 //! Must never: change anything on that Kafka.
 
-mod ask;
 mod broker;
+mod collect;
 mod facts;
 mod judge;
 mod listeners;
@@ -27,7 +27,7 @@ use clap::Args;
 
 use crate::call::Call;
 use crate::kafka::Failure;
-use crate::kafka::entry::{EntryArgs, PASSWORD};
+use crate::kafka::security::{PASSWORD, SecurityArgs};
 use facts::Facts;
 use request_log::LoggedRequests;
 
@@ -35,7 +35,7 @@ use request_log::LoggedRequests;
 const NOT_AS_IT_IS: u8 = 10;
 
 const HELP: &str = "\
-It only reads. The user must be allowed to describe everything: what the user may not see is not assessed.
+This command is read-only. The user needs Describe permission on all resources; others are not assessed.
 
 Examples:
   chronikctl assess --bootstrap old-kafka:9092
@@ -48,29 +48,29 @@ Environment:
 
 Exit codes:
     0  everything that was seen would work as it is
-    1  what answered is not Kafka, or it refused
-    2  wrong usage
-    3  no answer
-    4  it wants TLS or a login, or refuses the one that it got
+    1  the server is not Kafka, or it rejected a request
+    2  invalid usage
+    3  no response
+    4  the broker requires TLS or authentication, or rejected the credentials
    10  something would not work as it is";
 
 /// The arguments of `assess`.
 #[derive(Debug, Clone, Args)]
 #[command(after_help = HELP)]
 pub struct AssessArgs {
-    /// A broker of that Kafka; it names the others
+    /// A bootstrap broker of the Kafka cluster
     #[arg(long, value_name = "HOST:PORT")]
     pub bootstrap: HostPort,
 
     /// What it takes to come in.
     #[command(flatten)]
-    pub entry: EntryArgs,
+    pub security: SecurityArgs,
 
-    /// A request log of that Kafka (kafka-request.log), to find clients that would not work; can be repeated
+    /// A Kafka request log (kafka-request.log), to find incompatible clients; may be repeated
     #[arg(long, value_name = "FILE")]
     pub request_log: Vec<PathBuf>,
 
-    /// Output format; name: the topics that would work as they are
+    /// Output format; "name" lists the topics that would work unchanged
     #[arg(short, long, value_enum, default_value_t)]
     pub output: Output,
 }
@@ -78,10 +78,14 @@ pub struct AssessArgs {
 impl AssessArgs {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let address = self.bootstrap.to_string();
-        let entry =
-            self.entry.clone().read(call.session.environment.get(PASSWORD)).map_err(CommandError::Usage)?;
+        let security = self
+            .security
+            .clone()
+            .read(call.session.environment.get(PASSWORD))
+            .map_err(CommandError::Usage)?;
         let requests = self.read_request_logs()?;
-        let facts = ask::ask(&address, &entry).await.map_err(|failure| error(&address, &failure))?;
+        let facts =
+            collect::collect(&address, &security).await.map_err(|failure| error(&address, &failure))?;
         let assessment = judge::assess(&Facts { requests, ..facts });
         let page = |width| render::render(&assessment, width);
         let text = present(self.output, "Assessment", &assessment, page, || assessment.working_topics())?;
@@ -104,18 +108,20 @@ impl AssessArgs {
 fn error(address: &str, failure: &Failure) -> CommandError {
     let (exit_code, code, remedy) = match failure {
         Failure::Unreachable(_) | Failure::Late(_) => {
-            (3, "unreachable", "check that a broker runs there, and that this machine reaches it")
+            (3, "unreachable", "check that a broker is running there and is reachable from this machine")
         }
         Failure::Tls => (4, "unauthorized", "give --tls"),
-        Failure::Untrusted(_) => {
-            (4, "unauthorized", "check the port, and that --ca-file has the authority that signs for it")
-        }
-        Failure::Login => (4, "unauthorized", "name a user with --user"),
-        Failure::NotLetIn(_) => (4, "unauthorized", "check --user, --sasl and the password"),
+        Failure::Untrusted(_) => (
+            4,
+            "unauthorized",
+            "check the port, and that --ca-file contains the CA that signed the broker's certificate",
+        ),
+        Failure::Login => (4, "unauthorized", "specify a user with --user"),
+        Failure::AuthenticationFailed(_) => (4, "unauthorized", "check --user, --sasl and the password"),
         Failure::Closed | Failure::Strange(_) => (
             1,
             "bad_answer",
-            "check that it is a port of Kafka for clients, and whether it wants --tls or --user",
+            "check that this is a Kafka client port, and whether it requires --tls or --user",
         ),
         Failure::Refused(_) => (1, "refused", "see the log of that broker"),
     };

@@ -6,7 +6,7 @@ use super::facts::Facts;
 
 /// Memory of a node without topics, in bytes.
 const NODE: u64 = 20_000_000;
-/// Memory of a replica, in bytes: while it sleeps, and at most while it gets records.
+/// Memory of a replica, in bytes: while quiesced, and at most while active.
 const REPLICA: [u64; 2] = [9_000, 900_000];
 /// Bytes on the disk for each hundred bytes of records, in each replica.
 const DISK_PERCENT: [u64; 2] = [101, 123];

@@ -17,7 +17,7 @@ struct Page {
 
 impl Page {
     /// Adds a text behind a margin. `word` stands in the margin of the first line.
-    fn tell(&mut self, word: &str, margin: usize, text: &str) {
+    fn add_entry(&mut self, word: &str, margin: usize, text: &str) {
         hanging(&mut self.text, &format!("{word:margin$}"), text, self.width);
     }
 
@@ -30,8 +30,8 @@ impl Page {
 pub fn render(assessment: &Assessment, width: Option<u16>) -> String {
     let all = width.is_none();
     let mut page = Page { text: String::new(), width };
-    page.tell("", 0, &seen(assessment));
-    page.tell("", 0, &summary(assessment));
+    page.add_entry("", 0, &seen(assessment));
+    page.add_entry("", 0, &summary(assessment));
     for finding in &assessment.findings {
         page.gap();
         let word = match finding.verdict {
@@ -39,19 +39,19 @@ pub fn render(assessment: &Assessment, width: Option<u16>) -> String {
             Verdict::Change => "CHANGE",
             Verdict::Note | Verdict::Works => "note",
         };
-        page.tell(word, 9, &finding.message);
+        page.add_entry(word, 9, &finding.message);
         if !finding.objects.is_empty() {
-            page.tell("", 11, &format!("{}: {}", finding.kind, names(finding, all)));
+            page.add_entry("", 11, &format!("{}: {}", finding.kind, names(finding, all)));
         }
         if !finding.instead.is_empty() {
-            page.tell("", 11, &format!("instead: {}", finding.instead));
+            page.add_entry("", 11, &format!("instead: {}", finding.instead));
         }
     }
     page.gap();
-    page.tell("needs", 9, &needs(&assessment.needs));
+    page.add_entry("needs", 9, &needs(&assessment.needs));
     page.gap();
     for unseen in &assessment.unseen {
-        page.tell("not seen", 10, &format!("{}: {}", unseen.what, unseen.why));
+        page.add_entry("not seen", 10, &format!("{}: {}", unseen.what, unseen.why));
     }
     page.text
 }
@@ -63,7 +63,7 @@ fn seen(assessment: &Assessment) -> String {
         vec![counted(*brokers, "broker"), counted(topics.len(), "topic"), counted(partitions, "partition")];
     parts.extend(groups.map(|groups| counted(groups, "group")));
     parts.extend(size.map(bytes));
-    format!("The Kafka at {bootstrap} has {}.", parts.join(", "))
+    format!("The Kafka cluster at {bootstrap} has {}.", parts.join(", "))
 }
 
 /// `41 of 44 topics would work on Chronik as they are, 1 after a change, 2 not yet.`
@@ -73,12 +73,12 @@ fn summary(assessment: &Assessment) -> String {
     };
     let (total, works) = (assessment.topics.len(), count(&[Some(Verdict::Works), Some(Verdict::Note)]));
     if total == 0 {
-        return "It shows no topics.".into();
+        return "No topics are visible.".into();
     }
     let others = [
         (count(&[Some(Verdict::Change)]), "after a change"),
         (count(&[Some(Verdict::NotYet)]), "not yet"),
-        (count(&[None]), "cannot be judged"),
+        (count(&[None]), "cannot be assessed"),
     ];
     let others = others.iter().filter(|(count, _)| *count > 0).map(|(count, how)| format!("{count} {how}"));
     let works = format!("{works} of {total} topics would work on Chronik as they are");
@@ -98,11 +98,10 @@ fn needs(needs: &Needs) -> String {
     let [idle, busy] = needs.memory_bytes.map(bytes);
     let disk = needs.disk_bytes.map(|disk| {
         let [least, most] = disk.map(bytes);
-        format!("; {least} to {most} of disk for the records of now")
+        format!("; {least} to {most} of disk for the current records")
     });
     format!(
-        "as measured (docs/deployment.md, \"Capacity\"), with as many nodes and replicas, all together: {idle} of \
-         memory when idle, {busy} while every partition gets records, and buffers under load{}",
+        "cluster total for the same number of nodes and replicas, as measured (docs/deployment.md, \"Capacity\"): {idle} of memory when idle, {busy} with all partitions active, plus buffers under load{}",
         disk.unwrap_or_default()
     )
 }

@@ -71,11 +71,11 @@ fn rich() -> Facts {
 /// An old Kafka cluster that does not report everything to everybody.
 fn reticent() -> Facts {
     let hidden = Topic { settings: None, ..topic("secrets", &[]) };
-    let refused = |what: &str| format!("it does not offer {what}");
+    let refused = |what: &str| format!("the broker does not support {what}");
     Facts {
         oldest_fetch: 0,
         topics: vec![topic("orders", &[]), hidden],
-        silent: vec!["broker 3 at 10.0.0.3:9092: it did not answer within 15 s".into()],
+        silent: vec!["broker 3 at 10.0.0.3:9092: the broker did not respond within 15 s".into()],
         bytes: Err("ClusterAuthorizationFailed".into()),
         transactional_ids: Err(refused("ListTransactions")),
         transaction_log: true,

@@ -65,12 +65,12 @@ fn is_idle(setting: &str, is_compacted: bool) -> bool {
 /// Returns a node's objection to a setting; `None` if a node accepts the setting.
 fn refusal(name: &str, value: &str) -> Option<String> {
     if (name, value) == (REMOTE_STORAGE_ENABLE, "true") {
-        return Some(format!("{name}={value}: give Chronik's nodes an object store first"));
+        return Some(format!("{name}={value}: configure an object store on the Chronik nodes first"));
     }
     let setting = BTreeMap::from([(name.to_owned(), value.to_owned())]);
     Some(match validate_config(&setting).err()? {
         ConfigError::BadValue { name, value, remedy } => format!("{name}={value}: {remedy}"),
-        ConfigError::NoEffect { name } => format!("{name}: Chronik would not act on it; leave it out"),
+        ConfigError::NoEffect { name } => format!("{name}: Chronik would ignore it; leave it out"),
         ConfigError::Unknown { name, .. } => format!("{name}: Chronik has no such setting; leave it out"),
     })
 }
@@ -90,7 +90,8 @@ pub fn defaults(facts: &Facts) -> Vec<Finding> {
         }
     }
     if !kept.is_empty() {
-        let finding = Finding::new(Verdict::Note, "topics that say nothing have these from the brokers");
+        let finding =
+            Finding::new(Verdict::Note, "topics without an override inherit these from the brokers");
         let instead = "set the same in the configuration of Chronik's nodes, or on the topics";
         findings.push(finding.about("settings", kept).instead(instead));
     }

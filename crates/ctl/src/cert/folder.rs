@@ -1,7 +1,7 @@
-//! The folder with the authorities of a cluster and the certificates that they have signed: one folder for each host,
+//! The folder with the CAs of a cluster and the certificates that they have signed: one folder for each host,
 //! and two files for each client. The names tell who signed a certificate and who shows it.
 //!
-//! Must never: overwrite a private key or an authority, or let others read a key.
+//! Must never: overwrite a private key or a CA, or let others read a key.
 
 use std::fs::Permissions;
 use std::io::{self, Write};
@@ -16,7 +16,7 @@ use rustls::pki_types::ServerName;
 
 use super::nodes::Node;
 
-/// An authority: the name of its files, its own name, and what it signs.
+/// A CA: the name of its files, its own name, and what it signs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Signer {
     file: &'static str,
@@ -28,13 +28,13 @@ struct Signer {
 const CLIENTS: Signer = Signer {
     file: "ca",
     purpose: "Chronik",
-    does: "signs what clients see: give it to clients, to chronikctl and to Prometheus",
+    does: "signs client-facing certificates: give it to clients, chronikctl and Prometheus",
 };
 /// Signs only the certificates that nodes show to each other.
 const NODES: Signer = Signer {
     file: "nodes-ca",
     purpose: "Chronik nodes",
-    does: "signs what nodes show each other, and nothing else",
+    does: "signs only the certificates used between nodes",
 };
 /// The names of a node's certificates in the folder of its host.
 const SERVER: &str = "server";
@@ -59,7 +59,7 @@ pub(super) struct Entry {
 pub(super) struct Made {
     pub new: Vec<String>,
     pub kept: Vec<String>,
-    /// The new authorities: the name of their files without the ending, and what they sign.
+    /// The new CAs: the name of their files without the ending, and what they sign.
     pub authorities: Vec<(&'static str, &'static str)>,
 }
 
@@ -70,7 +70,7 @@ impl Entry {
             // A certificate may be for all names below a domain.
             if ServerName::try_from(host.strip_prefix("*.").unwrap_or(host)).is_err() {
                 let text =
-                    format!("\"{host}\" is no host name and no IP address: no certificate can be for it");
+                    format!("cannot issue a certificate for \"{host}\": not a host name or an IP address");
                 return Err(CommandError::Usage(text));
             }
         }
@@ -91,7 +91,7 @@ impl Entry {
         let is_taken = [CLIENTS, NODES].iter().any(|signer| signer.file == name);
         let is_file = !name.is_empty() && !name.starts_with(['.', '-']);
         if is_taken || !is_file || name.chars().any(|c| c == '/' || c.is_control()) || name.len() > 64 {
-            let text = format!("\"{name}\" cannot be the name of a client, by which its files are called");
+            let text = format!("\"{name}\" is not a valid client name: it must be usable as a file name");
             return Err(CommandError::Usage(text));
         }
         let name = name.to_owned();
@@ -128,7 +128,7 @@ impl Folder {
             for entry in entries {
                 let (certificate, key) = (self.at(&entry.file, "pem"), self.key(&entry.file)?);
                 let signed = entry.sign(&authority, &key, days).map_err(|e| unusable(&certificate, &e))?;
-                put(&certificate, &signed, Put::Anew)?;
+                put(&certificate, &signed, Put::Replace)?;
                 made.new.push(format!("{}.pem", entry.file));
             }
         }
@@ -152,12 +152,12 @@ impl Folder {
         Ok(Some(entry))
     }
 
-    /// Puts the certificates of the authorities into the folder of each host, which then has everything that its node
+    /// Puts the certificates of the CAs into the folder of each host, which then has everything that its node
     /// needs.
     pub(super) fn complete(&self, nodes: &[Node]) -> Result<(), CommandError> {
         for (node, signer) in nodes.iter().flat_map(|node| [(node, CLIENTS), (node, NODES)]) {
             let certificate = read(&self.at(signer.file, "pem"))?;
-            put(&self.at(&format!("{}/{}", node.name, signer.file), "pem"), &certificate, Put::Anew)?;
+            put(&self.at(&format!("{}/{}", node.name, signer.file), "pem"), &certificate, Put::Replace)?;
         }
         Ok(())
     }
@@ -166,7 +166,8 @@ impl Folder {
     pub(super) fn renew(&self, days: u32) -> Result<Vec<String>, CommandError> {
         let entries = self.entries()?;
         if entries.is_empty() {
-            let text = format!("there is no certificate in {}; \"cert create\" makes some", self.0.display());
+            let text =
+                format!("there is no certificate in {}; create some with \"cert create\"", self.0.display());
             return Err(CommandError::Usage(text));
         }
         let mut signed = Vec::new();
@@ -184,7 +185,7 @@ impl Folder {
         }
         // All or none: an error is found before any file is replaced.
         for (_, certificate, text) in &signed {
-            put(certificate, text, Put::Anew)?;
+            put(certificate, text, Put::Replace)?;
         }
         Ok(signed.into_iter().map(|(name, ..)| name).collect())
     }
@@ -264,7 +265,7 @@ fn hosts_in(certificate: &Path) -> Result<Vec<String>, CommandError> {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Put {
     /// Replaces the file if it exists.
-    Anew,
+    Replace,
     /// Never replaces a file.
     Once,
     /// Never replaces a file, and lets nobody but its owner read it.
@@ -281,7 +282,7 @@ fn put(path: &Path, text: &str, how: Put) -> Result<(), CommandError> {
             tempfile::Builder::new().permissions(Permissions::from_mode(mode)).tempfile_in(folder)?;
         file.write_all(text.as_bytes())?;
         file.as_file().sync_all()?;
-        if how == Put::Anew {
+        if how == Put::Replace {
             file.persist(path)?
         } else {
             file.persist_noclobber(path)?

@@ -1,7 +1,7 @@
-//! `cert`: makes certificates for nodes and clients, without anybody else's authority, a network or other tools.
+//! `cert`: creates certificates for nodes and clients, without an external CA, a network or other tools.
 //!
-//! A cluster has two authorities. One signs the certificates that clients see. The other signs only those that nodes
-//! show to each other, because whoever holds such a certificate can ask to join the cluster.
+//! A cluster has two CAs. One signs client-facing certificates. The other signs only those used between
+//! nodes, because any holder of such a certificate can request to join the cluster.
 
 mod folder;
 mod nodes;
@@ -22,17 +22,16 @@ const ON_A_HOST: &str = "/etc/chronik/tls";
 /// The host name of a node that is the whole cluster.
 const THIS_MACHINE: &str = "localhost";
 
-/// What can be done with certificates.
+/// The subcommands for certificates.
 #[derive(Debug, Clone, Subcommand)]
 pub enum CertCommand {
-    /// Make certificates for the nodes of a configuration, for hosts, or for clients, and the authorities that sign them
+    /// Create certificates for the nodes of a configuration, for hosts or for clients, and the CAs that sign
+    /// them
     #[command(
-        long_about = "Make certificates for the nodes of a configuration, for hosts, or for clients, and the \
-                            authorities that sign them.\n\nWhat is in the folder already stays as it is, authorities above \
-                            all: the command can be repeated when a node or a client is added."
+        long_about = "Create certificates for the nodes of a configuration, for hosts or for clients, and the CAs that sign them.\n\nExisting files in the directory, including the CAs, are kept, so the command can be repeated when a node or a client is added."
     )]
     Create(CreateArgs),
-    /// Sign all certificates of a folder anew, for the same hosts; keys and authorities stay
+    /// Renew all certificates in a directory for the same hosts; keys and CAs are kept
     Renew(RenewArgs),
 }
 
@@ -44,20 +43,20 @@ pub enum CertCommand {
     "cert create --client grafana",
 ]))]
 pub struct CreateArgs {
-    /// For all nodes that this node's configuration names; if neither hosts nor clients are named, for those of the
-    /// configuration that other commands use
+    /// For all nodes in this configuration file; without --host or --client, defaults to the configuration
+    /// that other commands use
     #[arg(short, long, value_name = "FILE", conflicts_with = "host")]
     pub config: Option<PathBuf>,
 
-    /// For the node on this host, by the name or address that other nodes reach it by; can be repeated
+    /// For the node on this host, given as the name or address that other nodes connect to; may be repeated
     #[arg(long, value_name = "NAME")]
     pub host: Vec<String>,
 
-    /// Another name by which clients reach each of these nodes, such as that of a load balancer; can be repeated
+    /// An additional name that clients use for these nodes, such as a load balancer's; may be repeated
     #[arg(long, value_name = "NAME")]
     pub alias: Vec<String>,
 
-    /// For a client of this name; can be repeated
+    /// For a client with this name; may be repeated
     #[arg(long, value_name = "NAME")]
     pub client: Vec<String>,
 
@@ -75,14 +74,14 @@ pub struct RenewArgs {
     pub signing: SigningArgs,
 }
 
-/// The arguments of all that signs.
+/// The arguments shared by the commands that sign certificates.
 #[derive(Debug, Clone, Args)]
 pub struct SigningArgs {
-    /// The folder with the authorities and all certificates
+    /// Directory that holds the CAs and all certificates
     #[arg(long, value_name = "DIR", default_value = "tls")]
     pub dir: PathBuf,
 
-    /// How long the certificates last
+    /// Validity period of the certificates
     #[arg(long, default_value_t = 365, value_parser = clap::value_parser!(u32).range(1..=3650))]
     pub days: u32,
 }
@@ -114,7 +113,7 @@ impl CreateArgs {
         let folder = Folder(self.signing.dir);
         let made = folder.create(entries, self.signing.days)?;
         folder.complete(&nodes)?;
-        let mut text = told(&folder, &made, self.signing.days);
+        let mut text = render_files(&folder, &made, self.signing.days);
         if !nodes.is_empty() {
             text += &configuration(&folder, &nodes)?;
         }
@@ -137,8 +136,7 @@ impl RenewArgs {
         let SigningArgs { dir, days } = self.signing;
         let renewed = Folder(dir.clone()).renew(days)?;
         let text = format!(
-            "Renewed for {days} days, in {}: {}.\n\
-             Copy them to where they are used; no node has to be restarted, and the keys are the same as before.\n",
+            "Renewed for {days} days, in {}: {}.\nCopy them to where they are used. The keys are unchanged, and no node needs a restart.\n",
             dir.display(),
             renewed.join(", ")
         );
@@ -147,11 +145,11 @@ impl RenewArgs {
 }
 
 /// Reports which files exist, and which of them must be kept away from others.
-fn told(folder: &Folder, made: &Made, days: u32) -> String {
+fn render_files(folder: &Folder, made: &Made, days: u32) -> String {
     let mut out = String::new();
     let dir = folder.0.display();
     for (when, names) in
-        [(format!("New in {dir}, for {days} days"), &made.new), (format!("As before in {dir}"), &made.kept)]
+        [(format!("New in {dir}, for {days} days"), &made.new), (format!("Unchanged in {dir}"), &made.kept)]
     {
         if !names.is_empty() {
             line(&mut out, format_args!("{when}:"));
@@ -163,7 +161,7 @@ fn told(folder: &Folder, made: &Made, days: u32) -> String {
     if made.authorities.is_empty() {
         return out;
     }
-    out += "\nNew authorities:\n";
+    out += "\nNew CAs:\n";
     for (file, does) in &made.authorities {
         line(&mut out, format_args!("  {:<12}  {does}", format!("{file}.pem")));
     }
@@ -173,7 +171,7 @@ fn told(folder: &Folder, made: &Made, days: u32) -> String {
         &mut out,
         format_args!("Keep {} away from the nodes, and a copy in a safe place.", keys.join(" and ")),
     );
-    out += "Anyone who has such a key can make certificates that the cluster trusts.\n";
+    out += "Anyone who has a CA key can issue certificates that the cluster trusts.\n";
     out
 }
 
@@ -185,18 +183,18 @@ fn configuration(folder: &Folder, nodes: &[Node]) -> Result<String, CommandError
         let place = folder.0.join(THIS_MACHINE);
         std::path::absolute(&place).map_err(|error| folder::unusable(&place, &error))?
     } else {
-        out += "\nCopy the folder of each host to that host, where only the node's user can read it:\n";
+        out += "\nCopy each host's directory to that host, readable only by the node's user:\n";
         for node in nodes {
             line(&mut out, format_args!("  {}/{}  to {ON_A_HOST}", folder.0.display(), node.name));
         }
         PathBuf::from(ON_A_HOST)
     };
-    out += "\nThen the configuration of each node gets what follows. A cluster that runs already is switched over\n\
-            step by step: see \"TLS between nodes\" in the guide's security.md.\n\n";
+    out += "\nThen add the following to each node's configuration. To migrate a running cluster\nstep by step, see \"TLS between nodes\" in the guide's security.md.\n\n";
     Ok(out + &settings(&place))
 }
 
-/// Returns the settings for TLS on all ports of a node whose files are in `place`, and for a log-in of Kafka clients.
+/// Returns the settings for TLS on all ports of a node whose files are in `place`, and for authentication of
+/// Kafka clients.
 fn settings(place: &Path) -> String {
     let file = |name: &str| toml::Value::from(place.join(name).display().to_string());
     let (server, server_key) = (file("server.pem"), file("server.key"));

@@ -22,7 +22,7 @@ const SERVICES: usize = 4;
 /// a node that is dead.
 const PORTS: std::ops::Range<u16> = 20_000..30_000;
 /// How long the nodes may take to become ready.
-const PATIENCE: Duration = Duration::from_mins(1);
+const TIMEOUT: Duration = Duration::from_mins(1);
 const POLL: Duration = Duration::from_millis(50);
 /// Lines of a node's log that are shown when it fails.
 const LOG_TAIL: usize = 10;
@@ -41,8 +41,8 @@ exit $status
 /// Removes a folder after the pipe has closed and the processes that write to the folder have been killed.
 const SWEEP: &str = r#"read -r _; sleep 1; rm -rf "$1""#;
 
-/// Returns a shell that runs the script and has a pipe to this program. The shell has its own process group, so that
-/// the person's Ctrl-C reaches only this program.
+/// Returns a shell that runs the script and has a pipe to this program. The shell has its own process group,
+/// so that the user's Ctrl-C reaches only this program.
 fn shell(script: &str) -> Command {
     let mut command = Command::new("/bin/sh");
     command.args(["-c", script, "sh"]).process_group(0).stdin(Stdio::piped());
@@ -75,7 +75,7 @@ pub fn find_server(named: Option<&Path>) -> Result<PathBuf, String> {
     let on_path = std::env::split_paths(&path).map(|folder| folder.join(NAME));
     let found = beside.into_iter().chain(on_path).find(|file| file.is_file());
     found.ok_or_else(|| {
-        format!("there is no {NAME} beside this program or on the PATH; name it with --server")
+        format!("there is no {NAME} next to this program or on the PATH; specify it with --server")
     })
 }
 
@@ -122,9 +122,9 @@ impl Cluster {
         for node in &mut cluster.nodes {
             node.start(&cluster.server).map_err(|error| format!("{}: {error}", cluster.server.display()))?;
         }
-        match timeout(PATIENCE, cluster.wait_until_ready()).await {
+        match timeout(TIMEOUT, cluster.wait_until_ready()).await {
             Ok(ready) => ready.map(|()| cluster),
-            Err(_) => Err(format!("the nodes are not ready after {} s", PATIENCE.as_secs())),
+            Err(_) => Err(format!("the nodes are not ready after {} s", TIMEOUT.as_secs())),
         }
     }
 
@@ -177,7 +177,8 @@ impl Cluster {
         let Some(first) = self.nodes.first() else { return Err("there are no nodes".into()) };
         let key =
             fs::read_to_string(first.folder.join("data/admin.key")).map_err(|error| error.to_string())?;
-        let key = key.parse().map_err(|error| format!("the key of the nodes cannot be read: {error}"))?;
+        let key =
+            key.parse().map_err(|error| format!("cannot read the admin API key of the nodes: {error}"))?;
         let urls = self.nodes.iter().map(Node::admin).collect::<Result<_, _>>()?;
         AdminClient::new(urls, Some(key))
     }
@@ -195,9 +196,9 @@ impl Cluster {
     }
 
     /// Starts a node again that was killed.
-    pub fn revive(&mut self, id: i32) -> Result<(), String> {
+    pub fn restart(&mut self, id: i32) -> Result<(), String> {
         let Some(node) = self.nodes.iter_mut().find(|node| node.id == id) else { return Ok(()) };
-        node.start(&self.server).map_err(|error| format!("node {id} does not start: {error}"))
+        node.start(&self.server).map_err(|error| format!("node {id} failed to start: {error}"))
     }
 
     /// Kills all nodes and removes what they have written.
@@ -260,6 +261,6 @@ impl Node {
         let log = fs::read_to_string(self.log()).unwrap_or_default();
         let lines: Vec<&str> = log.lines().collect();
         let tail = lines[lines.len().saturating_sub(LOG_TAIL)..].join("\n");
-        Err(format!("node {} has ended by itself ({status}):\n{tail}", self.id))
+        Err(format!("node {} exited unexpectedly ({status}):\n{tail}", self.id))
     }
 }

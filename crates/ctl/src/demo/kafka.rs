@@ -18,11 +18,11 @@ use crate::kafka::{self, Caller, checked};
 
 /// The topic of the demonstration.
 const TOPIC: &str = "demo";
-/// How long a leader may wait for the other replicas. This is less than a node has to answer, because an error from the
-/// leader says more than no answer.
+/// How long a leader may wait for the other replicas. This is less than a node has to answer, because an
+/// error from the leader says more than no response.
 const TIMEOUT_MS: i32 = 3000;
 const FETCH_BYTES: i32 = 8 << 20;
-/// The longest answer is that to a fetch, with some room for its headers.
+/// The largest response is that to a fetch, plus a margin for its headers.
 const CALLER: Caller = Caller {
     client_id: "chronikctl demo",
     patience: Duration::from_secs(5),
@@ -45,7 +45,7 @@ impl Connection {
         Ok(Self(opened.map_err(|failure| format!("{address}: {failure}"))?))
     }
 
-    /// Creates the topic. A topic that exists is no failure, because an earlier answer may have been lost.
+    /// Creates the topic. A topic that exists is no failure, because an earlier response may have been lost.
     pub async fn create_topic(&mut self, partitions: i32) -> Result<(), Failure> {
         let topic = CreatableTopic::default()
             .with_name(topic())
@@ -91,10 +91,10 @@ impl Connection {
             ProduceRequest::default().with_acks(-1).with_timeout_ms(TIMEOUT_MS).with_topic_data(vec![data]);
         let answer = self.0.call(9, &request).await?;
         let partition = answer.responses.first().and_then(|topic| topic.partition_responses.first());
-        Ok(checked(partition.ok_or("the answer names no partition")?.error_code)?)
+        Ok(checked(partition.ok_or("the response contains no partition")?.error_code)?)
     }
 
-    /// Returns the batches from an offset on, as many as fit into an answer, and the high watermark.
+    /// Returns the batches from an offset on, as many as fit into a response, and the high watermark.
     pub async fn fetch(&mut self, partition: i32, offset: i64) -> Result<(Bytes, i64), Failure> {
         let wanted = FetchPartition::default()
             .with_partition(partition)
@@ -109,7 +109,7 @@ impl Connection {
         let answer = self.0.call(11, &request).await?;
         checked(answer.error_code)?;
         let data = answer.responses.into_iter().flat_map(|topic| topic.partitions).next();
-        let data = data.ok_or("the answer names no partition")?;
+        let data = data.ok_or("the response contains no partition")?;
         checked(data.error_code)?;
         Ok((data.records.unwrap_or_default(), data.high_watermark))
     }

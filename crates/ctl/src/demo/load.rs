@@ -18,8 +18,8 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{MissedTickBehavior, interval, sleep, timeout};
 
-use super::book::{Book, Checked, Reading};
 use super::kafka::{Connection, Failure};
+use super::ledger::{Checked, Ledger, Reading};
 
 /// Two partitions for each node to lead.
 const PARTITIONS: i32 = 6;
@@ -28,7 +28,7 @@ const BATCH: u64 = 50;
 const EVERY: Duration = Duration::from_millis(10);
 /// The pause before a batch is sent again.
 const PAUSE: Duration = Duration::from_millis(5);
-/// What has not come within this time will not come.
+/// The timeout after which a response is no longer expected.
 const LIMIT: Duration = Duration::from_secs(30);
 /// How long to wait for the last records: a leader that has just been elected may not know yet that they are committed.
 const SETTLED: Duration = Duration::from_secs(5);
@@ -36,15 +36,15 @@ const SETTLED: Duration = Duration::from_secs(5);
 /// The writers at work.
 pub struct Load {
     nodes: Arc<[String]>,
-    book: Arc<Mutex<Book>>,
+    ledger: Arc<Mutex<Ledger>>,
     stop: watch::Sender<bool>,
     /// Each task returns its partition, and how many of the partition's records were acknowledged.
     writers: JoinSet<(i32, u64)>,
 }
 
-/// Locks the book, even if a thread has panicked while it had the lock.
-pub fn open(book: &Mutex<Book>) -> std::sync::MutexGuard<'_, Book> {
-    book.lock().unwrap_or_else(PoisonError::into_inner)
+/// Locks the ledger, even if a thread panicked while holding the lock.
+pub fn open(ledger: &Mutex<Ledger>) -> std::sync::MutexGuard<'_, Ledger> {
+    ledger.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 impl Load {
@@ -52,18 +52,18 @@ impl Load {
     pub async fn start(nodes: Vec<String>) -> Result<Self, Failure> {
         let nodes: Arc<[String]> = nodes.into();
         let producer = begin(&nodes).await?;
-        let book = Arc::new(Mutex::new(Book::new(PARTITIONS as usize)));
+        let ledger = Arc::new(Mutex::new(Ledger::new(PARTITIONS as usize)));
         let (stop, stopped) = watch::channel(false);
         let mut writers = JoinSet::new();
         for partition in 0..PARTITIONS {
             let writer = Writer { partition, producer, nodes: nodes.clone(), leader: None };
-            writers.spawn(writer.run(book.clone(), stopped.clone()));
+            writers.spawn(writer.run(ledger.clone(), stopped.clone()));
         }
-        Ok(Self { nodes, book, stop, writers })
+        Ok(Self { nodes, ledger, stop, writers })
     }
 
-    pub fn book(&self) -> Arc<Mutex<Book>> {
-        self.book.clone()
+    pub fn ledger(&self) -> Arc<Mutex<Ledger>> {
+        self.ledger.clone()
     }
 
     /// Stops the writers, and reads back what they have written.
@@ -80,7 +80,7 @@ impl Load {
 
 /// Creates the topic, waits until every partition has a leader, and returns an id for the producers.
 async fn begin(nodes: &[String]) -> Result<i64, Failure> {
-    let mut failure = "no node answers".to_owned();
+    let mut failure = "no node responds".to_owned();
     let attempts = async {
         loop {
             for node in nodes {
@@ -106,7 +106,7 @@ async fn begin_at(node: &str) -> Result<i64, Failure> {
 
 /// Connects to the leader of a partition, whichever node knows the leader.
 async fn find_leader(nodes: &[String], partition: i32) -> Result<Connection, Failure> {
-    let mut failure = "no node answers".to_owned();
+    let mut failure = "no node responds".to_owned();
     for node in nodes {
         let found = async {
             let leaders = Connection::open(node).await?.leaders().await?;
@@ -130,7 +130,7 @@ struct Writer {
 
 impl Writer {
     /// Writes until told to stop. The last batch then has some time to be acknowledged.
-    async fn run(mut self, book: Arc<Mutex<Book>>, mut stopped: watch::Receiver<bool>) -> (i32, u64) {
+    async fn run(mut self, ledger: Arc<Mutex<Ledger>>, mut stopped: watch::Receiver<bool>) -> (i32, u64) {
         let mut clock = interval(EVERY);
         clock.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let mut acknowledged = 0;
@@ -147,7 +147,7 @@ impl Writer {
                 () = told_to_stop => break,
             }
             acknowledged += BATCH;
-            open(&book).acknowledge(self.partition as usize, BATCH, sent, Instant::now());
+            open(&ledger).acknowledge(self.partition as usize, BATCH, sent, Instant::now());
         }
         (self.partition, acknowledged)
     }
@@ -238,7 +238,8 @@ fn encode(producer_id: i64, numbers: std::ops::Range<u64>) -> Result<Bytes, Fail
     Ok(batch.freeze())
 }
 
-/// Returns the offsets and numbers of the records in whole batches. An answer may end in the middle of a batch.
+/// Returns the offsets and numbers of the records in whole batches. A response may end in the middle of a
+/// batch.
 fn decode(mut records: Bytes) -> Result<Vec<(i64, u64)>, Failure> {
     let mut numbers = Vec::new();
     while let Some(length) =
@@ -250,7 +251,7 @@ fn decode(mut records: Bytes) -> Result<Vec<(i64, u64)>, Failure> {
         for record in decoded.records {
             let text = record.value.as_deref().map(String::from_utf8_lossy);
             let number = text.and_then(|text| text.parse().ok());
-            numbers.push((record.offset, number.ok_or("there is a record that nobody has written")?));
+            numbers.push((record.offset, number.ok_or("read a record that was never produced")?));
         }
     }
     Ok(numbers)

@@ -1,15 +1,15 @@
-//! `demo`: three nodes on this machine, a load whose records are checked, and somebody who kills nodes.
+//! `demo`: three local nodes, a load whose records are checked, and node kills.
 //!
-//! [`cluster`] runs the processes; [`load`] writes records and reads them back over [`kafka`]; [`book`] counts what was
-//! acknowledged and measures how long writes were interrupted; [`stage`] puts them together for whoever kills nodes.
+//! [`cluster`] runs the processes; [`load`] writes records and reads them back over [`kafka`]; [`ledger`]
+//! counts acknowledged records and measures write outages; [`scenario`] combines them and kills nodes.
 //!
 //! Must never: leave a process or a file behind, or count a record that no node has acknowledged.
 
-mod book;
 mod cluster;
 mod kafka;
+mod ledger;
 mod load;
-mod stage;
+mod scenario;
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -23,7 +23,7 @@ use tokio::signal::unix::{Signal, SignalKind, signal};
 
 use self::cluster::Cluster;
 use self::load::Load;
-use self::stage::{Pace, Stage};
+use self::scenario::{Pace, Scenario};
 use crate::call::Call;
 use crate::time;
 
@@ -34,23 +34,23 @@ const LARGEST_RECORDING: u64 = 64 << 20;
 
 const HELP: &str = "\
 Keys, besides those of chronikctl top --rw:
-  K           kill a node as kill -9 does, or start it again: the selected one in the view of nodes
+  K           kill a node as kill -9 does, or restart it (in the nodes view, the selected node)
 
 Examples:
   chronikctl demo
   chronikctl demo --for 30s --kill
 
 Exit codes:
-    0  every record that was acknowledged was there in the end, once and in order
-    1  it was not, or the nodes could not be started
-    2  wrong usage
-  130  interrupted before that was known";
+    0  every acknowledged record was read back exactly once and in order
+    1  that check failed, or the nodes could not be started
+    2  invalid usage
+  130  interrupted before the check finished";
 
 /// The arguments of `demo`.
 #[derive(Debug, Clone, Args)]
 #[command(after_help = HELP)]
 pub struct DemoArgs {
-    /// Run for so long, such as 30s, and tell what happens as text instead of on the dashboard
+    /// Run for this long, such as 30s, and print progress as text instead of showing the dashboard
     #[arg(long = "for", value_name = "TIME", value_parser = time::span)]
     pub duration: Option<Duration>,
 
@@ -58,11 +58,11 @@ pub struct DemoArgs {
     #[arg(long)]
     pub kill: bool,
 
-    /// The chronik-server to start, instead of the one beside this program or on the PATH
+    /// The chronik-server to start, instead of the one next to this program or on the PATH
     #[arg(long, value_name = "FILE")]
     pub server: Option<PathBuf>,
 
-    /// Write what the dashboard sees to this file, for chronikctl top --replay
+    /// Record the dashboard to this file, for chronikctl top --replay
     #[arg(long, value_name = "FILE")]
     pub record: Option<PathBuf>,
 }
@@ -82,26 +82,26 @@ impl DemoArgs {
             begun = begin => begun.map_err(CommandError::Internal)?,
             () = signals.next() => return Ok(interrupted()),
         };
-        console.note(&format!("They keep their data in {}, until this ends.", cluster.folder().display()));
-        let stage = Arc::new(Stage::new(cluster, client.clone(), load.book()));
+        console.note(&format!("Their data is in {} until the demo ends.", cluster.folder().display()));
+        let scenario = Arc::new(Scenario::new(cluster, client.clone(), load.ledger()));
 
         let watched = self.duration.is_none() && is_watched();
-        let tell = |line: &str| {
+        let report = |line: &str| {
             if !watched {
                 console.note(line);
             }
         };
         let killing = async {
             if self.kill {
-                stage.keep_killing(Pace::default(), tell).await;
+                scenario.keep_killing(Pace::default(), report).await;
             }
             std::future::pending::<()>().await;
         };
         let time = async {
             if watched {
-                self.show(call, client.clone(), stage.clone()).await
+                self.show(call, client.clone(), scenario.clone()).await
             } else {
-                self.wait(client.clone(), stage.clone()).await
+                self.wait(client.clone(), scenario.clone()).await
             }
         };
         let ended = tokio::select! {
@@ -111,23 +111,28 @@ impl DemoArgs {
         };
         console.note("Reading everything back …");
         let check = async {
-            stage.mend().await?;
+            scenario.restart_all().await?;
             load.check().await
         };
-        // The signal that has ended the dashboard does not end the check. A second one means that the person does not
-        // want its result.
+        // The signal that has ended the dashboard does not end the check. A second one means that the user
+        // does not want its result.
         let mut signals = Signals::listen()?;
         let checked = tokio::select! { checked = check => Some(checked), () = signals.next() => None };
-        let told = stage.told();
-        stage.close().await;
+        let summary = scenario.summary();
+        scenario.close().await;
         ended.map_err(|error| CommandError::Internal(error.to_string()))?;
         let Some(checked) = checked else { return Ok(interrupted()) };
         let checked = checked.map_err(CommandError::Internal)?;
-        Ok(Report { text: format!("{checked}\n{told}"), exit_code: u8::from(!checked.is_well()) })
+        Ok(Report { text: format!("{checked}\n{summary}"), exit_code: u8::from(!checked.is_intact()) })
     }
 
-    /// Shows the dashboard until the person leaves.
-    async fn show(&self, call: &Call<'_>, client: AdminClient, stage: Arc<Stage>) -> Result<(), TopError> {
+    /// Shows the dashboard until the user leaves.
+    async fn show(
+        &self,
+        call: &Call<'_>,
+        client: AdminClient,
+        scenario: Arc<Scenario>,
+    ) -> Result<(), TopError> {
         let options = TopOptions {
             view: View::Nodes,
             armed: true,
@@ -139,18 +144,18 @@ impl DemoArgs {
             theme: crate::top::theme(call.session.environment, false),
             context: Some(Context { name: "demo".into(), colour: None }),
         };
-        chronik_tui::run_demo(&options, client, stage).await
+        chronik_tui::run_demo(&options, client, scenario).await
     }
 
     /// Waits without a dashboard. If a recording was asked for, it contains what a dashboard would have shown.
-    async fn wait(&self, client: AdminClient, stage: Arc<Stage>) -> Result<(), TopError> {
+    async fn wait(&self, client: AdminClient, scenario: Arc<Scenario>) -> Result<(), TopError> {
         let time = tokio::time::sleep(self.duration.unwrap_or(UNWATCHED));
         let Some(file) = &self.record else {
             time.await;
             return Ok(());
         };
-        let stage: Arc<dyn chronik_tui::Stage> = stage;
-        chronik_tui::record(&client, &stage, file, LARGEST_RECORDING, time).await
+        let scenario: Arc<dyn chronik_tui::Stage> = scenario;
+        chronik_tui::record(&client, &scenario, file, LARGEST_RECORDING, time).await
     }
 }
 
@@ -158,7 +163,8 @@ fn interrupted() -> Report {
     Report { text: String::new(), exit_code: 130 }
 }
 
-/// All signals by which a person or the system asks a program to end. They are caught so that the nodes are cleaned up.
+/// All signals by which a user or the system asks a program to end. They are caught so that the nodes are
+/// cleaned up.
 struct Signals([Signal; 4]);
 
 impl Signals {

@@ -1,12 +1,11 @@
 //! A connection to a Kafka broker, Chronik's or another: one request at a time, each with a time limit.
 //!
-//! The demonstration and `assess` share it, and each defines its own requests. [`entry`] connects to ports that are
-//! secured.
+//! The demonstration and `assess` share it, and each defines its own requests. [`security`] connects to ports
+//! that are secured.
 //!
 //! Must never: repeat a request. Only the caller knows whether that is safe.
 
-pub mod entry;
-mod scram;
+pub mod security;
 
 use std::io::ErrorKind;
 use std::time::Duration;
@@ -19,48 +18,48 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
-/// The first bytes with which a TLS port answers a client that does not speak TLS: an alert, of version 3.
+/// The first bytes with which a TLS port answers a client that does not use TLS: an alert, of version 3.
 const TLS_ALERT: [u8; 2] = [21, 3];
 
-/// Who sends the requests, and the limits for their answers.
+/// Who sends the requests, and the limits for their responses.
 #[derive(Debug, Clone, Copy)]
 pub struct Caller {
     /// The name of the client in the broker's logs and metrics.
     pub client_id: &'static str,
     /// How long a broker may take to accept a connection, and to answer.
     pub patience: Duration,
-    /// The longest answer that is read, in bytes.
+    /// The longest response that is read, in bytes.
     pub longest_answer: usize,
 }
 
 /// Why a request was not answered.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Failure {
-    /// Nobody accepts a connection at the address.
+    /// The connection could not be established.
     #[error("{0}")]
     Unreachable(String),
-    /// The connection ended before the answer.
-    #[error("it closed the connection")]
+    /// The connection ended before the response.
+    #[error("the broker closed the connection")]
     Closed,
-    /// There was no answer in time.
-    #[error("it did not answer within {} s", .0.as_secs())]
+    /// There was no response in time.
+    #[error("the broker did not respond within {} s", .0.as_secs())]
     Late(Duration),
-    /// The broker speaks TLS, and the client does not.
-    #[error("it speaks TLS")]
+    /// The broker uses TLS, and the client does not.
+    #[error("the broker requires TLS")]
     Tls,
     /// No TLS connection with the broker could be established.
-    #[error("there is no TLS with it ({0})")]
+    #[error("the TLS handshake failed ({0})")]
     Untrusted(String),
     /// The broker answers only clients that have logged in.
-    #[error("it wants a login")]
+    #[error("the broker requires authentication")]
     Login,
-    /// The broker did not accept the log-in.
-    #[error("it refuses the login ({0})")]
-    NotLetIn(String),
-    /// The answer is not one of the Kafka protocol.
-    #[error("its answer cannot be understood ({0})")]
+    /// The broker did not accept the authentication.
+    #[error("authentication failed ({0})")]
+    AuthenticationFailed(String),
+    /// The response is not one of the Kafka protocol.
+    #[error("the response is invalid ({0})")]
     Strange(String),
-    /// The broker refused the request, with one of Kafka's errors.
+    /// The broker rejected the request, with one of Kafka's errors.
     #[error("{0}")]
     Refused(String),
 }
@@ -80,7 +79,7 @@ pub fn checked(code: i16) -> Result<(), Failure> {
     }
 }
 
-fn strange(error: impl std::fmt::Display) -> Failure {
+fn invalid_response(error: impl std::fmt::Display) -> Failure {
     Failure::Strange(error.to_string())
 }
 
@@ -113,21 +112,21 @@ impl Connection {
         Self { stream: Box::new(stream), caller, correlation: 0 }
     }
 
-    /// Sends a request in this version, and returns the decoded answer.
+    /// Sends a request in this version, and returns the decoded response.
     pub async fn call<R: Request>(&mut self, version: i16, request: &R) -> Result<R::Response, Failure> {
         let mut answer = self.ask(version, request).await?;
-        R::Response::decode(&mut answer, version).map_err(strange)
+        R::Response::decode(&mut answer, version).map_err(invalid_response)
     }
 
-    /// Sends a request, and returns the answer without its header and not decoded.
+    /// Sends a request, and returns the response without its header and not decoded.
     pub async fn ask<R: Request>(&mut self, version: i16, request: &R) -> Result<Bytes, Failure> {
         self.correlation = self.correlation.wrapping_add(1);
-        let frame = self.encode(version, request).map_err(strange)?;
+        let frame = self.encode(version, request).map_err(invalid_response)?;
         let answered = timeout(self.caller.patience, self.exchange(&frame)).await;
         let mut answer = answered.map_err(|_| Failure::Late(self.caller.patience))??;
         let header = ResponseHeader::decode(&mut answer, R::Response::header_version(version));
-        if header.map_err(strange)?.correlation_id != self.correlation {
-            return Err(strange("it is to another request"));
+        if header.map_err(invalid_response)?.correlation_id != self.correlation {
+            return Err(invalid_response("wrong correlation id"));
         }
         Ok(answer)
     }
@@ -145,7 +144,7 @@ impl Connection {
         }
         let length = u32::from_be_bytes(begin) as usize;
         if length > self.caller.longest_answer {
-            return Err(strange(format_args!("it would have {length} bytes")));
+            return Err(invalid_response(format_args!("implausible size of {length} bytes")));
         }
         let mut answer = vec![0; length];
         self.stream.read_exact(&mut answer).await.map_err(lost)?;

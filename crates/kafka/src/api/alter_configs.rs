@@ -28,14 +28,14 @@ use super::{
 };
 
 /// A resource, by its type and name on the wire, and the change of its configuration.
-struct Asked {
+struct ResourceChange {
     kind: i8,
     name: StrBytes,
     change: Result<ConfigChange, Failure>,
 }
 
 /// The result for one resource.
-struct Altered {
+struct ResourceResult {
     kind: i8,
     name: StrBytes,
     result: Result<(), Failure>,
@@ -47,7 +47,7 @@ pub(super) fn incremental<B: Backend>(
     envelope: Envelope,
     request: IncrementalAlterConfigsRequest,
 ) -> Pending {
-    let asked = request.resources.into_iter().map(|resource| Asked {
+    let asked = request.resources.into_iter().map(|resource| ResourceChange {
         kind: resource.resource_type,
         name: resource.resource_name,
         change: operations(resource.configs),
@@ -56,7 +56,7 @@ pub(super) fn incremental<B: Backend>(
     later(
         envelope,
         altered.map(|altered| {
-            let responses = altered.into_iter().map(|Altered { kind, name, result }| {
+            let responses = altered.into_iter().map(|ResourceResult { kind, name, result }| {
                 let (code, message) = result.map_or_else(failed, |()| (0, None));
                 incremental_alter_configs_response::AlterConfigsResourceResponse::default()
                     .with_resource_type(kind)
@@ -75,7 +75,7 @@ pub(super) fn replacing<B: Backend>(
     envelope: Envelope,
     request: AlterConfigsRequest,
 ) -> Pending {
-    let asked = request.resources.into_iter().map(|resource| Asked {
+    let asked = request.resources.into_iter().map(|resource| ResourceChange {
         kind: resource.resource_type,
         name: resource.resource_name,
         change: entries(resource.configs),
@@ -84,7 +84,7 @@ pub(super) fn replacing<B: Backend>(
     later(
         envelope,
         altered.map(|altered| {
-            let responses = altered.into_iter().map(|Altered { kind, name, result }| {
+            let responses = altered.into_iter().map(|ResourceResult { kind, name, result }| {
                 let (code, message) = result.map_or_else(failed, |()| (0, None));
                 alter_configs_response::AlterConfigsResourceResponse::default()
                     .with_resource_type(kind)
@@ -97,18 +97,18 @@ pub(super) fn replacing<B: Backend>(
     )
 }
 
-/// Passes the valid changes to the node. A resource that is named more than once gets a single answer, an
+/// Passes the valid changes to the node. A resource that is named more than once gets a single response, an
 /// error.
 fn alter<B: Backend>(
     session: &Session<B>,
     rights: &Rights,
-    asked: Vec<Asked>,
+    asked: Vec<ResourceChange>,
     validate_only: bool,
-) -> BoxFuture<'static, Vec<Altered>> {
+) -> BoxFuture<'static, Vec<ResourceResult>> {
     let twice = repeated(asked.iter().map(|asked| (asked.kind, asked.name.clone())));
     let mut changes = Vec::new();
     let mut checked = Vec::with_capacity(asked.len());
-    for Asked { kind, name, change } in each_once(asked, |asked| (asked.kind, asked.name.clone())) {
+    for ResourceChange { kind, name, change } in each_once(asked, |asked| (asked.kind, asked.name.clone())) {
         let change = if twice.contains(&(kind, name.clone())) {
             Err(invalid("each resource must appear at most once"))
         } else {
@@ -122,7 +122,7 @@ fn alter<B: Backend>(
         let mut altered = altered.into_iter();
         let results = checked.into_iter().map(|(kind, name, asked_of_node)| {
             let result = asked_of_node.and_then(|asked| asked.map_or(Ok(()), |()| next_result(&mut altered)));
-            Altered { kind, name, result }
+            ResourceResult { kind, name, result }
         });
         results.collect()
     };
@@ -166,7 +166,7 @@ fn operations(
             APPEND => ConfigOp::Append(value()?),
             SUBTRACT => ConfigOp::Subtract(value()?),
             other => {
-                return Err(invalid(&format!("unknown operation {other} on '{name}': 0 to 3 are known")));
+                return Err(invalid(&format!("unknown operation {other} on '{name}': expected 0 to 3")));
             }
         };
         operations.push((name, operation));
@@ -186,7 +186,7 @@ fn check_keys<'a>(names: impl Iterator<Item = &'a StrBytes>) -> Result<(), Failu
     let mut seen = HashSet::new();
     for name in names {
         if !seen.insert(name) {
-            return Err(invalid(&format!("name each key once, not '{name}' twice")));
+            return Err(invalid(&format!("duplicate key '{name}': specify each key once")));
         }
     }
     Ok(())

@@ -1,8 +1,9 @@
 //! `ApiVersions` (KIP-35, KIP-511): which APIs and versions are served.
 //!
-//! The feature `metadata.version` is named, since user interfaces conclude from it what they may ask: without it they
-//! replace whole configurations instead of changing one setting. Its level is that of Kafka 4.0, whose requests are served.
-//! `transaction.version` 2 lets producers speak the protocol of KIP-890.
+//! The feature `metadata.version` is listed because user interfaces infer from it which requests are
+//! available: without it they replace whole configurations instead of changing one setting. Its level is that
+//! of Kafka 4.0, whose requests are served. `transaction.version` 2 lets producers speak the protocol of
+//! KIP-890.
 //!
 //! Must never: send a finalized epoch of -1. librdkafka before 2.2 misreads the rest of the response after it.
 
@@ -16,9 +17,9 @@ use kafka_protocol::{
 };
 
 use super::super::{
-    answer::Answer,
     request::Envelope,
-    shape::data,
+    response::Response,
+    schema::data,
     versions::{Access, SERVED, Served, serve},
 };
 
@@ -27,7 +28,7 @@ pub(super) const FEATURES: [(&str, i16); 2] = [("metadata.version", 25), ("trans
 /// The features never change.
 const FEATURES_EPOCH: i64 = 0;
 
-pub(super) fn answer(envelope: Envelope, request: &ApiVersionsRequest) -> Answer {
+pub(super) fn answer(envelope: Envelope, request: &ApiVersionsRequest) -> Response {
     let named = |name: &str| {
         let inner = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'.');
         let mut bytes = name.bytes();
@@ -40,7 +41,7 @@ pub(super) fn answer(envelope: Envelope, request: &ApiVersionsRequest) -> Answer
         && !(named(&request.client_software_name) && named(&request.client_software_version))
     {
         let response = ApiVersionsResponse::default().with_error_code(ResponseError::InvalidRequest.code());
-        return Answer::encode(envelope, &response);
+        return Response::encode(envelope, &response);
     }
     let supported = |(name, level)| {
         SupportedFeatureKey::default()
@@ -59,18 +60,18 @@ pub(super) fn answer(envelope: Envelope, request: &ApiVersionsRequest) -> Answer
         .with_supported_features(FEATURES.map(supported).into())
         .with_finalized_features_epoch(FEATURES_EPOCH)
         .with_finalized_features(FEATURES.map(finalized).into());
-    Answer::encode(envelope, &response)
+    Response::encode(envelope, &response)
 }
 
-/// Answers a request in a version that is too new. The response has version 0, which every client can read,
-/// and lists all served versions, so that the client can ask again.
-pub(super) fn too_new(correlation: i32) -> Answer {
+/// Responds to a request in a version that is too new. The response has version 0, which every client can
+/// read, and lists all served versions, so that the client can retry.
+pub(super) fn too_new(correlation: i32) -> Response {
     const API_VERSIONS: Served = serve(ApiKey::ApiVersions, 0, 0, &data::API_VERSIONS, Access::Everybody);
     let envelope = Envelope { served: &API_VERSIONS, version: 0, correlation };
     let response = ApiVersionsResponse::default()
         .with_error_code(ResponseError::UnsupportedVersion.code())
         .with_api_keys(served());
-    Answer::encode(envelope, &response)
+    Response::encode(envelope, &response)
 }
 
 fn served() -> Vec<ApiVersion> {

@@ -1,4 +1,4 @@
-//! Counts the large responses of requests other than Fetch and [questions](super::question) against the
+//! Counts the large responses of requests other than Fetch and [queries](super::query) against the
 //! response budget, so that clients that do not read cannot fill the node's memory.
 //!
 //! A response takes its share only after the connection's previous large response has been written. Otherwise
@@ -10,7 +10,7 @@ use futures::FutureExt;
 use kafka_protocol::protocol::Encodable;
 
 use super::{
-    super::{answer::Answer, backend::Backend, budget::SMALL, request::Envelope, session::Session},
+    super::{backend::Backend, budget::SMALL, request::Envelope, response::Response, session::Session},
     Pending,
 };
 
@@ -20,7 +20,7 @@ pub(super) fn after_encoding<B: Backend>(session: &Session<B>, answer: Pending) 
     async move {
         let mut answer = answer.await;
         let bytes = answer.bytes();
-        let Answer::Frame { hold, .. } = &mut answer else {
+        let Response::Frame { hold, .. } = &mut answer else {
             // Nothing is written, so the next response has to wait for the previous one.
             before.over().await;
             return answer;
@@ -52,8 +52,8 @@ pub(super) fn before_encoding<B: Backend, R: Encodable + Send>(
             before.over().await;
             share = Some(account.answer(bytes).await);
         }
-        let mut answer = Answer::encode(envelope, &response);
-        if let Answer::Frame { hold, .. } = &mut answer {
+        let mut answer = Response::encode(envelope, &response);
+        if let Response::Frame { hold, .. } = &mut answer {
             hold.add(share, turn);
         }
         answer

@@ -15,9 +15,9 @@ use kafka_protocol::{
 
 use super::{
     super::{
-        answer::Answer,
         backend::{Backend, Failure},
         request::Envelope,
+        response::Response,
         session::Session,
     },
     Pending, failed, later, repeated, text,
@@ -27,7 +27,7 @@ pub(super) fn describe<B: Backend>(
     session: &Session<B>,
     envelope: Envelope,
     request: DescribeClientQuotasRequest,
-) -> Answer {
+) -> Response {
     let response = match filter(request) {
         Ok(filter) => {
             let quotas = session.node.quotas();
@@ -43,7 +43,7 @@ pub(super) fn describe<B: Backend>(
                 .with_entries(None)
         }
     };
-    Answer::encode(envelope, &response)
+    Response::encode(envelope, &response)
 }
 
 fn filter(request: DescribeClientQuotasRequest) -> Result<Filter, Failure> {
@@ -75,8 +75,8 @@ fn entry(entity: &Entity, limits: &Limits) -> describe_client_quotas_response::E
         .with_values(values.collect())
 }
 
-/// The entity as a request names it, so that the client finds it again in the answer.
-type Asked = Vec<alter_client_quotas_request::EntityData>;
+/// The entity as a request names it, so that the client finds it again in the response.
+type RequestedEntity = Vec<alter_client_quotas_request::EntityData>;
 
 pub(super) fn alter<B: Backend>(
     session: &Session<B>,
@@ -86,14 +86,14 @@ pub(super) fn alter<B: Backend>(
     let AlterClientQuotasRequest { entries, validate_only, .. } = request;
     let entities: Vec<_> = entries.iter().map(|entry| entity(&entry.entity)).collect();
     let twice = repeated(entities.iter().flatten());
-    let planned: Vec<(Asked, Result<Vec<QuotaChange>, Failure>)> = entries
+    let planned: Vec<(RequestedEntity, Result<Vec<QuotaChange>, Failure>)> = entries
         .into_iter()
         .zip(&entities)
         .map(|(entry, entity)| {
             let entity = entity.clone().and_then(|entity| {
                 if twice.contains(&entity) {
                     let message =
-                        "an entity can be changed only once in a request; name each of its limits there";
+                        "an entity can be changed only once in a request; list all its quotas in one entry";
                     return Err(invalid(message));
                 }
                 Ok(entity)
@@ -122,7 +122,7 @@ pub(super) fn alter<B: Backend>(
     )
 }
 
-pub(super) fn echo(asked: Asked) -> Vec<alter_client_quotas_response::EntityData> {
+pub(super) fn echo(asked: RequestedEntity) -> Vec<alter_client_quotas_response::EntityData> {
     let part = |part: alter_client_quotas_request::EntityData| {
         alter_client_quotas_response::EntityData::default()
             .with_entity_type(part.entity_type)

@@ -24,9 +24,7 @@ pub(super) fn config_resource(kind: i8, name: &str) -> Result<ConfigResource, Fa
         }),
         other => Err(Failure::new(
             ResponseError::InvalidRequest,
-            format!(
-                "configurations of resource type {other} are not known here: name topics (2) or brokers (4)"
-            ),
+            format!("unsupported resource type {other}: use topic (2) or broker (4)"),
         )),
     }
 }

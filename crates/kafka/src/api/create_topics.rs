@@ -1,6 +1,7 @@
 //! `CreateTopics`: checks each topic, and has the node create those that are valid.
 
 use chronik_acl::Operation;
+use chronik_util::validate_topic_name;
 use futures::FutureExt;
 use kafka_protocol::{
     error::ResponseError,
@@ -14,7 +15,6 @@ use kafka_protocol::{
 use super::{
     super::{
         backend::{Backend, ConfigEntry, CreatedTopic, Failure, NewTopic},
-        names::check_topic_name,
         request::Envelope,
         rights::Rights,
         session::Session,
@@ -88,8 +88,9 @@ fn check(topic: CreatableTopic, is_repeated: bool, may_create: bool) -> Result<N
     if !may_create {
         return Err(Failure::new(ResponseError::TopicAuthorizationFailed, "Authorization failed."));
     }
-    check_topic_name(&topic.name)
-        .map_err(|message| Failure::new(ResponseError::InvalidTopicException, message))?;
+    validate_topic_name(&topic.name).map_err(|rule| {
+        Failure::new(ResponseError::InvalidTopicException, format!("Topic name is invalid: {rule}"))
+    })?;
     let placed = !topic.assignments.is_empty();
     if placed && (topic.num_partitions != -1 || topic.replication_factor != -1) {
         return Err(invalid(
@@ -123,7 +124,10 @@ fn check(topic: CreatableTopic, is_repeated: bool, may_create: bool) -> Result<N
 
 /// The error if the backend returns fewer results than it was given topics.
 fn unanswered() -> Failure {
-    Failure::new(ResponseError::UnknownServerError, "the topic was not answered: see the broker's log")
+    Failure::new(
+        ResponseError::UnknownServerError,
+        "no result was returned for the topic: see the broker's log",
+    )
 }
 
 fn respond(

@@ -11,11 +11,11 @@ use kafka_protocol::{
 
 use super::{
     super::{
-        answer::Answer,
         backend::{Backend, Identity},
         request::Request,
+        response::Response,
+        schema::Malformed,
         session::{ANONYMOUS, Session},
-        shape::Malformed,
     },
     not_served, text,
 };
@@ -23,7 +23,7 @@ use super::{
 /// Kafka's value for a time in a response with an error.
 const NO_TIME: i64 = -1;
 
-pub(super) fn answer<B: Backend>(session: &Session<B>, request: &Request) -> Result<Answer, Malformed> {
+pub(super) fn answer<B: Backend>(session: &Session<B>, request: &Request) -> Result<Response, Malformed> {
     let envelope = request.envelope;
     let Identity { principal, .. } = &session.identity;
     let (kind, name) = principal.split_once(':').unwrap_or_default();
@@ -48,17 +48,17 @@ pub(super) fn answer<B: Backend>(session: &Session<B>, request: &Request) -> Res
                 response.token_requester_principal_type = text(kind);
                 response.token_requester_principal_name = text(name);
             }
-            Answer::encode(envelope, &response)
+            Response::encode(envelope, &response)
         }
         ApiKey::RenewDelegationToken => {
             let response = RenewDelegationTokenResponse::default().with_error_code(error.code());
-            Answer::encode(envelope, &response.with_expiry_timestamp_ms(NO_TIME))
+            Response::encode(envelope, &response.with_expiry_timestamp_ms(NO_TIME))
         }
         ApiKey::ExpireDelegationToken => {
             let response = ExpireDelegationTokenResponse::default().with_error_code(error.code());
-            Answer::encode(envelope, &response.with_expiry_timestamp_ms(NO_TIME))
+            Response::encode(envelope, &response.with_expiry_timestamp_ms(NO_TIME))
         }
-        ApiKey::DescribeDelegationToken => Answer::encode(
+        ApiKey::DescribeDelegationToken => Response::encode(
             envelope,
             &DescribeDelegationTokenResponse::default().with_error_code(error.code()),
         ),

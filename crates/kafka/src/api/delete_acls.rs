@@ -13,9 +13,9 @@ use kafka_protocol::{
 
 use super::{
     super::{
-        answer::Answer,
         backend::{Backend, Failure},
         request::Envelope,
+        response::Response,
         rights::Rights,
         session::Session,
     },
@@ -33,7 +33,7 @@ pub(super) fn start<B: Backend>(
     if !rights.are_limited() {
         let disabled = || respond(Err(Failure::new(ResponseError::SecurityDisabled, NO_AUTHORIZER)));
         let results = request.filters.iter().map(|_| disabled()).collect();
-        return now(Answer::encode(envelope, &DeleteAclsResponse::default().with_filter_results(results)));
+        return now(Response::encode(envelope, &DeleteAclsResponse::default().with_filter_results(results)));
     }
     let mut sound = Vec::new();
     let checked: Vec<Result<(), Failure>> =

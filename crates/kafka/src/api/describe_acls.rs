@@ -12,7 +12,7 @@ use kafka_protocol::{
 };
 
 use super::{
-    super::{answer::Answer, backend::Backend, request::Envelope, rights::Rights, session::Session},
+    super::{backend::Backend, request::Envelope, response::Response, rights::Rights, session::Session},
     text,
 };
 
@@ -21,12 +21,12 @@ pub(super) fn answer<B: Backend>(
     rights: &Rights,
     envelope: Envelope,
     request: DescribeAclsRequest,
-) -> Answer {
+) -> Response {
     if !rights.are_limited() {
         let response = DescribeAclsResponse::default()
             .with_error_code(ResponseError::SecurityDisabled.code())
             .with_error_message(Some(text("No Authorizer is configured on the broker")));
-        return Answer::encode(envelope, &response);
+        return Response::encode(envelope, &response);
     }
     // A filter with an unknown code selects nothing, which is not an error.
     let selected = filter(request).map(|filter| session.node.acls(&filter)).unwrap_or_default();
@@ -46,7 +46,7 @@ pub(super) fn answer<B: Backend>(
             .with_pattern_type(resource.pattern.code())
             .with_acls(acls)
     });
-    Answer::encode(envelope, &DescribeAclsResponse::default().with_resources(resources.collect()))
+    Response::encode(envelope, &DescribeAclsResponse::default().with_resources(resources.collect()))
 }
 
 fn filter(request: DescribeAclsRequest) -> Option<Filter> {

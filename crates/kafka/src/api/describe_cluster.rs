@@ -10,9 +10,9 @@ use kafka_protocol::{
 
 use super::{
     super::{
-        answer::Answer,
         backend::{Backend, BrokerInfo},
         request::Envelope,
+        response::Response,
         rights::Rights,
         session::Session,
     },
@@ -27,12 +27,12 @@ pub(super) fn answer<B: Backend>(
     rights: &Rights,
     envelope: Envelope,
     request: &DescribeClusterRequest,
-) -> Answer {
+) -> Response {
     if envelope.version >= 1 && request.endpoint_type != BROKERS {
         let response = DescribeClusterResponse::default()
             .with_error_code(ResponseError::MismatchedEndpointType.code())
-            .with_error_message(Some(text("This listener has brokers: ask for endpoint type 1")));
-        return Answer::encode(envelope, &response);
+            .with_error_message(Some(text("This is a broker listener: use endpoint type 1")));
+        return Response::encode(envelope, &response);
     }
     let cluster = session.node.cluster(&session.listener);
     let response = DescribeClusterResponse::default()
@@ -44,7 +44,7 @@ pub(super) fn answer<B: Backend>(
             rights,
             request.include_cluster_authorized_operations,
         ));
-    Answer::encode(envelope, &response)
+    Response::encode(envelope, &response)
 }
 
 fn respond_broker(broker: &BrokerInfo) -> DescribeClusterBroker {

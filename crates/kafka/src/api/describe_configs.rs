@@ -27,7 +27,7 @@ use super::{
     each_once, failed, later, next_result, text,
 };
 
-/// The parts of each entry that the client asks for.
+/// The parts of each entry that the client requests.
 #[derive(Clone, Copy)]
 struct Detail {
     synonyms: bool,
@@ -90,7 +90,7 @@ fn respond(
             result.with_error_code(code).with_error_message(message)
         }
         Ok(entries) => {
-            // Null or an empty list asks for all keys.
+            // Null or an empty list requests all keys.
             let keys: HashSet<StrBytes> = asked.configuration_keys.unwrap_or_default().into_iter().collect();
             let wanted = |entry: &ConfigEntry| keys.is_empty() || keys.contains(entry.name.as_bytes());
             let entries = entries.into_iter().filter(wanted).map(|entry| respond_entry(detail, entry));

@@ -11,9 +11,9 @@ use kafka_protocol::{
 
 use super::{
     super::{
-        answer::Answer,
         backend::{Backend, Quorum, QuorumMember},
         request::Envelope,
+        response::Response,
         session::Session,
     },
     Pending, later, now, text,
@@ -32,7 +32,7 @@ pub(super) fn start<B: Backend>(
     let is_metadata = matches!(&*request.topics, [topic] if &**topic.topic_name == METADATA_TOPIC
         && matches!(&*topic.partitions, [partition] if partition.partition_index == 0));
     if !is_metadata {
-        return now(Answer::encode(envelope, &failed(request, ResponseError::UnknownTopicOrPartition)));
+        return now(Response::encode(envelope, &failed(request, ResponseError::UnknownTopicOrPartition)));
     }
     let respond = move |quorum| match quorum {
         Some(quorum) => respond(version, &quorum),

@@ -1,5 +1,6 @@
 //! `DescribeTopicPartitions` (KIP-966): topics page by page, for describing very large clusters.
 
+use chronik_util::validate_topic_name;
 use std::{collections::BTreeSet, sync::Arc};
 
 use chronik_acl::{Operation, ResourceType};
@@ -17,10 +18,9 @@ use kafka_protocol::{
 
 use super::{
     super::{
-        answer::Answer,
         backend::{Backend, ClusterInfo, PartitionInfo, TopicInfo},
-        names::check_topic_name,
         request::Envelope,
+        response::Response,
         rights::Rights,
         session::Session,
     },
@@ -38,7 +38,7 @@ pub(super) fn answer<B: Backend>(
     rights: &Rights,
     envelope: Envelope,
     request: DescribeTopicPartitionsRequest,
-) -> Answer {
+) -> Response {
     let node = &*session.node;
     let named: BTreeSet<StrBytes> = request.topics.into_iter().map(|topic| topic.name.0).collect();
     let all = named.is_empty();
@@ -52,7 +52,7 @@ pub(super) fn answer<B: Backend>(
     let limit = usize::try_from(request.response_partition_limit).unwrap_or(0).clamp(1, PAGE);
     let start = start_of_page(request.cursor);
     let is_on_page = |name: &StrBytes| start.as_ref().map_or(true, |(first, _)| name >= first);
-    // A client that asks for all topics does not learn of those that it may not see.
+    // A client that requests all topics does not learn of those that it may not see.
     let refused = hidden.into_iter().map(|(name, _)| name).filter(|name| !all && is_on_page(name));
     let refused: Vec<_> = refused.map(refuse).collect();
     let mut response = match start {
@@ -64,7 +64,7 @@ pub(super) fn answer<B: Backend>(
         topic.topic_authorized_operations = on_topic(rights, true, &name);
     }
     response.topics.extend(refused);
-    Answer::encode(envelope, &response)
+    Response::encode(envelope, &response)
 }
 
 /// Topic and partition at which the page begins.
@@ -85,19 +85,20 @@ fn page(
     limit: usize,
 ) -> DescribeTopicPartitionsResponse {
     let mut response = DescribeTopicPartitionsResponse::default();
-    let mut room = limit;
+    let mut remaining = limit;
     for (name, topic) in topics.into_iter().filter(|(name, _)| name >= start_topic) {
         let Some(topic) = topic else {
             response.topics.push(missing(name));
             continue;
         };
         let first = if name == *start_topic { *start_partition } else { 0 };
-        if room == 0 {
+        if remaining == 0 {
             return response.with_next_cursor(Some(cursor(name, first)));
         }
         let mut rest = topic.partitions.iter().filter(|partition| partition.index >= first);
-        let partitions: Vec<_> = rest.by_ref().take(room).map(|p| respond_partition(cluster, p)).collect();
-        room -= partitions.len();
+        let partitions: Vec<_> =
+            rest.by_ref().take(remaining).map(|p| respond_partition(cluster, p)).collect();
+        remaining -= partitions.len();
         response.topics.push(respond_topic(&topic, partitions));
         if let Some(next) = rest.next() {
             return response.with_next_cursor(Some(cursor(name, next.index)));
@@ -125,7 +126,7 @@ fn cursor(topic: StrBytes, partition: i32) -> Cursor {
 }
 
 fn missing(name: StrBytes) -> DescribeTopicPartitionsResponseTopic {
-    let error = match check_topic_name(&name) {
+    let error = match validate_topic_name(&name) {
         Ok(()) => ResponseError::UnknownTopicOrPartition,
         Err(_) => ResponseError::InvalidTopicException,
     };

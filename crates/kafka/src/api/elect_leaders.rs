@@ -34,8 +34,8 @@ enum Election {
     Unclean,
 }
 
-/// The partitions of a topic for which the request asks an election.
-struct Asked {
+/// The partitions of a topic for which the request wants an election.
+struct RequestedTopic {
     name: TopicName,
     topic: Option<Arc<TopicInfo>>,
     partitions: Vec<i32>,
@@ -62,7 +62,7 @@ pub(super) fn start<B: Backend>(
     };
     let mut possible = Vec::new();
     let mut checked = Vec::with_capacity(asked.len());
-    for Asked { name, topic, partitions } in asked {
+    for RequestedTopic { name, topic, partitions } in asked {
         let results = partitions.into_iter().map(|partition| {
             let result = check(election, topic.as_ref().and_then(|topic| topic.partition(partition)));
             if let (Ok(()), Some(topic)) = (&result, &topic) {
@@ -92,18 +92,18 @@ pub(super) fn start<B: Backend>(
 }
 
 /// Returns the partitions that the request names, each once.
-fn named<B: Backend>(session: &Session<B>, topics: Vec<TopicPartitions>) -> Vec<Asked> {
+fn named<B: Backend>(session: &Session<B>, topics: Vec<TopicPartitions>) -> Vec<RequestedTopic> {
     let mut seen: HashMap<TopicName, HashSet<i32>> = HashMap::new();
     let asked = topics.into_iter().map(|TopicPartitions { topic: name, mut partitions, .. }| {
         let seen = seen.entry(name.clone()).or_default();
         partitions.retain(|partition| seen.insert(*partition));
-        Asked { topic: session.node.topic(&name), name, partitions }
+        RequestedTopic { topic: session.node.topic(&name), name, partitions }
     });
     asked.collect()
 }
 
-fn every_partition<B: Backend>(session: &Session<B>) -> Vec<Asked> {
-    let asked = session.node.topics().into_iter().map(|topic| Asked {
+fn every_partition<B: Backend>(session: &Session<B>) -> Vec<RequestedTopic> {
+    let asked = session.node.topics().into_iter().map(|topic| RequestedTopic {
         name: TopicName(text(&*topic.name)),
         partitions: topic.partitions.iter().map(|partition| partition.index).collect(),
         topic: Some(topic),
@@ -129,7 +129,7 @@ fn check(election: Election, partition: Option<&PartitionInfo>) -> Result<(), Fa
         (Election::Unclean, Some(_)) => Err(ResponseError::ElectionNotNeeded.into()),
         (Election::Unclean, None) => Err(Failure::new(
             ResponseError::EligibleLeadersNotAvailable,
-            "leaders are never elected uncleanly: bring back brokers until a majority of the replicas is alive",
+            "unclean leader election is not supported: restart brokers until a majority of the replicas is alive",
         )),
     }
 }

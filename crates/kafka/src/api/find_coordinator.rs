@@ -15,9 +15,9 @@ use kafka_protocol::{
 
 use super::{
     super::{
-        answer::Answer,
         backend::{Backend, BrokerInfo, Coordinated, Failure},
         request::Envelope,
+        response::Response,
         rights::{Rights, refusal},
         session::Session,
     },
@@ -44,7 +44,7 @@ pub(super) fn start<B: Backend>(
     if !matches!(request.key_type, GROUP | TRANSACTION) || judged.iter().all(Result::is_err) {
         let refuse = |judged: Result<(), Failure>| judged.and_then(|()| Err(refuse(request.key_type)));
         let found = keys.into_iter().zip(judged).map(|(key, judged)| respond(key, refuse(judged)));
-        return now(Answer::encode(envelope, &respond_all(version, found.collect())));
+        return now(Response::encode(envelope, &respond_all(version, found.collect())));
     }
     let allowed = keys.iter().zip(&judged).filter(|(_, judged)| judged.is_ok());
     let kind = if request.key_type == GROUP { Coordinated::Group } else { Coordinated::Transaction };
@@ -84,7 +84,7 @@ fn judge(rights: &Rights, version: i16, key_type: i8, key: &str) -> Result<(), F
 fn refuse(key_type: i8) -> Failure {
     let message = match key_type {
         SHARE => "share groups are not supported: use a consumer group".to_owned(),
-        other => format!("coordinator type {other} is not known"),
+        other => format!("unknown coordinator type {other}"),
     };
     Failure::new(ResponseError::InvalidRequest, message)
 }

@@ -22,7 +22,7 @@ use super::{
     operations::on_group,
 };
 
-const REFUSED: i16 = ResponseError::GroupAuthorizationFailed.code();
+const DENIED: i16 = ResponseError::GroupAuthorizationFailed.code();
 
 /// Groups that the client may not see come first in the response, with an error.
 pub(super) fn describe<B: Backend>(
@@ -44,7 +44,7 @@ pub(super) fn describe<B: Backend>(
             for group in response.groups.iter_mut().filter(|group| group.error_code == 0) {
                 group.authorized_operations = on_group(&rights, wants_operations, &group.group_id);
             }
-            let refuse = |group| DescribedGroup::default().with_group_id(group).with_error_code(REFUSED);
+            let refuse = |group| DescribedGroup::default().with_group_id(group).with_error_code(DENIED);
             response.groups.splice(..0, refused.into_iter().map(refuse));
             response
         }),
@@ -86,7 +86,7 @@ pub(super) fn delete<B: Backend>(
         rights.divide(Operation::Delete, ResourceType::Group, groups, |group| group.as_str());
     asked.groups_names = groups;
     let deleted = session.node.ask_coordinator(client, asked);
-    let refuse = |group| DeletableGroupResult::default().with_group_id(group).with_error_code(REFUSED);
+    let refuse = |group| DeletableGroupResult::default().with_group_id(group).with_error_code(DENIED);
     later(
         envelope,
         deleted.map(move |mut response: DeleteGroupsResponse| {

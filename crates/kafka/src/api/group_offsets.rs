@@ -22,19 +22,19 @@ use kafka_protocol::{
 
 use super::{
     super::{
-        answer::Answer,
         backend::{Backend, Client},
         request::Envelope,
+        response::Response,
         rights::Rights,
         session::Session,
     },
     Pending, each_once, later, now,
 };
 
-const GROUP_REFUSED: i16 = ResponseError::GroupAuthorizationFailed.code();
-const TOPIC_REFUSED: i16 = ResponseError::TopicAuthorizationFailed.code();
+const GROUP_DENIED: i16 = ResponseError::GroupAuthorizationFailed.code();
+const TOPIC_DENIED: i16 = ResponseError::TopicAuthorizationFailed.code();
 const UNKNOWN: i16 = ResponseError::UnknownTopicOrPartition.code();
-/// `OffsetFetch` asks for several groups from this version on (KIP-709).
+/// `OffsetFetch` requests several groups from this version on (KIP-709).
 const GROUPS: i16 = 8;
 /// `OffsetFetch` has an error for the group itself from this version on.
 const GROUP_ERRORS: i16 = 2;
@@ -47,13 +47,13 @@ pub(super) fn commit<B: Backend>(
     mut asked: OffsetCommitRequest,
 ) -> Pending {
     if !rights.may_group(Operation::Read, &asked.group_id) {
-        let topics = asked.topics.into_iter().map(|topic| not_committed(topic, GROUP_REFUSED)).collect();
-        return now(Answer::encode(envelope, &OffsetCommitResponse::default().with_topics(topics)));
+        let topics = asked.topics.into_iter().map(|topic| not_committed(topic, GROUP_DENIED)).collect();
+        return now(Response::encode(envelope, &OffsetCommitResponse::default().with_topics(topics)));
     }
     let (topics, refused) =
         rights.divide(Operation::Read, ResourceType::Topic, asked.topics, |topic| &topic.name);
     asked.topics = topics;
-    let refused: Vec<_> = refused.into_iter().map(|topic| not_committed(topic, TOPIC_REFUSED)).collect();
+    let refused: Vec<_> = refused.into_iter().map(|topic| not_committed(topic, TOPIC_DENIED)).collect();
     let committed = session.node.ask_coordinator(client, asked);
     later(
         envelope,
@@ -79,14 +79,14 @@ pub(super) fn delete<B: Backend>(
     mut asked: OffsetDeleteRequest,
 ) -> Pending {
     if !rights.may_group(Operation::Delete, &asked.group_id) {
-        let response = OffsetDeleteResponse::default().with_error_code(GROUP_REFUSED);
-        return now(Answer::encode(envelope, &response));
+        let response = OffsetDeleteResponse::default().with_error_code(GROUP_DENIED);
+        return now(Response::encode(envelope, &response));
     }
     let (topics, refused) =
         rights.divide(Operation::Read, ResourceType::Topic, asked.topics, |topic| &topic.name);
     let (topics, unknown) = known(&*session.node, topics);
     asked.topics = topics;
-    let others = refused.into_iter().map(|topic| not_deleted(topic, TOPIC_REFUSED));
+    let others = refused.into_iter().map(|topic| not_deleted(topic, TOPIC_DENIED));
     let others: Vec<_> = others.chain(unknown.into_iter().map(|topic| not_deleted(topic, UNKNOWN))).collect();
     let deleted = session.node.ask_coordinator(client, asked);
     later(
@@ -156,25 +156,25 @@ fn fetch_group<B: Backend>(
     if !rights.may_group(Operation::Describe, &asked.group_id) {
         let response = OffsetFetchResponse::default();
         let response = if envelope.version >= GROUP_ERRORS {
-            response.with_error_code(GROUP_REFUSED)
+            response.with_error_code(GROUP_DENIED)
         } else {
             let topics = asked.topics.unwrap_or_default().into_iter();
-            response.with_topics(topics.map(|topic| not_fetched(topic, GROUP_REFUSED)).collect())
+            response.with_topics(topics.map(|topic| not_fetched(topic, GROUP_DENIED)).collect())
         };
-        return now(Answer::encode(envelope, &response));
+        return now(Response::encode(envelope, &response));
     }
     let mut refused = Vec::new();
     asked.topics = asked.topics.map(|topics| {
         let (topics, others) =
             rights.divide(Operation::Describe, ResourceType::Topic, topics, |topic| &topic.name);
-        refused = others.into_iter().map(|topic| not_fetched(topic, TOPIC_REFUSED)).collect();
+        refused = others.into_iter().map(|topic| not_fetched(topic, TOPIC_DENIED)).collect();
         topics
     });
     let fetched = session.node.ask_coordinator(client, asked);
     later(
         envelope,
         fetched.map(move |mut response| {
-            // A client that asks for all topics gets only those that it may see. Topics that it named have
+            // A client that requests all topics gets only those that it may see. Topics that it named have
             // been checked before.
             response.topics.retain(|topic| rights.could_topic(Operation::Describe, &topic.name));
             if response.error_code == 0 {
@@ -196,9 +196,9 @@ fn not_fetched(topic: OffsetFetchRequestTopic, code: i16) -> OffsetFetchResponse
     OffsetFetchResponseTopic::default().with_name(topic.name).with_partitions(partitions)
 }
 
-/// How a group of the request is answered.
-enum Fetched {
-    /// By the coordinator, except for these topics, which are refused.
+/// The source of the response for one group of the request.
+enum GroupOutcome {
+    /// The coordinator, except for these topics, which are rejected.
     Asked(Vec<OffsetFetchResponseTopics>),
     Refused(OffsetFetchResponseGroup),
 }
@@ -215,10 +215,10 @@ fn fetch_groups<B: Backend>(
     for mut group in each_once(asked.groups, |group| group.group_id.clone()) {
         if !rights.may_group(Operation::Describe, &group.group_id) {
             let refusal = OffsetFetchResponseGroup::default().with_group_id(group.group_id);
-            answers.push(Fetched::Refused(refusal.with_error_code(GROUP_REFUSED)));
+            answers.push(GroupOutcome::Refused(refusal.with_error_code(GROUP_DENIED)));
             continue;
         }
-        answers.push(Fetched::Asked(take_refused(&rights, &mut group)));
+        answers.push(GroupOutcome::Asked(take_refused(&rights, &mut group)));
         allowed.push(group);
     }
     asked.groups = allowed;
@@ -228,8 +228,8 @@ fn fetch_groups<B: Backend>(
         fetched.map(move |response| {
             let mut fetched = response.groups.into_iter();
             let groups = answers.into_iter().filter_map(|answer| match answer {
-                Fetched::Refused(refusal) => Some(refusal),
-                Fetched::Asked(refused) => {
+                GroupOutcome::Refused(refusal) => Some(refusal),
+                GroupOutcome::Asked(refused) => {
                     let mut group = fetched.next()?;
                     group.topics.retain(|topic| rights.could_topic(Operation::Describe, &topic.name));
                     if group.error_code == 0 {
@@ -260,7 +260,7 @@ fn not_fetched_of_group(topic: OffsetFetchRequestTopics) -> OffsetFetchResponseT
         OffsetFetchResponsePartitions::default()
             .with_partition_index(index)
             .with_committed_offset(-1)
-            .with_error_code(TOPIC_REFUSED)
+            .with_error_code(TOPIC_DENIED)
     };
     let partitions = topic.partition_indexes.into_iter().map(partition).collect();
     OffsetFetchResponseTopics::default().with_name(topic.name).with_partitions(partitions)

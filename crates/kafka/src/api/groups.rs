@@ -15,20 +15,19 @@ use kafka_protocol::{
 
 use super::{
     super::{
-        answer::Answer,
         backend::Backend,
         request::{Envelope, Request},
+        response::Response,
         rights::Rights,
+        schema::Malformed,
         session::Session,
-        shape::Malformed,
     },
     Pending,
     budgeted::before_encoding,
-    group_administration as administration, group_offsets as offsets, later, not_served, now,
-    question::ask,
+    group_administration as administration, group_offsets as offsets, later, not_served, now, query,
 };
 
-const REFUSED: i16 = ResponseError::GroupAuthorizationFailed.code();
+const DENIED: i16 = ResponseError::GroupAuthorizationFailed.code();
 
 pub(super) fn start<B: Backend>(
     session: &Arc<Session<B>>,
@@ -58,30 +57,32 @@ pub(super) fn start<B: Backend>(
         ApiKey::Heartbeat => {
             let asked: HeartbeatRequest = request.decode()?;
             if !may_join(&asked.group_id) {
-                return Ok(refuse(envelope, &HeartbeatResponse::default().with_error_code(REFUSED)));
+                return Ok(refuse(envelope, &HeartbeatResponse::default().with_error_code(DENIED)));
             }
             later(envelope, node.ask_coordinator(client, asked))
         }
         ApiKey::LeaveGroup => {
             let asked: LeaveGroupRequest = request.decode()?;
             if !may_join(&asked.group_id) {
-                return Ok(refuse(envelope, &LeaveGroupResponse::default().with_error_code(REFUSED)));
+                return Ok(refuse(envelope, &LeaveGroupResponse::default().with_error_code(DENIED)));
             }
             later(envelope, node.ask_coordinator(client, asked))
         }
         ApiKey::OffsetCommit => offsets::commit(session, &rights, client, envelope, request.decode()?),
         ApiKey::OffsetFetch => {
             let asked = request.decode()?;
-            ask(session, move |session| offsets::fetch(session, rights, client, envelope, asked))
+            query::run(session, move |session| offsets::fetch(session, rights, client, envelope, asked))
         }
         ApiKey::OffsetDelete => offsets::delete(session, &rights, client, envelope, request.decode()?),
         ApiKey::DescribeGroups => {
             let asked = request.decode()?;
-            ask(session, move |session| administration::describe(session, rights, client, envelope, asked))
+            query::run(session, move |session| {
+                administration::describe(session, rights, client, envelope, asked)
+            })
         }
         ApiKey::ListGroups => {
             let asked = request.decode()?;
-            ask(session, move |session| administration::list(session, rights, client, envelope, asked))
+            query::run(session, move |session| administration::list(session, rights, client, envelope, asked))
         }
         ApiKey::DeleteGroups => administration::delete(session, &rights, client, envelope, request.decode()?),
         _ => return Err(not_served(request)),
@@ -89,14 +90,14 @@ pub(super) fn start<B: Backend>(
 }
 
 fn refuse(envelope: Envelope, response: &impl Encodable) -> Pending {
-    now(Answer::encode(envelope, response))
+    now(Response::encode(envelope, response))
 }
 
 fn refused_join(version: i16) -> JoinGroupResponse {
     /// The protocol's name may be null from this version on.
     const NULL_PROTOCOL: i16 = 7;
     JoinGroupResponse::default()
-        .with_error_code(REFUSED)
+        .with_error_code(DENIED)
         .with_protocol_name((version < NULL_PROTOCOL).then(StrBytes::default))
 }
 
@@ -108,7 +109,7 @@ fn refused_sync(version: i16, asked: &SyncGroupRequest) -> SyncGroupResponse {
     let code = if version >= NAMES_PROTOCOL && !is_named {
         ResponseError::InconsistentGroupProtocol.code()
     } else {
-        REFUSED
+        DENIED
     };
     SyncGroupResponse::default().with_error_code(code)
 }

@@ -9,9 +9,9 @@ use kafka_protocol::{
 
 use super::{
     super::{
-        answer::Answer,
         backend::{Backend, ProducerIdentity},
         request::Envelope,
+        response::Response,
         rights::Rights,
         session::Session,
     },
@@ -26,7 +26,7 @@ pub(super) fn start<B: Backend>(
     request: &InitProducerIdRequest,
 ) -> Pending {
     if let Err(error) = check(rights, request) {
-        return now(Answer::encode(envelope, &respond(Err(error))));
+        return now(Response::encode(envelope, &respond(Err(error))));
     }
     if let Some(id) = &request.transactional_id {
         let known = ProducerIdentity { id: request.producer_id.0, epoch: request.producer_epoch };

@@ -11,7 +11,7 @@ use kafka_protocol::{
 };
 
 use super::{
-    super::{answer::Answer, backend::Backend, request::Envelope, session::Session},
+    super::{backend::Backend, request::Envelope, response::Response, session::Session},
     config_resource::{BROKER, TOPIC},
     text,
 };
@@ -23,11 +23,14 @@ pub(super) fn answer<B: Backend>(
     session: &Session<B>,
     envelope: Envelope,
     request: &ListConfigResourcesRequest,
-) -> Answer {
+) -> Response {
     let response = ListConfigResourcesResponse::default();
     let types = &request.resource_types;
     if !types.iter().all(|kind| TYPES.contains(kind)) {
-        return Answer::encode(envelope, &response.with_error_code(ResponseError::UnsupportedVersion.code()));
+        return Response::encode(
+            envelope,
+            &response.with_error_code(ResponseError::UnsupportedVersion.code()),
+        );
     }
     let is_wanted = |kind| envelope.version >= 1 && (types.is_empty() || types.contains(&kind));
     let resource = |kind, name: String| {
@@ -41,5 +44,5 @@ pub(super) fn answer<B: Backend>(
     if is_wanted(TOPIC) {
         resources.extend(session.node.topics().iter().map(|topic| resource(TOPIC, topic.name.clone())));
     }
-    Answer::encode(envelope, &response.with_config_resources(resources))
+    Response::encode(envelope, &response.with_config_resources(resources))
 }

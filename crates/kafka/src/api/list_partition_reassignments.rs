@@ -7,9 +7,9 @@ use kafka_protocol::messages::{
 
 use super::{
     super::{
-        answer::Answer,
         backend::{Backend, Reassignment},
         request::Envelope,
+        response::Response,
         session::Session,
     },
     partitions_by_topic, text,
@@ -19,19 +19,19 @@ pub(super) fn answer<B: Backend>(
     session: &Session<B>,
     envelope: Envelope,
     request: &ListPartitionReassignmentsRequest,
-) -> Answer {
+) -> Response {
     let mut listed = session.node.list_reassignments();
     // Clients would take a reassignment that neither adds nor removes a replica for one that cannot be
     // cancelled.
     listed.retain(Reassignment::is_in_progress);
-    // Null asks for all.
+    // Null requests all.
     if let Some(topics) = &request.topics {
         let asked =
             partitions_by_topic(topics.iter().map(|topic| (&**topic.name, &*topic.partition_indexes)));
         listed.retain(|one| asked.get(&*one.topic).is_some_and(|asked| asked.contains(&one.partition)));
     }
     let topics = listed.chunk_by(|one, next| one.topic == next.topic).map(respond_topic);
-    Answer::encode(envelope, &ListPartitionReassignmentsResponse::default().with_topics(topics.collect()))
+    Response::encode(envelope, &ListPartitionReassignmentsResponse::default().with_topics(topics.collect()))
 }
 
 fn respond_topic(reassignments: &[Reassignment]) -> OngoingTopicReassignment {

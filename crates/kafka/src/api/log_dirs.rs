@@ -1,7 +1,7 @@
 //! `DescribeLogDirs` and `AlterReplicaLogDirs` (KIP-113): what this node's log directory holds.
 //!
 //! A node has only one log directory, so replicas cannot be moved to another. Kafka's reassignment tool
-//! nevertheless records the directories of the assignment that it found, and asks for them when that
+//! nevertheless records the directories of the assignment that it found, and requests them when that
 //! assignment is restored.
 
 use std::{
@@ -36,7 +36,7 @@ pub(super) fn describe<B: Backend>(
     request: DescribeLogDirsRequest,
 ) -> Pending {
     let described = session.node.log_dir().map(move |mut dir| {
-        // Null asks for all.
+        // Null requests all.
         if let Some(topics) = &request.topics {
             let asked = partitions_by_topic(topics.iter().map(|topic| (&**topic.topic, &*topic.partitions)));
             dir.replicas

@@ -3,6 +3,7 @@
 //!
 //! A client that may not describe a topic does not learn whether it exists.
 
+use chronik_util::validate_topic_name;
 use std::{collections::HashMap, sync::Arc};
 
 use chronik_acl::Operation;
@@ -19,23 +20,22 @@ use uuid::Uuid;
 
 use super::{
     super::{
-        answer::Answer,
         backend::{Backend, BrokerInfo, ClusterInfo, PartitionInfo, TopicInfo},
-        names::check_topic_name,
         request::Envelope,
+        response::Response,
         rights::Rights,
         session::Session,
     },
     Pending, code, each_once, later, now, operations, text,
 };
 
-/// From this version on, clients can ask for topics by id, and the name of a topic may be null.
+/// From this version on, clients can request topics by id, and the name of a topic may be null.
 const TOPIC_IDS: i16 = 12;
 /// A leader that does not have the client's listener has an error of its own from this version on.
 const LISTENER_NOT_FOUND: i16 = 6;
 
 /// The result of looking up a topic of the request.
-enum Looked {
+enum TopicLookup {
     Found(Arc<TopicInfo>),
     Failed {
         name: Option<TopicName>,
@@ -59,7 +59,7 @@ pub(super) fn start<B: Backend>(
     let version = envelope.version;
     let cluster_operations = operations::on_cluster(rights, request.include_cluster_authorized_operations);
     let (wants_operations, of) = (request.include_topic_authorized_operations, rights.clone());
-    let respond = move |node: &B, topics: Vec<Looked>| {
+    let respond = move |node: &B, topics: Vec<TopicLookup>| {
         let cluster = node.cluster(&listener);
         let topics = topics.into_iter().map(|topic| {
             let operations = |name: &str| operations::on_topic(&of, wants_operations, name);
@@ -70,11 +70,11 @@ pub(super) fn start<B: Backend>(
 
     let Some(asked) = asked_topics(version, request.topics) else {
         let is_seen = |topic: &Arc<TopicInfo>| rights.could_topic(Operation::Describe, &topic.name);
-        let topics = node.topics().into_iter().filter(is_seen).map(Looked::Found).collect();
-        return now(Answer::encode(envelope, &respond(&node, topics)));
+        let topics = node.topics().into_iter().filter(is_seen).map(TopicLookup::Found).collect();
+        return now(Response::encode(envelope, &respond(&node, topics)));
     };
     let may_create = node.settings().auto_create_topics && request.allow_auto_topic_creation;
-    let mut topics: Vec<Looked> =
+    let mut topics: Vec<TopicLookup> =
         asked.into_iter().map(|topic| look_up(&*node, rights, version, topic)).collect();
     if may_create && !rights.could_cluster(Operation::Create) {
         topics = topics.into_iter().map(|topic| judge_creation(rights, topic)).collect();
@@ -82,7 +82,7 @@ pub(super) fn start<B: Backend>(
     let missing: Vec<String> =
         if may_create { topics.iter().filter_map(creatable).collect() } else { Vec::new() };
     if missing.is_empty() {
-        return now(Answer::encode(envelope, &respond(&node, topics)));
+        return now(Response::encode(envelope, &respond(&node, topics)));
     }
     let created = node.auto_create(session.identity.clone(), missing.clone());
     later(
@@ -99,8 +99,8 @@ pub(super) fn start<B: Backend>(
     )
 }
 
-/// Returns the topics of the request, each once, or `None` for all topics. Version 0 has no null, and asks
-/// for all topics by an empty list.
+/// Returns the topics of the request, each once, or `None` for all topics. Version 0 has no null, and
+/// requests all topics by an empty list.
 fn asked_topics(
     version: i16,
     topics: Option<Vec<MetadataRequestTopic>>,
@@ -110,16 +110,16 @@ fn asked_topics(
     Some(each_once(topics, |topic| (topic.topic_id, topic.name.clone().filter(|_| topic.topic_id.is_nil()))))
 }
 
-fn look_up<B: Backend>(node: &B, rights: &Rights, version: i16, asked: MetadataRequestTopic) -> Looked {
+fn look_up<B: Backend>(node: &B, rights: &Rights, version: i16, asked: MetadataRequestTopic) -> TopicLookup {
     let MetadataRequestTopic { name, topic_id: id, .. } = asked;
-    let fail = |name, error| Looked::Failed { name, id, error };
+    let fail = |name, error| TopicLookup::Failed { name, id, error };
     if !id.is_nil() {
         return match node.topic_by_id(id) {
             _ if version < TOPIC_IDS => fail(name, ResponseError::InvalidRequest),
             Some(topic) if !rights.may_topic(Operation::Describe, &topic.name) => {
-                Looked::Refused { name: None, id }
+                TopicLookup::Refused { name: None, id }
             }
-            Some(topic) => Looked::Found(topic),
+            Some(topic) => TopicLookup::Found(topic),
             None => fail(None, ResponseError::UnknownTopicId),
         };
     }
@@ -127,31 +127,31 @@ fn look_up<B: Backend>(node: &B, rights: &Rights, version: i16, asked: MetadataR
         return fail(None, ResponseError::InvalidRequest);
     };
     if !rights.may_topic(Operation::Describe, &name) {
-        return Looked::Refused { name: Some(name), id };
+        return TopicLookup::Refused { name: Some(name), id };
     }
     match node.topic(&name) {
-        Some(topic) => Looked::Found(topic),
-        None if check_topic_name(&name).is_err() => fail(Some(name), ResponseError::InvalidTopicException),
+        Some(topic) => TopicLookup::Found(topic),
+        None if validate_topic_name(&name).is_err() => fail(Some(name), ResponseError::InvalidTopicException),
         None => fail(Some(name), ResponseError::UnknownTopicOrPartition),
     }
 }
 
-/// Refuses a missing topic that the client may not create. Any other topic stays as it is.
-fn judge_creation(rights: &Rights, topic: Looked) -> Looked {
+/// Rejects a missing topic that the client may not create. Any other topic stays as it is.
+fn judge_creation(rights: &Rights, topic: TopicLookup) -> TopicLookup {
     match topic {
-        Looked::Failed { name: Some(name), id, error: ResponseError::UnknownTopicOrPartition }
+        TopicLookup::Failed { name: Some(name), id, error: ResponseError::UnknownTopicOrPartition }
             if !rights.may_topic(Operation::Create, &name) =>
         {
-            Looked::Refused { name: Some(name), id }
+            TopicLookup::Refused { name: Some(name), id }
         }
         topic => topic,
     }
 }
 
 /// Returns the name of a topic whose only problem is that it does not exist.
-fn creatable(topic: &Looked) -> Option<String> {
+fn creatable(topic: &TopicLookup) -> Option<String> {
     match topic {
-        Looked::Failed { name: Some(name), error: ResponseError::UnknownTopicOrPartition, .. } => {
+        TopicLookup::Failed { name: Some(name), error: ResponseError::UnknownTopicOrPartition, .. } => {
             Some(name.to_string())
         }
         _ => None,
@@ -159,16 +159,20 @@ fn creatable(topic: &Looked) -> Option<String> {
 }
 
 /// Looks up a missing topic again after its creation. If it was created but this node does not know it yet,
-/// the answer is that it has no leader, and the client asks again.
-fn after_creation<B: Backend>(node: &B, topic: Looked, errors: &HashMap<String, ResponseError>) -> Looked {
+/// the response reports that it has no leader, and the client retries.
+fn after_creation<B: Backend>(
+    node: &B,
+    topic: TopicLookup,
+    errors: &HashMap<String, ResponseError>,
+) -> TopicLookup {
     let Some(missing) = creatable(&topic) else {
         return topic;
     };
     if let Some(found) = node.topic(&missing) {
-        return Looked::Found(found);
+        return TopicLookup::Found(found);
     }
     let error = errors.get(&missing).copied().unwrap_or(ResponseError::LeaderNotAvailable);
-    Looked::Failed { name: Some(TopicName(text(missing))), id: Uuid::nil(), error }
+    TopicLookup::Failed { name: Some(TopicName(text(missing))), id: Uuid::nil(), error }
 }
 
 fn respond(
@@ -195,7 +199,7 @@ fn respond_broker(broker: &BrokerInfo) -> MetadataResponseBroker {
 fn respond_topic(
     version: i16,
     cluster: &ClusterInfo,
-    topic: Looked,
+    topic: TopicLookup,
     operations: impl Fn(&str) -> i32,
 ) -> MetadataResponseTopic {
     let named = |name: Option<TopicName>| {
@@ -206,7 +210,7 @@ fn respond_topic(
         })
     };
     match topic {
-        Looked::Found(topic) => MetadataResponseTopic::default()
+        TopicLookup::Found(topic) => MetadataResponseTopic::default()
             .with_name(Some(TopicName(text(&*topic.name))))
             .with_topic_id(topic.id)
             .with_is_internal(topic.internal)
@@ -214,7 +218,7 @@ fn respond_topic(
                 topic.partitions.iter().map(|p| respond_partition(version, cluster, p)).collect(),
             )
             .with_topic_authorized_operations(operations(&topic.name)),
-        Looked::Failed { name, id, error } => {
+        TopicLookup::Failed { name, id, error } => {
             // The authorized operations depend on the name only, so a response without a name has none.
             let operations = name.as_ref().map(|name| operations(name));
             let topic = named(name).with_error_code(error.code()).with_topic_id(id);
@@ -223,7 +227,7 @@ fn respond_topic(
                 None => topic,
             }
         }
-        Looked::Refused { name, id } => {
+        TopicLookup::Refused { name, id } => {
             named(name).with_error_code(ResponseError::TopicAuthorizationFailed.code()).with_topic_id(id)
         }
     }

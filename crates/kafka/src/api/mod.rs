@@ -1,4 +1,4 @@
-//! The request handlers, one file per API. A handler takes a decoded request, asks the [`Backend`], and
+//! The request handlers, one file per API. A handler takes a decoded request, calls the [`Backend`], and
 //! returns the response.
 //!
 //! Whatever must happen in the order of the requests (decoding, and calling the backend) happens before the
@@ -35,15 +35,15 @@ mod list_partition_reassignments;
 mod log_dirs;
 mod metadata;
 mod mutations;
-mod named;
 mod offset_for_leader_epoch;
 mod operations;
 mod produce;
-mod question;
-mod refused;
+mod query;
 mod sasl;
+mod topic_lookup;
 mod transaction_administration;
 mod transactions;
+mod unauthorized;
 mod unregister_broker;
 mod update_features;
 mod user_credentials;
@@ -65,15 +65,15 @@ use kafka_protocol::{
 
 use super::{
     Unsupported,
-    answer::Answer,
     backend::{Backend, Failure},
     budget::Held,
-    clients::Noted,
-    processing::charged,
+    clients::RecordedTopics,
+    cpu_time::charged,
     request::{Envelope, Incoming, Request},
+    response::Response,
     rights::Rights,
+    schema::Malformed,
     session::Session,
-    shape::Malformed,
     versions::Access,
 };
 use mutations::Mutations;
@@ -83,11 +83,11 @@ use mutations::Mutations;
 const MANY_ELEMENTS: u32 = 64;
 
 /// A response that is not ready yet.
-pub(crate) type Pending = BoxFuture<'static, Answer>;
+pub(crate) type Pending = BoxFuture<'static, Response>;
 
 /// Starts a request. When this returns, everything that must happen in the order of the connection's requests
-/// has happened. `held` is what the request holds of the budget until it is answered; a handler may give some
-/// of it back earlier. `noted` is what the connection has recorded lately of the topics that it uses.
+/// has happened. `held` is what the request holds of the budget until it completes; a handler may give some
+/// of it back earlier. `noted` is what the connection has recorded recently of the topics that it uses.
 ///
 /// # Errors
 /// If the body is not valid for its message. The connection cannot be trusted any further then.
@@ -95,7 +95,7 @@ pub(crate) fn start<B: Backend>(
     session: &Arc<Session<B>>,
     incoming: Incoming,
     held: &mut Held,
-    noted: &mut Noted,
+    noted: &mut RecordedTopics,
 ) -> Result<Pending, Malformed> {
     let request = match incoming {
         Incoming::Request(request) => request,
@@ -111,14 +111,14 @@ fn begin<B: Backend>(
     session: &Arc<Session<B>>,
     request: &Request,
     held: &mut Held,
-    noted: &mut Noted,
+    noted: &mut RecordedTopics,
 ) -> Result<Pending, Malformed> {
     let envelope = request.envelope;
     let rights = Rights::of(session);
     if let Access::Cluster(operation) = envelope.served.access
         && !rights.may_cluster(operation)
     {
-        return refused::answer(request, operation).map(now);
+        return unauthorized::answer(request, operation).map(now);
     }
     if matches!(envelope.api(), ApiKey::Metadata | ApiKey::FindCoordinator | ApiKey::InitProducerId) {
         session.asks_any_broker();
@@ -158,7 +158,7 @@ fn begin<B: Backend>(
             let mutations = Mutations::of(session, request, 6);
             let request: CreateTopicsRequest = request.decode()?;
             if request.validate_only {
-                question::ask(session, move |session| {
+                query::run(session, move |session| {
                     create_topics::start(session, &rights, envelope, mutations, request)
                 })
             } else {
@@ -189,27 +189,25 @@ fn begin<B: Backend>(
         ApiKey::FindCoordinator => find_coordinator::start(session, &rights, envelope, request.decode()?),
         ApiKey::Metadata => {
             let request = request.decode()?;
-            question::ask(session, move |session| metadata::start(session, &rights, envelope, request))
+            query::run(session, move |session| metadata::start(session, &rights, envelope, request))
         }
         ApiKey::DescribeLogDirs => {
             let request = request.decode()?;
-            question::ask(session, move |session| log_dirs::describe(session, envelope, request))
+            query::run(session, move |session| log_dirs::describe(session, envelope, request))
         }
         ApiKey::DescribeConfigs => {
             let request = request.decode()?;
-            question::ask(session, move |session| {
-                describe_configs::start(session, &rights, envelope, request)
-            })
+            query::run(session, move |session| describe_configs::start(session, &rights, envelope, request))
         }
         ApiKey::DescribeTopicPartitions => {
             let request = request.decode()?;
-            question::ask(session, move |session| {
+            query::run(session, move |session| {
                 now(describe_topic_partitions::answer(session, &rights, envelope, request))
             })
         }
         ApiKey::ListPartitionReassignments => {
             let request = request.decode()?;
-            question::ask(session, move |session| {
+            query::run(session, move |session| {
                 now(list_partition_reassignments::answer(session, envelope, &request))
             })
         }
@@ -217,17 +215,17 @@ fn begin<B: Backend>(
         ApiKey::SaslAuthenticate => now(sasl::authenticate(envelope)),
         ApiKey::DescribeClientQuotas => {
             let request = request.decode()?;
-            question::ask(session, move |session| now(client_quotas::describe(session, envelope, request)))
+            query::run(session, move |session| now(client_quotas::describe(session, envelope, request)))
         }
         ApiKey::AlterClientQuotas => client_quotas::alter(session, envelope, request.decode()?),
         ApiKey::DescribeUserScramCredentials => {
             let request = request.decode()?;
-            question::ask(session, move |session| now(user_credentials::describe(session, envelope, request)))
+            query::run(session, move |session| now(user_credentials::describe(session, envelope, request)))
         }
         ApiKey::AlterUserScramCredentials => user_credentials::alter(session, envelope, request.decode()?),
         ApiKey::DescribeAcls => {
             let request = request.decode()?;
-            question::ask(session, move |session| {
+            query::run(session, move |session| {
                 now(describe_acls::answer(session, &rights, envelope, request))
             })
         }
@@ -249,7 +247,7 @@ fn begin_cluster_request<B: Backend>(
         ApiKey::UnregisterBroker => now(unregister_broker::answer(session, envelope, &request.decode()?)),
         ApiKey::ListConfigResources => {
             let request = request.decode()?;
-            question::ask(session, move |session| {
+            query::run(session, move |session| {
                 now(list_config_resources::answer(session, envelope, &request))
             })
         }
@@ -265,7 +263,7 @@ fn begin_cluster_request<B: Backend>(
 ///
 /// # Errors
 /// If the body is not valid for its message.
-pub(crate) fn versions(incoming: &Incoming) -> Result<Option<Answer>, Malformed> {
+pub(crate) fn versions(incoming: &Incoming) -> Result<Option<Response>, Malformed> {
     match incoming {
         Incoming::Request(request) if request.envelope.api() == ApiKey::ApiVersions => {
             Ok(Some(api_versions::answer(request.envelope, &request.decode()?)))
@@ -276,7 +274,7 @@ pub(crate) fn versions(incoming: &Incoming) -> Result<Option<Answer>, Malformed>
 }
 
 /// Returns a response that is ready.
-fn now(answer: Answer) -> Pending {
+fn now(answer: Response) -> Pending {
     futures::future::ready(answer).boxed()
 }
 
@@ -285,7 +283,7 @@ fn later<R: Encodable + Send>(
     envelope: Envelope,
     response: impl Future<Output = R> + Send + 'static,
 ) -> Pending {
-    response.map(move |response| Answer::encode(envelope, &response)).boxed()
+    response.map(move |response| Response::encode(envelope, &response)).boxed()
 }
 
 fn not_served(request: &Request) -> Malformed {
@@ -294,8 +292,8 @@ fn not_served(request: &Request) -> Malformed {
     Malformed::NotServed(Unsupported::new(envelope.api() as i16, envelope.version, client_id))
 }
 
-/// Keeps the first item of each key. A request that names the same thing a thousand times gets one answer for
-/// it, so that no response is out of proportion to its request.
+/// Keeps the first item of each key. A request that names the same thing a thousand times gets one response
+/// for it, so that no response is out of proportion to its request.
 fn each_once<T, K: Eq + Hash>(items: Vec<T>, key: impl Fn(&T) -> K) -> Vec<T> {
     let mut seen = HashSet::with_capacity(items.len());
     items.into_iter().filter(|item| seen.insert(key(item))).collect()
@@ -343,9 +341,9 @@ fn text(text: impl Into<String>) -> StrBytes {
 /// Returns the code and message of a failure. A long message, which may quote a long name, is cut: strings of
 /// the inflexible versions have at most 32,767 bytes.
 fn failed(failure: Failure) -> (i16, Option<StrBytes>) {
-    const LONGEST: usize = 1_000;
+    const MAX_MESSAGE_BYTES: usize = 1_000;
     let message = failure.message.map(|mut message| {
-        message.truncate(message.floor_char_boundary(LONGEST));
+        message.truncate(message.floor_char_boundary(MAX_MESSAGE_BYTES));
         StrBytes::from_string(message)
     });
     (failure.error.code(), message)

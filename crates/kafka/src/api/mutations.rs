@@ -10,9 +10,9 @@ use super::super::{
 };
 use chronik_quota::Key;
 
-/// The most partitions that a topic can have. A request for more is refused later, and until then counts as
+/// The most partitions that a topic can have. A request for more is rejected later, and until then counts as
 /// one for this many.
-const MOST: usize = 10_000;
+const MAX_PARTITIONS: usize = 10_000;
 
 /// The quota for creating and deleting partitions of the client that sent a request.
 pub(super) struct Mutations {
@@ -30,16 +30,16 @@ impl Mutations {
         Self { quota, knows_error: request.envelope.version >= known_since }
     }
 
-    /// Charges this many partitions to the quota, or refuses them if the quota is used up.
+    /// Charges this many partitions to the quota, or rejects them if the quota is used up.
     ///
-    /// A client that does not know the error is not refused, and waits afterwards.
+    /// A client that does not know the error is not rejected, and waits afterwards.
     pub(super) fn take(&self, partitions: usize) -> Result<(), Failure> {
         if partitions == 0 {
             return Ok(());
         }
-        let partitions = partitions.min(MOST);
+        let partitions = partitions.min(MAX_PARTITIONS);
         if self.knows_error && self.quota.is_used_up() {
-            let message = "The throttling quota has been exceeded: ask again after the throttle time.";
+            let message = "The throttling quota has been exceeded: retry after the throttle time.";
             return Err(Failure::new(ResponseError::ThrottlingQuotaExceeded, message));
         }
         self.quota.take(partitions);
@@ -48,7 +48,7 @@ impl Mutations {
 
     /// Gives back partitions that were not created or deleted after all.
     pub(super) fn give_back(&self, partitions: usize) {
-        self.quota.give_back(partitions.min(MOST));
+        self.quota.give_back(partitions.min(MAX_PARTITIONS));
     }
 
     /// Returns the throttle time for the response. The client does not wait for partitions that were given

@@ -30,7 +30,7 @@ pub(super) fn start<B: Backend>(
     envelope: Envelope,
     request: OffsetForLeaderEpochRequest,
 ) -> Pending {
-    // Brokers may ask about every topic.
+    // Brokers may query every topic.
     let (asked, refused) = if rights.could_cluster(Operation::ClusterAction) {
         (request.topics, Vec::new())
     } else {

@@ -4,10 +4,10 @@ use chronik_acl::{CLUSTER_NAME, Operation, ResourceType};
 
 use super::super::rights::Rights;
 
-/// The value if the client did not ask for the operations.
+/// The value if the client did not request the operations.
 const NOT_ASKED: i32 = i32::MIN;
 
-/// Returns what the client may do with a topic, if it asked for that.
+/// Returns what the client may do with a topic, if it requested that.
 pub(super) fn on_topic(rights: &Rights, asked: bool, topic: &str) -> i32 {
     if !asked {
         return NOT_ASKED;
@@ -15,7 +15,7 @@ pub(super) fn on_topic(rights: &Rights, asked: bool, topic: &str) -> i32 {
     rights.operations(ResourceType::Topic, topic)
 }
 
-/// Returns what the client may do with a group, if it asked for that.
+/// Returns what the client may do with a group, if it requested that.
 pub(super) fn on_group(rights: &Rights, asked: bool, group: &str) -> i32 {
     if !asked {
         return NOT_ASKED;
@@ -23,7 +23,7 @@ pub(super) fn on_group(rights: &Rights, asked: bool, group: &str) -> i32 {
     rights.operations(ResourceType::Group, group)
 }
 
-/// Returns what the client may do with the cluster, if it asked for that. A client that may not describe the
+/// Returns what the client may do with the cluster, if it requested that. A client that may not describe the
 /// cluster gets 0.
 pub(super) fn on_cluster(rights: &Rights, asked: bool) -> i32 {
     if !asked {

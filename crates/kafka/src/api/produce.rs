@@ -1,7 +1,7 @@
 //! Produce: passes each partition's record batches to the node, in the order of the requests, as slices of
 //! the frame that they came in.
 //!
-//! The log checks the batches that it stores. This handler refuses only what depends on the protocol: unknown
+//! The log checks the batches that it stores. This handler rejects only what depends on the protocol: unknown
 //! and internal topics, unknown acks, and formats or compression that the request's version does not have.
 
 use std::sync::Arc;
@@ -27,17 +27,17 @@ use uuid::Uuid;
 
 use super::{
     super::{
-        answer::Answer,
         backend::{Backend, ClusterInfo, Failure, InTransaction, ProduceOptions, ProduceOutcome, TopicInfo},
-        clients::{Noting, Use},
+        clients::{UsageRecorder, Use},
         request::Envelope,
+        response::Response,
         rights::Rights,
         session::Session,
         throttle::Quota,
     },
-    Pending, failed,
-    named::{Named, usable_topic},
-    text, write_timeout,
+    Pending, failed, text,
+    topic_lookup::{Named, usable_topic},
+    write_timeout,
 };
 
 /// Leader hints (KIP-951) are understood from this version on.
@@ -56,7 +56,7 @@ pub(super) fn start<B: Backend>(
     rights: &Rights,
     envelope: Envelope,
     quota: Quota,
-    mut noting: Noting<'_>,
+    mut noting: UsageRecorder<'_>,
     request: ProduceRequest,
 ) -> Pending {
     let ProduceRequest { acks, timeout_ms, topic_data, transactional_id, .. } = request;
@@ -109,17 +109,17 @@ pub(super) fn start<B: Backend>(
             let failed =
                 topics.iter().any(|(_, _, partitions)| partitions.iter().any(|(_, o)| o.result.is_err()));
             // No response can carry the error. A closed connection makes the client refresh its metadata.
-            return if failed { Answer::Close } else { Answer::Nothing };
+            return if failed { Response::Close } else { Response::Nothing };
         }
         let response = respond(envelope.version, &node.cluster(&listener), topics);
-        Answer::encode(envelope, &response.with_throttle_time_ms(quota.throttle_time_ms()))
+        Response::encode(envelope, &response.with_throttle_time_ms(quota.throttle_time_ms()))
     }
     .boxed()
 }
 
 /// Returns the error that applies to the request as a whole, if there is one.
 fn refuse(acks: i16) -> Option<Failure> {
-    let what = || format!("acks={acks} is not known: use all (-1), 1 or 0");
+    let what = || format!("acks={acks} is invalid: use all (-1), 1 or 0");
     (!matches!(acks, -1..=1)).then(|| Failure::new(ResponseError::InvalidRequiredAcks, what()))
 }
 
@@ -134,7 +134,7 @@ fn find<B: Backend>(
     let topic = usable_topic(node, named, |name| rights.may_topic(Operation::Write, name))?;
     if topic.internal {
         // Coordinators trust what they read from internal topics.
-        let what = format!("{} is the broker's own: clients cannot produce to it", topic.name);
+        let what = format!("{} is an internal topic: clients cannot produce to it", topic.name);
         return Err(Failure::new(ResponseError::InvalidTopicException, what));
     }
     Ok(topic)

@@ -1,22 +1,22 @@
-//! `SaslHandshake` and `SaslAuthenticate` from clients that cannot log in at this point: they have logged in
-//! already, or use a listener without log-in. During a log-in, [`login`](super::super::login) answers these
-//! requests.
+//! `SaslHandshake` and `SaslAuthenticate` from clients that cannot authenticate at this point: they are
+//! already authenticated, or use a listener without SASL. During authentication,
+//! [`login`](super::super::login) handles these requests.
 
 use kafka_protocol::{
     error::ResponseError,
     messages::{SaslAuthenticateResponse, SaslHandshakeResponse},
 };
 
-use super::{super::answer::Answer, super::request::Envelope, text};
+use super::{super::request::Envelope, super::response::Response, text};
 
-pub(super) fn handshake(envelope: Envelope) -> Answer {
+pub(super) fn handshake(envelope: Envelope) -> Response {
     let error = ResponseError::IllegalSaslState.code();
-    Answer::encode(envelope, &SaslHandshakeResponse::default().with_error_code(error))
+    Response::encode(envelope, &SaslHandshakeResponse::default().with_error_code(error))
 }
 
-pub(super) fn authenticate(envelope: Envelope) -> Answer {
+pub(super) fn authenticate(envelope: Envelope) -> Response {
     let response = SaslAuthenticateResponse::default()
         .with_error_code(ResponseError::IllegalSaslState.code())
         .with_error_message(Some(text("SaslAuthenticate request received after successful authentication")));
-    Answer::encode(envelope, &response)
+    Response::encode(envelope, &response)
 }

@@ -1,4 +1,5 @@
-//! What `kafka-transactions` asks: `ListTransactions`, `DescribeTransactions`, `DescribeProducers` and `WriteTxnMarkers` (KIP-664).
+//! The requests of `kafka-transactions`: `ListTransactions`, `DescribeTransactions`, `DescribeProducers` and
+//! `WriteTxnMarkers` (KIP-664).
 //!
 //! Must never: let a client commit by a marker. Only a coordinator knows all partitions of a transaction.
 
@@ -8,7 +9,7 @@ use std::{
 };
 
 use chronik_acl::{Operation, ResourceType};
-use chronik_common::now_ms;
+use chronik_util::now_ms;
 use kafka_protocol::{
     error::ResponseError,
     messages::{
@@ -28,9 +29,9 @@ use tokio::sync::Semaphore;
 
 use super::{
     super::{
-        answer::Answer,
         backend::{Backend, ProducerIdentity, ProducerInfo, TransactionInfo},
         request::Envelope,
+        response::Response,
         rights::Rights,
         session::Session,
     },
@@ -183,7 +184,7 @@ pub(super) fn describe_producers<B: Backend>(
         });
         TopicResponse::default().with_partitions(partitions.collect()).with_name(topic.name)
     });
-    now(Answer::encode(envelope, &DescribeProducersResponse::default().with_topics(topics.collect())))
+    now(Response::encode(envelope, &DescribeProducersResponse::default().with_topics(topics.collect())))
 }
 
 pub(super) fn write_markers<B: Backend>(

@@ -1,4 +1,5 @@
-//! What transactional producers ask: `AddPartitionsToTxn`, `AddOffsetsToTxn`, `TxnOffsetCommit` and `EndTxn` (KIP-98, KIP-890).
+//! The requests of transactional producers: `AddPartitionsToTxn`, `AddOffsetsToTxn`, `TxnOffsetCommit` and
+//! `EndTxn` (KIP-98, KIP-890).
 
 use std::{collections::BTreeSet, sync::Arc};
 
@@ -18,17 +19,15 @@ use kafka_protocol::{
 
 use super::{
     super::{
-        answer::Answer,
         backend::{Addition, Backend, Client, InTransaction, ProducerIdentity, TopicInfo},
         request::{Envelope, Request},
+        response::Response,
         rights::Rights,
+        schema::Malformed,
         session::Session,
-        shape::Malformed,
     },
-    Pending, code, groups, later,
-    named::{Named, usable_topic},
-    now,
-    question::ask,
+    Pending, code, groups, later, now, query,
+    topic_lookup::{Named, usable_topic},
     transaction_administration as administration,
 };
 
@@ -51,15 +50,17 @@ pub(super) fn start<B: Backend>(
         }
         ApiKey::DescribeProducers => {
             let asked = request.decode()?;
-            ask(session, move |session| administration::describe_producers(session, &rights, envelope, asked))
+            query::run(session, move |session| {
+                administration::describe_producers(session, &rights, envelope, asked)
+            })
         }
         ApiKey::DescribeTransactions => {
             let asked = request.decode()?;
-            ask(session, move |session| administration::describe(session, rights, envelope, asked))
+            query::run(session, move |session| administration::describe(session, rights, envelope, asked))
         }
         ApiKey::ListTransactions => {
             let asked = request.decode()?;
-            ask(session, move |session| administration::list(session, rights, envelope, asked))
+            query::run(session, move |session| administration::list(session, rights, envelope, asked))
         }
         _ => return groups::start(session, rights, request),
     })
@@ -89,7 +90,7 @@ pub(super) fn understood<T>(
     }
 }
 
-/// Waits for the coordinator's answer, if it was asked.
+/// Waits for the coordinator's response, if it was called.
 fn answer_of<T>(
     envelope: Envelope,
     asked: Result<impl Future<Output = Result<T, ResponseError>>, ResponseError>,
@@ -178,7 +179,7 @@ fn commit_offsets<B: Backend>(
 ) -> Pending {
     if let Err(error) = may_commit_offsets(rights, &asked.transactional_id, &asked.group_id) {
         let topics = asked.topics.into_iter().map(|topic| not_committed(topic, error)).collect();
-        return now(Answer::encode(envelope, &TxnOffsetCommitResponse::default().with_topics(topics)));
+        return now(Response::encode(envelope, &TxnOffsetCommitResponse::default().with_topics(topics)));
     }
     let refused;
     (asked.topics, refused) =

@@ -6,7 +6,7 @@ use kafka_protocol::{
 };
 
 use super::{
-    super::{answer::Answer, backend::Backend, request::Envelope, session::Session},
+    super::{backend::Backend, request::Envelope, response::Response, session::Session},
     text,
 };
 
@@ -14,7 +14,7 @@ pub(super) fn answer<B: Backend>(
     session: &Session<B>,
     envelope: Envelope,
     request: &UnregisterBrokerRequest,
-) -> Answer {
+) -> Response {
     let id = request.broker_id.0;
     let (error, message) = if session.node.is_registered(id) {
         let message =
@@ -24,5 +24,5 @@ pub(super) fn answer<B: Backend>(
         (ResponseError::BrokerIdNotRegistered, format!("broker {id} is not registered"))
     };
     let response = UnregisterBrokerResponse::default().with_error_code(error.code());
-    Answer::encode(envelope, &response.with_error_message(Some(text(message))))
+    Response::encode(envelope, &response.with_error_message(Some(text(message))))
 }

@@ -8,12 +8,12 @@ use kafka_protocol::{
 };
 
 use super::{
-    super::{answer::Answer, backend::Failure, request::Envelope},
+    super::{backend::Failure, request::Envelope, response::Response},
     api_versions::FEATURES,
     failed,
 };
 
-pub(super) fn answer(envelope: Envelope, request: UpdateFeaturesRequest) -> Answer {
+pub(super) fn answer(envelope: Envelope, request: UpdateFeaturesRequest) -> Response {
     // A feature that is not finalized has level 0.
     let level = |name: &str| FEATURES.iter().find(|(known, _)| *known == name).map_or(0, |(_, level)| *level);
     let updates = request.feature_updates;
@@ -33,5 +33,5 @@ pub(super) fn answer(envelope: Envelope, request: UpdateFeaturesRequest) -> Answ
             response.with_results(updates.into_iter().map(|update| result(update.feature)).collect())
         }
     };
-    Answer::encode(envelope, &response)
+    Response::encode(envelope, &response)
 }

@@ -21,22 +21,22 @@ use kafka_protocol::{
 
 use super::{
     super::{
-        answer::Answer,
         backend::{Backend, Failure},
         request::Envelope,
+        response::Response,
         session::Session,
     },
     Pending, failed, later, repeated, text,
 };
 
-type Known = Vec<(ScramMechanism, u32)>;
+type CredentialInfos = Vec<(ScramMechanism, u32)>;
 
 pub(super) fn describe<B: Backend>(
     session: &Session<B>,
     envelope: Envelope,
     request: DescribeUserScramCredentialsRequest,
-) -> Answer {
-    let users: BTreeMap<String, Known> = session.node.users().into_iter().collect();
+) -> Response {
+    let users: BTreeMap<String, CredentialInfos> = session.node.users().into_iter().collect();
     let asked = request.users.unwrap_or_default();
     let results = if asked.is_empty() {
         users.into_iter().map(|(user, known)| respond(&user, Ok(known))).collect()
@@ -59,10 +59,10 @@ pub(super) fn describe<B: Backend>(
         };
         one_by_one.map(|name| respond(name, find(name))).collect()
     };
-    Answer::encode(envelope, &DescribeUserScramCredentialsResponse::default().with_results(results))
+    Response::encode(envelope, &DescribeUserScramCredentialsResponse::default().with_results(results))
 }
 
-fn respond(user: &str, known: Result<Known, Failure>) -> DescribeUserScramCredentialsResult {
+fn respond(user: &str, known: Result<CredentialInfos, Failure>) -> DescribeUserScramCredentialsResult {
     let result = DescribeUserScramCredentialsResult::default().with_user(text(user));
     match known {
         Ok(known) => {
@@ -81,15 +81,15 @@ fn respond(user: &str, known: Result<Known, Failure>) -> DescribeUserScramCreden
 }
 
 /// For each user that a request names: the change to make, or the error.
-type Planned = BTreeMap<String, Result<UserChange, Failure>>;
+type PlannedChanges = BTreeMap<String, Result<UserChange, Failure>>;
 
 pub(super) fn alter<B: Backend>(
     session: &Session<B>,
     envelope: Envelope,
     request: AlterUserScramCredentialsRequest,
 ) -> Pending {
-    let known: BTreeMap<String, Known> = session.node.users().into_iter().collect();
-    let mut planned = Planned::new();
+    let known: BTreeMap<String, CredentialInfos> = session.node.users().into_iter().collect();
+    let mut planned = PlannedChanges::new();
     for deletion in request.deletions {
         let user = deletion.name.to_string();
         let change = remove(&known, deletion);
@@ -123,7 +123,7 @@ pub(super) fn alter<B: Backend>(
 
 /// Plans the change of a user. A request may change each user only once: a second change turns the first into
 /// an error.
-fn plan(planned: &mut Planned, user: String, change: Result<UserChange, Failure>) {
+fn plan(planned: &mut PlannedChanges, user: String, change: Result<UserChange, Failure>) {
     let twice = || {
         Err(Failure::new(
             ResponseError::DuplicateResource,
@@ -140,7 +140,10 @@ fn plan(planned: &mut Planned, user: String, change: Result<UserChange, Failure>
         .or_insert(change);
 }
 
-fn remove(known: &BTreeMap<String, Known>, deletion: ScramCredentialDeletion) -> Result<UserChange, Failure> {
+fn remove(
+    known: &BTreeMap<String, CredentialInfos>,
+    deletion: ScramCredentialDeletion,
+) -> Result<UserChange, Failure> {
     let user = user_name(&deletion.name)?;
     let mechanism = mechanism(deletion.mechanism)?;
     if !known.get(&user).is_some_and(|known| known.iter().any(|(its, _)| *its == mechanism)) {
@@ -167,9 +170,7 @@ fn set(upsertion: ScramCredentialUpsertion) -> Result<UserChange, Failure> {
 fn user_name(name: &str) -> Result<String, Failure> {
     match name {
         "" => Err(unacceptable("Username must not be empty")),
-        name if !is_user_name(name) => {
-            Err(unacceptable("Nobody could log in by this name: it is too long, or has a NUL"))
-        }
+        name if !is_user_name(name) => Err(unacceptable("Username is too long or contains a NUL character")),
         name => Ok(name.to_owned()),
     }
 }

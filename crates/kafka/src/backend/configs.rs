@@ -1,5 +1,6 @@
 //! Reading and altering the configurations of topics and brokers.
 
+pub use chronik_util::ConfigSource;
 use std::collections::BTreeMap;
 
 use kafka_protocol::error::ResponseError;
@@ -65,22 +66,6 @@ pub struct ConfigEntry {
     pub documentation: Option<String>,
     /// Where the value can come from, in order of precedence: key, value, source.
     pub synonyms: Vec<(String, Option<String>, ConfigSource)>,
-}
-
-/// Where a configuration value comes from (KIP-226).
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[repr(i8)]
-pub enum ConfigSource {
-    /// Set on the topic.
-    Topic = 1,
-    /// Set at run time on one broker.
-    DynamicBroker = 2,
-    /// Set at run time for all brokers.
-    DynamicDefaultBroker = 3,
-    /// From the configuration file, the environment or a flag.
-    StaticBroker = 4,
-    /// Built in.
-    Default = 5,
 }
 
 /// The type of a configuration value (KIP-569).
@@ -163,7 +148,7 @@ impl ConfigOp {
 fn list<'a>(name: &str, current: &'a [ConfigEntry]) -> Result<Vec<&'a str>, Failure> {
     let entry = current.iter().find(|entry| entry.name == name && entry.kind == ConfigKind::List);
     let entry = entry.ok_or_else(|| {
-        let message = format!("'{name}' is no list that could be added to or taken from: set its value");
+        let message = format!("'{name}' is not a list and does not support APPEND or SUBTRACT: use SET");
         Failure::new(ResponseError::InvalidConfig, message)
     })?;
     Ok(items(entry.value.as_deref().unwrap_or_default()).collect())

@@ -17,7 +17,7 @@ pub struct Client {
     pub api_version: i16,
 }
 
-/// A consumer-group API that the group coordinator answers.
+/// A consumer-group API that the group coordinator serves.
 pub trait GroupApi<R: Request> {
     /// Passes the decoded request to the group coordinator, and resolves with the coordinator's response.
     fn ask_coordinator(

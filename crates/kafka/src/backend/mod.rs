@@ -38,7 +38,7 @@ use kafka_protocol::{
 };
 use uuid::Uuid;
 
-use super::{clients::Clients, tally::Tally};
+use super::{audit_counter::AuditCounter, clients::Clients};
 pub use admin::{CreatedTopic, DeletedTopic, MorePartitions, NewTopic, TopicRef};
 pub use configs::{
     AlterConfig, ConfigChange, ConfigEntry, ConfigKind, ConfigOp, ConfigResource, ConfigSource,
@@ -116,8 +116,8 @@ pub trait Backend:
     /// Returns the authorizer that applies the access control lists. `None`: the lists are not applied, and
     /// every client may do everything. Called for every request, so it must be cheap.
     fn authorizer(&self) -> Option<Arc<Authorizer>>;
-    /// Counts what the access control lists refuse, for the audit log.
-    fn tally(&self) -> &Arc<Tally>;
+    /// Counts what the access control lists reject, for the audit log.
+    fn audit_counter(&self) -> &Arc<AuditCounter>;
     /// Records which clients use which topics.
     fn clients(&self) -> &Clients;
     /// The entries of the access control lists that the filter selects.
@@ -134,9 +134,9 @@ pub trait Backend:
     /// The topic of this id.
     fn topic_by_id(&self, id: Uuid) -> Option<Arc<TopicInfo>>;
 
-    /// Creates topics that clients asked metadata for, with the broker's defaults. Resolves when this node
-    /// knows the topics (so that [`Backend::topic`] finds them) or their creation has failed, with one result
-    /// for each name, in order.
+    /// Creates topics that clients named in a Metadata request, with the broker's defaults. Resolves when
+    /// this node knows the topics (so that [`Backend::topic`] finds them) or their creation has failed, with
+    /// one result for each name, in order.
     fn auto_create(
         &self,
         by: Identity,
@@ -273,7 +273,7 @@ pub trait Backend:
         timeout: Duration,
     ) -> impl Future<Output = Vec<Result<(), Failure>>> + Send + 'static;
 
-    /// The reassignments under way, ordered by topic name and partition.
+    /// The reassignments in progress, ordered by topic name and partition.
     fn list_reassignments(&self) -> Vec<Reassignment>;
 
     /// Transfers the leadership of each partition to its preferred leader, the first of its replicas.

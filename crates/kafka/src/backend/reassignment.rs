@@ -1,4 +1,4 @@
-//! Partition reassignments: those to start or cancel, and those under way (KIP-455).
+//! Partition reassignments: those to start or cancel, and those in progress (KIP-455).
 
 use std::sync::Arc;
 
@@ -11,12 +11,12 @@ pub struct Reassign {
     pub topic: Arc<TopicInfo>,
     /// Partition index; the topic has this partition.
     pub partition: i32,
-    /// The new replicas, the preferred leader first, not checked yet. `None` cancels the reassignment under
-    /// way.
+    /// The new replicas, the preferred leader first, not checked yet. `None` cancels the reassignment in
+    /// flight.
     pub replicas: Option<Vec<i32>>,
 }
 
-/// A reassignment under way. No list names a broker twice.
+/// A reassignment in progress. No list names a broker twice.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Reassignment {
     /// Topic name.

@@ -9,7 +9,7 @@ use uuid::Uuid;
 
 use super::{Failure, InTransaction};
 
-/// The leader of a partition, for a client that asked the wrong broker (KIP-951).
+/// The leader of a partition, for a client that contacted the wrong broker (KIP-951).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct LeaderHint {
     /// Broker id of the leader.
@@ -18,7 +18,7 @@ pub struct LeaderHint {
     pub leader_epoch: i32,
 }
 
-/// What a Produce request says for all its partitions.
+/// The options of a Produce request that apply to all its partitions.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ProduceOptions {
     /// 0, 1 or -1 (all in-sync replicas).
@@ -34,7 +34,7 @@ pub struct ProduceOptions {
 pub struct ProduceOutcome {
     /// Where the records were appended, or why they were not.
     pub result: Result<Appended, Failure>,
-    /// The leader, if this node is not the one that the client should have asked.
+    /// The leader, if this node is not the one that the client should have contacted.
     pub leader: Option<LeaderHint>,
 }
 
@@ -61,7 +61,7 @@ pub struct ReadRequest {
     /// Return the first batch even if it is larger than `max_bytes`: otherwise a consumer could never get
     /// past it.
     pub at_least_one_batch: bool,
-    /// The leader epoch that the client knows. If it is lower than the current one, the answer is
+    /// The leader epoch that the client knows. If it is lower than the current one, the response is
     /// `FENCED_LEADER_EPOCH`; if higher, `UNKNOWN_LEADER_EPOCH`.
     pub current_leader_epoch: Option<i32>,
     /// The epoch of the last record that the client has. If the client's log has diverged,
@@ -69,8 +69,8 @@ pub struct ReadRequest {
     pub last_fetched_epoch: Option<i32>,
     /// Read up to the last stable offset instead of the high watermark.
     pub read_committed: bool,
-    /// Until when the answer may wait for records that have to be fetched from the object store. Whoever asks again later gets them
-    /// then.
+    /// How long the response may wait for records that must be fetched from the object store. A later retry
+    /// gets them.
     pub older_until: Instant,
 }
 
@@ -151,7 +151,7 @@ pub enum OffsetSpec {
     Earliest,
     /// The first offset that is on the brokers' disks (-4, KIP-405).
     EarliestLocal,
-    /// The last offset that is in the object store for good, if the topic is tiered (-5, KIP-1005).
+    /// The last offset that is permanently in the object store, if the topic is tiered (-5, KIP-1005).
     LatestTiered,
     /// The high watermark, or the last stable offset for `read_committed` (-1).
     Latest,

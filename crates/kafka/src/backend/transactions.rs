@@ -59,8 +59,8 @@ pub struct ProducerInfo {
 
 /// The node as the handlers of transactions see it. A producer that another one has replaced gets `PRODUCER_FENCED`.
 pub trait TransactionApi {
-    /// Ends the earlier transactions of the id, and returns the one producer that may use it from now on. A producer that recovers from
-    /// an error says what it is `known` as (KIP-360).
+    /// Ends the earlier transactions of the id, and returns the one producer that may use it from now on. A
+    /// producer that recovers from an error passes its `known` identity (KIP-360).
     fn init_transactions(
         &self,
         id: String,

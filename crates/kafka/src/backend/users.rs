@@ -17,7 +17,7 @@ pub trait Users {
     /// Whether `id` is an API key and `secret` is its secret. API keys log in by PLAIN.
     fn is_key(&self, id: &str, secret: &str) -> bool;
 
-    /// Returns the user to whom a log-in token belongs. May wait a few seconds for the issuer's new keys.
+    /// Returns the user that a bearer token belongs to. May wait a few seconds for the issuer's new keys.
     ///
     /// # Errors
     /// If the token is not accepted.

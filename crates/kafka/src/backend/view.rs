@@ -93,7 +93,7 @@ impl TopicInfo {
 pub struct Settings {
     /// `auto.create.topics.enable`.
     pub auto_create_topics: bool,
-    /// `fetch.max.bytes`: the most record bytes in one Fetch response, even if the client asks for more.
+    /// `fetch.max.bytes`: the most record bytes in one Fetch response, even if the client requests more.
     pub fetch_max_bytes: usize,
     /// `num.partitions`: the number of partitions of a new topic if the client gives none.
     pub num_partitions: i32,

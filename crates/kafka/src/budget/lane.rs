@@ -7,26 +7,26 @@ use std::sync::Arc;
 
 use tokio::select;
 
-use super::pot::{Allowance, Pot, Share};
+use super::pool::{Allowance, BudgetPool, Share};
 
 /// The largest frame that usual producers send.
 pub(super) const USUAL: usize = 1024 * 1024;
-/// The first step of room for a frame that is not small.
+/// The first reservation step for a frame that is not small.
 const FIRST: usize = 64 * 1024;
 
 #[derive(Debug)]
 pub(super) struct Lane {
-    /// Room that frames take step by step, as their bytes arrive.
-    pub(super) steps: Pot,
-    /// Room for one whole frame, for when no more steps are left.
-    whole: Pot,
+    /// Memory that frames reserve step by step, as their bytes arrive.
+    pub(super) steps: BudgetPool,
+    /// Memory for one whole frame, used when no more steps are left.
+    whole: BudgetPool,
 }
 
 impl Lane {
     /// Creates a lane with `bytes` bytes for frames of up to `up_to` bytes.
     pub(super) fn new(up_to: usize, bytes: usize) -> Self {
         let whole = up_to.min(bytes / 2);
-        Self { steps: Pot::new(bytes - whole), whole: Pot::without_reserve(whole) }
+        Self { steps: BudgetPool::new(bytes - whole), whole: BudgetPool::without_reserve(whole) }
     }
 
     #[cfg(test)]
@@ -35,9 +35,9 @@ impl Lane {
     }
 }
 
-/// How much of a frame may be in memory. The room is given back when this is dropped.
+/// How much of a frame may be in memory. Dropping the reservation releases it.
 #[derive(Debug)]
-pub(crate) struct Room {
+pub(crate) struct Reservation {
     lane: Arc<Lane>,
     allowance: Allowance,
     size: usize,
@@ -45,8 +45,8 @@ pub(crate) struct Room {
     share: Share,
 }
 
-impl Room {
-    /// Creates the room of a frame of `size` bytes, which is empty at first.
+impl Reservation {
+    /// Creates an empty reservation for a frame of `size` bytes.
     pub(super) fn new(lane: Arc<Lane>, allowance: Allowance, size: usize) -> Self {
         Self { lane, allowance, size, bytes: 0, share: Share::default() }
     }
@@ -56,13 +56,12 @@ impl Room {
         self.bytes
     }
 
-    /// Waits for the next step of room, or for room for the whole frame.
+    /// Waits to reserve the next step, or the whole frame.
     ///
-    /// A step at most quadruples the room, so that only bytes that arrive take much of it. Frames that all
-    /// hold steps and wait for more could wait for each other forever. Therefore each of them also waits for
-    /// the pot for whole frames. The frame whose turn comes there gives back its steps, and needs nothing
-    /// further.
-    pub(crate) async fn widen(&mut self) {
+    /// A step at most quadruples the reservation, so that only bytes that arrive take much memory. Frames
+    /// that all hold steps and wait for more could deadlock. Therefore each of them also waits on the pool
+    /// for whole frames. The frame that is served there releases its steps, and needs nothing further.
+    pub(crate) async fn grow(&mut self) {
         let step = match self.bytes {
             0 => FIRST,
             // Large steps up to the usual size, because each step may copy what came before.

@@ -1,13 +1,13 @@
-//! Bounds the memory and work that all clients of a node together may ask for.
+//! Bounds the memory and work that all clients of a node together may demand.
 //!
-//! There is a pot for each of these: request frames that are being read or served (in lanes by size), what
-//! decoding them allocates on top, look-ups, questions, and large responses that are not yet written. Most
-//! pots have a reserve that no single address can take ([`pot`]). A request that waits for a pot holds only
-//! from pots that come earlier in [`Budget`], so that waiting always ends; for waiting within a lane, see
-//! [`Room::widen`].
+//! There is a pool for each of these: request frames that are being read or served (in lanes by size), what
+//! decoding them allocates on top, look-ups, queries, and large responses that are not yet written. Most
+//! pools have a reserve that no single address can take ([`pool`]). A request that waits for a pool holds
+//! only shares of pools that come earlier in [`Budget`], so that waiting always ends; for waiting within a
+//! lane, see [`Reservation::grow`].
 
 mod lane;
-mod pot;
+mod pool;
 
 use std::{
     collections::HashMap,
@@ -20,19 +20,19 @@ use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use lane::{Lane, USUAL};
-use pot::{Allowance, Pot};
+use pool::{Allowance, BudgetPool};
 
-pub(crate) use lane::Room;
-pub(crate) use pot::Share;
+pub(crate) use lane::Reservation;
+pub(crate) use pool::Share;
 
-/// The most memory that an array element takes when decoded, planned and answered: three structs of about 100
-/// bytes.
+/// The most memory that an array element takes when decoded, planned and responded to: three structs of about
+/// 100 bytes.
 pub(crate) const ELEMENT_BYTES: usize = 320;
-/// The largest frame that is read before it has room in the budget. With its length prefix it fills the 16
-/// KiB buffer that every connection has anyway.
+/// The largest frame that is read before its memory is reserved in the budget. With its length prefix it
+/// fills the 16 KiB buffer that every connection has anyway.
 pub(crate) const SMALL: usize = 16 * 1024 - 4;
-/// The most questions whose responses are being made, or wait for room, at the same time.
-const QUESTIONS: usize = 16;
+/// The most queries whose responses are being built, or wait for the response budget, at the same time.
+const QUERIES: usize = 16;
 /// The most look-ups of offsets by timestamp at the same time.
 const SEARCHES: usize = 16;
 
@@ -40,14 +40,14 @@ const SEARCHES: usize = 16;
 #[derive(Debug)]
 pub struct Budget {
     lanes: [Arc<Lane>; 3],
-    decoded: Pot,
-    searches: Pot,
-    questions: Pot,
-    /// Threads that make answers to questions.
-    threads: Pot,
+    decoded: BudgetPool,
+    searches: BudgetPool,
+    queries: BudgetPool,
+    /// Threads that run queries.
+    threads: BudgetPool,
     /// Threads that serve large requests.
-    large_request_threads: Pot,
-    answers: Pot,
+    large_request_threads: BudgetPool,
+    responses: BudgetPool,
     /// What the requests of one connection may hold together.
     connection_bytes: usize,
     /// Connections that one address may have.
@@ -61,26 +61,26 @@ struct Address {
     lanes: [Allowance; 3],
     decoded: Allowance,
     searches: Allowance,
-    questions: Allowance,
-    answers: Allowance,
+    queries: Allowance,
+    responses: Allowance,
     connections: Arc<Semaphore>,
 }
 
 impl Budget {
-    /// Creates a budget of `requests` bytes for request frames, `answers` bytes for large responses, and this
+    /// Creates a budget of `requests` bytes for request frames, `responses` bytes for large responses, and this
     /// many connections.
-    pub fn new(requests: usize, answers: usize, connections: usize) -> Self {
+    pub fn new(requests: usize, responses: usize, connections: usize) -> Self {
         let (small, usual) = (requests / 8, requests / 8 * 3);
         let lanes = [(SMALL, small), (USUAL, usual), (usize::MAX, requests - small - usual)];
         let half_the_cores = available_parallelism().map_or(1, |cores| cores.get().div_ceil(2));
         Self {
             lanes: lanes.map(|(up_to, bytes)| Arc::new(Lane::new(up_to, bytes))),
-            decoded: Pot::new(requests / 2),
-            searches: Pot::new(SEARCHES),
-            questions: Pot::new(QUESTIONS),
-            threads: Pot::without_reserve(half_the_cores.max(2)),
-            large_request_threads: Pot::without_reserve(half_the_cores),
-            answers: Pot::new(answers),
+            decoded: BudgetPool::new(requests / 2),
+            searches: BudgetPool::new(SEARCHES),
+            queries: BudgetPool::new(QUERIES),
+            threads: BudgetPool::without_reserve(half_the_cores.max(2)),
+            large_request_threads: BudgetPool::without_reserve(half_the_cores),
+            responses: BudgetPool::new(responses),
             connection_bytes: requests / 8,
             address_connections: (connections - connections / 4).min(Semaphore::MAX_PERMITS),
             addresses: Mutex::default(),
@@ -95,8 +95,8 @@ impl Budget {
         Some(Arc::new(Account {
             budget: Arc::clone(self),
             address,
-            held: Pot::without_reserve(self.connection_bytes),
-            searching: Pot::without_reserve(1),
+            held: BudgetPool::without_reserve(self.connection_bytes),
+            searching: BudgetPool::without_reserve(1),
             _place: place,
         }))
     }
@@ -111,8 +111,8 @@ impl Budget {
             lanes: self.lanes.each_ref().map(|lane| lane.steps.allowance()),
             decoded: self.decoded.allowance(),
             searches: self.searches.allowance(),
-            questions: self.questions.allowance(),
-            answers: self.answers.allowance(),
+            queries: self.queries.allowance(),
+            responses: self.responses.allowance(),
             connections: Arc::new(Semaphore::new(self.address_connections)),
         });
         known.insert(address, Arc::downgrade(&new));
@@ -130,8 +130,8 @@ impl Budget {
     }
 
     #[cfg(test)]
-    pub(crate) fn answers_left(&self) -> usize {
-        self.answers.left()
+    pub(crate) fn responses_left(&self) -> usize {
+        self.responses.left()
     }
 }
 
@@ -150,23 +150,23 @@ pub(crate) struct Account {
     budget: Arc<Budget>,
     address: Arc<Address>,
     /// What the requests of the connection hold together.
-    held: Pot,
+    held: BudgetPool,
     /// Lets the connection do one look-up by timestamp at a time.
-    searching: Pot,
+    searching: BudgetPool,
     _place: OwnedSemaphorePermit,
 }
 
-/// What a request holds until it is answered.
+/// What a request holds until it completes.
 #[derive(Debug)]
 pub(crate) struct Held {
     of_connection: Share,
-    frame: Option<Room>,
+    frame: Option<Reservation>,
     decoded: Share,
 }
 
 impl Account {
-    /// Returns the room of a frame of `size` bytes, which is empty until [`Room::widen`] is called.
-    pub(crate) fn room(&self, size: usize) -> Room {
+    /// Returns the reservation of a frame of `size` bytes, which is empty until [`Reservation::grow`] is called.
+    pub(crate) fn reservation(&self, size: usize) -> Reservation {
         let [small, usual, large] = &self.budget.lanes;
         let [of_small, of_usual, of_large] = &self.address.lanes;
         let (lane, allowance) = if size <= SMALL {
@@ -176,12 +176,12 @@ impl Account {
         } else {
             (large, of_large)
         };
-        Room::new(Arc::clone(lane), allowance.clone(), size)
+        Reservation::new(Arc::clone(lane), allowance.clone(), size)
     }
 
-    /// Waits for room for what a frame with this many array elements decodes to, and until the connection's
-    /// earlier requests leave enough of what one connection may hold.
-    pub(crate) async fn hold(&self, frame: Room, elements: u32) -> Held {
+    /// Waits for memory for the decoded form of a frame with this many array elements, and until the
+    /// connection's earlier requests leave enough of the per-connection limit.
+    pub(crate) async fn hold(&self, frame: Reservation, elements: u32) -> Held {
         let decoding = elements as usize * ELEMENT_BYTES;
         // A request takes at most half of the connection's limit. A large one that needed all of it would
         // have to wait for every small one before it.
@@ -198,9 +198,9 @@ impl Account {
         [turn, self.budget.searches.take(1, &self.address.searches).await]
     }
 
-    /// Waits until a question may be answered. The share is kept until the response has room.
-    pub(crate) async fn question(&self) -> Share {
-        self.budget.questions.take(1, &self.address.questions).await
+    /// Waits until a query may run. The share is kept until the response is budgeted.
+    pub(crate) async fn query(&self) -> Share {
+        self.budget.queries.take(1, &self.address.queries).await
     }
 
     /// Waits until a thread may be used to make a response.
@@ -213,19 +213,19 @@ impl Account {
         self.budget.large_request_threads.take_common(1).await
     }
 
-    /// Waits for room for a response of this many bytes.
+    /// Waits for budget for a response of this many bytes.
     pub(crate) async fn answer(&self, bytes: usize) -> Share {
-        self.budget.answers.take(bytes, &self.address.answers).await
+        self.budget.responses.take(bytes, &self.address.responses).await
     }
 
     /// Takes up to `wanted` bytes for a response without waiting, possibly none.
-    pub(crate) fn some_answer(&self, wanted: usize) -> Share {
-        self.budget.answers.take_some(wanted, &self.address.answers)
+    pub(crate) fn partial_response(&self, wanted: usize) -> Share {
+        self.budget.responses.take_some(wanted, &self.address.responses)
     }
 }
 
 impl Held {
-    /// Gives back everything but the room for this many array elements. Nothing may refer to the frame any
+    /// Releases everything but the memory for this many array elements. Nothing may refer to the frame any
     /// more.
     pub(crate) fn keep_elements(&mut self, elements: usize) {
         self.frame = None;
@@ -249,67 +249,70 @@ mod tests {
         (budget, account)
     }
 
-    /// Takes room for a whole frame, which must be available at once.
-    fn whole(account: &Account, size: usize) -> Room {
-        let mut room = account.room(size);
-        while room.bytes() < size {
-            room.widen().now_or_never().expect("there is room");
+    /// Reserves a whole frame, which must be available at once.
+    fn whole(account: &Account, size: usize) -> Reservation {
+        let mut reservation = account.reservation(size);
+        while reservation.bytes() < size {
+            reservation.grow().now_or_never().expect("there is room");
         }
-        room
+        reservation
     }
 
     #[test]
-    fn all_room_comes_back() {
+    fn all_reservations_are_released() {
         let (budget, account) = budget(8 * MIB);
-        let rooms = [1, SMALL, SMALL + 1, USUAL, USUAL + 1].map(|size| whole(&account, size));
-        assert_eq!(budget.frames_left(), 8 * MIB - rooms.iter().map(Room::bytes).sum::<usize>());
-        drop(rooms);
+        let reservations = [1, SMALL, SMALL + 1, USUAL, USUAL + 1].map(|size| whole(&account, size));
+        assert_eq!(
+            budget.frames_left(),
+            8 * MIB - reservations.iter().map(Reservation::bytes).sum::<usize>()
+        );
+        drop(reservations);
         assert_eq!(budget.frames_left(), 8 * MIB);
     }
 
     #[test]
-    fn room_grows_in_steps_to_the_size_of_the_frame() {
+    fn a_reservation_grows_in_steps_to_the_size_of_the_frame() {
         let (budget, account) = budget(512 * MIB);
-        let mut room = account.room(5 * MIB);
+        let mut reservation = account.reservation(5 * MIB);
         let mut steps = Vec::new();
-        while room.bytes() < 5 * MIB {
-            room.widen().now_or_never().unwrap();
-            assert_eq!(budget.frames_left(), 512 * MIB - room.bytes());
-            steps.push(room.bytes());
+        while reservation.bytes() < 5 * MIB {
+            reservation.grow().now_or_never().unwrap();
+            assert_eq!(budget.frames_left(), 512 * MIB - reservation.bytes());
+            steps.push(reservation.bytes());
         }
         assert_eq!(steps, [64 << 10, 256 << 10, MIB, 2 * MIB, 4 * MIB, 5 * MIB]);
     }
 
     #[test]
-    fn smaller_frames_have_room_when_larger_ones_have_taken_all_of_theirs() {
+    fn smaller_frames_fit_when_larger_ones_have_exhausted_their_lane() {
         let (_budget, account) = budget(8 * MIB);
         let mut all = Vec::new();
         for size in [100 * MIB, USUAL] {
             loop {
-                let mut room = account.room(size);
-                if room.widen().now_or_never().is_none() {
+                let mut reservation = account.reservation(size);
+                if reservation.grow().now_or_never().is_none() {
                     break;
                 }
-                all.push(room);
+                all.push(reservation);
             }
         }
         whole(&account, SMALL);
-        assert!(account.room(USUAL).widen().now_or_never().is_none());
+        assert!(account.reservation(USUAL).grow().now_or_never().is_none());
         all.clear();
         whole(&account, USUAL);
     }
 
     #[test]
-    fn a_usual_frame_has_room_when_another_address_has_taken_all_that_it_can() {
+    fn a_usual_frame_fits_when_another_address_has_taken_all_that_it_can() {
         let (budget, greedy) = budget(512 * MIB);
         let mut all = Vec::new();
         loop {
-            let mut room = greedy.room(USUAL);
-            while room.bytes() < USUAL && room.widen().now_or_never().is_some() {}
-            if room.bytes() == 0 {
+            let mut reservation = greedy.reservation(USUAL);
+            while reservation.bytes() < USUAL && reservation.grow().now_or_never().is_some() {}
+            if reservation.bytes() == 0 {
                 break;
             }
-            all.push(room);
+            all.push(reservation);
         }
         let modest = budget.open([10, 0, 0, 1].into()).unwrap();
         whole(&modest, USUAL);
@@ -318,22 +321,22 @@ mod tests {
     #[tokio::test]
     async fn frames_that_all_need_more_than_there_is_get_it_one_after_another() {
         let (budget, account) = budget(8 * MIB);
-        // Together they hold all steps there are, and none has room for its whole frame.
+        // Together they hold all steps there are, and none has reserved its whole frame.
         let mut halves = Vec::new();
         loop {
-            let mut room = account.room(100 * MIB);
-            room.widen().now_or_never().unwrap();
-            if room.bytes() == 100 * MIB {
+            let mut reservation = account.reservation(100 * MIB);
+            reservation.grow().now_or_never().unwrap();
+            if reservation.bytes() == 100 * MIB {
                 break;
             }
-            halves.push(room);
+            halves.push(reservation);
         }
         assert!(halves.len() > 10);
-        let finishing = halves.into_iter().map(|mut room| async move {
-            while room.bytes() < 100 * MIB {
-                room.widen().await;
+        let finishing = halves.into_iter().map(|mut reservation| async move {
+            while reservation.bytes() < 100 * MIB {
+                reservation.grow().await;
             }
-            // The frame is dropped here, and its room goes to the next one.
+            // The frame is dropped here, and its reservation goes to the next one.
         });
         tokio::time::timeout(std::time::Duration::from_secs(10), join_all(finishing)).await.unwrap();
         assert_eq!(budget.frames_left(), 8 * MIB);

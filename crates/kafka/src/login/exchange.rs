@@ -1,19 +1,19 @@
-//! The messages of one log-in, independent of how they are sent.
+//! The messages of one SASL exchange, independent of how they are sent.
 
 use std::{sync::Arc, time::Duration};
 
-use chronik_common::now_ms;
 use chronik_sasl::{
     Mechanism, RANDOM_BYTES, SaslError, ScramMechanism,
     oauthbearer::{self, Holder},
     plain,
     scram::{Challenge, ClientFirst},
 };
+use chronik_util::now_ms;
 use tokio::{sync::Semaphore, task::spawn_blocking};
 
-use super::{super::backend::Users, Refused};
+use super::{super::backend::Users, AuthenticationFailed};
 
-/// The state of a log-in.
+/// The state of a SASL exchange.
 pub(super) enum Exchange {
     /// The client has not sent any message of the mechanism yet.
     Begun(Mechanism),
@@ -23,7 +23,7 @@ pub(super) enum Exchange {
 
 /// The result of a message from the client.
 pub(super) enum Step {
-    /// The next state, and the message to send. The client has to answer it.
+    /// The next state, and the message to send. The client has to respond to it.
     Next(Exchange, String),
     /// The client has logged in.
     Done {
@@ -31,7 +31,7 @@ pub(super) enum Step {
         user: String,
         /// The last message to send; may be empty.
         message: String,
-        /// The longest time that the log-in may last; `None`: the mechanism sets no limit.
+        /// The longest time that the SASL session may last; `None`: the mechanism sets no limit.
         lifetime: Option<Duration>,
     },
 }
@@ -47,7 +47,7 @@ impl Exchange {
         users: &U,
         message: &[u8],
         hashing: &Arc<Semaphore>,
-    ) -> Result<Step, Refused> {
+    ) -> Result<Step, AuthenticationFailed> {
         match self {
             Self::Begun(Mechanism::Plain) => by_password(users, message, hashing).await,
             Self::Begun(Mechanism::OAuthBearer) => by_token(users, message).await,
@@ -71,7 +71,11 @@ impl Exchange {
 
 /// Checks a password. That takes thousands of rounds of hashing, so only a few passwords are checked at a
 /// time, on threads that serve no connections.
-async fn by_password<U: Users>(users: &U, message: &[u8], hashing: &Arc<Semaphore>) -> Result<Step, Refused> {
+async fn by_password<U: Users>(
+    users: &U,
+    message: &[u8],
+    hashing: &Arc<Semaphore>,
+) -> Result<Step, AuthenticationFailed> {
     let login = plain::Login::parse(message).map_err(|error| refused(None, &error))?;
     let user = login.user().to_owned();
     if users.is_key(&user, login.password()) {
@@ -89,19 +93,22 @@ async fn by_password<U: Users>(users: &U, message: &[u8], hashing: &Arc<Semaphor
     Ok(done(user, String::new()))
 }
 
-async fn by_token<U: Users>(users: &U, message: &[u8]) -> Result<Step, Refused> {
+async fn by_token<U: Users>(users: &U, message: &[u8]) -> Result<Step, AuthenticationFailed> {
     let login = oauthbearer::Login::parse(message).map_err(|error| refused(None, &error))?;
     let Holder { name, left } = users.holder(login.token()).await.map_err(|error| refused(None, &error))?;
     login.acts_as(&name).map_err(|error| refused(Some(&name), &error))?;
     Ok(Step::Done { user: name, message: String::new(), lifetime: Some(left) })
 }
 
-/// A successful log-in for which the mechanism sets no time limit.
+/// A successful authentication for which the mechanism sets no time limit.
 fn done(user: String, message: String) -> Step {
     Step::Done { user, message, lifetime: None }
 }
 
-fn refused(user: Option<&str>, why: &SaslError) -> Refused {
-    let refused = Refused::new(user.map(str::to_owned), why.to_string());
-    Refused { is_passing: matches!(why, SaslError::NoKeys | SaslError::KeysNotRefreshed), ..refused }
+fn refused(user: Option<&str>, why: &SaslError) -> AuthenticationFailed {
+    let refused = AuthenticationFailed::new(user.map(str::to_owned), why.to_string());
+    AuthenticationFailed {
+        is_passing: matches!(why, SaslError::NoKeys | SaslError::KeysNotRefreshed),
+        ..refused
+    }
 }

@@ -21,7 +21,7 @@ use std::{
 };
 
 use bytes::Bytes;
-use chronik_common::DEFAULT_LISTENER;
+use chronik_util::DEFAULT_LISTENER;
 use kafka_protocol::messages::ApiKey;
 use tokio_util::sync::CancellationToken;
 
@@ -30,21 +30,21 @@ use self::{
     samples::SAMPLES,
 };
 use crate::{
-    answer::Answer,
     api,
     budget::Budget,
-    clients::Noted,
+    clients::RecordedTopics,
     frame::FrameReader,
     request::Incoming,
+    response::Response,
+    schema::Malformed,
     session::{ANONYMOUS, Session},
-    shape::Malformed,
     throttle::Throttle,
 };
 
 /// A client's connection to a node that is stopping: a fetch that would wait does not.
 pub(crate) struct Conversation {
     session: Arc<Session<Node>>,
-    noted: Noted,
+    noted: RecordedTopics,
 }
 
 impl Conversation {
@@ -55,28 +55,28 @@ impl Conversation {
         let account = Arc::new(Budget::new(64 << 20, 64 << 20, 1)).open(peer.ip()).unwrap();
         let (node, listener) = (Arc::new(Node(node)), DEFAULT_LISTENER.into());
         let session = Session::new(node, listener, ANONYMOUS, peer, account, shutdown, Throttle::default());
-        Self { session: Arc::new(session), noted: Noted::default() }
+        Self { session: Arc::new(session), noted: RecordedTopics::default() }
     }
 
-    /// Returns what the node answers to a frame.
-    pub(crate) async fn answer(&mut self, frame: Bytes) -> Result<Answer, Malformed> {
+    /// Returns the node's response to a frame.
+    pub(crate) async fn answer(&mut self, frame: Bytes) -> Result<Response, Malformed> {
         let account = &self.session.account;
-        let mut held = account.hold(account.room(0), 0).await;
+        let mut held = account.hold(account.reservation(0), 0).await;
         let incoming = Incoming::parse(frame)?;
         Ok(api::start(&self.session, incoming, &mut held, &mut self.noted)?.await)
     }
 }
 
-/// Whether a client can make sense of the answer to this frame: its length is right, and only a Produce request,
-/// which may want no answer, has none.
-pub(crate) fn is_sound(answer: &Answer, frame: &[u8]) -> bool {
+/// Whether a client can make sense of the response to this frame: its length is right, and only a Produce
+/// request, which may want no response, has none.
+pub(crate) fn is_sound(answer: &Response, frame: &[u8]) -> bool {
     match answer {
-        Answer::Frame { pieces, .. } => {
+        Response::Frame { pieces, .. } => {
             let answer = pieces.concat();
             let length = answer.first_chunk().map(|length| i32::from_be_bytes(*length));
             length.and_then(|length| usize::try_from(length).ok()) == answer.len().checked_sub(4)
         }
-        Answer::Nothing | Answer::Close => frame.starts_with(&[0, ApiKey::Produce as u8]),
+        Response::Nothing | Response::Close => frame.starts_with(&[0, ApiKey::Produce as u8]),
     }
 }
 

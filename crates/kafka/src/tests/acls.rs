@@ -1,4 +1,4 @@
-//! What each API answers, depending on the client's rights.
+//! The response of each API, depending on the client's permissions.
 
 use std::{collections::BTreeSet, fmt::Debug};
 
@@ -64,7 +64,7 @@ impl Specification {
             );
             let is_refused =
                 expected.iter().any(|code| [TOPIC, GROUP, CLUSTER, TRANSACTIONAL_ID].contains(code));
-            let noted = self.running.node.tally.take().deeds;
+            let noted = self.running.node.audit_counter.take().by_event;
             assert_eq!(is_refused, !noted.is_empty(), "{api:?} of who may {allowed:?}: noted is {noted:?}");
         }
     }
@@ -259,7 +259,7 @@ async fn each_api_is_answered_by_what_the_client_may_do() {
     spec.answers(0, unregister_broker(0), &[("", &[CLUSTER]), ("ALTER CLUSTER", &[INVALID_REQUEST])]).await;
     spec.answers(1, list_config_resources(1), &[("", &[CLUSTER]), ("DESCRIBE_CONFIGS CLUSTER", &[])]).await;
 
-    // Delegation tokens: an anonymous client may not ask for them.
+    // Delegation tokens: an anonymous client may not request them.
     let not_allowed: &[(&str, &[i16])] = &[("ALTER CLUSTER", &[64])];
     spec.answers(3, create_delegation_token(3), not_allowed).await;
     spec.answers(2, renew_delegation_token(2), not_allowed).await;

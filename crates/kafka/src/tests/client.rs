@@ -3,12 +3,12 @@
 use std::{net::Ipv4Addr, sync::Arc, time::Duration};
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
-use chronik_common::DEFAULT_LISTENER;
 use chronik_sasl::Mechanism;
 use chronik_tls::{
     Tls,
     testing::{Authority, TlsStream},
 };
+use chronik_util::DEFAULT_LISTENER;
 use kafka_protocol::{
     messages::{RequestHeader, ResponseHeader},
     protocol::{Decodable, Encodable, HeaderVersion, Request},

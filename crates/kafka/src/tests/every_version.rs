@@ -1,4 +1,4 @@
-//! Every API answers in every version that is served, and a client can read the answer.
+//! Every API responds in every version that is served, and a client can read the response.
 
 use kafka_protocol::protocol::Request;
 
@@ -7,7 +7,7 @@ use super::{
     samples::*,
 };
 use crate::{
-    answer::Answer,
+    response::Response,
     testing::{Conversation, fake::Fake},
     versions::served,
 };
@@ -41,7 +41,7 @@ async fn every_version_that_kafka_4_removed_gets_a_response() {
     assert_eq!(old.len(), 23);
     for sample in old {
         let answer = Conversation::with(Fake::new()).answer(sample.frame(&sample.body).freeze()).await;
-        assert!(matches!(answer, Ok(Answer::Frame { .. })), "{:?} v{}", sample.served.api, sample.version);
+        assert!(matches!(answer, Ok(Response::Frame { .. })), "{:?} v{}", sample.served.api, sample.version);
     }
 }
 

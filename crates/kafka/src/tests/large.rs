@@ -66,9 +66,9 @@ async fn an_unread_response_counts_against_the_budget_whatever_its_api() {
     let mut connection = running.connect().await;
     let request = find_coordinator(4).with_coordinator_keys(vec![s(&"k".repeat(30_000)); 1_000]);
     let correlation = connection.send(4, &request).await;
-    until(|| running.server.budget().answers_left() < budget - 30_000_000).await;
+    until(|| running.server.budget().responses_left() < budget - 30_000_000).await;
     connection.receive::<FindCoordinatorRequest>(4, correlation).await;
-    until(|| running.server.budget().answers_left() == budget).await;
+    until(|| running.server.budget().responses_left() == budget).await;
 }
 
 #[tokio::test]

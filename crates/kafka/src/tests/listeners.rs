@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use chronik_common::config::TlsFiles;
+use chronik_config::TlsFiles;
 use chronik_sasl::{Mechanism, ScramMechanism};
 use chronik_tls::{
     Tls,
@@ -106,7 +106,7 @@ async fn a_certificate_says_who_the_client_is() {
         let mut connection = running.connect().await.secured_as(own, &authority).await;
         assert!(is(&running, &mut connection, principal).await, "{principal}");
     }
-    // The first certificate matches no mapping rule, and the second is from another authority.
+    // The first certificate matches no mapping rule, and the second is from another CA.
     let nobody = authority.issue_to(&[(name.clone(), "nobody")]);
     let stranger = Authority::default().issue_to(&[(name, "alice")]);
     for own in [nobody, stranger] {

@@ -1,4 +1,4 @@
-//! Which log-ins succeed, and what a client may do before it has logged in.
+//! Which authentication attempts succeed, and what a client may do before it has logged in.
 
 use std::{sync::Arc, time::Duration};
 
@@ -19,7 +19,7 @@ use crate::Limits;
 
 const SECRET: &str = "\0alice\0wonderland";
 
-/// A listener on which everybody has to log in, and a user.
+/// A listener on which every client has to log in, and a user.
 async fn guarded() -> Running {
     let node = Fake::new();
     node.add_user("alice", ScramMechanism::Sha256, "wonderland");
@@ -99,7 +99,7 @@ async fn a_mechanism_that_the_listener_does_not_have_is_refused_with_those_that_
 }
 
 #[tokio::test]
-async fn a_stranger_gets_nothing_else() {
+async fn an_unauthenticated_client_gets_nothing_else() {
     let running = guarded().await;
     let mut eager = running.connect().await;
     eager.send(12, &metadata(12)).await;
@@ -118,7 +118,7 @@ async fn a_stranger_gets_nothing_else() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_stranger_who_says_nothing_is_sent_away_soon() {
+async fn a_silent_unauthenticated_client_is_disconnected_soon() {
     let running = guarded().await;
     let mut silent = running.connect().await;
     let asked = tokio::time::Instant::now();
@@ -127,7 +127,7 @@ async fn a_stranger_who_says_nothing_is_sent_away_soon() {
     assert!(bytes.is_empty() && asked.elapsed() <= Duration::from_secs(11), "{:?}", asked.elapsed());
 }
 
-/// A listener on which a log-in lasts this long.
+/// A listener on which a SASL session lasts this long.
 async fn guarded_for(lifetime: Duration) -> Running {
     let node = Fake::new();
     node.add_user("alice", ScramMechanism::Sha256, "wonderland");

@@ -17,7 +17,7 @@ mod quotas;
 mod refusals;
 mod secrecy;
 mod sharing;
-mod strangers;
 mod transactions;
+mod unauthenticated;
 
 use crate::testing::{fake, samples};

@@ -1,4 +1,4 @@
-//! Requests with a few bytes changed, through guard, decoder and handler: an answer or an error, never a
+//! Requests with a few bytes changed, through guard, decoder and handler: a response or an error, never a
 //! panic.
 
 use bytes::Bytes;

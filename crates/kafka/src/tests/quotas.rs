@@ -160,7 +160,7 @@ async fn who_has_created_too_many_partitions_is_refused_or_slowed_if_he_does_not
     assert_eq!(grown.results[0].error_code, exceeded);
 }
 
-/// Each request takes some processor time, and so more than next to nothing.
+/// Each request takes some CPU time, and so more than next to nothing.
 #[tokio::test]
 async fn who_is_limited_in_processor_time_is_told_by_every_response_that_begins_with_the_time_to_wait() {
     let running = Running::new().await;

@@ -1,4 +1,5 @@
-//! What a refusal says, what responses leave out, and which authorized operations a client gets.
+//! What an authorization error contains, what responses leave out, and which authorized operations a client
+//! gets.
 
 use chronik_acl::EVERY_PRINCIPAL;
 use kafka_protocol::{

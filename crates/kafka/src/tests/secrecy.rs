@@ -8,7 +8,7 @@ use super::{
     fake::Fake,
     samples::{SAMPLES, Sample},
 };
-use crate::{answer::Answer, testing::Conversation};
+use crate::{response::Response, testing::Conversation};
 
 /// What there is, and what there is not.
 const NAMES: [(&[u8], &[u8]); 2] = [(b"topic", b"tupic"), (b"group", b"graup")];
@@ -25,8 +25,8 @@ fn renamed(bytes: &[u8], from: &[u8], to: &[u8]) -> Vec<u8> {
 /// Returns the bytes of the response, or `None` if the connection ends.
 async fn answered(node: Arc<Fake>, sample: &Sample, body: &[u8]) -> Option<Vec<u8>> {
     match Conversation::with(node).answer(sample.frame(body).freeze()).await.expect("the request is sound") {
-        Answer::Frame { pieces, .. } => Some(pieces.concat()),
-        Answer::Nothing | Answer::Close => None,
+        Response::Frame { pieces, .. } => Some(pieces.concat()),
+        Response::Nothing | Response::Close => None,
     }
 }
 

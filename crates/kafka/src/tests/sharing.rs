@@ -50,11 +50,11 @@ async fn a_waiting_fetch_holds_only_what_it_needs_to_look_again() {
 async fn records_that_are_not_enough_are_not_held_while_more_are_waited_for() {
     let running = Running::new().await;
     let mut patient = running.connect().await;
-    let whole = running.server.budget().answers_left();
+    let whole = running.server.budget().responses_left();
     running.node.append(batch(&[7; 1_000]));
     let request = fetch(11).with_max_wait_ms(FOREVER).with_min_bytes(2_000);
     let fetching = patient.send(11, &request).await;
-    until(|| running.node.waiting() == 1 && running.server.budget().answers_left() == whole).await;
+    until(|| running.node.waiting() == 1 && running.server.budget().responses_left() == whole).await;
     running.node.append(batch(&[8; 1_000]));
     let response = patient.receive::<FetchRequest>(11, fetching).await;
     assert_eq!(response.responses[0].partitions[0].records.as_ref().unwrap().len(), 2 * 1_061);
@@ -90,7 +90,7 @@ async fn nobody_waits_longer_than_half_a_minute() {
 }
 
 #[tokio::test]
-async fn an_address_that_takes_all_that_it_can_leaves_room_for_others() {
+async fn one_address_cannot_exhaust_the_pool() {
     let limits = Limits { request_budget: 8 << 20, max_connections: 400, ..Limits::default() };
     let running = Running::with(Fake::new(), limits).await;
     let whole = left(&running).0;
@@ -122,7 +122,7 @@ async fn an_address_that_has_most_of_the_connections_gets_no_more() {
 }
 
 #[tokio::test]
-async fn the_answer_to_a_question_is_not_made_before_it_can_leave() {
+async fn a_query_response_is_not_built_before_it_can_be_written() {
     let running = Running::new().await;
     let mut connection = running.connect().await;
     let fetching = connection.send(16, &fetch(16).with_max_wait_ms(FOREVER)).await;

@@ -54,13 +54,13 @@ fn clean(log: &mut [(i64, Bytes)], from: i64, below: i64, tombstones: i64, remem
     for (base, body) in log.iter().filter(|(base, _)| (from..below).contains(base)) {
         last.note(body, *base);
     }
-    let sieve = Sieve { last: &last, first: 0, below, tombstones, remembered };
+    let record_filter = RecordFilter { last: &last, first: 0, below, tombstones, remembered };
     let mut left = 0;
     for (base, body) in log {
-        let cleaned = sieve.clean(body, *base);
+        let cleaned = record_filter.clean(body, *base);
         let new = cleaned.body.unwrap_or_else(|| body.clone());
         assert_eq!(offsets(&new), offsets(body));
-        assert_eq!(sieve.clean(&new, *base).body, None, "it is clean");
+        assert_eq!(record_filter.clean(&new, *base).body, None, "it is clean");
         left += cleaned.tombstones;
         *body = new;
     }
@@ -109,10 +109,11 @@ fn what_cannot_be_read_or_is_a_marker_stays() {
     let mut marker = BytesMut::from(&batch(&[(1, Some(1))], Codec::None, None)[..]);
     marker[22] |= 0x20;
     let last = LastOffsets { by_key: HashMap::from_iter([(digest(&[1]), 9)]), ..LastOffsets::default() };
-    let sieve = Sieve { last: &last, first: 0, below: 9, tombstones: 9, remembered: &HashSet::new() };
-    assert_eq!(sieve.clean(&damaged, 0), Cleaned { body: None, tombstones: 0, unreadable: 1 });
-    assert_eq!(sieve.clean(&marker, 0), Cleaned { body: None, tombstones: 0, unreadable: 0 });
-    assert!(sieve.clean(&batch(&[(1, Some(1))], Codec::None, None), 0).body.is_some());
+    let record_filter =
+        RecordFilter { last: &last, first: 0, below: 9, tombstones: 9, remembered: &HashSet::new() };
+    assert_eq!(record_filter.clean(&damaged, 0), Cleaned { body: None, tombstones: 0, unreadable: 1 });
+    assert_eq!(record_filter.clean(&marker, 0), Cleaned { body: None, tombstones: 0, unreadable: 0 });
+    assert!(record_filter.clean(&batch(&[(1, Some(1))], Codec::None, None), 0).body.is_some());
 }
 
 #[test]
@@ -148,7 +149,7 @@ fn any_records() -> impl Strategy<Value = Vec<Given>> {
 }
 
 proptest! {
-    /// Whatever is cleaned, in whatever steps: the log tells the same last values.
+    /// Whatever is cleaned, in whatever steps: the log gives the same last values.
     #[test]
     fn the_map_of_last_values_stays_the_same(
         written in prop::collection::vec((any_records(), 0..5u8), 1..20),

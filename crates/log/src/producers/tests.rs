@@ -14,14 +14,14 @@ fn after(batches: &[Sequenced]) -> Producers {
 }
 
 #[test]
-fn a_producer_that_is_not_known_begins_at_zero_or_has_to_insist() {
+fn a_producer_that_is_not_known_begins_at_zero_or_has_to_retry() {
     let producers = Producers::default();
     assert_eq!(producers.check(&batch(3, 0, 76)), Verdict::Accept);
     assert_eq!(producers.check(&batch(3, 77, 80)), Verdict::UnknownProducer);
 }
 
 #[test]
-fn where_a_producer_insisted_to_begin_it_goes_on() {
+fn where_a_producer_was_allowed_to_begin_it_continues() {
     let mut producers = Producers::default();
     assert!(producers.record(&batch(3, 77, 80), 100, 1_000, &Transactions::default()));
     assert_eq!(producers.check(&batch(3, 81, 81)), Verdict::Accept);

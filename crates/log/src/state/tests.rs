@@ -175,7 +175,7 @@ fn a_control_entry_that_is_not_understood_changes_nothing() {
     assert_eq!(state, before);
 }
 
-/// What version 1 wrote: three records, two stretches, of which the second has 100 bytes.
+/// What version 1 wrote: three records, two intervals, of which the second has 100 bytes.
 fn state_of_version_1() -> Vec<u8> {
     let mut out = BytesMut::new();
     let unsigned = |out: &mut BytesMut, values: &[u64]| values.iter().for_each(|value| put_u64(out, *value));
@@ -192,11 +192,11 @@ fn state_of_version_1() -> Vec<u8> {
 }
 
 #[test]
-fn a_state_of_version_1_is_read_with_stretches_as_small_as_they_can_be() {
+fn a_state_of_version_1_is_read_with_intervals_as_small_as_they_can_be() {
     let state = PartitionState::decode(&state_of_version_1()).unwrap();
     assert_eq!((state.applied().index, state.log_start_offset(), state.high_watermark()), (4, 0, 3));
-    let stretches: Vec<_> = state.times().spans(3).map(|s| (s.end, s.newest, s.bytes)).collect();
-    assert_eq!(stretches, [(2, Some(10), 64 << 10), (3, Some(20), 100)]);
+    let intervals: Vec<_> = state.times().spans(3).map(|s| (s.end, s.newest, s.bytes)).collect();
+    assert_eq!(intervals, [(2, Some(10), 64 << 10), (3, Some(20), 100)]);
     let encoded = state.encode();
     assert_eq!(encoded[0], 2);
     assert_eq!(PartitionState::decode(&encoded), Ok(state));
@@ -210,7 +210,8 @@ fn a_state_that_goes_on_behind_its_end_is_refused() {
         state[at] = value;
         PartitionState::decode(&state).is_ok()
     };
-    // Signed numbers are written twice as large: the log ends at 3, its second stretch begins at 2, its only epoch at 0.
+    // Signed numbers are written twice as large: the log ends at 3, its second interval begins at 2, its only
+    // epoch at 0.
     assert!(with(5, 6) && !with(5, 4), "the time index");
     assert!(with(9, 6) && !with(9, 8), "the epochs");
 }

@@ -5,7 +5,7 @@ use proptest::prelude::*;
 
 use super::*;
 use crate::cleaning::AbortedRecords;
-use crate::{AppliedEntry, BatchBuilder, LastOffsets, PartitionState, Position, Sieve, batches};
+use crate::{AppliedEntry, BatchBuilder, LastOffsets, PartitionState, Position, RecordFilter, batches};
 
 fn marker(id: i64, epoch: i16, outcome: Outcome, serial: i64) -> Marker {
     Marker { producer: ProducerEpoch { id, epoch }, outcome, coordinator_epoch: 3, serial }
@@ -51,7 +51,7 @@ fn a_marker_that_comes_again_does_not_end_the_next_transaction() {
     known.record_batch(0, 1);
     assert_eq!(known.takes_marker(NewMarker::Decided { marker: first, epoch: 0 }), None);
 
-    // With KIP-890 the epoch tells, even if the partition had forgotten the producer.
+    // With KIP-890 the epoch decides, even if the partition had forgotten the producer.
     let mut forgotten = Participant::default();
     forgotten.record_batch(1, 0);
     let late = NewMarker::Decided { marker: marker(7, 1, Outcome::Commit, 1), epoch: 0 };
@@ -93,7 +93,7 @@ fn cleaning_keeps_the_committed_value_and_not_the_aborted_one_behind_it() {
     }
     let mut last = LastOffsets::without(AbortedRecords::new(state.transactions(), 4));
     last.note(&log.concat(), 0);
-    let sieve = Sieve { last: &last, first: 0, below: 4, tombstones: 0, remembered: &HashSet::new() };
+    let sieve = RecordFilter { last: &last, first: 0, below: 4, tombstones: 0, remembered: &HashSet::new() };
     let cleaned = sieve.clean(&log.concat(), 0).body.unwrap();
     let left: Vec<_> =
         batches(&cleaned).flatten().map(|(batch, _)| (batch.count, batch.is_transactional())).collect();
@@ -105,7 +105,8 @@ fn a_record_of_an_open_transaction_replaces_nothing() {
     let log = [batch(7, 0, 1), marker(7, 0, Outcome::Commit, 1).encode(1), batch(7, 1, 1)].concat();
     let mut last = LastOffsets::without(AbortedRecords::new(&Transactions::default(), 2));
     last.note(&log, 0);
-    let sieve = Sieve { last: &last, first: 0, below: 2, tombstones: 0, remembered: &HashSet::from([0]) };
+    let sieve =
+        RecordFilter { last: &last, first: 0, below: 2, tombstones: 0, remembered: &HashSet::from([0]) };
     assert_eq!(sieve.clean(&log, 0).body, None);
 }
 

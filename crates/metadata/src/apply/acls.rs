@@ -25,7 +25,7 @@ impl MetadataImage {
         }
         if self.acls.size() + new.len() > MAX_ACLS {
             let reason = format!(
-                "there would be more than {MAX_ACLS} access control entries; delete those that nobody needs, or use prefixes"
+                "there would be more than {MAX_ACLS} access control entries; delete unused entries or use prefixes"
             );
             return Err(MetadataError::LimitReached { reason });
         }
@@ -47,14 +47,14 @@ impl MetadataImage {
     }
 }
 
-/// Whether the binding can be created, as far as that can be told from it alone.
+/// Whether the binding can be created, as far as that it alone shows.
 ///
 /// # Errors
 /// [`MetadataError::InvalidRequest`] with what is wrong with it.
 pub fn check_acl(binding: &Binding) -> Result<(), MetadataError> {
-    let refuse = |reason: String| Err(MetadataError::InvalidRequest { reason });
+    let reject = |reason: String| Err(MetadataError::InvalidRequest { reason });
     if let Err(invalid) = binding.validate() {
-        return refuse(invalid.to_string());
+        return reject(invalid.to_string());
     }
     let texts = [
         ("the resource's name", &binding.resource.name),
@@ -63,7 +63,7 @@ pub fn check_acl(binding: &Binding) -> Result<(), MetadataError> {
     ];
     match texts.into_iter().find(|(_, text)| text.len() > MAX_TEXT) {
         Some((what, _)) => {
-            refuse(format!("{what} in an access control entry is longer than {MAX_TEXT} bytes"))
+            reject(format!("{what} in an access control entry is longer than {MAX_TEXT} bytes"))
         }
         None => Ok(()),
     }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use chronik_common::HostPort;
+use chronik_util::HostPort;
 
 use super::Applied;
 use crate::broker::{Broker, BrokerId, Endpoints, FIRST_INCARNATION, Standing};
@@ -56,7 +56,7 @@ impl MetadataImage {
                 if known.directory_id == broker.directory_id {
                     broker.listeners.clone_from(&known.listeners);
                     known.incarnation
-                } else if standing == Standing::Founder {
+                } else if standing == Standing::InitialVoter {
                     return Err(MetadataError::BrokerIdTaken {
                         id,
                         registered: known.directory_id,
@@ -64,10 +64,10 @@ impl MetadataImage {
                     });
                 } else {
                     replaced = Some(known.directory_id);
-                    self.draw_incarnation()?
+                    self.allocate_incarnation()?
                 }
             }
-            None => self.incarnation_of_newcomer(id, standing)?,
+            None => self.incarnation_of_new_broker(id, standing)?,
         };
         if let Some(directory) = replaced {
             Arc::make_mut(&mut self.retired).insert(directory, id);
@@ -138,11 +138,11 @@ impl MetadataImage {
         MetadataError::UnknownBroker { id, known: self.brokers.keys().copied().collect() }
     }
 
-    /// Draws an incarnation that was never used before and is never drawn again.
-    pub(super) fn draw_incarnation(&mut self) -> Result<u32, MetadataError> {
-        let drawn = self.next_incarnation;
-        self.next_incarnation = drawn.checked_add(1).ok_or_else(incarnations_exhausted)?;
-        Ok(drawn)
+    /// Allocates an incarnation that has never been used and is never allocated again.
+    pub(super) fn allocate_incarnation(&mut self) -> Result<u32, MetadataError> {
+        let allocated = self.next_incarnation;
+        self.next_incarnation = allocated.checked_add(1).ok_or_else(incarnations_exhausted)?;
+        Ok(allocated)
     }
 
     fn check_directory(&self, broker: &Broker) -> Result<(), MetadataError> {
@@ -155,14 +155,14 @@ impl MetadataImage {
     }
 
     /// The incarnation of a broker whose id is not registered.
-    fn incarnation_of_newcomer(&mut self, id: BrokerId, standing: Standing) -> Result<u32, MetadataError> {
+    fn incarnation_of_new_broker(&mut self, id: BrokerId, standing: Standing) -> Result<u32, MetadataError> {
         match standing {
             // If the id was removed before, its first incarnation already stands for another log.
-            Standing::Founder if !self.was_removed(id) => Ok(FIRST_INCARNATION),
-            Standing::Founder | Standing::Member if !self.invited.contains_key(&id) => {
+            Standing::InitialVoter if !self.was_removed(id) => Ok(FIRST_INCARNATION),
+            Standing::InitialVoter | Standing::Member if !self.invited.contains_key(&id) => {
                 Err(MetadataError::NotInvited { id, members: self.brokers.keys().copied().collect() })
             }
-            _ => self.draw_incarnation(),
+            _ => self.allocate_incarnation(),
         }
     }
 
@@ -188,5 +188,5 @@ impl MetadataImage {
 }
 
 pub(super) fn incarnations_exhausted() -> MetadataError {
-    MetadataError::LimitReached { reason: "all incarnations of Raft node ids have been given out".into() }
+    MetadataError::LimitReached { reason: "Raft node id incarnations are exhausted".into() }
 }

@@ -20,7 +20,7 @@ impl MetadataImage {
             None => {}
         }
         if self.keys.len() >= MAX_KEYS {
-            let reason = format!("there are {MAX_KEYS} API keys; revoke those that nobody needs any more");
+            let reason = format!("there are {MAX_KEYS} API keys; revoke unused keys first");
             return Err(MetadataError::LimitReached { reason });
         }
         Arc::make_mut(&mut self.keys).insert(key.id.clone(), key);
@@ -39,19 +39,19 @@ impl MetadataImage {
 }
 
 fn check(key: &AccessKey) -> Result<(), MetadataError> {
-    let refuse = |reason: String| Err(MetadataError::InvalidRequest { reason });
+    let reject = |reason: String| Err(MetadataError::InvalidRequest { reason });
     if key.id == FIRST_KEY {
-        return refuse(format!("{FIRST_KEY} is the id of the cluster's first key"));
+        return reject(format!("{FIRST_KEY} is the id of the cluster's first key"));
     }
     if key.id.is_empty() || key.id.len() > MAX_TEXT || !key.id.bytes().all(|b| b.is_ascii_alphanumeric()) {
-        return refuse("the id of an API key is made of letters and digits".into());
+        return reject("an API key id must consist of letters and digits".into());
     }
     if key.name.len() > MAX_TEXT {
-        return refuse(format!("the name of an API key is longer than {MAX_TEXT} bytes"));
+        return reject(format!("the name of an API key is longer than {MAX_TEXT} bytes"));
     }
     let digits = |b: u8| b.is_ascii_digit() || (b'a'..=b'f').contains(&b);
     if key.hash.len() != 64 || !key.hash.bytes().all(digits) {
-        return refuse(format!("what is kept of API key {} is no SHA-256", key.id));
+        return reject(format!("the stored hash of API key {} is not a SHA-256 digest", key.id));
     }
     Ok(())
 }

@@ -1,4 +1,4 @@
-//! The feature level: which commands it admits, and how it is raised.
+//! The feature level: which commands it allows, and how it is raised.
 
 use super::Applied;
 use crate::broker::{Broker, BrokerId};
@@ -8,9 +8,9 @@ use crate::image::MetadataImage;
 use crate::level::{Level, level_of};
 
 impl MetadataImage {
-    /// Refuses a command that needs a newer feature level than the one in force. The leader of the metadata group
-    /// calls this before it appends the command to the log, where an older broker could not read it. An image that is
-    /// behind does no harm, because levels only go up.
+    /// Rejects a command that needs a newer feature level than the one in force. The leader of the metadata
+    /// group calls this before it appends the command to the log, where an older broker could not read it. An
+    /// image that is behind does no harm, because levels only go up.
     ///
     /// # Errors
     /// [`MetadataError::LevelTooLow`].
@@ -42,7 +42,7 @@ impl MetadataImage {
         Ok(Outcome::LevelRaised { level: self.level })
     }
 
-    /// Refuses a broker that does not know the level in force, because it could not read the log.
+    /// Rejects a broker that does not know the level in force, because it could not read the log.
     pub(super) fn check_knows_level(&self, broker: &Broker) -> Result<(), MetadataError> {
         if broker.levels.contains(self.level) {
             return Ok(());

@@ -1,7 +1,6 @@
 //! How each [`Command`] changes the [`MetadataImage`], one file per subject.
 //!
-//! Every function checks first and changes afterwards, so that a refused
-//! command leaves no trace.
+//! Every function checks first and changes afterwards, so that a rejected command leaves no trace.
 
 mod acls;
 mod brokers;
@@ -35,7 +34,7 @@ impl MetadataImage {
     /// Applies the next command of the log. The result depends only on the image and the command.
     ///
     /// # Errors
-    /// The command is refused and the image unchanged.
+    /// The command is rejected and the image unchanged.
     pub fn apply(&mut self, command: Command) -> Applied {
         self.check_level(&command)?;
         match command {
@@ -124,12 +123,14 @@ impl MetadataImage {
         let first = self.next_producer_id.max(self.lowest_producer_id());
         if !(1..=MAX_PRODUCER_ID_RANGE).contains(&count) {
             return Err(MetadataError::InvalidRequest {
-                reason: format!("{count} producer ids asked for, not 1 to {MAX_PRODUCER_ID_RANGE}"),
+                reason: format!(
+                    "{count} producer ids requested; the count must be 1 to {MAX_PRODUCER_ID_RANGE}"
+                ),
             });
         }
-        self.next_producer_id = first.checked_add(i64::from(count)).ok_or_else(|| {
-            MetadataError::LimitReached { reason: "all producer ids have been given out".into() }
-        })?;
+        self.next_producer_id = first
+            .checked_add(i64::from(count))
+            .ok_or_else(|| MetadataError::LimitReached { reason: "producer ids are exhausted".into() })?;
         Ok(Outcome::ProducerIds { first, count })
     }
 }

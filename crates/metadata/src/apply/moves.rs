@@ -4,8 +4,8 @@
 //! id, and an added replica gets an id that was never used before. If a broker has two replicas of a partition, only
 //! the newer one counts: the broker gave up the log of the older one when it learned of the newer.
 //!
-//! A request that was planned from an older state of the partition is refused. If several moves are requested, the
-//! newest one holds.
+//! A request that was planned from an older state of the partition is rejected. If several moves are
+//! requested, the newest one holds.
 
 use std::collections::BTreeSet;
 
@@ -103,7 +103,9 @@ impl MetadataImage {
             return fail("would have two replicas on one broker");
         }
         if let Some(id) = renew.iter().find(|id| !replicas.contains(id)) {
-            return fail(&format!("cannot renew its replica on broker {id}, where it shall have none"));
+            return fail(&format!(
+                "cannot renew its replica on broker {id}, which is not in the target assignment"
+            ));
         }
         let holds = |id| partition.replicas.iter().chain(partition.target()).any(|r| r.broker == id);
         for &id in replicas {

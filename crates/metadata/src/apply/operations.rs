@@ -13,7 +13,7 @@ use crate::topic_config::readable;
 use crate::topic_name::CLUSTER_HISTORY;
 
 /// How many operations are remembered after their end.
-const REMEMBERED_OPERATIONS: usize = 20;
+const MAX_FINISHED_OPERATIONS: usize = 20;
 
 impl MetadataImage {
     pub(super) fn start_operation(
@@ -25,14 +25,14 @@ impl MetadataImage {
     ) -> Applied {
         let id = self.next_operation;
         let next_operation = id.checked_add(1).ok_or_else(|| MetadataError::LimitReached {
-            reason: "all numbers of operations have been given out".into(),
+            reason: "operation numbers are exhausted".into(),
         })?;
         let before = self.running_operation().cloned();
         if let Some(running) = &before {
             if running.kind == kind {
                 return Ok(Outcome::OperationStarted(running.clone()));
             }
-            if !gives_way(&running.kind, &kind) {
+            if !is_superseded_by(&running.kind, &kind) {
                 let (operation, what) = (running.id, running.kind.to_string());
                 return Err(MetadataError::OperationRunning { operation, what });
             }
@@ -45,8 +45,7 @@ impl MetadataImage {
             OperationKind::Rebalance { topics, replication_factor, leaders_only, .. } => {
                 if *leaders_only && replication_factor.is_some() {
                     return Err(MetadataError::InvalidRequest {
-                        reason: "a rebalance of the leaders alone cannot change the replication factor"
-                            .into(),
+                        reason: "a leaders-only rebalance cannot change the replication factor".into(),
                     });
                 }
                 self.check_rebalance(topics.as_deref(), *replication_factor)?;
@@ -58,7 +57,7 @@ impl MetadataImage {
             }
         };
         if let Some(before) = before {
-            let reason = format!("it gave way to {kind}; what has begun to move moves on");
+            let reason = format!("superseded by {kind}; moves in progress continue");
             self.finish_operation(before.id, OperationResult::Failed { reason }, now_ms)?;
         }
         match &kind {
@@ -100,7 +99,7 @@ impl MetadataImage {
         let operations = Arc::make_mut(&mut self.operations);
         operations.insert(id, operation.clone());
         // No operation runs at this point, so only ended ones are forgotten.
-        while operations.len() > REMEMBERED_OPERATIONS {
+        while operations.len() > MAX_FINISHED_OPERATIONS {
             operations.pop_first();
         }
         Ok(Outcome::OperationFinished(operation))
@@ -139,8 +138,8 @@ impl MetadataImage {
             return Err(MetadataError::LastBroker { id: node });
         }
         let remaining = self.brokers.values().filter(|b| b.id != node && !b.draining).count();
-        // A forced removal cannot wait: the internal topics go on with fewer replicas. The topic of the cluster's
-        // history never prevents a removal, because no user has asked for it.
+        // A forced removal cannot wait: the internal topics continue with fewer replicas. The topic of the
+        // cluster's history never prevents a removal, because no user has asked for it.
         let must_fit = self.topics().filter(|t| !(force && t.internal) && t.name != CLUSTER_HISTORY);
         let widest = |topic: &Topic| topic.partitions.iter().map(|p| p.target().len()).max().unwrap_or(0);
         let too_wide = must_fit.map(|t| (widest(t), t)).filter(|(factor, _)| *factor > remaining);
@@ -179,7 +178,7 @@ impl MetadataImage {
 
 /// Whether starting the operation `started` ends the operation `running`. The forced removal of a dead node waits
 /// neither for a rebalance nor for the orderly removal of the same node.
-fn gives_way(running: &OperationKind, started: &OperationKind) -> bool {
+fn is_superseded_by(running: &OperationKind, started: &OperationKind) -> bool {
     let OperationKind::RemoveNode { node: dead, force: true } = started else { return false };
     match running {
         OperationKind::Rebalance { .. } => true,

@@ -27,8 +27,8 @@ impl MetadataImage {
         }
         if altered.len() > MAX_QUOTAS {
             let reason = format!(
-                "there would be quotas for more than {MAX_QUOTAS} users, clients and addresses; delete those that nobody \
-                 needs, or use the defaults"
+                "there would be quotas for more than {MAX_QUOTAS} users, clients and addresses; delete unused \
+                 quotas or use the defaults"
             );
             return Err(MetadataError::LimitReached { reason });
         }

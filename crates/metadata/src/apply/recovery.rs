@@ -1,8 +1,8 @@
-//! Recovery of partitions that have lost a majority of their replicas for good.
+//! Recovery of partitions that have lost a majority of their replicas permanently.
 //!
-//! Such a Raft group can never elect a leader again. `Command::Recover` therefore founds the group anew from the
-//! log of one surviving replica. The broker of that replica gets a new Raft node id for the log: a lost replica that
-//! comes back after all finds no voter that it knows.
+//! Such a Raft group can never elect a leader again. `Command::Recover` therefore re-bootstraps the group
+//! from the log of one surviving replica. That replica's broker gets a new Raft node id for the log, so a
+//! lost replica that does return finds no voter that it knows.
 
 use std::collections::BTreeSet;
 
@@ -40,7 +40,7 @@ impl MetadataImage {
         let recovered_from = metadata_from.map(|id| (id, now_ms));
         if recovered_from.is_some() && recovered_from != self.recovered_from {
             after.recovered_from = recovered_from;
-            // An older copy of the metadata may not know which of them were brought back.
+            // An older copy of the metadata may not know which of them were undeleted.
             after.keep_deleted_from(now_ms);
             after.next_group = after.next_group.saturating_add(GROUPS_SKIPPED);
             after.next_incarnation = after.next_incarnation.saturating_add(INCARNATIONS_SKIPPED);
@@ -52,16 +52,16 @@ impl MetadataImage {
             if !seen.insert(request.group) {
                 return Err(self.bad_move(request.group, "is named twice"));
             }
-            founded.extend(after.founded_anew(request, now_ms)?);
+            founded.extend(after.rebootstrapped(request, now_ms)?);
         }
         after.put_partitions(founded);
         *self = after;
         Ok(Outcome::Recovered)
     }
 
-    /// Returns the partition with its group founded anew; `None` if this has been done already or the partition is
-    /// deleted.
-    fn founded_anew(
+    /// Returns the partition with its group re-bootstrapped; `None` if this has been done already or the
+    /// partition is deleted.
+    fn rebootstrapped(
         &mut self,
         request: &RecoverRequest,
         now_ms: i64,
@@ -81,7 +81,7 @@ impl MetadataImage {
             return Err(self.bad_move(group, &format!("has no such log on broker {}", copy.broker)));
         }
         if !replicas.contains(&copy.broker) {
-            return Err(self.bad_move(group, "would give up the log that it goes on with"));
+            return Err(self.bad_move(group, "would drop the replica that it is recovered from"));
         }
         self.check_move(&MoveRequest::asked(group, replicas.clone()), &partition)?;
         let kept: Vec<Option<Replica>> = replicas
@@ -92,18 +92,18 @@ impl MetadataImage {
         for (kept, &broker) in kept.into_iter().zip(replicas) {
             let replica = match kept {
                 Some(kept) => kept,
-                None => Replica { broker, incarnation: self.draw_incarnation()? },
+                None => Replica { broker, incarnation: self.allocate_incarnation()? },
             };
             target.push(replica);
         }
         let founders: Vec<Replica> = target.iter().copied().filter(|r| r.broker == copy.broker).collect();
         let recovery = Some(Recovery { copy, end_offset, at_ms: now_ms, is_over: founders == target });
-        let mut anew =
+        let mut updated =
             Partition { replicas: founders.clone(), founders, moving: None, recovery, ..partition };
-        anew.restoring = restoring.clone().or(anew.restoring);
-        if anew.replicas != target {
-            anew.redirect(target);
+        updated.restoring = restoring.clone().or(updated.restoring);
+        if updated.replicas != target {
+            updated.redirect(target);
         }
-        Ok(Some(anew))
+        Ok(Some(updated))
     }
 }

@@ -14,7 +14,7 @@ use crate::image::{MetadataImage, Topic};
 use crate::partition::{GroupId, Partition, Replica, Restoring};
 use crate::placement::place;
 use crate::topic_config::{BrokerSettings, readable, validate_config};
-use crate::topic_name::{is_internal, validate_name};
+use crate::topic_name::is_internal;
 
 /// Most partitions of one topic.
 const MAX_PARTITIONS_PER_TOPIC: usize = 10_000;
@@ -86,14 +86,14 @@ impl MetadataImage {
         let deleted = self.deleted.get(&id).ok_or(MetadataError::UnknownTopic { id })?;
         self.check_new_name(&name)?;
         if is_internal(&name) {
-            return Err(of_the_brokers(name));
+            return Err(reserved_name(name));
         }
         self.broker_settings.check_topic(&name, &deleted.topic.config)?;
         self.check_partition_count(0, deleted.topic.partitions.len())?;
         let is_lost = |partition: &&Partition| !self.has_majority(partition, &[]);
         if let Some(lost) = deleted.topic.partitions.iter().position(|partition| is_lost(&partition)) {
             let reason = format!(
-                "most brokers that had partition {lost} of the deleted topic '{}' are not in the cluster any more",
+                "a majority of the brokers that held partition {lost} of the deleted topic '{}' have left the cluster",
                 deleted.topic.name
             );
             return Err(MetadataError::InvalidRequest { reason });
@@ -114,7 +114,7 @@ impl MetadataImage {
         unavailable: &BTreeSet<BrokerId>,
     ) -> Applied {
         if is_internal(&name) {
-            return Err(of_the_brokers(name));
+            return Err(reserved_name(name));
         }
         if let Some(wrong) = partitions.iter().find(|from| !(0..=from.end).contains(&from.start)) {
             let reason = format!("records from {} to {} cannot be restored", wrong.start, wrong.end);
@@ -227,7 +227,7 @@ impl MetadataImage {
 
     fn check_new_name(&self, name: &str) -> Result<(), MetadataError> {
         let invalid = |reason| MetadataError::InvalidTopicName { name: readable(name), reason };
-        validate_name(name).map_err(invalid)?;
+        chronik_util::validate_topic_name(name).map_err(invalid)?;
         match self.colliding_topic(name) {
             None => Ok(()),
             Some(same) if same.name == name => Err(MetadataError::TopicExists { name: name.to_owned() }),
@@ -253,7 +253,7 @@ impl MetadataImage {
             });
         }
         if self.next_group.checked_add(wanted as u64).is_none() {
-            return Err(MetadataError::LimitReached { reason: "all Raft groups have been given out".into() });
+            return Err(MetadataError::LimitReached { reason: "Raft group ids are exhausted".into() });
         }
         Ok(())
     }
@@ -278,7 +278,7 @@ impl MetadataImage {
                 )
             } else {
                 format!(
-                    "replication factor {wanted} is larger than the number of brokers to place on, {}: \
+                    "replication factor {wanted} is larger than the number of eligible brokers, {}: \
                      {draining} of the {registered} registered brokers are being removed",
                     registered - draining
                 )
@@ -364,9 +364,9 @@ fn change_settings(
     Ok(validate_config(&topic.config)?)
 }
 
-/// Refuses a name that only the brokers' own topics have.
-fn of_the_brokers(name: String) -> MetadataError {
-    let reason = "only the brokers give topics such names".to_owned();
+/// Rejects a name that only the brokers' own topics have.
+fn reserved_name(name: String) -> MetadataError {
+    let reason = "the name is reserved for an internal topic".to_owned();
     MetadataError::InvalidTopicName { name, reason }
 }
 

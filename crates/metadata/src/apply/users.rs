@@ -1,4 +1,4 @@
-//! Users: how they log in.
+//! Users and their SCRAM credentials.
 
 use std::sync::Arc;
 
@@ -18,7 +18,7 @@ impl MetadataImage {
             match change {
                 UserChange::Set { user, credential } => {
                     if !chronik_sasl::is_user_name(&user) {
-                        let reason = "a user needs a name, of at most 1024 bytes and without NUL".into();
+                        let reason = "a user name must be 1 to 1024 bytes long and contain no NUL".into();
                         return Err(MetadataError::InvalidRequest { reason });
                     }
                     let mechanism = credential.mechanism();
@@ -38,8 +38,7 @@ impl MetadataImage {
             }
         }
         if altered.len() > MAX_USERS {
-            let reason =
-                format!("a cluster has at most {MAX_USERS} users; delete those that nobody needs any more");
+            let reason = format!("a cluster has at most {MAX_USERS} users; delete unused users first");
             return Err(MetadataError::LimitReached { reason });
         }
         self.users = users;

@@ -65,7 +65,7 @@ fn who_keeps_the_lists_can_tell_whether_they_have_changed() {
 }
 
 #[test]
-fn a_binding_that_kafka_refuses_or_that_is_too_long_is_refused_with_all_others_of_the_command() {
+fn a_binding_that_kafka_refuses_or_that_is_too_long_is_rejected_with_all_others_of_the_command() {
     let mut image = image();
     let long = "x".repeat(1_001);
     for bad in [

@@ -22,7 +22,7 @@ fn at(id: BrokerId, host: &str, standing: Standing) -> Command {
 }
 
 #[test]
-fn founders_have_the_first_incarnation_and_keep_it() {
+fn initial_voters_have_the_first_incarnation_and_keep_it() {
     let mut image = cluster(3);
     for id in 1..=3 {
         assert_eq!(incarnation(&mut image, register(id)), FIRST_INCARNATION);
@@ -31,15 +31,15 @@ fn founders_have_the_first_incarnation_and_keep_it() {
 }
 
 #[test]
-fn a_broker_may_move_but_a_founders_id_is_not_taken_by_another_directory() {
+fn a_broker_may_move_but_an_initial_voters_id_is_not_taken_by_another_directory() {
     let mut image = cluster(2);
-    assert_eq!(incarnation(&mut image, at(1, "elsewhere", Standing::Founder)), FIRST_INCARNATION);
+    assert_eq!(incarnation(&mut image, at(1, "elsewhere", Standing::InitialVoter)), FIRST_INCARNATION);
     let broker = image.broker(1).unwrap();
     assert_eq!(
         (broker.endpoints.kafka.host.as_str(), broker.rack.as_deref(), broker.version.as_str()),
         ("elsewhere", Some("r"), "3.0.1")
     );
-    assert_eq!(refusal(&mut image, register_as(1, 2, Standing::Founder)), "node_id_taken");
+    assert_eq!(refusal(&mut image, register_as(1, 2, Standing::InitialVoter)), "node_id_taken");
 }
 
 #[test]
@@ -113,11 +113,11 @@ fn an_address_belongs_to_one_broker_whatever_it_is_used_for() {
         let command = Command::InviteBroker { id: 4, endpoints: crossed };
         assert_eq!(refusal(&mut image, command), "address_taken");
     }
-    assert_eq!(refusal(&mut image, at(1, "host2", Standing::Founder)), "address_taken");
+    assert_eq!(refusal(&mut image, at(1, "host2", Standing::InitialVoter)), "address_taken");
     assert_eq!(refusal(&mut image, at(4, "host2", Standing::SelfInvited)), "address_taken");
     assert_eq!(
         text(&mut image, at(4, "host2", Standing::SelfInvited)),
-        "node 4 cannot have the address host2:9092: it is node 2's; give every node its own"
+        "node 4 cannot have the address host2:9092: node 2 uses it; give every node its own addresses"
     );
 }
 
@@ -128,7 +128,7 @@ fn a_member_that_lost_its_disk_comes_back_as_another_raft_node() {
     assert_eq!(incarnation(&mut image, register_as(2, 2, Standing::Member)), 2);
     assert!(image.is_retired(&directory(2, 1)));
     assert!(image.was_removed(2) && !image.was_removed(1));
-    assert!(image.has_drawn(2) && !image.has_drawn(3));
+    assert!(image.has_allocated_incarnation(2) && !image.has_allocated_incarnation(3));
     assert_eq!(image.lost_groups().collect::<Vec<_>>(), [1]);
     let lost: Vec<_> = partition(&image, 1).replicas.iter().filter(|r| image.is_lost(r)).collect();
     assert_eq!(lost, [&Replica { broker: 2, incarnation: 1 }]);
@@ -142,18 +142,18 @@ fn a_member_that_lost_its_disk_comes_back_as_another_raft_node() {
 fn a_replaced_directory_never_serves_again() {
     let mut image = cluster(3);
     image.apply(register_as(2, 2, Standing::Member)).unwrap();
-    for standing in [Standing::Founder, Standing::Member, Standing::SelfInvited] {
+    for standing in [Standing::InitialVoter, Standing::Member, Standing::SelfInvited] {
         assert_eq!(refusal(&mut image, register_as(2, 1, standing)), "directory_retired");
     }
     assert_eq!(
         text(&mut image, register_as(2, 1, Standing::Member)),
         format!(
-            "data directory {} was that of node 2, which has since been removed from the cluster or replaced; \
-             it must never serve again: start node 2 with an empty data directory",
+            "data directory {} belonged to node 2, which has since been removed from the cluster or replaced; \
+             it cannot be reused: start node 2 with an empty data directory",
             directory(2, 1)
         )
     );
-    assert_eq!(incarnation(&mut image, register_as(2, 2, Standing::Founder)), 2, "the new one does");
+    assert_eq!(incarnation(&mut image, register_as(2, 2, Standing::InitialVoter)), 2, "the new one does");
 }
 
 #[test]
@@ -205,9 +205,9 @@ fn a_removed_id_can_be_used_again_but_not_its_directory_nor_its_raft_ids() {
     let mut image = cluster(2);
     image.apply(start(removal(2, true))).unwrap();
     assert_eq!(refusal(&mut image, register(2)), "directory_retired");
-    assert_eq!(refusal(&mut image, register_as(2, 2, Standing::Founder)), "not_invited");
+    assert_eq!(refusal(&mut image, register_as(2, 2, Standing::InitialVoter)), "not_invited");
     image.apply(invite(2)).unwrap();
-    assert_eq!(incarnation(&mut image, register_as(2, 2, Standing::Founder)), 2);
+    assert_eq!(incarnation(&mut image, register_as(2, 2, Standing::InitialVoter)), 2);
 }
 
 fn drain(id: BrokerId, drained: bool) -> Command {
@@ -242,7 +242,7 @@ fn a_drained_broker_is_not_being_removed() {
 }
 
 #[test]
-fn a_broker_has_further_listeners_until_another_directory_takes_its_place() {
+fn a_broker_has_further_listeners_until_another_directory_takes_its_slot() {
     let mut image = cluster(2);
     assert_eq!(refusal(&mut image, listen(1, "outside1", 9094)), "feature_level_too_low");
     image.apply(Command::RaiseLevel { level: ACCESS_LEVEL }).unwrap();
@@ -256,7 +256,7 @@ fn a_broker_has_further_listeners_until_another_directory_takes_its_place() {
     };
     image.apply(register(1)).expect("it is started again");
     assert_eq!(told(&image, "outside").as_deref(), Some("outside1:9094"));
-    assert_eq!(told(&image, chronik_common::DEFAULT_LISTENER).as_deref(), Some("host1:9092"));
+    assert_eq!(told(&image, chronik_util::DEFAULT_LISTENER).as_deref(), Some("host1:9092"));
     image.apply(register_as(1, 2, Standing::Member)).expect("its disk is replaced");
     assert_eq!(told(&image, "outside"), None);
 }

@@ -1,4 +1,4 @@
-//! Deleted topics that can be brought back.
+//! Deleted topics that can be undeleted.
 
 use super::*;
 
@@ -54,7 +54,7 @@ fn a_repeated_proposal_does_nothing_more() {
 }
 
 #[test]
-fn a_name_that_another_topic_has_by_now_is_refused() {
+fn a_name_that_another_topic_has_by_now_is_rejected() {
     let mut image = with_topic();
     image.apply(set_aside(1, 5)).unwrap();
     image.apply(create("a", 2, 1, 1)).unwrap();
@@ -66,7 +66,7 @@ fn a_name_that_another_topic_has_by_now_is_refused() {
 }
 
 #[test]
-fn what_is_deleted_for_good_does_not_come_back() {
+fn what_is_deleted_permanently_does_not_come_back() {
     let mut image = with_topic();
     image.apply(set_aside(1, 5)).unwrap();
     image.apply(forget(1, 5)).unwrap();

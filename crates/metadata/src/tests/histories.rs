@@ -14,7 +14,7 @@ enum Step {
     Plan(Vec<MoveRequest>),
     /// A partition's leader is done with the move.
     FinishMove(GroupId),
-    /// These brokers are lost, and what has no majority without them goes on.
+    /// These brokers are lost, and what has no majority without them continues.
     Recover(Vec<BrokerId>),
     /// The running operation ends.
     EndOperation(OperationResult),
@@ -23,7 +23,8 @@ enum Step {
 }
 
 fn broker_steps() -> impl Strategy<Value = Step> {
-    let standing = prop::sample::select(vec![Standing::Founder, Standing::Member, Standing::SelfInvited]);
+    let standing =
+        prop::sample::select(vec![Standing::InitialVoter, Standing::Member, Standing::SelfInvited]);
     let command = prop_oneof![
         4 => (1i32..6, 1u128..4, standing).prop_map(|(id, disk, standing)| register_as(id, disk, standing)),
         2 => (1i32..6, 1i32..7).prop_map(|(id, at)| Command::InviteBroker { id, endpoints: own_endpoints(at) }),
@@ -131,7 +132,7 @@ fn histories() -> impl Strategy<Value = Vec<Step>> {
         5 => move_steps(),
         1 => any::<prop::sample::Index>().prop_map(Step::Repeat),
     ];
-    // A cluster and a topic to begin with: otherwise most of a history is refused.
+    // A cluster and a topic to begin with: otherwise most of a history is rejected.
     let begin = (1..=4).map(register).chain([create("a", 1, 3, 2)]).map(Step::Propose).collect::<Vec<_>>();
     prop::collection::vec(step, 0..50).prop_map(move |steps| begin.iter().cloned().chain(steps).collect())
 }
@@ -157,7 +158,8 @@ fn resolve(step: Step, image: &MetadataImage, past: &[Command]) -> Option<Comman
 /// What has been, as no single image tells it.
 #[derive(Default)]
 struct Observer {
-    /// Per partition: how it was founded, who is a member, who was, and the newest replica of each broker.
+    /// Per partition: how it was bootstrapped, who is a member, who was, and the newest replica of each
+    /// broker.
     groups: HashMap<GroupId, Life>,
     /// The directory of each Raft node.
     directories: HashMap<(BrokerId, u32), Uuid>,

@@ -1,6 +1,6 @@
 //! API keys: which are valid, and what survives in the snapshot.
 
-use chronik_common::admin::v1::Role;
+use chronik_admin_types::v1::Role;
 
 use super::*;
 
@@ -24,7 +24,7 @@ fn revocation(id: &str) -> Command {
 }
 
 #[test]
-fn a_repeated_proposal_does_nothing_and_another_key_of_that_id_is_refused() {
+fn a_repeated_proposal_does_nothing_and_another_key_of_that_id_is_rejected() {
     let mut image = cluster(1);
     assert_eq!(image.apply(creation(key("k1"))), Ok(Outcome::KeyCreated));
     assert_eq!(image.apply(creation(key("k1"))), Ok(Outcome::KeyCreated));
@@ -37,7 +37,7 @@ fn a_repeated_proposal_does_nothing_and_another_key_of_that_id_is_refused() {
 }
 
 #[test]
-fn what_could_never_open_anything_is_refused() {
+fn what_could_never_open_anything_is_rejected() {
     let mut image = cluster(1);
     for bad in [
         key(""),
@@ -53,7 +53,7 @@ fn what_could_never_open_anything_is_refused() {
 }
 
 #[test]
-fn the_drawn_key_can_be_revoked_and_no_other_is_drawn() {
+fn the_generated_key_can_be_revoked_and_no_other_is_generated() {
     let mut image = cluster(1);
     let draw = |key: &str| Command::SetAdminKey { key: AdminKey::new(key) };
     image.apply(draw("secret")).unwrap();

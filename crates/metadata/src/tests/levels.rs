@@ -22,7 +22,7 @@ fn raise(level: Level) -> Command {
 }
 
 #[test]
-fn a_cluster_is_founded_at_the_level_that_its_founders_agreed_on() {
+fn a_cluster_is_bootstrapped_at_the_level_that_its_initial_voters_agreed_on() {
     let found = |id: &str, level| Command::SetClusterId { cluster_id: id.into(), level };
     let mut image = MetadataImage::new();
     assert_eq!(image.level(), FIRST_LEVEL);
@@ -38,7 +38,7 @@ fn the_level_goes_up_when_every_broker_knows_it_and_never_down() {
     assert_eq!(refusal(&mut image, raise(2)), "feature_level_unknown");
     assert_eq!(
         text(&mut image, raise(3)),
-        "the cluster cannot go up to feature level 3; these nodes do not know it and have to be upgraded first: 2, 3"
+        "the cluster cannot be upgraded to feature level 3; these nodes do not support it and must be upgraded first: 2, 3"
     );
     image.apply(knowing(3, range(1, 4))).unwrap();
     assert_eq!(image.common_level(), 2);
@@ -48,7 +48,7 @@ fn the_level_goes_up_when_every_broker_knows_it_and_never_down() {
 }
 
 #[test]
-fn a_broker_that_does_not_know_the_level_in_force_is_refused_whether_it_joins_or_comes_back() {
+fn a_broker_that_does_not_know_the_level_in_force_is_rejected_whether_it_joins_or_comes_back() {
     let mut image = cluster_of(&[range(1, 2), range(1, 2)]);
     image.apply(knowing(2, range(1, 1))).expect("until then it can go back");
     image.apply(knowing(2, range(1, 2))).unwrap();
@@ -59,14 +59,14 @@ fn a_broker_that_does_not_know_the_level_in_force_is_refused_whether_it_joins_or
     }
     assert_eq!(
         text(&mut image, knowing(2, range(1, 1))),
-        "node 2 runs version 3.0.0, which knows feature level 1, and the cluster is at feature level 2; start it with \
+        "node 2 runs version 3.0.0, which supports feature level 1, and the cluster is at feature level 2; start it with \
          the version that the other nodes run"
     );
     assert!(text(&mut image, knowing(2, range(3, 5))).ends_with("an older version, and upgrade in steps"));
 }
 
 #[test]
-fn what_a_level_brought_is_refused_before_it_and_works_from_then_on() {
+fn what_a_level_brought_is_rejected_before_it_and_works_from_then_on() {
     let mut image = cluster_of(&[range(1, 2), range(1, 1)]);
     image.apply(create("a", 1, 1, 1)).unwrap();
     let with_setting = |name: &str, id| {
@@ -83,11 +83,10 @@ fn what_a_level_brought_is_refused_before_it_and_works_from_then_on() {
     }
     assert_eq!(
         text(&mut image, new[0].clone()),
-        "this needs feature level 2, and the cluster is at level 1; these nodes do not know it and have to be upgraded \
-         first: 2"
+        "this needs feature level 2, and the cluster is at level 1; these nodes do not support it and must be upgraded first: 2"
     );
     image.apply(knowing(2, range(1, 2))).unwrap();
-    assert!(text(&mut image, new[0].clone()).ends_with("the cluster goes up to it by itself before long"));
+    assert!(text(&mut image, new[0].clone()).ends_with("the cluster will upgrade to it automatically"));
 
     image.apply(raise(2)).unwrap();
     for command in new {

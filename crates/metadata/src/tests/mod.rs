@@ -1,9 +1,10 @@
-//! The metadata state machine, told as what operators and clients see. Here: the commands that the tests share.
+//! The metadata state machine, from the view of what operators and clients see. Here: the commands that the
+//! tests share.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use chronik_common::{HostPort, VersionRange};
+use chronik_util::{HostPort, VersionRange};
 use uuid::Uuid;
 
 use super::*;
@@ -35,7 +36,7 @@ fn own_endpoints(id: BrokerId) -> Endpoints {
 
 /// A broker with its first data directory.
 fn register(id: BrokerId) -> Command {
-    register_as(id, 1, Standing::Founder)
+    register_as(id, 1, Standing::InitialVoter)
 }
 
 /// A broker with its data directory number `disk`.
@@ -165,7 +166,7 @@ fn assignments(topic: &Topic) -> Vec<Vec<BrokerId>> {
     topic.partitions.iter().map(|p| p.replicas.iter().map(|r| r.broker).collect()).collect()
 }
 
-/// The stable name of the refusal.
+/// The stable name of the rejection.
 fn refusal(image: &mut MetadataImage, command: Command) -> &'static str {
     let before = image.clone();
     let error = image.apply(command).unwrap_err();

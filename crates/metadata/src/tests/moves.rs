@@ -61,7 +61,7 @@ fn a_move_that_is_no_longer_wanted_cannot_end_the_one_that_is() {
     assert_eq!(refusal(&mut image, old.clone()), "stale_move");
     assert_eq!(
         text(&mut image, old),
-        "partition a-0 has another target by now, or has been deleted; go by the newest metadata"
+        "partition a-0 has been reassigned or deleted in the meantime; retry with the latest metadata"
     );
     assert_eq!(refusal(&mut image, Command::FinishMove { group: 9, target: vec![] }), "stale_move");
 }
@@ -199,7 +199,7 @@ fn moves_are_started_all_or_none() {
         (move_to(2, &[4]), "partition a-1 cannot move to broker 4, which is being removed"),
         (
             MoveRequest { renew: vec![3], ..move_to(2, &[1, 2]) },
-            "partition a-1 cannot renew its replica on broker 3, where it shall have none",
+            "partition a-1 cannot renew its replica on broker 3, which is not in the target assignment",
         ),
         (move_to(1, &[1, 2]), "partition a-0 is named twice"),
     ];
@@ -256,8 +256,9 @@ fn a_large_topic_moves_in_one_command() {
     let requests: Vec<_> = (1..=2_000).map(|group| move_to(group, &[2, 3, 4])).collect();
     image.apply(moves(&requests)).unwrap();
     assert_eq!(image.moves().count(), 2_000);
-    let drawn: BTreeSet<_> = image.moves().map(|g| partition(&image, g).target()[2].incarnation).collect();
-    assert_eq!(drawn.len(), 2_000, "every new replica has its own incarnation");
+    let allocated: BTreeSet<_> =
+        image.moves().map(|g| partition(&image, g).target()[2].incarnation).collect();
+    assert_eq!(allocated.len(), 2_000, "every new replica has its own incarnation");
     assert_eq!(image.load(4), Load { leaders: 0, replicas: 2_000 });
 }
 
@@ -298,7 +299,7 @@ fn of_two_plans_from_one_state_the_first_holds_also_if_only_the_order_changes() 
 }
 
 #[test]
-fn an_order_holds_whatever_is_under_way() {
+fn an_order_holds_whatever_is_in_progress() {
     let mut image = settled();
     let order = asked(&[1, 2, 3]);
     image.apply(planned(&image, &[2, 4])).unwrap();

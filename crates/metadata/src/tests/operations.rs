@@ -62,12 +62,12 @@ fn a_node_that_is_being_removed_gets_nothing_new() {
 }
 
 #[test]
-fn a_refused_placement_says_how_many_brokers_are_being_removed() {
+fn a_rejected_placement_says_how_many_brokers_are_being_removed() {
     let mut image = cluster(3);
     image.apply(start(removal(3, false))).unwrap();
     assert_eq!(
         text(&mut image, create("a", 1, 1, 3)),
-        "replication factor 3 is larger than the number of brokers to place on, 2: \
+        "replication factor 3 is larger than the number of eligible brokers, 2: \
          1 of the 3 registered brokers are being removed"
     );
     assert_eq!(
@@ -84,7 +84,7 @@ fn one_operation_runs_at_a_time() {
     assert_eq!(refusal(&mut image, start(removal(2, true))), "operation_running");
     assert_eq!(
         text(&mut image, start(rebalance())),
-        "operation 1 (the removal of node 3) is running, and only one does at a time; wait for it or cancel it"
+        "operation 1 (the removal of node 3) is running, and only one can run at a time; wait for it or cancel it"
     );
     image.apply(end(1, OperationResult::Cancelled)).unwrap();
     assert_eq!(started(&mut image, rebalance()).id, 2);
@@ -100,14 +100,13 @@ fn the_removal_of_a_dead_node_ends_what_would_keep_it_waiting() {
         assert!(image.broker(3).is_none(), "it is out at once");
         let ended = image.operation(first.id).unwrap();
         assert_eq!(ended.finished_ms, Some(second.started_ms));
-        let reason =
-            "it gave way to the forced removal of node 3; what has begun to move moves on".to_owned();
+        let reason = "superseded by the forced removal of node 3; moves in progress continue".to_owned();
         assert_eq!(ended.state, OperationResult::Failed { reason }.into());
     }
 }
 
 #[test]
-fn a_removal_that_is_refused_ends_nothing() {
+fn a_removal_that_is_rejected_ends_nothing() {
     let mut image = cluster(3);
     image.apply(create("a", 1, 1, 3)).unwrap();
     let first = started(&mut image, rebalance());
@@ -172,7 +171,7 @@ fn a_node_that_the_topics_need_is_not_removed() {
 }
 
 #[test]
-fn internal_topics_shrink_when_a_node_is_gone_for_good() {
+fn internal_topics_shrink_when_a_node_is_gone_permanently() {
     let mut image = cluster(3);
     image.apply(create(CONSUMER_OFFSETS, 1, 1, 3)).unwrap();
     assert_eq!(refusal(&mut image, start(removal(3, false))), "too_few_nodes");

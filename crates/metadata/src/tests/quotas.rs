@@ -37,7 +37,7 @@ fn quotas_are_set_and_taken_away_and_a_repeated_proposal_does_nothing() {
 }
 
 #[test]
-fn a_quota_that_the_entity_cannot_have_is_refused_with_the_whole_command() {
+fn a_quota_that_the_entity_cannot_have_is_rejected_with_the_whole_command() {
     let wrong = QuotaChange { key: Key::ConnectionCreationRate, ..change("alice", Some(1.0)) };
     assert_eq!(refusal(&mut image(), alter(&[change("bob", Some(1.0)), wrong])), "invalid_request");
 }

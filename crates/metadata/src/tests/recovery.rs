@@ -1,10 +1,11 @@
-//! A majority is lost for good: what goes on, from which log, and what is refused.
+//! A majority is permanently lost: what continues, from which log, and what is rejected.
 
 use super::*;
 
 const NOW: i64 = 1_000;
 
-/// Gives these brokers up, and goes on with the first log that is left of each partition without a majority.
+/// Gives these brokers up, and continues with the first log that is left of each partition without a
+/// majority.
 pub(super) fn planned(image: &MetadataImage, lost: &[BrokerId]) -> Command {
     let directories = lost.iter().filter_map(|id| Some(image.broker(*id)?.directory_id)).collect();
     let is_lost = |r: &Replica| lost.contains(&r.broker) || image.is_lost(r);
@@ -53,12 +54,12 @@ fn the_partition_goes_on_with_the_log_that_is_left_under_a_new_raft_id() {
     assert_eq!(image.apply(command.clone()), Ok(Outcome::Recovered));
     assert_eq!(image.level(), 2, "the cluster has gone up with it");
 
-    let anew = partition(&image, 1).clone();
+    let updated = partition(&image, 1).clone();
     let founder = Replica { broker: 3, incarnation: 3 };
-    assert_eq!((ids(&anew.replicas), ids(&anew.founders)), (vec![(3, 3)], vec![(3, 3)]));
-    assert_eq!(ids(anew.target()), [(4, 2), (3, 3)]);
-    assert_eq!(anew.predecessor(founder), Some(Replica { broker: 3, incarnation: 1 }));
-    assert_eq!(anew.recovery.as_ref().map(|r| (r.end_offset, r.at_ms)), Some((7, NOW)));
+    assert_eq!((ids(&updated.replicas), ids(&updated.founders)), (vec![(3, 3)], vec![(3, 3)]));
+    assert_eq!(ids(updated.target()), [(4, 2), (3, 3)]);
+    assert_eq!(updated.predecessor(founder), Some(Replica { broker: 3, incarnation: 1 }));
+    assert_eq!(updated.recovery.as_ref().map(|r| (r.end_offset, r.at_ms)), Some((7, NOW)));
     assert_eq!(image.brokers().keys().copied().collect::<Vec<_>>(), [3, 4]);
     assert!([1, 2].iter().all(|id| image.is_retired(&directory(*id, 1))), "they must never serve again");
 

@@ -19,11 +19,11 @@ fn image() -> MetadataImage {
 fn the_topic_goes_before_its_broker_and_that_before_all_brokers() {
     let mut image = image();
     for (command, on_1, on_2, source) in [
-        (on(None, "log.retention.ms", Some(" -1")), None, None, ConfigSource::AllBrokers),
-        (on(Some(1), "log.retention.ms", Some("5")), Some(5), None, ConfigSource::OneBroker),
+        (on(None, "log.retention.ms", Some(" -1")), None, None, ConfigSource::DynamicDefaultBroker),
+        (on(Some(1), "log.retention.ms", Some("5")), Some(5), None, ConfigSource::DynamicBroker),
         (set(1, "retention.ms", Some("6")), Some(6), Some(6), ConfigSource::Topic),
-        (set(1, "retention.ms", None), Some(5), None, ConfigSource::OneBroker),
-        (on(None, "log.retention.ms", None), Some(5), DEFAULTS.retention_ms, ConfigSource::OneBroker),
+        (set(1, "retention.ms", None), Some(5), None, ConfigSource::DynamicBroker),
+        (on(None, "log.retention.ms", None), Some(5), DEFAULTS.retention_ms, ConfigSource::DynamicBroker),
     ] {
         image.apply(command).unwrap();
         let (topic, defaults) = (image.topic("a").unwrap(), |id| DEFAULTS.at(&image, Some(id)));
@@ -68,7 +68,7 @@ fn a_topic_takes_along_what_it_has_from_all_brokers() {
 }
 
 #[test]
-fn what_cannot_hold_is_refused() {
+fn what_cannot_hold_is_rejected() {
     for (command, why) in [
         (on(None, "delete.topic.enable", Some("false")), "cannot be changed at run time"),
         (on(None, "log.retention.ms", Some("soon")), "cannot be 'soon'"),

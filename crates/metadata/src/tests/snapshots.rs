@@ -19,7 +19,7 @@ fn commands_and_outcomes_are_readable_json() {
 }
 
 #[test]
-fn a_snapshot_that_contradicts_itself_is_refused() {
+fn a_snapshot_that_contradicts_itself_is_rejected() {
     let mut image = cluster(1);
     image.apply(create("a", 1, 1, 1)).unwrap();
     let good = serde_json::to_value(&image).unwrap();
@@ -40,7 +40,7 @@ fn a_snapshot_that_contradicts_itself_is_refused() {
 }
 
 #[test]
-fn numbers_that_have_run_out_do_not_begin_anew() {
+fn numbers_that_have_run_out_do_not_begin_again() {
     let mut snapshot = serde_json::to_value(cluster(1)).unwrap();
     (snapshot["next_group"], snapshot["next_operation"]) = (u64::MAX.into(), u64::MAX.into());
     let mut image = serde_json::from_value(snapshot).unwrap();
@@ -138,7 +138,7 @@ fn a_snapshot_may_not_use_numbers_that_are_not_given_out() {
         let mut bad = good.clone();
         bad[counter] = 1.into();
         let error = serde_json::from_value::<MetadataImage>(bad).unwrap_err().to_string();
-        assert!(error.contains("not given out yet"), "{counter}: {error}");
+        assert!(error.contains("has not been allocated"), "{counter}: {error}");
     }
 }
 

@@ -1,4 +1,4 @@
-//! Topics: where they are placed, and what is refused.
+//! Topics: where they are placed, and what is rejected.
 
 use super::*;
 
@@ -37,7 +37,7 @@ fn names_that_metrics_would_confuse_collide() {
 }
 
 #[test]
-fn what_cannot_be_had_is_refused_with_kafkas_codes() {
+fn what_cannot_be_had_is_rejected_with_kafkas_codes() {
     let mut image = cluster(2);
     assert_eq!(refusal(&mut image, create("", 1, 1, 1)), "invalid_topic_name");
     assert_eq!(refusal(&mut image, create("a", 1, 0, 1)), "invalid_partitions");
@@ -113,7 +113,7 @@ fn partitions_and_settings_change_together() {
 }
 
 #[test]
-fn where_partitions_or_settings_are_refused_neither_changes() {
+fn where_partitions_or_settings_are_rejected_neither_changes() {
     let mut image = cluster(3);
     image.apply(create("a", 1, 2, 2)).unwrap();
     let refused = [
@@ -153,7 +153,7 @@ pub(super) const DEFAULTS: &TopicDefaults = &TopicDefaults {
     max_message_bytes: 1_048_588,
     retention_ms: Some(604_800_000),
     retention_bytes: None,
-    at_run_time: AtRunTime::NOTHING,
+    at_run_time: DynamicDefaults::NOTHING,
 };
 
 #[test]
@@ -192,11 +192,14 @@ fn describing_a_topic_tells_where_each_value_comes_from() {
     };
     let told =
         |value: &str, synonyms: &[&str]| (value.to_owned(), synonyms.iter().map(|s| (*s).into()).collect());
-    let own =
-        ["min.insync.replicas=3 Topic", "min.insync.replicas=2 Broker", "min.insync.replicas=1 Default"];
+    let own = [
+        "min.insync.replicas=3 Topic",
+        "min.insync.replicas=2 StaticBroker",
+        "min.insync.replicas=1 Default",
+    ];
     assert_eq!(shown("min.insync.replicas"), told("3 Topic", &own));
-    let of_node = ["message.max.bytes=5 Broker", "message.max.bytes=1048588 Default"];
-    assert_eq!(shown("max.message.bytes"), told("5 Broker", &of_node));
+    let of_node = ["message.max.bytes=5 StaticBroker", "message.max.bytes=1048588 Default"];
+    assert_eq!(shown("max.message.bytes"), told("5 StaticBroker", &of_node));
     assert_eq!(shown("retention.ms"), told("604800000 Default", &["log.retention.ms=604800000 Default"]));
     assert_eq!(shown("segment.ms"), told("604800000 Default", &[]));
 }

@@ -87,7 +87,7 @@ fn all_changes_are_made_or_none() {
 }
 
 #[test]
-fn the_key_that_hides_who_exists_is_drawn_once_and_kept() {
+fn the_key_that_hides_who_exists_is_generated_once_and_kept() {
     let mut image = modern();
     assert_eq!(image.hiding_key(), None);
     image.apply(alter(&[])).unwrap();

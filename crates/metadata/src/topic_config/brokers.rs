@@ -24,8 +24,7 @@ type Values = BTreeMap<String, String>;
 
 const COUNT: Accepts = Accepts::Number { min: 1, max: i32::MAX as i64 };
 const MS: Accepts = Accepts::Number { min: 0, max: i64::MAX };
-const ON_THREADS: &str =
-    "Accepted and without effect: it sizes a pool of threads that only Kafka's brokers have.";
+const ON_THREADS: &str = "Accepted and without effect: it sizes a thread pool that only Kafka brokers have.";
 
 /// The rates that `kafka-reassign-partitions` sets on brokers, in bytes per second.
 pub const THROTTLES: [&str; 3] = [
@@ -34,38 +33,38 @@ pub const THROTTLES: [&str; 3] = [
     "replica.alter.log.dirs.io.max.bytes.per.second",
 ];
 
-/// Settings that are no defaults of topics, and that scripts for Kafka change at run time. Nobody relies on them for records.
-static IDLE: [Definition; 10] = [
+/// Settings that are not topic defaults but that Kafka scripts change at run time. No record depends on them.
+static IGNORED: [Definition; 10] = [
     throttle(THROTTLES[0]),
     throttle(THROTTLES[1]),
     throttle(THROTTLES[2]),
-    idle(Definition::int("background.threads", COUNT, "10"), ON_THREADS),
-    idle(Definition::int("log.cleaner.threads", COUNT, "1"), ON_THREADS),
-    idle(Definition::int("num.io.threads", COUNT, "8"), ON_THREADS),
-    idle(Definition::int("num.network.threads", COUNT, "3"), ON_THREADS),
-    idle(Definition::int("num.recovery.threads.per.data.dir", COUNT, "2"), ON_THREADS),
-    idle(Definition::int("num.replica.fetchers", COUNT, "1"), ON_THREADS),
-    idle(
+    ignored(Definition::int("background.threads", COUNT, "10"), ON_THREADS),
+    ignored(Definition::int("log.cleaner.threads", COUNT, "1"), ON_THREADS),
+    ignored(Definition::int("num.io.threads", COUNT, "8"), ON_THREADS),
+    ignored(Definition::int("num.network.threads", COUNT, "3"), ON_THREADS),
+    ignored(Definition::int("num.recovery.threads.per.data.dir", COUNT, "2"), ON_THREADS),
+    ignored(Definition::int("num.replica.fetchers", COUNT, "1"), ON_THREADS),
+    ignored(
         Definition::long("sasl.kerberos.min.time.before.relogin", MS, "60000"),
-        "Accepted and without effect: nobody logs in by Kerberos here.",
+        "Accepted and without effect: Kerberos authentication is not supported.",
     ),
 ];
 
 const fn throttle(name: &'static str) -> Definition {
-    idle(
+    ignored(
         Definition::long(name, Accepts::Number { min: 0, max: i64::MAX }, "9223372036854775807"),
         ON_THROTTLING,
     )
 }
 
-const fn idle(definition: Definition, documentation: &'static str) -> Definition {
+const fn ignored(definition: Definition, documentation: &'static str) -> Definition {
     let name = definition.name;
     definition.of_brokers_if_set(name).without_effect(documentation)
 }
 
 /// Every setting that can be changed at run time.
 pub(super) fn changeable() -> impl Iterator<Item = &'static Definition> {
-    DEFINITIONS.iter().chain(&IDLE).filter(|definition| definition.of_brokers.is_some())
+    DEFINITIONS.iter().chain(&IGNORED).filter(|definition| definition.of_brokers.is_some())
 }
 
 /// What was set at run time in a cluster.
@@ -101,7 +100,7 @@ impl BrokerSettings {
         !config.contains_key(CLEANUP_POLICY) && policies.is_some_and(|policies| is_compacted(policies))
     }
 
-    /// Refuses a topic that would be tiered by its own settings and compacted by those of the brokers.
+    /// Rejects a topic that would be tiered by its own settings and compacted by those of the brokers.
     pub(crate) fn check_topic(&self, topic: &str, config: &Values) -> Result<(), ConfigError> {
         match config.get(REMOTE_STORAGE_ENABLE) {
             Some(value) if value == "true" && self.imposes_compaction(config) => Err(ConfigError::BadValue {
@@ -109,7 +108,7 @@ impl BrokerSettings {
                 value: value.clone(),
                 remedy: format!(
                     "log.cleanup.policy of the brokers would compact topic '{topic}'; set cleanup.policy=delete on it, or \
-                     leave compact out there"
+                     remove compact from log.cleanup.policy"
                 ),
             }),
             _ => Ok(()),
@@ -166,13 +165,13 @@ fn checked(name: &str, mut value: String, broker: Option<BrokerId>) -> Result<St
 
 /// What was set at run time, as it holds for one broker.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct AtRunTime(Option<(Arc<BrokerSettings>, Option<BrokerId>)>);
+pub struct DynamicDefaults(Option<(Arc<BrokerSettings>, Option<BrokerId>)>);
 
-impl AtRunTime {
+impl DynamicDefaults {
     /// Nothing is set.
     pub const NOTHING: Self = Self(None);
 
-    /// This is asked for each batch. Most clusters have nothing set, and then it costs nothing.
+    /// Called for each batch. It costs nothing if no setting is set, as in most clusters.
     pub(super) fn new(settings: &Arc<BrokerSettings>, broker: Option<BrokerId>) -> Self {
         Self((!settings.is_empty()).then(|| (settings.clone(), broker)))
     }
@@ -180,8 +179,8 @@ impl AtRunTime {
     /// The values of a setting of brokers, the first being in force.
     pub(super) fn values(&self, name: &'static str) -> impl Iterator<Item = (&str, ConfigSource)> {
         self.0.iter().flat_map(move |(settings, broker)| {
-            let own = broker.map(|id| (Some(id), ConfigSource::OneBroker));
-            let owners = own.into_iter().chain([(None, ConfigSource::AllBrokers)]);
+            let own = broker.map(|id| (Some(id), ConfigSource::DynamicBroker));
+            let owners = own.into_iter().chain([(None, ConfigSource::DynamicDefaultBroker)]);
             owners.filter_map(move |(owner, source)| Some((settings.of(owner).get(name)?.as_str(), source)))
         })
     }

@@ -1,4 +1,4 @@
-//! When a compacted topic is cleaned, and what may go.
+//! The compaction settings of a topic.
 
 use super::definitions::{
     DELETE_RETENTION_MS, MAX_COMPACTION_LAG_MS, MIN_CLEANABLE_DIRTY_RATIO, MIN_COMPACTION_LAG_MS,
@@ -54,7 +54,7 @@ pub fn check_compaction_lags(topic: &Topic, defaults: &TopicDefaults) -> Result<
     Err(ConfigError::BadValue {
         name: MIN_COMPACTION_LAG_MS.to_owned(),
         value: min.to_string(),
-        remedy: format!("it may not be above {MAX_COMPACTION_LAG_MS}, which is {max}"),
+        remedy: format!("it must not exceed {MAX_COMPACTION_LAG_MS}, which is {max}"),
     })
 }
 

@@ -1,6 +1,7 @@
 //! The table of settings: names, types, values, defaults, documentation. They are those of Kafka 4.4.
 //!
-//! Must never: be ordered otherwise than by name, or refuse a value that an older build has accepted. Topics have it.
+//! Must never: be out of name order, or reject a value that an older build accepted, because topics may have
+//! it.
 
 use super::kinds::{Accepts, Definition};
 
@@ -39,47 +40,48 @@ const I32_MAX: i64 = i32::MAX as i64;
 const FROM_0: Accepts = Accepts::Number { min: 0, max: i64::MAX };
 const FROM_1: Accepts = Accepts::Number { min: 1, max: i64::MAX };
 const UNLIMITED_OR_MORE: Accepts = Accepts::Number { min: -1, max: i64::MAX };
-const AS_A_WHOLE_OR_MORE: Accepts = Accepts::Number { min: -2, max: i64::MAX };
-const WITHOUT_END: &str = "9223372036854775807";
+const LOCAL_RETENTION_RANGE: Accepts = Accepts::Number { min: -2, max: i64::MAX };
+const UNLIMITED: &str = "9223372036854775807";
 
 const ON_FILES: &str =
-    "Accepted and without effect: it tunes the segment files of a Kafka broker, and this one has none.";
+    "Accepted and without effect: it tunes Kafka's segment files, which Chronik does not have.";
 const ON_FLUSHING: &str =
     "Accepted and without effect: every record is on the disks of a quorum before it is acknowledged.";
-pub(super) const ON_THROTTLING: &str = "Accepted and without effect: replicas that catch up are sent no more than replica_move_rate of each node.";
-const ON_COPYING: &str = "Accepted and without effect: records are copied to the object store within seconds, whatever their number.";
+pub(super) const ON_THROTTLING: &str =
+    "Accepted and without effect: each node's replica_move_rate throttles replicas that catch up.";
+const ON_COPYING: &str = "Accepted and without effect: records are copied to the object store within seconds, regardless of volume.";
 
 /// Every setting of a topic, in the order of their names.
 pub(super) const DEFINITIONS: [Definition; 37] = [
     Definition::list(CLEANUP_POLICY, Accepts::Policies, DELETE)
         .of_brokers("log.cleanup.policy")
-        .says("How old records go: the oldest first (delete), those whose key has a newer record (compact), or both. \
-               Empty: none go."),
+        .doc("The retention policy: delete removes the oldest records, compact removes records whose key has a newer \
+               record. Both may be set. If empty, no records are removed."),
     Definition::int(GZIP_LEVEL, Accepts::Level { min: 1, max: 9 }, "-1")
         .of_brokers(GZIP_LEVEL)
-        .says("With compression.type=gzip: how hard to compress, from 1 to 9; -1: as usual, which is 6."),
+        .doc("With compression.type=gzip: the compression level, 1 to 9; -1 selects the default, 6."),
     Definition::int("compression.lz4.level", Accepts::Number { min: 1, max: 17 }, "9")
         .of_brokers("compression.lz4.level")
-        .without_effect("Accepted and without effect: lz4 always compresses at its fastest."),
+        .without_effect("Accepted and without effect: lz4 always uses its fastest level."),
     Definition::string(COMPRESSION_TYPE, Accepts::OneOf(&["uncompressed", "zstd", "lz4", "snappy", "gzip", PRODUCER]), PRODUCER)
         .of_brokers(COMPRESSION_TYPE)
-        .says("How batches are stored: as the producer compressed them (producer), or compressed anew by the leader \
-               if the producer has chosen another way."),
+        .doc("How batches are stored: as the producer compressed them (producer), or recompressed by the leader \
+               if the producer used another codec."),
     Definition::int(ZSTD_LEVEL, Accepts::Number { min: -131_072, max: 22 }, "3")
         .of_brokers(ZSTD_LEVEL)
-        .says("With compression.type=zstd: how hard to compress."),
+        .doc("With compression.type=zstd: the compression level."),
     Definition::long(DELETE_RETENTION_MS, FROM_0, "86400000")
         .of_brokers("log.cleaner.delete.retention.ms")
-        .on_compacted("On compacted topics: how long a deletion stays visible after it was first cleaned, in ms."),
+        .on_compacted("On compacted topics: how long a tombstone is retained after it is first compacted, in ms."),
     Definition::boolean("errors.deadletterqueue.group.enable")
-        .without_effect("Accepted and without effect: there are no share groups, whose undeliverable records it is about."),
+        .without_effect("Accepted and without effect: it applies to share groups, which are not supported."),
     Definition::long("file.delete.delay.ms", FROM_0, "60000")
         .of_brokers("log.segment.delete.delay.ms")
         .without_effect(ON_FILES),
-    Definition::long("flush.messages", FROM_1, WITHOUT_END)
+    Definition::long("flush.messages", FROM_1, UNLIMITED)
         .of_brokers("log.flush.interval.messages")
         .without_effect(ON_FLUSHING),
-    Definition::long("flush.ms", FROM_0, WITHOUT_END)
+    Definition::long("flush.ms", FROM_0, UNLIMITED)
         .of_brokers_if_set("log.flush.interval.ms")
         .without_effect(ON_FLUSHING),
     Definition::list("follower.replication.throttled.replicas", Accepts::Replicas, "").without_effect(ON_THROTTLING),
@@ -87,42 +89,42 @@ pub(super) const DEFINITIONS: [Definition; 37] = [
         .of_brokers("log.index.interval.bytes")
         .without_effect(ON_FILES),
     Definition::list("leader.replication.throttled.replicas", Accepts::Replicas, "").without_effect(ON_THROTTLING),
-    Definition::long(LOCAL_RETENTION_BYTES, AS_A_WHOLE_OR_MORE, "-2")
+    Definition::long(LOCAL_RETENTION_BYTES, LOCAL_RETENTION_RANGE, "-2")
         .of_brokers("log.local.retention.bytes")
-        .says("With remote.storage.enable: the bytes of a partition that stay on the brokers' disks; -1: size sends \
-               nothing away; -2: as retention.bytes."),
-    Definition::long(LOCAL_RETENTION_MS, AS_A_WHOLE_OR_MORE, "-2")
+        .doc("With remote.storage.enable: the bytes per partition kept on local disk; -1: no size limit; \
+               -2: same as retention.bytes."),
+    Definition::long(LOCAL_RETENTION_MS, LOCAL_RETENTION_RANGE, "-2")
         .of_brokers("log.local.retention.ms")
-        .says("With remote.storage.enable: the age in ms from which on records need not be on the brokers' disks; \
-               -1: age sends nothing away; -2: as retention.ms."),
-    Definition::long(MAX_COMPACTION_LAG_MS, FROM_1, WITHOUT_END)
+        .doc("With remote.storage.enable: how long records are kept on local disk, in ms; -1: no time limit; \
+               -2: same as retention.ms."),
+    Definition::long(MAX_COMPACTION_LAG_MS, FROM_1, UNLIMITED)
         .of_brokers("log.cleaner.max.compaction.lag.ms")
-        .on_compacted("On compacted topics: a record that a newer one replaces is gone after this time, in ms."),
+        .on_compacted("On compacted topics: the maximum time in ms before a superseded record is removed."),
     Definition::int(MAX_RECORD_BYTES, Accepts::Number { min: 1, max: 2_147_483_639 }, "2147483639")
         .of_brokers(MAX_RECORD_BYTES)
-        .says("The largest record in a compressed batch, in bytes after decompression."),
+        .doc("The largest record in a compressed batch, in bytes after decompression."),
     Definition::int(MAX_MESSAGE_BYTES, Accepts::Number { min: 0, max: I32_MAX }, "1048588")
         .of_brokers("message.max.bytes")
-        .says("The largest record batch that is accepted, in bytes, after compression. A value above 64 MiB acts as 64 MiB."),
+        .doc("The largest record batch that is accepted, in bytes, after compression. A value above 64 MiB acts as 64 MiB."),
     Definition::long(MAX_TIMESTAMP_AHEAD, FROM_0, "3600000")
         .of_brokers("log.message.timestamp.after.max.ms")
-        .says("How far a record's timestamp may be ahead of the leader's clock, in ms. Age deletes nothing that is \
-               behind a record of the future."),
-    Definition::long(MAX_TIMESTAMP_BEHIND, FROM_0, WITHOUT_END)
+        .doc("How far a record's timestamp may be ahead of the leader's clock, in ms. Time-based retention \
+               cannot delete past a record with a future timestamp."),
+    Definition::long(MAX_TIMESTAMP_BEHIND, FROM_0, UNLIMITED)
         .of_brokers("log.message.timestamp.before.max.ms")
-        .says("How far a record's timestamp may be behind the leader's clock, in ms."),
+        .doc("How far a record's timestamp may be behind the leader's clock, in ms."),
     Definition::string(TIMESTAMP_TYPE, Accepts::OneOf(&[CREATE_TIME, LOG_APPEND_TIME]), CREATE_TIME)
         .of_brokers("log.message.timestamp.type")
-        .says("Whose clock stamps the records: the producer's (CreateTime) or the leader's (LogAppendTime)."),
+        .doc("Whether record timestamps are set by the producer (CreateTime) or by the leader (LogAppendTime)."),
     Definition::double(MIN_CLEANABLE_DIRTY_RATIO, Accepts::Ratio, "0.5")
         .of_brokers("log.cleaner.min.cleanable.ratio")
-        .on_compacted("On compacted topics: the part of a partition that must be new since it was last cleaned."),
+        .on_compacted("On compacted topics: the minimum uncompacted fraction of a partition that triggers compaction."),
     Definition::long(MIN_COMPACTION_LAG_MS, FROM_0, "0")
         .of_brokers("log.cleaner.min.compaction.lag.ms")
-        .on_compacted("On compacted topics: how long every record stays, in ms."),
+        .on_compacted("On compacted topics: the minimum time in ms that a record stays uncompacted."),
     Definition::int(MIN_INSYNC_REPLICAS, Accepts::Number { min: 1, max: I32_MAX }, "1")
         .of_brokers(MIN_INSYNC_REPLICAS)
-        .says("How many replicas must be in sync for a produce with acks=all to be accepted. More than the replication \
+        .doc("How many replicas must be in sync for a produce with acks=all to be accepted. More than the replication \
                factor counts as the replication factor."),
     Definition::boolean("preallocate").of_brokers("log.preallocate").without_effect(ON_FILES),
     Definition::long("remote.copy.lag.bytes", UNLIMITED_OR_MORE, "-1")
@@ -132,27 +134,27 @@ pub(super) const DEFINITIONS: [Definition; 37] = [
         .of_brokers("log.remote.copy.lag.ms")
         .without_effect(ON_COPYING),
     Definition::boolean(REMOTE_COPY_DISABLE)
-        .says("With remote.storage.enable: records leave the brokers' disks only by retention.ms and retention.bytes. \
-               The archive gets them all the same."),
+        .doc("With remote.storage.enable: records leave the brokers' disks only by retention.ms and retention.bytes. \
+               They are still archived."),
     Definition::boolean("remote.log.delete.on.disable")
-        .without_effect("Accepted and without effect: what is in the object store alone stays readable until \
-                         retention.ms or retention.bytes delete it, also without remote.storage.enable."),
+        .without_effect("Accepted and without effect: remote-only records stay readable until retention.ms or \
+                         retention.bytes deletes them, even after remote.storage.enable is turned off."),
     Definition::boolean(REMOTE_STORAGE_ENABLE)
-        .says("Whether old records are in the object store alone, from which consumers get them as before. What stays \
-               on the brokers' disks, local.retention.ms and local.retention.bytes say."),
+        .doc("Enables tiered storage: old records are kept only in the object store and stay readable. \
+               local.retention.ms and local.retention.bytes limit what stays on local disk."),
     Definition::long(RETENTION_BYTES, Accepts::Number { min: i64::MIN, max: i64::MAX }, "-1")
         .of_brokers("log.retention.bytes")
-        .says("The bytes of a partition that are kept where its oldest records are deleted; -1: size deletes nothing. \
-               Records go in steps of 64 KiB or about a thousandth of the partition, whichever is more."),
+        .doc("The size in bytes above which a partition's oldest records are deleted; -1: no size limit. \
+               Records are deleted in steps of 64 KiB or about a thousandth of the partition, whichever is more."),
     Definition::long(RETENTION_MS, UNLIMITED_OR_MORE, "604800000")
         .of_brokers("log.retention.ms")
-        .says("The age in ms, by the records' timestamps, at which records are deleted; -1: age deletes nothing. \
-               Records go in steps of 64 KiB or about a thousandth of the partition, whichever is more, once the newest \
-               of the step is that old."),
+        .doc("The age in ms, by the records' timestamps, at which records are deleted; -1: no time limit. \
+               Records are deleted in steps of 64 KiB or about a thousandth of the partition, whichever is more, once the newest \
+               record of a step reaches that age."),
     // Kafka takes no less than 1 MiB today. Older versions did, and so do we.
     Definition::int(SEGMENT_BYTES, Accepts::Number { min: 14, max: I32_MAX }, "1073741824")
         .of_brokers("log.segment.bytes")
-        .on_compacted("On compacted topics: the newest records are cleaned once they are this many bytes. Without \
+        .on_compacted("On compacted topics: the newest records are compacted once they reach this many bytes. Without \
                        effect on others: there are no segment files."),
     Definition::int("segment.index.bytes", Accepts::Number { min: 4, max: I32_MAX }, "10485760")
         .of_brokers("log.index.size.max.bytes")
@@ -160,12 +162,12 @@ pub(super) const DEFINITIONS: [Definition; 37] = [
     Definition::long("segment.jitter.ms", FROM_0, "0").of_brokers_if_set("log.roll.jitter.ms").without_effect(ON_FILES),
     Definition::long(SEGMENT_MS, FROM_1, "604800000")
         .of_brokers_if_set("log.roll.ms")
-        .on_compacted("On compacted topics: the newest records are cleaned once they are this old, in ms. Without \
+        .on_compacted("On compacted topics: the newest records are compacted once they reach this age in ms. Without \
                        effect on others: there are no segment files."),
     Definition::boolean("unclean.leader.election.enable")
         .of_brokers("unclean.leader.election.enable")
         .only_false("a replica that lacks acknowledged records is never elected; use 'false'")
-        .says("Whether a replica that lacks acknowledged records may lead: never."),
+        .doc("Whether a replica that lacks acknowledged records may lead: never."),
 ];
 
 /// Returns the definition of a setting; `None` if there is no such setting.

@@ -8,22 +8,7 @@ use super::definitions::{
 use super::in_force::is_compacted_topic;
 use super::kinds::{ConfigType, Definition, Effect};
 use crate::image::Topic;
-
-/// Where a value comes from, numbered as in `DescribeConfigs` (KIP-226).
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[repr(i8)]
-pub enum ConfigSource {
-    /// Set on the topic.
-    Topic = 1,
-    /// Set at run time for this broker.
-    OneBroker = 2,
-    /// Set at run time for all brokers.
-    AllBrokers = 3,
-    /// The node's configuration.
-    Broker = 4,
-    /// Built in.
-    Default = 5,
-}
+pub use chronik_util::ConfigSource;
 
 /// The name of a setting, its value, and where it has that.
 pub type Synonym = (&'static str, String, ConfigSource);
@@ -48,7 +33,7 @@ pub struct ConfigEntry {
 }
 
 impl ConfigEntry {
-    /// Whether nobody set it on the topic.
+    /// Whether the topic has no override.
     pub fn is_default(&self) -> bool {
         self.source != ConfigSource::Topic
     }
@@ -76,7 +61,9 @@ fn entry(definition: &Definition, topic: &Topic, defaults: &TopicDefaults) -> Co
     let on_topic = topic.config.get(name).map(|value| (name, value.clone(), ConfigSource::Topic));
     let mut synonyms: Vec<_> = on_topic.into_iter().chain(of_brokers(definition, defaults)).collect();
     if topic.internal {
-        synonyms.retain(|(.., source)| !matches!(source, ConfigSource::OneBroker | ConfigSource::AllBrokers));
+        synonyms.retain(|(.., source)| {
+            !matches!(source, ConfigSource::DynamicBroker | ConfigSource::DynamicDefaultBroker)
+        });
     }
     let in_force = synonyms.first().map(|(_, value, source)| (value.clone(), *source));
     let (value, source) = in_force.unwrap_or_else(|| (default.to_owned(), ConfigSource::Default));
@@ -91,9 +78,9 @@ fn entry(definition: &Definition, topic: &Topic, defaults: &TopicDefaults) -> Co
 /// What holds for topics that do not set this: by what was set at run time, by the node's configuration, and without either.
 fn of_brokers(definition: &Definition, defaults: &TopicDefaults) -> Vec<Synonym> {
     let Some(name) = definition.of_brokers else { return Vec::new() };
-    // A node's configuration that says the same as the built-in value says nothing.
+    // A configured value that equals the built-in default counts as not configured.
     let on_node = of_node(definition.name, defaults).filter(|value| value != definition.default);
-    let on_node = on_node.map(|value| (name, value, ConfigSource::Broker));
+    let on_node = on_node.map(|value| (name, value, ConfigSource::StaticBroker));
     let set = defaults.at_run_time.values(name).map(|(value, source)| (name, value.to_owned(), source));
     let built_in = || (name, definition.default.to_owned(), ConfigSource::Default);
     set.chain(on_node).chain(definition.brokers_have_default.then(built_in)).collect()

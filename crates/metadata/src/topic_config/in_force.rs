@@ -1,4 +1,4 @@
-//! What the settings of a topic come to, for the parts of a node that go by them.
+//! The effective values of a topic's settings.
 
 use std::str::FromStr;
 
@@ -13,7 +13,7 @@ use crate::image::Topic;
 use crate::topic_name::CLUSTER_HISTORY;
 
 /// The local retention is that of the topic as a whole.
-const AS_A_WHOLE: i64 = -2;
+const SAME_AS_RETENTION: i64 = -2;
 
 /// The age in ms at which the topic's records are deleted; `None`: never. Of the internal topics, only the cluster's
 /// history is subject to retention.
@@ -49,7 +49,7 @@ pub fn local_retention_bytes(topic: &Topic, defaults: &TopicDefaults) -> Option<
 
 fn local_limit(topic: &Topic, defaults: &TopicDefaults, name: &str, of_all: Option<u64>) -> Option<u64> {
     match in_force(topic, defaults, name) {
-        AS_A_WHOLE => of_all,
+        SAME_AS_RETENTION => of_all,
         _ if in_force(topic, defaults, REMOTE_COPY_DISABLE) => of_all,
         limit => u64::try_from(limit).ok(),
     }
@@ -75,7 +75,7 @@ pub fn deletes_records(topic: &Topic, defaults: &TopicDefaults) -> bool {
     may_expire(topic) && set(topic, defaults, CLEANUP_POLICY).is_none_or(is_deleted)
 }
 
-/// Whether of the topic's records only the newest of each key stay for good.
+/// Whether the topic is compacted.
 pub(super) fn is_compacted_topic(topic: &Topic, defaults: &TopicDefaults) -> bool {
     !topic.internal && set(topic, defaults, CLEANUP_POLICY).is_some_and(is_compacted)
 }

@@ -25,8 +25,8 @@ pub struct Incoming {
     pub requires_keys: bool,
 }
 
-/// Returns what the topic says about batches of producers. It is asked for each of them, so this allocates nothing unless batches
-/// are compressed anew.
+/// Returns the topic's settings for produced batches. It is called for each batch, so it allocates only if
+/// batches are recompressed.
 pub fn incoming(topic: &Topic, defaults: &TopicDefaults) -> Incoming {
     Incoming {
         max_ahead_ms: in_force(topic, defaults, MAX_TIMESTAMP_AHEAD),

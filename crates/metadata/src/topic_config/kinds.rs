@@ -157,7 +157,7 @@ impl Definition {
         Self { of_brokers: Some(name), ..self }
     }
 
-    pub(super) const fn says(self, documentation: &'static str) -> Self {
+    pub(super) const fn doc(self, documentation: &'static str) -> Self {
         Self { documentation, ..self }
     }
 

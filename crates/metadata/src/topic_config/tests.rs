@@ -1,4 +1,4 @@
-//! Settings of topics: accepted, refused, in force.
+//! Settings of topics: accepted, rejected, in force.
 
 use super::*;
 use crate::{CONSUMER_OFFSETS, Topic};
@@ -12,7 +12,7 @@ const DEFAULTS: &TopicDefaults = &TopicDefaults {
     max_message_bytes: 1_000,
     retention_ms: Some(7_000),
     retention_bytes: None,
-    at_run_time: AtRunTime::NOTHING,
+    at_run_time: DynamicDefaults::NOTHING,
 };
 
 fn topic(name: &str, config: &[(&str, &str)]) -> Topic {
@@ -56,10 +56,10 @@ fn what_kafka_takes_is_accepted() {
 }
 
 #[test]
-fn what_no_topic_can_have_is_refused_by_name() {
+fn what_no_topic_can_have_is_rejected_by_name() {
     assert_eq!(
         refusal("message.format.version", "3.0"),
-        "topic setting 'message.format.version' is one of older versions of Kafka and has no effect: leave it out"
+        "topic setting 'message.format.version' belongs to older Kafka versions and has no effect: remove it"
     );
     assert_eq!(
         refusal("cleanup.policy", "shrink"),
@@ -218,7 +218,7 @@ fn the_values_in_force_are_described() {
     };
     let expected = [
         ("retention.bytes", "-1".to_owned(), ConfigSource::Default),
-        ("retention.ms", "7000".to_owned(), ConfigSource::Broker),
+        ("retention.ms", "7000".to_owned(), ConfigSource::StaticBroker),
     ];
     assert_eq!(described(&[]), expected);
     assert_eq!(described(&[("retention.ms", "1")])[1], ("retention.ms", "1".into(), ConfigSource::Topic));

@@ -1,4 +1,4 @@
-//! Appending: order, offsets, rounds, terms.
+//! Appending: order, offsets, proposals, terms.
 
 use std::sync::mpsc;
 
@@ -35,10 +35,11 @@ async fn an_answered_batch_is_readable_with_its_base_offset_and_leader_epoch() {
 }
 
 #[tokio::test]
-async fn what_is_queued_during_a_round_shares_the_next_entry() {
+async fn what_is_queued_during_a_proposal_shares_the_next_entry() {
     let node = Node::start().await;
     let first = node.queue(&batch(1));
-    until("the first round is under way", || node.partition.node.queued.load(Ordering::Relaxed) == 0).await;
+    until("the first proposal is in flight", || node.partition.node.queued.load(Ordering::Relaxed) == 0)
+        .await;
     let others = [2, 3].map(|records| node.queue(&batch(records)));
     answer(first).await.unwrap();
     for other in others {
@@ -125,7 +126,8 @@ async fn batches_wait_while_the_disk_is_behind() {
     };
     other.append(vec![entry(0, 1)], Box::new(wait)).unwrap();
     held.recv().unwrap();
-    // This exceeds the limit of the WAL's queue. The WAL would refuse the next entry, and a refused append ends a group's core.
+    // This exceeds the limit of the WAL's queue. The WAL would reject the next entry, and a rejected append
+    // ends a group's core.
     other.append(vec![entry(1, 5 << 20)], Box::new(drop)).unwrap();
     let appended = node.queue(&batch(1));
     tokio::time::sleep(Duration::from_millis(50)).await;

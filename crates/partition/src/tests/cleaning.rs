@@ -16,7 +16,7 @@ fn keyed(keys: &[u8], value: Option<u8>) -> Bytes {
     builder.finish().unwrap()
 }
 
-/// The offset, key and value of every record, as a consumer gets them who begins at `offset`.
+/// The offset, key and value of every record, as read by a consumer that begins at `offset`.
 async fn consume(node: &Node, mut offset: i64) -> Vec<(i64, u8, Option<u8>)> {
     let mut all = Vec::new();
     while offset < node.partition.bounds().1 {

@@ -71,7 +71,7 @@ async fn the_log_start_does_not_go_back_and_says_where_it_is() {
 }
 
 #[tokio::test]
-async fn a_deletion_during_a_round_disturbs_neither() {
+async fn a_deletion_during_a_proposal_disturbs_neither() {
     let node = Node::start().await;
     node.append(&sequenced(9, 0, 0, 2)).await.unwrap();
     for sequence in (2..40).step_by(2) {
@@ -145,7 +145,7 @@ async fn what_has_expired_is_named_until_it_is_deleted() {
     let node = Node::start().await;
     for timestamp in [1_000, 2_000] {
         node.append(&timed(&[timestamp])).await.unwrap();
-        // Large enough for the next batch to begin a new stretch of the time index.
+        // Large enough for the next batch to begin a new interval of the time index.
         node.append(&large(64 << 10)).await.unwrap();
     }
     let size = node.partition.log_bytes();
@@ -195,7 +195,7 @@ async fn what_goes_by_its_age_is_known_beforehand() {
     node.append(&timed(&[100, 110])).await.unwrap();
     node.append(&timed(&[120])).await.unwrap();
     let retention = Retention { ms: Some(1_000), bytes: Some(0) };
-    // Both batches are in one stretch of the time index, and expire with its newest record.
+    // Both batches are in one interval of the time index, and expire with its newest record.
     assert_eq!(node.partition.expiring(1, retention, 1_120), None);
     assert_eq!(node.partition.expiring(1, retention, 1_121), Some(Expiring { records: 2, at_ms: 1_121 }));
     assert_eq!(node.partition.expiring(3, retention, 9_999), None, "there is nothing to read");

@@ -1,4 +1,4 @@
-//! The sequence numbers of producers are checked against the log and within a round.
+//! The sequence numbers of producers are checked against the log and within a proposal.
 
 use super::*;
 
@@ -13,7 +13,7 @@ async fn a_duplicate_gets_the_first_offset_and_is_not_written() {
 }
 
 #[tokio::test]
-async fn a_duplicate_in_the_same_round_waits_for_it_and_gets_the_same_offset() {
+async fn a_duplicate_in_the_same_proposal_waits_for_it_and_gets_the_same_offset() {
     let node = Node::start().await;
     let batches = [batch(4), sequenced(9, 0, 0, 2), sequenced(9, 0, 0, 2), sequenced(9, 0, 2, 1)];
     let mut receivers = batches.map(|batch| node.queue(&batch));
@@ -27,7 +27,7 @@ async fn a_duplicate_in_the_same_round_waits_for_it_and_gets_the_same_offset() {
 }
 
 #[tokio::test]
-async fn a_gap_is_out_of_order_against_the_log_and_against_the_round() {
+async fn a_gap_is_out_of_order_against_the_log_and_against_the_proposal() {
     let node = Node::start().await;
     let [begun, gap, next] = [(0, 2), (5, 1), (2, 1)].map(|(s, n)| node.queue(&sequenced(9, 0, s, n)));
     assert_eq!(answer(begun).await, Ok(0));
@@ -50,15 +50,15 @@ async fn the_second_batch_is_not_taken_when_the_first_was_refused() {
 #[tokio::test]
 async fn who_is_not_known_and_insists_begins_anywhere() {
     let node = Node::start().await;
-    let insisting = |sequence| NewBatch { insists: true, ..new_batch(&sequenced(9, 0, sequence, 1), None) };
-    assert_eq!(answer(node.partition.append(insisting(77))).await, Ok(0));
+    let resent = |sequence| NewBatch { insists: true, ..new_batch(&sequenced(9, 0, sequence, 1), None) };
+    assert_eq!(answer(node.partition.append(resent(77))).await, Ok(0));
     assert_eq!(node.append(&sequenced(9, 0, 78, 1)).await, Ok(1));
-    let gap = answer(node.partition.append(insisting(99))).await;
+    let gap = answer(node.partition.append(resent(99))).await;
     assert_eq!(gap, Err(AppendError::OutOfOrderSequence { expected: 79 }), "it is known now");
 }
 
 #[tokio::test]
-async fn an_older_epoch_is_fenced_by_the_log_and_by_the_round() {
+async fn an_older_epoch_is_fenced_by_the_log_and_by_the_proposal() {
     let node = Node::start().await;
     let [newer, older] = [1, 0].map(|epoch| node.queue(&sequenced(9, epoch, 0, 1)));
     assert_eq!(answer(newer).await, Ok(0));

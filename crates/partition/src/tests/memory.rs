@@ -1,4 +1,4 @@
-//! The memory of batches that wait for a round is bounded.
+//! The memory of batches that wait for a proposal is bounded.
 
 use super::*;
 

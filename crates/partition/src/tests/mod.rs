@@ -1,20 +1,20 @@
 //! The partition over a real Raft group of one voter: WAL, openraft and state machine as in a node, nothing faked.
 //!
-//! The tests run on one thread. Everything that a test does between two `await`s therefore happens within one round,
-//! which is how the tests let several things happen at the same time.
+//! The tests run on one thread. Everything that a test does between two `await`s therefore happens within one
+//! proposal, which is how the tests let several things happen at the same time.
 
 mod appending;
 mod cleaning;
 mod damage;
 mod deleting;
 mod idempotence;
+mod in_flight;
 mod memory;
 mod reading;
 mod restarting;
 mod restoring;
 mod times;
 mod transactions;
-mod under_way;
 mod waiting;
 
 use std::io::Write;

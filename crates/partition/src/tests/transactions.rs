@@ -1,4 +1,4 @@
-//! Batches and markers of transactions are judged against the log and within a round.
+//! Batches and markers of transactions are judged against the log and within a proposal.
 
 use chronik_log::producers::MAX_PRODUCERS;
 use chronik_log::{Marker, NewMarker, Outcome, ProducerEpoch};
@@ -6,7 +6,7 @@ use chronik_log::{Marker, NewMarker, Outcome, ProducerEpoch};
 use super::*;
 
 #[tokio::test]
-async fn a_marker_counts_for_what_is_behind_it_in_its_own_round() {
+async fn a_marker_counts_for_what_is_behind_it_in_its_own_proposal() {
     let node = Node::start().await;
     let producer = ProducerEpoch { id: 9, epoch: 0 };
     let marker = Marker { producer, outcome: Outcome::Abort, coordinator_epoch: 0, serial: 1 };

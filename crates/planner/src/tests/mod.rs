@@ -1,9 +1,9 @@
 //! What the planner promises: examples of each goal, and laws that hold for all views.
 
 mod balance;
-mod laws;
 mod load;
-mod mending;
+mod properties;
+mod repair;
 
 use std::collections::BTreeMap;
 

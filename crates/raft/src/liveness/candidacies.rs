@@ -1,7 +1,7 @@
 //! The part of the driver that looks for groups without a leader, and makes this node a candidate when [`elections`](super::elections) says
 //! so.
 //!
-//! Must never: wait for an election, or look closely at more than a few of the groups in a line at a time.
+//! Must never: wait for an election, or inspect more than a few queued groups at a time.
 
 use std::sync::Arc;
 
@@ -16,8 +16,8 @@ use crate::groups::Groups;
 use crate::transport::Peers;
 use crate::types::{GroupId, RaftNodeId};
 
-/// The most groups of a line that are looked at in one go.
-const AT_HAND: usize = 1024;
+/// The most groups of an election queue that are checked in one pass.
+const MAX_CHECKED: usize = 1024;
 
 impl Liveness {
     /// This broker, and those that it reaches.
@@ -32,22 +32,23 @@ impl Liveness {
         self.find_leaderless(&groups, now);
         let reachable = self.reachable_brokers(groups.peers());
         let run_for = |id| groups.get(id).is_some_and(|group| self.run_if_due(&group, &reachable, now));
-        // A newly elected leader takes the lock of the elections too, so it is not held while groups are looked at.
+        // A newly elected leader takes the lock of the elections too, so it is not held while groups are
+        // checked.
         let elections = || self.inner.elections.lock();
 
         let free = elections().free(Kind::Busy, now);
         let busy = elections().busy();
         busy.into_iter().filter(|id| run_for(*id)).take(free).for_each(drop);
 
-        for kind in [Kind::New, Kind::Sleeper] {
+        for kind in [Kind::New, Kind::Quiesced] {
             let free = elections().free(kind, now);
-            let at_hand = elections().in_line(kind).min(AT_HAND);
-            let in_turn = std::iter::from_fn(|| elections().take_turn(kind)).take(at_hand);
+            let candidates = elections().queue_len(kind).min(MAX_CHECKED);
+            let in_turn = std::iter::from_fn(|| elections().take_turn(kind)).take(candidates);
             in_turn.filter(|id| run_for(*id)).take(free).for_each(drop);
         }
     }
 
-    /// Tells the elections which groups have got or lost their leader.
+    /// Records which groups have gained or lost their leader.
     fn find_leaderless(&self, groups: &Groups, now: Instant) {
         let alive = self.alive();
         let sweep = self.inner.sweeps.lock().take(&alive);
@@ -88,18 +89,19 @@ impl Liveness {
     /// Makes this node a candidate in a group without a leader, if it is its turn. Returns whether it did.
     fn run_if_due(&self, group: &Arc<Group>, reachable: &[i32], now: Instant) -> bool {
         let is_reachable = |broker| reachable.contains(&broker);
-        // A sleeper is not woken for an election that it cannot win.
-        if group.is_asleep() && !group.is_majority(|voter| is_reachable(voter.broker())) {
+        // A quiesced group is not woken for an election that it cannot win.
+        if group.is_quiesced() && !group.is_majority(|voter| is_reachable(voter.broker())) {
             return false;
         }
         let (id, voters) = (group.id(), group.voters());
         let is_overdue = self.inner.elections.lock().is_overdue(id, now);
         let leader_is_lost =
             self.leader_is_lost(group, &voters, now) || (is_overdue && self.leader_is_back(group));
-        let heir_since = group.voted_for().filter(|(heir, _)| is_reachable(heir.broker())).map(|(_, at)| at);
+        let voted_at =
+            group.voted_for().filter(|(target, _)| is_reachable(target.broker())).map(|(_, at)| at);
         let (rank, jitter) = (rank(&voters, group.me(), is_reachable), self.inner.random.lock().random());
         let candidacy =
-            self.inner.elections.lock().candidacy(id, rank, leader_is_lost, heir_since, now, jitter);
+            self.inner.elections.lock().candidacy(id, rank, leader_is_lost, voted_at, now, jitter);
         match candidacy {
             Some(Candidacy::TakeOver) => group.take_over(),
             Some(Candidacy::Elect) => group.elect(),
@@ -108,9 +110,10 @@ impl Liveness {
         candidacy.is_some()
     }
 
-    /// Whether the leader that this replica last followed is reachable, although no node claims the group. That leader
-    /// has restarted, or has stepped down or aside without a successor. This is false while this node does not hear a
-    /// majority: no candidate could win then, and the leader continues once it hears a majority again.
+    /// Whether the leader that this replica last followed is reachable, although no node claims the group.
+    /// That leader has restarted, or has stepped down without a successor. This is false while this node does
+    /// not hear a majority: no candidate could win then, and the leader continues once it hears a majority
+    /// again.
     fn leader_is_back(&self, group: &Group) -> bool {
         group.last_leader().is_some_and(|leader| self.is_reachable(leader.broker()))
             && self.hears_a_majority(group)
@@ -126,11 +129,11 @@ impl Liveness {
 }
 
 fn kind_of(group: &Group) -> Kind {
-    if !group.is_asleep() {
+    if !group.is_quiesced() {
         Kind::Busy
     } else if group.log().state().vote.is_none() {
         Kind::New
     } else {
-        Kind::Sleeper
+        Kind::Quiesced
     }
 }

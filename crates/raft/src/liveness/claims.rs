@@ -1,19 +1,19 @@
-//! Which node claims to lead which group: this node's own claims, and those of its peers.
+//! Leadership claims of this node and its peers.
 //!
 //! The first gossip of a session is complete and replaces everything that the peer has claimed before; later ones contain only
 //! changes. Of two claims to a group, the one with the higher term stands. A claim with an empty ISR renounces the group.
 //!
-//! If the link between two nodes is cut, a third node that hears both tells each of them what the other leads. This
-//! *hearsay* is always complete.
+//! If the link between two nodes is cut, a third node that reaches both relays each one's claims to the
+//! other. These relayed claims (`Hearsay`) are always complete.
 //!
-//! Must never: do I/O, read a clock, or judge who is alive.
+//! Must never: do I/O, read a clock, or decide which nodes are alive.
 
 use std::collections::{BTreeMap, HashMap};
 
 use crate::transport::wire::{self, Hearsay};
 use crate::types::GroupId;
 
-/// Who leads a group.
+/// The leader, term and ISR of a group.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Leadership {
     /// The leader's broker id.
@@ -27,8 +27,8 @@ pub struct Leadership {
 /// A claim to lead, this node's own or a peer's.
 struct Claim {
     leadership: Leadership,
-    /// For a claim of this node: the version in which it last changed. A renounced claim has an empty ISR, and is kept
-    /// so that the peers are told.
+    /// For a claim of this node: the version in which it last changed. A renounced claim has an empty ISR,
+    /// and is kept so that the peers are informed.
     version: u64,
 }
 
@@ -62,7 +62,7 @@ impl Claims {
         self.of.get(&group).map(|c| &c.leadership).filter(|l| !l.isr.is_empty())
     }
 
-    /// The groups that somebody has claimed, also if the claim was renounced.
+    /// All groups with a claim, including renounced ones.
     pub(super) fn groups(&self) -> Vec<GroupId> {
         self.of.keys().copied().collect()
     }
@@ -105,7 +105,7 @@ impl Claims {
         true
     }
 
-    /// Drops this node's claim to a group that has left it. The peers are not told.
+    /// Drops this node's claim to a group that has left it. The peers are not informed.
     pub(super) fn forget(&mut self, group: GroupId) {
         if let Some(claim) = self.of.get(&group).filter(|c| c.leadership.leader == self.me) {
             self.own.remove(&claim.version);

@@ -1,4 +1,4 @@
-//! Which peers this node hears, and which of them are therefore alive.
+//! Failure detection: which peers are reachable, and which are alive.
 //!
 //! A peer is reachable while its gossip arrives here and confirms that this node's gossip arrives there. It is no
 //! longer reachable when either has been missing for an election timeout, or when a stream breaks. If a link works in
@@ -38,7 +38,7 @@ pub(super) struct Change {
 
 /// What a peer's gossip says about which nodes hear each other.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Hearing {
+pub(super) struct PeerContacts {
     /// The brokers that the peer hears.
     pub(super) hears: Vec<i32>,
     /// When this node sent the newest gossip that has reached the peer; `None` if none has in this session.
@@ -52,13 +52,13 @@ pub(super) struct Contacts {
     election: Duration,
     /// How much older than an election timeout a confirmation may be, because it only arrives with the peer's next gossip.
     round_trip: Duration,
-    peers: HashMap<i32, Heard>,
+    peers: HashMap<i32, PeerContact>,
     /// The brokers that this node hears, as its last gossip said.
     said: Vec<i32>,
 }
 
 /// The contact with one peer.
-struct Heard {
+struct PeerContact {
     /// When the peer's last gossip arrived; `None` if the peer has never been heard.
     at: Option<Instant>,
     /// When this node sent the newest gossip that the peer has confirmed, or when the peer's session began.
@@ -77,13 +77,13 @@ struct Heard {
     hears: Vec<i32>,
     /// When the peer sent its last gossip, by its own clock.
     sent_at: u64,
-    /// For each other broker, the version of its claims that this peer was last told as hearsay.
+    /// For each other broker, the version of its claims that this peer was last sent as relayed claims.
     told_of: HashMap<i32, u64>,
     /// How often [`Contacts::changes`] has reported the peer: odd while the peer is reachable.
-    passages: u64,
+    reachability_changes: u64,
 }
 
-impl Heard {
+impl PeerContact {
     fn never(now: Instant) -> Self {
         Self {
             at: None,
@@ -96,7 +96,7 @@ impl Heard {
             hears: Vec::new(),
             sent_at: 0,
             told_of: HashMap::new(),
-            passages: 0,
+            reachability_changes: 0,
         }
     }
 
@@ -116,14 +116,14 @@ impl Contacts {
     }
 
     /// When the contact with the peer was lost, or will be if nothing more is heard of it.
-    fn lost_at(&self, heard: &Heard) -> Instant {
+    fn lost_at(&self, heard: &PeerContact) -> Instant {
         let silent = heard.at.map_or(heard.answered, |at| at + self.election);
         let deaf = heard.answered + self.election + self.round_trip;
         let broke = if heard.contact == Contact::Good { deaf } else { heard.broke };
         silent.min(deaf).min(broke)
     }
 
-    fn reachable(&self, peer: i32, now: Instant) -> Option<&Heard> {
+    fn reachable(&self, peer: i32, now: Instant) -> Option<&PeerContact> {
         self.peers.get(&peer).filter(|heard| heard.at.is_some() && now < self.lost_at(heard))
     }
 
@@ -146,10 +146,10 @@ impl Contacts {
         let Some(heard) = self.peers.get(&peer) else { return false };
         let lost = self.lost_at(heard);
         let is_reachable = heard.at.is_some() && now < lost;
-        let vouches = |(other, h): (&i32, &Heard)| {
+        let hears_peer = |(other, h): (&i32, &PeerContact)| {
             h.hears.contains(&peer) && h.at.is_some_and(|at| at > lost) && self.is_reachable(*other, now)
         };
-        is_reachable || self.peers.iter().any(vouches)
+        is_reachable || self.peers.iter().any(hears_peer)
     }
 
     /// The peers that are alive, including those that only other nodes hear.
@@ -170,8 +170,8 @@ impl Contacts {
         1 + voters.iter().filter(misses).count() > voters.len() / 2
     }
 
-    /// Moves the last signs of life of all peers forward by the time in which this node itself stood still and could hear nobody.
-    pub(super) fn excuse(&mut self, standstill: Duration) {
+    /// Moves every peer's last sign of life forward by the time for which this node itself was paused.
+    pub(super) fn discount_pause(&mut self, standstill: Duration) {
         for heard in self.peers.values_mut() {
             heard.at = heard.at.map(|at| at + standstill);
             heard.answered += standstill;
@@ -216,8 +216,8 @@ impl Contacts {
     }
 
     /// Takes in a gossip of the peer. Returns whether it is the first of its session.
-    pub(super) fn heard(&mut self, peer: i32, said: Hearing, now: Instant) -> bool {
-        let Hearing { hears, answers, sent_at } = said;
+    pub(super) fn heard(&mut self, peer: i32, said: PeerContacts, now: Instant) -> bool {
+        let PeerContacts { hears, answers, sent_at } = said;
         let heard = self.of(peer, now);
         let first_of_session = std::mem::take(&mut heard.fresh_session);
         if first_of_session || heard.contact != Contact::Good {
@@ -252,8 +252,8 @@ impl Contacts {
         (hears, is_news)
     }
 
-    /// Returns the peers whose claims `to` is to be told as hearsay. This node hears them and `to` does not, and
-    /// `version_of` has changed since `to` was last told.
+    /// Returns the peers whose claims `to` is to be sent as relayed claims. This node hears them and `to`
+    /// does not, and `version_of` has changed since `to` was last sent.
     pub(super) fn unheard_by(&mut self, to: i32, heard: &[i32], version_of: impl Fn(i32) -> u64) -> Vec<i32> {
         let Some(told) = self.peers.get_mut(&to).filter(|h| h.at.is_some()) else { return Vec::new() };
         let unheard = heard.iter().copied().filter(|peer| *peer != to && !told.hears.contains(peer));
@@ -271,7 +271,7 @@ impl Contacts {
     }
 
     /// Lets the next gossip to the peer have all claims of this node.
-    pub(super) fn tell_anew(&mut self, peer: i32, now: Instant) {
+    pub(super) fn resend_all_claims(&mut self, peer: i32, now: Instant) {
         self.of(peer, now).told = 0;
     }
 
@@ -281,8 +281,8 @@ impl Contacts {
         let mut changes = Vec::new();
         for (peer, heard) in &mut self.peers {
             let reachable = reachable.contains(peer);
-            if reachable == heard.passages.is_multiple_of(2) {
-                heard.passages += 1;
+            if reachable == heard.reachability_changes.is_multiple_of(2) {
+                heard.reachability_changes += 1;
                 changes.push(Change { peer: *peer, reachable, contact: heard.contact });
             }
         }
@@ -290,8 +290,8 @@ impl Contacts {
     }
 
     /// How often [`Contacts::changes`] has reported each peer: odd while the peer is reachable.
-    pub(super) fn passages(&self) -> HashMap<i32, u64> {
-        self.peers.iter().map(|(peer, heard)| (*peer, heard.passages)).collect()
+    pub(super) fn reachability_changes(&self) -> HashMap<i32, u64> {
+        self.peers.iter().map(|(peer, heard)| (*peer, heard.reachability_changes)).collect()
     }
 
     /// Forgets a peer that this node has disconnected from. The peer's own stream may stay open, even until the peer is
@@ -299,13 +299,17 @@ impl Contacts {
     /// only changes, so whether the session is fresh must be kept.
     pub(super) fn forget(&mut self, peer: i32, now: Instant) {
         if let Some(heard) = self.peers.get_mut(&peer) {
-            let passages = heard.passages.next_multiple_of(2);
-            *heard = Heard { fresh_session: heard.fresh_session, passages, ..Heard::never(now) };
+            let reachability_changes = heard.reachability_changes.next_multiple_of(2);
+            *heard = PeerContact {
+                fresh_session: heard.fresh_session,
+                reachability_changes,
+                ..PeerContact::never(now)
+            };
         }
     }
 
-    fn of(&mut self, peer: i32, now: Instant) -> &mut Heard {
-        self.peers.entry(peer).or_insert_with(|| Heard::never(now))
+    fn of(&mut self, peer: i32, now: Instant) -> &mut PeerContact {
+        self.peers.entry(peer).or_insert_with(|| PeerContact::never(now))
     }
 }
 

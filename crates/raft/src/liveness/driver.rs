@@ -1,10 +1,10 @@
-//! The driver's task. Every half heartbeat interval, and whenever it is woken, the driver checks which nodes have died,
-//! becomes a candidate in groups that have lost their leader, and tells the peers what this node leads.
+//! The driver's task. Every half heartbeat interval, and whenever it is woken, the driver checks which nodes
+//! have died, campaigns in groups that have lost their leader, and gossips this node's leaderships.
 //!
-//! A leader that no longer hears a majority of its group's voters cannot commit anything, and the other voters elect a
-//! new leader. The old leader steps aside, so that its clients turn to the other nodes. When it hears a majority again, it
-//! asks them with a heartbeat, and continues to lead if they still follow it. Gossip cannot tell: a later leader that is dead, or has stepped
-//! aside too, claims nothing.
+//! A leader that cannot reach a majority of its voters cannot commit, and the other voters elect a new
+//! leader. The old leader steps down so that its clients move to other nodes. When it reaches a majority
+//! again, it sends a heartbeat and resumes leading if they still follow it. Gossip is not enough for that
+//! check: a later leader that has died or stepped down claims nothing.
 //!
 //! The peers' gossip is processed on the same thread. While thousands of groups lack a leader a check takes
 //! milliseconds, and each newly elected leader triggers one. The driver therefore rests after each check, so that the
@@ -19,10 +19,10 @@ use tracing::{info, warn};
 
 use super::Liveness;
 use super::contacts::Contact;
+use super::disk_pressure::room_to_wire;
 use super::heartbeats::HeartbeatQueue;
 use super::isr_schedule::IsrSchedule;
-use super::rooms::room_to_wire;
-use super::sleepers::Sleepers;
+use super::quiesced::QuiescedGroups;
 use crate::group::Group;
 use crate::groups::Groups;
 use crate::replication::{Progress, Replication};
@@ -35,30 +35,32 @@ use crate::types::{GroupId, METADATA_GROUP};
 /// How long the driver rests after a check, as a multiple of the time that the check took.
 const REST: u32 = 3;
 
-/// Notices when this thread, or the whole machine, has stood still. The peers could not be heard during such a pause,
-/// so it must not count as their silence.
+/// Detects pauses of this thread or the whole machine. No gossip can be received during a pause, so it must
+/// not count as the peers' silence.
 struct PauseDetector {
     checked: Instant,
     /// The longest time between two checks that is not taken for a pause.
-    patience: Duration,
+    timeout: Duration,
 }
 
 impl PauseDetector {
     /// How long the pause was, if there was one since the last check.
     fn check(&mut self, now: Instant) -> Option<Duration> {
         let pause = now.duration_since(std::mem::replace(&mut self.checked, now));
-        (pause > self.patience).then_some(pause)
+        (pause > self.timeout).then_some(pause)
     }
 }
 
-/// What a look at the ISR of a group has found.
+/// The result of checking a group's ISR.
 #[derive(Default)]
-struct Look {
-    /// This node has stepped aside just now.
-    has_stepped_aside: bool,
-    /// A follower that is back has not answered yet, one is behind a sleeper, or this node asks whether it may lead again.
+struct IsrCheck {
+    /// This node has stepped down just now.
+    has_stepped_down: bool,
+    /// A returned follower has not responded yet, a follower lags behind a quiesced leader, or this node must
+    /// confirm that it may lead again.
     needs_heartbeat: bool,
-    /// Another look may find something else, even if no peer comes or goes and the group sleeps.
+    /// The next check may give another result, even if the group is quiesced and no peer's reachability
+    /// changes.
     may_change: bool,
 }
 
@@ -68,13 +70,13 @@ impl Liveness {
         let work = async {
             let mut schedule = IsrSchedule::new(self.inner.timing.election * 2);
             let mut heartbeats = HeartbeatQueue::new(self.inner.timing.heartbeat * 2);
-            let mut sleepers = Sleepers::default();
+            let mut quiesced = QuiescedGroups::default();
             let mut tick = tokio::time::interval(self.inner.timing.heartbeat / 2);
             tick.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
             let mut rested = Instant::now();
             let mut beat: u64 = 0;
-            let patience = self.inner.timing.election / 2;
-            let mut pauses = PauseDetector { checked: Instant::now(), patience };
+            let timeout = self.inner.timing.election / 2;
+            let mut pauses = PauseDetector { checked: Instant::now(), timeout };
             loop {
                 let called = async {
                     // A timer may take a millisecond even if its moment has passed.
@@ -85,8 +87,8 @@ impl Liveness {
                 };
                 let beats = tokio::select! { _ = tick.tick() => true, () = called => false };
                 if let Some(pause) = pauses.check(Instant::now()) {
-                    info!(?pause, "this node stood still, and could hear nobody");
-                    self.inner.contacts.lock().excuse(pause);
+                    info!(?pause, "this node was paused and could not receive heartbeats");
+                    self.inner.contacts.lock().discount_pause(pause);
                 }
                 self.notice_changes_of_contact(&peers);
                 let began = Instant::now();
@@ -105,7 +107,7 @@ impl Liveness {
                     let changed = std::mem::take(&mut *self.inner.changed_voters.lock());
                     self.update_isrs(
                         |group| due.includes(group) || changed.contains(&group),
-                        &mut sleepers,
+                        &mut quiesced,
                         &mut heartbeats,
                     );
                     self.gossip_to_all(&peers, true);
@@ -169,31 +171,31 @@ impl Liveness {
         peers.ids().into_iter().map(|peer| contacts.reachable_for(peer, now)).collect()
     }
 
-    /// Computes the ISRs of the groups that this node leads: of those that are awake and due, and of the sleepers whose turn it is. Steps
-    /// aside in groups in which this node no longer hears a majority.
+    /// Computes the ISRs of the groups that this node leads: the awake ones that are due, and the next batch
+    /// of quiesced ones. Steps down in groups where a majority is unreachable.
     fn update_isrs(
         &self,
         is_due: impl Fn(GroupId) -> bool,
-        sleepers: &mut Sleepers,
+        quiesced: &mut QuiescedGroups,
         heartbeats: &mut HeartbeatQueue,
     ) {
         let Some(groups) = self.groups() else { return };
-        self.note_contacts(&groups, sleepers);
+        self.note_contacts(&groups, quiesced);
         let (mut unanswered, mut left) = (Vec::new(), 0);
         for group in groups.all_awake().into_iter().filter(|group| is_due(group.id())) {
-            if groups.note_if_asleep(&group) {
-                sleepers.add(group.id());
+            if groups.note_if_quiesced(&group) {
+                quiesced.add(group.id());
                 continue;
             }
             let look = self.update_isr(&group);
-            left += usize::from(look.has_stepped_aside);
+            left += usize::from(look.has_stepped_down);
             unanswered.extend(look.needs_heartbeat.then(|| group.id()));
         }
-        left += self.update_isrs_of_sleepers(&groups, sleepers);
+        left += self.update_quiesced_isrs(&groups, quiesced);
         if left > 0 {
             warn!(
                 groups = left,
-                "leads them, and hears no majority of their replicas or could not hand them over: it sends clients away"
+                "this node leads these groups and hears no majority of their replicas, or could not transfer leadership: stepping down"
             );
         }
         for group in heartbeats.next(&unanswered, Instant::now()) {
@@ -203,56 +205,57 @@ impl Liveness {
         }
     }
 
-    fn note_contacts(&self, groups: &Groups, sleepers: &mut Sleepers) {
+    fn note_contacts(&self, groups: &Groups, quiesced: &mut QuiescedGroups) {
         let since = |peer| self.inner.contacts.lock().reachable_since(peer, Instant::now());
-        sleepers.note_contacts(groups.peers().ids().into_iter().map(since).collect(), || groups.ids());
+        quiesced.note_contacts(groups.peers().ids().into_iter().map(since).collect(), || groups.ids());
     }
 
-    /// Returns in how many of them this node has stepped aside.
-    fn update_isrs_of_sleepers(&self, groups: &Groups, sleepers: &mut Sleepers) -> usize {
+    /// Returns in how many of them this node has stepped down.
+    fn update_quiesced_isrs(&self, groups: &Groups, quiesced: &mut QuiescedGroups) -> usize {
         let (mut left, mut kept_waiting) = (0, None);
-        let in_turn = sleepers.take().into_iter().filter_map(|id| groups.get(id));
-        for group in in_turn.filter(|group| group.is_asleep()) {
+        let in_turn = quiesced.take().into_iter().filter_map(|id| groups.get(id));
+        for group in in_turn.filter(|group| group.is_quiesced()) {
             let look = self.update_isr(&group);
-            left += usize::from(look.has_stepped_aside);
-            if look.needs_heartbeat && !group.heartbeat_if_few_wait(groups) {
+            left += usize::from(look.has_stepped_down);
+            if look.needs_heartbeat && !group.try_heartbeat_while_quiesced(groups) {
                 kept_waiting.get_or_insert(group.id());
             }
             if look.needs_heartbeat || look.may_change {
-                sleepers.add(group.id());
+                quiesced.add(group.id());
             }
         }
         if let Some(first) = kept_waiting {
-            sleepers.resume_at(first);
+            quiesced.resume_at(first);
         }
-        // A peer may have fallen silent during these looks, and be heard again before the next.
-        self.note_contacts(groups, sleepers);
+        // A peer may have fallen silent during these checks, and be heard again before the next.
+        self.note_contacts(groups, quiesced);
         left
     }
 
-    fn update_isr(&self, group: &Group) -> Look {
-        let Some(term) = group.elected() else { return Look::default() };
-        let Some(replication) = group.replication() else { return Look::default() };
+    fn update_isr(&self, group: &Group) -> IsrCheck {
+        let Some(term) = group.elected() else { return IsrCheck::default() };
+        let Some(replication) = group.replication() else { return IsrCheck::default() };
         let now = Instant::now();
         let is_heard = self.hears_a_majority(group);
         // A new leader gives the other voters an election timeout to be heard.
-        let is_cut_off = group.is_spent(term) || (!is_heard && group.led_for() > self.inner.timing.election);
+        let is_cut_off =
+            group.is_abandoned(term) || (!is_heard && group.led_for() > self.inner.timing.election);
         let must_ask =
             !is_cut_off && group.leads().is_none() && !self.is_followed_again(group, &replication, now);
         let in_reach = || replication.followers.iter().filter(|f| self.is_reachable(f.node.broker()));
-        // A sleeper sends nothing else by which a follower could catch up.
+        // A quiesced leader sends nothing else that would let a follower catch up.
         let needs_heartbeat = must_ask
             || self.someone_came_back(&replication, now)
-            || (group.is_asleep() && in_reach().any(|follower| follower.matched != replication.last));
+            || (group.is_quiesced() && in_reach().any(|follower| follower.matched != replication.last));
         if must_ask {
-            return Look { has_stepped_aside: false, needs_heartbeat, may_change: true };
+            return IsrCheck { has_stepped_down: false, needs_heartbeat, may_change: true };
         }
-        let is_news = group.step_aside(is_cut_off.then_some(term));
+        let is_news = group.step_down(is_cut_off.then_some(term));
         if is_cut_off {
             if is_news {
                 self.renounces(group.id(), term);
             }
-            return Look { has_stepped_aside: is_news, needs_heartbeat, may_change: false };
+            return IsrCheck { has_stepped_down: is_news, needs_heartbeat, may_change: false };
         }
         let reachable_since = |b| self.inner.contacts.lock().reachable_since(b, now);
         let isr = self.inner.isrs.lock().look(group.id(), term, &replication, now, reachable_since);
@@ -262,10 +265,11 @@ impl Liveness {
             // This node has lost the group in the meantime, and renounced it before the claim above.
             self.withdraw_claim(group.id(), term);
         }
-        Look { has_stepped_aside: false, needs_heartbeat, may_change }
+        IsrCheck { has_stepped_down: false, needs_heartbeat, may_change }
     }
 
-    /// Whether a majority of the voters has answered a message of this leader that was sent after the last of them came back.
+    /// Whether a majority of the voters has responded to a message of this leader that was sent after the
+    /// last of them came back.
     fn is_followed_again(&self, group: &Group, replication: &Replication, now: Instant) -> bool {
         let voters = || replication.followers.iter().filter(|follower| follower.votes);
         let back =

@@ -8,16 +8,18 @@
 //! the leader, or when the leader is alive but has not claimed the group for half an election timeout. If the take-over fails,
 //! because this replica's log lacks entries that another one has, ordinary elections follow, with growing pauses.
 //!
-//! When a node that led thousands of groups dies, all of them are without a leader. If all elections ran at once, they would delay each other
-//! and the gossip, until the next node would be taken for dead. So each [`Kind`] of group has a limited number of elections at a time, and no
-//! kind keeps another waiting. Of the busy groups, those come first that have waited longest. The others stand in a [`Line`].
+//! When a node that led thousands of groups dies, all of them lose their leader. If all elections ran at
+//! once, they would delay each other and the gossip until the next node was considered dead. So each [`Kind`]
+//! of group has its own limit on concurrent elections. Among busy groups, those that have waited longest come
+//! first. The others wait in an [`ElectionQueue`].
 //!
-//! In a long line most groups wait for much longer than the voters are apart. As long as other nodes keep winning elections in it, this node
-//! therefore runs only where it is the first candidate. A group whose first candidate cannot win may have to wait until the line is short.
+//! In a long queue, most groups wait much longer than the stagger between voters. While other nodes keep
+//! winning elections in it, this node therefore campaigns only where it is the first candidate. A group whose
+//! first candidate cannot win may have to wait until the queue is short.
 //!
 //! Must never: do I/O, read a clock, or decide who leads. It proposes candidates, and Raft's votes decide.
 
-mod line;
+mod queue;
 
 use std::collections::BTreeSet;
 use std::collections::hash_map::{Entry, HashMap};
@@ -25,27 +27,28 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use self::line::Line;
+use self::queue::ElectionQueue;
 use crate::timing::Timing;
 use crate::types::{GroupId, RaftNodeId};
 
-/// The most elections of this node that may be under way at a time in busy groups.
-const AT_A_TIME: usize = 256;
+/// The most elections of this node that may be in flight at a time in busy groups.
+const BATCH_LIMIT: usize = 256;
 
-/// What a group was doing when it lost its leader. A sleeper stays one although an election wakes it.
+/// The state of a group when it lost its leader. A quiesced group keeps its kind although an election wakes
+/// it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Kind {
-    /// It was awake, so somebody uses it.
+    /// It was awake, so it is in use.
     Busy,
-    /// It sleeps, and has never had a leader. Somebody waits for the topic.
+    /// It is quiesced and has never had a leader. A client is waiting for the topic.
     New,
-    Sleeper,
+    Quiesced,
 }
 
 /// How this node becomes a candidate.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Candidacy {
-    /// It takes over from the old leader, whose lease may not have run out yet.
+    /// It takes over from the old leader, whose lease may not have expired yet.
     TakeOver,
     /// It holds an ordinary election, which does not begin while a quorum still hears a leader (pre-vote).
     Elect,
@@ -57,9 +60,9 @@ pub(super) struct Elections {
     leaderless: HashMap<GroupId, Leaderless>,
     /// The leaderless groups by their [`Kind`].
     busy: BTreeSet<GroupId>,
-    new: Line,
-    sleepers: Line,
-    /// The groups in which an election of this node may be under way.
+    new: ElectionQueue,
+    quiesced: ElectionQueue,
+    /// The groups in which an election of this node may be in flight.
     running: BTreeSet<GroupId>,
 }
 
@@ -84,7 +87,7 @@ impl Leaderless {
     fn has_election(&self, now: Instant, timing: &Timing) -> bool {
         self.last_try.is_some_and(|begun| match self.kind {
             Kind::Busy => now < self.next_try && now < begun + timing.election / 2,
-            Kind::New | Kind::Sleeper => now < begun + timing.election,
+            Kind::New | Kind::Quiesced => now < begun + timing.election,
         })
     }
 }
@@ -96,31 +99,31 @@ impl Elections {
             timing,
             leaderless: HashMap::new(),
             busy: BTreeSet::new(),
-            new: Line::new(),
-            sleepers: Line::new(),
+            new: ElectionQueue::new(),
+            quiesced: ElectionQueue::new(),
             running: BTreeSet::new(),
         }
     }
 
-    /// The line in which groups of that kind stand; `None` for busy ones.
-    fn line(&mut self, kind: Kind) -> Option<&mut Line> {
+    /// The queue for groups of that kind; `None` for busy ones.
+    fn queue(&mut self, kind: Kind) -> Option<&mut ElectionQueue> {
         match kind {
             Kind::Busy => None,
             Kind::New => Some(&mut self.new),
-            Kind::Sleeper => Some(&mut self.sleepers),
+            Kind::Quiesced => Some(&mut self.quiesced),
         }
     }
 
-    fn line_of(&mut self, group: GroupId) -> Option<&mut Line> {
-        self.line(self.leaderless.get(&group)?.kind)
+    fn queue_of(&mut self, group: GroupId) -> Option<&mut ElectionQueue> {
+        self.queue(self.leaderless.get(&group)?.kind)
     }
 
     /// Notes that the group lacks a leader, unless that is known already.
     pub(super) fn note_leaderless(&mut self, group: GroupId, kind: Kind, now: Instant) {
         if let Entry::Vacant(unknown) = self.leaderless.entry(group) {
             unknown.insert(Leaderless::new(kind, now, &self.timing));
-            match self.line(kind) {
-                Some(line) => line.groups.insert(group),
+            match self.queue(kind) {
+                Some(queue) => queue.groups.insert(group),
                 None => self.busy.insert(group),
             };
         }
@@ -130,24 +133,24 @@ impl Elections {
     pub(super) fn note_win(&mut self, group: GroupId, now: Instant) {
         let begun = self.running.get(&group).and_then(|group| self.leaderless[group].last_try);
         let was_quick = begun.map(|begun| now < begun + self.timing.election / 4);
-        if let Some((line, was_quick)) = self.line_of(group).zip(was_quick) {
-            line.note_election(was_quick);
+        if let Some((queue, was_quick)) = self.queue_of(group).zip(was_quick) {
+            queue.note_election(was_quick);
         }
         self.forget(group);
     }
 
     /// Notes that another node leads the group.
     pub(super) fn note_win_of_another(&mut self, group: GroupId, now: Instant) {
-        if let Some(line) = self.line_of(group) {
-            line.note_win_of_another(now);
+        if let Some(queue) = self.queue_of(group) {
+            queue.note_win_of_another(now);
         }
         self.forget(group);
     }
 
     /// Forgets a group: it has a leader, or has left this node.
     pub(super) fn forget(&mut self, group: GroupId) {
-        if let Some(line) = self.line_of(group) {
-            line.remove(group);
+        if let Some(queue) = self.queue_of(group) {
+            queue.remove(group);
         }
         self.busy.remove(&group);
         self.running.remove(&group);
@@ -158,7 +161,7 @@ impl Elections {
 
     /// All groups that lack a leader.
     pub(super) fn leaderless(&self) -> Vec<GroupId> {
-        self.busy.iter().chain(&self.new.groups).chain(&self.sleepers.groups).copied().collect()
+        self.busy.iter().chain(&self.new.groups).chain(&self.quiesced.groups).copied().collect()
     }
 
     /// The busy groups that lack a leader, those first whose election is due first.
@@ -168,26 +171,26 @@ impl Elections {
         busy
     }
 
-    /// How many groups stand in the line of that kind.
-    pub(super) fn in_line(&mut self, kind: Kind) -> usize {
-        self.line(kind).map_or(0, |line| line.groups.len())
+    /// How many groups wait in the queue of that kind.
+    pub(super) fn queue_len(&mut self, kind: Kind) -> usize {
+        self.queue(kind).map_or(0, |queue| queue.groups.len())
     }
 
-    /// The group in that line whose turn it is.
+    /// The next group in that queue.
     pub(super) fn take_turn(&mut self, kind: Kind) -> Option<GroupId> {
-        self.line(kind)?.take_turn()
+        self.queue(kind)?.take_turn()
     }
 
     /// How many more elections this node may begin now in groups of that kind.
     pub(super) fn free(&mut self, kind: Kind, now: Instant) -> usize {
         let is_over = |group: &GroupId| !self.leaderless[group].has_election(now, &self.timing);
         for group in self.running.extract_if(.., is_over).collect::<Vec<_>>() {
-            if let Some(line) = self.line_of(group) {
-                line.note_election(false);
+            if let Some(queue) = self.queue_of(group) {
+                queue.note_election(false);
             }
         }
         let running = self.running.iter().filter(|group| self.leaderless[group].kind == kind).count();
-        self.line(kind).map_or(AT_A_TIME, |line| line.window).saturating_sub(running)
+        self.queue(kind).map_or(BATCH_LIMIT, |queue| queue.window).saturating_sub(running)
     }
 
     /// Since when the group has lacked a leader, if it does.
@@ -201,21 +204,21 @@ impl Elections {
     }
 
     /// Decides whether this node becomes a candidate now, in a group that [lacks a leader](Self::note_leaderless). The node has the given
-    /// [`rank`] in the group. `heir_since` is when this replica voted for another live replica, if it did. `jitter` (0
+    /// [`rank`] in the group. `voted_at` is when this replica voted for another live replica, if it did. `jitter` (0
     /// to 1) varies the pause between ordinary elections, so that two candidates do not collide again and again.
     pub(super) fn candidacy(
         &mut self,
         id: GroupId,
         rank: Option<u32>,
         leader_is_lost: bool,
-        heir_since: Option<Instant>,
+        voted_at: Option<Instant>,
         now: Instant,
         jitter: f64,
     ) -> Option<Candidacy> {
         let Timing { heartbeat, election, .. } = self.timing;
-        let others_won_at = self.line_of(id).and_then(|line| line.others_won_at);
+        let others_won_at = self.queue_of(id).and_then(|queue| queue.others_won_at);
         let (group, rank) = (self.leaderless.get_mut(&id)?, rank?);
-        let waits_since = [heir_since.map(|voted| voted + election), others_won_at];
+        let waits_since = [voted_at.map(|voted| voted + election), others_won_at];
         if now < waits_since.into_iter().flatten().fold(group.since, Instant::max) + election / 2 * rank {
             return None;
         }

@@ -13,34 +13,34 @@ use tokio::time::Instant;
 
 use crate::types::GroupId;
 
-/// The most groups that may wait for an answer at a time.
-const AT_A_TIME: usize = 256;
+/// The most groups that may wait for a response at a time.
+const BATCH_LIMIT: usize = 256;
 
-/// The groups that have sent a heartbeat to a returned follower and have no answer yet.
+/// The groups that have sent a heartbeat to a returned follower and have no response yet.
 pub(super) struct HeartbeatQueue {
-    /// How long a group waits for the answer before it sends another heartbeat.
-    patience: Duration,
+    /// How long a group waits for the response before it sends another heartbeat.
+    timeout: Duration,
     sent: HashMap<GroupId, Instant>,
 }
 
 impl HeartbeatQueue {
-    /// Creates the queue, with no group that waits for an answer.
-    pub(super) fn new(patience: Duration) -> Self {
-        Self { patience, sent: HashMap::new() }
+    /// Creates the queue, with no group that waits for a response.
+    pub(super) fn new(timeout: Duration) -> Self {
+        Self { timeout, sent: HashMap::new() }
     }
 
-    /// Returns the groups that send a heartbeat now. `unanswered` are all groups that still lack the answer of a
-    /// returned follower; a group that is not among them has its answer, and is forgotten.
+    /// Returns the groups that send a heartbeat now. `unanswered` are all groups that still lack the response
+    /// of a returned follower; a group that is not among them has its response, and is forgotten.
     pub(super) fn next(&mut self, unanswered: &[GroupId], now: Instant) -> Vec<GroupId> {
         let sent = std::mem::take(&mut self.sent);
         self.sent = unanswered.iter().filter_map(|group| Some((*group, *sent.get(group)?))).collect();
-        let is_patient = |sent: &Instant| now.duration_since(*sent) < self.patience;
-        let under_way = self.sent.values().filter(|sent| is_patient(sent)).count();
+        let is_patient = |sent: &Instant| now.duration_since(*sent) < self.timeout;
+        let in_flight = self.sent.values().filter(|sent| is_patient(sent)).count();
         let mut due: Vec<(Option<Instant>, GroupId)> =
             unanswered.iter().map(|group| (self.sent.get(group).copied(), *group)).collect();
         due.retain(|(sent, _)| !sent.as_ref().is_some_and(is_patient));
         due.sort_unstable();
-        due.truncate(AT_A_TIME.saturating_sub(under_way));
+        due.truncate(BATCH_LIMIT.saturating_sub(in_flight));
         self.sent.extend(due.iter().map(|(_, group)| (*group, now)));
         due.into_iter().map(|(_, group)| group).collect()
     }
@@ -50,20 +50,20 @@ impl HeartbeatQueue {
 mod tests {
     use super::*;
 
-    const PATIENCE: Duration = Duration::from_millis(200);
+    const TIMEOUT: Duration = Duration::from_millis(200);
     const MOMENT: Duration = Duration::from_millis(1);
 
     #[test]
     fn a_group_sends_one_at_once_and_another_after_a_while_without_an_answer() {
-        let (mut queue, start) = (HeartbeatQueue::new(PATIENCE), Instant::now());
+        let (mut queue, start) = (HeartbeatQueue::new(TIMEOUT), Instant::now());
         assert_eq!(queue.next(&[7], start), [7]);
-        assert!(queue.next(&[7], start + PATIENCE.saturating_sub(MOMENT)).is_empty());
-        assert_eq!(queue.next(&[7], start + PATIENCE), [7]);
+        assert!(queue.next(&[7], start + TIMEOUT.saturating_sub(MOMENT)).is_empty());
+        assert_eq!(queue.next(&[7], start + TIMEOUT), [7]);
     }
 
     #[test]
     fn a_group_that_was_answered_meanwhile_sends_one_at_once_the_next_time() {
-        let (mut queue, start) = (HeartbeatQueue::new(PATIENCE), Instant::now());
+        let (mut queue, start) = (HeartbeatQueue::new(TIMEOUT), Instant::now());
         assert_eq!(queue.next(&[7], start), [7]);
         assert!(queue.next(&[], start).is_empty());
         assert_eq!(queue.next(&[7], start), [7]);
@@ -71,11 +71,11 @@ mod tests {
 
     #[test]
     fn of_thousands_some_send_at_a_time_and_nobody_is_passed_over() {
-        let (mut queue, start) = (HeartbeatQueue::new(PATIENCE), Instant::now());
+        let (mut queue, start) = (HeartbeatQueue::new(TIMEOUT), Instant::now());
         let unanswered: Vec<GroupId> = (0..1000).collect();
         let mut have_sent: Vec<GroupId> = Vec::new();
         for round in 0..4 {
-            let now = start + PATIENCE * round;
+            let now = start + TIMEOUT * round;
             have_sent.extend(queue.next(&unanswered, now));
             assert!(queue.next(&unanswered, now).is_empty(), "nobody has answered");
         }

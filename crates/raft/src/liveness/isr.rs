@@ -1,13 +1,13 @@
 //! Computes the in-sync replicas (ISR) of the groups that this node leads.
 //!
-//! A follower is in sync while it is alive and has caught up with the leader's log within `replica.lag.time.max.ms`. It
-//! has caught up when it has everything that the log had at the previous look. A follower that keeps up with a busy log
-//! therefore counts as caught up, although it is always a few records behind. Only voters count, because no record
-//! waits for a learner's acknowledgement.
+//! A follower is in sync while it is alive and has caught up with the leader's log within
+//! `replica.lag.time.max.ms`. It has caught up when it has everything that the log had at the previous check.
+//! A follower that keeps up with a busy log therefore counts as caught up, although it is always a few
+//! records behind. Only voters count, because no record waits for a learner's acknowledgement.
 //!
-//! After a follower's node was away, the follower's earlier progress proves nothing: the node may be back with an empty
-//! disk, and the log may have grown. The follower is in sync again once it has answered a message that was sent after
-//! the node became reachable again, and has caught up since then.
+//! After a follower's node was away, the follower's earlier progress proves nothing: the node may be back
+//! with an empty disk, and the log may have grown. The follower is in sync again once it has responded to a
+//! message that was sent after the node became reachable again, and has caught up since then.
 //!
 //! Must never: do I/O, read a clock, or decide what is committed: that takes a quorum of voters, in the ISR or not.
 
@@ -23,7 +23,7 @@ use crate::types::GroupId;
 pub(super) struct IsrRecords {
     me: i32,
     lag_max: Duration,
-    /// How long a new leader counts a follower as in sync that has not answered it yet.
+    /// How long a new leader counts a follower as in sync that has not responded to it yet.
     grace: Duration,
     of: HashMap<GroupId, Record>,
 }
@@ -38,7 +38,8 @@ struct Record {
     /// may be the lost leader itself, with an empty disk.
     led_before: Instant,
     caught_up: HashMap<i32, Instant>,
-    /// The last index of the log at the previous look. A follower that has this index by now had caught up then.
+    /// The last index of the log at the previous check. A follower that has this index by now had caught up
+    /// then.
     last: Option<u64>,
 }
 

@@ -70,7 +70,7 @@ mod tests {
     const SETTLED: Duration = Duration::from_secs(2);
     const LONG: Option<Duration> = Some(Duration::from_hours(1));
 
-    /// The schedule in a cluster in which nobody has come or gone for long.
+    /// The schedule in a cluster in which no peer has come or gone for a long time.
     fn schedule() -> IsrSchedule {
         let mut schedule = IsrSchedule::new(SETTLED);
         assert_eq!(schedule.next(vec![LONG, LONG]), Due::All);

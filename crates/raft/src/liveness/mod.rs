@@ -1,16 +1,16 @@
 //! Detects dead nodes and lost leaders: one driver per node instead of timers in every group.
 //!
-//! Every heartbeat interval a node sends its peers a [`Gossip`]: "I live, and this is what changed in the groups that I lead". So the
-//! driver knows the leader, the term and the ISR of every group of the cluster, without a write to the metadata log at a failover. It
-//! starts elections in those groups of this node whose leader is gone. An idle group has no timer and sends no heartbeats of its own,
-//! so it costs nothing.
+//! Every heartbeat interval, a node sends its peers a [`Gossip`], which shows that it is alive and carries
+//! the changes in the groups that it leads. So the driver knows the leader, term and ISR of every group in
+//! the cluster, and a failover needs no write to the metadata log. It starts elections in this node's groups
+//! whose leader is gone. An idle group has no timer and sends no heartbeats, so it costs nothing.
 //!
 //! The live voters of a group become candidates one after the other, in the order of the group. Pre-vote keeps a
 //! mistaken candidate from disturbing a leader that a quorum still hears.
 //!
 //! This file and the driver's task in [`driver`] and [`candidacies`] deal with the clock, the locks, and the events from streams and
 //! groups. The decisions are in modules without I/O: [`contacts`] (which nodes are alive), [`claims`] (who leads which
-//! group), [`isr`] (which replicas are in sync), [`isr_schedule`] and [`sleepers`] (when that is computed), [`heartbeats`] (which groups
+//! group), [`isr`] (which replicas are in sync), [`isr_schedule`] and [`quiesced`] (when that is computed), [`heartbeats`] (which groups
 //! send one to a node that is back), [`sweeps`] (which may have lost their leader) and [`elections`] (when this node becomes a candidate).
 //!
 //! Must never: decide who leads. It only proposes candidates; Raft's votes decide.
@@ -18,13 +18,13 @@
 mod candidacies;
 mod claims;
 mod contacts;
+mod disk_pressure;
 mod driver;
 mod elections;
 mod heartbeats;
 mod isr;
 mod isr_schedule;
-mod rooms;
-mod sleepers;
+mod quiesced;
 mod sweeps;
 
 use std::collections::{HashMap, HashSet};
@@ -41,10 +41,10 @@ use tracing::debug;
 
 use self::claims::Claims;
 pub use self::claims::Leadership;
-use self::contacts::{Contacts, Hearing};
+use self::contacts::{Contacts, PeerContacts};
+use self::disk_pressure::DiskPressures;
 use self::elections::Elections;
 use self::isr::IsrRecords;
-use self::rooms::Rooms;
 use self::sweeps::Sweeps;
 use super::group::Group;
 use super::groups::{Groups, WeakGroups};
@@ -54,7 +54,7 @@ use super::transport::link::LinkState;
 use super::transport::wire::{self, Gossip, Hearsay};
 use super::transport::{Class, PeerEvents};
 use super::types::GroupId;
-use chronik_wal::Room;
+use chronik_wal::DiskSpaceLevel;
 
 /// How many claims are copied while the gossip has to wait for their lock.
 const COPIED_AT_A_TIME: usize = 1024;
@@ -74,7 +74,7 @@ struct Inner {
     sweeps: Mutex<Sweeps>,
     elections: Mutex<Elections>,
     isrs: Mutex<IsrRecords>,
-    rooms: Rooms,
+    disk_pressure: DiskPressures,
     /// Varies the time between elections, so that two candidates do not collide again and again.
     random: Mutex<SmallRng>,
     /// Groups whose voters have changed since the last heartbeat.
@@ -88,7 +88,7 @@ struct Inner {
     /// Counts the changes that [`Liveness::changed`] reports.
     generation: AtomicU64,
     elections_won: AtomicU64,
-    /// The last peer that has refused this node because its data directory is retired, and the reason.
+    /// The last peer that has rejected this node because its data directory is retired, and the reason.
     retired: watch::Sender<Option<(i32, String)>>,
 }
 
@@ -104,7 +104,7 @@ impl Liveness {
             sweeps: Mutex::default(),
             elections: Mutex::new(Elections::new(timing)),
             isrs: Mutex::new(IsrRecords::new(me, timing.replica_lag_max, timing.election)),
-            rooms: Rooms::default(),
+            disk_pressure: DiskPressures::default(),
             random: Mutex::new(SmallRng::seed_from_u64(runtimes.seed())),
             changed_voters: Mutex::default(),
             began: Instant::now(),
@@ -184,18 +184,18 @@ impl Liveness {
         group.is_majority(|voter| self.is_reachable(voter.broker()))
     }
 
-    /// How much room the broker's disk has, by its last gossip.
-    pub fn room(&self, broker: i32) -> Room {
+    /// The broker's disk pressure, according to its last gossip.
+    pub fn room(&self, broker: i32) -> DiskSpaceLevel {
         if broker == self.inner.me {
-            self.groups().map_or(Room::Ample, |groups| groups.wal().room())
+            self.groups().map_or(DiskSpaceLevel::Ample, |groups| groups.wal().room())
         } else {
-            self.inner.rooms.of(broker)
+            self.inner.disk_pressure.of(broker)
         }
     }
 
-    /// Whether the disks of all other brokers have ample room.
-    pub fn others_have_room(&self) -> bool {
-        self.inner.rooms.are_ample()
+    /// Whether all other brokers have ample disk space.
+    pub fn others_have_disk_space(&self) -> bool {
+        self.inner.disk_pressure.are_ample()
     }
 
     /// How long the broker has been reachable without a break; `None` if it is not reachable.
@@ -205,8 +205,8 @@ impl Liveness {
 
     /// How often each peer has become reachable or unreachable since this node started; odd while the peer is
     /// reachable. By comparing two readings, a caller notices even a short outage between them.
-    pub fn passages(&self) -> HashMap<i32, u64> {
-        self.inner.contacts.lock().passages()
+    pub fn reachability_changes(&self) -> HashMap<i32, u64> {
+        self.inner.contacts.lock().reachability_changes()
     }
 
     /// Elections that this node has won since it started.
@@ -224,8 +224,8 @@ impl Liveness {
         self.inner.changed.notified().await;
     }
 
-    /// Receives a value each time that a peer refuses this node because its data directory is retired: the peer's
-    /// broker id, and the reason that it gives.
+    /// Receives a value each time that a peer rejects this node because its data directory is retired: the
+    /// peer's broker id, and the reason that it gives.
     pub fn retirements(&self) -> watch::Receiver<Option<(i32, String)>> {
         self.inner.retired.subscribe()
     }
@@ -272,14 +272,15 @@ impl Liveness {
         self.lose(lost);
     }
 
-    /// Ends leaderships of this node because others lead those groups in later terms. Raft says so too, but only to members: a node
-    /// that stood still while its replica was moved away would hear it from nobody, and tell clients where the log ended then.
+    /// Ends this node's leaderships of groups that other nodes lead in later terms. Raft reports this only to
+    /// members: a node that was paused while its replica was moved away would never learn of it, and would
+    /// give clients a stale log end offset.
     fn lose(&self, lost: Vec<(GroupId, u64)>) {
         let Some(groups) = self.groups().filter(|_| !lost.is_empty()) else { return };
         for (id, term) in lost {
             let Some(group) = groups.get(id).filter(|group| group.elected() == Some(term)) else { continue };
-            group.spend(term);
-            if group.step_aside(Some(term)) {
+            group.abandon_term(term);
+            if group.step_down(Some(term)) {
                 self.renounces(id, term);
             }
         }
@@ -326,7 +327,8 @@ impl Liveness {
 impl PeerEvents for Liveness {
     fn link_changed(&self, peer: i32, class: Class, state: LinkState) {
         if let Some(groups) = self.groups().filter(|_| state == LinkState::Up) {
-            // This includes groups in which this node has stepped aside: it leads them again once the other voters answer.
+            // This includes groups in which this node has stepped down: it leads them again once the other
+            // voters answer.
             groups.all_awake().iter().filter(|g| g.elected().is_some()).for_each(|g| g.reachable(peer));
         }
         if class == Class::Control {
@@ -345,7 +347,7 @@ impl PeerEvents for Liveness {
     }
 
     fn gossip(&self, peer: i32, gossip: Gossip) {
-        let new_room = self.inner.rooms.note(peer, gossip.room());
+        let new_room = self.inner.disk_pressure.note(peer, gossip.room());
         let Gossip { leaderships, hears, sent_at, answers, hearsay, room: _ } = gossip;
         let hears: Vec<i32> = hears.into_iter().map(|broker| broker as i32).collect();
         let now = Instant::now();
@@ -359,11 +361,11 @@ impl PeerEvents for Liveness {
             let mut contacts = self.inner.contacts.lock();
             let me = &self.inner.me;
             if hears.contains(me) && contacts.hears(peer).is_some_and(|before| !before.contains(me)) {
-                // When a cut heals, old hearsay may arrive behind this node's own word, and replace it.
-                contacts.tell_anew(peer, now);
+                // When a cut heals, stale relayed claims may arrive after this node's own and replace them.
+                contacts.resend_all_claims(peer, now);
             }
             let hears_others = contacts.hears(peer) != Some(&*hears);
-            (contacts.heard(peer, Hearing { hears, answers, sent_at }, now), hears_others)
+            (contacts.heard(peer, PeerContacts { hears, answers, sent_at }, now), hears_others)
         };
         let is_news = first_of_session || !leaderships.is_empty();
         if is_news {
@@ -395,7 +397,7 @@ impl PeerEvents for Liveness {
 
     fn disconnected(&self, peer: i32) {
         self.inner.contacts.lock().forget(peer, Instant::now());
-        self.inner.rooms.forget(peer);
+        self.inner.disk_pressure.forget(peer);
         self.wake();
     }
 }

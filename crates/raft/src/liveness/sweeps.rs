@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 use crate::types::GroupId;
 
 /// All groups are checked at least once in this many calls.
-const OCCASIONS: u32 = 1000;
+const FULL_SWEEP_EVERY: u32 = 1000;
 
 /// The groups to check.
 #[derive(Debug, PartialEq, Eq)]
@@ -47,7 +47,7 @@ impl Sweeps {
         let mut alive = alive.to_vec();
         alive.sort_unstable();
         self.passed += 1;
-        if self.alive.as_ref() == Some(&alive) && self.passed < OCCASIONS {
+        if self.alive.as_ref() == Some(&alive) && self.passed < FULL_SWEEP_EVERY {
             return Sweep::Only(std::mem::take(&mut self.named).into_iter().collect());
         }
         *self = Self { alive: Some(alive), ..Self::default() };
@@ -88,6 +88,6 @@ mod tests {
     #[test]
     fn all_are_checked_now_and_then_although_nothing_changes() {
         let mut sweeps = Sweeps::default();
-        assert_eq!((0..OCCASIONS * 3).filter(|_| sweeps.take(&[1]) == Sweep::All).count(), 3);
+        assert_eq!((0..FULL_SWEEP_EVERY * 3).filter(|_| sweeps.take(&[1]) == Sweep::All).count(), 3);
     }
 }

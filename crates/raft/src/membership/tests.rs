@@ -110,7 +110,7 @@ fn every_way_ends() {
                     return Ok(());
                 }
                 Step::AddLearners(new) => now.learners.extend(new),
-                Step::HandOver(heirs) => me = heirs[0],
+                Step::HandOver(targets) => me = targets[0],
                 Step::ChangeVoters(voters) => {
                     prop_assert!(voters.contains(&me));
                     now.learners = &now.learners - &voters;

@@ -1,14 +1,13 @@
-//! Opens connections to other nodes, over TLS if this node is told to.
+//! Opens connections to other nodes, over TLS if it is configured.
 //!
-//! Must never: keep a caller waiting for an address where nobody answers, or open a connection past [`NodeTls`] if there is
-//! one.
+//! Must never: keep a caller waiting for an unresponsive address, or bypass [`NodeTls`] if it is configured.
 
 use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
-use chronik_common::HostPort;
 use chronik_tls::{NodeStream, NodeTls};
+use chronik_util::HostPort;
 use hyper_util::client::legacy::connect::HttpConnector;
 use hyper_util::rt::TokioIo;
 use tonic::codegen::http::Uri;
@@ -18,9 +17,9 @@ use tonic::{Code, Status};
 use uuid::Uuid;
 
 use super::handshake;
-use super::wires::{Wire, Wires};
+use super::peer_network::{PeerNetwork, PeerStream};
 
-/// How long it may take to open a TCP connection to a resolved address, and to get the first answer on it.
+/// How long it may take to open a TCP connection to a resolved address, and to get the first response on it.
 pub(super) const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long the TLS handshake may take after that.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(2);
@@ -32,25 +31,25 @@ const DIAL_TIMEOUT: Duration = Duration::from_secs(20);
 #[derive(Clone, Default)]
 pub struct Dialer {
     tls: Option<Arc<NodeTls>>,
-    wires: Option<Arc<dyn Wires>>,
+    network: Option<Arc<dyn PeerNetwork>>,
 }
 
 impl Dialer {
     /// Creates a dialer that connects through `tls`, if it is given.
     pub fn new(tls: Option<Arc<NodeTls>>) -> Self {
-        Self { tls, wires: None }
+        Self { tls, network: None }
     }
 
-    /// Creates a dialer that connects over other wires than TCP.
-    pub fn over(wires: Arc<dyn Wires>) -> Self {
-        Self { tls: None, wires: Some(wires) }
+    /// Creates a dialer that uses the given network instead of TCP.
+    pub fn over(network: Arc<dyn PeerNetwork>) -> Self {
+        Self { tls: None, network: Some(network) }
     }
 
     /// Connects to `address`, `host:port`.
     pub(super) async fn connect(&self, address: &str) -> Result<Channel, ConnectError> {
         let endpoint = endpoint(address)?;
-        if let Some(wires) = self.wires.clone() {
-            let connector = Wired { wires, address: address.to_owned() };
+        if let Some(network) = self.network.clone() {
+            let connector = CustomConnector { network, address: address.to_owned() };
             return Ok(endpoint.connect_with_connector(connector).await?);
         }
         let mut tcp = HttpConnector::new();
@@ -58,19 +57,19 @@ impl Dialer {
         tcp.set_connect_timeout(Some(CONNECT_TIMEOUT));
         let Some(tls) = self.tls.clone() else { return Ok(endpoint.connect_with_connector(tcp).await?) };
         let node = address.parse().map_err(|e| ConnectError::new(format!("{address}: {e}")))?;
-        Ok(endpoint.connect_with_connector(Secured { tls, node, tcp }).await?)
+        Ok(endpoint.connect_with_connector(TlsConnector { tls, node, tcp }).await?)
     }
 }
 
-/// Connects to one node over other wires than TCP.
+/// Connects to one node over a network other than TCP.
 #[derive(Clone)]
-struct Wired {
-    wires: Arc<dyn Wires>,
+struct CustomConnector {
+    network: Arc<dyn PeerNetwork>,
     address: String,
 }
 
-impl Service<Uri> for Wired {
-    type Response = TokioIo<Wire>;
+impl Service<Uri> for CustomConnector {
+    type Response = TokioIo<PeerStream>;
     type Error = StdError;
     type Future = BoxFuture<Self::Response, StdError>;
 
@@ -79,20 +78,20 @@ impl Service<Uri> for Wired {
     }
 
     fn call(&mut self, _: Uri) -> Self::Future {
-        let connecting = tokio::time::timeout(CONNECT_TIMEOUT, self.wires.connect(&self.address));
+        let connecting = tokio::time::timeout(CONNECT_TIMEOUT, self.network.connect(&self.address));
         Box::pin(async move { Ok(TokioIo::new(connecting.await??)) })
     }
 }
 
 /// Connects to one node over TLS.
 #[derive(Clone)]
-struct Secured {
+struct TlsConnector {
     tls: Arc<NodeTls>,
     node: HostPort,
     tcp: HttpConnector,
 }
 
-impl Service<Uri> for Secured {
+impl Service<Uri> for TlsConnector {
     type Response = TokioIo<NodeStream>;
     type Error = StdError;
     type Future = BoxFuture<Self::Response, StdError>;
@@ -121,7 +120,7 @@ pub(super) fn message_of(status: &Status) -> String {
         next = error.source();
     }
     let of_the_way = cause.filter(|error| !error.is::<Status>()).map(ToString::to_string);
-    let said = of_the_way.map_or_else(|| status.message().to_owned(), in_plain_words);
+    let said = of_the_way.map_or_else(|| status.message().to_owned(), explain);
     said.chars().take(LONGEST).map(|c| if c.is_control() { ' ' } else { c }).collect()
 }
 
@@ -138,9 +137,9 @@ fn endpoint(address: &str) -> Result<Endpoint, ConnectError> {
         .keep_alive_timeout(Duration::from_secs(2)))
 }
 
-/// Explains an error of the connection. In TLS 1.3 the other side checks this node's certificate when this node already
-/// takes the connection for open. A refusal therefore arrives as an alert.
-fn in_plain_words(what: String) -> String {
+/// Explains an error of the connection. In TLS 1.3 the other side checks this node's certificate when this
+/// node already takes the connection for open. A rejection therefore arrives as an alert.
+fn explain(what: String) -> String {
     if what.starts_with("received fatal alert") {
         return format!("it does not accept this node's certificate: {what}");
     }
@@ -161,7 +160,7 @@ pub(super) enum ErrorKind {
     PortClosed,
     /// The peer says that this node's data directory is retired.
     Retired,
-    /// Something answers there that does not take the stream: another service, another node, another build.
+    /// Something responds but does not accept the stream: another service, node or build.
     WrongAnswer,
     Other,
 }
@@ -177,8 +176,9 @@ impl ConnectError {
 }
 
 impl ConnectError {
-    /// Interprets the status with which the other side ended the stream. Anything at the address may answer "permission denied",
-    /// for example a proxy. Only a refusal that names this node's data directory means that the cluster has retired it.
+    /// Interprets the status with which the other side ended the stream. Anything at the address may answer
+    /// "permission denied", for example a proxy. Only a rejection that names this node's data directory means
+    /// that the cluster has retired it.
     pub fn refusal(status: &Status, directory: &Uuid) -> Self {
         let what = message_of(status);
         let named = handshake::value(status.metadata(), handshake::RETIRED);
@@ -187,8 +187,8 @@ impl ConnectError {
                 Self { what, kind: ErrorKind::Retired }
             }
             Code::PermissionDenied => Self::wrong_answer(format!(
-                "permission denied ({what}), but not in the words of a node of this cluster: check where the address leads, and \
-                 what is on the way"
+                "permission denied ({what}), but not by a node of this cluster: check where the address leads, and \
+                 any proxy in between"
             )),
             // The peer is still starting.
             Code::Unavailable => Self::new(what),
@@ -214,6 +214,6 @@ impl From<tonic::transport::Error> for ConnectError {
             what = cause.to_string();
             source = cause.source();
         }
-        Self { what: in_plain_words(what), kind }
+        Self { what: explain(what), kind }
     }
 }

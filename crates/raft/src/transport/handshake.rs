@@ -1,11 +1,11 @@
-//! What the two sides of a stream tell each other when it opens.
+//! The handshake that opens a stream.
 //!
 //! Each side names the oldest and the newest protocol that it speaks, and both use the newest one that they have in
 //! common. A node can therefore be upgraded while the others run as they are.
 
 use std::cmp::Ordering;
 
-use chronik_common::VersionRange;
+use chronik_util::VersionRange;
 use tonic::metadata::{MetadataMap, MetadataValue};
 
 use super::PROTOCOLS;
@@ -25,8 +25,8 @@ pub const NEWEST: &str = "chronik-protocol";
 /// The oldest protocol that the sender speaks. Builds that spoke protocol 2 did not send it: they spoke no other.
 pub const OLDEST: &str = "chronik-protocol-oldest";
 
-/// In a refusal: the data directory that the cluster has retired. No request has this key, so a service that echoes a
-/// request's metadata cannot produce such a refusal by accident.
+/// In a rejection: the data directory that the cluster has retired. No request has this key, so a service
+/// that echoes a request's metadata cannot produce such a rejection by accident.
 pub const RETIRED: &str = "chronik-retired";
 
 /// The value of a metadata key; empty if the key is missing.
@@ -35,7 +35,7 @@ pub fn value<'a>(of: &'a MetadataMap, key: &str) -> &'a str {
 }
 
 /// Adds the protocols that this build speaks.
-pub fn say_protocols(words: &mut MetadataMap) {
+pub fn advertise_protocols(words: &mut MetadataMap) {
     words.insert(NEWEST, MetadataValue::from(PROTOCOLS.newest));
     words.insert(OLDEST, MetadataValue::from(PROTOCOLS.oldest));
 }
@@ -101,7 +101,7 @@ mod tests {
         assert_eq!(said(&[(NEWEST, "2")]), VersionRange::only(2));
         assert_eq!(said(&[(NEWEST, "5"), (OLDEST, "3")]), VersionRange { oldest: 3, newest: 5 });
         let mut words = MetadataMap::new();
-        say_protocols(&mut words);
+        advertise_protocols(&mut words);
         assert_eq!(protocols(&words), PROTOCOLS);
     }
 }

@@ -1,14 +1,14 @@
-//! The questions of a new node before it takes part in anything: whether there is a cluster ("hello"), and whether it
-//! may join ("join").
+//! The requests that a new node sends before anything else: whether there is a cluster ("hello"), and whether
+//! it may join ("join").
 //!
-//! Must never: decide anything. Who founds, joins or waits is for the layer above.
+//! Must never: decide whether a node bootstraps, joins or waits. That is for the layer above.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
-use chronik_common::VersionRange;
+use chronik_util::VersionRange;
 use serde::{Deserialize, Serialize};
 use tonic::{Code, Status};
 use uuid::Uuid;
@@ -27,10 +27,10 @@ const JOIN_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// A first voter of the metadata group.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Founder {
+pub struct InitialVoter {
     /// Its broker id.
     pub id: i32,
-    /// Its data directory when the cluster was founded.
+    /// Its data directory when the cluster was bootstrapped.
     pub directory_id: Uuid,
 }
 
@@ -39,11 +39,12 @@ pub struct Founder {
 pub struct Cluster {
     /// Its id.
     pub id: String,
-    /// The first voters of its metadata group; empty if the build that founded the cluster did not write them down.
-    pub founders: Vec<Founder>,
+    /// The first voters of its metadata group; empty if the build that bootstrapped the cluster did not write
+    /// them down.
+    pub founders: Vec<InitialVoter>,
     /// Whether it has committed something: others can join.
     pub formed: bool,
-    /// The feature level that it was founded at: the newest that all founders knew.
+    /// The feature level that it was bootstrapped at: the newest that all initial voters knew.
     pub founding_level: u32,
 }
 
@@ -52,8 +53,8 @@ pub struct Cluster {
 pub struct Introduction {
     /// Its data directory.
     pub directory_id: Uuid,
-    /// The nodes with which this node would found a cluster. While it has no cluster, it tells only them the id of its
-    /// data directory, so that no other node can found a cluster with it.
+    /// The nodes with which this node would bootstrap a cluster. While it has no cluster, it tells only them
+    /// the id of its data directory, so that no other node can bootstrap a cluster with it.
     pub peers: Vec<i32>,
     /// The feature levels of the metadata that it knows.
     pub levels: VersionRange,
@@ -90,7 +91,7 @@ impl Announced {
     }
 }
 
-/// What a peer answers to a hello.
+/// A peer's response to a hello request.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Answer {
     /// The peer's broker id.
@@ -105,7 +106,7 @@ pub struct Answer {
     pub metadata: (u64, u64),
 }
 
-/// What a peer answers to a join.
+/// A peer's response to a join request.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Verdict {
     /// The node is registered.
@@ -124,28 +125,29 @@ pub struct Joined {
     /// The incarnation of the node that has joined.
     pub incarnation: u32,
     /// The first voters of the cluster's metadata group.
-    pub founders: Vec<Founder>,
+    pub founders: Vec<InitialVoter>,
     /// Where the other registered nodes listen.
     pub members: BTreeMap<i32, PeerAddress>,
 }
 
-/// Why a question has no answer. It can always be asked again, because what is at the address now need not be the peer.
+/// Why a hello or join request failed. It can always be retried, because the process now at the address may
+/// not be the peer.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum AskError {
+pub enum HelloError {
     /// Nothing there takes connections.
     #[error("{0}")]
     NoConnection(String),
-    /// Something takes the connection but does not answer the question: a node that cannot do so yet or that speaks
-    /// another protocol, or no node at all.
+    /// Something accepts the connection but does not respond: a node that is not ready or speaks another
+    /// protocol, or not a node at all.
     #[error("{0}")]
     NoAnswer(String),
 }
 
-impl From<Status> for AskError {
+impl From<Status> for HelloError {
     fn from(status: Status) -> Self {
         Self::NoAnswer(match status.code() {
             Code::Unimplemented => {
-                "what answers there is no node, or one of an older build: check the address, or upgrade it"
+                "the service at this address is not a Chronik node, or runs an older build: check the address or upgrade the node"
                     .into()
             }
             _ => message_of(&status),
@@ -154,7 +156,7 @@ impl From<Status> for AskError {
 }
 
 /// Asks the peer at `address` (`host:port` of its `raft` port) about its cluster.
-pub async fn ask(dialer: &Dialer, address: &str, me: Founder) -> Result<Answer, AskError> {
+pub async fn ask(dialer: &Dialer, address: &str, me: InitialVoter) -> Result<Answer, HelloError> {
     let request = wire::HelloRequest {
         node_id: me.id as u32,
         directory_id: me.directory_id.to_string(),
@@ -166,7 +168,7 @@ pub async fn ask(dialer: &Dialer, address: &str, me: Founder) -> Result<Answer, 
     let reply = reply.await?;
     let node_id = reply.node_id as i32;
     let speaks = spoken(reply.oldest_protocol, reply.protocol);
-    agree(me.id, PROTOCOLS, node_id, speaks).map_err(AskError::NoAnswer)?;
+    agree(me.id, PROTOCOLS, node_id, speaks).map_err(HelloError::NoAnswer)?;
     let directory_id = parse_directory(&reply.directory_id)?;
     let founders = read_founders(&reply.founders)?;
     let levels = VersionRange { oldest: reply.oldest_level, newest: reply.newest_level };
@@ -188,7 +190,7 @@ pub async fn join(
     address: &str,
     registration: bytes::Bytes,
     cluster_id: &str,
-) -> Result<Verdict, AskError> {
+) -> Result<Verdict, HelloError> {
     let request = wire::JoinRequest {
         registration,
         protocol: PROTOCOLS.newest,
@@ -201,47 +203,48 @@ pub async fn join(
         Some(Outcome::Joined(joined)) => Ok(Verdict::Joined(joined.try_into()?)),
         Some(Outcome::Refused(reason)) => Ok(Verdict::Refused(reason)),
         Some(Outcome::Later(reason)) => Ok(Verdict::Later(reason)),
-        None => Err(AskError::NoAnswer("an answer of an unknown kind".into())),
+        None => Err(HelloError::NoAnswer("unknown response type".into())),
     }
 }
 
 async fn within<T>(
     timeout: Duration,
-    question: impl Future<Output = Result<T, AskError>>,
-) -> Result<T, AskError> {
+    question: impl Future<Output = Result<T, HelloError>>,
+) -> Result<T, HelloError> {
     let answer = tokio::time::timeout(timeout, question).await;
-    answer.unwrap_or_else(|_| Err(AskError::NoAnswer(format!("no answer within {timeout:?}"))))
+    answer.unwrap_or_else(|_| Err(HelloError::NoAnswer(format!("no answer within {timeout:?}"))))
 }
 
-async fn client(dialer: &Dialer, address: &str) -> Result<PeerClient<tonic::transport::Channel>, AskError> {
+async fn client(dialer: &Dialer, address: &str) -> Result<PeerClient<tonic::transport::Channel>, HelloError> {
     let error = |ConnectError { what, kind }| match kind {
-        ErrorKind::WrongAnswer => AskError::NoAnswer(what),
-        _ => AskError::NoConnection(format!("{what} at {address}")),
+        ErrorKind::WrongAnswer => HelloError::NoAnswer(what),
+        _ => HelloError::NoConnection(format!("{what} at {address}")),
     };
     Ok(PeerClient::new(dialer.connect(address).await.map_err(error)?))
 }
 
-fn parse_directory(text: &str) -> Result<Uuid, AskError> {
-    text.parse().map_err(|e| AskError::NoAnswer(format!("\"{text}\" is not the id of a data directory: {e}")))
+fn parse_directory(text: &str) -> Result<Uuid, HelloError> {
+    text.parse()
+        .map_err(|e| HelloError::NoAnswer(format!("\"{text}\" is not the id of a data directory: {e}")))
 }
 
-fn read_founders(founders: &[wire::Founder]) -> Result<Vec<Founder>, AskError> {
-    let read = |f: &wire::Founder| {
-        Ok(Founder { id: f.node_id as i32, directory_id: parse_directory(&f.directory_id)? })
+fn read_founders(founders: &[wire::InitialVoter]) -> Result<Vec<InitialVoter>, HelloError> {
+    let read = |f: &wire::InitialVoter| {
+        Ok(InitialVoter { id: f.node_id as i32, directory_id: parse_directory(&f.directory_id)? })
     };
     founders.iter().map(read).collect()
 }
 
-impl From<&Founder> for wire::Founder {
-    fn from(founder: &Founder) -> Self {
+impl From<&InitialVoter> for wire::InitialVoter {
+    fn from(founder: &InitialVoter) -> Self {
         Self { node_id: founder.id as u32, directory_id: founder.directory_id.to_string() }
     }
 }
 
 impl TryFrom<wire::Joined> for Joined {
-    type Error = AskError;
+    type Error = HelloError;
 
-    fn try_from(joined: wire::Joined) -> Result<Self, AskError> {
+    fn try_from(joined: wire::Joined) -> Result<Self, HelloError> {
         let address = |m: wire::Member| (m.node_id as i32, PeerAddress { raft: m.raft, wal: m.wal });
         Ok(Self {
             founders: read_founders(&joined.founders)?,

@@ -33,20 +33,21 @@ const FRAME_ENVELOPES: usize = 1024;
 const RECONNECT_MIN: Duration = Duration::from_millis(20);
 const RECONNECT_MAX: Duration = Duration::from_millis(500);
 
-/// Why a request has no answer.
+/// Why a request failed.
 #[derive(Debug, Clone, thiserror::Error)]
 pub enum LinkError {
     /// The peer is not connected now; the link keeps trying by itself.
     #[error("node {0} is not connected")]
     Down(i32),
-    /// The stream broke before the answer came: the peer may or may not have acted.
-    #[error("the connection to node {0} broke before its answer")]
+    /// The stream broke before the response came: the peer may or may not have acted.
+    #[error("the connection to node {0} broke before it responded")]
     Broken(i32),
-    /// The peer fell silent before the answer came, though the stream is open: it may or may not have acted.
-    #[error("node {0} fell silent before its answer")]
+    /// The peer fell silent before the response came, though the stream is open: it may or may not have
+    /// acted.
+    #[error("node {0} became unreachable before it responded")]
     Silent(i32),
     /// The peer answered that it cannot process the request.
-    #[error("node {0} refused: {1}")]
+    #[error("node {0} rejected the request: {1}")]
     Refused(i32, String),
 }
 
@@ -77,7 +78,8 @@ pub type OnEvent = Arc<dyn Fn(LinkEvent) + Send + Sync>;
 pub enum LinkEvent {
     /// The link's state has changed.
     Changed(LinkState),
-    /// The peer refuses this node because the cluster has retired this node's data directory, for this reason.
+    /// The peer rejects this node because the cluster has retired this node's data directory, for this
+    /// reason.
     Retired(String),
 }
 
@@ -177,14 +179,15 @@ impl Link {
         self.shared.lock().wrong_answer.clone()
     }
 
-    /// Waits until the byte budget for unsent messages has room for `size` bytes, and reserves it until the permit is dropped.
+    /// Waits until the byte budget for unsent messages has capacity for `size` bytes, and reserves it until
+    /// the permit is dropped.
     pub async fn reserve(&self, size: usize) -> Option<OwnedSemaphorePermit> {
         let permits = size.min(self.budget_bytes) as u32;
         self.budget.clone().acquire_many_owned(permits).await.ok()
     }
 
-    /// Sends a request; the receiver gets the answer. Requests are sent in the order of the calls. `to` is the replica
-    /// of the group that a Raft message is meant for, and 0 for all other messages.
+    /// Sends a request; the receiver gets the response. Requests are sent in the order of the calls. `to` is
+    /// the replica of the group that a Raft message is meant for, and 0 for all other messages.
     pub fn request(
         &self,
         group: u64,
@@ -211,9 +214,9 @@ impl Link {
         rx
     }
 
-    /// Sets whether the peer answers, by what is known apart from this stream. While it does not, calls of higher
-    /// layers fail at once, also those under way, so that their callers can turn to another node. Raft's messages are
-    /// meant for this peer only, and keep waiting.
+    /// Sets whether the peer answers, by what is known apart from this stream. While it does not, calls of
+    /// higher layers fail at once, also those in flight, so that their callers can turn to another node.
+    /// Raft's messages are meant for this peer only, and keep waiting.
     pub fn answers_calls(&self, answers: bool) {
         let mut shared = self.shared.lock();
         shared.silent = !answers;
@@ -254,21 +257,21 @@ impl Runner {
 
     async fn keep_connected(&self, queue: &mut mpsc::UnboundedReceiver<Outgoing>) {
         let mut pause = RECONNECT_MIN;
-        let mut complaint = String::new();
+        let mut last_error = String::new();
         loop {
             match self.connect().await {
                 Ok((frames, answers)) => {
                     pause = RECONNECT_MIN;
-                    complaint.clear();
-                    self.converse(queue, frames, answers).await;
+                    last_error.clear();
+                    self.exchange_frames(queue, frames, answers).await;
                 }
                 Err(e) => {
                     self.tell(&e);
                     self.shared.lock().wrong_answer =
                         (e.kind == ErrorKind::WrongAnswer).then(|| e.what.clone());
-                    if complaint != e.what {
+                    if last_error != e.what {
                         info!(peer = self.target.peer, address = %self.target.address, class = %self.target.class, "Failed to connect to peer: {}", e.what);
-                        complaint = e.what;
+                        last_error = e.what;
                     }
                 }
             }
@@ -293,7 +296,7 @@ impl Runner {
         let (frames, rx) = mpsc::channel(2);
         let mut request = tonic::Request::new(tokio_stream::wrappers::ReceiverStream::new(rx));
         let meta = request.metadata_mut();
-        handshake::say_protocols(meta);
+        handshake::advertise_protocols(meta);
         for (key, value) in [
             (handshake::CLUSTER, self.target.cluster_id.clone()),
             (handshake::FROM, self.target.me.to_string()),
@@ -305,7 +308,9 @@ impl Runner {
         }
         let response = tokio::time::timeout(CONNECT_TIMEOUT, client.link(request))
             .await
-            .map_err(|_| ConnectError::wrong_answer("it took the connection and says nothing".into()))?
+            .map_err(|_| {
+                ConnectError::wrong_answer("it accepted the connection but does not respond".into())
+            })?
             .map_err(|status| ConnectError::refusal(&status, &self.target.directory_id))?;
         let speaks = handshake::protocols(response.metadata());
         let protocol = handshake::agree(self.target.me, PROTOCOLS, self.target.peer, speaks)
@@ -315,7 +320,7 @@ impl Runner {
     }
 
     /// Sends and receives until either direction of the stream ends.
-    async fn converse(
+    async fn exchange_frames(
         &self,
         queue: &mut mpsc::UnboundedReceiver<Outgoing>,
         frames: mpsc::Sender<Frame>,
@@ -357,7 +362,7 @@ impl Runner {
             let result = match body {
                 Some(Body::Failure(what)) => Err(LinkError::Refused(self.target.peer, what)),
                 Some(body) => Ok(body),
-                None => Err(LinkError::Refused(self.target.peer, "an answer of an unknown kind".into())),
+                None => Err(LinkError::Refused(self.target.peer, "unknown response type".into())),
             };
             match pending.measured_since {
                 Some(since) if result.is_ok() => self.meter.answered(since.elapsed()),

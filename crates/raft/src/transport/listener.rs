@@ -1,6 +1,7 @@
 //! Accepts the connections of other nodes, with or without TLS.
 //!
-//! Must never: keep a node waiting for strangers that say nothing, let them use up the file descriptors, or accept whom [`NodeTls`] refuses.
+//! Must never: let silent unauthenticated connections delay a node or exhaust the file descriptors, or accept
+//! a connection that [`NodeTls`] rejects.
 
 use std::collections::VecDeque;
 use std::io;
@@ -21,9 +22,9 @@ use tonic::transport::server::Connected;
 use tracing::warn;
 
 /// How long a handshake may take. The connecting side gives up earlier.
-const PATIENCE: Duration = Duration::from_secs(5);
-/// The most handshakes that may be under way at a time. One more aborts the oldest: a node's handshake takes
-/// milliseconds, whereas a stranger may say nothing.
+const TIMEOUT: Duration = Duration::from_secs(5);
+/// The most handshakes in flight. One more aborts the oldest: a node's handshake takes milliseconds, whereas
+/// an unauthenticated connection may stay silent.
 const HANDSHAKES: usize = 64;
 /// At most one refused connection is logged in this time.
 const LOG_PAUSE: Duration = Duration::from_secs(10);
@@ -35,11 +36,11 @@ pub(super) struct Connection(NodeStream);
 
 /// The certificate of the other side; `None` without TLS.
 #[derive(Clone)]
-pub(super) struct Shown(Option<Certificate>);
+pub(super) struct PeerCertificate(Option<Certificate>);
 
 /// The certificate of the node that makes a request; `None` without TLS.
 pub(super) fn certificate<T>(of: &Request<T>) -> Option<Certificate> {
-    of.extensions().get::<Shown>()?.0.clone()
+    of.extensions().get::<PeerCertificate>()?.0.clone()
 }
 
 /// The connections to the listener whose handshakes succeed. Without TLS, the first byte counts as the handshake.
@@ -65,7 +66,7 @@ struct Listener {
     oldest_first: VecDeque<AbortHandle>,
     /// When a refused connection was last logged.
     logged: Option<Instant>,
-    /// How many connections were refused since then.
+    /// How many connections were rejected since then.
     unlogged: u64,
 }
 
@@ -76,7 +77,7 @@ impl Listener {
                 accepted = self.socket.accept() => match accepted {
                     Ok((stream, from)) => self.begin(stream, from),
                     Err(error) => {
-                        warn!(%error, "cannot accept a connection of another node");
+                        warn!(%error, "cannot accept a connection from another node");
                         tokio::time::sleep(ACCEPT_PAUSE).await;
                     }
                 },
@@ -101,9 +102,9 @@ impl Listener {
         let handshake = async move {
             stream.set_nodelay(true)?;
             if let Some(tls) = tls {
-                return timeout(PATIENCE, tls.accept(stream)).await?.map(Connection);
+                return timeout(TIMEOUT, tls.accept(stream)).await?.map(Connection);
             }
-            timeout(PATIENCE, stream.peek(&mut [0])).await??;
+            timeout(TIMEOUT, stream.peek(&mut [0])).await??;
             Ok(Connection(NodeStream::Left(stream)))
         };
         let handshake = async move { handshake.await.map_err(|error| (from, error)) };
@@ -126,10 +127,10 @@ impl Listener {
 }
 
 impl Connected for Connection {
-    type ConnectInfo = Shown;
+    type ConnectInfo = PeerCertificate;
 
-    fn connect_info(&self) -> Shown {
-        Shown(chronik_tls::shown(&self.0))
+    fn connect_info(&self) -> PeerCertificate {
+        PeerCertificate(chronik_tls::shown(&self.0))
     }
 }
 

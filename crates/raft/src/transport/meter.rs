@@ -1,11 +1,11 @@
-//! Measures Raft's calls to one peer: how long the answers take, and how many calls fail.
+//! Measures Raft's calls to one peer: how long the responses take, and how many calls fail.
 //!
 //! Must never: allocate or lock. Every message of every group passes here.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use chronik_common::{Latency, LatencyHistogram};
+use chronik_util::{Latency, LatencyHistogram};
 
 /// Counts the calls of all groups to one peer, over both of its links.
 #[derive(Default)]
@@ -20,7 +20,7 @@ impl RpcMeter {
         self.latency.record(after);
     }
 
-    /// Records that a call could not be sent, was refused, or lost its connection.
+    /// Records that a call could not be sent, was rejected, or lost its connection.
     pub(super) fn failed(&self) {
         self.errors.fetch_add(1, Ordering::Relaxed);
     }
@@ -30,7 +30,7 @@ impl RpcMeter {
         self.latency.snapshot()
     }
 
-    /// The number of calls without a usable answer.
+    /// The number of calls without a usable response.
     pub fn errors(&self) -> u64 {
         self.errors.load(Ordering::Relaxed)
     }

@@ -20,19 +20,19 @@ use openraft::raft::{
 use prost::Message;
 use tokio::sync::oneshot;
 
+use super::commit_notifications::CommitNotifications;
 use super::link::{Link, LinkError};
-use super::notices::Notices;
 use super::wire::{self, append_reply::Status, envelope::Body};
 use super::{Class, Peers};
 use crate::codec::{entry_to_wire, id_from_wire, id_to_wire, vote_from_wire, vote_to_wire};
-use crate::full_disk::wait_for_room;
+use crate::full_disk::wait_for_disk_space;
 use crate::liveness::Liveness;
 use crate::machine::Learners;
 use crate::placeholders::{self, Placeholders};
 use crate::throttle::Throttle;
 use crate::types::{GroupId, LogId, METADATA_GROUP, RaftNodeId, Snapshot, TypeConfig, Vote};
 
-/// The most `Append` messages of one group that may be under way to one follower.
+/// The most `Append` messages of one group that may be in flight to one follower.
 const PIPELINE: usize = 64;
 
 /// Makes a group's connections to its other members.
@@ -122,7 +122,7 @@ impl Network {
 }
 
 fn unexpected() -> RpcError {
-    malformed(&io::Error::new(io::ErrorKind::InvalidData, "an answer of another kind than the request"))
+    malformed(&io::Error::new(io::ErrorKind::InvalidData, "the response type does not match the request"))
 }
 
 fn append_to_wire(rpc: AppendEntriesRequest<TypeConfig>) -> wire::Append {
@@ -173,13 +173,13 @@ impl RaftNetworkV2<TypeConfig> for Network {
                 let down = input.take(1).map(move |_| Err(unreachable_peer(&LinkError::Down(peer))));
                 return Ok(Box::pin(down) as BoxStream<'s, _>);
             };
-            let line = Arc::new(Line { of: self.of.clone(), to: self.target.raw(), link });
+            let destination = Arc::new(Destination { of: self.of.clone(), to: self.target.raw(), link });
             let pipeline = Pipeline {
                 peer,
-                line,
-                input: Some(Notices::new(input, self.appends == Class::Bulk)),
+                destination,
+                input: Some(CommitNotifications::new(input, self.appends == Class::Bulk)),
                 admitting: None,
-                under_way: VecDeque::new(),
+                in_flight: VecDeque::new(),
                 failed: false,
             };
             Ok(Box::pin(pipeline) as BoxStream<'s, _>)
@@ -239,32 +239,32 @@ impl RaftNetworkV2<TypeConfig> for Network {
             last: req.last_log_id().map(id_to_wire),
         });
         match self.ask(Class::Control, body, &option).await? {
-            // A refusal means that the transfer does not happen; see `Group::hand_over` for what follows.
+            // A rejection means that the transfer does not happen; see `Group::hand_over` for what follows.
             Body::TransferLeaderReply(_) => Ok(Ok(())),
             _ => Err(unexpected()),
         }
     }
 }
 
-/// Sends `Append` messages as they come, without waiting for answers, and yields the answers in order.
+/// Sends `Append` messages as they come, without waiting for responses, and yields the responses in order.
 struct Pipeline<S> {
     peer: i32,
-    line: Arc<Line>,
-    input: Option<Notices<S>>,
-    /// A message that waits for room in the link's byte budget.
-    admitting: Option<Pin<Box<dyn Future<Output = UnderWay> + Send>>>,
-    under_way: VecDeque<UnderWay>,
+    destination: Arc<Destination>,
+    input: Option<CommitNotifications<S>>,
+    /// A message that waits for capacity in the link's byte budget.
+    admitting: Option<Pin<Box<dyn Future<Output = InFlight> + Send>>>,
+    in_flight: VecDeque<InFlight>,
     failed: bool,
 }
 
 /// What a pipeline needs to send a message to one member.
-struct Line {
+struct Destination {
     of: Factory,
     to: u64,
     link: Link,
 }
 
-struct UnderWay {
+struct InFlight {
     prev: Option<LogId>,
     last: Option<LogId>,
     /// Whether entries were held back: the peer's disk is full.
@@ -281,32 +281,33 @@ impl<S: Stream<Item = AppendEntriesRequest<TypeConfig>> + Unpin> Pipeline<S> {
     fn admit(&mut self, cx: &mut Context<'_>) {
         loop {
             if let Some(admitting) = &mut self.admitting {
-                let Poll::Ready(under_way) = admitting.poll_unpin(cx) else { return };
-                self.under_way.push_back(under_way);
+                let Poll::Ready(in_flight) = admitting.poll_unpin(cx) else { return };
+                self.in_flight.push_back(in_flight);
                 self.admitting = None;
             }
-            if self.under_way.len() >= PIPELINE {
+            if self.in_flight.len() >= PIPELINE {
                 return;
             }
             let Some(input) = &mut self.input else { return };
             match input.poll_next_unpin(cx) {
                 Poll::Pending => return,
                 Poll::Ready(None) => self.input = None,
-                Poll::Ready(Some(rpc)) => self.admitting = Some(send(self.line.clone(), rpc)),
+                Poll::Ready(Some(rpc)) => self.admitting = Some(send(self.destination.clone(), rpc)),
             }
         }
     }
 }
 
 fn send(
-    line: Arc<Line>,
+    destination: Arc<Destination>,
     mut rpc: AppendEntriesRequest<TypeConfig>,
-) -> Pin<Box<dyn Future<Output = UnderWay> + Send>> {
+) -> Pin<Box<dyn Future<Output = InFlight> + Send>> {
     Box::pin(async move {
-        let (Factory { group, learners, throttle, liveness, .. }, to, link) = (&line.of, line.to, &line.link);
+        let (Factory { group, learners, throttle, liveness, .. }, to, link) =
+            (&destination.of, destination.to, &destination.link);
         let only_asks = placeholders::take_out(&mut rpc);
         let peer = RaftNodeId::from_raw(to).broker();
-        let held_back = wait_for_room(&mut rpc.entries, peer, liveness).await;
+        let held_back = wait_for_disk_space(&mut rpc.entries, peer, liveness).await;
         let prev = rpc.prev_log_id;
         let last = rpc.entries.last().map(|e| e.log_id).or(prev);
         let message = append_to_wire(rpc);
@@ -316,7 +317,7 @@ fn send(
         }
         let budget = link.reserve(size).await;
         let answer = link.request(*group, to, Body::Append(message), budget);
-        UnderWay { prev, last, held_back, only_asks, answer }
+        InFlight { prev, last, held_back, only_asks, answer }
     })
 }
 
@@ -329,12 +330,12 @@ impl<S: Stream<Item = AppendEntriesRequest<TypeConfig>> + Unpin> Stream for Pipe
             return Poll::Ready(None);
         }
         this.admit(cx);
-        let Some(front) = this.under_way.front_mut() else {
+        let Some(front) = this.in_flight.front_mut() else {
             let done = this.input.is_none() && this.admitting.is_none();
             return if done { Poll::Ready(None) } else { Poll::Pending };
         };
         let Poll::Ready(answer) = front.answer.poll_unpin(cx) else { return Poll::Pending };
-        let Some(UnderWay { prev, last, held_back, only_asks, .. }) = this.under_way.pop_front() else {
+        let Some(InFlight { prev, last, held_back, only_asks, .. }) = this.in_flight.pop_front() else {
             return Poll::Ready(None);
         };
         let result = match answer {
@@ -344,7 +345,7 @@ impl<S: Stream<Item = AppendEntriesRequest<TypeConfig>> + Unpin> Stream for Pipe
                     AppendEntriesResponse::Conflict if prev.is_none() => Err(unexpected()),
                     // This says nothing of the entry that openraft has asked for, so it has to ask again.
                     AppendEntriesResponse::Conflict if only_asks => {
-                        this.line.of.placeholders.note_behind();
+                        this.destination.of.placeholders.note_behind();
                         Err(malformed(&io::Error::other("the follower lacks older entries")))
                     }
                     reply => Ok(reply),

@@ -1,4 +1,4 @@
-//! The answering side of peer streams.
+//! The responding side of peer streams.
 //!
 //! Must never: talk to a node of another cluster, to a node that expects another node here, to one that speaks no common
 //! protocol, to one with a data directory that the cluster has retired, or to one that shows another node's certificate.
@@ -21,11 +21,11 @@ use tracing::debug;
 
 use super::hello::{Announced, Introduction, Verdict};
 use super::link::{FRAME_BYTES, LinkState};
+use super::peer_network::PeerStream;
 use super::session::Session;
 use super::wire::envelope::Body;
 use super::wire::peer_server::{Peer, PeerServer};
 use super::wire::{Frame, Gossip, HelloReply, HelloRequest, JoinReply, JoinRequest};
-use super::wires::Wire;
 use super::{Class, MAX_FRAME_BYTES, PROTOCOLS, handshake, listener};
 use crate::{Groups, METADATA_GROUP};
 
@@ -38,7 +38,8 @@ pub type BoxFuture<T> = Pin<Box<dyn Future<Output = T> + Send>>;
 
 /// Serves requests of higher layers (forwarded produce, metadata proposals, ...).
 pub trait CallHandler: Send + Sync + 'static {
-    /// Starts the request before it returns. The future resolves to the answer, or to the reason why there is none.
+    /// Starts the request before it returns. The future resolves to the response, or to the reason why there
+    /// is none.
     fn call(
         &self,
         from: i32,
@@ -48,7 +49,7 @@ pub trait CallHandler: Send + Sync + 'static {
     ) -> BoxFuture<Result<Bytes, String>>;
 }
 
-/// Decides who may take part in the cluster.
+/// Decides which nodes may take part in the cluster.
 pub trait Admission: Send + Sync + 'static {
     /// Registers a node with the cluster. `registration` is the metadata command that does it. `cluster_id` is the cluster that
     /// the node means to join; it is empty if the node does not know. `certificate` is the node's certificate, if it uses TLS.
@@ -60,8 +61,8 @@ pub trait Admission: Send + Sync + 'static {
     ) -> BoxFuture<Verdict>;
     /// Whether this data directory of the node may take part. An unknown node may, because this node's metadata may be behind.
     fn standing(&self, node: i32, directory_id: &str) -> Standing;
-    /// Checks that the certificate belongs to that node; the error says why it does not. A node that is not known yet
-    /// may have any certificate of the authority.
+    /// Checks that the certificate belongs to that node; the error says why it does not. A node that is not
+    /// known yet may have any certificate of the CA.
     fn recognise(&self, node: i32, certificate: &Certificate) -> Result<(), String>;
 }
 
@@ -82,13 +83,13 @@ pub trait PeerEvents: Send + Sync + 'static {
     fn session_started(&self, peer: i32);
     /// The peer's control stream ended.
     fn session_ended(&self, peer: i32);
-    /// The leader of the group, if this node hears it or is the leader itself. This node then refuses the pre-votes of
-    /// other candidates.
+    /// The leader of the group, if this node hears it or is the leader itself. This node then rejects the
+    /// pre-votes of other candidates.
     fn leader_heard(&self, group: u64) -> Option<i32>;
     /// A gossip of the peer has arrived, so the peer is alive.
     fn gossip(&self, peer: i32, gossip: Gossip);
-    /// The peer refuses this node because the cluster has retired this node's data directory, for that reason. Called
-    /// again at every attempt to connect to the peer.
+    /// The peer rejects this node because the cluster has retired this node's data directory, for that
+    /// reason. Called again at every attempt to connect to the peer.
     fn retired(&self, peer: i32, reason: &str);
     /// This node has closed its links to the peer ([`super::Peers::disconnect`]).
     fn disconnected(&self, peer: i32);
@@ -131,12 +132,12 @@ pub async fn serve(
 }
 
 /// Like [`serve`], for the connections of a simulated network.
-pub async fn serve_wires(
-    wires: BoxStream<'static, io::Result<Wire>>,
+pub async fn serve_network(
+    network: BoxStream<'static, io::Result<PeerStream>>,
     service: Service,
     stop: impl Future<Output = ()>,
 ) -> Result<(), tonic::transport::Error> {
-    router(service).serve_with_incoming_shutdown(wires, stop).await
+    router(service).serve_with_incoming_shutdown(network, stop).await
 }
 
 fn router(service: Service) -> Router {
@@ -166,7 +167,7 @@ impl Peer for Service {
         let speaks = handshake::spoken(oldest_protocol, protocol);
         if PROTOCOLS.common(speaks).is_none() {
             let verdict = Verdict::Refused(format!(
-                "node {} speaks protocol {PROTOCOLS}, the node that asks to join {speaks}: upgrade the older one",
+                "node {} speaks protocol {PROTOCOLS}, the joining node speaks {speaks}: upgrade the older one",
                 self.me
             ));
             return Ok(Response::new(verdict.into()));
@@ -188,7 +189,7 @@ impl Peer for Service {
         let session = Session { service: self.clone(), from, directory, class, certificate };
         tokio::spawn(session.run(request.into_inner(), out));
         let mut response = Response::new(ReceiverStream::new(rx));
-        handshake::say_protocols(response.metadata_mut());
+        handshake::advertise_protocols(response.metadata_mut());
         Ok(response)
     }
 }
@@ -270,7 +271,7 @@ impl Service {
 
     /// Checks again with every gossip whether the sender may take part, because a node may be removed or replaced while
     /// its stream is open.
-    pub(super) fn check_signs_of_life(
+    pub(super) fn check_standing_on_gossip(
         &self,
         node: i32,
         directory: &str,
@@ -293,8 +294,8 @@ impl Service {
             .map_err(Status::unauthenticated)
     }
 
-    /// Refuses a data directory that the cluster has retired. The refusal names the directory, by which the other side
-    /// recognises it. An older build goes by the status code alone.
+    /// Rejects a data directory that the cluster has retired. The rejection names the directory, by which the
+    /// other side recognises it. An older build goes by the status code alone.
     fn check_standing(&self, node: i32, directory: &str) -> Result<(), Status> {
         match self.admission.standing(node, directory) {
             Standing::Good => Ok(()),

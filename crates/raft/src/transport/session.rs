@@ -1,9 +1,10 @@
-//! One incoming stream: the requests of a peer, and the answers to them.
+//! One incoming stream: a peer's requests and the responses to them.
 //!
-//! Messages are *started* in the order received (an `Append` is handed to its group before the next message is looked
-//! at) and answered when done, in any order.
+//! Messages are *started* in the order received (an `Append` is handed to its group before the next message
+//! is checked) and answered when done, in any order.
 //!
-//! Must never: take more into progress than its bounds, or let calls of higher layers take the room of Raft's messages.
+//! Must never: exceed its limits on requests in progress, or let calls of higher layers use the capacity
+//! reserved for Raft messages.
 
 use std::future::Future;
 use std::pin::{Pin, pin};
@@ -25,13 +26,13 @@ use crate::RaftNodeId;
 
 /// How often a peer's certificate is checked against the metadata. This node may not have known the peer yet when the
 /// stream was opened.
-const LOOK_INTERVAL: Duration = Duration::from_secs(1);
+const CERTIFICATE_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// The most requests of one stream that may be in progress at a time, and their bytes. Further requests wait in the stream, so
 /// that flow control slows the sender down. Log entries stay in the WAL's queue until the disk has taken them.
 const MAX_IN_PROGRESS: usize = 4096;
 const MAX_IN_PROGRESS_BYTES: usize = 64 * 1024 * 1024;
-/// The part of these limits that calls of higher layers may take; further calls are refused. A produce request may wait
-/// for a quorum that is lost, and it takes Raft's own messages to bring the quorum back.
+/// The part of these limits that calls of higher layers may take; further calls are rejected. A produce
+/// request may wait for a quorum that is lost, and it takes Raft's own messages to bring the quorum back.
 const MAX_CALLS: usize = MAX_IN_PROGRESS / 4 * 3;
 const MAX_CALL_BYTES: usize = MAX_IN_PROGRESS_BYTES / 4 * 3;
 
@@ -55,7 +56,7 @@ struct Load {
 /// Requests in progress.
 #[derive(Default)]
 struct Pending {
-    /// Each future returns the answer to a request, and the load of that request.
+    /// Each future returns the response to a request, and the load of that request.
     work: FuturesUnordered<BoxFuture<(Envelope, Load)>>,
     bytes: usize,
     calls: usize,
@@ -63,11 +64,11 @@ struct Pending {
 }
 
 impl Pending {
-    fn has_room(&self) -> bool {
+    fn has_capacity(&self) -> bool {
         self.work.len() < MAX_IN_PROGRESS && self.bytes < MAX_IN_PROGRESS_BYTES
     }
 
-    fn has_room_for_call(&self) -> bool {
+    fn has_capacity_for_call(&self) -> bool {
         self.calls < MAX_CALLS && self.call_bytes < MAX_CALL_BYTES
     }
 
@@ -80,8 +81,9 @@ impl Pending {
         self.work.push(work);
     }
 
-    /// Waits for something else. A request that stood still meanwhile could keep those of other streams from its group.
-    async fn go_on_during<T>(&mut self, other: impl Future<Output = T>) -> T {
+    /// Awaits `other` while driving the requests in progress. A stalled request could block other streams'
+    /// requests to its group.
+    async fn drive_during<T>(&mut self, other: impl Future<Output = T>) -> T {
         let (mut other, mut finished) = (pin!(other), Vec::new());
         let result = loop {
             tokio::select! {
@@ -112,39 +114,39 @@ impl Session {
         if self.class == Class::Control {
             parts.events.session_started(self.from);
         }
-        self.converse(parts, inbound, out).await;
+        self.exchange_frames(parts, inbound, out).await;
         if self.class == Class::Control {
             parts.events.session_ended(self.from);
         }
         debug!(peer = self.from, class = %self.class, "incoming stream ended");
     }
 
-    async fn converse(
+    async fn exchange_frames(
         &self,
         parts: &Parts,
         mut inbound: Streaming<Frame>,
         out: mpsc::Sender<Result<Frame, Status>>,
     ) {
         let mut pending = Pending::default();
-        let mut looks = tokio::time::interval(LOOK_INTERVAL);
+        let mut looks = tokio::time::interval(CERTIFICATE_CHECK_INTERVAL);
         loop {
             tokio::select! {
                 Some(done) = pending.work.next(), if !pending.work.is_empty() => {
                     let frame = collect_answers(done, &mut pending).await;
-                    if pending.go_on_during(out.send(Ok(frame))).await.is_err() {
+                    if pending.drive_during(out.send(Ok(frame))).await.is_err() {
                         return;
                     }
                 }
                 () = self.service.stop.cancelled() => return,
                 _ = looks.tick(), if self.certificate.is_some() => {
-                    if let Err(stranger) = self.service.check_certificate(self.from, self.certificate.as_ref()) {
-                        drop(out.send(Err(stranger)).await);
+                    if let Err(rejection) = self.service.check_certificate(self.from, self.certificate.as_ref()) {
+                        drop(out.send(Err(rejection)).await);
                         return;
                     }
                 }
-                message = inbound.message(), if pending.has_room() && !self.waits_for_disk(parts, &pending) => match message {
+                message = inbound.message(), if pending.has_capacity() && !self.waits_for_disk(parts, &pending) => match message {
                     Ok(Some(frame)) => {
-                        if let Err(retired) = self.service.check_signs_of_life(self.from, &self.directory, &frame) {
+                        if let Err(retired) = self.service.check_standing_on_gossip(self.from, &self.directory, &frame) {
                             drop(out.send(Err(retired)).await);
                             return;
                         }
@@ -159,7 +161,7 @@ impl Session {
     }
 
     /// The leader that this node hears, if the message is a pre-vote for another candidate.
-    fn leader_in_the_way(&self, parts: &Parts, group: u64, message: &Body) -> Option<i32> {
+    fn current_other_leader(&self, parts: &Parts, group: u64, message: &Body) -> Option<i32> {
         let asks = matches!(message, Body::Vote(vote) if vote.pre_vote);
         asks.then(|| parts.events.leader_heard(group))?.filter(|leader| *leader != self.from)
     }
@@ -184,9 +186,11 @@ impl Session {
                 parts.events.gossip(self.from, gossip);
                 return;
             }
-            Body::Call(_) if !pending.has_room_for_call() => {
-                let refused =
-                    format!("too many requests of node {} wait at node {}", self.from, self.service.me);
+            Body::Call(_) if !pending.has_capacity_for_call() => {
+                let refused = format!(
+                    "too many requests from node {} are pending at node {}",
+                    self.from, self.service.me
+                );
                 Box::pin(std::future::ready(Err(refused)))
             }
             Body::Call(call) => {
@@ -201,10 +205,11 @@ impl Session {
                     group.me(),
                     RaftNodeId::from_raw(to)
                 )))),
-                // openraft would only refuse a pre-vote during the leader's lease, which runs out in an idle group.
-                Some(group) => match self.leader_in_the_way(parts, group.id(), &other) {
+                // openraft would only reject a pre-vote during the leader's lease, which expires in an idle
+                // group.
+                Some(group) => match self.current_other_leader(parts, group.id(), &other) {
                     Some(leader) => Box::pin(std::future::ready(Err(format!(
-                        "group {} is led by node {leader}, which is heard here",
+                        "group {} is led by node {leader}, which is reachable from here",
                         group.id()
                     )))),
                     None => Box::pin(async move { group.handle(other).await }),
@@ -253,18 +258,18 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn calls_that_wait_for_long_leave_room_for_raft() {
+    async fn calls_that_wait_for_long_leave_capacity_for_raft() {
         let mut pending = Pending::default();
         let call = Load { bytes: 100, is_call: true };
-        while pending.has_room_for_call() {
+        while pending.has_capacity_for_call() {
             pending.push(Box::pin(std::future::pending()), call);
         }
-        assert!(pending.has_room(), "entries and votes still come in");
+        assert!(pending.has_capacity(), "entries and votes still come in");
         pending.done((Envelope::default(), call));
-        assert!(pending.has_room_for_call());
+        assert!(pending.has_capacity_for_call());
         pending.push(Box::pin(std::future::pending()), Load { bytes: MAX_CALL_BYTES, is_call: true });
-        assert!(!pending.has_room_for_call());
+        assert!(!pending.has_capacity_for_call());
         pending.push(Box::pin(std::future::pending()), Load { bytes: MAX_IN_PROGRESS_BYTES, is_call: false });
-        assert!(!pending.has_room());
+        assert!(!pending.has_capacity());
     }
 }

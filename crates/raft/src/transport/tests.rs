@@ -31,14 +31,14 @@ use crate::throttle::Throttle;
 use crate::types::Vote;
 use crate::{RaftNodeId, Runtimes, Timing};
 
-const PATIENCE: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = Duration::from_secs(20);
 const CLUSTER: &str = "c";
 const ME: i32 = 1;
 const PEER: i32 = 2;
 const MY_DIRECTORY: Uuid = Uuid::from_u128(1);
 
 async fn soon<T>(what: &str, future: impl Future<Output = T>) -> T {
-    tokio::time::timeout(PATIENCE, future).await.unwrap_or_else(|_| panic!("not within {PATIENCE:?}: {what}"))
+    tokio::time::timeout(TIMEOUT, future).await.unwrap_or_else(|_| panic!("not within {TIMEOUT:?}: {what}"))
 }
 
 /// How a test's peer behaves.
@@ -50,13 +50,13 @@ enum Manner {
     Deaf,
     /// Behaves like the builds that did not say which protocol they speak.
     Old,
-    /// Refuses this node's data directory, like a node of a cluster that has retired it.
+    /// Rejects this node's data directory, like a node of a cluster that has retired it.
     Refusing,
     /// Denies permission like a proxy, and echoes the request's metadata.
     Forbidding,
 }
 
-/// The refusal of a data directory that the cluster has retired.
+/// The rejection of a data directory that the cluster has retired.
 fn retired(directory: Uuid) -> Status {
     let mut words = MetadataMap::new();
     words.insert(handshake::RETIRED, directory.to_string().parse().unwrap());
@@ -124,7 +124,7 @@ impl Peer for Puppet {
         drop(self.streams.send(TheirSide { said, shown, requests: request.into_inner(), answers }));
         let mut response = Response::new(UnboundedReceiverStream::new(rx));
         if self.manner != Manner::Old {
-            handshake::say_protocols(response.metadata_mut());
+            handshake::advertise_protocols(response.metadata_mut());
         }
         Ok(response)
     }
@@ -202,7 +202,7 @@ async fn a_link_that_waits_for_an_answer_to_its_handshake_ends_with_its_last_han
 }
 
 #[tokio::test]
-async fn a_link_that_waits_for_room_on_the_wire_ends_with_its_last_handle() {
+async fn a_link_that_waits_for_capacity_on_the_wire_ends_with_its_last_handle() {
     let (address, mut opened) = Puppet::listen(Manner::Deaf).await;
     let (link, mut told) = link_to(&address);
     is_up(&mut told).await;
@@ -258,7 +258,7 @@ async fn permission_denied_is_no_word_about_this_node_unless_its_directory_is_na
 }
 
 #[test]
-fn what_a_stranger_says_is_shown_without_what_a_terminal_obeys_and_not_at_any_length() {
+fn what_an_unauthenticated_peer_says_is_shown_without_what_a_terminal_obeys_and_not_at_any_length() {
     let said = format!("\u{1b}[2Jgo\naway{}", " now".repeat(1000));
     let shown = dial::message_of(&Status::unknown(said));
     assert!(shown.starts_with(" [2Jgo away now") && shown.len() == 500, "{shown}");

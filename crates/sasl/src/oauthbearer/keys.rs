@@ -64,7 +64,7 @@ struct Written {
 }
 
 #[derive(Deserialize)]
-struct WrittenKey {
+struct Jwk {
     kty: String,
     kid: Option<String>,
     #[serde(rename = "use")]
@@ -136,7 +136,7 @@ impl Public {
 
 /// Reads a key; `None` if it cannot be used to check tokens.
 fn key(written: serde_json::Value) -> Option<Key> {
-    let written: WrittenKey = serde_json::from_value(written).ok()?;
+    let written: Jwk = serde_json::from_value(written).ok()?;
     if written.purpose.is_some_and(|purpose| purpose != "sig") {
         return None;
     }
@@ -144,7 +144,7 @@ fn key(written: serde_json::Value) -> Option<Key> {
     let public = match (&*written.kty, written.crv.as_deref()) {
         ("RSA", _) => {
             let mut n = bytes(written.n)?;
-            // Some issuers add a leading zero byte, which ring refuses.
+            // Some issuers add a leading zero byte, which ring rejects.
             n.drain(..n.iter().take_while(|byte| **byte == 0).count());
             Public::Rsa(RsaPublicKeyComponents { n, e: bytes(written.e)? })
         }

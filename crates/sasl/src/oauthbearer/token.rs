@@ -18,7 +18,7 @@ use crate::message::is_user_name;
 const SKEW: f64 = 30.0;
 /// The longest validity that is accepted, in seconds: a year. Tokens that are valid for longer count as valid for a
 /// year.
-const LONGEST: f64 = 365.0 * 24.0 * 60.0 * 60.0;
+const MAX_VALIDITY: f64 = 365.0 * 24.0 * 60.0 * 60.0;
 
 /// Rules for accepting tokens.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -59,7 +59,7 @@ impl TokenRules {
         let (header, claims) = signed.split_once('.').ok_or(NO_TOKEN)?;
         let Header { alg, kid, crit } = decode(header).ok_or(NO_TOKEN)?;
         if crit.is_some() {
-            return Err(SaslError::Token("it demands an extension (crit)"));
+            return Err(SaslError::Token("it requires an unsupported extension (crit)"));
         }
         let signature = URL_SAFE_NO_PAD.decode(signature).map_err(|_| NO_TOKEN)?;
         keys.verify(&alg, kid.as_deref(), signed.as_bytes(), &signature)?;
@@ -69,8 +69,8 @@ impl TokenRules {
     /// Checks claims whose signature is known to be valid, and returns their user. Times are in seconds since 1970.
     fn holder(&self, claims: &Map<String, Value>, now: f64) -> Result<Holder, SaslError> {
         let time = |name| claims.get(name).and_then(Value::as_f64);
-        let expires = time("exp").ok_or(SaslError::Token("it does not say when it expires (exp)"))?;
-        let left = Duration::try_from_secs_f64((expires + SKEW - now).min(LONGEST)).unwrap_or_default();
+        let expires = time("exp").ok_or(SaslError::Token("it has no expiration time (exp)"))?;
+        let left = Duration::try_from_secs_f64((expires + SKEW - now).min(MAX_VALIDITY)).unwrap_or_default();
         if left.is_zero() {
             return Err(SaslError::Token("it has expired"));
         }
@@ -78,7 +78,7 @@ impl TokenRules {
             return Err(SaslError::Token("it is not valid yet (nbf)"));
         }
         if self.issuer.is_some() && claims.get("iss").and_then(Value::as_str) != self.issuer.as_deref() {
-            return Err(SaslError::Token("it is of another issuer (iss)"));
+            return Err(SaslError::Token("it is from another issuer (iss)"));
         }
         if !self.is_for_us(claims.get("aud")) {
             return Err(SaslError::Token("it is for another audience (aud)"));
@@ -214,11 +214,11 @@ mod tests {
         };
         assert_eq!(check(&strict, with("aud", "kafka".into())), Ok("alice".into()));
         for (name, value, why) in [
-            ("iss", json!("them"), "it is of another issuer (iss)"),
-            ("iss", json!(null), "it is of another issuer (iss)"),
+            ("iss", json!("them"), "it is from another issuer (iss)"),
+            ("iss", json!(null), "it is from another issuer (iss)"),
             ("aud", json!("web"), "it is for another audience (aud)"),
             ("aud", json!(null), "it is for another audience (aud)"),
-            ("exp", json!("1100"), "it does not say when it expires (exp)"),
+            ("exp", json!("1100"), "it has no expiration time (exp)"),
             ("exp", json!(-1e300), "it has expired"),
             ("nbf", json!(1031), "it is not valid yet (nbf)"),
             ("sub", json!(""), "it does not name a user"),
@@ -242,7 +242,7 @@ mod tests {
         assert!(check(json!({"alg": "ES256"})).is_ok());
         assert_eq!(check(json!({"alg": "ES256", "kid": "two"})), Err(SaslError::UnknownKey));
         let demanding = json!({"alg": "ES256", "crit": ["b64"], "b64": false});
-        assert_eq!(check(demanding), Err(SaslError::Token("it demands an extension (crit)")));
+        assert_eq!(check(demanding), Err(SaslError::Token("it requires an unsupported extension (crit)")));
     }
 
     proptest! {

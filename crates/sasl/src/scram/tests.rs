@@ -28,8 +28,8 @@ fn challenge(mechanism: ScramMechanism, header: &str) -> Challenge {
     first.challenge_with_nonce(SERVER_NONCE, Some(&credential(mechanism, "pencil")), &unknown_users())
 }
 
-/// What a client answers, written after RFC 5802 without the code of the broker:
-/// its second message, and the answer that it expects.
+/// A client's reply, written after RFC 5802 without the code of the broker: its second message, and the
+/// response that it expects.
 fn client_final(
     mechanism: ScramMechanism,
     password: &str,

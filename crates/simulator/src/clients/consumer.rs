@@ -39,7 +39,7 @@ pub async fn run(mut session: Session, topics: usize) {
 
 async fn list_offsets(session: &mut Session, topic: Arc<TopicInfo>, partition: i32) {
     let leader = topic.partitions[partition as usize].leader;
-    let Some((id, door, connection)) = session.connect(leader) else { return };
+    let Some((id, endpoint, connection)) = session.connect(leader) else { return };
     let (which, spec) = if session.random.random_bool(0.7) {
         (Which::Latest, OffsetSpec::Latest)
     } else {
@@ -47,9 +47,10 @@ async fn list_offsets(session: &mut Session, topic: Arc<TopicInfo>, partition: i
     };
     let query = OffsetQuery { partition, spec, current_leader_epoch: None, read_committed: false };
     let (began, name) = (session.now().saturating_sub(MAY_BE_OLD), name_of(&topic));
-    let found = session.ask(&door, async move |node| node.list_offset(&connection, topic, query).await).await;
+    let found =
+        session.ask(&endpoint, async move |node| node.list_offset(&connection, topic, query).await).await;
     match found {
-        Some(Ok(_)) if door.has_just_woken() => {}
+        Some(Ok(_)) if endpoint.has_just_woken() => {}
         Some(Ok(found)) => {
             let (partition, offset) = (partition as u32, found.offset as u64);
             session.note(began, Outcome::Done, Action::ListOffsets { topic: name, partition, which, offset });
@@ -62,10 +63,10 @@ async fn list_offsets(session: &mut Session, topic: Arc<TopicInfo>, partition: i
 /// Reads once, and returns the next position.
 async fn fetch(session: &mut Session, topic: Arc<TopicInfo>, partition: i32, offset: i64) -> Option<i64> {
     let leader = topic.partitions[partition as usize].leader;
-    let (id, door, _) = session.connect(leader)?;
+    let (id, endpoint, _) = session.connect(leader)?;
     let request = read_request(partition, offset, 64 << 10);
     let (began, name) = (session.now(), name_of(&topic));
-    let Some(read) = session.ask(&door, async move |node| node.read(topic, request).await).await else {
+    let Some(read) = session.ask(&endpoint, async move |node| node.read(topic, request).await).await else {
         session.disconnect(id);
         return None;
     };

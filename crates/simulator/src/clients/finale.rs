@@ -44,13 +44,14 @@ async fn write_and_read(session: &mut Session, topic: &str, partition: i32) -> b
 async fn read_whole(session: &mut Session, topic: &str, partition: i32) -> Option<()> {
     let topic = session.topic(topic).await?;
     let leader = topic.partitions[partition as usize].leader?;
-    let (_, door, connection) = session.connect(Some(leader))?;
+    let (_, endpoint, connection) = session.connect(Some(leader))?;
     let began = session.now();
     let mut ends = [0; 2];
     for (end, spec) in ends.iter_mut().zip([OffsetSpec::Earliest, OffsetSpec::Latest]) {
         let query = OffsetQuery { partition, spec, current_leader_epoch: None, read_committed: false };
         let (topic, connection) = (topic.clone(), connection.clone());
-        let found = session.ask(&door, async move |node| node.list_offset(&connection, topic, query).await);
+        let found =
+            session.ask(&endpoint, async move |node| node.list_offset(&connection, topic, query).await);
         *end = found.await?.ok()?.offset;
     }
     let [from, to] = ends;
@@ -58,7 +59,7 @@ async fn read_whole(session: &mut Session, topic: &str, partition: i32) -> Optio
     while next < to {
         let request = read_request(partition, next, 1 << 20);
         let topic = topic.clone();
-        let read = session.ask(&door, async move |node| node.read(topic, request).await).await?;
+        let read = session.ask(&endpoint, async move |node| node.read(topic, request).await).await?;
         let found = values(&read.records, next);
         next = found.last()?.0 as i64 + 1;
         records.extend(found);

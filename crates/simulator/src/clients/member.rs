@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use chronik_broker::node::Node;
+use chronik_broker::Node;
 use chronik_checker::history::{Action, Name, Outcome};
 use chronik_kafka::backend::GroupApi;
 use kafka_protocol::error::ResponseError;
@@ -110,7 +110,7 @@ fn assign(joined: &JoinGroupResponse) -> Vec<SyncGroupRequestAssignment> {
     shares.collect()
 }
 
-/// Whether the member may go on.
+/// Whether the member may continue.
 async fn heartbeat(session: &mut Session, standing: &Standing) -> bool {
     let request = HeartbeatRequest::default()
         .with_group_id(GroupId(text(GROUP)))
@@ -154,7 +154,7 @@ where
     R::Response: Send + 'static,
 {
     let node = coordinator(session, GROUP).await?;
-    let (_, door, _) = session.connect(Some(node))?;
+    let (_, endpoint, _) = session.connect(Some(node))?;
     let client = client(session, version);
-    session.ask(&door, async move |node| node.ask_coordinator(client, request).await).await
+    session.ask(&endpoint, async move |node| node.ask_coordinator(client, request).await).await
 }

@@ -1,4 +1,4 @@
-//! The clients of the cluster. They do what Kafka's clients do, and write down what they were told.
+//! The clients of the cluster. They do what Kafka's clients do, and record the responses.
 //!
 //! Clients run on a machine of their own that nothing ever happens to. They ask the nodes by the interface that the Kafka
 //! listeners use, so all is simulated but the encoding of requests.
@@ -27,7 +27,7 @@ use tokio::runtime::{Builder, Runtime};
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
-use crate::cluster::Doors;
+use crate::cluster::Endpoints;
 use crate::trace::Trace;
 use session::Session;
 
@@ -72,9 +72,9 @@ impl Clients {
     }
 
     /// Starts the clients.
-    pub fn start(&self, load: Load, doors: &Doors, trace: &Trace, seed: u64) {
+    pub fn start(&self, load: Load, endpoints: &Endpoints, trace: &Trace, seed: u64) {
         let mut random = StdRng::seed_from_u64(seed);
-        let mut session = |name: String| self.session(name, load, doors, trace, random.next_u64());
+        let mut session = |name: String| self.session(name, load, endpoints, trace, random.next_u64());
         let mut tasks = vec![
             self.runtime.spawn(operator::run(session("operator".into()), load.topics)),
             self.runtime.spawn(offsets::run(session("committer".into()), load.topics)),
@@ -110,11 +110,11 @@ impl Clients {
     pub fn finish(
         &self,
         load: Load,
-        doors: &Doors,
+        endpoints: &Endpoints,
         trace: &Trace,
         patience: Duration,
     ) -> JoinHandle<Vec<String>> {
-        let session = self.session("finale".into(), load, doors, trace, 0);
+        let session = self.session("finale".into(), load, endpoints, trace, 0);
         self.runtime.spawn(finale::run(session, load.topics, patience))
     }
 
@@ -122,11 +122,11 @@ impl Clients {
     pub fn audit(
         &self,
         load: Load,
-        doors: &Doors,
+        endpoints: &Endpoints,
         trace: &Trace,
         patience: Duration,
     ) -> JoinHandle<Vec<String>> {
-        let session = || self.session("auditor".into(), load, doors, trace, 0);
+        let session = || self.session("auditor".into(), load, endpoints, trace, 0);
         let table = table::audit(session(), self.table.clone(), patience);
         let transactions = transactions::reader::audit(session(), self.transactions.clone(), patience);
         self.runtime.spawn(async { [table.await, transactions.await].concat() })
@@ -136,11 +136,11 @@ impl Clients {
     pub fn wait_for_health(
         &self,
         load: Load,
-        doors: &Doors,
+        endpoints: &Endpoints,
         trace: &Trace,
         patience: Duration,
     ) -> JoinHandle<Vec<String>> {
-        let session = self.session("patient".into(), load, doors, trace, 0);
+        let session = self.session("patient".into(), load, endpoints, trace, 0);
         self.runtime.spawn(patient::run(session, patience))
     }
 
@@ -148,12 +148,12 @@ impl Clients {
     pub fn archive(
         &self,
         mut workload: archive::Workload,
-        [primary, standby]: [&Doors; 2],
+        [primary, standby]: [&Endpoints; 2],
         trace: &Trace,
     ) -> JoinHandle<(archive::Workload, Result<(), String>)> {
         let load = Load { topics: 0, clients: 1, transactional: 1, rest: Duration::from_millis(300) };
         let mut session =
-            |name: &str, doors| self.session(name.to_owned(), load, doors, trace, workload.seed());
+            |name: &str, endpoints| self.session(name.to_owned(), load, endpoints, trace, workload.seed());
         let (mut primary, mut standby) = (session("primary", primary), session("standby", standby));
         self.runtime.spawn(async move {
             let result = workload.run(&mut primary, &mut standby).await;
@@ -166,10 +166,10 @@ impl Clients {
         self.runtime.block_on(client).expect("the last client does not panic")
     }
 
-    fn session(&self, name: String, load: Load, doors: &Doors, trace: &Trace, seed: u64) -> Session {
+    fn session(&self, name: String, load: Load, endpoints: &Endpoints, trace: &Trace, seed: u64) -> Session {
         Session {
             name: name.into(),
-            doors: doors.clone(),
+            endpoints: endpoints.clone(),
             history: self.history.clone(),
             trace: trace.clone(),
             began: self.began,

@@ -44,15 +44,14 @@ pub async fn coordinator(session: &mut Session, group: &str) -> Option<MachineId
 
 /// The node that coordinates a group or a transactional id.
 pub async fn coordinator_of(session: &mut Session, kind: Coordinated, key: &str) -> Option<MachineId> {
-    let (_, door, _) = session.connect(None)?;
-    let listener: Arc<str> = chronik_common::DEFAULT_LISTENER.into();
+    let (_, endpoint, _) = session.connect(None)?;
+    let listener: Arc<str> = chronik_util::DEFAULT_LISTENER.into();
     let keys = vec![key.to_owned()];
-    let found =
-        async move |node: chronik_broker::node::Node| node.find_coordinators(listener, kind, keys).await;
-    session.ask(&door, found).await?.into_iter().next()?.ok().map(|broker| broker.id)
+    let found = async move |node: chronik_broker::Node| node.find_coordinators(listener, kind, keys).await;
+    session.ask(&endpoint, found).await?.into_iter().next()?.ok().map(|broker| broker.id)
 }
 
-/// Who asks a coordinator.
+/// The client of a coordinator.
 pub fn client(session: &Session, api_version: i16) -> Client {
     Client {
         id: session.name.to_string(),
@@ -95,12 +94,12 @@ async fn commit(
     partition: i32,
     offset: i64,
 ) {
-    let Some((node, door, _)) = session.connect(Some(coordinator)) else { return };
+    let Some((node, endpoint, _)) = session.connect(Some(coordinator)) else { return };
     let request = commit_request(GROUP, topic, partition, offset).with_generation_id_or_member_epoch(-1);
     let (group, partition, offset) = (GROUP.into(), partition as u32, offset as u64);
     let begun = session.begin(Action::CommitOffset { group, generation: None, topic: id, partition, offset });
     let client = client(session, 8);
-    let answer = session.ask(&door, async move |node| node.ask_coordinator(client, request).await).await;
+    let answer = session.ask(&endpoint, async move |node| node.ask_coordinator(client, request).await).await;
     let code = answer.as_ref().map(|answer| answer.topics[0].partitions[0].error_code);
     let outcome = match code.map(ResponseError::try_from_code) {
         Some(None) => Outcome::Done,
@@ -115,10 +114,10 @@ async fn commit(
 }
 
 async fn fetch(session: &mut Session, coordinator: MachineId, topic: &str, id: Name, partition: i32) {
-    let Some((node, door, _)) = session.connect(Some(coordinator)) else { return };
+    let Some((node, endpoint, _)) = session.connect(Some(coordinator)) else { return };
     let request = fetch_request(GROUP, topic, partition);
     let (began, client) = (session.now(), client(session, 7));
-    let answer = session.ask(&door, async move |node| node.ask_coordinator(client, request).await).await;
+    let answer = session.ask(&endpoint, async move |node| node.ask_coordinator(client, request).await).await;
     let Some(answer) = answer else { return session.disconnect(node) };
     let Some(found) = answer.topics.first().and_then(|topic| topic.partitions.first()) else { return };
     if answer.error_code == 0 && found.error_code == 0 {

@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use chronik_admin::{Act, AdminBackend};
-use chronik_broker::node::Node;
+use chronik_admin_types::v1::{DrainRequest, TransferLeaderRequest, UndeleteTopicRequest};
+use chronik_admin_types::{RebalanceRequest, RemoveNodeRequest};
+use chronik_broker::Node;
 use chronik_checker::history::{Action, Name, Outcome};
-use chronik_common::admin::v1::{DrainRequest, TransferLeaderRequest, UndeleteTopicRequest};
-use chronik_common::admin::{RebalanceRequest, RemoveNodeRequest};
 use chronik_kafka::Backend;
 use chronik_kafka::backend::{NewTopic, Reassign, TopicRef};
 use kafka_protocol::error::ResponseError;
@@ -50,7 +50,7 @@ pub async fn run(mut session: Session, topics: usize) {
 }
 
 async fn create(session: &mut Session, name: &str, deletes: bool) {
-    let Some((_, door, _)) = session.connect(None) else { return };
+    let Some((_, endpoint, _)) = session.connect(None) else { return };
     let (by, began) = (session.identity(), session.now());
     let begun = session.begin(Action::CreateTopic { topic: name.into(), id: None });
     let setting = |(key, value): (&str, &str)| (key.to_owned(), Some(value.to_owned()));
@@ -62,7 +62,7 @@ async fn create(session: &mut Session, name: &str, deletes: bool) {
         configs: Some(("retention.bytes", RETENTION)).filter(|_| deletes).map(setting).into_iter().collect(),
     };
     let created = async move |node: Node| node.create_topics(by, vec![topic], false, TIMEOUT).await;
-    let (outcome, id) = match session.ask(&door, created).await.and_then(|mut results| results.pop()) {
+    let (outcome, id) = match session.ask(&endpoint, created).await.and_then(|mut results| results.pop()) {
         Some(Ok(created)) => (Outcome::Done, Some(Name::from(created.id.simple().to_string()))),
         Some(Err(failure)) if failure.error == ResponseError::TopicAlreadyExists => (Outcome::Refused, None),
         _ => (Outcome::Unknown, None),
@@ -78,11 +78,11 @@ async fn create(session: &mut Session, name: &str, deletes: bool) {
 }
 
 async fn delete(session: &mut Session) {
-    let Some((_, door, _)) = session.connect(None) else { return };
+    let Some((_, endpoint, _)) = session.connect(None) else { return };
     let (by, topic) = (session.identity(), TopicRef::Name(PASSING.into()));
     let begun = session.begin(Action::DeleteTopic { topic: PASSING.into() });
     let deleted = async move |node: Node| node.delete_topics(by, vec![topic], TIMEOUT).await;
-    let outcome = match session.ask(&door, deleted).await.and_then(|mut results| results.pop()) {
+    let outcome = match session.ask(&endpoint, deleted).await.and_then(|mut results| results.pop()) {
         Some(Ok(_)) => Outcome::Done,
         Some(Err(failure)) if failure.error == ResponseError::UnknownTopicOrPartition => Outcome::Refused,
         _ => Outcome::Unknown,
@@ -92,8 +92,8 @@ async fn delete(session: &mut Session) {
 
 /// Brings the last one back that was deleted.
 async fn undelete(session: &mut Session) {
-    let Some((_, door, _)) = session.connect(None) else { return };
-    let deleted = session.ask(&door, async move |node| node.deleted_topics().await).await;
+    let Some((_, endpoint, _)) = session.connect(None) else { return };
+    let deleted = session.ask(&endpoint, async move |node| node.deleted_topics().await).await;
     let Some(last) = deleted.and_then(Result::ok).and_then(|deleted| deleted.topics.into_iter().next())
     else {
         return;
@@ -102,25 +102,27 @@ async fn undelete(session: &mut Session) {
     let id = Some(Name::from(id.simple().to_string()));
     let begun = session.begin(Action::CreateTopic { topic: PASSING.into(), id });
     let request = UndeleteTopicRequest::default();
-    let outcome =
-        match session.ask(&door, async move |node| node.undelete_topic(last.topic_id, request).await).await {
-            Some(Ok(_)) => Outcome::Done,
-            Some(Err(problem)) if problem.status < 500 => Outcome::Refused,
-            _ => Outcome::Unknown,
-        };
+    let outcome = match session
+        .ask(&endpoint, async move |node| node.undelete_topic(last.topic_id, request).await)
+        .await
+    {
+        Some(Ok(_)) => Outcome::Done,
+        Some(Err(problem)) if problem.status < 500 => Outcome::Refused,
+        _ => Outcome::Unknown,
+    };
     session.end(begun, outcome, |_| {});
 }
 
 async fn delete_records(session: &mut Session, name: &str) {
     let Some(topic) = session.topic(name).await else { return };
     let partition = session.random.random_range(0..topic.partitions.len()) as i32;
-    let Some((_, door, _)) = session.connect(topic.partitions[partition as usize].leader) else { return };
+    let Some((_, endpoint, _)) = session.connect(topic.partitions[partition as usize].leader) else { return };
     let by = session.identity();
     let offset = session.random.random_range(0..session.now() as i64 / 1_000_000 + 1);
     let (id, before) = (name_of(&topic), offset as u64);
     let begun = session.begin(Action::DeleteRecords { topic: id, partition: partition as u32, before });
     let deleted = async move |node: Node| node.delete_records(by, topic, partition, offset, TIMEOUT).await;
-    let outcome = match session.ask(&door, deleted).await {
+    let outcome = match session.ask(&endpoint, deleted).await {
         Some(Ok(_)) => Outcome::Done,
         Some(Err(ResponseError::OffsetOutOfRange)) => Outcome::Refused,
         _ => Outcome::Unknown,
@@ -137,9 +139,9 @@ pub async fn move_replicas(session: &mut Session, name: &str) {
     let partition = session.random.random_range(0..topic.partitions.len()) as i32;
     session.tell(format_args!("moves {name}-{partition} to {brokers:?}"));
     let (by, change) = (session.identity(), Reassign { topic, partition, replicas: Some(brokers) });
-    let Some((_, door, _)) = session.connect(None) else { return };
+    let Some((_, endpoint, _)) = session.connect(None) else { return };
     session
-        .ask(&door, async move |node| node.alter_reassignments(by, vec![change], true, TIMEOUT).await)
+        .ask(&endpoint, async move |node| node.alter_reassignments(by, vec![change], true, TIMEOUT).await)
         .await;
 }
 
@@ -148,9 +150,9 @@ async fn transfer_leader(session: &mut Session, name: &str) {
     let to = session.some_nodes(1).pop();
     session.tell(format_args!("makes {to:?} the leader of {name}-{partition}"));
     let request = TransferLeaderRequest { to, dry_run: false, reason: None };
-    let Some((_, door, _)) = session.connect(None) else { return };
+    let Some((_, endpoint, _)) = session.connect(None) else { return };
     let name = name.to_owned();
-    session.ask(&door, async move |node| node.transfer_leader(name, partition, request).await).await;
+    session.ask(&endpoint, async move |node| node.transfer_leader(name, partition, request).await).await;
 }
 
 /// Drains a node, or lets it lead again.
@@ -158,14 +160,16 @@ async fn drain(session: &mut Session) {
     let Some(node) = session.some_nodes(1).pop() else { return };
     let drained = session.random.random_bool(0.4);
     session.tell(format_args!("drains node {node}: {drained}"));
-    let Some((_, door, _)) = session.connect(None) else { return };
-    session.ask(&door, async move |door| door.drain(node, drained, DrainRequest::default()).await).await;
+    let Some((_, endpoint, _)) = session.connect(None) else { return };
+    session
+        .ask(&endpoint, async move |endpoint| endpoint.drain(node, drained, DrainRequest::default()).await)
+        .await;
 }
 
 async fn rebalance(session: &mut Session) {
     session.tell(format_args!("rebalances"));
-    let Some((_, door, _)) = session.connect(None) else { return };
-    session.ask(&door, async move |node| node.rebalance(RebalanceRequest::default()).await).await;
+    let Some((_, endpoint, _)) = session.connect(None) else { return };
+    session.ask(&endpoint, async move |node| node.rebalance(RebalanceRequest::default()).await).await;
 }
 
 /// Removes a node, if enough others are left.
@@ -176,14 +180,14 @@ async fn remove_node(session: &mut Session) {
     }
     session.tell(format_args!("removes node {}", nodes[0]));
     let request = RemoveNodeRequest { node_id: nodes[0], force: false, dry_run: false, reason: None };
-    let Some((_, door, _)) = session.connect(None) else { return };
-    session.ask(&door, async move |node| node.remove_node(request).await).await;
+    let Some((_, endpoint, _)) = session.connect(None) else { return };
+    session.ask(&endpoint, async move |node| node.remove_node(request).await).await;
 }
 
 impl Session {
     /// So many of the nodes that serve, in any order.
     fn some_nodes(&mut self, count: usize) -> Vec<i32> {
-        let mut nodes: Vec<i32> = self.doors.lock().keys().copied().collect();
+        let mut nodes: Vec<i32> = self.endpoints.lock().keys().copied().collect();
         nodes.shuffle(&mut self.random);
         nodes.truncate(count);
         nodes

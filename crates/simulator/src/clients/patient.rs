@@ -3,13 +3,13 @@
 use std::time::Duration;
 
 use chronik_admin::Observe;
-use chronik_common::admin::v1::{HealthReport, Verdict};
-use chronik_survey::views;
+use chronik_admin_types::v1::{HealthReport, Verdict};
+use chronik_status::views;
 use tokio::time::{Instant, sleep};
 
 use super::session::Session;
 
-/// For how long the cluster has to say so without a break: what it tells may be some seconds old.
+/// For how long the cluster has to say so without a break: its report may be some seconds old.
 const STEADILY: Duration = Duration::from_secs(10);
 
 /// Waits until the cluster is healthy. Returns, in whole sentences, what was still wrong when the time is over.
@@ -34,7 +34,7 @@ pub async fn run(mut session: Session, patience: Duration) -> Vec<String> {
 }
 
 async fn ask(session: &mut Session) -> Option<HealthReport> {
-    let (_, door, _) = session.connect(None)?;
-    let picture = session.ask(&door, async move |node| node.picture().await).await?.ok()?;
-    Some(views::health(&picture, &views::nodes(&picture), &views::partitions(&picture), None))
+    let (_, endpoint, _) = session.connect(None)?;
+    let snapshot = session.ask(&endpoint, async move |node| node.cluster_snapshot().await).await?.ok()?;
+    Some(views::health(&snapshot, &views::nodes(&snapshot), &views::partitions(&snapshot), None))
 }

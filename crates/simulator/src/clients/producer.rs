@@ -25,7 +25,7 @@ pub enum Told {
     Refused,
     /// It may have been appended.
     Perhaps,
-    /// The sequence of an idempotent producer is broken: it has to begin anew.
+    /// The sequence of an idempotent producer is broken: it has to begin again.
     OutOfSequence,
 }
 
@@ -90,8 +90,9 @@ async fn send_surely(
     values: Vec<u64>,
 ) {
     if producer.is_none() {
-        let Some((_, door, _)) = session.connect(None) else { return };
-        let Some(Ok(identity)) = session.ask(&door, async |node| node.init_producer_id().await).await else {
+        let Some((_, endpoint, _)) = session.connect(None) else { return };
+        let Some(Ok(identity)) = session.ask(&endpoint, async |node| node.init_producer_id().await).await
+        else {
             return;
         };
         let name = format!("{}-{}", identity.id, identity.epoch).into();
@@ -146,9 +147,9 @@ fn tell_offset(produced: &mut Action, told: Option<u64>) {
 pub async fn send(session: &mut Session, topic: Arc<TopicInfo>, partition: i32, batch: Bytes) -> Told {
     // Now and then a client asks the wrong node, as after a change that it has not heard of.
     let leader = topic.partitions[partition as usize].leader.filter(|_| session.random.random_bool(0.9));
-    let Some((id, door, connection)) = session.connect(leader) else { return Told::Perhaps };
+    let Some((id, endpoint, connection)) = session.connect(leader) else { return Told::Perhaps };
     let acks = if session.random.random_bool(0.2) { 1 } else { -1 };
-    let answer = session.ask(&door, async move |node| {
+    let answer = session.ask(&endpoint, async move |node| {
         node.produce(
             &connection,
             topic,
@@ -184,7 +185,7 @@ fn batch(session: &mut Session, values: &[u64], producer: Option<(ProducerIdenti
     for value in values {
         let mut bytes = vec![b'x'; size];
         bytes[..8].copy_from_slice(&value.to_be_bytes());
-        builder.push(chronik_common::now_ms(), None, Some(&bytes));
+        builder.push(chronik_util::now_ms(), None, Some(&bytes));
     }
     let plain = builder.finish().unwrap_or_default();
     let Some((identity, sequence)) = producer else { return plain };

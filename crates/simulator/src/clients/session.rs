@@ -5,7 +5,7 @@ use std::fmt::Arguments;
 use std::sync::Arc;
 use std::time::Duration;
 
-use chronik_broker::node::Node;
+use chronik_broker::Node;
 use chronik_checker::history::{Action, Name, Operation, Outcome};
 use chronik_kafka::Backend;
 use chronik_kafka::backend::{Identity, TopicInfo};
@@ -14,8 +14,8 @@ use rand::rngs::StdRng;
 use tokio::time::Instant;
 
 use super::History;
-use crate::cluster::Doors;
-use crate::machine::Door;
+use crate::cluster::Endpoints;
+use crate::machine::Endpoint;
 use crate::network::MachineId;
 use crate::trace::Trace;
 
@@ -26,17 +26,17 @@ pub const PATIENCE: Duration = Duration::from_secs(30);
 pub type Connection = Arc<<Node as Backend>::Connection>;
 
 /// A change that was asked for: its place in the history.
-pub struct Begun(usize);
+pub struct PendingChange(usize);
 
 /// A client.
 pub struct Session {
     pub name: Name,
-    pub doors: Doors,
+    pub endpoints: Endpoints,
     pub history: History,
     pub trace: Trace,
     pub began: Instant,
     pub random: StdRng,
-    pub connections: BTreeMap<MachineId, (Door, Connection)>,
+    pub connections: BTreeMap<MachineId, (Endpoint, Connection)>,
     pub rest: Duration,
     /// The node that was asked last.
     pub asked: MachineId,
@@ -55,20 +55,20 @@ impl Session {
     }
 
     /// A connection to that node, or to any if it does not serve.
-    pub fn connect(&mut self, wanted: Option<MachineId>) -> Option<(MachineId, Door, Connection)> {
-        let doors = self.doors.lock();
-        let id = wanted.filter(|id| doors.contains_key(id)).or_else(|| {
-            let nth = self.random.random_range(0..doors.len().max(1));
-            doors.keys().nth(nth).copied()
+    pub fn connect(&mut self, wanted: Option<MachineId>) -> Option<(MachineId, Endpoint, Connection)> {
+        let endpoints = self.endpoints.lock();
+        let id = wanted.filter(|id| endpoints.contains_key(id)).or_else(|| {
+            let nth = self.random.random_range(0..endpoints.len().max(1));
+            endpoints.keys().nth(nth).copied()
         })?;
-        let door = doors.get(&id)?;
-        let known = self.connections.get(&id).filter(|(known, _)| known.is_same(door));
+        let endpoint = endpoints.get(&id)?;
+        let known = self.connections.get(&id).filter(|(known, _)| known.is_same(endpoint));
         let connection = known.map_or_else(Connection::default, |(_, connection)| connection.clone());
-        let door = door.clone();
-        drop(doors);
+        let endpoint = endpoint.clone();
+        drop(endpoints);
         self.asked = id;
-        self.connections.insert(id, (door.clone(), connection.clone()));
-        Some((id, door, connection))
+        self.connections.insert(id, (endpoint.clone(), connection.clone()));
+        Some((id, endpoint, connection))
     }
 
     /// Forgets a connection on which an answer did not come.
@@ -79,29 +79,30 @@ impl Session {
     /// Asks a node. `None`: there was no answer.
     pub async fn ask<T: Send + 'static, F: Future<Output = T> + Send + 'static>(
         &self,
-        door: &Door,
+        endpoint: &Endpoint,
         question: impl FnOnce(Node) -> F + Send + 'static,
     ) -> Option<T> {
-        tokio::time::timeout(PATIENCE, door.ask(question)).await.ok().flatten()
+        tokio::time::timeout(PATIENCE, endpoint.ask(question)).await.ok().flatten()
     }
 
     /// Asks any node for a topic.
     pub async fn topic(&mut self, name: &str) -> Option<Arc<TopicInfo>> {
-        let (_, door, _) = self.connect(None)?;
+        let (_, endpoint, _) = self.connect(None)?;
         let name = name.to_owned();
-        self.ask(&door, async move |node| node.topic(&name)).await?
+        self.ask(&endpoint, async move |node| node.topic(&name)).await?
     }
 
-    /// Writes down that a change is asked for. If the client is stopped before the answer, nobody knows what became of it.
-    pub fn begin(&self, action: Action) -> Begun {
+    /// Writes down that a change is asked for. If the client is stopped before the answer, its outcome is
+    /// unknown.
+    pub fn begin(&self, action: Action) -> PendingChange {
         let (client, began, outcome) = (self.name.clone(), self.now(), Outcome::Unknown);
         let mut history = self.history.lock();
         history.push(Operation { client, began, ended: None, outcome, action });
-        Begun(history.len() - 1)
+        PendingChange(history.len() - 1)
     }
 
-    /// Writes down what the client was told about a change. `told` adds to the action what the answer said.
-    pub fn end(&self, Begun(index): Begun, outcome: Outcome, told: impl FnOnce(&mut Action)) {
+    /// Records the response to a change. `told` adds to the action what the answer said.
+    pub fn end(&self, PendingChange(index): PendingChange, outcome: Outcome, told: impl FnOnce(&mut Action)) {
         let (now, mut history) = (self.now(), self.history.lock());
         let operation = &mut history[index];
         (operation.ended, operation.outcome) = (Some(now), outcome);
@@ -126,7 +127,7 @@ impl Session {
         self.trace.line(self.began.elapsed(), format_args!("{} {what}", self.name));
     }
 
-    /// Who asks, for the audit log.
+    /// The requester, for the audit log.
     pub fn identity(&self) -> Identity {
         Identity { principal: format!("User:{}", self.name).into(), host: "10.0.0.1".into() }
     }

@@ -1,7 +1,7 @@
 //! A client that keeps a table in a compacted topic: of each key, the last value counts.
 //!
-//! However the log is cleaned, whoever reads it from the beginning must find what was written last. What the client has got no answer for
-//! may have been written, at any time.
+//! However the log is cleaned, a consumer that reads it from the beginning must find what was written last.
+//! What the client has got no answer for may have been written, at any time.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -49,7 +49,7 @@ pub async fn run(mut session: Session, table: Table) {
     loop {
         session.rest().await;
         if session.topic(NAME).await.is_none() {
-            // An older version refuses it. Then the topic is created once all nodes are upgraded.
+            // An older version rejects it. Then the topic is created once all nodes are upgraded.
             create(&mut session, NAME, PARTITIONS, &SETTINGS).await;
             continue;
         }
@@ -63,7 +63,7 @@ pub async fn run(mut session: Session, table: Table) {
 
 /// Asks for a new topic.
 pub async fn create(session: &mut Session, name: &str, partitions: i32, settings: &[(&str, &str)]) {
-    let Some((_, door, _)) = session.connect(None) else { return };
+    let Some((_, endpoint, _)) = session.connect(None) else { return };
     let setting = |(key, value): (&str, &str)| (key.to_owned(), Some(value.to_owned()));
     let topic = NewTopic {
         name: name.to_owned(),
@@ -73,7 +73,7 @@ pub async fn create(session: &mut Session, name: &str, partitions: i32, settings
         configs: settings.iter().copied().map(setting).collect(),
     };
     let by = session.identity();
-    session.ask(&door, async move |node| node.create_topics(by, vec![topic], false, TIMEOUT).await).await;
+    session.ask(&endpoint, async move |node| node.create_topics(by, vec![topic], false, TIMEOUT).await).await;
 }
 
 /// Writes a value, and returns whether it was.
@@ -82,7 +82,7 @@ async fn write(session: &mut Session, table: &Table, partition: i32, key: u8, va
     let mut builder = BatchBuilder::new();
     let size = if session.random.random_bool(0.05) { 20_000 } else { 2_000 };
     let bytes = value.map(|value| [&value.to_be_bytes()[..], &vec![b'x'; size]].concat());
-    builder.push(chronik_common::now_ms(), Some(&[key]), bytes.as_deref());
+    builder.push(chronik_util::now_ms(), Some(&[key]), bytes.as_deref());
     let batch = builder.finish().unwrap_or_default();
     // Noted before, since the run may end while the client waits.
     let is_news = table.lock().entry((partition, key)).or_default().perhaps.insert(value);
@@ -107,7 +107,7 @@ pub async fn audit(mut session: Session, table: Table, patience: Duration) -> Ve
     }
     for partition in 0..PARTITIONS {
         loop {
-            // Whoever takes this has all that came before it.
+            // A consumer that reads this has all that came before it.
             let is_written = write(&mut session, &table, partition, KEYS, Some(0)).await;
             let found = if is_written { read(&mut session, partition).await } else { None };
             if let Some(found) = found {
@@ -135,10 +135,10 @@ fn compare(table: &Table, partition: i32, found: &BTreeMap<u8, Value>) -> Vec<St
     wrong.collect()
 }
 
-/// The last value of each key, as a consumer finds it who reads from the beginning.
+/// The last value of each key, as seen by a consumer that reads from the beginning.
 async fn read(session: &mut Session, partition: i32) -> Option<BTreeMap<u8, Value>> {
     let topic = session.topic(NAME).await?;
-    let (_, door, connection) = session.connect(topic.partitions[partition as usize].leader)?;
+    let (_, endpoint, connection) = session.connect(topic.partitions[partition as usize].leader)?;
     let query = OffsetQuery {
         partition,
         spec: OffsetSpec::Latest,
@@ -146,11 +146,11 @@ async fn read(session: &mut Session, partition: i32) -> Option<BTreeMap<u8, Valu
         read_committed: false,
     };
     let asked = topic.clone();
-    let end = session.ask(&door, async move |node| node.list_offset(&connection, asked, query).await);
+    let end = session.ask(&endpoint, async move |node| node.list_offset(&connection, asked, query).await);
     let (end, mut next, mut values) = (end.await?.ok()?.offset, 0, BTreeMap::new());
     while next < end {
         let (topic, request) = (topic.clone(), read_request(partition, next, 64 << 10));
-        let read = session.ask(&door, async move |node| node.read(topic, request).await).await?;
+        let read = session.ask(&endpoint, async move |node| node.read(topic, request).await).await?;
         let bytes = read.records.concat();
         let before = next;
         for (header, range) in batches(&bytes).flatten() {

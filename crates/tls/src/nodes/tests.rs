@@ -1,4 +1,4 @@
-//! Two nodes on loopback, with certificates of authorities made for the test.
+//! Two nodes on loopback, with certificates of CAs made for the test.
 
 use std::net::Ipv4Addr;
 
@@ -21,8 +21,8 @@ fn lenient(config: &NodeTlsConfig) -> Arc<NodeTls> {
     node(&NodeTlsConfig { required: false, ..config.clone() })
 }
 
-/// What becomes of a connection from one node to the other, at both sides. Something is said both ways, for a client learns
-/// no sooner what the server makes of its certificate.
+/// The result of a connection from one node to the other, on both sides. Data is sent both ways, because only
+/// then does a client learn whether the server accepted its certificate.
 async fn meet(client: &Arc<NodeTls>, server: &Arc<NodeTls>) -> [io::Result<NodeStream>; 2] {
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
     let port = listener.local_addr().unwrap().port();
@@ -30,7 +30,7 @@ async fn meet(client: &Arc<NodeTls>, server: &Arc<NodeTls>) -> [io::Result<NodeS
         loop {
             let (stream, _) = listener.accept().await.unwrap();
             match server.accept(stream).await {
-                // A client that was answered in plain text comes again.
+                // A client that got a plaintext response reconnects.
                 Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => {}
                 Err(error) => return Err(error),
                 Ok(mut stream) => {
@@ -80,12 +80,12 @@ async fn a_certificate_of_another_authority_or_for_another_host_opens_nothing() 
     for server in [node(&server), lenient(&server)] {
         let mut stranger = folder.peer("stranger", &strange, HERE);
         let [asked, _] = meet(&lenient(&stranger), &server).await;
-        assert_eq!(refused(asked), "the certificate is of an authority that is not trusted");
+        assert_eq!(refused(asked), "the certificate is signed by an untrusted CA");
 
         // It trusts the server, and is not trusted by it.
         stranger.ca_file = folder.write("both.pem", &(ours.pem() + &strange.pem()));
         let [_, served] = meet(&node(&stranger), &server).await;
-        assert_eq!(refused(served), "the certificate is of an authority that is not trusted");
+        assert_eq!(refused(served), "the certificate is signed by an untrusted CA");
     }
     let elsewhere = node(&folder.peer("elsewhere", &ours, &["node3"]));
     let [asked, _] = meet(&lenient(&folder.peer("client", &ours, HERE)), &elsewhere).await;
@@ -100,7 +100,7 @@ async fn who_shows_no_certificate_is_refused() {
     let stream = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
     let accepted = async { server.accept(listener.accept().await.unwrap().0).await };
     let (_client, accepted) = tokio::join!(ours.connect(stream), accepted);
-    assert_eq!(refused(accepted), "no certificate was shown");
+    assert_eq!(refused(accepted), "no certificate was presented");
 }
 
 /// What is on the way to a node that is not there yet: HTTP/2 without TLS.
@@ -135,7 +135,10 @@ async fn without_tls_a_node_is_only_spoken_to_while_that_is_allowed() {
             }
             Err(error) => {
                 assert!(!spoken_to);
-                assert_eq!(error.to_string(), "it speaks no TLS, which [node_tls] demands of all nodes");
+                assert_eq!(
+                    error.to_string(),
+                    "the peer does not use TLS, which [node_tls] requires of all nodes"
+                );
             }
         }
 
@@ -186,10 +189,10 @@ fn a_certificate_that_the_others_would_refuse_is_told_at_the_start() {
     };
     assert_eq!(
         told(&config, "10.0.0.1"),
-        "the other nodes would refuse DIR/node.pem: the certificate is not valid for 10.0.0.1; it must be signed by an \
-         authority in DIR/node-ca.pem, for servers and for clients, and hold the host names by which they reach this node"
+        "the other nodes would reject DIR/node.pem: the certificate is not valid for 10.0.0.1; it must be signed by a \
+         CA in DIR/node-ca.pem, be valid for server and client use, and contain the host names by which they reach this node"
     );
     let ca_file = folder.write("other.pem", &Authority::default().pem());
     let refused = told(&NodeTlsConfig { ca_file, ..config }, "node1");
-    assert!(refused.contains("the certificate is of an authority that is not trusted"), "{refused}");
+    assert!(refused.contains("the certificate is signed by an untrusted CA"), "{refused}");
 }

@@ -54,7 +54,7 @@ pub(super) fn draw(events: &[&Event], note: &str, buffer: &mut Buffer, area: Rec
     rule(buffer, area, "changed", note, false);
     let inner = Rect { y: area.y + 1, height: area.height - 1, ..area };
     if events.is_empty() {
-        write(buffer, inner.x + 1, inner.y, inner.width, "nothing that is remembered", DIM);
+        write(buffer, inner.x + 1, inner.y, inner.width, "No recent events", DIM);
     }
     changed::list(buffer, inner, events.iter().copied(), None);
 }

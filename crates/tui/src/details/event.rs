@@ -40,12 +40,12 @@ fn told(look: Look<'_>, event: &Event) -> Vec<Paragraph> {
     let mark = if is_fault(event) { "!" } else { "" };
     let mut all = vec![said(mark, WARNING, event.message.clone())];
     if let Some(by) = &event.by {
-        all.push(said("", DIM, format!("Asked for by {by}.")));
+        all.push(said("", DIM, format!("Requested by {by}.")));
     }
     let cause = event.cause.as_ref().and_then(|cause| events.iter().find(|other| other.id == *cause));
-    all.extend(cause.map(|cause| said("<", ACCENT, format!("because of  {}", line(cause)))));
+    all.extend(cause.map(|cause| said("<", ACCENT, format!("caused by  {}", line(cause)))));
     let explained = events.iter().filter(|other| other.cause.as_ref() == Some(&event.id));
-    all.extend(explained.take(MOST).map(|other| said(">", ACCENT, format!("explains  {}", line(other)))));
+    all.extend(explained.take(MOST).map(|other| said(">", ACCENT, format!("affects  {}", line(other)))));
     let touched = event.partitions.iter();
     all.extend(
         touched.take(MOST).map(|(topic, ranges)| said("", DIM, format!("{topic}: partitions {ranges}"))),

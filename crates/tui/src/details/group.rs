@@ -90,19 +90,17 @@ fn culprit(look: Look<'_>, group: &GroupSummary, detail: Option<&GroupDetail>) -
         style: INK,
     };
     let mut all = vec![match (pace(look.data, group), group.stuck_on.as_deref()) {
-        (_, Some(partition)) => said(
-            "!",
-            WARNING,
-            format!("It is stuck on {partition}: records wait there, and it does not come further."),
-        ),
-        (Pace::CaughtUp, _) => said("ok", GOOD, "It has read everything.".into()),
-        (Pace::In(seconds), _) => {
-            said("ok", GOOD, format!("It will have caught up in about {}.", duration(seconds.max(1))))
+        (_, Some(partition)) => {
+            said("!", WARNING, format!("Stuck on {partition}: the committed offset is not advancing."))
         }
-        (Pace::Grows(_), _) => said("!", WARNING, "It reads more slowly than is written.".into()),
-        (Pace::Stands, _) => said("!", WARNING, "It is stuck: it reads no faster than is written.".into()),
-        (Pace::First(_), _) => said("!", WARNING, "It has no members: nobody reads.".into()),
-        (Pace::Unknown, _) => said("", DIM, "Whether it catches up is known in some seconds.".into()),
+        (Pace::CaughtUp, _) => said("ok", GOOD, "The group has no lag.".into()),
+        (Pace::In(seconds), _) => {
+            said("ok", GOOD, format!("The group will catch up in about {}.", duration(seconds.max(1))))
+        }
+        (Pace::Grows(_), _) => said("!", WARNING, "Lag is growing.".into()),
+        (Pace::Stands, _) => said("!", WARNING, "Stuck: lag is not shrinking.".into()),
+        (Pace::First(_), _) => said("!", WARNING, "The group has no members.".into()),
+        (Pace::Unknown, _) => said("", DIM, "Measuring the lag trend.".into()),
     }];
     if let Some((detail, worst)) = detail.and_then(|detail| Some((detail, worst(detail)?))) {
         let share = worst.lag.unwrap_or(0) as f64 / detail.summary.lag.unwrap_or(0).max(1) as f64 * 100.0;
@@ -110,11 +108,11 @@ fn culprit(look: Look<'_>, group: &GroupSummary, detail: Option<&GroupDetail>) -
         let stands = since.filter(|seconds| *seconds >= 60).map_or(String::new(), |seconds| {
             format!(", and its committed offset has not moved for {}", duration(seconds))
         });
-        all.push(said("", DIM, format!("{} has {share:.0} % of what is not read{stands}.", title(worst))));
+        all.push(said("", DIM, format!("{}: {share:.0}% of total lag{stands}.", title(worst))));
         let reader =
             detail.members_detail.iter().find(|member| Some(&member.member_id) == worst.member_id.as_ref());
         if let Some(reader) = reader {
-            all.push(said("", DIM, format!("{} on {} reads it.", reader.client_id, reader.host)));
+            all.push(said("", DIM, format!("Assigned to {} on {}.", reader.client_id, reader.host)));
         }
     }
     all
@@ -130,13 +128,13 @@ fn unread(detail: &GroupDetail, buffer: &mut Buffer, area: Rect) {
         height: area.height.saturating_sub(2),
     };
     let several = bars(buffer, plot, &values, WARNING);
-    let note = if several == 1 { "a column each".into() } else { format!("a column for every {several}") };
-    rule(buffer, area, "records to read, by partition", &note, false);
+    let note = if several == 1 { "one per column".into() } else { format!("{several} per column") };
+    rule(buffer, area, "lag by partition", &note, false);
     let text = match worst(detail) {
         Some(worst) => {
-            format!("most: {} with {}", title(worst), grouped(worst.lag.unwrap_or(0).max(0) as u64))
+            format!("max: {} with {}", title(worst), grouped(worst.lag.unwrap_or(0).max(0) as u64))
         }
-        None => "all have been read".into(),
+        None => "no lag".into(),
     };
     write(buffer, area.x + 1, area.bottom() - 1, area.width - 1, &visible(&text), DIM);
 }
@@ -148,17 +146,17 @@ fn lag(look: Look<'_>, group: &GroupSummary, buffer: &mut Buffer, area: Rect) {
         data.past.numbers.group(&group.group).map(|series| series.window(window, parts)).unwrap_or_default()
     };
     let frame =
-        Frame { title: "records to read", window, mark: charts::mark(data), has_axis: true, at_least: 10.0 };
+        Frame { title: "lag (records)", window, mark: charts::mark(data), has_axis: true, at_least: 10.0 };
     chart(buffer, area, frame, &[Curve::of("", ACCENT, &values)]);
 }
 
 /// The title and the width of each column, and whether it has numbers.
 const COLUMNS: [(&str, u16, bool); 4] =
-    [("client", 24, false), ("host", 18, false), ("partitions", 10, true), ("records to read", 15, true)];
+    [("client", 24, false), ("host", 18, false), ("partitions", 10, true), ("lag (records)", 15, true)];
 
 /// Draws the members. Those with the most to read come first.
 fn members(detail: &GroupDetail, buffer: &mut Buffer, area: Rect) {
-    rule(buffer, area, "members", "who has most to read first", false);
+    rule(buffer, area, "members", "highest lag first", false);
     let lag = |member: &str| -> i64 {
         let read = detail.partitions.iter().filter(|one| one.member_id.as_deref() == Some(member));
         read.filter_map(|one| one.lag).sum()
@@ -167,7 +165,7 @@ fn members(detail: &GroupDetail, buffer: &mut Buffer, area: Rect) {
         detail.members_detail.iter().map(|member| (lag(&member.member_id), member)).collect();
     members.sort_by_key(|(lag, _)| -lag);
     if members.is_empty() {
-        write(buffer, area.x + 1, area.y + 1, area.width - 1, "it has none", DIM);
+        write(buffer, area.x + 1, area.y + 1, area.width - 1, "no members", DIM);
         return;
     }
     let mut x = area.x + 1;

@@ -1,7 +1,7 @@
 //! The details of the selected row, below its table. Each view has a file of its own; what they share is in `changes`
 //! and `ranking`.
 //!
-//! Must name the culprit where there is one: nobody should have to compare numbers at night.
+//! Must name the culprit where there is one, so that the operator does not have to compare numbers.
 
 mod changes;
 mod event;

@@ -71,10 +71,10 @@ pub(super) fn draw(look: Look<'_>, index: usize, part: Part, buffer: &mut Buffer
             let follows = node.replicas.saturating_sub(node.leaders);
             let titles = match by {
                 By::Load => (
-                    "busiest partitions on it",
+                    "busiest partitions",
                     format!("leads {}, follows {}", grouped(node.leaders), grouped(follows)),
                 ),
-                By::Size => ("largest partitions on it", String::new()),
+                By::Size => ("largest partitions", String::new()),
             };
             ranking::draw((titles.0, &titles.1), by, held, role, buffer, area);
         }
@@ -121,10 +121,10 @@ fn hour(look: Look<'_>, node: &NodeView, curve: Curved, buffer: &mut Buffer, are
 fn stopping(look: Look<'_>, node: &NodeView) -> Vec<Paragraph> {
     let said = |mark, marked, text: String| Paragraph { mark, marked, text, style: INK };
     if !look.state.is_present() {
-        return vec![said("", DIM, "This is known of the present alone.".into())];
+        return vec![said("", DIM, "Not available for past times.".into())];
     }
     match look.data.answers.can_stop(node.node_id) {
-        None => vec![said("", DIM, "The cluster is being asked.".into())],
+        None => vec![said("", DIM, "Querying the cluster.".into())],
         Some(answer) => told(answer, node),
     }
 }
@@ -139,12 +139,12 @@ fn told(answer: &CanStop, node: &NodeView) -> Vec<Paragraph> {
     };
     let mut all = Vec::new();
     if !node.alive {
-        all.push(said("", DIM, "It does not run.".into()));
+        all.push(said("", DIM, "It is down.".into()));
     } else if answer.can_stop {
         all.push(said(
             "ok",
             GOOD,
-            "No client would notice it: every partition keeps a leader and enough replicas.".into(),
+            "Safe to stop: every partition keeps a leader and enough replicas.".into(),
         ));
     }
     for reason in &answer.reasons {

@@ -15,7 +15,7 @@ use crate::draw::meter::meter;
 use crate::draw::rule::rule;
 use crate::draw::text::{put, write};
 use crate::draw::theme::{ACCENT, BAD_CHIP, BOLD, GOOD, INK, WARNING};
-use crate::panels::weave::{Weave, lacks};
+use crate::panels::replica_grid::{ReplicaGrid, lacks};
 use crate::panels::{Look, charts};
 use crate::state::Data;
 use crate::state::past::{BEHIND_BYTES, Series};
@@ -45,7 +45,7 @@ pub(super) fn bands(look: Look<'_>, index: usize, width: u16) -> Vec<Band<Part>>
     let behind = Want { panel: Part::Behind, least: 5, best: 9 };
     let rows = 2 + look.data.nodes().len() as u16;
     let topic = Want { panel: Part::Topic, least: rows, best: rows };
-    let fits = |columns| Weave::of(vec![look.data.model.partitions_of(&view.topic)], columns).is_some();
+    let fits = |columns| ReplicaGrid::of(vec![look.data.model.partitions_of(&view.topic)], columns).is_some();
     if fits(width / 2 - 2) {
         bands.push(vec![column(1, vec![behind]), column(1, vec![topic])]);
     } else {
@@ -77,7 +77,7 @@ pub(super) fn draw(look: Look<'_>, index: usize, part: Part, buffer: &mut Buffer
 
 fn replicas(data: Data<'_>, view: &PartitionView, buffer: &mut Buffer, area: Rect) {
     let ago = |at_ms| format!("; scrubbed {} ago", duration(seconds_between(at_ms, data.now_ms)));
-    let but = |uncompacted| format!("; compacted but for {}", human_bytes(uncompacted));
+    let but = |uncompacted| format!("; {} not compacted", human_bytes(uncompacted));
     let note = format!(
         "{} of {} replicas are in sync; acks=all needs {}{}{}",
         view.isr.len(),
@@ -121,7 +121,7 @@ fn role(data: Data<'_>, view: &PartitionView, id: i32) -> (&'static str, Style) 
 fn leads(view: &PartitionView) -> String {
     let end = view
         .high_watermark
-        .map_or(String::new(), |end| format!("{} is the end; ", grouped(end.max(0) as u64)));
+        .map_or(String::new(), |end| format!("High watermark {}; ", grouped(end.max(0) as u64)));
     let epoch = view.leader_epoch.map_or(String::new(), |epoch| format!("epoch {epoch}"));
     let preferred = match view.replicas.first() {
         Some(first) if Some(*first) != view.leader => format!("; node {first} is preferred"),
@@ -138,14 +138,10 @@ fn follower(view: &PartitionView, id: i32) -> Option<&Follower> {
 
 fn follows(data: Data<'_>, view: &PartitionView, id: i32, lacks: u64) -> String {
     match follower(view, id) {
-        None => "how much it has is not known".into(),
-        Some(_) if lacks == 0 => "has all of it".into(),
+        None => "lag unknown".into(),
+        Some(_) if lacks == 0 => "no lag".into(),
         Some(follower) => {
-            format!(
-                "lacks {} entries; caught up in: {}",
-                grouped(follower.trails_by),
-                pace(data, view).line()
-            )
+            format!("lag {} entries; caught up in: {}", grouped(follower.trails_by), pace(data, view).line())
         }
     }
 }
@@ -161,7 +157,7 @@ fn behind(data: Data<'_>, view: &PartitionView, buffer: &mut Buffer, area: Rect)
         series.push(data.now_ms, bytes as f64 / MIB);
     }
     let frame = Frame {
-        title: "worst follower is behind by, MiB",
+        title: "max follower lag, MiB",
         window,
         mark: charts::mark(data),
         has_axis: true,
@@ -173,8 +169,8 @@ fn behind(data: Data<'_>, view: &PartitionView, buffer: &mut Buffer, area: Rect)
 
 /// Draws a topic, with one column for each partition and one row for each node.
 pub(super) fn topic(data: Data<'_>, name: &str, selected: Option<usize>, buffer: &mut Buffer, area: Rect) {
-    rule(buffer, area, &visible(name), "a column each, a row for each node", false);
-    if let Some(weave) = Weave::of(vec![data.model.partitions_of(name)], area.width) {
-        weave.draw(data, selected, buffer, Rect { y: area.y + 1, height: area.height - 1, ..area });
+    rule(buffer, area, &visible(name), "one per column, one row per node", false);
+    if let Some(grid) = ReplicaGrid::of(vec![data.model.partitions_of(name)], area.width) {
+        grid.draw(data, selected, buffer, Rect { y: area.y + 1, height: area.height - 1, ..area });
     }
 }

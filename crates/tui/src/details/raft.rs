@@ -95,18 +95,18 @@ fn log(look: Look<'_>, group: &RaftView, buffer: &mut Buffer, area: Rect) {
         let is_up = look.data.nodes().iter().any(|node| node.node_id == follower.node_id && node.alive);
         let (role, text) = match lacks(follower) {
             _ if !is_up => (("DOWN", BAD_CHIP), format!("-{}", grouped(lacks(follower)))),
-            0 => (("caught up", INK), "has all of it".to_owned()),
+            0 => (("caught up", INK), "no lag".to_owned()),
             lacks => (("! behind", WARNING), format!("-{}", grouped(lacks))),
         };
         row(buffer, y, follower.node_id, role, lacks(follower), &text);
     }
     let snapshot = match look.data.model.snapshot_age(group) {
         Some(age) => format!(
-            "snapshot {} old: who lacks what is before entry {} is sent it first",
+            "snapshot {} old: sent first to followers behind entry {}",
             duration(age),
             grouped(group.first_index)
         ),
-        None => "no snapshot: the log still has everything".into(),
+        None => "no snapshot: the log is complete".into(),
     };
     write(buffer, area.x + 1, area.bottom() - 1, area.width - 1, &snapshot, DIM);
 }
@@ -121,8 +121,7 @@ fn majority(look: Look<'_>, group: &RaftView) -> Vec<Paragraph> {
     let is_behind = |id: &i32| group.followers.iter().any(|other| other.node_id == *id && lacks(other) > 0);
     let (late, ready): (Vec<i32>, Vec<i32>) =
         voters.iter().copied().filter(|id| is_up(*id)).partition(is_behind);
-    let counted =
-        format!("{} voters, {needed} are a majority, {} have caught up.", voters.len(), ready.len());
+    let counted = format!("{} voters, quorum {needed}, {} caught up.", voters.len(), ready.len());
     let until =
         if late.is_empty() { String::new() } else { format!(" until node {} has caught up", either(late)) };
     let said = |mark, marked, text| Paragraph { mark, marked, text, style: INK };
@@ -143,7 +142,7 @@ fn majority(look: Look<'_>, group: &RaftView) -> Vec<Paragraph> {
             said("!", WARNING, counted),
             said("", DIM, format!("If node {} stopped, nothing could be committed{until}.", either(ready))),
         ],
-        0 => vec![said("i", DIM, "There is one voter: without it nothing can be committed.".into())],
+        0 => vec![said("i", DIM, "Single voter: without it nothing can be committed.".into())],
         _ => vec![said("ok", GOOD, counted), said("", DIM, format!("{spare} of them can stop."))],
     }
 }

@@ -7,12 +7,12 @@ use super::ranking::{self, By};
 use super::{changes, partition};
 use crate::draw::layout::{Band, Want, column};
 use crate::panels::Look;
-use crate::panels::weave::Weave;
+use crate::panels::replica_grid::ReplicaGrid;
 
 /// Its panels.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Part {
-    Weave,
+    ReplicaGrid,
     Ranking(By),
     Changed,
 }
@@ -20,9 +20,9 @@ pub(crate) enum Part {
 pub(super) fn bands(look: Look<'_>, index: usize, width: u16) -> Vec<Band<Part>> {
     let Some(topic) = look.data.model.topics.get(index) else { return Vec::new() };
     let mut bands = Vec::new();
-    if Weave::of(vec![look.data.model.partitions_of(&topic.name)], width).is_some() {
+    if ReplicaGrid::of(vec![look.data.model.partitions_of(&topic.name)], width).is_some() {
         let rows = 2 + look.data.nodes().len() as u16;
-        bands.push(vec![column(1, vec![Want { panel: Part::Weave, least: rows, best: rows }])]);
+        bands.push(vec![column(1, vec![Want { panel: Part::ReplicaGrid, least: rows, best: rows }])]);
     }
     let rows = 1 + (topic.partitions as u16).clamp(1, ranking::MOST);
     let ranking = |by| column(1, vec![Want { panel: Part::Ranking(by), least: rows.min(3), best: rows }]);
@@ -38,7 +38,7 @@ pub(super) fn bands(look: Look<'_>, index: usize, width: u16) -> Vec<Band<Part>>
 pub(super) fn draw(look: Look<'_>, index: usize, part: Part, buffer: &mut Buffer, area: Rect) {
     let Some(topic) = look.data.model.topics.get(index) else { return };
     match part {
-        Part::Weave => partition::topic(look.data, &topic.name, None, buffer, area),
+        Part::ReplicaGrid => partition::topic(look.data, &topic.name, None, buffer, area),
         Part::Ranking(by) => {
             let name = if by == By::Load { "busiest partitions" } else { "largest partitions" };
             let views = &look.data.model.partitions()[look.data.model.partitions_of(&topic.name)];

@@ -27,13 +27,13 @@ pub enum Follower {
     None,
     /// The replica has everything.
     InSync,
-    /// The replica lacks something, in the steps of [`Mark::Behind`].
+    /// The replica lags, in the steps of [`Mark::Behind`].
     Behind(u8),
     /// The node of the replica is down.
     Lost,
 }
 
-/// The sign of a follower in a weave.
+/// The sign of a follower in a replica grid.
 pub fn follower(follower: Follower) -> (char, Style) {
     match follower {
         Follower::None => (' ', DIM),

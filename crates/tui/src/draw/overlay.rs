@@ -1,6 +1,6 @@
-//! What is drawn over the rows: the help, the line in which a move is typed, and the question before a change.
+//! Overlays: the help, the prompt for a move, and the confirmation dialog.
 //!
-//! Nothing is cut: lines are wrapped, and the person can scroll to what does not fit on the screen.
+//! Nothing is cut: lines are wrapped, and the user can scroll to what does not fit on the screen.
 
 use chronik_common::admin::ids;
 use chronik_common::screen::visible;
@@ -37,15 +37,15 @@ pub(crate) fn prompt(prompt: &Prompt, data: Data<'_>, buffer: &mut Buffer, area:
     window(buffer, area, &format!(" Move {}-{} ", prompt.topic, prompt.partition), head, Vec::new(), 0);
 }
 
-/// Draws the question before a change. The buttons come first and stay in their place, because a long plan must not
-/// push them off the screen.
+/// Draws the confirmation dialog. The buttons come first and stay in place, because a long plan must not push
+/// them off the screen.
 pub(crate) fn dialog(dialog: &Dialog, buffer: &mut Buffer, area: Rect) {
     let (cancel, confirm) =
         if dialog.on_confirm { ("  Cancel  ", "> Do it <") } else { ("> Cancel <", "  Do it  ") };
     let head = vec![Line::styled(format!("{cancel}   {confirm}"), BOLD)];
     let mut lines = vec![format!("same as  {}", dialog.act.command()), String::new()];
     match &dialog.plan {
-        None => lines.push("asking for the plan".into()),
+        None => lines.push("fetching the plan".into()),
         Some(Err(error)) => lines.push(format!("! {error}")),
         Some(Ok(plan)) => lines.extend(plan.iter().cloned()),
     }

@@ -1,4 +1,4 @@
-//! Shows who is furthest behind, and when they will have caught up.
+//! Shows the replicas and groups with the highest lag, and when they will have caught up.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -17,7 +17,7 @@ pub(crate) fn want(look: Look<'_>) -> Want {
 
 pub(crate) fn draw(look: Look<'_>, buffer: &mut Buffer, area: Rect) {
     let (listed, selected) = (look.listed(Panel::Behind), look.selected(Panel::Behind));
-    rule(buffer, area, "furthest behind", "", selected.is_some());
+    rule(buffer, area, "highest lag", "", selected.is_some());
     let inner = Rect { y: area.y + 1, height: area.height - 1, ..area };
     if listed.is_empty() {
         write(buffer, inner.x + 1, inner.y, inner.width, "all replicas and groups have caught up", DIM);

@@ -27,7 +27,7 @@ pub(crate) fn draw(look: Look<'_>, buffer: &mut Buffer, area: Rect) {
     let inner = Rect { y: area.y + 1, height: area.height - 1, ..area };
     let events = &look.data.journal.events;
     if events.is_empty() {
-        write(buffer, inner.x + 1, inner.y, inner.width, "nothing in the last hours", DIM);
+        write(buffer, inner.x + 1, inner.y, inner.width, "no recent events", DIM);
     } else if let Some(selected) = selected {
         let first = page(selected, usize::from(inner.height).max(2) / 2);
         let shown = look.state.listed.iter().skip(first).filter_map(|index| events.get(*index));

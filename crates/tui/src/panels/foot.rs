@@ -170,7 +170,7 @@ pub(crate) fn chosen(choice: &Choice) -> String {
 /// Says why there are no rows.
 pub(crate) fn nothing(state: &State) -> &'static str {
     match state.view {
-        _ if !state.choice.filter.is_empty() => "nothing has this in its name; Esc shows all",
+        _ if !state.choice.filter.is_empty() => "no name matches; Esc shows all",
         _ if state.choice.faults => "no faults; ! shows all",
         View::Topics | View::Partitions => "no topic yet: chronikctl topic create NAME",
         View::Groups => "no consumer group yet",

@@ -104,7 +104,7 @@ pub(crate) fn verdict(state: &State, buffer: &mut Buffer, area: Rect) {
         let chip = format!(" NO ANSWER  for {} ", duration(seconds_between(since, state.now_ms)));
         let x = write(buffer, area.x, area.y, area.width, &chip, BAD_CHIP);
         let retry = format!("  next try in {} s", retry_ms.div_ceil(1000));
-        let then = format!("{retry}   what is below was true at {}", clock(state.shown_ms()));
+        let then = format!("{retry}   showing data from {}", clock(state.shown_ms()));
         let room = area.right() - x;
         let text = if width(&then) <= room as usize { then } else { retry };
         write(buffer, x, area.y, room, &text, INK);
@@ -140,7 +140,7 @@ pub(crate) fn trouble(state: &State, columns: u16) -> Vec<String> {
 fn chip(data: Data<'_>) -> Option<(String, Style)> {
     let health = &data.model.cluster.as_ref()?.health;
     if data.past.condition(data.now_ms) == Condition::Unknown {
-        return Some((" NOT KNOWN ".into(), WARNING_CHIP));
+        return Some((" UNKNOWN ".into(), WARNING_CHIP));
     }
     let (word, style) = match health.verdict {
         Verdict::Healthy => ("HEALTHY", GOOD_CHIP),

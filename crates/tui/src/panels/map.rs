@@ -1,7 +1,8 @@
 //! The map shows all partitions of the cluster, each beside the node that leads it, and whatever is wrong with them.
 //!
-//! A few partitions are drawn as a weave. Otherwise each node has a lane of cells, the worst first. A cell stands for
-//! one partition, or for the smallest number of neighbours with which all lanes fit on the screen.
+//! A few partitions are drawn as a replica grid. Otherwise each node has a lane of cells, the worst first. A
+//! cell stands for one partition, or for the smallest number of neighbours with which all lanes fit on the
+//! screen.
 
 use chronik_common::admin::units::{duration, grouped, seconds_between};
 use chronik_common::admin::v1::{EventKind, NodeView};
@@ -9,8 +10,8 @@ use chronik_common::admin::{NodeState, human_bytes};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use super::signs::{LANES, SHORT, WEAVE, about};
-use super::weave::Weave;
+use super::replica_grid::ReplicaGrid;
+use super::signs::{GRID, LANES, SHORT, about};
 use super::{Look, Want};
 use crate::draw::cells::sign;
 use crate::draw::rule::rule;
@@ -94,7 +95,7 @@ pub(crate) fn want(look: Look<'_>, columns: u16) -> Want {
     if columns < 60 {
         return (1, 3);
     }
-    if Weave::of_all(data, columns).is_some() {
+    if ReplicaGrid::of_all(data, columns).is_some() {
         let rows = data.nodes().len() as u16 + 3;
         return (rows, rows);
     }
@@ -116,7 +117,10 @@ pub(crate) fn want(look: Look<'_>, columns: u16) -> Want {
 /// Returns how many rows of an area the map has a use for.
 pub(crate) fn used(look: Look<'_>, area: Rect) -> u16 {
     let data = look.data;
-    if area.width < 60 || data.model.partitions().is_empty() || Weave::of_all(data, area.width).is_some() {
+    if area.width < 60
+        || data.model.partitions().is_empty()
+        || ReplicaGrid::of_all(data, area.width).is_some()
+    {
         return area.height;
     }
     let plan = Lanes::fit(&data.model.map.lanes, area.width, area.height.saturating_sub(2));
@@ -125,7 +129,7 @@ pub(crate) fn used(look: Look<'_>, area: Rect) -> u16 {
 
 /// What to do if there is no topic yet.
 const START: [&str; 2] = [
-    "There is no topic yet. This creates one; then write to it, and watch it here:",
+    "No topics yet. Create one, produce to it, and watch it here:",
     "  chronikctl topic create orders --partitions 6",
 ];
 
@@ -137,7 +141,7 @@ pub(crate) fn next_command(data: Data<'_>) -> &'static str {
 pub(crate) fn draw(look: Look<'_>, buffer: &mut Buffer, area: Rect) {
     let data = look.data;
     let selected = look.selected(Panel::Map);
-    // Until the person moves the cursor, the last row explains the signs.
+    // Until the user moves the cursor, the last row explains the signs.
     let partition = selected.and(look.state.selected_index()).filter(|_| look.state.is_put());
     let total = data.model.partitions().len();
     if total == 0 {
@@ -155,11 +159,11 @@ pub(crate) fn draw(look: Look<'_>, buffer: &mut Buffer, area: Rect) {
     }
     let last = Rect { y: area.bottom() - 1, height: 1, ..area };
     let inner = Rect { y: area.y + 1, height: area.height.saturating_sub(2), ..area };
-    if let Some(weave) = Weave::of_all(data, area.width).filter(|_| area.width >= 60) {
-        let note = format!("{}: a column each, a row for each node", grouped(total as u64));
+    if let Some(grid) = ReplicaGrid::of_all(data, area.width).filter(|_| area.width >= 60) {
+        let note = format!("{}: one per column, one row per node", grouped(total as u64));
         rule(buffer, area, "partitions", &note, selected.is_some());
-        weave.draw(data, partition, buffer, inner);
-        return about(look, partition, WEAVE, buffer, last);
+        grid.draw(data, partition, buffer, inner);
+        return about(look, partition, GRID, buffer, last);
     }
     if area.width < 60 {
         let inner = Rect { height: area.height, ..area };
@@ -171,8 +175,8 @@ pub(crate) fn draw(look: Look<'_>, buffer: &mut Buffer, area: Rect) {
     let plan = Lanes::fit(&all, area.width, inner.height);
     let what = match plan.several {
         _ if plan.shown < all.len() => format!("the worst {} of {} nodes", plan.shown, all.len()),
-        1 => "a cell each, beside the node that leads it".to_owned(),
-        several => format!("a cell for every {several}, the worst of them"),
+        1 => "one per cell, next to its leader".to_owned(),
+        several => format!("{several} per cell, worst shown"),
     };
     rule(buffer, area, "partitions", &format!("{}: {what}", grouped(total as u64)), selected.is_some());
     let mut y = inner.y;
@@ -289,9 +293,9 @@ pub(crate) fn row_at(look: Look<'_>, area: Rect, (x, y): (u16, u16)) -> Option<u
     if area.width < 60 || !inner.contains((x, y).into()) {
         return None;
     }
-    if let Some(weave) = Weave::of_all(data, area.width) {
-        let partition = weave.partition_at((x - area.x).checked_sub(super::weave::LABEL)?)?;
-        return weave.topics.into_iter().flatten().position(|index| index == partition);
+    if let Some(grid) = ReplicaGrid::of_all(data, area.width) {
+        let partition = grid.partition_at((x - area.x).checked_sub(super::replica_grid::LABEL)?)?;
+        return grid.topics.into_iter().flatten().position(|index| index == partition);
     }
     let lanes = &data.model.map.lanes;
     let plan = Lanes::fit(lanes, area.width, inner.height);
@@ -307,8 +311,8 @@ pub(crate) fn row_at(look: Look<'_>, area: Rect, (x, y): (u16, u16)) -> Option<u
 
 /// Returns the partitions in the order in which the cursor goes through them.
 pub(crate) fn order(data: Data<'_>, columns: u16) -> Vec<usize> {
-    match Weave::of_all(data, columns) {
-        Some(weave) if columns >= 60 => weave.topics.into_iter().flatten().collect(),
+    match ReplicaGrid::of_all(data, columns) {
+        Some(grid) if columns >= 60 => grid.topics.into_iter().flatten().collect(),
         _ => lanes(data, columns)
             .iter()
             .flat_map(|lane| &lane.partitions)
@@ -323,7 +327,7 @@ pub(crate) fn step(look: Look<'_>, area: Rect, from: usize, (right, down): (i32,
     let data = look.data;
     let last = look.state.listed.len().saturating_sub(1);
     let clamp = |to: i64| to.clamp(0, last as i64) as usize;
-    if Weave::of_all(data, area.width).is_some() || area.width < 60 {
+    if ReplicaGrid::of_all(data, area.width).is_some() || area.width < 60 {
         return clamp(from as i64 + i64::from(right) + i64::from(down));
     }
     let plan = Lanes::fit(&data.model.map.lanes, area.width, area.height.saturating_sub(2));

@@ -8,9 +8,9 @@ pub mod foot;
 pub mod head;
 pub mod map;
 pub mod nodes;
+pub mod replica_grid;
 mod signs;
 pub mod todo;
-pub mod weave;
 
 use std::borrow::Cow;
 
@@ -38,7 +38,7 @@ impl<'a> Look<'a> {
         self.state.view == View::Overview && self.state.panel() == panel
     }
 
-    /// Returns the rows of a panel, in order. If keys move the cursor there, the person may have sorted them.
+    /// Returns the rows of a panel, in order. If keys move the cursor there, the user may have sorted them.
     pub(crate) fn listed(self, panel: Panel) -> Cow<'a, [usize]> {
         if self.has_focus(panel) {
             Cow::Borrowed(&self.state.listed)

@@ -31,7 +31,7 @@ pub(crate) fn want(look: Look<'_>) -> Option<Want> {
 pub(crate) fn draw(look: Look<'_>, buffer: &mut Buffer, area: Rect) {
     let (data, nodes) = (look.data, look.data.nodes());
     let rows = usize::from(area.height).saturating_sub(2);
-    // If there is not room for all nodes, those that are down or lack something are shown.
+    // If not all nodes fit, those that are down or lagging are shown.
     let mut shown: Vec<usize> = (0..nodes.len()).collect();
     if rows < nodes.len() {
         shown.sort_by_key(|index| (nodes[*index].alive, std::cmp::Reverse(nodes[*index].out_of_sync)));

@@ -33,7 +33,7 @@ pub(super) const SHORT: Signs = &[
     ("X", BAD_CHIP, "no leader"),
     (">", ACCENT, "moving"),
 ];
-pub(super) const WEAVE: Signs = &[
+pub(super) const GRID: Signs = &[
     ("░▒▓█", GOOD, "leads"),
     ("·", DIM, "follows, in sync"),
     ("▃", WARNING, "behind"),
@@ -58,7 +58,7 @@ pub(super) fn about(look: Look<'_>, partition: Option<usize>, signs: Signs, buff
 }
 
 fn told(data: Data<'_>, view: &PartitionView) -> Line<'static> {
-    let leader = view.leader.map_or("no node leads".into(), |leader| format!("node {leader} leads"));
+    let leader = view.leader.map_or("no leader".into(), |leader| format!("node {leader} leads"));
     let list = |ids: Vec<i32>| ids.iter().map(ToString::to_string).collect::<Vec<_>>().join(" ");
     let missing: Vec<i32> = view.replicas.iter().copied().filter(|id| !view.isr.contains(id)).collect();
     let not = if missing.is_empty() { String::new() } else { format!(", not {}", list(missing)) };
@@ -68,7 +68,7 @@ fn told(data: Data<'_>, view: &PartitionView) -> Line<'static> {
         Span::raw(format!("  {leader}  in sync {}{not}", list(view.isr.clone()))),
     ]);
     if let Some(lag) = view.max_lag_bytes.filter(|lag| *lag > 0) {
-        line.push_span(format!("  behind by {}, ", human_bytes(lag)));
+        line.push_span(format!("  lag {}, ", human_bytes(lag)));
         line.extend(partitions::pace(data, view).line());
     }
     line

@@ -73,7 +73,7 @@ pub enum TopError {
     #[error("{0}")]
     Admin(#[source] AdminError),
     /// No node gave a snapshot in time.
-    #[error("no snapshot within {} s; check with chronikctl status whether a node answers", ONCE.as_secs())]
+    #[error("no snapshot within {} s; check with chronikctl status whether a node responds", ONCE.as_secs())]
     NoSnapshot,
 }
 
@@ -88,8 +88,8 @@ impl TopError {
     }
 }
 
-/// Runs the dashboard until the person leaves. Returns the exit code: 0, or 10 if one snapshot was printed and the
-/// cluster is not healthy.
+/// Runs the dashboard until the user leaves. Returns the exit code: 0, or 10 if one snapshot was printed and
+/// the cluster is not healthy.
 pub async fn run(options: TopOptions, client: AdminClient) -> Result<u8, TopError> {
     if options.once || !io::stdout().is_terminal() {
         return once(&options, &client).await;

@@ -1,4 +1,4 @@
-//! Receives events from the cluster, and sends it changes and questions.
+//! Receives events from the cluster, and sends it changes and queries.
 
 use std::sync::Arc;
 
@@ -57,7 +57,7 @@ pub(super) fn act(acts: &Arc<dyn Acts>, action: Action, sender: Sender<Event>) {
     let acts = acts.clone();
     tokio::spawn(async move {
         let event = match action {
-            // The shell carries out these actions itself.
+            // The shell executes these actions itself.
             Action::Quit | Action::Strike(_) | Action::Copy(_) => return,
             Action::Plan(act) => {
                 let plan = acts.plan(act.clone()).await;

@@ -1,4 +1,4 @@
-//! Reads a recording as a whole, so that the person can go back in it.
+//! Reads a recording as a whole, so that the user can go back in it.
 
 use std::path::Path;
 
@@ -15,7 +15,7 @@ const LARGEST: u64 = 1 << 30;
 pub(super) async fn read(path: &Path) -> Result<Recording, TopError> {
     let failed = |reason: String| TopError::File { file: path.to_owned(), reason };
     let events = events(path).await.map_err(failed)?;
-    Recording::of(events).ok_or_else(|| failed("it holds nothing to show".into()))
+    Recording::of(events).ok_or_else(|| failed("the recording is empty".into()))
 }
 
 /// Takes the recorded events up to the first snapshot.
@@ -27,7 +27,7 @@ pub(super) async fn first_snapshot(path: &Path, state: &mut State) -> Result<(),
             return Ok(());
         }
     }
-    Err(TopError::File { file: path.to_owned(), reason: "it holds no snapshot".into() })
+    Err(TopError::File { file: path.to_owned(), reason: "the recording has no snapshot".into() })
 }
 
 async fn events(path: &Path) -> Result<Vec<Event>, String> {
@@ -44,12 +44,13 @@ async fn events(path: &Path) -> Result<Vec<Event>, String> {
 fn parse(text: &[u8]) -> Result<Vec<Event>, String> {
     let whole = text.iter().rposition(|byte| *byte == b'\n').map_or(0, |end| end + 1);
     if whole == 0 && !text.is_empty() {
-        return Err("it is no recording of chronikctl top".into());
+        return Err("it is not a recording of chronikctl top".into());
     }
     let lines = text[..whole].split(|byte| *byte == b'\n').enumerate().filter(|(_, line)| !line.is_empty());
     let event = |(number, line)| {
-        serde_json::from_slice(line)
-            .map_err(|error| format!("line {} is not of a recording of chronikctl top: {error}", number + 1))
+        serde_json::from_slice(line).map_err(|error| {
+            format!("line {} is not valid in a recording of chronikctl top: {error}", number + 1)
+        })
     };
     lines.map(event).collect()
 }
@@ -66,9 +67,9 @@ mod tests {
 
     #[test]
     fn a_file_of_something_else_is_refused_with_its_line() {
-        assert_eq!(parse(b"hello").unwrap_err(), "it is no recording of chronikctl top");
+        assert_eq!(parse(b"hello").unwrap_err(), "it is not a recording of chronikctl top");
         let error = parse(b"{\"tick\":1}\nhello\n").unwrap_err();
-        assert!(error.starts_with("line 2 is not of a recording"), "{error}");
+        assert!(error.starts_with("line 2 is not valid in a recording"), "{error}");
     }
 
     #[tokio::test]
@@ -77,6 +78,6 @@ mod tests {
         let path = directory.path().join("record");
         std::fs::write(&path, "{\"tick\":1}\n").unwrap();
         let error = read(&path).await.unwrap_err().to_string();
-        assert!(error.contains("it holds nothing to show"), "{error}");
+        assert!(error.contains("the recording is empty"), "{error}");
     }
 }

@@ -28,7 +28,7 @@ pub trait Stage: Send + Sync {
     fn strike(&self, node: Option<i32>) -> BoxFuture<'_, Result<String, String>>;
 }
 
-/// Runs the dashboard of a demonstration until the person leaves.
+/// Runs the dashboard of a demonstration until the user leaves.
 ///
 /// # Errors
 /// If the terminal or the file of the recording cannot be used.

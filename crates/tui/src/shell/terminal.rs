@@ -112,7 +112,7 @@ pub(super) fn start(sender: Sender<Event>, tick: Duration) -> JoinHandle<()> {
             let event = tokio::select! {
                 read = input.next() => match read {
                     Some(Ok(input)) => translate(&input),
-                    // Without a keyboard nobody could leave.
+                    // Without a keyboard the user could not quit.
                     Some(Err(_)) | None => Some(Event::Key(Key::Interrupt)),
                 },
                 _ = clock.tick() => Some(Event::Tick(now_ms())),

@@ -10,7 +10,7 @@ use crate::screen;
 use crate::views::{Panel, View};
 
 /// Why nothing can be changed while another moment than the present is shown.
-const HELD: &str = "! this is not how it is now, and cannot be changed: $ goes back to now";
+const HELD: &str = "! the past is read only: press $ to return to now";
 /// The longest text that can be typed.
 const LONGEST_INPUT: usize = 200;
 
@@ -86,7 +86,7 @@ impl State {
             self.show(view);
         } else {
             let names = View::ALL.map(View::name).join(", ");
-            self.notice = format!("! \"{text}\" is no view; there are {names}, and quit");
+            self.notice = format!("! unknown view \"{text}\"; use {names}, or quit");
         }
         Vec::new()
     }
@@ -149,7 +149,7 @@ impl State {
         self.refresh();
     }
 
-    /// Copies the command of what is selected. The notice shows it too, for terminals that do not copy.
+    /// Copies the command of the selection. The notice shows it too, for terminals that do not copy.
     fn copy(&mut self) -> Vec<Action> {
         let is_chosen = !self.is_in_map() || self.cursor.is_put();
         let selected = self.selected_index().filter(|_| is_chosen);
@@ -223,7 +223,7 @@ impl State {
         }
     }
 
-    /// Asks the server what the change would do, and then asks the person to confirm it.
+    /// Asks the server what the change would do, and then asks the user to confirm it.
     fn plan(&mut self, act: Act) -> Vec<Action> {
         self.mode = Mode::Dialog(Dialog::about(act.clone()));
         vec![Action::Plan(act)]

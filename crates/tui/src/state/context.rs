@@ -1,4 +1,4 @@
-//! The name that the person has given to the cluster.
+//! The name that the user has given to the cluster.
 
 /// The context that names the cluster.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -1,8 +1,8 @@
-//! The cursor. Once the person has moved it, it stays with the object that it was put on, wherever that goes.
+//! The cursor. Once the user has moved it, it stays with the object that it was put on, wherever that goes.
 //!
-//! Rows are sorted worst first and change every second, so the number of a row means nothing a moment later. A cursor
-//! that nobody has moved is different: it stays at the top, where the worst row is, and does not follow an object that
-//! recovers.
+//! Rows are sorted worst first and change every second, so the number of a row means nothing a moment later.
+//! A cursor that the user has not moved is different: it stays at the top, where the worst row is, and does
+//! not follow an object that recovers.
 
 use super::Data;
 use crate::views::Rows;
@@ -11,7 +11,7 @@ use crate::views::Rows;
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Cursor {
     row: usize,
-    /// The key of the object that the cursor was put on; absent until the person moves the cursor.
+    /// The key of the object that the cursor was put on; absent until the user moves the cursor.
     on: Option<String>,
 }
 
@@ -39,7 +39,7 @@ impl Cursor {
         Self { row: 0, on: Some(key) }
     }
 
-    /// Whether the person has moved the cursor.
+    /// Whether the user has moved the cursor.
     pub fn is_put(&self) -> bool {
         self.on.is_some()
     }

@@ -19,7 +19,7 @@ pub struct Data<'a> {
     pub past: &'a Past,
     /// The moment that is shown, in milliseconds since 1970 by the cluster's clock.
     pub now_ms: i64,
-    /// The last answer about what is selected.
+    /// The last query result for the selection.
     pub answers: &'a Answers,
 }
 

@@ -1,5 +1,5 @@
-//! The question before a change. It shows what the change would do, and the command that does the same. At first Cancel
-//! has the focus.
+//! The confirmation dialog. It shows what the change would do, and the equivalent command. Cancel has the
+//! initial focus.
 
 use chronik_common::admin::v1::{PartitionState, PartitionView};
 
@@ -9,7 +9,7 @@ use crate::cmd::Wish;
 use crate::event::Key;
 use crate::views::View;
 
-/// A question about a change.
+/// A dialog that asks to confirm a change.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Dialog {
     /// The change.
@@ -22,13 +22,13 @@ pub struct Dialog {
     pub scrolled: usize,
 }
 
-/// What a key did to the question.
+/// The effect of a key on the dialog.
 pub(super) enum Answer {
-    /// The question is still open.
+    /// The dialog is still open.
     Open,
-    /// The person said no.
+    /// The user said no.
     Cancelled,
-    /// The person said yes to this change.
+    /// The user said yes to this change.
     Confirmed(Act),
 }
 
@@ -37,8 +37,8 @@ impl Dialog {
         Self { act, plan: None, on_confirm: false, scrolled: 0 }
     }
 
-    /// Takes a key. Enter confirms only if the person has moved the focus to the change, and only if the plan is on the
-    /// screen.
+    /// Takes a key. Enter confirms only if the user has moved the focus to the change, and only if the plan
+    /// is on the screen.
     pub(super) fn key(&mut self, key: Key) -> Answer {
         match key {
             Key::Tab | Key::BackTab | Key::Left | Key::Right | Key::Char('h' | 'l') => {
@@ -73,11 +73,11 @@ fn selected_partition(state: &State) -> Result<&PartitionView, &'static str> {
 pub(super) enum Wished {
     /// The change can be asked for.
     Act(Act),
-    /// The change is a move, and the person has to name the nodes first.
+    /// The change is a move, and the user has to name the nodes first.
     Nodes(Prompt),
 }
 
-/// Returns the change that a key asks for, applied to what is selected; or why there is none.
+/// Returns the change that a key asks for, applied to the selection; or why there is none.
 pub(super) fn wished(wish: Wish, state: &State) -> Result<Wished, String> {
     let data = state.data();
     let act = match (wish, state.view, state.selected_index()) {

@@ -8,7 +8,7 @@ use super::model::Model;
 pub(super) struct Held {
     /// The moment, in milliseconds since 1970 by the cluster's clock.
     pub(super) at_ms: i64,
-    /// Whether the person went to a past moment. Otherwise the present is held.
+    /// Whether the user went to a past moment. Otherwise the present is held.
     pub(super) is_past: bool,
     /// Whether time goes on from that moment.
     pub(super) plays: bool,

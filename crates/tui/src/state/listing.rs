@@ -20,7 +20,7 @@ pub struct Choice {
     pub turned: bool,
 }
 
-/// Something that the person has gone into. The view lists only what belongs to it.
+/// Something that the user has gone into. The view lists only what belongs to it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Within {
     /// The topic of that name.

@@ -66,8 +66,7 @@ pub fn load(bytes_per_second: f64) -> u8 {
     steps(bytes_per_second.max(0.0) as u64, 64 << 10).min(3)
 }
 
-/// Returns how far behind a follower is that lacks so many bytes: 0 below 64 KiB, and one more for each eight times as
-/// much.
+/// Returns the step for a follower's lag in bytes: 0 below 64 KiB, and one more for each factor of eight.
 pub fn behind(bytes: u64) -> u8 {
     steps(bytes, BEHIND_BYTES)
 }

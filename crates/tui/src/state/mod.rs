@@ -57,7 +57,7 @@ pub enum Action {
     Perform(Act),
     /// Kill a node of a demonstration, or start it again. Without an id, the demonstration chooses the node.
     Strike(Option<i32>),
-    /// Ask the server for more about what is selected.
+    /// Ask the server for more about the selection.
     Ask(Question),
     /// Copy a command to the clipboard, through the terminal.
     Copy(String),
@@ -77,11 +77,11 @@ pub enum Mode {
     Palette(String),
     /// Keys write the ids of the nodes that shall hold a partition.
     Move(Prompt),
-    /// Keys answer the question before a change.
+    /// Keys go to the confirmation dialog.
     Dialog(Dialog),
 }
 
-/// A place in the dashboard to which the person can go back.
+/// A place in the dashboard to which the user can go back.
 #[derive(Debug, Clone)]
 struct Place {
     view: View,
@@ -115,7 +115,7 @@ pub struct State {
     pub view: View,
     /// The panel of the overview in which keys move the cursor.
     panel: Panel,
-    /// The panel that the person chose. While it has nothing to show, `panel` is another one.
+    /// The panel that the user chose. While it has nothing to show, `panel` is another one.
     chosen: Option<Panel>,
     /// Whether the details take the place of the table. This happens only if there is no room for both.
     pub is_open: bool,
@@ -124,7 +124,7 @@ pub struct State {
     /// The indexes of the listed rows, in order.
     pub listed: Vec<usize>,
     cursor: Cursor,
-    /// The places to which the person can go back, the latest one last.
+    /// The places to which the user can go back, the latest one last.
     above: Vec<Place>,
     /// When a key was last pressed. For a moment after that, rows keep their places, so that none slips from under the
     /// finger.
@@ -196,12 +196,12 @@ impl State {
         self.panel
     }
 
-    /// Whether the person has moved the cursor. Until then it stays at the top.
+    /// Whether the user has moved the cursor. Until then it stays at the top.
     pub fn is_put(&self) -> bool {
         self.cursor.is_put()
     }
 
-    /// Whether the person went into something, and can go back.
+    /// Whether the user went into something, and can go back.
     pub fn is_inside(&self) -> bool {
         !self.above.is_empty()
     }
@@ -256,7 +256,7 @@ impl State {
             }
             Event::Tick(now_ms) => return self.tick(now_ms),
             Event::Planned(act, plan) => {
-                // The plan of a question that was left must not answer the next one.
+                // The plan of a closed dialog must not appear in the next one.
                 if let Mode::Dialog(dialog) = &mut self.mode
                     && dialog.act == act
                 {
@@ -278,8 +278,8 @@ impl State {
         Vec::new()
     }
 
-    /// Lets time pass: in a recording, or in the past that is being played. For a cluster, returns the question to ask
-    /// about what is selected.
+    /// Advances time in a recording, or in the past that is being played. For a live cluster, returns the
+    /// query to send about the selection.
     fn tick(&mut self, now_ms: i64) -> Vec<Action> {
         if let Some(replay) = &mut self.replay {
             let jump = replay.tick(now_ms);
@@ -291,7 +291,7 @@ impl State {
         self.question().into_iter().collect()
     }
 
-    /// Moves the focus to the panel that the person chose, or else to the first one that has something to show.
+    /// Moves the focus to the panel that the user chose, or else to the first one that has something to show.
     fn focus(&mut self) {
         let is_idle = Panel::ToDo.rows().len(self.data()) == 0;
         let first = if is_idle { Panel::Map } else { Panel::ToDo };

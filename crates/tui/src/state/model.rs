@@ -22,23 +22,23 @@ pub struct Model {
     pub raft: Vec<usize>,
     /// What the map of all partitions shows.
     pub map: Map,
-    /// What the replicas on each node lack.
+    /// The replica lag of each node.
     pub behind: BTreeMap<i32, Behind>,
-    /// The most entries that any follower lacks.
+    /// The highest follower lag, in entries.
     raft_worst: u64,
     /// How many partitions are in each state, in the order of [`PartitionState`].
     counts: [u64; 5],
     scrubbed: Scrubbed,
 }
 
-/// What the replicas on a node lack.
+/// The lag of the replicas on a node.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Behind {
     /// How many of them are behind.
     pub replicas: u64,
-    /// How many bytes they lack together.
+    /// Their total lag in bytes.
     pub bytes: u64,
-    /// The index of the partition that lacks the most, and how many bytes that is.
+    /// The index of the partition with the highest lag, and that lag in bytes.
     pub worst: (usize, u64),
 }
 
@@ -171,7 +171,7 @@ impl Model {
         self.raft.len() + usize::from(metadata)
     }
 
-    /// The most entries that any follower lacks.
+    /// The highest follower lag, in entries.
     pub fn raft_worst(&self) -> u64 {
         self.raft_worst
     }

@@ -1,4 +1,4 @@
-//! Goes into what is selected, and back to where the person was.
+//! Opens the selection, and returns to the previous place.
 
 use chronik_common::admin::v1::{Finding, PartitionState};
 
@@ -9,7 +9,7 @@ use crate::screen::{self, Hit};
 use crate::views::findings::Item;
 use crate::views::{Panel, View, operations, partitions};
 
-/// The place to which the person goes.
+/// The place to which the user goes.
 struct Target {
     view: View,
     /// If set, only what belongs to this is listed there.
@@ -69,7 +69,7 @@ impl State {
         }
     }
 
-    /// Goes into what is selected. If the details have no room below the table, the person sees them first.
+    /// Opens the selection. If the details do not fit below the table, they are shown first.
     pub(super) fn open(&mut self) {
         if self.view != View::Overview && !self.is_open && !screen::has_room_for_details(self) {
             self.is_open = self.selected_index().is_some();
@@ -86,7 +86,7 @@ impl State {
     }
 
     fn enter(&mut self, target: Target) {
-        // Binds the cursor to its row, so that the person comes back to the same object wherever it is then.
+        // Binds the cursor to its row, so that the user comes back to the same object wherever it is then.
         if self.cursor.is_put() || self.view != View::Overview {
             self.go(0);
         }
@@ -132,7 +132,8 @@ impl State {
         }
     }
 
-    /// Goes back: out of a filter, of details that took the table's place, or of something that the person went into.
+    /// Goes back: out of a filter, of details that took the table's place, or of something that the user went
+    /// into.
     pub(super) fn back(&mut self) {
         if !self.choice.filter.is_empty() {
             self.choice.filter.clear();
@@ -145,8 +146,8 @@ impl State {
         }
     }
 
-    /// Whether the details took the place of a table that the person has seen. From the overview one can come to
-    /// details directly.
+    /// Whether the details took the place of a table that the user has seen. From the overview one can come
+    /// to details directly.
     fn was_listed(&self) -> bool {
         !screen::has_room_for_details(self) && (self.above.is_empty() || self.choice.within.is_some())
     }

@@ -1,7 +1,7 @@
 //! The line in which a person types the nodes that will hold a partition.
 //!
-//! What the server would refuse in any case is refused here, while the person can still correct it. The server has the
-//! last word.
+//! What the server would reject in any case is rejected here, while the user can still correct it. The server
+//! has the last word.
 
 use chronik_common::admin::v1::{NodeView, PartitionView};
 use chronik_common::admin::{NodeState, ids};
@@ -27,7 +27,7 @@ impl Prompt {
         Self { topic: view.topic.clone(), partition: view.partition, text: String::new(), wrong: None }
     }
 
-    /// Returns the partition as it is now, because its replicas may move while somebody types.
+    /// Returns the partition as it is now, because its replicas may move while the user types.
     pub fn view<'a>(&self, data: Data<'a>) -> Option<&'a PartitionView> {
         data.model.partition(&self.topic, self.partition)
     }
@@ -44,9 +44,9 @@ impl Prompt {
 fn replicas(text: &str, now: &[i32], nodes: &[NodeView]) -> Result<Vec<i32>, String> {
     let mut replicas = Vec::new();
     for word in text.split([',', ' ']).filter(|word| !word.is_empty()) {
-        let id = word.parse().map_err(|_| format!("\"{word}\" is no node's id"))?;
+        let id = word.parse().map_err(|_| format!("\"{word}\" is not a node id"))?;
         if replicas.contains(&id) {
-            return Err(format!("node {id} is named twice"));
+            return Err(format!("node {id} is listed twice"));
         }
         let Some(node) = nodes.iter().find(|node| node.node_id == id) else {
             return Err(format!("there is no node {id}; there are {}", all(nodes)));
@@ -58,10 +58,10 @@ fn replicas(text: &str, now: &[i32], nodes: &[NodeView]) -> Result<Vec<i32>, Str
         }
     }
     if replicas.is_empty() {
-        return Err(format!("name nodes, such as {}", ids(now)));
+        return Err(format!("enter node ids, such as {}", ids(now)));
     }
     if replicas == now {
-        return Err("that is where it is now".into());
+        return Err("these are the current replicas".into());
     }
     Ok(replicas)
 }

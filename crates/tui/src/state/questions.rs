@@ -1,5 +1,5 @@
-//! Questions about what is not in the stream, asked while it is shown: a consumer group's partitions, and whether a
-//! node may be stopped.
+//! Queries for data that is not in the stream, sent while it is shown: a consumer group's partitions, and
+//! whether a node can be stopped.
 
 use chronik_common::admin::v1::{CanStop, GroupDetail};
 
@@ -8,18 +8,18 @@ use crate::event::{Answer, Question};
 use crate::screen;
 use crate::views::View;
 
-/// How long to wait before the same question is asked again, in milliseconds.
+/// How long to wait before repeating a query, in milliseconds.
 const FRESH_MS: i64 = 5_000;
-/// How long an answer is shown, in milliseconds. After that things may have changed.
+/// How long a response is shown, in milliseconds. After that things may have changed.
 const OLD_MS: i64 = 15_000;
 
-/// The last answer, and the last question.
+/// The last query and its result.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Answers {
     told: Option<Answer>,
-    /// When the answer came, by the terminal's clock.
+    /// When the response came, by the terminal's clock.
     told_ms: i64,
-    /// The last question, and when it was asked.
+    /// The last query, and when it was sent.
     asked: Option<(Question, i64)>,
 }
 
@@ -28,7 +28,7 @@ impl Answers {
         (self.told, self.told_ms) = (Some(answer), now_ms);
     }
 
-    /// Returns the partitions and members of a group, if the last answer was about that group.
+    /// Returns the partitions and members of a group, if the last response was about that group.
     pub fn group(&self, name: &str) -> Option<&GroupDetail> {
         match &self.told {
             Some(Answer::Group(group)) if group.summary.group == name => Some(group),
@@ -36,7 +36,7 @@ impl Answers {
         }
     }
 
-    /// Returns what would happen if a node stopped, if the last answer was about that node.
+    /// Returns what would happen if a node stopped, if the last response was about that node.
     pub fn can_stop(&self, node: i32) -> Option<&CanStop> {
         match &self.told {
             Some(Answer::CanStop(answer)) if answer.node_id == node => Some(answer),
@@ -46,8 +46,8 @@ impl Answers {
 }
 
 impl State {
-    /// Returns the question to ask now about what is selected, if its details can be seen. Nobody can be asked about
-    /// the past.
+    /// Returns the query to send now about the selection, if its details are visible. The past cannot be
+    /// queried.
     pub(super) fn question(&mut self) -> Option<super::Action> {
         if !(0..OLD_MS).contains(&(self.now_ms - self.answers.told_ms)) {
             self.answers.told = None;

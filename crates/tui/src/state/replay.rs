@@ -1,4 +1,4 @@
-//! A recording, and the person's position in it.
+//! A recording, and the user's position in it.
 //!
 //! Must never know the real time: ticks say how much of it went by. To show a moment, the state is given everything
 //! that was recorded up to then, so that a moment looks the same whichever way it was reached.
@@ -10,7 +10,8 @@ use crate::cmd::Steer;
 use crate::draw::hour::Condition;
 use crate::event::{Event, Link};
 
-/// The longest pause that is kept, in milliseconds: nobody waits for a computer that slept.
+/// The longest pause that is kept, in milliseconds, so that replay skips the time that the computer was
+/// suspended.
 const LONGEST_PAUSE_MS: i64 = 5_000;
 
 /// How fast a recording is played, in halves of the real speed.
@@ -24,7 +25,7 @@ pub struct Moment {
     offset_ms: i64,
     /// The time of the recorded clock, in milliseconds since 1970.
     pub at_ms: i64,
-    /// What happened until the next tick, except what the person did who made the recording.
+    /// The events until the next tick, except the input of the user who made the recording.
     pub events: Vec<Event>,
 }
 
@@ -96,7 +97,7 @@ fn conditions(moments: &[Moment]) -> Vec<(i64, Condition)> {
     found
 }
 
-/// The person's position in a recording.
+/// The user's position in a recording.
 #[derive(Debug, Clone)]
 pub struct Replay {
     recording: Arc<Recording>,
@@ -111,7 +112,7 @@ pub struct Replay {
     ticked_ms: Option<i64>,
 }
 
-/// What takes the state to the position that the person wants.
+/// What takes the state to the position that the user wants.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Jump {
     /// Whether the state has to forget everything first.
@@ -173,7 +174,7 @@ impl Replay {
         self.moments().last().map_or(0, |moment| moment.offset_ms)
     }
 
-    /// Lets time pass. `now_ms` is the person's real time, in milliseconds since 1970.
+    /// Lets time pass. `now_ms` is the user's real time, in milliseconds since 1970.
     pub(super) fn tick(&mut self, now_ms: i64) -> Jump {
         let elapsed_ms = now_ms.saturating_sub(self.ticked_ms.replace(now_ms).unwrap_or(now_ms)).max(0);
         let played_ms = if self.paused { 0 } else { elapsed_ms.saturating_mul(SPEEDS[self.speed]) / 2 };

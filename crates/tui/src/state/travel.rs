@@ -25,7 +25,7 @@ impl State {
         cluster.taken_at_ms + (until - self.told_ms).max(0)
     }
 
-    /// Returns the first and the last moment to which the person can go.
+    /// Returns the first and the last moment to which the user can go.
     pub fn hour(&self) -> (i64, i64) {
         let now = self.cluster_ms();
         (now - HOUR_MS, now)
@@ -36,7 +36,7 @@ impl State {
         self.held.is_some()
     }
 
-    /// Returns `None` unless the person went to a past moment, and otherwise whether time goes on from there.
+    /// Returns `None` unless the user went to a past moment, and otherwise whether time goes on from there.
     pub fn past(&self) -> Option<bool> {
         self.held.as_ref().filter(|held| held.is_past).map(|held| held.plays)
     }

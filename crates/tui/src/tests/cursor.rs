@@ -148,7 +148,7 @@ fn one_comes_back_to_the_topic_that_was_gone_into_as_it_was_sorted() {
     assert_eq!((state.choice.column, state.choice.turned), (Some(0), true));
 }
 
-/// The rows may change between the look and the key. The change must be about what the person looked at.
+/// The rows may change between the look and the key. The change must be about what the user looked at.
 #[test]
 fn a_change_is_about_what_the_cursor_was_put_on() {
     let mut state = dashboard(View::Partitions, true);

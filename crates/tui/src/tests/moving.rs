@@ -1,4 +1,4 @@
-//! Tests of moving replicas: the person names the nodes, the server plans, and the person confirms.
+//! Tests of moving replicas: the user names the nodes, the server plans, and the user confirms.
 
 use chronik_common::admin::NodeState;
 use chronik_common::admin::v1::Delta;
@@ -64,14 +64,14 @@ fn the_command_is_what_does_the_same() {
 #[test]
 fn what_the_server_would_refuse_can_be_corrected() {
     for (typed, why) in [
-        ("", "name nodes, such as 1,2,3"),
-        (" , ", "name nodes, such as 1,2,3"),
-        ("1,two", "\"two\" is no node's id"),
-        ("1,2,1", "node 1 is named twice"),
+        ("", "enter node ids, such as 1,2,3"),
+        (" , ", "enter node ids, such as 1,2,3"),
+        ("1,two", "\"two\" is not a node id"),
+        ("1,2,1", "node 1 is listed twice"),
         ("1,9", "there is no node 9; there are 1,2,3,4,5"),
         ("1,4", "node 4 has not joined yet"),
         ("1,5", "node 5 is being removed"),
-        ("1,2,3", "that is where it is now"),
+        ("1,2,3", "these are the current replicas"),
     ] {
         let mut state = asking(typed);
         assert_eq!(enter(&mut state), [], "{typed}");
@@ -110,7 +110,7 @@ fn a_partition_that_moved_or_went_meanwhile_is_seen() {
     state.on(Event::Delta(Box::new(Delta { partitions: vec![moved.into()], ..delta() })));
     assert!(screen(&state, 80, 24).to_string().contains("now on 2,3"));
     enter(&mut state);
-    assert_eq!(wrong(&state), Some("that is where it is now"));
+    assert_eq!(wrong(&state), Some("these are the current replicas"));
     let gone_partitions = vec![("orders".into(), 5)];
     state.on(Event::Delta(Box::new(Delta { gone_partitions, ..delta() })));
     enter(&mut state);

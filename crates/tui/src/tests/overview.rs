@@ -101,7 +101,7 @@ fn the_past_is_shown_as_it_was_and_cannot_be_changed() {
     assert_eq!(state.data().nodes()[4].leaders, 208);
     insta::assert_snapshot!("past_160x45", super::screens::screen(&state, 160, 45));
     assert_eq!(types(&mut state, "2d"), []);
-    assert_eq!(state.notice, "! this is not how it is now, and cannot be changed: $ goes back to now");
+    assert_eq!(state.notice, "! the past is read only: press $ to return to now");
     types(&mut state, "1$");
     assert_eq!((state.shown_ms(), state.past()), (story::DEAD, None));
 }

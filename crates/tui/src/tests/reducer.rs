@@ -183,7 +183,8 @@ fn a_lost_connection_counts_from_its_first_failure() {
     assert!(!state.stale());
 }
 
-/// A debug build is several times slower than a release build. Even so, nobody must notice a delta and a frame.
+/// A debug build is several times slower than a release build. Even so, a delta and a frame must cause no
+/// noticeable delay.
 #[test]
 fn ten_thousand_partitions_are_smooth() {
     let mut state = dashboard(View::Partitions, false);

@@ -11,7 +11,8 @@ use crate::event::{Event, Key, Link};
 use crate::state::{Mode, Recording, State};
 use crate::views::View;
 
-/// A recording of 60 s with news every 5 s. The person who made it pressed keys, changed the size and made changes.
+/// A recording of 60 s with news every 5 s. The user who made it pressed keys, changed the size and made
+/// changes.
 fn recorded() -> Vec<Event> {
     let mut events = vec![
         Event::Resize(80, 24),

@@ -302,7 +302,7 @@ fn health(partitions: &[Arc<PartitionView>], at_ms: i64) -> HealthReport {
         Severity::Critical,
         lost,
         format!(
-            "lost contact with node 5: start what is stopped, or remove what will not come back; explains {count} partitions below"
+            "lost contact with node 5: restart, or remove if permanently lost ({count} partitions affected)"
         ),
         "node describe 5",
     );
@@ -310,11 +310,10 @@ fn health(partitions: &[Arc<PartitionView>], at_ms: i64) -> HealthReport {
         "leaderless_partitions",
         Severity::Critical,
         in_state(PartitionState::Leaderless),
-        "lab-events-4 without a leader: nothing is served there until a majority of the replicas is up"
-            .into(),
+        "lab-events-4 without a leader: unavailable until a majority of the replicas is up".into(),
         "partition describe lab-events-4",
     );
-    let message = format!("{count} partitions with a replica that is not in sync");
+    let message = format!("{count} partitions with an out-of-sync replica");
     add(
         "under_replicated_partitions",
         Severity::Warning,
@@ -479,7 +478,7 @@ fn events() -> Vec<JournalEvent> {
             DIED + 1_000,
             EventKind::LeaderLost,
             "lab-events-4",
-            "lab-events-4: no leader since node 5 is gone",
+            "lab-events-4: no leader after losing node 5",
             Some(&lost),
         ),
         JournalEvent {

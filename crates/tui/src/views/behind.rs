@@ -1,4 +1,4 @@
-//! Lists who is behind: the replicas of each node together, and consumer groups.
+//! Lists lags: one row for the replicas of each node, and one for each consumer group.
 
 use std::borrow::Cow;
 
@@ -7,7 +7,7 @@ use chronik_common::admin::units::grouped;
 use ratatui::text::Line;
 
 use super::pace::Pace;
-use super::{Column, Order, Rows, column, groups, ink, number, picture, wide};
+use super::{Column, Order, Rows, column, graphic, groups, ink, number, wide};
 use crate::draw::meter::own_spark;
 use crate::draw::theme::ACCENT;
 use crate::state::Data;
@@ -17,8 +17,8 @@ pub(super) struct Behind;
 
 const COLUMNS: [Column; 4] = [
     wide("group or node", 14, 0),
-    number("behind by", 10, 1),
-    picture("5 min", 6, 3),
+    number("lag", 10, 1),
+    graphic("5 min", 6, 3),
     column("caught up in", 12, 2),
 ];
 /// The width of the curve, in columns.
@@ -28,7 +28,7 @@ const WINDOW_MS: i64 = 300_000;
 
 /// A node or a group that may be behind.
 enum Who {
-    /// A node, and how many bytes the replicas on it lack.
+    /// A node, and the lag of its replicas in bytes.
     Node(i32, u64),
     /// The index of a group, and how many records it has to read.
     Group(usize, i64),
@@ -52,7 +52,7 @@ impl Who {
     }
 }
 
-/// Returns how many bytes the replicas on a node lack.
+/// Returns the lag of a node's replicas in bytes.
 pub(crate) fn lacks(data: Data<'_>, node: i32) -> u64 {
     // For a past moment only the measurements are known.
     let then = || data.past.numbers.node(node, Measure::Behind)?.at(data.now_ms).map(|bytes| bytes as u64);
@@ -108,7 +108,7 @@ impl Rows for Behind {
         }
     }
 
-    /// Replicas come first, because what they lack may be lost.
+    /// Replicas come first, because unreplicated data may be lost.
     fn badness(&self, data: Data<'_>, index: usize) -> f64 {
         match Who::get(data, index) {
             Some(Who::Node(_, bytes)) => 1e18 + bytes as f64,

@@ -8,7 +8,7 @@ use chronik_common::admin::v1::GroupSummary;
 use ratatui::text::Line;
 
 use super::pace::Pace;
-use super::{Column, Order, Rows, column, count, ink, known, number, picture, styled, wide};
+use super::{Column, Order, Rows, column, count, graphic, ink, known, number, styled, wide};
 use crate::draw::meter::own_spark;
 use crate::draw::theme::{ACCENT, WARNING};
 use crate::state::Data;
@@ -19,8 +19,8 @@ const COLUMNS: [Column; 8] = [
     wide("group", 18, 0),
     column("state", 12, 4),
     number("members", 7, 5),
-    number("behind by", 12, 1),
-    picture("5 min", 7, 6),
+    number("lag", 12, 1),
+    graphic("5 min", 7, 6),
     number("change", 12, 3),
     column("caught up in", 12, 2),
     wide("reads", 14, 7),
@@ -35,7 +35,7 @@ pub(crate) fn slope(data: Data<'_>, group: &GroupSummary) -> Option<f64> {
 pub(crate) fn pace(data: Data<'_>, group: &GroupSummary) -> Pace {
     let lag = group.lag.unwrap_or(0).max(0);
     if lag > 0 && group.members == 0 {
-        return Pace::First("nobody reads");
+        return Pace::First("no members");
     }
     let trend = data.past.numbers.group(&group.group).and_then(|series| series.trend(data.now_ms));
     match trend {
@@ -45,7 +45,7 @@ pub(crate) fn pace(data: Data<'_>, group: &GroupSummary) -> Pace {
     }
 }
 
-/// Returns the command that tells more about the group.
+/// Returns the command that describes the group.
 pub(crate) fn command(group: &GroupSummary) -> String {
     CommandLine::new("chronikctl group describe").operand(&group.group).to_string()
 }

@@ -99,7 +99,7 @@ pub enum Panel {
     ToDo,
     /// All partitions.
     Map,
-    /// Who is furthest behind.
+    /// The highest lags.
     Behind,
     /// What happened.
     Changed,
@@ -133,18 +133,18 @@ pub struct Column {
     pub grows: bool,
     /// Whether the column has numbers, which are aligned on the right.
     pub is_number: bool,
-    /// Whether the column has pictures, which only a screen shows.
-    pub is_picture: bool,
+    /// Whether the column holds graphics, which plain text output omits.
+    pub is_graphic: bool,
 }
 
 /// A column of words.
 const fn column(title: &'static str, width: u16, rank: u8) -> Column {
-    Column { title, width, rank, grows: false, is_number: false, is_picture: false }
+    Column { title, width, rank, grows: false, is_number: false, is_graphic: false }
 }
 
 /// A column of curves or cells.
-const fn picture(title: &'static str, width: u16, rank: u8) -> Column {
-    Column { is_picture: true, ..column(title, width, rank) }
+const fn graphic(title: &'static str, width: u16, rank: u8) -> Column {
+    Column { is_graphic: true, ..column(title, width, rank) }
 }
 
 /// A column of numbers.
@@ -227,7 +227,7 @@ pub trait Rows: Sync {
     fn key<'a>(&self, data: Data<'a>, index: usize) -> Cow<'a, str> {
         self.name(data, index)
     }
-    /// Whether the row belongs to what the person has gone into.
+    /// Whether the row belongs to what the user has gone into.
     fn is_within(&self, _data: Data<'_>, _index: usize, _within: &Within) -> bool {
         false
     }
@@ -245,7 +245,7 @@ pub trait Rows: Sync {
     fn order(&self, data: Data<'_>, index: usize, column: usize) -> Order;
     /// Returns the contents of the cell in this column.
     fn cell(&self, data: Data<'_>, index: usize, column: usize) -> Line<'static>;
-    /// Returns the command that tells more about the row's object.
+    /// Returns the command that describes the row's object.
     fn command(&self, data: Data<'_>, index: usize) -> Option<String>;
 }
 

@@ -86,7 +86,7 @@ pub(crate) fn disk_line(node: &NodeView, columns: usize) -> Line<'static> {
     vec![full, rest, Span::raw(" "), Span::styled(format!("{:>3.0} %", used * 100.0), number)].into()
 }
 
-/// Renders the processor load of the last minutes, and the present one.
+/// Renders the CPU load of the last minutes, and the current one.
 pub(crate) fn cpu_line(data: Data<'_>, node: &NodeView, columns: usize) -> Line<'static> {
     let Some(percent) = node.cpu_percent else { return known::<u8>(None) };
     let series = data.past.numbers.node(node.node_id, Measure::Cpu);

@@ -1,11 +1,11 @@
-//! When somebody who is behind will have caught up: the lag, divided by how fast it has shrunk in the last half minute.
+//! Estimates the time to catch up: the lag, divided by the rate at which it shrank in the last half minute.
 
 use chronik_common::admin::units::{duration, grouped};
 use ratatui::text::{Line, Span};
 
 use crate::draw::theme::{DIM, INK, WARNING};
 
-/// How a lag develops, as far as one can tell.
+/// The estimated trend of a lag.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Pace {
     /// There is no lag.
@@ -30,7 +30,7 @@ impl Pace {
             _ if lacks <= 0.0 => Self::CaughtUp,
             None => Self::Unknown,
             Some(slope) if slope < 0.0 => match (lacks / -slope).ceil() {
-                // Nothing goes on for longer than that as it does now.
+                // Estimates beyond this time are not meaningful.
                 seconds if seconds < 30.0 * 86_400.0 => Self::In(seconds as u64),
                 _ => Self::Stands,
             },

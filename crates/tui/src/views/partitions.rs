@@ -9,7 +9,7 @@ use ratatui::text::{Line, Span};
 
 use super::pace::Pace;
 use super::{
-    Column, Order, Rows, bytes, column, ink, number, picture, rate, state_badness, state_line, styled, wide,
+    Column, Order, Rows, bytes, column, graphic, ink, number, rate, state_badness, state_line, styled, wide,
 };
 use crate::draw::meter::{meter, own_spark};
 use crate::draw::theme::{ACCENT, BAD_CHIP, WARNING};
@@ -24,8 +24,8 @@ const COLUMNS: [Column; 9] = [
     column("state", 18, 1),
     column("leader", 7, 5),
     column("replicas", 9, 3),
-    number("behind by", 19, 2),
-    picture("5 min", 6, 7),
+    number("lag", 19, 2),
+    graphic("5 min", 6, 7),
     column("caught up in", 12, 4),
     number("in", 12, 6),
     number("size", 10, 8),
@@ -163,7 +163,7 @@ impl Rows for Partitions {
     }
 }
 
-/// Renders what the worst follower lacks, and how that compares with the worst of all partitions.
+/// Renders the highest follower lag, relative to the highest of all partitions.
 fn behind(data: Data<'_>, view: &PartitionView) -> Line<'static> {
     let Some(lacks) = view.max_lag_bytes.map(shown_lag) else { return super::known::<u8>(None) };
     let worst = data.model.behind.values().map(|behind| behind.worst.1).max().unwrap_or(0).max(BEHIND_BYTES);

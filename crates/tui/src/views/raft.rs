@@ -21,13 +21,13 @@ const COLUMNS: [Column; 7] = [
     number("term", 6, 3),
     number("committed", 12, 4),
     number("applied", 12, 5),
-    wide("followers, and what they lack", 34, 1),
+    wide("follower lag", 34, 1),
     number("snapshot", 9, 6),
 ];
 /// The width of a follower's meter, in columns.
 const METER: usize = 10;
 
-/// Returns how many entries a follower lacks, as far as its leader knows. Some are always on their way, and do not
+/// Returns a follower's lag in entries, as known to its leader. Some entries are always in flight and do not
 /// count.
 pub(crate) fn lacks(follower: &Follower) -> u64 {
     let is_behind = follower.is_known() && follower.trails_by_bytes >= BEHIND_BYTES;

@@ -6,7 +6,7 @@ use std::borrow::Cow;
 use ratatui::text::{Line, Span};
 
 use super::{
-    Column, Order, Rows, bytes, column, count, ink, number, picture, rate, state_badness, state_line, styled,
+    Column, Order, Rows, bytes, column, count, graphic, ink, number, rate, state_badness, state_line, styled,
     wide,
 };
 use crate::draw::cells::sign;
@@ -20,7 +20,7 @@ const COLUMNS: [Column; 7] = [
     column("state", 18, 1),
     number("partitions", 10, 3),
     number("unhealthy", 9, 2),
-    picture("each of them", CELLS as u16, 4),
+    graphic("by partition", CELLS as u16, 4),
     number("in", 12, 5),
     number("size", 11, 6),
 ];

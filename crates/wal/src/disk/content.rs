@@ -20,7 +20,7 @@ pub struct Content {
     /// The versions that a failed sync should have written. The cache considers them written, so no later sync writes
     /// them.
     failed: BTreeMap<u64, Vec<Sector>>,
-    /// The sectors that the disk cannot read. Writing mends them.
+    /// The sectors that the disk cannot read. Writing repairs them.
     unreadable: BTreeSet<u64>,
 }
 
@@ -91,7 +91,7 @@ impl Content {
             self.durable.extend(versions.last().map(|newest| (number, *newest)));
             self.failed.remove(&number);
         }
-        // Behind the end there are only zeros.
+        // Past the end there are only zeros.
         self.durable.split_off(&self.size.div_ceil(SECTOR as u64));
         self.durable_size = self.size;
     }

@@ -25,7 +25,7 @@ impl Disk for LocalDisk {
         options.read(true).write(writes).create(creates).truncate(access == Access::Replace);
         let file = options.mode(0o600).open(path)?;
         if writes {
-            keep_others_out(&file, path)?;
+            restrict_to_owner(&file, path)?;
         }
         Ok(Box::new(LocalFile(file)))
     }
@@ -77,11 +77,11 @@ impl Disk for LocalDisk {
 }
 
 /// Restricts the file to its owner, even if it had other permissions before: it holds records and their keys.
-fn keep_others_out(file: &File, path: &Path) -> io::Result<()> {
+fn restrict_to_owner(file: &File, path: &Path) -> io::Result<()> {
     if file.metadata()?.permissions().mode() & 0o077 != 0
         && let Err(error) = file.set_permissions(Permissions::from_mode(0o600))
     {
-        tracing::warn!(path = %path.display(), %error, "others than its owner may read a file of this node");
+        tracing::warn!(path = %path.display(), %error, "a file of this node is readable by users other than its owner");
     }
     Ok(())
 }
@@ -131,7 +131,7 @@ impl DiskFile for LocalFile {
         }
     }
 
-    /// If all of it is in the page cache, somebody reads it, and it stays there. Otherwise it is dropped again.
+    /// If all of it is in the page cache, it is in use, and it stays there. Otherwise it is dropped again.
     fn read_once_at(&self, buf: &mut [u8], offset: u64) -> io::Result<()> {
         let cached =
             rustix::io::preadv2(&self.0, &mut [IoSliceMut::new(buf)], offset, ReadWriteFlags::NOWAIT);

@@ -14,9 +14,9 @@ use super::{Access, Disk, DiskFile, DiskLock, DiskSpace, Metadata, unreadable};
 
 /// A disk in memory. Clones are the same disk.
 ///
-/// A [crash](Self::crash) loses any part of what was not synced: sectors and lengths of files, and changes of names.
-/// The simulation is kinder than some disks: a sector is written whole or not at all, written bytes stay intact
-/// unless they [rot](Self::rot), and there is always room. Directories are durable at once.
+/// A [crash](Self::crash) loses any part of what was not synced: sectors and lengths of files, and changes of
+/// names. The simulation is more forgiving than some disks: a sector is written whole or not at all, written
+/// bytes stay intact unless they [rot](Self::rot), and it never fills up. Directories are durable at once.
 #[derive(Clone, Default)]
 pub struct MemoryDisk {
     names: Arc<Mutex<Names>>,
@@ -117,7 +117,7 @@ impl MemoryDisk {
         *self.changes_left.lock() == Some(0)
     }
 
-    /// Counts a change, or refuses it if the disk has failed. Must be called before each change.
+    /// Counts a change, or rejects it if the disk has failed. Must be called before each change.
     fn take_change(&self) -> io::Result<()> {
         match self.changes_left.lock().as_mut() {
             Some(0) => return Err(io::Error::other("the disk has failed")),
@@ -127,7 +127,7 @@ impl MemoryDisk {
         Ok(())
     }
 
-    /// Counts a sync as a change, or refuses it.
+    /// Counts a sync as a change, or rejects it.
     fn take_sync(&self) -> io::Result<()> {
         self.take_change()?;
         let fails = self.fails_to_sync.swap(false, Ordering::Relaxed);

@@ -27,7 +27,7 @@ pub trait Disk: fmt::Debug + Send + Sync {
     /// Renames a file; one that has the name `to` is replaced. Durable once the directory has been synced.
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()>;
 
-    /// Removes a file, durably once the directory has been synced. Whoever has it open can go on reading it.
+    /// Removes a file, durably once the directory has been synced. Open handles can still read it.
     fn remove_file(&self, path: &Path) -> io::Result<()>;
 
     /// The names of the files and directories in `dir`, in any order. Those that are not text are left out.
@@ -42,7 +42,8 @@ pub trait Disk: fmt::Debug + Send + Sync {
     /// Makes the names in `dir` durable.
     fn sync_dir(&self, dir: &Path) -> io::Result<()>;
 
-    /// Locks the file at `path`, and creates it if it is not there; [`io::ErrorKind::WouldBlock`] if somebody else has locked it.
+    /// Locks the file at `path`, and creates it if it is not there; [`io::ErrorKind::WouldBlock`] if it is
+    /// already locked.
     fn lock(&self, path: &Path) -> io::Result<DiskLock>;
 
     /// How large the disk is that `dir` is on, and how much of it is free.
@@ -50,7 +51,7 @@ pub trait Disk: fmt::Debug + Send + Sync {
 
     /// Reads a small file whole; `None` if it does not exist.
     fn read_file(&self, path: &Path) -> io::Result<Option<Vec<u8>>> {
-        // Opened for writing, so that a file that others may read becomes its owner's.
+        // Opened for writing, so that a file that others may read is restricted to its owner.
         let file = match self.open(path, Access::Write) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
             file => file?,
@@ -129,13 +130,13 @@ pub trait DiskFile: fmt::Debug + Send + Sync {
         Ok(())
     }
 
-    /// Like [`read_exact_at`](Self::read_exact_at), for bytes that nobody else is about to read: they do not displace
-    /// others from the cache.
+    /// Like [`read_exact_at`](Self::read_exact_at), for bytes that no other reader needs soon: they do not
+    /// displace other pages from the cache.
     fn read_once_at(&self, buf: &mut [u8], offset: u64) -> io::Result<()> {
         self.read_exact_at(buf, offset)
     }
 
-    /// Writes all of the slices from `offset` on. Returns the offset behind them.
+    /// Writes all of the slices from `offset` on. Returns the offset after them.
     fn write_all_at(&self, mut slices: &mut [IoSlice<'_>], mut offset: u64) -> io::Result<u64> {
         // Skip empty slices at the beginning: `write_at` returns 0 for them, which would be taken for an error.
         IoSlice::advance_slices(&mut slices, 0);

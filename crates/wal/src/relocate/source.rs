@@ -1,14 +1,14 @@
 //! Reads the entries that are copied, and checks them.
 //!
-//! Must never: hand out a body for a new checksum that the old one has not vouched for.
+//! Must never: return a body for a new checksum without verifying it against the old one.
 
 use bytes::Bytes;
 
 use super::BUFFER;
+use crate::extent::Located;
 use crate::file::WalFile;
 use crate::frame::{HEADER_LEN, Header};
 use crate::slots::SlotReader;
-use crate::stretch::Located;
 use crate::{GroupId, WalError};
 
 /// Two entries are read at once if at most this many bytes lie between them.
@@ -52,12 +52,12 @@ impl<'a> Source<'a> {
             Ok(())
         })?;
         let sound =
-            header.is_some_and(|header| entry.is_meant(&header, group) && header.body_crc == body_crc);
+            header.is_some_and(|header| entry.is_expected(&header, group) && header.body_crc == body_crc);
         Ok(if sound { Checked::Sound { body_crc } } else { Checked::Damaged { body_crc } })
     }
 
-    /// Calls `show` with the bytes in the place of the entry's body and padding, part by part. Behind the end of the
-    /// file they are zeros.
+    /// Calls `show` with the bytes in the place of the entry's body and padding, part by part. Past the end
+    /// of the file they are zeros.
     pub fn body(
         &mut self,
         entry: &Located,
@@ -105,14 +105,14 @@ impl<'a> Source<'a> {
         Ok(self.window.get(start..end).unwrap_or_default())
     }
 
-    /// Reads `entry` into the window, unless it is longer than a buffer, and with it the close entries behind it that
-    /// `slots` has at hand.
+    /// Reads `entry` into the window, unless it is longer than a buffer, and with it the close entries after
+    /// it that `slots` has in memory.
     pub fn ahead(&mut self, slots: &SlotReader<'_>, entry: &Located) -> Result<(), WalError> {
         let (start, mut end) = (entry.offset, entry.end());
         if self.holds(start, end - start) || end - start > BUFFER as u64 {
             return Ok(());
         }
-        let behind = (entry.header.id.index + 1..).map_while(|index| slots.at_hand(index));
+        let behind = (entry.header.id.index + 1..).map_while(|index| slots.get_cached(index));
         for next in behind {
             let close = (end..=end + MAX_GAP).contains(&next.offset);
             if !close || next.end() - start > BUFFER as u64 {

@@ -109,7 +109,7 @@ fn a_purge_that_contradicts_the_log_is_refused() {
 #[test]
 fn truncated_entries_are_replaced_across_files() {
     let dir = scratch();
-    let wal = by_hand(dir.path());
+    let wal = manual_steps(dir.path());
     let log = wal.group(1);
     for index in 0..40 {
         append(&log, vec![entry(1, index, 2, &[1; 5000])]);
@@ -131,7 +131,7 @@ fn truncated_entries_are_replaced_across_files() {
 }
 
 #[test]
-fn a_removed_group_is_forgotten_and_can_begin_anew() {
+fn a_removed_group_is_forgotten_and_can_be_recreated() {
     let dir = scratch();
     let wal = open_sound(dir.path());
     let old = wal.group(1);
@@ -180,7 +180,7 @@ fn the_hot_tail_is_bounded_and_the_rest_comes_from_disk() {
 }
 
 #[test]
-fn an_entry_larger_than_a_file_gets_room() {
+fn an_entry_larger_than_a_file_gets_space() {
     let dir = scratch();
     let wal = open_sound(dir.path());
     let log = wal.group(1);
@@ -193,7 +193,7 @@ fn an_entry_larger_than_a_file_gets_room() {
 #[test]
 fn dead_files_are_deleted_from_the_head() {
     let dir = scratch();
-    let wal = by_hand(dir.path());
+    let wal = manual_steps(dir.path());
     let log = wal.group(2);
     for index in 0..60 {
         append(&log, vec![entry(1, index, 1, &[0; 5000])]);

@@ -1,4 +1,4 @@
-//! A flipped bit is reported, unless it hit bytes that nobody needs. Damaged bytes are never served.
+//! A flipped bit is reported, unless it hit unused bytes. Damaged bytes are never served.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::OpenOptions;
@@ -50,7 +50,7 @@ fn build(dir: &Path, ops: &[Op], moved: bool) -> BTreeMap<GroupId, Content> {
             _ => {}
         }
     }
-    while !has_room_for_mark(dir) {
+    while !has_space_for_mark(dir) {
         let vote = Vote { term: 1, leader: 1, committed: false };
         durably(|done| wal.group(0).save_vote(vote, done));
     }
@@ -111,7 +111,7 @@ fn check(ops: &[Op], moved: bool, clean: bool, place: u64, bit: u8) {
     assert!(needed, "a flip at {offset} of {} went unnoticed", path.display());
 }
 
-/// Whether the byte belongs to an entry that is alive.
+/// Whether the byte belongs to an entry that is live.
 fn holds_live_bytes(dir: &TempDir, path: &Path, offset: u64, clean: bool) -> bool {
     let copy = copy_of(dir.path());
     if clean {

@@ -14,7 +14,7 @@ fn slots_in_memory(wal: &Wal) -> usize {
     let shared = &wal.inner.shared;
     let of_group = |group: &std::sync::Arc<crate::group::Group>| {
         let log = group.lock();
-        log.durable.index.stretches().filter_map(|stretch| Some(stretch.kept()?.len())).sum::<usize>()
+        log.durable.index.extents().filter_map(|extent| Some(extent.kept()?.len())).sum::<usize>()
     };
     shared.slots.len() + shared.live_groups().iter().map(of_group).sum::<usize>()
 }
@@ -24,7 +24,7 @@ fn memory_has_no_more_slots_however_long_the_logs_are() {
     // As many as there are in one file, and in the cache.
     let limit = (tiny().file_size / 72 + tiny().index_bytes / 16) as usize;
     let dir = scratch();
-    let wal = by_hand(dir.path());
+    let wal = manual_steps(dir.path());
     let check = |wal: &Wal| {
         let slots = slots_in_memory(wal);
         assert!(slots <= limit, "{slots} slots are in memory");
@@ -40,7 +40,7 @@ fn memory_has_no_more_slots_however_long_the_logs_are() {
     check(&wal);
     drop(wal);
 
-    let wal = by_hand(dir.path());
+    let wal = manual_steps(dir.path());
     check(&wal);
     assert_eq!(everything(&wal), all);
     check(&wal);
@@ -60,7 +60,7 @@ fn memory_has_no_more_slots_however_long_the_logs_are() {
 #[test]
 fn where_a_footer_is_damaged_while_it_is_in_use_the_entries_tell_where_they_are() {
     let dir = scratch();
-    let wal = by_hand(dir.path());
+    let wal = manual_steps(dir.path());
     for _ in 0..3 {
         fill(&wal.group(2), 1, 300);
         fill(&wal.group(1), 1, 300);
@@ -77,7 +77,7 @@ fn where_a_footer_is_damaged_while_it_is_in_use_the_entries_tell_where_they_are(
 #[test]
 fn an_entry_that_neither_footer_nor_scan_can_find_is_damaged_and_the_others_are_not() {
     let dir = scratch();
-    let wal = by_hand(dir.path());
+    let wal = manual_steps(dir.path());
     let log = wal.group(1);
     (0..30).for_each(|_| write(&log, 3000));
     let first = files(dir.path())[0].clone();
@@ -100,7 +100,7 @@ fn an_entry_that_neither_footer_nor_scan_can_find_is_damaged_and_the_others_are_
 fn a_log_can_be_cut_anywhere_in_a_sealed_file() {
     for from in [1, 2, 3, 7, 100, 899, 901] {
         let dir = scratch();
-        let wal = by_hand(dir.path());
+        let wal = manual_steps(dir.path());
         let log = wal.group(1);
         for _ in 0..4 {
             fill(&log, 1, 500);

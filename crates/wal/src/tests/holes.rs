@@ -117,8 +117,8 @@ proptest! {
         ops in prop::collection::vec(change(), 20..80), which: usize, kept in prop::option::of(0..60_000u64),
     ) {
         let dir = scratch();
-        let (expected, _) = write(&by_hand(dir.path()), &ops, 1);
-        drop(by_hand(dir.path()));
+        let (expected, _) = write(&manual_steps(dir.path()), &ops, 1);
+        drop(manual_steps(dir.path()));
         let files = files(dir.path());
         let older = &files[which % (files.len() - 1)];
         match kept {

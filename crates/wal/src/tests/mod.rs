@@ -1,13 +1,13 @@
 //! Tests of the WAL as a whole.
 
 mod basics;
-mod by_hand;
 mod crashes;
 mod damage;
 mod footers;
 mod holes;
 mod hostile;
 mod lookups;
+mod manual_steps;
 mod model;
 mod prefix;
 mod relocation;

@@ -112,7 +112,7 @@ impl Model {
         state.end += u64::from(entry.count);
     }
 
-    /// The index behind which an `Op::Truncate` voids all.
+    /// The index behind which an `Op::Truncate` discards all.
     pub fn last_kept(&mut self, group: GroupId, keep: u64) -> Option<u64> {
         let (_, entries) = self.groups.entry(group).or_default();
         let kept = keep as usize % (entries.len() + 1);
@@ -126,7 +126,7 @@ impl Model {
         state.end = entries.last().map_or(state.purged_base, |entry| entry.base + u64::from(entry.count));
     }
 
-    /// What an `Op::Purge` means: the id up to which entries go, and the base behind it.
+    /// What an `Op::Purge` means: the id up to which entries go, and the base after it.
     pub fn purge_point(&mut self, group: GroupId, upto: u64, beyond: bool) -> (LogId, u64) {
         let (state, entries) = self.groups.entry(group).or_default();
         if beyond || entries.is_empty() {
@@ -180,7 +180,7 @@ struct Crash {
 }
 
 /// Options for a WAL that frees space only on request, and takes the copy of `crash` on the way.
-fn by_hand(crash: &Arc<Mutex<Crash>>) -> Options {
+fn manual_steps(crash: &Arc<Mutex<Crash>>) -> Options {
     let crash = crash.clone();
     let watch = move |_| {
         let mut crash = crash.lock().unwrap();
@@ -217,7 +217,7 @@ fn assert_little_space(wal: &Wal, model: &Model) {
 fn run(ops: Vec<Op>, in_background: bool) {
     let mut dir = scratch();
     let crash = Arc::new(Mutex::new(Crash::default()));
-    let options = if in_background { tiny() } else { by_hand(&crash) };
+    let options = if in_background { tiny() } else { manual_steps(&crash) };
     let mut wal = open_with(dir.path(), &options);
     let mut model = Model::default();
     let mut commits = BTreeSet::new();

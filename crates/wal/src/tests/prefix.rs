@@ -80,7 +80,7 @@ fn what_a_quiet_node_has_acknowledged_is_on_no_page_that_is_written_again() {
         wait_for_mark(dir.path());
         let (expected, before) = (everything(&wal), fs::read(newest(dir.path())).unwrap());
         append(&wal.group(1), vec![entry(1, wal.group(1).state().next_index(), 1, &[1; 5000])]);
-        // The power fails meanwhile: nobody knows what is in the pages that the disk was writing.
+        // The power fails meanwhile: the pages that the disk was writing have unknown content.
         let torn = copy_of(dir.path());
         let after = fs::read(newest(torn.path())).unwrap();
         let raw = OpenOptions::new().write(true).open(newest(torn.path())).unwrap();
@@ -153,7 +153,7 @@ proptest! {
     ) {
         let mut history = history(&ops);
         let least = history.states.len() - 1;
-        prop_assume!(has_room_for_mark(history.dir.path()));
+        prop_assume!(has_space_for_mark(history.dir.path()));
         wait_for_mark(history.dir.path());
         let before = copy_of(history.dir.path());
         // A flush of many entries; none of it counts as acknowledged.

@@ -42,7 +42,7 @@ pub fn churn(log: &GroupLog, files: usize) {
 #[test]
 fn a_quiet_group_does_not_hold_back_the_files_of_busy_ones() {
     let dir = scratch();
-    let wal = by_hand(dir.path());
+    let wal = manual_steps(dir.path());
     let quiet = wal.group(1);
     (0..3).for_each(|_| write(&quiet, 300));
     let before = contents(&quiet);
@@ -58,7 +58,7 @@ fn a_quiet_group_does_not_hold_back_the_files_of_busy_ones() {
     let all = everything(&wal);
     drop((quiet, wal));
     // By hand again: the file that was the last one can be emptied now, while the files are counted.
-    let wal = by_hand(dir.path());
+    let wal = manual_steps(dir.path());
     for _ in 0..2 {
         assert_eq!(everything(&wal), all);
         assert_eq!(wal.stats().segments, files_in(&dir.path().join("segments")).len() as u64);
@@ -77,7 +77,7 @@ pub fn files_in(dir: &Path) -> Vec<String> {
 #[test]
 fn a_group_that_writes_a_little_to_every_file_has_few_segments() {
     let dir = scratch();
-    let wal = by_hand(dir.path());
+    let wal = manual_steps(dir.path());
     let (slow, busy) = (wal.group(1), wal.group(2));
     for _ in 0..60 {
         write(&slow, 700);
@@ -94,7 +94,7 @@ fn a_group_that_writes_a_little_to_every_file_has_few_segments() {
 #[test]
 fn what_is_not_committed_moves_once_it_holds_back_other_files() {
     let dir = scratch();
-    let wal = by_hand(dir.path());
+    let wal = manual_steps(dir.path());
     let (uncommitted, busy) = (wal.group(1), wal.group(2));
     fill(&uncommitted, 1, 2);
     uncommitted.save_committed(id(1, 0)).unwrap();
@@ -164,7 +164,7 @@ impl CheckpointSource for LastIndexes {
 fn a_log_with_long_retention_beside_busy_ones_is_purged_segment_by_segment() {
     const RETAINED: u64 = 40;
     let dir = scratch();
-    let wal = by_hand(dir.path());
+    let wal = manual_steps(dir.path());
     let applied = Arc::new(LastIndexes::default());
     wal.set_checkpoint_source(applied.clone());
     let (slow, busy) = (wal.group(1), wal.group(2));
@@ -193,7 +193,7 @@ fn a_log_with_long_retention_beside_busy_ones_is_purged_segment_by_segment() {
 #[test]
 fn segments_go_when_their_entries_are_purged_voided_or_removed() {
     let dir = scratch();
-    let wal = by_hand(dir.path());
+    let wal = manual_steps(dir.path());
     let [purged, voided, removed] = [1, 2, 3].map(|group| wal.group(group));
     for log in [&purged, &voided, &removed] {
         (0..3).for_each(|_| write(log, 100));
@@ -215,7 +215,7 @@ fn segments_go_when_their_entries_are_purged_voided_or_removed() {
 #[test]
 fn a_moved_entry_that_is_replaced_all_the_same_is_replaced_after_a_restart_too() {
     let dir = scratch();
-    let wal = by_hand(dir.path());
+    let wal = manual_steps(dir.path());
     let (log, busy) = (wal.group(1), wal.group(2));
     (0..6).for_each(|_| write(&log, 200));
     churn(&busy, 2);
@@ -237,7 +237,7 @@ fn a_moved_entry_that_is_replaced_all_the_same_is_replaced_after_a_restart_too()
 #[test]
 fn a_long_entry_is_moved_without_being_held_in_memory() {
     let dir = scratch();
-    let wal = by_hand(dir.path());
+    let wal = manual_steps(dir.path());
     let (log, busy) = (wal.group(1), wal.group(2));
     for size in [100, 3 << 20, (1 << 20) - 64, 5, 0] {
         write(&log, size);
@@ -278,7 +278,7 @@ fn readers_are_not_disturbed() {
 #[test]
 fn a_read_that_was_planned_before_the_entries_moved_is_served_or_planned_again() {
     let dir = scratch();
-    let wal = by_hand(dir.path());
+    let wal = manual_steps(dir.path());
     let (log, busy) = (wal.group(1), wal.group(2));
     let plan_and_move = || {
         loop {
@@ -308,7 +308,7 @@ fn a_read_that_was_planned_before_the_entries_moved_is_served_or_planned_again()
 #[test]
 fn the_space_report_adds_up_and_names_who_pins_what() {
     let dir = scratch();
-    let wal = by_hand(dir.path());
+    let wal = manual_steps(dir.path());
     for group in 1..=7 {
         (0..group).for_each(|_| write(&wal.group(group), 100));
     }
@@ -334,7 +334,7 @@ fn the_space_report_adds_up_and_names_who_pins_what() {
 #[test]
 fn when_segments_cannot_be_written_all_else_goes_on() {
     let dir = scratch();
-    let wal = by_hand(dir.path());
+    let wal = manual_steps(dir.path());
     fs::write(dir.path().join("segments"), b"in the way").unwrap();
     write(&wal.group(1), 100);
     churn(&wal.group(2), 3);
@@ -371,7 +371,7 @@ fn a_slow_relocation_does_not_hold_up_the_end() {
 fn an_entry_that_is_damaged_moves_as_such_and_holds_nothing_back() {
     for at in [10, 70] {
         let dir = scratch();
-        let wal = by_hand(dir.path());
+        let wal = manual_steps(dir.path());
         let log = wal.group(1);
         (0..3).for_each(|_| write(&log, 100));
         flip(&dir.path().join(file_name(1)), place(&wal, 1, 1) + at, 3);
@@ -392,7 +392,7 @@ fn an_entry_that_is_damaged_moves_as_such_and_holds_nothing_back() {
 #[test]
 fn a_file_that_the_disk_could_not_read_whole_is_kept() {
     let dir = scratch();
-    let wal = by_hand(dir.path());
+    let wal = manual_steps(dir.path());
     (0..3).for_each(|_| write(&wal.group(1), 100));
     let at = place(&wal, 1, 1);
     flip(&dir.path().join(file_name(1)), at + 70, 3);

@@ -63,7 +63,7 @@ fn quarantined(dir: &Path) -> Vec<GroupId> {
 /// One file, in which the frames of `lost` are destroyed.
 fn with_a_hole(lost: impl FnOnce(&Wal), later: impl FnOnce(&Wal)) -> TempDir {
     let dir = scratch();
-    let wal = by_hand(dir.path());
+    let wal = manual_steps(dir.path());
     fill_both(&wal, 1, 3);
     let hole = place_of_frames(dir.path(), || lost(&wal));
     later(&wal);
@@ -99,10 +99,10 @@ fn a_later_truncation_does_not_hide_the_lost_one() {
 /// Three files and the newest. The first has the old entries, the second what replaces them, and the third what follows.
 fn replaced_in_the_second_file() -> TempDir {
     let dir = scratch();
-    fill_both(&by_hand(dir.path()), 1, 3);
-    replace(&by_hand(dir.path()).group(REPLACED));
-    fill_both(&by_hand(dir.path()), 2, 1);
-    drop(by_hand(dir.path()));
+    fill_both(&manual_steps(dir.path()), 1, 3);
+    replace(&manual_steps(dir.path()).group(REPLACED));
+    fill_both(&manual_steps(dir.path()), 2, 1);
+    drop(manual_steps(dir.path()));
     assert_eq!(files(dir.path()).len(), 4);
     dir
 }
@@ -124,14 +124,14 @@ fn a_file_that_was_cut_does_not_bring_back_what_was_replaced() {
 #[test]
 fn a_hole_in_an_older_file_without_a_footer_does_not_bring_back_what_was_replaced() {
     let dir = scratch();
-    let wal = by_hand(dir.path());
+    let wal = manual_steps(dir.path());
     fill_both(&wal, 1, 3);
     let hole = place_of_frames(dir.path(), || replace(&wal.group(REPLACED)));
     fill(&wal.group(REPLACED), 2, 1);
     fill(&wal.group(BYSTANDER), 1, 1);
     fill(&wal.group(BYSTANDER), 2, 1);
     drop(wal);
-    drop(by_hand(dir.path()));
+    drop(manual_steps(dir.path()));
     let older = &files(dir.path())[0];
     let len = std::fs::metadata(older).unwrap().len();
     destroy(older, hole);
@@ -151,12 +151,12 @@ fn a_log_that_is_made_again_is_not_suspected_of_the_old_damage() {
 #[test]
 fn a_new_leader_is_not_suspected_because_of_the_damaged_entry_of_another_group() {
     let dir = scratch();
-    let wal = by_hand(dir.path());
+    let wal = manual_steps(dir.path());
     fill_both(&wal, 1, 3);
     let entry = place_of_frames(dir.path(), || fill(&wal.group(REPLACED), 1, 1));
     fill_both(&wal, 2, 1);
     drop(wal);
-    drop(by_hand(dir.path()));
+    drop(manual_steps(dir.path()));
     let older = &files(dir.path())[0];
     flip(older, entry.start + HEADER_LEN as u64, 0);
     flip(older, std::fs::metadata(older).unwrap().len() - 70, 0);
@@ -164,14 +164,14 @@ fn a_new_leader_is_not_suspected_because_of_the_damaged_entry_of_another_group()
 }
 
 #[test]
-fn a_file_that_was_lost_long_ago_casts_no_doubt_on_what_is_replaced_later() {
+fn a_file_that_was_lost_long_ago_raises_no_suspicion_about_what_is_replaced_later() {
     let dir = scratch();
-    let wal = by_hand(dir.path());
+    let wal = manual_steps(dir.path());
     fill(&wal.group(REPLACED), 1, 3);
     wal.group(REPLACED).save_committed(id(1, 0)).unwrap();
     churn(&wal.group(9), 2);
     drop(wal);
-    let wal = by_hand(dir.path());
+    let wal = manual_steps(dir.path());
     replace(&wal.group(REPLACED));
     wal.reclaim().unwrap();
     assert!(is_segment(wal.group(REPLACED).file_of(0).unwrap()));

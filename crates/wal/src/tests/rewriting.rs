@@ -54,7 +54,7 @@ fn mixed(wal: &Wal) -> GroupLog {
 #[test]
 fn entries_shrink_where_they_are_and_stay_small_after_a_restart() {
     let dir = scratch();
-    let wal = by_hand(dir.path());
+    let wal = manual_steps(dir.path());
     let log = mixed(&wal);
     let (before, other) = (contents(&log), contents(&wal.group(2)));
     let below = shrink_all(&wal, &log, 60);
@@ -64,7 +64,7 @@ fn entries_shrink_where_they_are_and_stay_small_after_a_restart() {
     assert_eq!(log.locate(13).unwrap(), Some(13), "offsets are where they were");
     assert!(is_segment(log.file_of(1).unwrap()) && !is_segment(wal.group(2).file_of(1).unwrap()));
     drop((log, wal));
-    let wal = by_hand(dir.path());
+    let wal = manual_steps(dir.path());
     assert_eq!(contents(&wal.group(1)), after, "the files still have the old bodies, too");
     assert_eq!(contents(&wal.group(2)), other);
     // Again, with all of it in sealed files now, and once more for what is in segments.
@@ -81,7 +81,7 @@ fn entries_shrink_where_they_are_and_stay_small_after_a_restart() {
 #[test]
 fn what_is_beyond_the_range_stays_as_it_is_or_is_seen() {
     let dir = scratch();
-    let wal = by_hand(dir.path());
+    let wal = manual_steps(dir.path());
     let log = mixed(&wal);
     let seen = Cell::new(0);
     let mut see = |entry: &EntryHeader, _: &Bytes| {
@@ -103,7 +103,7 @@ fn what_is_beyond_the_range_stays_as_it_is_or_is_seen() {
 #[test]
 fn purged_and_new_entries_are_as_if_nothing_had_happened() {
     let dir = scratch();
-    let wal = by_hand(dir.path());
+    let wal = manual_steps(dir.path());
     let log = mixed(&wal);
     let below = shrink_all(&wal, &log, 60);
     durably(|done| log.purge(id(1, 20), 21, done));
@@ -119,7 +119,7 @@ fn purged_and_new_entries_are_as_if_nothing_had_happened() {
 #[test]
 fn a_file_that_was_begun_a_moment_ago_does_not_count_as_sealed() {
     let dir = scratch();
-    let wal = by_hand(dir.path());
+    let wal = manual_steps(dir.path());
     let (log, tail) = (wal.group(1), wal.tail_file());
     while wal.tail_file() == tail {
         write(&wal.group(2), 3_000);
@@ -131,12 +131,12 @@ fn a_file_that_was_begun_a_moment_ago_does_not_count_as_sealed() {
 #[test]
 fn a_long_body_that_goes_bad_behind_its_check_gets_no_new_checksum() {
     let dir = scratch();
-    let wal = by_hand(dir.path());
+    let wal = manual_steps(dir.path());
     let log = wal.group(1);
     write(&log, 3 << 19);
-    let stretch = log.group.lock().durable.index.at(0).unwrap().clone();
-    let file = log.shared.file(stretch.file).unwrap();
-    let Ok(entry) = SlotReader::new(1, &file, &stretch, None).get(0) else { panic!("it has a slot") };
+    let extent = log.group.lock().durable.index.at(0).unwrap().clone();
+    let file = log.shared.file(extent.file).unwrap();
+    let Ok(entry) = SlotReader::new(1, &file, &extent, None).get(0) else { panic!("it has a slot") };
     let mut source = Source::new(&file);
     let Checked::Sound { body_crc } = source.check(1, &entry).unwrap() else { panic!("it is sound") };
     assert_eq!(source.whole(1, &entry, body_crc).unwrap().len(), 3 << 19);
@@ -154,7 +154,7 @@ fn after_a_crash(dir: &Path) -> Vec<Entry> {
 type Crashes = Arc<Mutex<Vec<(Step, Vec<Entry>)>>>;
 
 #[test]
-fn whenever_the_process_dies_every_entry_has_one_of_its_bodies_and_shrinks_for_good() {
+fn whenever_the_process_dies_every_entry_has_one_of_its_bodies_and_shrinks_permanently() {
     let dir = scratch();
     let found = Crashes::default();
     let (watched, path) = (found.clone(), dir.path().to_path_buf());

@@ -124,7 +124,7 @@ fn segments_without_any_wal_file_put_everyone_under_suspicion() {
 }
 
 #[test]
-fn a_group_begun_anew_never_gets_the_old_segments_back() {
+fn a_group_recreated_never_gets_the_old_segments_back() {
     let (dir, content) = in_segments();
     let old = segments(dir.path());
     let kept = copy_of(dir.path());
@@ -153,7 +153,7 @@ fn a_group_begun_anew_never_gets_the_old_segments_back() {
 /// What a crash after each step would leave.
 type Crashes = Arc<Mutex<Vec<(Step, TempDir)>>>;
 
-/// Gives space back by hand, and remembers the directory after each step.
+/// Reclaims space manually, and remembers the directory after each step.
 fn watched(dir: &Path, crashes: &Crashes) -> Options {
     let (dir, crashes) = (dir.to_path_buf(), crashes.clone());
     let watch = move |step| crashes.lock().unwrap().push((step, copy_of(&dir)));

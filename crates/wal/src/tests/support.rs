@@ -10,12 +10,12 @@ use proptest::prelude::ProptestConfig;
 use tempfile::TempDir;
 
 use crate::disk::{Disk, LocalDisk};
+use crate::extent::Located;
 use crate::file::{Opened, PAGE, WalFile, parse_name};
 use crate::frame::{FrameType, HEADER_LEN, Header};
 use crate::index::LogIndex;
 use crate::scan::{Found, Scanner};
 use crate::slots::SlotReader;
-use crate::stretch::Located;
 use crate::{Body, Done, Entry, GroupId, GroupLog, GroupState, LogId, Options, Recovered, Threads, Wal};
 
 /// How often a property is tried: `PROPTEST_CASES` if set, else `cases`.
@@ -66,7 +66,7 @@ pub fn resting(dir: &Path) -> Wal {
 }
 
 /// Opens a WAL without damage that frees space only on request.
-pub fn by_hand(dir: &Path) -> Wal {
+pub fn manual_steps(dir: &Path) -> Wal {
     let (wal, recovered) = Wal::open(dir, Options { threads: Threads::Writer, ..tiny() }).unwrap();
     assert_eq!(recovered.corruptions, []);
     wal
@@ -131,7 +131,7 @@ fn copy_into(from: &Path, to: &Path) {
             std::fs::create_dir(&copy).unwrap();
             copy_into(&file.path(), &copy);
         } else {
-            // The janitor may rename or delete while we look.
+            // The preallocator may rename or delete while we look.
             let _ = std::fs::copy(file.path(), copy);
         }
     }
@@ -160,8 +160,8 @@ pub fn place_of(
     entry: u64,
     file: impl Fn(u64) -> Option<Arc<WalFile>>,
 ) -> Located {
-    let stretch = index.at(entry).unwrap();
-    SlotReader::new(group, &file(stretch.file).unwrap(), stretch, None).get(entry).unwrap()
+    let extent = index.at(entry).unwrap();
+    SlotReader::new(group, &file(extent.file).unwrap(), extent, None).get(entry).unwrap()
 }
 
 /// The frames of the newest file, with their offsets.
@@ -187,14 +187,14 @@ pub fn end_of(dir: &Path) -> (u64, u64) {
 }
 
 /// Whether the idle writer marks the end of what is durable: not if the newest file has no page left.
-pub fn has_room_for_mark(dir: &Path) -> bool {
+pub fn has_space_for_mark(dir: &Path) -> bool {
     end_of(dir).1.next_multiple_of(PAGE) + HEADER_LEN as u64
         <= std::fs::metadata(files(dir).pop().unwrap()).unwrap().len()
 }
 
 /// Waits until the idle writer has marked the end of what is durable. The WAL must be a [`resting`] one.
 pub fn wait_for_mark(dir: &Path) {
-    assert!(has_room_for_mark(dir), "there will be no mark");
+    assert!(has_space_for_mark(dir), "there will be no mark");
     while tail_frames(dir).1.last().is_none_or(|(_, header)| header.frame != FrameType::Synced) {
         std::thread::yield_now();
     }

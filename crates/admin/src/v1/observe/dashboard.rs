@@ -14,22 +14,22 @@ use axum::Extension;
 use axum::body::Bytes;
 use axum::http::Uri;
 use axum::response::Response;
-use chronik_common::admin::v1::{Groups, Snapshot};
+use chronik_admin_types::v1::{Groups, Snapshot};
 use futures::FutureExt;
 use futures::future::FusedFuture;
 use parking_lot::Mutex;
 use tokio::sync::{Semaphore, broadcast};
 use tokio::time::{Instant, sleep_until};
 
-use super::answers::running;
+use super::handlers::running;
 use super::query::Query;
 use super::stream::{Endless, MAX_STREAMS, Sink, answer, message, place};
 use crate::AdminBackend;
-use crate::refusal::Refusal;
-use crate::routes::Backend;
-use chronik_common::blocking;
-use chronik_survey::delta::delta;
-use chronik_survey::{Board, views};
+use crate::api_error::ApiError;
+use crate::route::{Backend, Route, STALE};
+use chronik_status::delta::delta;
+use chronik_status::{Board, views};
+use chronik_util::blocking;
 
 /// Shortest time between two looks at the cluster.
 const PERIOD: Duration = Duration::from_secs(1);
@@ -44,7 +44,7 @@ const GROUPS_PERIOD: Duration = Duration::from_secs(3);
 const BEHIND: usize = 4;
 
 /// All dashboards that this node serves.
-pub(super) struct Dashboards {
+pub(crate) struct Dashboards {
     /// The places for streams. The streams of events use them too.
     pub places: Arc<Semaphore>,
     /// `None` while there are no dashboards.
@@ -78,13 +78,21 @@ struct Seen {
     looks: broadcast::Receiver<Look>,
 }
 
+pub(super) fn routes() -> Vec<Route> {
+    vec![
+        Route::events::<Snapshot>("cluster", "/admin/v1/watch")
+            .summary("Stream the full state once (event snapshot), then changes every second or, with many partitions, at least every five seconds (event delta, a Delta). The preceding hour is sent once (event past, a Past).")
+            .query(&[STALE]).handler(watch),
+    ]
+}
+
 /// `GET /admin/v1/watch`.
-pub(super) async fn watch(
+async fn watch(
     backend: Backend,
     Extension(dashboards): Extension<Arc<Dashboards>>,
     endless: Option<Extension<Endless>>,
     uri: Uri,
-) -> Result<Response, Refusal> {
+) -> Result<Response, ApiError> {
     Query::of(&uri, &["consistency"])?;
     let place = place(&dashboards.places)?;
     let (response, sink) =
@@ -115,7 +123,7 @@ impl Dashboards {
         }
     }
 
-    /// Whether there are no dashboards left. If so, the next one starts anew.
+    /// Whether there are no dashboards left. If so, the next one starts from scratch.
     fn is_over(&self) -> bool {
         let mut shown = self.shown.lock();
         let over = shown.as_ref().is_none_or(|shown| shown.looks.receiver_count() == 0);
@@ -126,7 +134,7 @@ impl Dashboards {
     }
 }
 
-/// The time until the next look, after a look that used this much processor time.
+/// The time until the next refresh, after a refresh that used this much CPU time.
 fn pause(processor_time: Duration) -> Duration {
     processor_time.saturating_mul(SHARE).clamp(PERIOD, LONGEST)
 }
@@ -148,7 +156,7 @@ async fn keep_looking(dashboards: Arc<Dashboards>, backend: Arc<dyn AdminBackend
             groups_due = begun + GROUPS_PERIOD;
             groups = backend.list_groups().await.unwrap_or(groups);
         }
-        let Some((state, looking)) = snapshot(&backend, groups.clone(), board.clone()).await else {
+        let Some((state, looking)) = dashboard_state(&backend, groups.clone(), board.clone()).await else {
             continue;
         };
         let state = Arc::new(state);
@@ -161,30 +169,30 @@ async fn keep_looking(dashboards: Arc<Dashboards>, backend: Arc<dyn AdminBackend
     }
 }
 
-/// Returns everything that a dashboard shows, and the processor time that this took.
-async fn snapshot(
+/// Returns everything that a dashboard shows, and the CPU time that this took.
+async fn dashboard_state(
     backend: &Arc<dyn AdminBackend>,
     groups: Groups,
     board: Arc<Mutex<Board>>,
 ) -> Option<(Snapshot, Duration)> {
-    let (picture, operations) = tokio::join!(backend.picture(), backend.operations());
-    let picture = picture.ok()?;
+    let (snapshot, operations) = tokio::join!(backend.cluster_snapshot(), backend.operations());
+    let snapshot = snapshot.ok()?;
     let operations = operations.map(|all| all.operations).unwrap_or_default();
-    let asking = picture.processor_time;
+    let asking = snapshot.processor_time;
     let backend = backend.clone();
     let composed = blocking::compute(move || {
-        let (nodes, partitions) = (views::nodes(&picture), board.lock().show(&picture));
-        let health = views::health(&picture, &nodes, &partitions, running(&operations));
-        let missing: BTreeSet<i32> = picture.missing.iter().chain(&groups.missing_nodes).copied().collect();
+        let (nodes, partitions) = (views::nodes(&snapshot), board.lock().show(&snapshot));
+        let health = views::health(&snapshot, &nodes, &partitions, running(&operations));
+        let missing: BTreeSet<i32> = snapshot.missing.iter().chain(&groups.missing_nodes).copied().collect();
         Snapshot {
-            taken_at_ms: picture.taken_at_ms,
-            node_id: picture.me,
-            cluster_id: picture.image.cluster_id().map(str::to_owned),
-            leader_id: picture.leader,
-            health: backend.remember(health, &picture),
+            taken_at_ms: snapshot.taken_at_ms,
+            node_id: snapshot.me,
+            cluster_id: snapshot.image.cluster_id().map(str::to_owned),
+            leader_id: snapshot.leader,
+            health: backend.remember(health, &snapshot),
             nodes,
             partitions,
-            metadata_raft: views::metadata_raft(&picture),
+            metadata_raft: views::metadata_raft(&snapshot),
             groups: groups.groups,
             operations,
             missing_nodes: missing.into_iter().collect(),

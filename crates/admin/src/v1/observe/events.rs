@@ -7,10 +7,10 @@ use axum::extract::Path;
 use axum::http::{HeaderMap, StatusCode, Uri};
 use axum::response::Response;
 use axum::{Extension, Json};
-use chronik_common::admin::v1::{AuditEntry, Event, EventKind, Events, Role, Timeline};
-use chronik_common::now_ms;
+use chronik_admin_types::v1::{AuditEntry, Event, EventKind, Events, Role, Timeline};
 use chronik_history::timeline::{may_concern, timeline};
 use chronik_history::{Entry, Page, Wanted};
+use chronik_util::now_ms;
 use serde::Deserialize;
 use serde::de::IntoDeserializer;
 use serde::de::value::{Error, StrDeserializer};
@@ -19,11 +19,11 @@ use super::dashboard::Dashboards;
 use super::query::Query;
 use super::stream::{Endless, Sink, answer, message, place, sign_of_life};
 use crate::AdminBackend;
+use crate::api_error::ApiError;
 use crate::caller;
-use crate::refusal::Refusal;
-use crate::routes::Backend;
+use crate::route::{Backend, LIMIT, Route, STALE};
 
-/// Events in an answer if the request names no limit.
+/// Events in a response if the request names no limit.
 const USUAL_LIMIT: usize = 1000;
 /// Event ids that a stream remembers to avoid duplicates.
 const REMEMBERED: usize = 5000;
@@ -32,8 +32,32 @@ const MOST_MOMENTS: usize = 10_000;
 /// How far back a timeline goes if the request does not say, in milliseconds: a week.
 const USUAL_PAST_MS: i64 = 7 * 24 * 60 * 60 * 1000;
 
+pub(super) fn routes() -> Vec<Route> {
+    vec![
+        Route::events::<Event>("cluster", "/admin/v1/events")
+            .summary("Stream events as they occur (event event); resync is sent first if events are missing.")
+            .query(&[STALE])
+            .headers(&[("Last-Event-ID", "resume after this event id or journal position; default: from now on")]).handler(events),
+        Route::json::<Events>("cluster", "get", "/admin/v1/journal")
+            .summary("List cluster events, oldest first.")
+            .query(&[
+                STALE,
+                LIMIT,
+                ("since_ms", "earliest time, in milliseconds since the Unix epoch"),
+                ("kind", "only events of this EventKind"),
+                ("object", "a substring of the object's name"),
+            ]).handler(journal),
+        Route::json::<Timeline>("cluster", "get", "/admin/v1/why/{object}")
+            .summary("Timeline of an object (orders, orders-3, node 2, group billing), with each entry under its cause.")
+            .query(&[
+                STALE,
+                ("since_ms", "earliest time, in milliseconds since the Unix epoch; default: a week ago"),
+            ]).handler(why),
+    ]
+}
+
 /// `GET /admin/v1/journal?since_ms=&limit=&kind=&object=`: the newest matching events; `object` is a part of a name.
-pub(super) async fn journal(backend: Backend, uri: Uri) -> Result<Json<Events>, Refusal> {
+async fn journal(backend: Backend, uri: Uri) -> Result<Json<Events>, ApiError> {
     let query = Query::of(&uri, &["consistency", "since_ms", "limit", "kind", "object"])?;
     let since_ms: Option<i64> = query.number("since_ms")?;
     let limit = query.limit(USUAL_LIMIT)?;
@@ -70,21 +94,17 @@ fn shown(is_admin: bool, entry: Entry) -> Option<Event> {
     Some(if is_admin { event } else { Event { by: None, ..event } })
 }
 
-fn kind_named(name: &str) -> Result<EventKind, Refusal> {
+fn kind_named(name: &str) -> Result<EventKind, ApiError> {
     let named: StrDeserializer<'_, Error> = name.into_deserializer();
     EventKind::deserialize(named).ok().filter(|kind| *kind != EventKind::Other).ok_or_else(|| {
         let detail = format!("there are no events of kind {name}");
-        Refusal::invalid_request(StatusCode::BAD_REQUEST, detail, "see EventKind in GET /admin/docs")
+        ApiError::invalid_request(StatusCode::BAD_REQUEST, detail, "see EventKind in GET /admin/docs")
     })
 }
 
 /// `GET /admin/v1/why/{object}?since_ms=`: everything that concerns an object, such as `orders`, `orders-3`,
 /// `node 2`, `group billing`.
-pub(super) async fn why(
-    backend: Backend,
-    Path(object): Path<String>,
-    uri: Uri,
-) -> Result<Json<Timeline>, Refusal> {
+async fn why(backend: Backend, Path(object): Path<String>, uri: Uri) -> Result<Json<Timeline>, ApiError> {
     let query = Query::of(&uri, &["consistency", "since_ms"])?;
     let since_ms = Some(query.number("since_ms")?.unwrap_or_else(|| now_ms() - USUAL_PAST_MS));
     let about = object.clone();
@@ -102,13 +122,13 @@ pub(super) async fn why(
 
 /// `GET /admin/v1/events`: the events after `Last-Event-ID`, or new events only without that header. If events are
 /// missing in between, or the id is unknown, the stream starts with `resync` and then sends the newest known events.
-pub(super) async fn events(
+async fn events(
     backend: Backend,
     Extension(dashboards): Extension<Arc<Dashboards>>,
     endless: Option<Extension<Endless>>,
     headers: HeaderMap,
     uri: Uri,
-) -> Result<Response, Refusal> {
+) -> Result<Response, ApiError> {
     Query::of(&uri, &["consistency"])?;
     let last = headers.get("last-event-id").and_then(|id| id.to_str().ok());
     // An id that is not an offset comes from an older version, or from a client that wants all known events.

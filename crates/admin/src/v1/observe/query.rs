@@ -1,12 +1,12 @@
-//! Query parameters. Unknown ones are refused, because a misspelt filter must not show everything.
+//! Query parameters. Unknown ones are rejected, because a misspelt filter must not show everything.
 
 use axum::http::{StatusCode, Uri};
-use chronik_common::admin::Problem;
-use chronik_common::nearest;
+use chronik_admin_types::Problem;
+use chronik_util::nearest;
 
-use crate::refusal::Refusal;
-use chronik_survey::Picture;
-use chronik_survey::select::{MAX_LIMIT, Selection, Sort, state_named};
+use crate::api_error::ApiError;
+use chronik_status::ClusterSnapshot;
+use chronik_status::select::{MAX_LIMIT, Selection, Sort, state_named};
 
 /// The query parameters of a request.
 pub(super) struct Query {
@@ -15,10 +15,10 @@ pub(super) struct Query {
 
 impl Query {
     /// Parses the query of an address. `known` are the parameters that the route has.
-    pub(super) fn of(uri: &Uri, known: &[&str]) -> Result<Self, Refusal> {
+    pub(super) fn of(uri: &Uri, known: &[&str]) -> Result<Self, ApiError> {
         let parsed = axum::extract::Query::<Vec<(String, String)>>::try_from_uri(uri);
         let axum::extract::Query(pairs) =
-            parsed.map_err(|e| refused(format!("the query cannot be read: {e}"), known))?;
+            parsed.map_err(|e| refused(format!("invalid query string: {e}"), known))?;
         if let Some((strange, _)) = pairs.iter().find(|(name, _)| !known.contains(&name.as_str())) {
             let suggestion =
                 nearest(strange, known).map(|name| format!("; did you mean {name}?")).unwrap_or_default();
@@ -33,12 +33,12 @@ impl Query {
     }
 
     /// Returns the value of a numeric parameter, if it is given.
-    pub(super) fn number<T: std::str::FromStr>(&self, name: &str) -> Result<Option<T>, Refusal> {
-        self.get(name).map(|text| text.parse().map_err(|_| bad(name, text, "a whole number"))).transpose()
+    pub(super) fn number<T: std::str::FromStr>(&self, name: &str) -> Result<Option<T>, ApiError> {
+        self.get(name).map(|text| text.parse().map_err(|_| bad(name, text, "an integer"))).transpose()
     }
 
-    /// Whether the caller accepts an answer that is out of date.
-    pub(super) fn is_stale(&self) -> Result<bool, Refusal> {
+    /// Whether the caller accepts a response that is out of date.
+    pub(super) fn is_stale(&self) -> Result<bool, ApiError> {
         match self.get("consistency") {
             None => Ok(false),
             Some("stale") => Ok(true),
@@ -47,7 +47,7 @@ impl Query {
     }
 
     /// The size of a page.
-    pub(super) fn limit(&self, usual: usize) -> Result<usize, Refusal> {
+    pub(super) fn limit(&self, usual: usize) -> Result<usize, ApiError> {
         let limit = self.number("limit")?.unwrap_or(usual);
         if (1..=MAX_LIMIT).contains(&limit) {
             return Ok(limit);
@@ -56,7 +56,7 @@ impl Query {
     }
 
     /// Which partitions the request selects, and in which order.
-    pub(super) fn selection(&self) -> Result<Selection, Refusal> {
+    pub(super) fn selection(&self) -> Result<Selection, ApiError> {
         let usual = Selection::default();
         let sort = self.get("sort").unwrap_or("name");
         let (reverse, sort) = sort.strip_prefix('-').map_or((false, sort), |sort| (true, sort));
@@ -79,10 +79,10 @@ impl Query {
     }
 
     /// Returns the partition after which the next page starts. The format of a cursor is `NUMBER.TOPIC`.
-    pub(super) fn cursor(&self) -> Result<Option<(String, i32)>, Refusal> {
+    pub(super) fn cursor(&self) -> Result<Option<(String, i32)>, ApiError> {
         let Some(cursor) = self.get("cursor") else { return Ok(None) };
         let parsed = cursor.split_once('.').and_then(|(n, topic)| Some((topic.to_owned(), n.parse().ok()?)));
-        parsed.map(Some).ok_or_else(|| bad("cursor", cursor, "the next_cursor of an earlier answer"))
+        parsed.map(Some).ok_or_else(|| bad("cursor", cursor, "the next_cursor of an earlier response"))
     }
 }
 
@@ -91,32 +91,32 @@ pub(super) fn cursor_of((topic, partition): (String, i32)) -> String {
     format!("{partition}.{topic}")
 }
 
-/// Refuses a request if the picture may be out of date, unless the caller has accepted that.
-pub(super) fn check_consistency(query: &Query, picture: &Picture) -> Result<(), Refusal> {
-    if query.is_stale()? || picture.leader.is_some() {
+/// Rejects a request if the cluster snapshot may be stale, unless the caller has accepted that.
+pub(super) fn check_consistency(query: &Query, snapshot: &ClusterSnapshot) -> Result<(), ApiError> {
+    if query.is_stale()? || snapshot.leader.is_some() {
         return Ok(());
     }
     Err(Problem::new(
         503,
         "no_leader",
         "No metadata leader",
-        "no node leads the metadata, so what this node knows may be behind",
-        "ask again once a majority of the nodes is up, or with ?consistency=stale for what this node knows",
+        "the metadata group has no leader, so this node's state may be stale",
+        "retry once a majority of the nodes is up, or add ?consistency=stale to read this node's local state",
     )
     .into())
 }
 
-fn bad(name: &str, value: &str, wanted: &str) -> Refusal {
+fn bad(name: &str, value: &str, wanted: &str) -> ApiError {
     let value: String = value.chars().take(100).collect();
-    Refusal::invalid_request(
+    ApiError::invalid_request(
         StatusCode::BAD_REQUEST,
         format!("{name} cannot be '{value}'"),
-        format!("it is {wanted}"),
+        format!("expected {wanted}"),
     )
 }
 
-fn refused(detail: String, known: &[&str]) -> Refusal {
-    Refusal::invalid_request(
+fn refused(detail: String, known: &[&str]) -> ApiError {
+    ApiError::invalid_request(
         StatusCode::BAD_REQUEST,
         detail,
         format!("the parameters are {}", known.join(", ")),

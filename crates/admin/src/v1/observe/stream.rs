@@ -11,15 +11,15 @@ use std::time::Duration;
 use axum::body::{Body, Bytes};
 use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE};
 use axum::response::{IntoResponse, Response};
-use chronik_common::admin::Problem;
+use chronik_admin_types::Problem;
 use serde::Serialize;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 use tokio_stream::StreamExt;
 use tokio_stream::wrappers::ReceiverStream;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
+use crate::api_error::ApiError;
 use crate::caller::{self, BOOTSTRAP};
-use crate::refusal::Refusal;
 use crate::{AdminBackend, FirstKey};
 
 /// Streams served at one time. The other connections remain for plain requests.
@@ -29,8 +29,8 @@ const WAITING: usize = 4;
 /// A stream is closed if its reader has accepted nothing for this long.
 const WRITE_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Tells the server that an answer is a stream, so that its connection may exceed the usual lifetime. It is one of
-/// the request's extensions.
+/// Marks a response as a stream, so that its connection may exceed the usual lifetime. It is one of the
+/// request's extensions.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Endless {
     is_stream: Arc<AtomicBool>,
@@ -39,7 +39,7 @@ pub(crate) struct Endless {
 }
 
 impl Endless {
-    /// Whether the answer is a stream.
+    /// Whether the response is a stream.
     pub(crate) fn is_set(&self) -> bool {
         self.is_stream.load(Ordering::Acquire)
     }
@@ -107,14 +107,14 @@ impl Right {
 }
 
 /// Takes a place for a stream. Problem: `too_many_streams` (503).
-pub(super) fn place(places: &Arc<Semaphore>) -> Result<OwnedSemaphorePermit, Refusal> {
+pub(super) fn place(places: &Arc<Semaphore>) -> Result<OwnedSemaphorePermit, ApiError> {
     places.clone().try_acquire_owned().map_err(|_| {
         Problem::new(
             503,
             "too_many_streams",
             "Too many streams",
             format!("this node serves {MAX_STREAMS} streams already"),
-            "ask another node, or close a dashboard",
+            "use another node, or close a dashboard",
         )
         .into()
     })

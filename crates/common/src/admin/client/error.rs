@@ -11,47 +11,45 @@ pub struct Attempt {
     pub cause: String,
 }
 
-/// Why a request got no answer that can be used.
+/// Why a request got no usable response.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum AdminError {
     /// No node could be reached.
-    #[error("no node answers: {}; check that one of them runs and that --admin or --config names it", list(.0))]
+    #[error("no node responds: {}; check that a node is running and that --admin or --config points to it", list(.0))]
     Unreachable(Vec<Attempt>),
     /// The key is missing or wrong.
     #[error("{url} does not accept the admin API key: {}; {}", .problem.detail, .problem.hint)]
     Unauthorized {
         /// The node.
         url: String,
-        /// What it said.
+        /// The problem that it returned.
         problem: Box<Problem>,
     },
-    /// A node answered with an error.
-    #[error("{url} refused the request: {}; {}", .problem.detail, .problem.hint)]
+    /// A node returned an error.
+    #[error("{url} rejected the request: {}; {}", .problem.detail, .problem.hint)]
     Refused {
         /// The node.
         url: String,
-        /// What it said.
+        /// The problem that it returned.
         problem: Box<Problem>,
     },
-    /// The answer did not come from a Chronik admin API, or from one of another version.
+    /// The response did not come from a Chronik admin API, or from one of another version.
     #[error(
-        "{url} gave an answer that cannot be understood: {reason}; check that it is the admin port of a Chronik node"
+        "{url} returned an invalid response: {reason}; check that it is the admin port of a Chronik node"
     )]
     BadAnswer {
         /// The node.
         url: String,
-        /// What is wrong with the answer.
+        /// What is wrong with the response.
         reason: String,
     },
-    /// A change was sent and its answer lost: nobody knows whether it was
-    /// made.
+    /// A change was sent and its response was lost, so it may or may not have been applied.
     #[error(
-        "the answer of {} was lost ({}){}; the change may have been made: see the commands \"status\" and \
-         \"operation list\", or give the same command again, which changes nothing twice",
+        "the response from {} was lost ({}){}; the change may have been applied: check with \"status\" and \"operation list\", or repeat the command, which is idempotent",
         .lost.url, .lost.cause, retried(.retry.as_deref())
     )]
     AnswerLost {
-        /// The node, and how its answer was lost.
+        /// The node, and how its response was lost.
         lost: Attempt,
         /// The error of the next node that was asked, if there was one.
         retry: Option<Box<AdminError>>,
@@ -77,8 +75,7 @@ impl AdminError {
         }
     }
 
-    /// Whether the same question may get a better answer later: nobody was
-    /// there, or who was there could not answer yet.
+    /// Whether a retry may succeed: no node was reachable, or none was ready to respond.
     pub fn is_passing(&self) -> bool {
         match self {
             Self::Unreachable(_) => true,

@@ -10,24 +10,24 @@ use super::error::{AdminError, Attempt};
 use super::tls::Trust;
 use crate::admin::Problem;
 
-/// How long a node may take for a whole answer.
+/// How long a node may take for a whole response.
 pub const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long a node may take to accept the connection.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
-/// The largest answer that is read, in bytes.
+/// The largest response that is read, in bytes.
 const LARGEST_ANSWER: usize = 256 << 20;
 
-/// What came of one request.
+/// The outcome of one request.
 pub(super) enum Reply<T> {
-    /// The answer.
+    /// The response.
     Answer(T),
     /// The node never saw the request.
     NotSent(Attempt),
-    /// The node may have seen the request; its answer did not arrive.
+    /// The node may have seen the request; its response did not arrive.
     Lost(Attempt),
-    /// The node answered with a problem.
+    /// The node returned a problem.
     Problem { url: String, problem: Box<Problem> },
-    /// Something answered, but not as a node would.
+    /// The response did not come from a Chronik node.
     Strange(AdminError),
 }
 
@@ -36,7 +36,7 @@ pub(super) fn http_client(trust: &Trust) -> Result<reqwest::Client, String> {
     trust.apply(builder()).timeout(REQUEST_TIMEOUT).build().map_err(|error| innermost(&error))
 }
 
-/// Builds an HTTP client for answers that never end: only the connection has a time limit.
+/// Builds an HTTP client for streams: only connecting has a time limit.
 pub(super) fn stream_client(trust: &Trust) -> Result<reqwest::Client, String> {
     trust.apply(builder()).build().map_err(|error| innermost(&error))
 }
@@ -59,18 +59,18 @@ pub(super) async fn exchange<T: DeserializeOwned>(url: String, request: RequestB
     }
 }
 
-/// The status and the body of an answer, whatever they say.
+/// The status and the body of a response, whatever they say.
 type Transferred = Result<(StatusCode, Vec<u8>), Loss>;
 
-/// A request that got no answer.
+/// A request that got no response.
 struct Loss {
     /// Whether the node may have seen the request.
     sent: bool,
     cause: String,
 }
 
-/// Sends a request and reads the whole answer. The future is boxed so that the HTTP client is compiled once here, and
-/// not once for each type of answer.
+/// Sends a request and reads the whole response. The future is boxed so that the HTTP client is compiled once
+/// here, and not once for each type of response.
 fn transfer(request: RequestBuilder) -> Pin<Box<dyn Future<Output = Transferred> + Send>> {
     Box::pin(async {
         let response = request.send().await.map_err(|error| {
@@ -83,7 +83,7 @@ fn transfer(request: RequestBuilder) -> Pin<Box<dyn Future<Output = Transferred>
     })
 }
 
-/// Opens a stream, which has status 200. Any other answer is an error.
+/// Opens a stream, which has status 200. Any other response is an error.
 pub(super) async fn open(url: String, request: RequestBuilder) -> Result<reqwest::Response, AdminError> {
     let response = request.send().await.map_err(|error| {
         AdminError::Unreachable(vec![Attempt { url: url.clone(), cause: innermost(&error) }])
@@ -105,7 +105,7 @@ async fn read(mut response: reqwest::Response) -> Result<Vec<u8>, String> {
     let mut body = Vec::new();
     while let Some(chunk) = response.chunk().await.map_err(|error| innermost(&error))? {
         if body.len() + chunk.len() > LARGEST_ANSWER {
-            return Err(format!("the answer is larger than {LARGEST_ANSWER} bytes"));
+            return Err(format!("the response is larger than {LARGEST_ANSWER} bytes"));
         }
         body.extend_from_slice(&chunk);
     }
@@ -132,10 +132,11 @@ fn problem(status: StatusCode, body: &[u8]) -> Option<Box<Problem>> {
     Some(Box::new(Problem { status: status.as_u16(), ..problem }))
 }
 
-/// Returns the cause at the bottom of a chain of errors: "Connection refused" rather than "error sending request".
+/// Returns the cause at the bottom of a chain of errors: "Connection rejected" rather than "error sending
+/// request".
 pub(crate) fn innermost(error: &reqwest::Error) -> String {
     if error.is_timeout() {
-        return "it did not answer in time".into();
+        return "the request timed out".into();
     }
     let mut cause: &dyn std::error::Error = error;
     while let Some(source) = cause.source() {

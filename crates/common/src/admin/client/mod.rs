@@ -1,12 +1,11 @@
-//! A client of the admin API that asks one node after the other until one answers. Any node can answer for the whole
-//! cluster, and forwards a change to the node that must make it.
+//! An admin API client that tries one node after another until one responds. Any node can respond for the
+//! whole cluster, and forwards a change to the node that must apply it.
 //!
-//! It must never send the API key to anybody but the nodes that it was configured with: an address in an answer, or the
-//! target of a redirect, may belong to anybody. If only another node knows the answer, the node that was asked fetches
-//! it.
+//! It must never send the API key to any address but the configured nodes: an address in a response, or the
+//! target of a redirect, is untrusted. If only another node has the data, the contacted node fetches it.
 //!
-//! It must never make a change twice. A question may be put to the next node for any reason; a change only under the
-//! rules of [`AdminClient::change`].
+//! It must never apply a change twice. A read may be retried on the next node for any reason; a change only
+//! under the rules of [`AdminClient::change`].
 
 mod error;
 mod exchange;
@@ -26,13 +25,13 @@ use serde::de::DeserializeOwned;
 
 use self::exchange::{Reply, exchange, http_client, stream_client};
 use super::API_KEY_HEADER;
-use super::change::{
+use crate::admin::Problem;
+use crate::admin::StorageReport;
+use crate::admin::{
     AddNodeAnswer, AddNodeRequest, CancelRequest, OperationView, Operations, RebalanceRequest,
     RemoveNodeRequest,
 };
-use super::problem::Problem;
-use super::storage::StorageReport;
-use super::types::{Health, Members, Status};
+use crate::admin::{Health, Members, Status};
 use crate::config::ApiKey;
 
 pub use error::{AdminError, Attempt};
@@ -51,14 +50,14 @@ const NOTHING_DONE: [&str; 3] = ["no_leader", "starting", "key_unknown"];
 #[derive(Debug, Clone)]
 pub struct AdminClient {
     http: reqwest::Client,
-    /// For streams: a client that sets no limit to the duration of an answer.
+    /// For streams: a client that sets no limit to the duration of a response.
     streams: reqwest::Client,
     urls: Vec<AdminUrl>,
     key: Option<ApiKey>,
-    /// Index of the node that answered last. It is asked first, so that a node that is down costs its timeout once and
-    /// not with every request.
+    /// Index of the node that responded last. It is asked first, so that a node that is down costs its
+    /// timeout once and not with every request.
     first: Arc<AtomicUsize>,
-    /// Whether any answer came from a node without a quorum.
+    /// Whether any response came from a node without a quorum.
     stale: Arc<AtomicBool>,
 }
 
@@ -72,11 +71,10 @@ impl AdminClient {
         Self::with_tls(urls, key, &ClientTls::default())
     }
 
-    /// Creates a client for nodes that speak TLS, with these certificate files.
+    /// Creates a client for nodes that use TLS, with these certificate files.
     ///
-    /// # Errors
-    /// If a file cannot be used, or if neither the file nor the system names a certificate authority; the text says
-    /// which.
+    /// # Errors If a file cannot be used, or if neither the file nor the system names a CA; the
+    /// text says which.
     pub fn with_tls(urls: Vec<AdminUrl>, key: Option<ApiKey>, tls: &ClientTls) -> Result<Self, String> {
         let trust = tls.read(urls.iter().any(AdminUrl::is_tls))?;
         Ok(Self {
@@ -99,7 +97,7 @@ impl AdminClient {
         self.question("admin/cluster/members").await
     }
 
-    /// Whether the first node that answers is healthy.
+    /// Whether the first node that responds is healthy.
     pub async fn health(&self) -> Result<Health, AdminError> {
         self.question("admin/health").await
     }
@@ -114,7 +112,7 @@ impl AdminClient {
         self.question(&format!("admin/v1/operations/{id}")).await
     }
 
-    /// What the WAL of the first node that answers holds.
+    /// What the WAL of the first node that responds holds.
     pub async fn storage(&self) -> Result<StorageReport, AdminError> {
         self.question("admin/v1/storage").await
     }
@@ -143,8 +141,8 @@ impl AdminClient {
         self.change(&format!("admin/v1/operations/{id}/cancel"), request).await
     }
 
-    /// Asks one node after the other until one answers. If none does, an error that a node gave is returned rather than
-    /// the list of nodes that could not be reached.
+    /// Tries one node after another until one responds. If none succeeds, an error that a node returned is
+    /// preferred to the list of unreachable nodes.
     async fn question<T: DeserializeOwned>(&self, path: &str) -> Result<T, AdminError> {
         let mut unreachable = Vec::new();
         let mut refused = None;
@@ -162,13 +160,13 @@ impl AdminClient {
         Err(refused.unwrap_or(AdminError::Unreachable(unreachable)))
     }
 
-    /// Sends a change to one node after the other. The next node is tried if this one cannot have made the change: the
-    /// connection failed, or the node says that it did nothing.
+    /// Sends a change to one node after the other. The next node is tried if this one cannot have made the
+    /// change: the connection failed, or the node says that it did nothing.
     ///
-    /// If the answer was lost, nobody knows whether the change was made. Changes are idempotent (to invite the same
-    /// node again, or to ask for the same operation again, returns what exists), so one more node is tried. If that
-    /// fails too, its error may be a consequence of the first try ("no such node", because it has been removed), so the
-    /// error reports both.
+    /// If the response was lost, the change may or may not have been applied. Changes are idempotent (to
+    /// invite the same node again, or to ask for the same operation again, returns what exists), so one more
+    /// node is tried. If that fails too, its error may be a consequence of the first try ("no such node",
+    /// because it has been removed), so the error reports both.
     async fn change<B: Serialize + Sync, T: DeserializeOwned>(
         &self,
         path: &str,
@@ -187,7 +185,7 @@ impl AdminClient {
         self.change_within(REQUEST_TIMEOUT, method, path, body).await
     }
 
-    /// Sends a change as `change` does. Each node may take this long for its answer.
+    /// Sends a change as `change` does. Each node may take this long for its response.
     async fn change_within<B: Serialize + Sync, T: DeserializeOwned>(
         &self,
         patience: Duration,
@@ -243,7 +241,7 @@ impl AdminClient {
         exchange(name, request).await
     }
 
-    /// Returns the nodes with their indexes, beginning with the node that answered last.
+    /// Returns the nodes with their indexes, beginning with the node that responded last.
     fn in_order(&self) -> impl Iterator<Item = (usize, &AdminUrl)> {
         let first = self.first.load(Ordering::Relaxed);
         self.urls.iter().enumerate().cycle().skip(first).take(self.urls.len())
@@ -266,7 +264,8 @@ fn refusal(url: String, problem: Box<Problem>) -> AdminError {
     }
 }
 
-/// Returns the error of a failed change: that of the last try and, if an answer was lost before it, that loss too.
+/// Returns the error of a failed change: that of the last try and, if a response was lost before it, that
+/// loss too.
 fn after(lost: Option<Attempt>, error: Option<AdminError>) -> AdminError {
     match lost {
         Some(lost) => AdminError::AnswerLost { lost, retry: error.map(Box::new) },

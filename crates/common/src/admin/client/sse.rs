@@ -26,7 +26,7 @@ pub(super) struct Decoder {
 }
 
 impl Decoder {
-    /// Creates a decoder that refuses events of more than `largest` bytes.
+    /// Creates a decoder that rejects events of more than `largest` bytes.
     pub(super) fn new(largest: usize) -> Self {
         Self { largest, line: Vec::new(), event: String::new(), id: None, data: None }
     }
@@ -56,7 +56,7 @@ impl Decoder {
 
     fn end_line(&mut self) -> Result<Option<Frame>, String> {
         let line = std::mem::take(&mut self.line);
-        let line = std::str::from_utf8(&line).map_err(|_| "an event is no UTF-8".to_owned())?;
+        let line = std::str::from_utf8(&line).map_err(|_| "an event is not valid UTF-8".to_owned())?;
         let line = line.strip_suffix('\r').unwrap_or(line);
         if line.is_empty() {
             return Ok(self.end_event());

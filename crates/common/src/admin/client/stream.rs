@@ -52,7 +52,7 @@ pub enum WatchItem {
     Snapshot(Box<Snapshot>),
     /// What has changed since the last snapshot or delta.
     Delta(Box<Delta>),
-    /// What the nodes remember of the time before.
+    /// The nodes' recent metric history.
     Past(Box<Past>),
 }
 
@@ -152,9 +152,9 @@ impl<T: Understand> Stream<T> {
         loop {
             let chunk = match timeout(SILENCE, response.chunk()).await {
                 Ok(Ok(Some(chunk))) => chunk,
-                Ok(Ok(None)) => return Ok((served, lost("it ended the stream".into()))),
+                Ok(Ok(None)) => return Ok((served, lost("the node closed the stream".into()))),
                 Ok(Err(error)) => return Ok((served, lost(innermost(&error)))),
-                Err(_) => return Ok((served, lost(format!("it said nothing for {} s", SILENCE.as_secs())))),
+                Err(_) => return Ok((served, lost(format!("no data received for {} s", SILENCE.as_secs())))),
             };
             let frames = match decoder.push(&chunk) {
                 Ok(frames) => frames,
@@ -188,7 +188,7 @@ impl<T: Understand> Stream<T> {
         }
         timeout(SILENCE, open(name.to_owned(), request))
             .await
-            .unwrap_or_else(|_| Err(unreachable("it did not answer in time".into())))
+            .unwrap_or_else(|_| Err(unreachable("the request timed out".into())))
     }
 
     async fn tell(&self, told: StreamEvent<T>) -> Result<(), Unread> {

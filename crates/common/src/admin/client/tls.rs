@@ -6,10 +6,10 @@ use reqwest::{Certificate, ClientBuilder, Identity};
 
 use crate::pem;
 
-/// Certificate files for nodes that speak TLS. Plain HTTP needs none.
+/// Certificate files for nodes that use TLS. Plain HTTP needs none.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ClientTls {
-    /// The authorities that sign the nodes' certificates; no other is trusted. `None`: the system's authorities.
+    /// The CAs that sign the nodes' certificates; no other is trusted. `None`: the system's CAs.
     pub ca_file: Option<PathBuf>,
     /// The client certificate, for nodes that ask for one.
     pub cert_file: Option<PathBuf>,
@@ -24,7 +24,7 @@ pub(super) struct Trust {
 }
 
 impl ClientTls {
-    /// Reads the files. The system's authorities are looked for only if there is an https address: a machine that has
+    /// Reads the files. The system's CAs are looked for only if there is an https address: a machine that has
     /// none can still speak plain HTTP.
     pub(super) fn read(&self, https: bool) -> Result<Trust, String> {
         let roots = match &self.ca_file {
@@ -36,10 +36,10 @@ impl ClientTls {
             (Some(cert), Some(key)) => Some(identity(cert, key)?),
             (None, None) => None,
             (Some(cert), None) => {
-                return Err(format!("{} has no private key; name it with --key-file", cert.display()));
+                return Err(format!("{} has no private key; specify one with --key-file", cert.display()));
             }
             (None, Some(key)) => {
-                return Err(format!("{} has no certificate; name it with --cert-file", key.display()));
+                return Err(format!("{} has no certificate; specify one with --cert-file", key.display()));
             }
         };
         Ok(Trust { roots, identity })

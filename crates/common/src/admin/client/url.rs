@@ -7,7 +7,7 @@ use reqwest::Url;
 
 use crate::HostPort;
 
-/// The address of an admin API: `http://host:port`, or `https://host:port` if the API speaks TLS.
+/// The address of an admin API: `http://host:port`, or `https://host:port` if the API uses TLS.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct AdminUrl(Url);
 
@@ -20,7 +20,7 @@ impl AdminUrl {
         format!("{}://{address}", if tls { "https" } else { "http" }).parse()
     }
 
-    /// Whether the admin API speaks TLS.
+    /// Whether the admin API uses TLS.
     pub fn is_tls(&self) -> bool {
         self.0.scheme() == "https"
     }
@@ -41,7 +41,7 @@ impl FromStr for AdminUrl {
         match url.scheme() {
             "http" | "https" if bare => Ok(Self(url)),
             scheme @ ("http" | "https") => {
-                Err(format!("\"{text}\" is more than an address; use {scheme}://host:port"))
+                Err(format!("\"{text}\" must contain only a scheme, host and port; use {scheme}://host:port"))
             }
             other => {
                 Err(format!("\"{text}\": {other} is not a scheme of the admin API; use http:// or https://"))

@@ -1,7 +1,8 @@
-//! The calls under `/admin/v1`, one method a route.
+//! The calls under `/admin/v1`, one method per route.
 //!
-//! If no node can answer a question for want of a quorum, the client asks again with `consistency=stale`.
-//! [`AdminClient::was_stale`] is true from then on, and whoever shows the answer must say that it may be out of date.
+//! If a read fails on every node for lack of a quorum, the client retries with `consistency=stale`.
+//! [`AdminClient::was_stale`] is true from then on, and the caller must warn that the result may be out of
+//! date.
 
 use std::fmt::Write;
 use std::sync::atomic::Ordering;
@@ -39,7 +40,7 @@ pub struct NodeBundle {
 pub type Query<'q> = [(&'q str, String)];
 
 impl AdminClient {
-    /// Whether any answer so far came from a node without a quorum.
+    /// Whether any response so far came from a node without a quorum.
     pub fn was_stale(&self) -> bool {
         self.stale.load(Ordering::Relaxed)
     }
@@ -59,7 +60,7 @@ impl AdminClient {
         self.fresh(&format!("admin/v1/nodes/{id}"), &[]).await
     }
 
-    /// Whether a node may be stopped now without anybody noticing it.
+    /// Whether a node can be stopped now without interrupting clients.
     pub async fn can_stop(&self, id: i32) -> Result<CanStop, AdminError> {
         self.fresh(&format!("admin/v1/nodes/{id}/can-stop"), &[]).await
     }
@@ -118,7 +119,7 @@ impl AdminClient {
         self.change_by(Method::DELETE, &format!("admin/v1/topics/{}", escaped(topic)), request).await
     }
 
-    /// The deleted topics that can be brought back.
+    /// The deleted topics that can be restored.
     pub async fn deleted_topics(&self) -> Result<DeletedTopics, AdminError> {
         self.fresh("admin/v1/deleted-topics", &[]).await
     }
@@ -147,12 +148,12 @@ impl AdminClient {
         self.fresh(&format!("admin/v1/backup/verify/{}/{partition}/{from}", escaped(topic)), &[]).await
     }
 
-    /// Restores topics from the archive. Asks again while a node looks through it.
+    /// Restores topics from the archive. Retries while a node is scanning it.
     pub async fn restore(&self, request: &RestoreRequest) -> Result<RestoreAnswer, AdminError> {
         self.until_answered("admin/v1/restore", request).await
     }
 
-    /// Lets a standby go on by itself. Asks again while a node looks through the archive.
+    /// Promotes a standby. Retries while a node is scanning the archive.
     pub async fn promote(&self, request: &PromoteRequest) -> Result<Promoted, AdminError> {
         self.until_answered("admin/v1/promote", request).await
     }
@@ -201,8 +202,7 @@ impl AdminClient {
         self.change(&format!("admin/v1/partitions/{}/{partition}/replicas", escaped(topic)), request).await
     }
 
-    /// Lets partitions that have lost a majority of their replicas go on with what is left of them; a dry run only
-    /// reports what is left.
+    /// Recovers partitions that have lost a majority of their replicas; a dry run only reports what survives.
     pub async fn recover(&self, request: &RecoveryRequest) -> Result<RecoveryAnswer, AdminError> {
         self.change("admin/v1/recovery", request).await
     }
@@ -278,7 +278,7 @@ impl AdminClient {
         self.fresh("admin/v1/keys", &[]).await
     }
 
-    /// Creates an API key. Only this answer contains the secret.
+    /// Creates an API key. Only this response contains the secret.
     pub async fn create_key(&self, request: &CreateKeyRequest) -> Result<NewKey, AdminError> {
         self.change("admin/v1/keys", request).await
     }
@@ -293,12 +293,12 @@ impl AdminClient {
         self.fresh("admin/v1/users", &[]).await
     }
 
-    /// Creates a user. If the cluster generates the password, only this answer contains it.
+    /// Creates a user. If the cluster generates the password, only this response contains it.
     pub async fn create_user(&self, request: &CreateUserRequest) -> Result<NewPassword, AdminError> {
         self.change("admin/v1/users", request).await
     }
 
-    /// Gives a user a new password. If the cluster generates it, only this answer contains it.
+    /// Gives a user a new password. If the cluster generates it, only this response contains it.
     pub async fn set_password(
         &self,
         user: &str,
@@ -347,7 +347,7 @@ impl AdminClient {
         self.question(&format!("admin/v1/debug/bundle/{id}")).await
     }
 
-    /// Asks a question that needs a quorum. If no node has one, a node answers from its own state.
+    /// Sends a read that needs a quorum. If no node has one, a node responds from its local state.
     async fn fresh<T: DeserializeOwned>(&self, path: &str, query: &Query<'_>) -> Result<T, AdminError> {
         match self.question(&with_query(path, query)).await {
             Err(AdminError::Refused { problem, .. }) if problem.code == "no_leader" => {

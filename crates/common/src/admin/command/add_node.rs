@@ -4,7 +4,7 @@ use clap::Args;
 
 use super::{CommandError, CommonArgs, HELP_END, Report, Session, node_id, present};
 use crate::HostPort;
-use crate::admin::change::AddNodeRequest;
+use crate::admin::AddNodeRequest;
 use crate::admin::render::render_added;
 
 /// The arguments of `add-node`.
@@ -15,27 +15,27 @@ pub struct AddNodeArgs {
     #[arg(value_name = "ID", value_parser = node_id())]
     pub node_id: i32,
 
-    /// Where Kafka clients will reach it
+    /// Address for Kafka clients
     #[arg(long, value_name = "HOST:PORT")]
     pub kafka: HostPort,
 
-    /// Where nodes will reach it with bulk traffic
+    /// Address for replication traffic from other nodes
     #[arg(long, value_name = "HOST:PORT")]
     pub wal: HostPort,
 
-    /// Where nodes will reach it with Raft's control traffic
+    /// Address for Raft control traffic from other nodes
     #[arg(long, value_name = "HOST:PORT")]
     pub raft: HostPort,
 
-    /// Where its admin API will be [default: port 10000 + ID on the host of --raft]
+    /// Address of its admin API [default: port 10000 + ID on the host of --raft]
     #[arg(long, value_name = "HOST:PORT")]
     pub admin_addr: Option<HostPort>,
 
-    /// Why, for the audit log
+    /// Reason to record in the audit log
     #[arg(long, value_name = "TEXT")]
     pub reason: Option<String>,
 
-    /// Whom to ask and how to show the answer.
+    /// Connection and output options.
     #[command(flatten)]
     pub common: CommonArgs,
 }

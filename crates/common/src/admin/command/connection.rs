@@ -17,7 +17,7 @@ pub struct CommonArgs {
     #[arg(long, value_name = "URL")]
     pub admin: Vec<String>,
 
-    /// A node's configuration file, to find the nodes and this machine's admin API key
+    /// A node's configuration file, used to find the nodes and this machine's admin API key
     #[arg(short, long, value_name = "FILE")]
     pub config: Option<PathBuf>,
 
@@ -29,7 +29,7 @@ pub struct CommonArgs {
     #[arg(long, value_name = "FILE")]
     pub ca_file: Option<PathBuf>,
 
-    /// Client certificate, for nodes that ask for one
+    /// Client certificate, for nodes that require one
     #[arg(long, value_name = "FILE")]
     pub cert_file: Option<PathBuf>,
 
@@ -42,13 +42,13 @@ pub struct CommonArgs {
     pub output: Output,
 }
 
-/// How an answer is shown.
+/// How a response is shown.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, ValueEnum)]
 pub enum Output {
-    /// Text for people, fitted to the terminal; its layout may change
+    /// Human-readable text, fitted to the terminal; the layout may change
     #[default]
     Table,
-    /// The same with all columns
+    /// Text with all columns
     Wide,
     /// One JSON object; fields are only ever added
     Json,
@@ -59,7 +59,7 @@ pub enum Output {
 }
 
 impl Output {
-    /// Whether a person reads the output. The formats for scripts must not change.
+    /// Whether a user reads the output. The formats for scripts must not change.
     pub fn is_for_people(self) -> bool {
         matches!(self, Self::Table | Self::Wide)
     }
@@ -151,14 +151,10 @@ impl CommonArgs {
             !self.admin.is_empty() && (self.config.is_some() || environment.get("CHRONIK_CONFIG").is_some());
         let config = if names_both { Some(self.read_config(environment)?) } else { config };
         let Some(config) = config else {
-            return Err(CommandError::NoKey(
-                "set CHRONIK_ADMIN_API_KEY or name a file with --api-key-file".into(),
-            ));
+            return Err(CommandError::NoKey("set CHRONIK_ADMIN_API_KEY or pass --api-key-file".into()));
         };
         read_key(&config.data_dir.join(ADMIN_KEY_FILE)).map_err(|why| {
-            CommandError::NoKey(format!(
-                "set CHRONIK_ADMIN_API_KEY, or name a file with --api-key-file ({why})"
-            ))
+            CommandError::NoKey(format!("set CHRONIK_ADMIN_API_KEY or pass --api-key-file ({why})"))
         })
     }
 }

@@ -1,4 +1,4 @@
-//! How commands report progress and ask questions while they work. Answers do not pass here: they go to standard
+//! How commands report progress and prompt the user. Results do not pass through here: they go to standard
 //! output, and nothing else does.
 
 use std::future::Future;
@@ -12,9 +12,9 @@ use crate::screen::{visible, visible_lines};
 /// cannot be rewritten.
 const WIDTH: usize = 79;
 
-/// The person or the log that a command talks to.
+/// The terminal or log that a command reports to.
 pub trait Console: Send + Sync {
-    /// Whether a person is there to answer questions.
+    /// Whether a user is present to answer prompts.
     fn is_attended(&self) -> bool;
     /// Whether a progress line replaces the one before.
     fn rewrites(&self) -> bool;
@@ -22,12 +22,11 @@ pub trait Console: Send + Sync {
     fn progress(&self, line: &str);
     /// Writes a line that later progress must not overwrite.
     fn note(&self, line: &str);
-    /// Asks a question, and waits for a line of input.
+    /// Prompts the user, and waits for a line of input.
     ///
-    /// # Errors
-    /// If nobody can be asked any more.
+    /// # Errors If the input is closed.
     fn ask(&self, question: &str) -> io::Result<String>;
-    /// Resolves when the person interrupts the command, as with Ctrl-C.
+    /// Resolves when the user interrupts the command, as with Ctrl-C.
     fn interrupted(&self) -> Pin<Box<dyn Future<Output = ()> + Send + '_>>;
 }
 

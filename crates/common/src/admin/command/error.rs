@@ -18,16 +18,16 @@ pub enum CommandError {
     /// An argument or variable cannot be used.
     #[error("{0}")]
     Usage(String),
-    /// There is no key to ask with.
+    /// No API key is configured.
     #[error("there is no admin API key; {0}")]
     NoKey(String),
-    /// The person was asked to confirm, and did not.
+    /// The user declined to confirm.
     #[error("{0}; nothing was changed")]
     NotConfirmed(String),
-    /// No node gave the answer.
+    /// The request failed on every node.
     #[error(transparent)]
     Admin(#[from] AdminError),
-    /// Something other than a Chronik node did not answer as it should.
+    /// Something other than a Chronik node did not respond as it should.
     #[error("{text}")]
     Foreign {
         /// What happened, and what to do.

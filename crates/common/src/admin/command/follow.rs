@@ -9,13 +9,13 @@ use serde::Serialize;
 use super::wait::{Waited, wait};
 use super::{CommandError, CommonArgs, Output, Report, Session, present};
 use crate::CommandLine;
-use crate::admin::change::{OperationState, OperationView};
 use crate::admin::client::AdminClient;
 use crate::admin::render::{render_operation, render_plan_within};
+use crate::admin::{OperationState, OperationView};
 
 /// The exit code of an operation that failed or was cancelled.
 const NOT_DONE: u8 = 1;
-/// The exit code of a dry run that found something in the way.
+/// The exit code of a dry run that found a blocker.
 const IN_THE_WAY: u8 = 10;
 /// The exit code of a wait that took too long, while the operation goes on.
 const TIMED_OUT: u8 = 11;
@@ -25,11 +25,11 @@ const INTERRUPTED: u8 = 130;
 /// The arguments of commands that start an operation.
 #[derive(Debug, Clone, Default, Args)]
 pub struct FollowArgs {
-    /// Only show what would be done, and what is in the way
+    /// Show the plan and any blockers without changing anything
     #[arg(long, conflicts_with_all = ["no_wait", "timeout"])]
     pub dry_run: bool,
 
-    /// Start the operation and do not wait for its end
+    /// Start the operation without waiting for it to finish
     #[arg(long, conflicts_with = "timeout")]
     pub no_wait: bool,
 
@@ -37,7 +37,7 @@ pub struct FollowArgs {
     #[arg(long, value_name = "SECONDS")]
     pub timeout: Option<u64>,
 
-    /// Why, for the audit log
+    /// Reason to record in the audit log
     #[arg(long, value_name = "TEXT")]
     pub reason: Option<String>,
 }
@@ -112,7 +112,6 @@ fn goes_on(view: &OperationView, common: &CommonArgs, program: &str) -> String {
     let command = |verb| CommandLine::new("operation").words(verb).operand(id).then(common.as_typed());
     let (watch, cancel) = (command("watch"), command("cancel"));
     format!(
-        "Operation {id} continues in the background. To wait for its end:\n  {program} {watch}\n\
-         To cancel it:\n  {program} {cancel}"
+        "Operation {id} continues in the background. To wait for it to finish:\n  {program} {watch}\nTo cancel it:\n  {program} {cancel}"
     )
 }

@@ -1,9 +1,8 @@
-//! The commands that `chronikctl` and `chronik-server cluster` share, from the
-//! command line to the exit code. One definition gives both programs their
-//! parser and their help.
+//! The commands that `chronikctl` and `chronik-server cluster` share, from the command line to the exit code.
+//! One definition gives both programs their parser and their help.
 //!
-//! Answers go to standard output and everything else to standard error. No command decides anything about the cluster:
-//! the nodes do.
+//! Results go to standard output and everything else to standard error. No command decides anything about the
+//! cluster: the nodes do.
 
 mod add_node;
 mod connection;
@@ -42,12 +41,12 @@ macro_rules! exit_codes {
     () => {
         "\
 Exit codes:
-    0  the cluster answered and is healthy; the operation is done
-    1  a node refused the request; the operation failed or was cancelled; the answer was lost or invalid
-    2  wrong usage or configuration
+    0  the cluster is healthy; the operation is done
+    1  a node rejected the request; the operation failed or was cancelled; the response was lost or invalid
+    2  invalid usage or configuration
     3  no node could be reached
     4  the admin API key is missing or wrong
-   10  the cluster answered and is not healthy; a dry run found something in the way
+   10  the cluster responded but is not healthy; a dry run found a blocker
    11  --timeout expired; the operation continues
   130  interrupted; the operation continues"
     };
@@ -60,7 +59,7 @@ pub const EXIT_CODES: &str = exit_codes!();
 pub const HELP_END: &str = concat!(
     "\
 Environment:
-  CHRONIK_ADMIN_URL      admin APIs to ask, separated by commas
+  CHRONIK_ADMIN_URL      admin API URLs, separated by commas
   CHRONIK_ADMIN_API_KEY  the admin API key
   CHRONIK_ADMIN_CA_FILE, CHRONIK_ADMIN_CERT_FILE, CHRONIK_ADMIN_KEY_FILE
                          as --ca-file, --cert-file and --key-file
@@ -73,15 +72,15 @@ Environment:
 /// A command about a cluster.
 #[derive(Debug, Clone, Subcommand)]
 pub enum ClusterCommand {
-    /// Show the nodes, the leader, every partition, and what is wrong
+    /// Show the nodes, the leader, every partition, and any problems
     Status(StatusArgs),
     /// Invite a node that has not started yet
     AddNode(AddNodeArgs),
-    /// Move everything off a node, take it out of the cluster, and wait until that is done
+    /// Decommission a node: move its replicas away, remove it from the cluster, and wait for completion
     RemoveNode(RemoveNodeArgs),
-    /// Spread replicas and leaders evenly over the nodes, and wait until that is done
+    /// Spread replicas and leaders evenly over the nodes, and wait for completion
     Rebalance(RebalanceArgs),
-    /// List, show, wait for and cancel operations, such as moves of replicas
+    /// List, show, watch and cancel operations, such as replica moves
     Operation {
         /// What to do with it.
         #[command(subcommand)]
@@ -94,7 +93,7 @@ pub const CHRONIKCTL: &str = "chronikctl";
 
 /// What a command gets from its caller.
 pub struct Session<'s> {
-    /// How the person calls this program, such as `chronik-server cluster` or `chronikctl --context prod`.
+    /// How the user calls this program, such as `chronik-server cluster` or `chronikctl --context prod`.
     pub program: &'s str,
     /// The environment variables.
     pub environment: &'s Environment,
@@ -103,7 +102,7 @@ pub struct Session<'s> {
 }
 
 impl Session<'_> {
-    /// Returns a command line for the person to run next. It asks the same nodes as the command that was typed.
+    /// Returns a command line for the user to run next. It asks the same nodes as the command that was typed.
     pub fn command(&self, words: &str, common: &CommonArgs) -> String {
         let program = if self.program.starts_with(CHRONIKCTL) { self.program } else { CHRONIKCTL };
         format!("{program} {}", CommandLine::parse(words).then(common.as_typed()))
@@ -188,7 +187,7 @@ pub fn deliver(
 fn print(name: &str, report: &Report) -> ExitCode {
     match io::stdout().lock().write_all(report.text.as_bytes()) {
         Err(error) if error.kind() != io::ErrorKind::BrokenPipe => {
-            let _ = writeln!(io::stderr(), "{name}: the answer cannot be written: {error}");
+            let _ = writeln!(io::stderr(), "{name}: cannot write the output: {error}");
             ExitCode::from(1)
         }
         _ => ExitCode::from(report.exit_code),

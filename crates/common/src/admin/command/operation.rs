@@ -4,23 +4,23 @@ use clap::{Args, Subcommand};
 
 use super::follow::{show, watch};
 use super::{CommandError, CommonArgs, HELP_END, Report, Session, present};
-use crate::admin::change::CancelRequest;
+use crate::admin::CancelRequest;
 use crate::admin::render::{render_operation, render_operations};
 use crate::now_ms;
 
 /// What `operation list` says if there is nothing to list.
 const NOTHING_MOVES: &str = "There are no operations. To see what a rebalance would move";
 
-/// What can be asked about operations.
+/// The subcommands of `operation`.
 #[derive(Debug, Clone, Subcommand)]
 pub enum OperationCommand {
     /// Show the running operation and the latest finished ones
     List(ListArgs),
-    /// Show one operation: how far it is, what it waits for, what is under way
+    /// Show an operation's progress, blockers and current moves
     Show(ShowArgs),
-    /// Wait for the end of an operation
+    /// Wait for an operation to finish
     Watch(WatchArgs),
-    /// Cancel an operation; what was moved already stays moved
+    /// Cancel an operation; completed moves are not undone
     Cancel(CancelArgs),
 }
 
@@ -28,7 +28,7 @@ pub enum OperationCommand {
 #[derive(Debug, Clone, Args)]
 #[command(after_help = HELP_END)]
 pub struct ListArgs {
-    /// Whom to ask and how to show the answer.
+    /// Connection and output options.
     #[command(flatten)]
     pub common: CommonArgs,
 }
@@ -40,7 +40,7 @@ pub struct ShowArgs {
     /// Id of the operation
     pub id: u64,
 
-    /// Whom to ask and how to show the answer.
+    /// Connection and output options.
     #[command(flatten)]
     pub common: CommonArgs,
 }
@@ -56,7 +56,7 @@ pub struct WatchArgs {
     #[arg(long, value_name = "SECONDS")]
     pub timeout: Option<u64>,
 
-    /// Whom to ask and how to show the answer.
+    /// Connection and output options.
     #[command(flatten)]
     pub common: CommonArgs,
 }
@@ -68,11 +68,11 @@ pub struct CancelArgs {
     /// Id of the operation
     pub id: u64,
 
-    /// Why, for the audit log
+    /// Reason to record in the audit log
     #[arg(long, value_name = "TEXT")]
     pub reason: Option<String>,
 
-    /// Whom to ask and how to show the answer.
+    /// Connection and output options.
     #[command(flatten)]
     pub common: CommonArgs,
 }

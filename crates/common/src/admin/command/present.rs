@@ -1,17 +1,16 @@
-//! One answer in the output format that was asked for. JSON and YAML are one object in an envelope: its fields are the
-//! contract, all other text is not.
+//! One response in the output format that was asked for. JSON and YAML are one object in an envelope: its
+//! fields are the contract, all other text is not.
 
 use serde::Serialize;
 
 use super::{CommandError, Output};
-use crate::admin::types::Envelope;
+use crate::admin::Envelope;
 use crate::screen::{visible, visible_lines, width};
 
-/// Renders an answer as text that ends with a newline. `table` gets the width of the terminal, or `None` if the width
-/// is not limited; `names` returns what `-o name` prints.
+/// Renders a response as text that ends with a newline. `table` gets the width of the terminal, or `None` if
+/// the width is not limited; `names` returns what `-o name` prints.
 ///
-/// # Errors
-/// If the answer cannot be written in that format.
+/// # Errors If the response cannot be written in that format.
 pub fn present<T: Serialize>(
     output: Output,
     kind: &str,

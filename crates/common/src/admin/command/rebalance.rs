@@ -4,7 +4,7 @@ use clap::Args;
 
 use super::follow::{FollowArgs, conclude};
 use super::{CommandError, CommonArgs, HELP_END, Report, Session};
-use crate::admin::change::RebalanceRequest;
+use crate::admin::RebalanceRequest;
 
 /// The arguments of `rebalance`.
 #[derive(Debug, Clone, Default, Args)]
@@ -14,7 +14,7 @@ pub struct RebalanceArgs {
     #[arg(long = "topic", value_name = "TOPIC")]
     pub topics: Vec<String>,
 
-    /// Give every partition this many replicas
+    /// Set the replication factor of every partition
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(i16).range(1..=255), conflicts_with = "leaders_only")]
     pub replication_factor: Option<i16>,
 
@@ -22,11 +22,11 @@ pub struct RebalanceArgs {
     #[arg(long)]
     pub leaders_only: bool,
 
-    /// What to do with the operation once it runs.
+    /// Options for following the operation.
     #[command(flatten)]
     pub follow: FollowArgs,
 
-    /// Whom to ask and how to show the answer.
+    /// Connection and output options.
     #[command(flatten)]
     pub common: CommonArgs,
 }

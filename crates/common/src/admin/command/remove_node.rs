@@ -4,7 +4,7 @@ use clap::Args;
 
 use super::follow::{FollowArgs, conclude};
 use super::{CommandError, CommonArgs, Console, HELP_END, Report, Session, node_id};
-use crate::admin::change::RemoveNodeRequest;
+use crate::admin::RemoveNodeRequest;
 
 /// The arguments of `remove-node`.
 #[derive(Debug, Clone, Args)]
@@ -14,7 +14,7 @@ pub struct RemoveNodeArgs {
     #[arg(value_name = "ID", value_parser = node_id())]
     pub node_id: i32,
 
-    /// Remove it first and restore its replicas from the others: for a node that is dead and stays so
+    /// Remove the node first, then rebuild its replicas from the others; for a permanently failed node
     #[arg(long)]
     pub force: bool,
 
@@ -22,11 +22,11 @@ pub struct RemoveNodeArgs {
     #[arg(short, long)]
     pub yes: bool,
 
-    /// What to do with the operation once it runs.
+    /// Options for following the operation.
     #[command(flatten)]
     pub follow: FollowArgs,
 
-    /// Whom to ask and how to show the answer.
+    /// Connection and output options.
     #[command(flatten)]
     pub common: CommonArgs,
 }
@@ -51,8 +51,7 @@ impl RemoveNodeArgs {
 /// The id has to be typed: a habit of typing "y" removes the wrong node.
 fn confirm(node_id: i32, console: &dyn Console) -> Result<(), CommandError> {
     let question = format!(
-        "Node {node_id} will be removed at once, before its data is copied from anywhere. If it still runs, what only \
-         it has is lost.\nType its id to confirm: "
+        "Node {node_id} will be removed immediately, before its replicas are rebuilt elsewhere. If it is still running, data that exists only on this node is lost.\nType its id to confirm: "
     );
     let typed = console.ask(&question).map_err(|error| CommandError::NotConfirmed(error.to_string()))?;
     if typed.trim() == node_id.to_string() {

@@ -12,7 +12,7 @@ const UNHEALTHY: u8 = 10;
 #[derive(Debug, Clone, Default, Args)]
 #[command(after_help = HELP_END)]
 pub struct StatusArgs {
-    /// Whom to ask and how to show the answer.
+    /// Connection and output options.
     #[command(flatten)]
     pub common: CommonArgs,
 }
@@ -29,7 +29,7 @@ impl StatusArgs {
             Vec::new()
         };
         let is_well = problems(&status).is_empty();
-        let next = || format!("\n{}", session.next("To see why, and what to do", "health", &self.common));
+        let next = || format!("\n{}", session.next("For causes and remedies", "health", &self.common));
         let text = present(
             self.common.output,
             "ClusterStatus",

@@ -8,13 +8,13 @@ use std::time::{Duration, Instant};
 use tokio::time::sleep;
 
 use super::{CommandError, Console};
-use crate::admin::change::{OperationState, OperationView};
 use crate::admin::client::{AdminClient, AdminError};
 use crate::admin::render::progress_line;
+use crate::admin::{OperationState, OperationView};
 
 /// The pause between two requests for the operation's state.
 const POLL: Duration = Duration::from_millis(500);
-/// How long a wait goes on while no node answers. An election takes a fraction of that.
+/// How long a wait goes on while no node responds. An election takes a fraction of that.
 const PATIENCE: Duration = Duration::from_mins(1);
 
 /// How a wait ended, with the operation as it was last seen.
@@ -24,7 +24,7 @@ pub(super) enum Waited {
     Finished(OperationView),
     /// The wait took too long.
     TimedOut(OperationView),
-    /// The person interrupted the wait.
+    /// The user interrupted the wait.
     Interrupted(OperationView),
 }
 
@@ -49,7 +49,7 @@ pub(super) async fn wait(
         }
         let Some(id) = view.operation_id else {
             return Err(CommandError::Internal(
-                "the node started an operation and named no id for it".into(),
+                "the node started an operation but returned no operation id".into(),
             ));
         };
         narrator.tell(&view);
@@ -61,8 +61,8 @@ pub(super) async fn wait(
     }
 }
 
-/// Returns the operation a moment later. Asks again while no node answers, or only nodes without a leader do: a cluster
-/// looks like that from outside when it loses a node, perhaps the one that is being removed.
+/// Polls the operation after a pause. Retries while no node responds, or only nodes without a leader do: a
+/// cluster looks like that from outside when it loses a node, perhaps the one that is being removed.
 async fn look_again(
     client: &AdminClient,
     id: u64,
@@ -75,7 +75,7 @@ async fn look_again(
         match client.operation(id).await {
             Err(error) if error.is_passing() && started.elapsed() < PATIENCE => {
                 if !told {
-                    console.note(&format!("Operation {id}: no answer, asking again: {error}"));
+                    console.note(&format!("Operation {id}: no response, retrying: {error}"));
                     told = true;
                 }
             }

@@ -1,4 +1,4 @@
-//! Renders how far replicas trail their leaders.
+//! Renders replica lag.
 
 use std::cmp::Reverse;
 

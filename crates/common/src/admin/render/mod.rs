@@ -1,5 +1,5 @@
-//! Renders answers as text for people. These are pure functions of the answer: they use no clock and no terminal, and
-//! decide nothing about the cluster.
+//! Renders responses as text for people. These are pure functions of the response: they use no clock and no
+//! terminal, and decide nothing about the cluster.
 
 mod lag;
 mod operation;
@@ -7,11 +7,11 @@ mod plan;
 mod progress;
 mod status;
 pub mod table;
-pub mod units;
 
-use super::change::BlockedOn;
+use crate::admin::BlockedOn;
 use crate::screen::{line, paragraph};
 
+use super::units;
 pub use operation::{render_added, render_operation, render_operations};
 pub use plan::{render_plan, render_plan_within};
 pub use progress::progress_line;

@@ -1,15 +1,14 @@
-//! Operations as text, one with everything or many as a table, and the answer
-//! of `add-node`.
+//! Operations as text, one with everything or many as a table, and the response of `add-node`.
 
 use super::blockers;
 use super::plan::moves;
 use super::progress::{is_known, name, state};
 use super::table::{Column, number, prose, render, text};
 use super::units::{bytes, duration, seconds_between};
-use crate::admin::change::{AddNodeAnswer, OperationKind, OperationView, Operations};
+use crate::admin::{AddNodeAnswer, OperationKind, OperationView, Operations};
 use crate::screen::{line, paragraph};
 
-/// Renders the answer to `add-node`.
+/// Renders the response to `add-node`.
 pub fn render_added(answer: &AddNodeAnswer) -> String {
     let mut out = String::new();
     line(&mut out, format_args!("{}", answer.message));
@@ -47,7 +46,7 @@ pub fn render_operation(view: &OperationView, width: Option<u16>) -> String {
     }
     blockers(&mut out, "Waiting for", &view.blocked_on);
     if !view.plan.is_empty() {
-        paragraph(&mut out, format_args!("Under way:"));
+        paragraph(&mut out, format_args!("In progress:"));
         out += &moves(&view.plan, width);
     }
     out

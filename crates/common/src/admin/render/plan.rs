@@ -4,15 +4,15 @@ use super::operation::title;
 use super::table::{Column, number, prose, render, text};
 use super::units::{bytes, count};
 use super::{blockers, ids};
-use crate::admin::change::{OperationView, PlannedMove};
+use crate::admin::{OperationView, PlannedMove};
 use crate::screen::{line, paragraph};
 
-/// Renders the answer to a dry run, as wide as its contents.
+/// Renders the response to a dry run, as wide as its contents.
 pub fn render_plan(view: &OperationView) -> String {
     render_plan_within(view, None)
 }
 
-/// Renders the answer to a dry run, for a terminal of `width` columns.
+/// Renders the response to a dry run, for a terminal of `width` columns.
 pub fn render_plan_within(view: &OperationView, width: Option<u16>) -> String {
     let mut out = format!("Dry run, nothing is changed: {}\n\n", title(view));
     if view.plan.is_empty() {
@@ -26,7 +26,7 @@ pub fn render_plan_within(view: &OperationView, width: Option<u16>) -> String {
     if !view.message.is_empty() {
         line(&mut out, format_args!("{}", view.message));
     }
-    blockers(&mut out, "In the way", &view.blocked_on);
+    blockers(&mut out, "Blockers", &view.blocked_on);
     out
 }
 

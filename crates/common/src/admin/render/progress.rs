@@ -1,7 +1,7 @@
 //! Renders the progress of an operation in one line.
 
 use super::units::{bytes, duration};
-use crate::admin::change::{OperationState, OperationView};
+use crate::admin::{OperationState, OperationView};
 
 /// `Operation 7: moving 42%, 5/12 partitions, 1.2 GiB/3.0 GiB, 2 min left`.
 ///

@@ -9,8 +9,8 @@ use std::collections::BTreeMap;
 use super::ids;
 use super::lag::render_lag;
 use super::units::count;
-use crate::admin::types::{NodeState, NodeStatus, PartitionStatus, Status};
 use crate::admin::v1::{PartitionState, PartitionView};
+use crate::admin::{NodeState, NodeStatus, PartitionStatus, Status};
 use crate::screen::{line, paragraph};
 
 /// Renders the text of `chronikctl status`. `lagging` are partitions whose leaders reported how far their replicas are
@@ -20,7 +20,7 @@ pub fn render_status(status: &Status, lagging: &[PartitionView]) -> String {
     line(&mut out, format_args!("Nodes: {}", node_count(&status.nodes)));
     match status.leader_id {
         Some(id) => line(&mut out, format_args!("Leader: Node {id} (elected by Raft)")),
-        None => line(&mut out, format_args!("Leader: none (no quorum, or an election is going on)")),
+        None => line(&mut out, format_args!("Leader: none (no quorum, or an election is in progress)")),
     }
     if let Some(upgrade) = upgrade(status) {
         line(&mut out, format_args!("Feature Level: {upgrade}"));
@@ -64,7 +64,7 @@ pub fn problems(status: &Status) -> Vec<String> {
         problems.push("the cluster has no leader: nothing can be created, moved or registered".to_owned());
     }
     for node in status.nodes.iter().filter(|node| is_lost(node)) {
-        problems.push(format!("lost contact with node {}, as node {} sees it", node.node_id, status.node_id));
+        problems.push(format!("lost contact with node {}, as seen by node {}", node.node_id, status.node_id));
     }
     let leaderless: Vec<_> = status.partitions.iter().filter(|p| p.leader.is_none()).collect();
     if !leaderless.is_empty() {
@@ -96,13 +96,13 @@ fn subject(partitions: &[&PartitionStatus]) -> String {
     }
 }
 
-/// Returns the cluster's feature level and the levels that each node knows; `None` if no node knows a newer one, so
-/// that no upgrade is under way.
+/// Returns the cluster's feature level and the levels that each node knows; `None` if no node knows a newer
+/// one, so that no upgrade is in progress.
 fn upgrade(status: &Status) -> Option<String> {
     let known: Vec<_> =
         status.nodes.iter().filter_map(|node| Some((node.node_id, node.feature_levels?))).collect();
     known.iter().find(|(_, levels)| levels.newest > status.feature_level)?;
-    let known: Vec<_> = known.iter().map(|(id, levels)| format!("Node {id} knows {levels}")).collect();
+    let known: Vec<_> = known.iter().map(|(id, levels)| format!("Node {id} supports {levels}")).collect();
     Some(format!("{} ({})", status.feature_level, known.join(", ")))
 }
 

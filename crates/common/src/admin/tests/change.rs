@@ -111,7 +111,7 @@ async fn ctrl_c_leaves_the_operation_alone_and_says_how_to_come_back() {
     let url = node.url();
     assert!(
         told.ends_with(&format!(
-            "Operation 7 continues in the background. To wait for its end:\n  chronikctl operation watch 7 --admin \
+            "Operation 7 continues in the background. To wait for it to finish:\n  chronikctl operation watch 7 --admin \
              {url}\nTo cancel it:\n  chronikctl operation cancel 7 --admin {url}"
         )),
         "{told}"
@@ -143,7 +143,7 @@ async fn a_wait_survives_the_node_that_it_asks() {
     let other = FakeNode::with(vec![Reply::problem(503, "no_leader"), Reply::ok(&removed())]).await;
     let (answer, told) = run_on("remove-node 4", &[&dying, &other], &FakeConsole::log()).await;
     assert_eq!(text_of(answer), (render_operation(&removed(), None), 0));
-    assert!(told.contains("Operation 7: no answer, asking again: "), "{told}");
+    assert!(told.contains("Operation 7: no response, retrying: "), "{told}");
     assert_eq!(other.asked(), 2);
 }
 
@@ -159,7 +159,7 @@ async fn a_wait_for_what_nobody_knows_any_more_ends() {
 async fn an_operation_without_an_id_cannot_be_waited_for() {
     let node = FakeNode::serving(&OperationView { operation_id: None, ..moving(10) }).await;
     let (answer, _) = run_on("rebalance", &[&node], &FakeConsole::log()).await;
-    assert_eq!(answer.unwrap_err().to_string(), "the node started an operation and named no id for it");
+    assert_eq!(answer.unwrap_err().to_string(), "the node started an operation but returned no operation id");
 }
 
 #[tokio::test]
@@ -190,7 +190,7 @@ async fn a_refusal_is_told_as_the_node_says_it() {
     let (answer, _) = run_on("remove-node 4", &[&node], &FakeConsole::log()).await;
     let error = answer.unwrap_err();
     assert_eq!(error.exit_code(), 1);
-    assert_eq!(error.to_string(), format!("{} refused the request: the detail; the hint", node.url()));
+    assert_eq!(error.to_string(), format!("{} rejected the request: the detail; the hint", node.url()));
 }
 
 #[tokio::test]
@@ -327,11 +327,11 @@ async fn a_lost_answer_is_told_and_so_is_what_came_after() {
     let error = answer.unwrap_err();
     let text = error.to_string();
     assert_eq!(error.exit_code(), 1);
-    assert!(text.starts_with(&format!("the answer of {} was lost (", lost.url())), "{text}");
+    assert!(text.starts_with(&format!("the response from {} was lost (", lost.url())), "{text}");
     assert!(
         text.ends_with(
-            "); the change may have been made: see the commands \"status\" and \"operation list\", or give the same \
-             command again, which changes nothing twice"
+            "); the change may have been applied: check with \"status\" and \"operation list\", or repeat the \
+             command, which is idempotent"
         ),
         "{text}"
     );
@@ -342,7 +342,7 @@ async fn a_lost_answer_is_told_and_so_is_what_came_after() {
     let text = answer.unwrap_err().to_string();
     assert!(
         text.contains(&format!(
-            "), and then {} refused the request: the detail; the hint; the change may",
+            "), and then {} rejected the request: the detail; the hint; the change may",
             other.url()
         )),
         "{text}"

@@ -31,7 +31,7 @@ fn a_cluster_that_is_being_upgraded_tells_who_knows_what() {
     let mut status = healthy();
     status.feature_level = 1;
     status.nodes[2].feature_levels = Some(VersionRange::only(1));
-    let told = "(elected by Raft)\nFeature Level: 1 (Node 1 knows 1 to 2, Node 2 knows 1 to 2, Node 3 knows 1)\n\nNode Details:";
+    let told = "(elected by Raft)\nFeature Level: 1 (Node 1 supports 1 to 2, Node 2 supports 1 to 2, Node 3 supports 1)\n\nNode Details:";
     assert!(render_status(&status, &[]).contains(told), "{}", render_status(&status, &[]));
     assert_eq!(problems(&status), [""; 0]);
 }
@@ -44,7 +44,7 @@ fn a_wounded_cluster_says_what_is_wrong_worst_first() {
     ======================
 
     Nodes: 3 (lost contact with node 3)
-    Leader: none (no quorum, or an election is going on)
+    Leader: none (no quorum, or an election is in progress)
 
     Node Details:
       Node 3: kafka=host3.example.com:9092, wal=host3.example.com:9291, raft=host3.example.com:5001 (lost contact)
@@ -58,7 +58,7 @@ fn a_wounded_cluster_says_what_is_wrong_worst_first() {
 
     Problems:
       the cluster has no leader: nothing can be created, moved or registered
-      lost contact with node 3, as node 1 sees it
+      lost contact with node 3, as seen by node 1
       my-topic-2 is leaderless: nothing can be written or read there
       my-topic-1 is under-replicated: node 3 out of sync
     ");
@@ -131,7 +131,7 @@ fn nodes_that_come_and_go_are_told_and_are_no_problem() {
 
     status.nodes[2].alive = false;
     assert!(render_status(&status, &[]).contains("(removing, lost contact)\n"));
-    assert_eq!(problems(&status), ["lost contact with node 3, as node 1 sees it"]);
+    assert_eq!(problems(&status), ["lost contact with node 3, as seen by node 1"]);
 }
 
 #[test]
@@ -176,7 +176,7 @@ fn an_operation_shows_how_far_it_is_and_what_it_waits_for() {
     Waiting for:
       my-topic-0: lost contact with node 5
 
-    Under way:
+    In progress:
     PARTITION    FROM   TO       BYTES  REASON
     my-topic-0   4,1,2  5,1,2  1.0 GiB  node 4 leaves
     my-topic-11  1,2,4  1,2,3    512 B  node 4 leaves
@@ -253,7 +253,7 @@ fn a_dry_run_shows_the_plan_and_what_is_in_the_way() {
     2 partitions change, 3.0 GiB to copy.
     3 nodes would remain, of which 2 make a quorum
 
-    In the way:
+    Blockers:
       my-topic-0: lost contact with node 5
     ");
     let nothing = OperationView { plan: vec![], blocked_on: vec![], message: String::new(), ..planned };

@@ -25,7 +25,7 @@ async fn the_next_node_is_asked_when_one_is_gone_or_not_ready() {
 async fn an_unhealthy_cluster_is_shown_and_exits_with_10() {
     let node = FakeNode::serving(&wounded()).await;
     let report = status(&[node.url()]).await.unwrap();
-    let next = format!("\nTo see why, and what to do:\n  chronikctl health --admin {}\n", node.url());
+    let next = format!("\nFor causes and remedies:\n  chronikctl health --admin {}\n", node.url());
     assert_eq!(report, Report { text: render_status(&wounded(), &[]) + &next, exit_code: 10 });
 }
 
@@ -86,7 +86,7 @@ async fn something_else_on_the_port_is_told_as_such() {
     let node = FakeNode::answering(200, "<html>").await;
     let error = status(&[node.url()]).await.unwrap_err();
     assert_eq!(error.exit_code(), 1);
-    assert!(error.to_string().contains("cannot be understood"), "{error}");
+    assert!(error.to_string().contains("invalid response"), "{error}");
 }
 
 #[tokio::test]
@@ -96,7 +96,7 @@ async fn without_a_key_nobody_is_asked() {
     assert_eq!(error.exit_code(), 4);
     assert_eq!(
         error.to_string(),
-        "there is no admin API key; set CHRONIK_ADMIN_API_KEY or name a file with --api-key-file"
+        "there is no admin API key; set CHRONIK_ADMIN_API_KEY or pass --api-key-file"
     );
     assert_eq!(node.asked(), 0);
 }

@@ -52,7 +52,7 @@ proptest! {
             script.transcript.clear();
             script.execute(&step);
             if step == "failover" {
-                // Clients that waited at the old node get their answers from its shard.
+                // Clients that waited at the old node get their responses from its shard.
                 answered.extend(1..=script.tickets);
             } else {
                 prop_assert!(script.group.generation() >= before, "generations only grow: {step}");

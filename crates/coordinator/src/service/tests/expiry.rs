@@ -42,7 +42,8 @@ async fn what_is_in_use_stays() {
     let mut other = commit(1, &joined.member_id, 0, 7);
     other.topics[0].name = topic("u");
     c.answer(8, other).await;
-    // Nobody is subscribed to the other topic: once that offset is gone, the one that is in use was looked at too.
+    // No member is subscribed to the other topic: once that offset is gone, the one that is in use was looked
+    // at too.
     until(|| node.log.records.lock().last().is_some_and(|(_, (_, value))| value.is_none())).await;
     assert_eq!(committed(&c).await, [(0, 42)]);
     assert_eq!(c.answer(4, heartbeat(&joined)).await.error_code, 0);

@@ -33,7 +33,7 @@ async fn a_consumer_of_the_oldest_versions_joins_commits_and_leaves() {
     assert_eq!(c.answer(4, heartbeat(&joined)).await.error_code, ResponseError::UnknownMemberId.code());
 }
 
-/// Returns a join of another group, whose member says so many bytes about itself.
+/// Returns a join of another group, whose member has this many bytes of metadata.
 async fn join_telling(c: &Coordinator<Node>, name: &str, bytes: usize) -> JoinGroupResponse {
     let mut request = join(&StrBytes::new()).with_group_id(group(name));
     request.protocols[0].metadata = vec![0; bytes].into();
@@ -54,8 +54,8 @@ async fn what_members_tell_of_themselves_is_bounded_for_a_group_and_for_the_node
     assert_eq!(too_large.error_code, ResponseError::GroupMaxSizeReached.code());
     let large = join_telling(&c, "a", 90_000).await;
     assert_eq!(large.error_code, 0);
-    let no_room = join_telling(&c, "b", 90_000).await;
-    assert_eq!(no_room.error_code, ResponseError::CoordinatorNotAvailable.code());
+    let rejected = join_telling(&c, "b", 90_000).await;
+    assert_eq!(rejected.error_code, ResponseError::CoordinatorNotAvailable.code());
     assert_eq!(join_telling(&c, "b", 10_000).await.error_code, 0);
     let leave = LeaveGroupRequest::default().with_group_id(group("a")).with_member_id(large.member_id);
     assert_eq!(c.answer(0, leave).await.error_code, 0);

@@ -1,4 +1,4 @@
-//! Committed offsets: who may commit, what is stored, and when that is told.
+//! Committed offsets: who may commit, what is stored, and when it is acknowledged.
 
 use super::*;
 
@@ -160,7 +160,7 @@ async fn records_that_cannot_be_read_do_not_hide_the_others() {
 }
 
 #[tokio::test]
-async fn commits_beyond_the_queue_of_a_partition_are_refused_until_there_is_room() {
+async fn commits_are_rejected_while_the_queue_of_a_partition_is_full() {
     let node = Node::leading(&Arc::default(), 1);
     let c = Arc::new(Coordinator::new(
         node.clone(),

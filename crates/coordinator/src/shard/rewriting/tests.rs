@@ -1,5 +1,5 @@
-//! Whatever clients do, and wherever a rewriting is interrupted: the log from its start on says what the whole log
-//! says.
+//! Whatever clients do, and wherever a rewriting is interrupted: the log from its start on yields the same
+//! state as the whole log.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -13,8 +13,8 @@ use super::super::load::Loaded;
 use super::super::{Commit, Join, Leave, Sync};
 use super::*;
 use crate::group::{Protocol, State, Ticket};
+use crate::memory_budget::GroupMemory;
 use crate::records::CommittedOffset;
-use crate::room::GroupMemory;
 use crate::{CoordinatorConfig, Logged as Line, TransactionStep};
 use chronik_log::{Marker, NewMarker, Outcome, ProducerEpoch};
 
@@ -337,7 +337,7 @@ fn an_offset_in_a_transaction_is_unstable_until_its_marker_whoever_leads() {
         };
         assert_eq!(then(Action::Commit { group: 0, partition: 0, offset: 1 }, true), Ok(1));
         assert_eq!(then(Action::Pend { producer: 7, group: 0, offset: 9 }, false), Ok(1));
-        // The log is written anew meanwhile, several times.
+        // The log is rewritten meanwhile, several times.
         for offset in 0..50 {
             assert_eq!(then(Action::Commit { group: 1, partition: 0, offset }, false), Ok(1));
         }

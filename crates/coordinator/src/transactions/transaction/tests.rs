@@ -37,7 +37,7 @@ fn with_the_older_protocol_the_next_transaction_waits_for_the_markers() {
     assert_eq!(id.verify(epoch(0), &partition(1)), Err(InvalidTxnState));
     assert_eq!(id.end(epoch(0), Commit, Older, None), Ok(epoch(0)));
     assert_eq!(id.verify(epoch(0), &partition(0)), Err(InvalidTxnState));
-    assert_eq!(id.add(epoch(0), &partition(0), 9), Err(Refusal::Ending));
+    assert_eq!(id.add(epoch(0), &partition(0), 9), Err(Rejection::Ending));
     id.ending = None;
     assert_eq!(id.add(epoch(0), &partition(0), 9), Ok(9));
 }
@@ -64,7 +64,7 @@ fn after_a_timeout_the_producer_cannot_commit_and_can_recover() {
 fn a_producer_whose_epochs_are_used_up_gets_another_id() {
     let (last, next) = (epoch(i16::MAX - 1), ProducerEpoch { id: 8, epoch: 0 });
     let mut id = Transaction { producer: last, ..open() };
-    assert_eq!(id.end(last, Commit, Version2, None), Err(Refusal::NeedsProducerId));
+    assert_eq!(id.end(last, Commit, Version2, None), Err(Rejection::NeedsProducerId));
     assert_eq!(id.end(last, Commit, Version2, Some(8)), Ok(next));
     assert_eq!(id.end(last, Commit, Version2, None), Ok(next));
     assert_eq!(id.ending.map(|ending| (ending.producer, ending.next_epoch)), Some((last, i16::MAX)));

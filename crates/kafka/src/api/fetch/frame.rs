@@ -12,9 +12,9 @@ use kafka_protocol::error::ResponseError;
 use super::{
     super::{
         super::{
-            answer::{Answer, Hold, finish_frame, start_frame},
             backend::{ClusterInfo, ReadOutcome},
             request::Envelope,
+            response::{Hold, Response, finish_frame, start_frame},
         },
         code,
     },
@@ -46,28 +46,28 @@ impl Framed {
     }
 
     /// Completes the frame. `to_consumer` says whether the records go to a consumer and not to a replica.
-    pub(super) fn into_answer(mut self, throttle_time_ms: i32, hold: Hold, to_consumer: bool) -> Answer {
+    pub(super) fn into_response(mut self, throttle_time_ms: i32, hold: Hold, to_consumer: bool) -> Response {
         if let Some(throttle_time) = self.first.get_mut(self.throttle_time.clone()) {
             throttle_time.copy_from_slice(&throttle_time_ms.to_be_bytes());
         }
         let rest = self.bytes() - self.first.len();
         if finish_frame(&mut self.first, rest).is_none() {
             // The response is longer than a frame can be, which the byte limits rule out.
-            return Answer::Close;
+            return Response::Close;
         }
         let pieces = std::iter::once(self.first.freeze()).chain(self.rest).collect();
-        Answer::Frame { pieces, hold, records: if to_consumer { self.records } else { 0 } }
+        Response::Frame { pieces, hold, records: if to_consumer { self.records } else { 0 } }
     }
 }
 
 /// Returns a response without topics: for a request that relies on a session, or for a client that has to
 /// wait.
-pub(super) fn nothing(envelope: Envelope, error: Option<ResponseError>, throttle_time_ms: i32) -> Answer {
+pub(super) fn nothing(envelope: Envelope, error: Option<ResponseError>, throttle_time_ms: i32) -> Response {
     let mut frame = Writer::new(envelope);
     frame.head(error);
     frame.array(0);
     frame.tags(0);
-    frame.finish().into_answer(throttle_time_ms, Hold::default(), true)
+    frame.finish().into_response(throttle_time_ms, Hold::default(), true)
 }
 
 /// Encodes the response. `outcomes` has the results of all `partitions`, in the same order.

@@ -1,8 +1,8 @@
 //! Fetch: reads record batches of many partitions into one response, and waits if there are too few.
 //!
-//! Fetch sessions (KIP-227) are refused the way Kafka refuses them when it has no room for one. A full
-//! request is answered without a session. A request that relies on a session gets an error, and the client
-//! then sends a full one. A follower serves what it has; the node decides which replicas may be read.
+//! Fetch sessions (KIP-227) are declined as Kafka declines them when its session cache is full. A full
+//! request is served without a session. A request that relies on a session gets an error, and the client then
+//! sends a full one. A follower serves what it has; the node decides which replicas may be read.
 //!
 //! A client that has used up its quota gets an empty response, which says how long it has to wait (KIP-219).
 //!
@@ -32,40 +32,39 @@ use uuid::Uuid;
 use self::frame::Framed;
 use super::{
     super::{
-        answer::Hold,
         backend::{Backend, ReadOutcome, ReadRequest, TopicInfo, Watch, WatchPoint},
         budget::{Account, Held, Share},
-        clients::{Noting, Use},
+        clients::{UsageRecorder, Use},
         request::Envelope,
+        response::Hold,
         rights::Rights,
         session::Session,
         throttle::Quota,
     },
-    Pending, epoch, millis,
-    named::{Named, usable_topic},
-    now,
+    Pending, epoch, millis, now,
+    topic_lookup::{Named, usable_topic},
 };
 
 /// Topics are named by id from this version on (KIP-516).
 const TOPIC_IDS: i16 = 13;
-/// The longest wait. Kafka sets no bound, but a response may be early and empty, and the client then asks
-/// again. By default clients give up a request after 30 seconds (Java) or a minute (librdkafka), so hardly
-/// any asks for more. This is also how long a Fetch waits for a client whose machine has disappeared.
-const LONGEST_WAIT: Duration = Duration::from_secs(30);
+/// The longest wait. Kafka sets no bound, but a response may be early and empty, and the client then retries.
+/// By default clients give up a request after 30 seconds (Java) or a minute (librdkafka), so hardly any
+/// requests more. This is also how long a Fetch waits for a client whose machine has disappeared.
+const MAX_WAIT: Duration = Duration::from_secs(30);
 
 /// How long a Fetch waits for records from the object store at least, like Kafka's `remote.fetch.max.wait.ms`.
-const OLDER_WAIT: Duration = Duration::from_millis(500);
+const REMOTE_FETCH_WAIT: Duration = Duration::from_millis(500);
 
 pub(super) fn start<B: Backend>(
     session: &Session<B>,
     rights: &Rights,
     envelope: Envelope,
     quota: Quota,
-    mut noting: Noting<'_>,
+    mut noting: UsageRecorder<'_>,
     request: FetchRequest,
     held: &mut Held,
 ) -> Pending {
-    // Session epochs 0 and -1 are full requests: 0 asks for a session, -1 does not.
+    // Session epochs 0 and -1 are full requests: 0 requests a session, -1 does not.
     if request.session_epoch > 0 || request.session_epoch < -1 {
         return now(frame::nothing(envelope, Some(ResponseError::FetchSessionIdNotFound), 0));
     }
@@ -87,7 +86,7 @@ pub(super) fn start<B: Backend>(
         before.over().await;
         let (framed, share, quota) = fetch.run().await;
         quota.charge(framed.bytes());
-        framed.into_answer(quota.throttle_time_ms(), Hold::new(share, turn), to_consumer)
+        framed.into_response(quota.throttle_time_ms(), Hold::new(share, turn), to_consumer)
     }
     .boxed()
 }
@@ -149,8 +148,8 @@ impl<B: Backend> Fetch<B> {
             Some(may) if !rights.is_guarded(name) => may,
             _ => rights.may_topic(Operation::Read, name),
         };
-        let max_wait = millis(request.max_wait_ms).min(LONGEST_WAIT);
-        let older_until = Instant::now() + max_wait.max(OLDER_WAIT);
+        let max_wait = millis(request.max_wait_ms).min(MAX_WAIT);
+        let older_until = Instant::now() + max_wait.max(REMOTE_FETCH_WAIT);
         let mut topics = Vec::with_capacity(request.topics.len());
         let mut partitions = Vec::new();
         let mut seen = HashSet::new();
@@ -218,11 +217,11 @@ impl<B: Backend> Fetch<B> {
         (framed, share, self.quota)
     }
 
-    /// Reads these partitions (again) in their order, as far as this response and the node have room. The
-    /// response gets one batch even if there is no room, so that every consumer makes progress.
+    /// Reads these partitions (again) in their order, up to the size limit of the response and the node's
+    /// budget. The response gets one batch even beyond those limits, so that every consumer makes progress.
     async fn read(&self, which: impl Iterator<Item = usize>, outcomes: &mut [ReadOutcome]) -> Share {
-        let mut share = self.account.some_answer(self.max_bytes);
-        let room = share.amount();
+        let mut share = self.account.partial_response(self.max_bytes);
+        let granted = share.amount();
         let mut total: usize = outcomes.iter().map(ReadOutcome::size).sum();
         for index in which {
             let (Some(partition), Some(outcome)) = (self.partitions.get(index), outcomes.get_mut(index))
@@ -231,7 +230,7 @@ impl<B: Backend> Fetch<B> {
             };
             total -= outcome.size();
             let request = ReadRequest {
-                max_bytes: partition.read.max_bytes.min(room.saturating_sub(total)),
+                max_bytes: partition.read.max_bytes.min(granted.saturating_sub(total)),
                 at_least_one_batch: total == 0,
                 ..partition.read
             };
@@ -279,7 +278,7 @@ impl<B: Backend> Fetch<B> {
             .iter()
             .zip(outcomes)
             .map(|(partition, outcome)| WatchPoint {
-                // Every topic was found here: an unknown one is an error, which is answered at once.
+                // Every topic was found here: an unknown one is an error, which is returned at once.
                 topic_id: topic_id(partition).unwrap_or_default(),
                 partition: partition.read.partition,
                 seen: seen(outcome),
@@ -293,7 +292,7 @@ fn replica(request: &FetchRequest) -> i32 {
     request.replica_id.max(request.replica_state.replica_id).0
 }
 
-/// Frees the records that were read, because they are too few to answer. Returns the indexes of their
+/// Frees the records that were read, because they are too few for a response. Returns the indexes of their
 /// partitions, which have to be read again.
 fn let_go(outcomes: &mut [ReadOutcome]) -> Vec<usize> {
     let held = outcomes.iter_mut().enumerate().filter(|(_, outcome)| !outcome.records.is_empty());

@@ -14,7 +14,7 @@ pub(crate) struct Acls {
 }
 
 impl Acls {
-    /// Lets everybody do this, and nothing else: `"READ TOPIC topic, DESCRIBE CLUSTER"`.
+    /// Lets every client do this, and nothing else: `"READ TOPIC topic, DESCRIBE CLUSTER"`.
     pub(crate) fn allow(&mut self, permissions: &str) {
         let permissions = permissions.split(", ").filter(|text| !text.is_empty());
         *self = Self { are_applied: true, bindings: permissions.map(allowed).collect() };
@@ -44,7 +44,7 @@ impl Acls {
     }
 }
 
-/// What lets everybody do something.
+/// What lets every client do something.
 fn allowed(permission: &str) -> Binding {
     let (operation, kind, name) = match permission.split(' ').collect::<Vec<_>>()[..] {
         [operation, kind, name] => (operation, kind, name),

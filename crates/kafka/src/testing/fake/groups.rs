@@ -1,4 +1,5 @@
-//! The groups "group" and "other", as their coordinator tells of them. Both have committed offset 42 in all partitions of all topics.
+//! The groups "group" and "other", as their coordinator describes them. Both have committed offset 42 in all
+//! partitions of all topics.
 
 use futures::future::ready;
 use kafka_protocol::{
@@ -30,9 +31,9 @@ use crate::{
 
 const OFFSET: i64 = 42;
 
-/// A request that the fake has an answer to.
+/// A request that the fake has a response to.
 trait Answered: Request<Response: Send + 'static> {
-    /// The API, as [`Fake::groups`](super::Fake::groups) tells of it.
+    /// The API, as [`Fake::groups`](super::Fake::groups) reports it.
     const NAME: &str;
 
     fn answer(self, version: i16) -> Self::Response;

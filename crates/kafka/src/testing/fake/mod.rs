@@ -18,7 +18,7 @@ use uuid::Uuid;
 
 pub(crate) use self::node::Node;
 use self::{acls::Acls, admin::Admin};
-use crate::{Clients, Tally, backend::*};
+use crate::{AuditCounter, Clients, backend::*};
 
 pub(crate) const TOPIC_ID: Uuid = Uuid::from_u128(0x1234);
 /// A partition of "topic" that another broker leads.
@@ -34,8 +34,8 @@ pub(crate) struct Fake {
     admin: Mutex<Admin>,
     users: Mutex<users::Credentials>,
     acls: Mutex<Acls>,
-    /// What the access control lists refused.
-    pub(crate) tally: Arc<Tally>,
+    /// What the access control lists rejected.
+    pub(crate) audit_counter: Arc<AuditCounter>,
     pub(crate) clients: Clients,
     quotas: Mutex<Arc<Quotas>>,
     /// Whether the node says that it is cut off from the others.
@@ -45,7 +45,7 @@ pub(crate) struct Fake {
 struct State {
     topics: Vec<(Arc<TopicInfo>, Vec<Log>)>,
     waiting: usize,
-    /// Look-ups by timestamp under way, and the most that there were at the same time.
+    /// Look-ups by timestamp in flight, and the most that there were at the same time.
     searches: (usize, usize),
     produced: Vec<(String, i32, i16, Bytes)>,
     groups: Vec<(Client, i16, &'static str)>,
@@ -101,7 +101,7 @@ impl Fake {
             admin: Mutex::default(),
             users: Mutex::default(),
             acls: Mutex::default(),
-            tally: Arc::default(),
+            audit_counter: Arc::default(),
             clients: Clients::default(),
             quotas: Mutex::default(),
         })

@@ -13,7 +13,7 @@ use kafka_protocol::error::ResponseError;
 use uuid::Uuid;
 
 use super::{ELSEWHERE, FORBIDDEN, Fake, FakeWatch, admin::log_dir, topic};
-use crate::{Clients, Tally, backend::*};
+use crate::{AuditCounter, Clients, backend::*};
 
 /// The node as the server holds it: a watch needs to share it.
 pub(crate) struct Node(pub(crate) Arc<Fake>);
@@ -79,8 +79,8 @@ impl Backend for Node {
         self.0.acls().authorizer()
     }
 
-    fn tally(&self) -> &Arc<Tally> {
-        &self.0.tally
+    fn audit_counter(&self) -> &Arc<AuditCounter> {
+        &self.0.audit_counter
     }
 
     fn clients(&self) -> &Clients {

@@ -12,8 +12,8 @@ fn nobody_heard() -> (Contacts, Instant) {
 }
 
 /// The gossip of a peer that hears `peers`, and that confirms a gossip which this node sent at `now`.
-fn hears(peers: &[i32], now: Instant) -> Hearing {
-    Hearing { hears: peers.to_vec(), answers: Some(now), sent_at: 1 }
+fn hears(peers: &[i32], now: Instant) -> PeerContacts {
+    PeerContacts { hears: peers.to_vec(), answers: Some(now), sent_at: 1 }
 }
 
 fn peer_heard() -> (Contacts, Instant) {
@@ -62,7 +62,7 @@ fn a_peer_whose_stream_broke_is_not_alive_until_it_is_heard_again() {
 fn a_peer_that_is_heard_and_hears_nothing_is_out_of_reach() {
     let (mut contacts, start) = nobody_heard();
     contacts.session_started(PEER, start);
-    let nothing = || Hearing { answers: None, ..Hearing::default() };
+    let nothing = || PeerContacts { answers: None, ..PeerContacts::default() };
     let mut now = start;
     while now < start + ELECTION + 2 * HEARTBEAT {
         contacts.heard(PEER, nothing(), now);
@@ -102,7 +102,7 @@ fn a_node_that_stood_still_itself_has_lost_nobody() {
     let (mut contacts, start) = peer_heard();
     let later = start + 10 * ELECTION;
     assert!(!contacts.is_reachable(PEER, later));
-    contacts.excuse(10 * ELECTION);
+    contacts.discount_pause(10 * ELECTION);
     assert!(contacts.is_reachable(PEER, later));
     assert!(!contacts.is_reachable(PEER, later + ELECTION));
 }
@@ -246,12 +246,12 @@ fn a_change_is_told_once() {
 #[test]
 fn how_often_a_peer_came_and_went_is_counted_on_when_it_is_known_again() {
     let (mut contacts, now) = peer_heard();
-    assert_eq!(contacts.passages(), HashMap::from([(PEER, 0)]), "nobody was told yet");
+    assert_eq!(contacts.reachability_changes(), HashMap::from([(PEER, 0)]), "nobody was told yet");
     contacts.changes(now);
-    assert_eq!(contacts.passages(), HashMap::from([(PEER, 1)]));
+    assert_eq!(contacts.reachability_changes(), HashMap::from([(PEER, 1)]));
     contacts.forget(PEER, now);
-    assert_eq!(contacts.passages(), HashMap::from([(PEER, 2)]));
+    assert_eq!(contacts.reachability_changes(), HashMap::from([(PEER, 2)]));
     contacts.heard(PEER, hears(&[], now), now);
     contacts.changes(now);
-    assert_eq!(contacts.passages(), HashMap::from([(PEER, 3)]));
+    assert_eq!(contacts.reachability_changes(), HashMap::from([(PEER, 3)]));
 }

@@ -2,7 +2,7 @@
 
 use std::collections::HashSet;
 
-use super::line::{FIRST_WINDOW, WINDOW};
+use super::queue::{FIRST_WINDOW, WINDOW};
 use super::*;
 
 const GROUP: GroupId = 7;
@@ -134,7 +134,7 @@ fn a_take_over_waits_for_its_turn_but_for_no_pause() {
 }
 
 #[test]
-fn a_group_that_had_a_leader_meanwhile_is_run_for_anew() {
+fn a_group_that_had_a_leader_meanwhile_is_run_for_again() {
     let (mut elections, start) = elections();
     assert_eq!(leader_lost(&mut elections, FIRST, start), TAKE_OVER);
     elections.note_leaderless(GROUP, Kind::Busy, start);
@@ -158,8 +158,8 @@ fn some_are_run_for_at_a_time_and_who_has_waited_longest_comes_first() {
     let (mut elections, mut now) = of(0..1000, Kind::Busy);
     let mut elected = HashSet::new();
     for _ in 0..4 {
-        assert_eq!(elections.free(Kind::Busy, now), AT_A_TIME);
-        let waiting = elections.busy().into_iter().take(AT_A_TIME);
+        assert_eq!(elections.free(Kind::Busy, now), BATCH_LIMIT);
+        let waiting = elections.busy().into_iter().take(BATCH_LIMIT);
         elected.extend(waiting.filter(|group| leader_silent_of(*group, &mut elections, now) == ELECT));
         assert_eq!(elections.free(Kind::Busy, now), 0);
         // No election succeeds, so each of them counts until its next try.
@@ -169,44 +169,44 @@ fn some_are_run_for_at_a_time_and_who_has_waited_longest_comes_first() {
 }
 
 #[test]
-fn sleepers_take_turns() {
-    let (mut elections, _) = of([1, 2, 3], Kind::Sleeper);
-    assert_eq!([(); 2].map(|()| elections.take_turn(Kind::Sleeper)), [Some(1), Some(2)]);
+fn quiesced_groups_take_turns() {
+    let (mut elections, _) = of([1, 2, 3], Kind::Quiesced);
+    assert_eq!([(); 2].map(|()| elections.take_turn(Kind::Quiesced)), [Some(1), Some(2)]);
     elections.forget(1);
-    assert_eq!([(); 2].map(|()| elections.take_turn(Kind::Sleeper)), [Some(3), Some(2)]);
+    assert_eq!([(); 2].map(|()| elections.take_turn(Kind::Quiesced)), [Some(3), Some(2)]);
 }
 
-/// Begins as many elections among the sleepers as may begin, and returns their groups.
+/// Begins as many elections among the quiesced groups as may begin, and returns their groups.
 fn fill(elections: &mut Elections, now: Instant) -> Vec<GroupId> {
-    let free = elections.free(Kind::Sleeper, now);
-    let groups: Vec<_> = (0..free).filter_map(|_| elections.take_turn(Kind::Sleeper)).collect();
+    let free = elections.free(Kind::Quiesced, now);
+    let groups: Vec<_> = (0..free).filter_map(|_| elections.take_turn(Kind::Quiesced)).collect();
     assert!(groups.iter().all(|group| leader_silent_of(*group, elections, now) == ELECT));
     groups
 }
 
 #[test]
-fn few_sleepers_are_woken_at_a_time_and_they_take_no_place_from_the_others() {
-    let (mut elections, start) = of(0..1000, Kind::Sleeper);
+fn few_quiesced_groups_are_woken_at_a_time_and_they_take_no_place_from_the_others() {
+    let (mut elections, start) = of(0..1000, Kind::Quiesced);
     for woken in fill(&mut elections, start) {
         elections.note_leaderless(woken, Kind::Busy, start);
     }
     elections.note_leaderless(1000, Kind::New, start);
-    let free = [Kind::Busy, Kind::New, Kind::Sleeper].map(|kind| elections.free(kind, start));
-    assert_eq!(free, [AT_A_TIME, FIRST_WINDOW, 0]);
+    let free = [Kind::Busy, Kind::New, Kind::Quiesced].map(|kind| elections.free(kind, start));
+    assert_eq!(free, [BATCH_LIMIT, FIRST_WINDOW, 0]);
     assert_eq!((elections.busy(), elections.take_turn(Kind::New)), (vec![], Some(1000)));
 }
 
 #[test]
-fn no_further_sleeper_is_woken_while_the_votes_of_the_others_may_still_come() {
-    let (mut elections, start) = of(0..1000, Kind::Sleeper);
+fn no_further_quiesced_group_is_woken_while_the_votes_of_the_others_may_still_come() {
+    let (mut elections, start) = of(0..1000, Kind::Quiesced);
     fill(&mut elections, start);
-    assert_eq!(elections.free(Kind::Sleeper, start + ELECTION.saturating_sub(MOMENT)), 0);
-    assert_eq!(elections.free(Kind::Sleeper, start + ELECTION), *WINDOW.start(), "none was won");
+    assert_eq!(elections.free(Kind::Quiesced, start + ELECTION.saturating_sub(MOMENT)), 0);
+    assert_eq!(elections.free(Kind::Quiesced, start + ELECTION), *WINDOW.start(), "none was won");
 }
 
 #[test]
-fn more_sleepers_are_woken_while_elections_are_quick_and_fewer_while_they_are_slow() {
-    let (mut elections, mut now) = of(0..1000, Kind::Sleeper);
+fn more_quiesced_groups_are_woken_while_elections_are_quick_and_fewer_while_they_are_slow() {
+    let (mut elections, mut now) = of(0..1000, Kind::Quiesced);
     let mut woken_when_each_takes = |time| {
         let woken = fill(&mut elections, now);
         now += time;
@@ -221,8 +221,8 @@ fn more_sleepers_are_woken_while_elections_are_quick_and_fewer_while_they_are_sl
 }
 
 #[test]
-fn among_many_sleepers_a_later_candidate_waits_as_long_as_others_win_elections() {
-    let (mut elections, start) = of(0..1000, Kind::Sleeper);
+fn among_many_quiesced_groups_a_later_candidate_waits_as_long_as_others_win_elections() {
+    let (mut elections, start) = of(0..1000, Kind::Quiesced);
     let (won, busy) = (start + ELECTION * 5, 1000);
     elections.note_leaderless(busy, Kind::Busy, start);
     elections.note_win_of_another(0, won);
@@ -232,11 +232,11 @@ fn among_many_sleepers_a_later_candidate_waits_as_long_as_others_win_elections()
 }
 
 #[test]
-fn neither_its_own_wins_nor_those_among_few_sleepers_hold_a_candidate_up() {
-    let (mut many, start) = of(0..1000, Kind::Sleeper);
+fn neither_its_own_wins_nor_those_among_few_quiesced_groups_hold_a_candidate_up() {
+    let (mut many, start) = of(0..1000, Kind::Quiesced);
     many.note_win(0, start + ELECTION);
     assert_eq!(leader_silent(&mut many, Some(1), start + ELECTION), ELECT);
-    let (mut few, start) = of(0..10, Kind::Sleeper);
+    let (mut few, start) = of(0..10, Kind::Quiesced);
     few.note_win_of_another(0, start + ELECTION);
     assert_eq!(leader_silent(&mut few, Some(1), start + ELECTION), ELECT);
 }
@@ -247,13 +247,13 @@ fn a_group_that_is_led_again_makes_room_at_once() {
     for group in [1, 2] {
         assert_eq!(leader_silent_of(group, &mut elections, start), ELECT);
     }
-    assert_eq!(elections.free(Kind::Busy, start), AT_A_TIME - 2);
+    assert_eq!(elections.free(Kind::Busy, start), BATCH_LIMIT - 2);
     elections.forget(1);
-    assert_eq!(elections.free(Kind::Busy, start), AT_A_TIME - 1);
+    assert_eq!(elections.free(Kind::Busy, start), BATCH_LIMIT - 1);
 }
 
 #[test]
-fn an_election_that_takes_long_keeps_its_place_for_half_an_election_timeout() {
+fn an_election_that_takes_long_keeps_its_slot_for_half_an_election_timeout() {
     let (mut elections, start) = elections();
     while elections.leaderless.get(&GROUP).is_none_or(|group| group.pause < ELECTION) {
         let now = elections.leaderless.get(&GROUP).map_or(start, |group| group.next_try);
@@ -261,8 +261,8 @@ fn an_election_that_takes_long_keeps_its_place_for_half_an_election_timeout() {
     }
     let now = elections.leaderless[&GROUP].next_try;
     assert_eq!(leader_silent(&mut elections, FIRST, now), ELECT);
-    assert_eq!(elections.free(Kind::Busy, now + (ELECTION / 2).saturating_sub(MOMENT)), AT_A_TIME - 1);
-    assert_eq!(elections.free(Kind::Busy, now + ELECTION / 2), AT_A_TIME);
+    assert_eq!(elections.free(Kind::Busy, now + (ELECTION / 2).saturating_sub(MOMENT)), BATCH_LIMIT - 1);
+    assert_eq!(elections.free(Kind::Busy, now + ELECTION / 2), BATCH_LIMIT);
     assert!(elections.leaderless[&GROUP].next_try > now + ELECTION / 2);
 }
 

@@ -1,6 +1,6 @@
 //! Links over TLS, with certificates of authorities made for the test.
 
-use chronik_common::config::NodeTlsConfig;
+use chronik_config::NodeTlsConfig;
 use chronik_tls::NodeTls;
 use chronik_tls::testing::{Authority, Folder};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -73,7 +73,7 @@ async fn two_nodes_talk_over_tls() {
 }
 
 #[tokio::test]
-async fn strangers_get_nothing() {
+async fn unauthenticated_peers_get_nothing() {
     let (ours, strange, folder) = (Authority::default(), Authority::default(), Folder::default());
     let server = folder.peer("server", &ours, HERE);
     let (address, mut opened) = Puppet::listen_over(&tls(&server)).await;
@@ -94,7 +94,7 @@ async fn strangers_get_nothing() {
 
     let mut config = folder.peer("stranger", &strange, HERE);
     let refused = refusal(dialer(&lenient(&config)), &address).await;
-    assert_eq!(refused, "the certificate is of an authority that is not trusted");
+    assert_eq!(refused, "the certificate is signed by an untrusted CA");
     config.ca_file = folder.write("both.pem", &(ours.pem() + &strange.pem()));
     let refused = refusal(dialer(&lenient(&config)), &address).await;
     assert_eq!(refused, "it does not accept this node's certificate: received fatal alert: DecryptError");
@@ -125,7 +125,7 @@ async fn a_node_that_demands_tls_does_not_talk_without_it() {
     let (ours, folder) = (Authority::default(), Folder::default());
     let (older, mut opened) = Puppet::listen(Manner::Mute).await;
     let refused = refusal(dialer(&tls(&folder.peer("node", &ours, HERE))), &older).await;
-    assert_eq!(refused, "it speaks no TLS, which [node_tls] demands of all nodes");
+    assert_eq!(refused, "the peer does not use TLS, which [node_tls] requires of all nodes");
     assert!(opened.try_recv().is_err());
 }
 
@@ -149,7 +149,7 @@ async fn a_certificate_that_was_renewed_under_a_link_is_shown_by_the_next_one() 
 }
 
 #[tokio::test]
-async fn strangers_that_say_nothing_keep_no_node_waiting() {
+async fn unauthenticated_peers_that_say_nothing_keep_no_node_waiting() {
     let (ours, folder) = (Authority::default(), Folder::default());
     let node = tls(&folder.peer("node", &ours, HERE));
     let (address, _opened) = Puppet::listen_over(&node).await;
@@ -183,7 +183,7 @@ impl Admission for Register {
 }
 
 #[tokio::test]
-async fn a_node_with_the_certificate_of_another_one_is_refused() {
+async fn a_node_with_the_certificate_of_another_one_is_rejected() {
     let (ours, folder) = (Authority::default(), Folder::default());
     let service = Service { admission: Arc::new(Register), ..service::service(true) };
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();

@@ -6,16 +6,16 @@ use chronik_tls::Certificate;
 use tokio_util::sync::CancellationToken;
 
 use super::*;
-use crate::transport::hello::{Announced, AskError, Cluster, Founder, Introduction, Verdict};
+use crate::transport::hello::{Announced, Cluster, HelloError, InitialVoter, Introduction, Verdict};
 use crate::transport::server::{BoxFuture, Service};
 use crate::transport::wire::{Envelope, join_reply::Outcome};
 
-/// An admission that refuses one data directory.
-struct Door;
+/// An admission that rejects one data directory.
+struct TestAdmission;
 
 const RETIRED: Uuid = Uuid::from_u128(9);
 
-impl Admission for Door {
+impl Admission for TestAdmission {
     fn join(&self, _: Bytes, cluster_id: String, _: Option<Certificate>) -> BoxFuture<Verdict> {
         Box::pin(std::future::ready(Verdict::Later(format!("no joining {cluster_id} here"))))
     }
@@ -32,9 +32,10 @@ impl Admission for Door {
     }
 }
 
-/// The service of node 1. With `has_cluster` the node belongs to cluster `c`; otherwise it would found one with node 2.
+/// The service of node 1. With `has_cluster` the node belongs to cluster `c`; otherwise it would bootstrap
+/// one with node 2.
 pub(super) fn service(has_cluster: bool) -> Service {
-    let founders = vec![Founder { id: ME, directory_id: MY_DIRECTORY }];
+    let founders = vec![InitialVoter { id: ME, directory_id: MY_DIRECTORY }];
     let cluster =
         has_cluster.then(|| Cluster { id: CLUSTER.into(), founders, formed: true, founding_level: 2 });
     Service {
@@ -45,7 +46,7 @@ pub(super) fn service(has_cluster: bool) -> Service {
             levels: VersionRange { oldest: 1, newest: 3 },
             cluster,
         }),
-        admission: Arc::new(Door),
+        admission: Arc::new(TestAdmission),
         stop: CancellationToken::new(),
         parts: Arc::new(OnceLock::new()),
     }
@@ -104,7 +105,7 @@ async fn a_directory_that_is_retired_while_it_talks_is_cut_off_at_its_next_sign_
     let frame = |body| Frame { envelopes: vec![Envelope { id: 0, group: 0, to: 0, body: Some(body) }] };
     let (life, other) = (frame(Body::Gossip(Gossip::default())), frame(question()));
     let check = |directory: Uuid, frame| {
-        service.check_signs_of_life(PEER, &directory.to_string(), frame).map_err(|status| status.code())
+        service.check_standing_on_gossip(PEER, &directory.to_string(), frame).map_err(|status| status.code())
     };
     assert_eq!(check(Uuid::nil(), &life), Ok(()));
     assert_eq!(check(RETIRED, &other), Ok(()));
@@ -114,28 +115,28 @@ async fn a_directory_that_is_retired_while_it_talks_is_cut_off_at_its_next_sign_
 #[tokio::test]
 async fn a_fresh_node_introduces_itself_to_its_peers_and_a_member_to_everybody() {
     let fresh = serve_alone(service(false)).await;
-    let asker = |id| Founder { id, directory_id: Uuid::nil() };
+    let asker = |id| InitialVoter { id, directory_id: Uuid::nil() };
     let answer = hello::ask(&Dialer::default(), &fresh, asker(PEER)).await.unwrap();
     assert_eq!((answer.node_id, answer.directory_id, answer.cluster), (ME, MY_DIRECTORY, None));
     assert_eq!(answer.levels, VersionRange { oldest: 1, newest: 3 });
     let refused = hello::ask(&Dialer::default(), &fresh, asker(3)).await.unwrap_err();
-    assert!(matches!(&refused, AskError::NoAnswer(e) if e.contains("does not name node 3")), "{refused}");
+    assert!(matches!(&refused, HelloError::NoAnswer(e) if e.contains("does not name node 3")), "{refused}");
 
     let member = serve_alone(service(true)).await;
     let cluster = hello::ask(&Dialer::default(), &member, asker(3)).await.unwrap().cluster.unwrap();
     assert_eq!((cluster.formed, cluster.founding_level), (true, 2));
-    assert_eq!(cluster.founders, [Founder { id: ME, directory_id: MY_DIRECTORY }]);
+    assert_eq!(cluster.founders, [InitialVoter { id: ME, directory_id: MY_DIRECTORY }]);
 }
 
 #[tokio::test]
 async fn builds_of_different_protocols_do_not_say_hello() {
     let (old, _streams) = Puppet::listen(Manner::Old).await;
-    let me = Founder { id: ME, directory_id: MY_DIRECTORY };
+    let me = InitialVoter { id: ME, directory_id: MY_DIRECTORY };
     let refused = hello::ask(&Dialer::default(), &old, me).await.unwrap_err();
-    assert!(matches!(&refused, AskError::NoAnswer(e) if e.ends_with("upgrade node 2")), "{refused}");
+    assert!(matches!(&refused, HelloError::NoAnswer(e) if e.ends_with("upgrade node 2")), "{refused}");
     assert!(matches!(
         hello::join(&Dialer::default(), &old, Bytes::new(), CLUSTER).await,
-        Err(AskError::NoAnswer(_))
+        Err(HelloError::NoAnswer(_))
     ));
 
     let asks = HelloRequest { node_id: 2, ..HelloRequest::default() };
@@ -155,7 +156,7 @@ async fn a_verdict_comes_over_the_wire_as_it_was_given() {
     let joined = hello::Joined {
         cluster_id: CLUSTER.into(),
         incarnation: 7,
-        founders: vec![Founder { id: ME, directory_id: MY_DIRECTORY }],
+        founders: vec![InitialVoter { id: ME, directory_id: MY_DIRECTORY }],
         members: [(3, PeerAddress { raft: "a:1".into(), wal: "b:2".into() })].into(),
     };
     assert_eq!(hello::Joined::try_from(wire::Joined::from(joined.clone())).unwrap(), joined);
@@ -165,7 +166,7 @@ async fn a_verdict_comes_over_the_wire_as_it_was_given() {
 async fn a_peer_that_accepts_and_says_nothing_is_not_waited_for_forever() {
     let silent = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = silent.local_addr().unwrap().to_string();
-    let me = Founder { id: ME, directory_id: MY_DIRECTORY };
+    let me = InitialVoter { id: ME, directory_id: MY_DIRECTORY };
     let refused = soon("an end", hello::ask(&Dialer::default(), &address, me)).await.unwrap_err();
-    assert!(matches!(&refused, AskError::NoAnswer(e) if e.contains("no answer within")), "{refused}");
+    assert!(matches!(&refused, HelloError::NoAnswer(e) if e.contains("no answer within")), "{refused}");
 }

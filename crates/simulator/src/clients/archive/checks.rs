@@ -9,9 +9,9 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use chronik_admin::Act;
+use chronik_admin_types::v1::{DeleteTopicRequest, PromoteRequest, RestoreRequest, RestoredTopic};
 use chronik_archive::names;
-use chronik_broker::node::Node;
-use chronik_common::admin::v1::{DeleteTopicRequest, PromoteRequest, RestoreRequest, RestoredTopic};
+use chronik_broker::Node;
 use rand::RngExt;
 use rand::seq::{IndexedRandom, IteratorRandom};
 use tokio::time::sleep;
@@ -151,15 +151,17 @@ impl Workload {
             told.err().is_none_or(|problem| problem.code == "not_a_standby").then_some(())
         });
         until!("the promoted cluster takes records", {
-            let picture =
-                session.ask_any(async |node| chronik_admin::Observe::picture(&node).await).await?.ok()?;
-            picture.image.restores().next().is_none().then_some(())
+            let snapshot = session
+                .ask_any(async |node| chronik_admin::Observe::cluster_snapshot(&node).await)
+                .await?
+                .ok()?;
+            snapshot.image.restores().next().is_none().then_some(())
         });
         session.tell(format_args!("is promoted"));
         for (name, topic) in &mut self.topics {
             topic.id = until!(format!("the promoted cluster has {name}"), session.agreed_id(name).await?);
             let (offsets, found) = until!(format!("{name} is read"), session.read_all(name, topic.id).await);
-            // Retention goes on in the promoted cluster.
+            // Retention continues in the promoted cluster.
             if offsets.end != topic.offsets.end || offsets.start < topic.offsets.start {
                 return Err(format!(
                     "The promoted cluster has {offsets:?} of {name}, which had {:?}.",
@@ -196,7 +198,8 @@ impl Workload {
         Ok(())
     }
 
-    /// Restores a topic as `target`, as it was at an earlier checkpoint or as it is. The workload then goes on with the new topic.
+    /// Restores a topic as `target`, as it was at an earlier checkpoint or as it is. The workload then
+    /// continues with the new topic.
     async fn check_restore(
         &mut self,
         session: &mut Session,
@@ -260,8 +263,8 @@ impl Workload {
     async fn check_lost_object(&mut self, session: &mut Session) -> Result<(), String> {
         let Some((name, topic)) = self.topics.iter().choose(&mut self.random) else { return Ok(()) };
         let (name, topic, failed) = (*name, topic.clone(), |error| format!("{error}."));
-        let all = self.store.stretches(&self.cluster, topic.id, 0).await.map_err(failed)?;
-        let Some(lost) = all.choose(&mut self.random).map(|stretch| stretch.object.name.clone()) else {
+        let all = self.store.segments(&self.cluster, topic.id, 0).await.map_err(failed)?;
+        let Some(lost) = all.choose(&mut self.random).map(|segment| segment.object.name.clone()) else {
             return Ok(());
         };
         let bytes = self.store.read_all(&lost).await.map_err(failed)?;
@@ -308,7 +311,7 @@ impl Workload {
         let all = self.store.list(&self.cluster).await.map_err(|error| error.to_string())?;
         for object in all.into_iter().filter(|object| object.written_ms < then.at_ms) {
             let part =
-                names::read_stretch(&object.name).or_else(|| Some(names::read_copy_part(&object.name)?.0));
+                names::read_segment(&object.name).or_else(|| Some(names::read_copy_part(&object.name)?.0));
             let has_live_records = |(name, topic): (&&str, &Topic)| {
                 object.name.contains(&topic.id.to_string())
                     && *name != TABLE

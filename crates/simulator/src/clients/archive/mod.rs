@@ -12,9 +12,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use chronik_admin::Act;
+use chronik_admin_types::v1::UndeleteTopicRequest;
 use chronik_archive::Store;
-use chronik_broker::node::Node;
-use chronik_common::admin::v1::UndeleteTopicRequest;
+use chronik_broker::Node;
 use chronik_kafka::Backend;
 use chronik_kafka::backend::{InTransaction, ProducerIdentity, TransactionApi};
 use rand::rngs::StdRng;
@@ -165,7 +165,7 @@ impl Workload {
         Ok(())
     }
 
-    /// Adds an idempotent producer. Those of lost clusters go on.
+    /// Adds an idempotent producer. Those of lost clusters continue.
     async fn add_producer(&mut self, session: &mut Session) -> Result<(), String> {
         let identity = until!(
             "a producer gets an id",

@@ -1,4 +1,5 @@
-//! What a topic must have, by what its writer was told, and the rules that compare a topic with that.
+//! What a topic must have, according to the responses that its writer got, and the rules that compare a topic
+//! with that.
 
 use std::collections::BTreeMap;
 use std::ops::Range;

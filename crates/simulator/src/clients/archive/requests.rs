@@ -7,15 +7,15 @@ use std::time::Duration;
 
 use bytes::{Bytes, BytesMut};
 use chronik_admin::{Act, Observe};
-use chronik_broker::node::Node;
-use chronik_common::admin::v1::{AlterTopicRequest, BackupStatus, DeleteTopicRequest};
+use chronik_admin_types::v1::{AlterTopicRequest, BackupStatus, DeleteTopicRequest};
+use chronik_broker::Node;
 use chronik_kafka::Backend;
 use chronik_kafka::backend::{
     Coordinated, InTransaction, OffsetQuery, OffsetSpec, ProduceOptions, ProducerIdentity, ReadRequest,
     TopicInfo,
 };
 use chronik_log::{BatchBuilder, Marker, Outcome, ProducerEpoch, RecordSet, batches};
-use chronik_survey::views;
+use chronik_status::views;
 use kafka_protocol::error::ResponseError;
 use tokio::time::Instant;
 use uuid::Uuid;
@@ -25,7 +25,7 @@ use super::super::offsets::coordinator_of;
 use super::super::session::{Connection, Session};
 use super::model::{Record, Records};
 
-/// How long anything may take, although faults go on.
+/// How long anything may take, although faults continue.
 pub const PATIENCE: Duration = Duration::from_mins(15);
 pub const TRANSACTIONAL_ID: &str = "archive";
 /// The size of a value in bytes. Retention and compaction go by parts of a log of 64 KiB.
@@ -54,8 +54,8 @@ impl Session {
         &mut self,
         question: impl FnOnce(Node) -> F + Send + 'static,
     ) -> Option<T> {
-        let (_, door, _) = self.connect(None)?;
-        self.ask(&door, question).await
+        let (_, endpoint, _) = self.connect(None)?;
+        self.ask(&endpoint, question).await
     }
 
     /// Asks the leader of a topic, if it has this id or none is given.
@@ -66,11 +66,11 @@ impl Session {
         question: impl FnOnce(Node, Connection, Arc<TopicInfo>) -> F + Send + 'static,
     ) -> Option<T> {
         let topic = self.topic(name).await.filter(|topic| id.is_none_or(|id| topic.id == id))?;
-        let (_, door, connection) = self.connect(Some(topic.partitions.first()?.leader?))?;
-        if door.has_just_woken() {
+        let (_, endpoint, connection) = self.connect(Some(topic.partitions.first()?.leader?))?;
+        if endpoint.has_just_woken() {
             return None;
         }
-        self.ask(&door, move |node| question(node, connection, topic)).await
+        self.ask(&endpoint, move |node| question(node, connection, topic)).await
     }
 
     /// Asks the coordinator of the transactions. `None`: the request must be sent again.
@@ -82,8 +82,8 @@ impl Session {
         question: impl FnOnce(Node) -> F + Send + 'static,
     ) -> Option<Result<T, ResponseError>> {
         let coordinator = coordinator_of(self, Coordinated::Transaction, TRANSACTIONAL_ID).await?;
-        let (_, door, _) = self.connect(Some(coordinator))?;
-        self.ask(&door, question).await.filter(is_final)
+        let (_, endpoint, _) = self.connect(Some(coordinator))?;
+        self.ask(&endpoint, question).await.filter(is_final)
     }
 
     /// The id of a topic and its offsets, once no transaction is open in it.
@@ -170,8 +170,8 @@ impl Session {
 
     /// What `chronikctl backup status` shows, unless health reports missing leaders, nodes or objects.
     pub(super) async fn backup(&mut self) -> Option<BackupStatus> {
-        let picture = self.ask_any(async |node| node.picture().await).await?.ok()?;
-        let health = views::health(&picture, &views::nodes(&picture), &views::partitions(&picture), None);
+        let snapshot = self.ask_any(async |node| node.cluster_snapshot().await).await?.ok()?;
+        let health = views::health(&snapshot, &views::nodes(&snapshot), &views::partitions(&snapshot), None);
         let is_unsure = |code: &str| {
             [
                 "no_metadata_leader",
@@ -182,7 +182,7 @@ impl Session {
             ]
             .contains(&code)
         };
-        (!health.findings.iter().any(|finding| is_unsure(&finding.code))).then(|| views::backup(&picture))
+        (!health.findings.iter().any(|finding| is_unsure(&finding.code))).then(|| views::backup(&snapshot))
     }
 
     /// Sets settings of a topic.
@@ -216,12 +216,12 @@ impl Session {
 
     /// The id that a topic has on all nodes, if all serve and agree.
     pub(super) async fn agreed_id(&mut self, name: &'static str) -> Option<Option<Uuid>> {
-        let doors: Vec<_> = self.doors.lock().values().cloned().collect();
+        let endpoints: Vec<_> = self.endpoints.lock().values().cloned().collect();
         let mut ids = BTreeSet::new();
-        for door in &doors {
-            ids.insert(self.ask(door, async move |node| node.topic(name).map(|topic| topic.id)).await?);
+        for endpoint in &endpoints {
+            ids.insert(self.ask(endpoint, async move |node| node.topic(name).map(|topic| topic.id)).await?);
         }
-        ids.pop_first().filter(|_| ids.is_empty() && doors.len() >= 3)
+        ids.pop_first().filter(|_| ids.is_empty() && endpoints.len() >= 3)
     }
 }
 

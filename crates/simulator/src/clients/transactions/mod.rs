@@ -57,7 +57,7 @@ pub struct Notes {
     last_read: Option<u64>,
 }
 
-/// The notes, for all who write or read them.
+/// The notes, shared by writers and readers.
 pub type SharedNotes = Arc<Mutex<Notes>>;
 
 /// Whether the producer with this number speaks `transaction.version` 2.

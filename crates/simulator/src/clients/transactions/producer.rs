@@ -6,7 +6,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use chronik_broker::node::Node;
+use chronik_broker::Node;
 use chronik_checker::transactions::{Event, Outcome, Transaction};
 use chronik_kafka::Backend;
 use chronik_kafka::backend::{
@@ -33,7 +33,7 @@ const TIMEOUT: Duration = Duration::from_secs(15);
 const ATTEMPTS: usize = 50;
 const BACKOFF: Duration = Duration::from_millis(200);
 
-/// Who is asked.
+/// The recipient of a request.
 #[derive(Clone, Copy)]
 enum Role {
     Coordinator(Coordinated),
@@ -87,7 +87,7 @@ impl Producer {
         Some(())
     }
 
-    /// Makes one transaction. `None`: the producer has to begin anew.
+    /// Makes one transaction. `None`: the producer has to begin again.
     async fn transact(&mut self) -> Option<()> {
         let count = self.session.random.random_range(1..=4);
         let partitions: Vec<i32> =
@@ -170,7 +170,7 @@ impl Producer {
         value: u64,
     ) -> Option<()> {
         let mut batch = BatchBuilder::transactional(ProducerEpoch { id: by.id, epoch: by.epoch }, sequence);
-        batch.push(chronik_common::now_ms(), None, Some(&value.to_be_bytes()));
+        batch.push(chronik_util::now_ms(), None, Some(&value.to_be_bytes()));
         let batch = batch.finish()?;
         let options = ProduceOptions {
             acks: -1,
@@ -216,7 +216,7 @@ impl Producer {
         .await
     }
 
-    /// Sends a request until it succeeds, or fails for good.
+    /// Sends a request until it succeeds, or fails permanently.
     async fn ask<T: Send + 'static, F: Future<Output = Result<T, ResponseError>> + Send + 'static>(
         &mut self,
         step: Step,
@@ -225,12 +225,12 @@ impl Producer {
     ) -> Option<T> {
         for _ in 0..ATTEMPTS {
             if let Some(found) = self.find(role).await
-                && let Some((node, door, connection)) = self.session.connect(Some(found))
+                && let Some((node, endpoint, connection)) = self.session.connect(Some(found))
             {
                 let trap = self.trap_at(step).await;
                 self.spring(trap);
                 let request = request.clone();
-                let answer = self.session.ask(&door, move |node| request(node, connection)).await;
+                let answer = self.session.ask(&endpoint, move |node| request(node, connection)).await;
                 let error = answer.as_ref().map(|answer| answer.as_ref().err());
                 self.session.tell(format_args!("as {:?} asks node {node} for {step:?}: {error:?}", self.me));
                 match answer {

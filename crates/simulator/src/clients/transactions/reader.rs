@@ -79,10 +79,10 @@ async fn read(
     offset: i64,
     max_bytes: usize,
 ) -> Option<ReadOutcome> {
-    let (_, door, _) = session.connect(node)?;
+    let (_, endpoint, _) = session.connect(node)?;
     let request = ReadRequest { read_committed: true, ..read_request(partition, offset, max_bytes) };
     let read =
-        session.ask(&door, async move |node| Some(node.read(node.topic(TOPIC)?, request).await)).await?;
+        session.ask(&endpoint, async move |node| Some(node.read(node.topic(TOPIC)?, request).await)).await?;
     read.filter(|read| read.error.is_none())
 }
 
@@ -112,9 +112,10 @@ fn committed(read: &ReadOutcome, next: &mut i64) -> Vec<(i64, u64)> {
 /// The offset that a group has committed; -1 if there is none.
 async fn offset_of(session: &mut Session, group: &str, stable: bool) -> Option<i64> {
     let node = coordinator(session, group).await;
-    let (_, door, _) = session.connect(node)?;
+    let (_, endpoint, _) = session.connect(node)?;
     let (client, request) = (client(session, 7), fetch_request(group, TOPIC, 0).with_require_stable(stable));
-    let answer = session.ask(&door, async move |node| node.ask_coordinator(client, request).await).await?;
+    let answer =
+        session.ask(&endpoint, async move |node| node.ask_coordinator(client, request).await).await?;
     let found = answer.topics.first()?.partitions.first()?;
     (found.error_code == 0).then_some(found.committed_offset)
 }

@@ -22,7 +22,7 @@ use crate::draw::hour::Condition;
 
 /// The longest time between two updates from a large cluster, in milliseconds.
 const LOOK_MS: i64 = 6_000;
-/// A follower that lacks at least this many bytes is behind.
+/// A follower that lags by at least this many bytes counts as behind.
 pub const BEHIND_BYTES: u64 = 64 << 10;
 
 /// The last hour.
@@ -52,7 +52,7 @@ impl Past {
         self.steps.learn(cluster, delta);
     }
 
-    /// Takes the numbers of the cluster as it is now. `behind` has the bytes that the replicas on each node lack.
+    /// Records the cluster's current numbers. `behind` has each node's replica lag in bytes.
     pub(super) fn learn_numbers(&mut self, cluster: &Snapshot, behind: &BTreeMap<i32, u64>) {
         let at_ms = cluster.taken_at_ms;
         self.numbers.learn(at_ms, &cluster.nodes, behind);
@@ -87,7 +87,7 @@ impl Past {
         }
     }
 
-    /// Notes that the connection was lost: from then on nobody knows the condition of the cluster.
+    /// Notes that the connection was lost: from then on the cluster's condition is unknown.
     pub(super) fn lose(&mut self, at_ms: i64) {
         self.note(at_ms, Condition::Unknown);
     }
@@ -108,7 +108,8 @@ impl Past {
         self.steps.since_ms()
     }
 
-    /// Returns when the dashboard was told of the changes up to a moment: the cluster sends news every few seconds.
+    /// Returns when the dashboard received the changes up to a moment: the cluster sends updates every few
+    /// seconds.
     pub(super) fn told_of(&self, moment: i64) -> i64 {
         self.steps.next_after(moment).filter(|at| at - moment <= LOOK_MS).unwrap_or(moment)
     }

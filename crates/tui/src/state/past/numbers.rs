@@ -20,7 +20,7 @@ pub enum Measure {
     ProduceP99,
     CommitP99,
     FsyncP99,
-    /// The bytes that the replicas on the node lack.
+    /// The lag of the node's replicas, in bytes.
     Behind,
 }
 

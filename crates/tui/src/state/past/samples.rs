@@ -20,7 +20,7 @@ struct Sample {
     names: Arc<[Name]>,
     /// Bytes written per second, on a logarithmic scale.
     load: Box<[u8]>,
-    /// Bytes that the worst follower lacks, on a logarithmic scale.
+    /// The highest follower lag in bytes, on a logarithmic scale.
     behind: Box<[u16]>,
 }
 

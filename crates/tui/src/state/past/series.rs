@@ -23,8 +23,8 @@ impl Series {
     /// Takes the value of a moment.
     pub fn push(&mut self, at_ms: i64, value: f64) {
         let value = value as f32;
-        // A value that is a little older is ignored: another node's clock may be behind, or its data older. After a
-        // clock was set back, the series begins anew.
+        // A slightly older value is ignored: another node's clock may be behind, or its data older. After a
+        // clock was set back, the series restarts.
         match self.fine.back().map_or(0, |(last, _)| last - at_ms) {
             ..=0 => {}
             1..60_000 => return,

@@ -69,7 +69,7 @@ pub(super) struct Steps {
     partitions: VecDeque<Step>,
     shapes: HashSet<Arc<Shape>>,
     bytes: usize,
-    /// When the last change happened that was dropped for lack of room.
+    /// The time of the last change that was dropped because the buffer was full.
     since_ms: i64,
     /// From this many shapes on, it is worth looking for shapes that nothing uses any more.
     prune_at: usize,

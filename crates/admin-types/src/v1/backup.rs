@@ -1,0 +1,180 @@
+//! The archive in an object store, and what is restored from it.
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+/// `GET /admin/v1/backup`: the cluster's backup status.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct BackupStatus {
+    /// Backup lag: the age of the oldest record that is not archived yet, in ms; 0 if all are. Absent if a
+    /// node does not archive or does not respond.
+    pub behind_ms: Option<i64>,
+    /// Each node archives the partitions that it leads.
+    pub nodes: Vec<NodeBackup>,
+    /// What is being restored now; absent if nothing is.
+    #[serde(default)]
+    pub restoring: Option<RestoreProgress>,
+    /// The cluster that this standby follows; absent if this is not a standby.
+    #[serde(default)]
+    pub following: Option<Following>,
+}
+
+/// A standby and the cluster that it follows.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct Following {
+    /// The id of the other cluster.
+    pub cluster: String,
+    /// Standby lag, in ms: everything that the other cluster had archived this long ago is here. Absent if a
+    /// node does not know yet or does not respond.
+    pub behind_ms: Option<i64>,
+    /// Errors that prevent following, by node.
+    pub trouble: Vec<String>,
+}
+
+/// The progress of partitions that are being restored from the archive.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct RestoreProgress {
+    /// How many partitions wait for records.
+    pub partitions: u64,
+    /// How many records they will have.
+    pub records: i64,
+    /// Records restored so far, in partitions with a known leader.
+    pub restored: i64,
+}
+
+/// The archive as one node sees it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct NodeBackup {
+    /// The node.
+    pub node_id: i32,
+    /// Where it archives, such as `s3 backups`; absent if it does not, or if it does not respond.
+    pub store: Option<String>,
+    /// The node's backup lag: the age of its oldest record that is not archived yet, in ms; 0 if all are.
+    pub behind_ms: Option<i64>,
+    /// The most recent error.
+    pub trouble: Option<String>,
+}
+
+/// `GET /admin/v1/backup/clusters`: the clusters in the object store.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct ArchivedClusters {
+    /// Sorted by id.
+    pub clusters: Vec<ArchivedCluster>,
+}
+
+/// A cluster in the object store.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct ArchivedCluster {
+    /// Its id.
+    pub cluster: String,
+    /// Whether it is the responding cluster.
+    pub own: bool,
+    /// Its latest number of topics.
+    pub topics: u64,
+    /// When archiving began, in ms since 1970; absent if unknown.
+    pub first_ms: Option<i64>,
+    /// When something was archived last, in ms since 1970.
+    pub last_ms: Option<i64>,
+}
+
+/// `GET /admin/v1/backup/verify/{topic}/{partition}/{offset}`: what was read back of a partition, from an offset on.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct VerifiedLog {
+    /// The number of intact records.
+    pub records: i64,
+    /// The size of their batches in bytes.
+    pub bytes: u64,
+    /// How many records are missing, although they had not been deleted.
+    pub missing: i64,
+    /// The corrupt objects.
+    pub damaged: Vec<String>,
+    /// The offset to continue from; absent at the end.
+    pub next_offset: Option<i64>,
+}
+
+/// `POST /admin/v1/restore`: creates topics, which then get their records from the archive.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct RestoreRequest {
+    /// The id of the cluster that archived them; absent: this one for a single topic, else the only other one in the store.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cluster: Option<String>,
+    /// The topic; absent: all topics, and users, access control lists and quotas.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub topic: Option<String>,
+    /// The name of the restored topic; defaults to the original name.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub new_name: Option<String>,
+    /// The point in time to restore to, in ms since 1970; defaults to the latest state.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub at_ms: Option<i64>,
+    /// Keep following the other cluster's archive as a standby, until promoted. Only for a restore of all
+    /// topics to the latest state.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub follow: bool,
+    /// Only report what would be restored.
+    #[serde(default)]
+    pub dry_run: bool,
+    /// Reason to record in the audit log.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reason: Option<String>,
+}
+
+/// What is being restored. Records arrive in the background; clients of a partition wait until it is
+/// complete.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct RestoreAnswer {
+    /// The id of the cluster that archived it.
+    pub cluster: String,
+    /// The topics.
+    pub topics: Vec<RestoredTopic>,
+    /// The number of consumer groups whose committed offsets are restored.
+    pub groups: u64,
+    /// The number of restored users. This field, `acls` and `quotas` are 0 when a single topic is restored.
+    pub users: u64,
+    /// The number of restored ACL entries.
+    pub acls: u64,
+    /// The number of clients whose quotas are restored.
+    pub quotas: u64,
+}
+
+/// A topic that is restored.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct RestoredTopic {
+    /// The name of the restored topic.
+    pub topic: String,
+    /// The number of partitions.
+    pub partitions: u64,
+    /// The number of records to restore.
+    pub records: i64,
+    /// The number of records in gaps of the archive.
+    pub missing: i64,
+    /// Why it is not restored; absent if it is.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub obstacle: Option<String>,
+}
+
+/// `POST /admin/v1/promote`: promotes a standby so that it accepts writes. The body may be empty.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct PromoteRequest {
+    /// Skip the final read of the archive; use when the object store is also lost.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub without_archive: bool,
+    /// Reason to record in the audit log.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reason: Option<String>,
+}
+
+/// A standby that was promoted.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct Promoted {
+    /// The id of the cluster that it followed.
+    pub cluster: String,
+    /// How many consumer groups have offsets from there.
+    pub groups: u64,
+    /// The number of partitions that do not accept writes yet.
+    pub waiting: u64,
+    /// What could not catch up completely, and why.
+    pub obstacles: Vec<String>,
+}

@@ -1,0 +1,74 @@
+//! The effect of a change of a topic: which records are deleted, and which groups and clients are concerned.
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use crate::decimal;
+
+/// What a change of a topic would do now.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct Effect {
+    /// Records that are permanently deleted: all records of a deleted topic, or those that the next retention
+    /// pass deletes under the new settings.
+    #[serde(deserialize_with = "decimal::deserialize")]
+    pub records: i64,
+    /// The bytes of their batches.
+    #[serde(deserialize_with = "decimal::deserialize")]
+    pub bytes: u64,
+    /// Partitions whose leader did not respond; they are excluded from all totals.
+    #[serde(default)]
+    pub unknown_partitions: Vec<i32>,
+    /// Consumer groups that have not read all of these records, the greatest loss first.
+    pub groups: Vec<GroupLoss>,
+    /// Clients that produced to or consumed from the topic in the last five minutes.
+    pub clients: Vec<TopicClient>,
+    /// Nodes that did not respond in time: groups that they coordinate and clients that they serve may be
+    /// missing.
+    #[serde(default)]
+    pub missing_nodes: Vec<i32>,
+}
+
+/// Records that a consumer group has not read, and cannot read any more.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct GroupLoss {
+    /// The group.
+    pub group: String,
+    /// How many there are, by the offsets that it has committed.
+    #[serde(deserialize_with = "decimal::deserialize")]
+    pub records: i64,
+}
+
+/// `GET /admin/v1/topics/{topic}/clients`: clients that produced to or consumed from a topic in the last five
+/// minutes, on any node.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct TopicClients {
+    /// The topic.
+    pub topic: String,
+    /// By client id, user and address.
+    pub clients: Vec<TopicClient>,
+    /// Nodes that did not respond in time, or served more clients than they track; some clients may be
+    /// missing.
+    #[serde(default)]
+    pub missing_nodes: Vec<i32>,
+}
+
+/// A client that used a topic recently. Connections with the same client id, user and address count as one
+/// client.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct TopicClient {
+    /// `client.id`.
+    pub client_id: String,
+    /// Its principal, such as `User:alice`.
+    pub principal: String,
+    /// The address that it connects from.
+    pub host: String,
+    /// Consumer groups in which a client of that name and address reads the topic.
+    #[serde(default)]
+    pub groups: Vec<String>,
+    /// How long ago it last produced to the topic, in milliseconds, to within ten seconds; absent if it did not.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub write_age_ms: Option<u64>,
+    /// The same for fetching from it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub read_age_ms: Option<u64>,
+}

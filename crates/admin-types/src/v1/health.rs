@@ -1,0 +1,76 @@
+//! The health of the cluster: the verdict, the reasons for it, and what to do.
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use super::scrub::Scrubbed;
+
+/// `GET /admin/v1/health`: the whole cluster, as the responding node sees it. Needs no more than the role
+/// `read`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct HealthReport {
+    /// The overall status, from the worst finding.
+    pub verdict: Verdict,
+    /// When this status began, in milliseconds since 1970, as far back as the responding node's history goes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub since_ms: Option<i64>,
+    /// The responding node.
+    pub node_id: i32,
+    /// Worst first.
+    pub findings: Vec<Finding>,
+    /// Scrub progress. Absent in `GET /admin/v1/watch`, which reports it per partition.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub scrubbed: Option<Scrubbed>,
+}
+
+/// The overall health of the cluster.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum Verdict {
+    /// Nothing to do.
+    Healthy,
+    /// The cluster is serving, with reduced redundancy or capacity.
+    Degraded,
+    /// Something is unavailable, or is about to be lost.
+    Critical,
+}
+
+/// The severity of a finding.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum Severity {
+    /// Informational; does not change the verdict.
+    Info,
+    /// Makes the cluster `degraded`.
+    Warning,
+    /// Makes it `critical`.
+    Critical,
+}
+
+/// A health finding.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct Finding {
+    /// A stable code: `no_metadata_leader`, `recovered_metadata`, `recovered_partitions`, `leaderless_partitions`,
+    /// `under_min_isr_partitions`, `under_replicated_partitions`, `damaged_replicas`, `node_down`, `node_drained`, `disk_full`,
+    /// `disk_low`, `clock_skew`, `certificate_expired`, `certificate_expiring`, `version_mismatch`, `operation_blocked`,
+    /// `wrong_answer`, `records_refused`, `archive_behind`, `restoring`, `standby`, `open_ports`, `unread_records_expire`,
+    /// `replicas_differ`, `long_transactions`, `unsupported_requests`, `archive_incomplete`, `archive_split`,
+    /// `offset_memory_full`.
+    pub code: String,
+    /// The severity.
+    pub severity: Severity,
+    /// A human-readable message.
+    pub message: String,
+    /// What is affected, such as `orders-3` or `node 2`; at most 20.
+    #[serde(default)]
+    pub objects: Vec<String>,
+    /// How many are affected altogether.
+    pub count: u64,
+    /// When findings of this kind began, in milliseconds since 1970, as far back as the responding node's
+    /// history goes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub since_ms: Option<i64>,
+    /// The command to run next, without the name of the program in front: `partition list --state leaderless`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub next: Option<String>,
+}

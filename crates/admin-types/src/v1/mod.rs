@@ -1,0 +1,66 @@
+//! The admin API under `/admin/v1`: its requests and responses.
+//!
+//! The server, the client, the dashboard and the `OpenAPI` document share these definitions. Fields are only
+//! ever added. Versions before 2.3 wrote integers that may exceed 2^53 as strings, which are still read.
+//! Requests reject unknown fields: a misspelt `dry_run` must not become a real run.
+//!
+//! Must never: hold anything but data.
+
+mod access;
+mod acl;
+mod backup;
+mod consumer;
+mod debug;
+mod effect;
+mod event;
+mod health;
+mod node;
+mod partition;
+mod past;
+mod quota;
+mod recovery;
+mod scrub;
+mod stopping;
+mod topic;
+mod transaction;
+mod user;
+mod watch;
+
+pub use access::{
+    AuditEntry, AuditLog, ChangedValue, CreateKeyRequest, KeyView, Keys, NewKey, RevokeKeyRequest, Role,
+};
+pub use acl::{AclEntry, AclFilter, AclPattern, Acls, ChangedAcls, CreateAclsRequest, DeleteAclsRequest};
+pub use backup::{
+    ArchivedCluster, ArchivedClusters, BackupStatus, Following, NodeBackup, PromoteRequest, Promoted,
+    RestoreAnswer, RestoreProgress, RestoreRequest, RestoredTopic, VerifiedLog,
+};
+pub use consumer::{
+    DeleteGroupRequest, ExpiringRecords, GroupAnswer, GroupDetail, GroupMember, GroupPartition, GroupSummary,
+    Groups, OffsetChange, ResetOffsetsAnswer, ResetOffsetsRequest, ResetTo,
+};
+pub use debug::DebugBundle;
+pub use effect::{Effect, GroupLoss, TopicClient, TopicClients};
+pub use event::{
+    Event, EventKind, Events, Moment, PartitionChange, Timeline, numbers, partition_named, ranges,
+};
+pub use health::{Finding, HealthReport, Severity, Verdict};
+pub use node::{ConfigEntry, ConfigView, DrainAnswer, DrainRequest, NodeView, Nodes};
+pub use partition::{
+    Follower, LeadershipMove, MoveReplicasAnswer, MoveReplicasRequest, PartitionState, PartitionView,
+    Partitions, RaftGroups, RaftView, Recovered, TransferLeaderAnswer, TransferLeaderRequest,
+};
+pub use past::{NodePast, Past, VerdictFrom};
+pub use quota::{AlterQuotaRequest, DeleteQuotaRequest, QuotaEntity, QuotaView, Quotas, quota_entity_text};
+pub use recovery::{LogCondition, PartitionRecovery, RecoveryAnswer, RecoveryRequest, ReplicaLog};
+pub use scrub::{Difference, Scrubbed};
+pub use stopping::CanStop;
+pub use topic::{
+    AlterTopicRequest, CreateTopicRequest, DeleteTopicRequest, DeletedTopicView, DeletedTopics, TopicAnswer,
+    TopicConfigEntry, TopicDetail, TopicView, Topics, UndeleteTopicRequest,
+};
+pub use transaction::{
+    AbortTransactionRequest, AbortedTransaction, TransactionPartition, TransactionState, TransactionView,
+    UnfinishedTransactions,
+};
+pub use user::{CreateUserRequest, DeleteUserRequest, NewPassword, SetPasswordRequest, UserView, Users};
+pub use watch::{Delta, Snapshot};

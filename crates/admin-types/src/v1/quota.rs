@@ -1,0 +1,74 @@
+//! Quotas: how much clients may use.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+/// A quota entity, as in Kafka: a name for `user`, for `client-id`, for both, or for `ip`. `null` instead of
+/// a name selects the default for those without a quota of their own.
+pub type QuotaEntity = BTreeMap<String, Option<String>>;
+
+/// `GET /admin/v1/quotas`.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct Quotas {
+    /// Sorted by entity.
+    pub quotas: Vec<QuotaView>,
+}
+
+/// The per-node limits of an entity.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct QuotaView {
+    /// The quota entity.
+    #[schema(value_type = BTreeMap<String, Option<String>>)]
+    pub entity: QuotaEntity,
+    /// Per-second limits under Kafka's names, such as `producer_byte_rate`.
+    pub limits: BTreeMap<String, f64>,
+}
+
+/// `PATCH /admin/v1/quotas`. What is absent stays as it is.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct AlterQuotaRequest {
+    /// The quota entity.
+    #[schema(value_type = BTreeMap<String, Option<String>>)]
+    pub entity: QuotaEntity,
+    /// Limits to set; `null` removes one.
+    pub limits: BTreeMap<String, Option<f64>>,
+    /// Reason to record in the audit log.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reason: Option<String>,
+}
+
+/// `DELETE /admin/v1/quotas`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct DeleteQuotaRequest {
+    /// The quota entity.
+    #[schema(value_type = BTreeMap<String, Option<String>>)]
+    pub entity: QuotaEntity,
+    /// Reason to record in the audit log.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reason: Option<String>,
+}
+
+/// Renders a quota entity: `user alice, default client-id`.
+pub fn quota_entity_text(entity: &QuotaEntity) -> String {
+    // Kafka's tools begin with the user.
+    let parts = entity.iter().rev().map(|(kind, name)| match name {
+        Some(name) => format!("{kind} {name}"),
+        None => format!("default {kind}"),
+    });
+    parts.collect::<Vec<_>>().join(", ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_user_comes_before_his_clients() {
+        let entity = serde_json::from_str(r#"{"client-id": null, "user": "alice"}"#).unwrap();
+        assert_eq!(quota_entity_text(&entity), "user alice, default client-id");
+    }
+}

@@ -1,0 +1,32 @@
+//! Whether a node may be stopped.
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use super::health::Finding;
+
+/// `GET /admin/v1/nodes/{id}/can-stop`: whether the node can be stopped now without interrupting clients, and
+/// if not, why.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct CanStop {
+    /// The node.
+    pub node_id: i32,
+    /// Whether it can be stopped; `false` if unknown.
+    pub can_stop: bool,
+    /// Whether the blockers persist until an operator acts; the reasons name the commands to run.
+    #[serde(default)]
+    pub is_for_good: bool,
+    /// Whether the responding node is in contact with it. A node that is down can always be stopped.
+    pub alive: bool,
+    /// What would happen, or what is not known; worst first, and empty if it may be stopped. The codes are
+    /// `no_metadata_leader`, `leaderless_partitions`, `under_min_isr_partitions`, `records_refused`, `moving_partitions`,
+    /// `operation_running`, `node_down` and `node_silent`.
+    pub reasons: Vec<Finding>,
+    /// The other nodes that must stay up while it is stopped: without any one of them, the metadata or a
+    /// partition would have no leader. Any one node outside this list may also fail.
+    pub must_stay_up: Vec<i32>,
+    /// The command to run next, without the name of the program in front: `node drain 2`. Absent if it can be stopped as it is;
+    /// each reason names its own.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub next: Option<String>,
+}

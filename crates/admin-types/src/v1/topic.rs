@@ -1,0 +1,188 @@
+//! Topics.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use super::ChangedValue;
+use super::effect::Effect;
+use super::partition::{PartitionState, PartitionView};
+use crate::decimal;
+
+/// `GET /admin/v1/topics`. Query: `internal=true` shows internal topics too.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct Topics {
+    /// Sorted by name.
+    pub topics: Vec<TopicView>,
+    /// Nodes that did not respond in time; totals exclude the partitions that they lead.
+    #[serde(default)]
+    pub missing_nodes: Vec<i32>,
+}
+
+/// A topic in a list.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct TopicView {
+    /// Its name.
+    pub topic: String,
+    /// Its id.
+    pub topic_id: String,
+    /// Whether it is an internal topic.
+    #[serde(default)]
+    pub internal: bool,
+    /// The number of partitions.
+    pub partitions: u64,
+    /// Replicas of its first partition.
+    pub replication_factor: u64,
+    /// The worst state of its partitions.
+    pub state: PartitionState,
+    /// Partitions that are not `healthy` or `moving`.
+    pub unhealthy_partitions: u64,
+    /// Records in it: high watermarks minus log start offsets.
+    #[serde(deserialize_with = "decimal::deserialize")]
+    pub records: i64,
+    /// Bytes of its record batches, each counted once.
+    #[serde(deserialize_with = "decimal::deserialize")]
+    pub bytes: u64,
+    /// Records appended per second.
+    pub records_per_second: f64,
+    /// Bytes appended per second.
+    pub bytes_per_second: f64,
+}
+
+/// `GET /admin/v1/topics/{topic}`.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct TopicDetail {
+    /// The same as in the list.
+    #[serde(flatten)]
+    pub summary: TopicView,
+    /// Its settings, by name.
+    pub config: Vec<TopicConfigEntry>,
+    /// Its partitions, by number.
+    pub partition_views: Vec<PartitionView>,
+}
+
+/// A setting of a topic.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct TopicConfigEntry {
+    /// Its Kafka name.
+    pub name: String,
+    /// Its value.
+    pub value: String,
+    /// `topic` if it is set on the topic, else `default`.
+    pub origin: String,
+}
+
+/// `POST /admin/v1/topics`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct CreateTopicRequest {
+    /// Its name.
+    pub topic: String,
+    /// How many partitions; absent: the node's default.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub partitions: Option<i32>,
+    /// How many replicas of each; absent: the node's default.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub replication_factor: Option<i16>,
+    /// Settings that differ from the defaults.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub config: BTreeMap<String, String>,
+    /// Validate the request without applying it.
+    #[serde(default)]
+    pub dry_run: bool,
+    /// Reason to record in the audit log.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reason: Option<String>,
+}
+
+/// `PATCH /admin/v1/topics/{topic}`. What is absent stays as it is.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct AlterTopicRequest {
+    /// The new number of partitions; it cannot decrease.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub partitions: Option<i32>,
+    /// Settings to set; `null` resets one to its default.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub config: BTreeMap<String, Option<String>>,
+    /// Validate the request and report its effect without applying it.
+    #[serde(default)]
+    pub dry_run: bool,
+    /// Reason to record in the audit log.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reason: Option<String>,
+}
+
+/// `DELETE /admin/v1/topics/{topic}`. The body may be empty.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct DeleteTopicRequest {
+    /// Only report what would be deleted.
+    #[serde(default)]
+    pub dry_run: bool,
+    /// Delete the topic permanently and free its disk space immediately; it cannot be undeleted.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub for_good: bool,
+    /// Reason to record in the audit log.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reason: Option<String>,
+}
+
+/// `POST /admin/v1/topics/{topic}/undelete`, where `{topic}` is the name that the topic had, or its id. With `records`, it is the name of
+/// a topic that exists. The body may be empty.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct UndeleteTopicRequest {
+    /// The name of the restored topic; defaults to the original name.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub new_name: Option<String>,
+    /// Restore the most recently deleted records of an existing topic.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub records: bool,
+    /// Validate the request without applying it.
+    #[serde(default)]
+    pub dry_run: bool,
+    /// Reason to record in the audit log.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reason: Option<String>,
+}
+
+/// `GET /admin/v1/deleted-topics`: the deleted topics that can be undeleted.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct DeletedTopics {
+    /// Most recently deleted first.
+    pub topics: Vec<DeletedTopicView>,
+}
+
+/// A deleted topic.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct DeletedTopicView {
+    /// The name that it had.
+    pub topic: String,
+    /// Its id.
+    pub topic_id: String,
+    /// The number of partitions.
+    pub partitions: u64,
+    /// When it was deleted, in ms since 1970.
+    pub deleted_at_ms: i64,
+    /// When it is permanently deleted, in ms since 1970; earlier if a disk runs low.
+    pub kept_until_ms: i64,
+}
+
+/// The response to a change of a topic.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct TopicAnswer {
+    /// The topic.
+    pub topic: String,
+    /// How many partitions it has (or would have, or had).
+    pub partitions: u64,
+    /// A human-readable message.
+    pub message: String,
+    /// What has changed, or would; of a topic that was deleted, how many records it had.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub changes: Vec<ChangedValue>,
+    /// The effect of altering or deleting the topic. Reported only for a dry run.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub effect: Option<Effect>,
+}

@@ -1,0 +1,85 @@
+//! Transactions that have not ended.
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+/// `GET /admin/v1/transactions`: the transactions that are open, or decided and still without some of their markers.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct UnfinishedTransactions {
+    /// The oldest first. An id is here twice if its next transaction is open while the last one lacks markers.
+    pub transactions: Vec<TransactionView>,
+    /// The partitions of `__transaction_state` whose coordinator did not respond: their transactions are
+    /// missing.
+    #[serde(default)]
+    pub missing_partitions: Vec<u32>,
+}
+
+/// The state of a transaction.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum TransactionState {
+    /// It is not decided. Kafka calls this `Ongoing`.
+    #[default]
+    Open,
+    /// It is committed, and its markers are being written. Kafka calls this `PrepareCommit`.
+    Committing,
+    /// It is aborted, and its markers are being written. Kafka calls this `PrepareAbort`.
+    Aborting,
+}
+
+/// A transaction, as its coordinator knows it.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct TransactionView {
+    /// The `transactional.id` of its producer.
+    pub transactional_id: String,
+    /// Distinguishes it from other transactions with this id.
+    pub serial: i64,
+    /// Its state.
+    pub state: TransactionState,
+    /// When it began, in milliseconds since 1970; absent once it is decided.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub started_ms: Option<i64>,
+    /// The coordinator aborts it when it has been open for this many milliseconds.
+    pub timeout_ms: i32,
+    /// The id of its producer.
+    pub producer_id: i64,
+    /// The epoch of its producer.
+    pub producer_epoch: i16,
+    /// Its partitions, by topic and number.
+    pub partitions: Vec<TransactionPartition>,
+}
+
+/// A partition that takes part in a transaction.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct TransactionPartition {
+    /// The topic.
+    pub topic: String,
+    /// The number of the partition.
+    pub partition: i32,
+}
+
+/// `POST /admin/v1/transactions/abort`. The id is not in the path, because it may be any text, such as `..`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct AbortTransactionRequest {
+    /// The transactional id whose open transaction is aborted.
+    pub transactional_id: String,
+    /// Only the transaction with this serial. Without it, a request that is repeated may abort a later transaction too.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub serial: Option<i64>,
+    /// Only report which transaction would be aborted.
+    #[serde(default)]
+    pub dry_run: bool,
+    /// Reason to record in the audit log.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reason: Option<String>,
+}
+
+/// The response to an [`AbortTransactionRequest`].
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct AbortedTransaction {
+    /// The transaction as it was before.
+    pub transaction: TransactionView,
+    /// Whether this was a dry run.
+    pub dry_run: bool,
+}

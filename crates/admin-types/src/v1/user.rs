@@ -1,0 +1,75 @@
+//! SASL users of the Kafka listeners.
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+/// `GET /admin/v1/users`. The passwords are not in it: the cluster does not know them.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct Users {
+    /// Sorted by name.
+    pub users: Vec<UserView>,
+}
+
+/// A user, without credentials.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct UserView {
+    /// The user name.
+    pub name: String,
+    /// The user's SASL mechanisms, such as `SCRAM-SHA-256`. `PLAIN` works for every user.
+    pub mechanisms: Vec<String>,
+    /// When the previous password expires, in milliseconds since 1970; absent if none is valid.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub old_password_until_ms: Option<i64>,
+}
+
+/// `POST /admin/v1/users`.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct CreateUserRequest {
+    /// The user name.
+    pub name: String,
+    /// The password; if absent, the cluster generates one and returns it once.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub password: Option<String>,
+    /// Reason to record in the audit log.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reason: Option<String>,
+}
+
+/// `PUT /admin/v1/users/{user}/password`. The body may be empty.
+#[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct SetPasswordRequest {
+    /// The new password; if absent, the cluster generates one and returns it once.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub password: Option<String>,
+    /// How long the replaced password remains valid, in milliseconds; if absent, it expires immediately. Any
+    /// older password expires immediately. The new password supports the same mechanisms as the old one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub keep_old_ms: Option<u64>,
+    /// Reason to record in the audit log.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reason: Option<String>,
+}
+
+/// A user whose password was set.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct NewPassword {
+    /// The user name.
+    pub name: String,
+    /// The password, if the cluster generated it. It is returned only once.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub password: Option<String>,
+    /// When the previous password expires, in milliseconds since 1970; absent if none is valid.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub old_password_until_ms: Option<i64>,
+}
+
+/// `DELETE /admin/v1/users/{user}`. The body may be empty.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct DeleteUserRequest {
+    /// Reason to record in the audit log.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reason: Option<String>,
+}

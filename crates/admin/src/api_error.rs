@@ -1,0 +1,78 @@
+//! Problems as HTTP responses.
+
+use axum::Json;
+use axum::http::header::{ALLOW, CONTENT_TYPE, RETRY_AFTER, WWW_AUTHENTICATE};
+use axum::http::{HeaderValue, StatusCode};
+use axum::response::{IntoResponse, Response};
+use chronik_admin_types::{PROBLEM_JSON, Problem};
+
+/// A problem as an HTTP response.
+pub(super) struct ApiError {
+    problem: Box<Problem>,
+    /// For 405: the methods that the route has.
+    allow: Option<String>,
+    /// For 429 and 503: the seconds to wait before the next attempt.
+    retry_after: u64,
+}
+
+impl From<Problem> for ApiError {
+    fn from(problem: Problem) -> Self {
+        Self { problem: Box::new(problem), allow: None, retry_after: 1 }
+    }
+}
+
+impl ApiError {
+    /// The HTTP status.
+    pub(super) fn status(&self) -> u16 {
+        self.problem.status
+    }
+
+    /// The code of the problem.
+    pub(super) fn code(&self) -> &str {
+        &self.problem.code
+    }
+
+    /// The body or path is not valid for the route.
+    pub(super) fn invalid_request(
+        status: StatusCode,
+        detail: impl Into<String>,
+        hint: impl Into<String>,
+    ) -> Self {
+        let title = status.canonical_reason().unwrap_or("Bad Request");
+        Problem::new(status.as_u16(), "invalid_request", title, detail, hint).into()
+    }
+
+    /// The caller has sent too many wrong keys, and may try again after `retry_after` seconds.
+    pub(super) fn too_many_failures(retry_after: u64) -> Self {
+        let detail = "too many requests with a wrong key came from this address";
+        let hint = format!("wait {retry_after} s, then send a valid key; valid keys are never rate-limited");
+        let problem = Problem::new(429, "too_many_failures", "Too Many Requests", detail, hint);
+        Self { problem: Box::new(problem), allow: None, retry_after }
+    }
+
+    /// The route does not have the method. `allow` lists those that it has.
+    pub(super) fn method_not_allowed(allow: String) -> Self {
+        let (detail, hint) = ("this route does not support this method", format!("use {allow}"));
+        let problem = Problem::new(405, "method_not_allowed", "Method Not Allowed", detail, hint);
+        Self { problem: Box::new(problem), allow: Some(allow), retry_after: 1 }
+    }
+}
+
+impl IntoResponse for ApiError {
+    fn into_response(self) -> Response {
+        let code = StatusCode::from_u16(self.problem.status).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
+        let mut response = (code, Json(self.problem)).into_response();
+        let headers = response.headers_mut();
+        headers.insert(CONTENT_TYPE, HeaderValue::from_static(PROBLEM_JSON));
+        if code == StatusCode::UNAUTHORIZED {
+            headers.insert(WWW_AUTHENTICATE, HeaderValue::from_static("Bearer"));
+        }
+        if [StatusCode::TOO_MANY_REQUESTS, StatusCode::SERVICE_UNAVAILABLE].contains(&code) {
+            headers.insert(RETRY_AFTER, HeaderValue::from(self.retry_after));
+        }
+        if let Some(Ok(allow)) = self.allow.map(HeaderValue::try_from) {
+            headers.insert(ALLOW, allow);
+        }
+        response
+    }
+}

@@ -1,0 +1,148 @@
+//! The declaration of a route: its method, path, handler and description.
+//!
+//! The router and the `OpenAPI` document are both built from these declarations, so they cannot differ.
+
+use std::sync::Arc;
+
+use axum::extract::State;
+use axum::handler::Handler;
+use axum::routing::{MethodFilter, MethodRouter, on};
+use utoipa::ToSchema;
+use utoipa::openapi::schema::Schema;
+use utoipa::openapi::{Ref, RefOr};
+
+use crate::AdminBackend;
+use crate::body::RequestBody;
+
+pub(super) const STALE: (&str, &str) =
+    ("consistency", "stale: respond from this node's local state, even without a metadata leader");
+pub(super) const LIMIT: (&str, &str) = ("limit", "1 to 10,000; default 1,000");
+pub(super) const CURSOR: (&str, &str) = ("cursor", "next_cursor of the previous response");
+pub(super) const NAME: (&str, &str) =
+    ("name", "replaces the name - in the path; for names that are empty, . or ..");
+pub(super) const ACCEPTED_OR_DRY_RUN: &[u16] = &[200, 202];
+
+/// Extracts the node in a handler.
+pub(super) type Backend = State<Arc<dyn AdminBackend>>;
+
+/// A type that requests or responses contain.
+#[derive(Clone, Copy)]
+pub(super) struct SchemaType {
+    /// Its name among the schemas.
+    pub name: fn() -> String,
+    /// Adds its schema and those that it refers to.
+    pub collect: fn(&mut Vec<(String, RefOr<Schema>)>),
+}
+
+impl SchemaType {
+    pub(super) fn of<T: ToSchema>() -> Self {
+        Self { name: || T::name().into_owned(), collect: collect::<T> }
+    }
+
+    pub(super) fn reference(self) -> Ref {
+        Ref::from_schema_name((self.name)())
+    }
+}
+
+fn collect<T: ToSchema>(schemas: &mut Vec<(String, RefOr<Schema>)>) {
+    schemas.push((T::name().into_owned(), T::schema()));
+    T::schemas(schemas);
+}
+
+/// The content of a successful response.
+#[derive(Clone, Copy)]
+pub(super) enum Content {
+    /// JSON.
+    Json(SchemaType),
+    /// Server-sent events whose data are JSON.
+    Events(SchemaType),
+    /// Text of this media type.
+    Text(&'static str),
+}
+
+/// A method of a path.
+pub(super) struct Route {
+    pub method: &'static str,
+    pub path: &'static str,
+    /// The kind of object that the route concerns.
+    pub tag: &'static str,
+    pub summary: &'static str,
+    /// Whether it needs no key.
+    pub open: bool,
+    /// Query parameters: name and meaning.
+    pub query: &'static [(&'static str, &'static str)],
+    /// Request headers that only this route has: name and meaning.
+    pub headers: &'static [(&'static str, &'static str)],
+    /// The request body, and an example of it.
+    pub request: Option<(SchemaType, &'static str)>,
+    pub response: Content,
+    /// The statuses of successful responses.
+    pub statuses: &'static [u16],
+    pub handler: MethodRouter<Arc<dyn AdminBackend>>,
+}
+
+impl Route {
+    fn new(tag: &'static str, method: &'static str, path: &'static str, response: Content) -> Self {
+        let (query, headers, statuses): (&[_], &[_], &[_]) = (&[], &[], &[200]);
+        Self {
+            method,
+            path,
+            tag,
+            summary: "",
+            open: false,
+            query,
+            headers,
+            request: None,
+            response,
+            statuses,
+            handler: MethodRouter::new(),
+        }
+    }
+
+    pub(super) fn json<T: ToSchema>(tag: &'static str, method: &'static str, path: &'static str) -> Self {
+        Self::new(tag, method, path, Content::Json(SchemaType::of::<T>()))
+    }
+
+    pub(super) fn events<T: ToSchema>(tag: &'static str, path: &'static str) -> Self {
+        Self::new(tag, "get", path, Content::Events(SchemaType::of::<T>()))
+    }
+
+    pub(super) fn text(tag: &'static str, path: &'static str, media: &'static str) -> Self {
+        Self::new(tag, "get", path, Content::Text(media))
+    }
+
+    pub(super) fn summary(self, summary: &'static str) -> Self {
+        Self { summary, ..self }
+    }
+
+    pub(super) fn open(self) -> Self {
+        Self { open: true, ..self }
+    }
+
+    pub(super) fn query(self, query: &'static [(&'static str, &'static str)]) -> Self {
+        Self { query, ..self }
+    }
+
+    pub(super) fn headers(self, headers: &'static [(&'static str, &'static str)]) -> Self {
+        Self { headers, ..self }
+    }
+
+    pub(super) fn body<T: RequestBody + ToSchema>(self) -> Self {
+        Self { request: Some((SchemaType::of::<T>(), T::EXAMPLE)), ..self }
+    }
+
+    pub(super) fn statuses(self, statuses: &'static [u16]) -> Self {
+        Self { statuses, ..self }
+    }
+
+    pub(super) fn handler<T: 'static>(self, handler: impl Handler<T, Arc<dyn AdminBackend>>) -> Self {
+        let method = match self.method {
+            "post" => MethodFilter::POST,
+            "put" => MethodFilter::PUT,
+            "patch" => MethodFilter::PATCH,
+            "delete" => MethodFilter::DELETE,
+            _ => MethodFilter::GET,
+        };
+        Self { handler: on(method, handler), ..self }
+    }
+}

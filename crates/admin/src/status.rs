@@ -1,0 +1,66 @@
+//! Routes that report this node's own view: readiness, status, members, storage and metrics.
+
+use axum::extract::State;
+use axum::http::StatusCode;
+use axum::http::header::CONTENT_TYPE;
+use axum::response::{IntoResponse, Response};
+use axum::{Extension, Json};
+use chronik_admin_types::{Health, Members, Problem, Status, StorageReport};
+
+use super::api_error::ApiError;
+use super::metrics::metrics_text;
+use super::rejected_requests::Counts;
+use super::route::{Backend, Route};
+
+/// The media type of `OpenMetrics` text.
+const OPENMETRICS: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
+
+pub(super) fn routes() -> Vec<Route> {
+    vec![
+        Route::json::<Health>("cluster", "get", "/admin/health")
+            .summary("Whether this node is ready for clients. 503 with the same body if not.")
+            .open()
+            .statuses(&[200, 503])
+            .handler(health),
+        Route::json::<Status>("cluster", "get", "/admin/status")
+            .summary("Nodes and partitions as seen by this node.")
+            .handler(status),
+        Route::json::<Members>("cluster", "get", "/admin/cluster/members")
+            .summary("Members of the metadata group.")
+            .handler(members),
+        Route::text("cluster", "/metrics", "application/openmetrics-text")
+            .summary("Metrics of this node.")
+            .open()
+            .handler(metrics),
+        Route::json::<StorageReport>("nodes", "get", "/admin/v1/storage")
+            .summary("What this node's WAL holds, and why.")
+            .handler(storage),
+    ]
+}
+
+async fn health(State(backend): Backend) -> (StatusCode, Json<Health>) {
+    let health = backend.health();
+    let code = if health.healthy { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
+    (code, Json(health))
+}
+
+async fn status(State(backend): Backend) -> Json<Status> {
+    Json(backend.status())
+}
+
+async fn members(State(backend): Backend) -> Json<Members> {
+    Json(backend.members())
+}
+
+async fn storage(State(backend): Backend) -> Result<Json<StorageReport>, ApiError> {
+    Ok(Json(backend.storage().await?))
+}
+
+async fn metrics(State(backend): Backend, Extension(rejected): Counts) -> Result<Response, ApiError> {
+    let broken = |error: &dyn std::error::Error| {
+        let hint = "report this as a bug in Chronik";
+        ApiError::from(Problem::new(500, "internal", "Internal Server Error", error.to_string(), hint))
+    };
+    let text = metrics_text(rejected.measured(&*backend).await).await.map_err(|e| broken(&e))?;
+    Ok(([(CONTENT_TYPE, OPENMETRICS)], text).into_response())
+}

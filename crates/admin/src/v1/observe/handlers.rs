@@ -1,0 +1,285 @@
+//! Requests for the present state of the cluster.
+
+use std::hash::{DefaultHasher, Hash, Hasher};
+use std::sync::Arc;
+
+use axum::Json;
+use axum::extract::Path;
+use axum::http::header::{ETAG, IF_NONE_MATCH};
+use axum::http::{HeaderMap, HeaderValue, StatusCode, Uri};
+use axum::response::{IntoResponse, Response};
+use chronik_admin_types::v1::{
+    BackupStatus, CanStop, HealthReport, NodeView, Nodes, PartitionView, Partitions, RaftGroups, RaftView,
+    Scrubbed, TopicDetail, Topics,
+};
+use chronik_admin_types::{OperationView, Problem};
+use chronik_util::nearest;
+
+use super::query::{Query, check_consistency, cursor_of};
+use crate::api_error::ApiError;
+use crate::route::{Backend, CURSOR, LIMIT, Route, STALE};
+use chronik_status::select::{DEFAULT_LIMIT, select};
+use chronik_status::{ClusterSnapshot, views};
+
+/// The parameter that all these requests have.
+const CONSISTENCY: &str = "consistency";
+
+/// Returns the snapshot of the cluster, if it is consistent enough for the request.
+async fn look(backend: &Backend, query: &Query) -> Result<Arc<ClusterSnapshot>, ApiError> {
+    let snapshot = backend.cluster_snapshot().await?;
+    check_consistency(query, &snapshot)?;
+    Ok(snapshot)
+}
+
+/// Returns the running operation, if there is one.
+pub(super) fn running(operations: &[OperationView]) -> Option<&OperationView> {
+    operations.iter().find(|operation| !operation.state.is_finished())
+}
+
+pub(super) fn routes() -> Vec<Route> {
+    vec![
+        Route::json::<HealthReport>("cluster", "get", "/admin/v1/health")
+            .summary("Cluster health, with findings and remedies.")
+            .query(&[STALE])
+            .handler(health),
+        Route::json::<Nodes>("nodes", "get", "/admin/v1/nodes")
+            .summary("List nodes.")
+            .query(&[STALE])
+            .handler(nodes),
+        Route::json::<NodeView>("nodes", "get", "/admin/v1/nodes/{id}")
+            .summary("Describe a node.")
+            .query(&[STALE])
+            .handler(node),
+        Route::json::<CanStop>("nodes", "get", "/admin/v1/nodes/{id}/can-stop")
+            .summary("Whether this node can be stopped now without interrupting clients, and if not, why.")
+            .query(&[STALE])
+            .handler(can_stop),
+        Route::json::<Topics>("topics", "get", "/admin/v1/topics")
+            .summary("List topics.")
+            .query(&[STALE, ("internal", "true: include internal topics")])
+            .handler(topics),
+        Route::json::<TopicDetail>("topics", "get", "/admin/v1/topics/{topic}")
+            .summary("Describe a topic.")
+            .query(&[STALE])
+            .handler(topic),
+        Route::json::<Partitions>("partitions", "get", "/admin/v1/partitions")
+            .summary("List partitions, with filtering, sorting and paging.")
+            .query(&[
+                STALE,
+                ("topic", "filter by topic"),
+                ("node", "only partitions with a replica on this node"),
+                ("leader", "only partitions led by this node"),
+                ("state", "filter by state; comma-separated"),
+                ("sort", "name, lag, bytes or rate; a leading - reverses the order"),
+                LIMIT,
+                CURSOR,
+            ])
+            .headers(&[("If-None-Match", "the ETag of an earlier response: 304 if nothing changed")])
+            .handler(partitions),
+        Route::json::<PartitionView>("partitions", "get", "/admin/v1/partitions/{topic}/{partition}")
+            .summary("Describe a partition.")
+            .query(&[STALE])
+            .handler(partition),
+        Route::json::<BackupStatus>("partitions", "get", "/admin/v1/backup")
+            .summary("Backup status of the cluster.")
+            .query(&[STALE])
+            .handler(backup),
+        Route::json::<RaftGroups>("partitions", "get", "/admin/v1/raft")
+            .summary("List Raft groups with their followers.")
+            .query(&[STALE, ("topic", "filter by topic"), LIMIT, CURSOR])
+            .handler(raft_groups),
+        Route::json::<RaftView>("partitions", "get", "/admin/v1/raft/{name}")
+            .summary("Describe a Raft group.")
+            .query(&[STALE])
+            .handler(raft_group),
+    ]
+}
+
+async fn health(backend: Backend, uri: Uri) -> Result<Json<HealthReport>, ApiError> {
+    // The parameter is accepted but has no effect: health always answers.
+    Query::of(&uri, &[CONSISTENCY])?.is_stale()?;
+    let snapshot = backend.cluster_snapshot().await?;
+    let operations = backend.operations().await.map(|all| all.operations).unwrap_or_default();
+    let (nodes, partitions) = (views::nodes(&snapshot), views::partitions(&snapshot));
+    let report = views::health(&snapshot, &nodes, &partitions, running(&operations));
+    let scrubbed = Some(Scrubbed::of(&partitions));
+    Ok(Json(HealthReport { scrubbed, ..backend.remember(report, &snapshot) }))
+}
+
+async fn backup(backend: Backend, uri: Uri) -> Result<Json<BackupStatus>, ApiError> {
+    let snapshot = look(&backend, &Query::of(&uri, &[CONSISTENCY])?).await?;
+    Ok(Json(views::backup(&snapshot)))
+}
+
+async fn nodes(backend: Backend, uri: Uri) -> Result<Json<Nodes>, ApiError> {
+    let snapshot = look(&backend, &Query::of(&uri, &[CONSISTENCY])?).await?;
+    Ok(Json(Nodes { nodes: views::nodes(&snapshot) }))
+}
+
+async fn node(backend: Backend, Path(id): Path<String>, uri: Uri) -> Result<Json<NodeView>, ApiError> {
+    let snapshot = look(&backend, &Query::of(&uri, &[CONSISTENCY])?).await?;
+    let nodes = views::nodes(&snapshot);
+    let known: Vec<i32> = nodes.iter().map(|node| node.node_id).collect();
+    let found = nodes.into_iter().find(|node| id.parse() == Ok(node.node_id));
+    found.map(Json).ok_or_else(|| unknown_node(&id, &known))
+}
+
+async fn can_stop(backend: Backend, Path(id): Path<String>, uri: Uri) -> Result<Json<CanStop>, ApiError> {
+    let snapshot = look(&backend, &Query::of(&uri, &[CONSISTENCY])?).await?;
+    let answer = id.parse().ok().and_then(|node| views::can_stop(&snapshot, node));
+    let known = || snapshot.image.brokers().keys().copied().collect::<Vec<_>>();
+    answer.map(Json).ok_or_else(|| unknown_node(&id, &known()))
+}
+
+async fn topics(backend: Backend, uri: Uri) -> Result<Json<Topics>, ApiError> {
+    let query = Query::of(&uri, &[CONSISTENCY, "internal"])?;
+    let snapshot = look(&backend, &query).await?;
+    let mut topics = views::topics(&snapshot, &views::partitions(&snapshot));
+    if query.get("internal") != Some("true") {
+        topics.retain(|topic| !topic.internal);
+    }
+    Ok(Json(Topics { topics, missing_nodes: snapshot.missing.clone() }))
+}
+
+async fn topic(backend: Backend, Path(name): Path<String>, uri: Uri) -> Result<Json<TopicDetail>, ApiError> {
+    let snapshot = look(&backend, &Query::of(&uri, &[CONSISTENCY])?).await?;
+    let Some(topic) = snapshot.image.topic(&name) else { return Err(unknown_topic(&snapshot, &name)) };
+    let mut partition_views = views::partitions(&snapshot);
+    partition_views.retain(|partition| partition.topic == name);
+    let summary = views::topics(&snapshot, &partition_views).pop();
+    let summary = summary.ok_or_else(|| unknown_topic(&snapshot, &name))?;
+    Ok(Json(TopicDetail { summary, config: views::topic_config(topic, &snapshot.defaults), partition_views }))
+}
+
+async fn partitions(backend: Backend, headers: HeaderMap, uri: Uri) -> Result<Response, ApiError> {
+    let known = [CONSISTENCY, "topic", "node", "leader", "state", "sort", "limit", "cursor"];
+    let query = Query::of(&uri, &known)?;
+    let selection = query.selection()?;
+    let snapshot = look(&backend, &query).await?;
+    if let Some(topic) = selection.topic.as_ref().filter(|topic| snapshot.image.topic(topic).is_none()) {
+        return Err(unknown_topic(&snapshot, topic));
+    }
+    let page = select(views::partitions(&snapshot), &selection).ok_or_else(cursor_gone)?;
+    tagged(
+        &headers,
+        &Partitions {
+            partitions: page.partitions,
+            total: page.total as u64,
+            next_cursor: page.last.map(cursor_of),
+            missing_nodes: snapshot.missing.clone(),
+        },
+    )
+}
+
+/// Adds an `ETag`, and answers 304 if the client has the same response already. Ages that grow although
+/// nothing happens do not count as a difference.
+fn tagged(headers: &HeaderMap, answer: &Partitions) -> Result<Response, ApiError> {
+    let mut ageless = answer.clone();
+    ageless.partitions.iter_mut().for_each(views::forget_ages);
+    let body = serde_json::to_vec(&ageless).map_err(|e| internal(&e))?;
+    let mut hasher = DefaultHasher::new();
+    body.hash(&mut hasher);
+    let tag = format!("\"{:016x}\"", hasher.finish());
+    let is_known = headers.get(IF_NONE_MATCH).is_some_and(|known| known.as_bytes() == tag.as_bytes());
+    let mut response =
+        if is_known { StatusCode::NOT_MODIFIED.into_response() } else { Json(answer).into_response() };
+    if let Ok(tag) = HeaderValue::from_str(&tag) {
+        response.headers_mut().insert(ETAG, tag);
+    }
+    Ok(response)
+}
+
+async fn partition(
+    backend: Backend,
+    Path((topic, number)): Path<(String, String)>,
+    uri: Uri,
+) -> Result<Json<PartitionView>, ApiError> {
+    let snapshot = look(&backend, &Query::of(&uri, &[CONSISTENCY])?).await?;
+    let Some(known) = snapshot.image.topic(&topic) else { return Err(unknown_topic(&snapshot, &topic)) };
+    let count = known.partitions.len();
+    let found = views::partitions(&snapshot)
+        .into_iter()
+        .find(|view| view.topic == topic && number.parse() == Ok(view.partition));
+    found.map(Json).ok_or_else(|| {
+        let detail = format!("topic {topic} has no partition {}", shown(&number));
+        not_found("unknown_partition", detail, format!("its partitions are 0 to {}", count.saturating_sub(1)))
+    })
+}
+
+async fn raft_groups(backend: Backend, uri: Uri) -> Result<Json<RaftGroups>, ApiError> {
+    let query = Query::of(&uri, &[CONSISTENCY, "topic", "limit", "cursor"])?;
+    let (limit, after) = (query.limit(DEFAULT_LIMIT)?, query.get("cursor").map(str::to_owned));
+    let snapshot = look(&backend, &query).await?;
+    let mut groups = views::raft_groups(&snapshot);
+    if let Some(topic) = query.get("topic") {
+        groups.retain(|group| group.name.rsplit_once('-').is_some_and(|(of, _)| of == topic));
+    }
+    let total = groups.len();
+    let start = match &after {
+        Some(name) => groups.iter().position(|g| g.name == *name).ok_or_else(cursor_gone)? + 1,
+        None => 0,
+    };
+    let more = total - start > limit;
+    let groups: Vec<RaftView> = groups.into_iter().skip(start).take(limit).collect();
+    let next_cursor = groups.last().filter(|_| more).map(|group| group.name.clone());
+    Ok(Json(RaftGroups { groups, total: total as u64, next_cursor, missing_nodes: snapshot.missing.clone() }))
+}
+
+async fn raft_group(
+    backend: Backend,
+    Path(name): Path<String>,
+    uri: Uri,
+) -> Result<Json<RaftView>, ApiError> {
+    let snapshot = look(&backend, &Query::of(&uri, &[CONSISTENCY])?).await?;
+    let mut groups = views::raft_groups(&snapshot);
+    if let Some(place) = groups.iter().position(|group| group.name == name) {
+        return Ok(Json(groups.swap_remove(place)));
+    }
+    if views::is_group(&snapshot, &name) {
+        let detail = format!("no leader of the Raft group {name} is responding");
+        let hint = "see chronikctl health";
+        return Err(Problem::new(503, "leaderless", "No leader", detail, hint).into());
+    }
+    let known: Vec<&str> = groups.iter().map(|group| group.name.as_str()).collect();
+    let suggestion = nearest(&name, &known).map(|name| format!("did you mean {name}? ")).unwrap_or_default();
+    let hint = format!("{suggestion}see chronikctl raft list");
+    Err(not_found("unknown_group", format!("there is no Raft group {}", shown(&name)), hint))
+}
+
+fn cursor_gone() -> ApiError {
+    let detail = "the item that the cursor refers to is no longer in the list";
+    ApiError::invalid_request(
+        StatusCode::BAD_REQUEST,
+        detail,
+        "request the first page again, without a cursor",
+    )
+}
+
+fn unknown_node(id: &str, known: &[i32]) -> ApiError {
+    let known: Vec<String> = known.iter().map(ToString::to_string).collect();
+    let hint = format!("the nodes are {}", known.join(", "));
+    not_found("unknown_node", format!("there is no node {}", shown(id)), hint)
+}
+
+fn unknown_topic(snapshot: &ClusterSnapshot, name: &str) -> ApiError {
+    let known: Vec<&str> = snapshot.image.topics().map(|topic| topic.name.as_str()).collect();
+    let hint = match nearest(name, &known) {
+        Some(name) => format!("did you mean {name}?"),
+        None => "see chronikctl topic list".to_owned(),
+    };
+    not_found("unknown_topic", format!("there is no topic {}", shown(name)), hint)
+}
+
+/// Shortens text from the caller for an error message.
+fn shown(text: &str) -> String {
+    text.chars().take(100).collect()
+}
+
+fn not_found(code: &str, detail: String, hint: String) -> ApiError {
+    Problem::new(404, code, "Not Found", detail, hint).into()
+}
+
+pub(super) fn internal(error: &dyn std::fmt::Display) -> ApiError {
+    let hint = "report this as a bug in Chronik";
+    Problem::new(500, "internal", "Internal Server Error", error.to_string(), hint).into()
+}

@@ -1,0 +1,21 @@
+//! Changes the keys of the admin API.
+
+use chronik_common::admin::Problem;
+use tokio::time::Instant;
+
+use super::Access;
+use crate::errors::{TIMEOUT, problem};
+use chronik_metadata::{Command, MetadataImage};
+
+impl Access {
+    /// Proposes a change of the keys, and waits until this node knows it, so that the next request to this node sees the change.
+    pub(crate) async fn change_keys(
+        &self,
+        command: Command,
+        known: impl Fn(&MetadataImage) -> bool,
+    ) -> Result<(), Problem> {
+        self.context.metadata.propose(command, TIMEOUT).await.map_err(|error| problem(&error))?;
+        self.context.metadata.wait_for(Instant::now() + TIMEOUT, known).await;
+        Ok(())
+    }
+}

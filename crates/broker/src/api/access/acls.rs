@@ -1,0 +1,53 @@
+//! ACLs in the admin API.
+
+use std::collections::BTreeSet;
+
+use chronik_acl::{Binding, Filter};
+use chronik_common::admin::v1::{AclEntry, AclFilter, Acls as KnownAcls};
+
+use crate::Node;
+use crate::access::acls::{MAX_CHANGES, check_new};
+use crate::errors::{problem, refusal};
+use chronik_admin::{AclStore, Answer};
+use chronik_cluster::ProposalError;
+
+/// The lists as operators see and change them, through the admin API.
+impl AclStore for Node {
+    fn known_acls(&self, filter: AclFilter) -> KnownAcls {
+        let (image, filter) = (self.context.metadata.image(), Filter::from(filter));
+        let selected = || image.acls().iter().filter(|binding| filter.matches(binding));
+        let settings = self.access.acl_settings();
+        KnownAcls {
+            applied: settings.is_some(),
+            super_users: settings
+                .map_or_else(Vec::new, |settings| settings.super_users.iter().cloned().collect()),
+            acls: selected().take(MAX_CHANGES).cloned().map(AclEntry::from).collect(),
+            count: selected().count() as u64,
+        }
+    }
+
+    fn create_acls(&self, acls: Vec<AclEntry>) -> Answer<()> {
+        let (access, bindings) =
+            (self.access.clone(), acls.into_iter().map(Binding::from).collect::<Vec<_>>());
+        Box::pin(async move {
+            bindings.iter().try_for_each(check_new).map_err(|error| refusal(&error))?;
+            let created: Result<(), ProposalError> = access.add_acls(bindings).await.into_iter().collect();
+            created.map_err(|error| problem(&error))
+        })
+    }
+
+    fn select_acls(&self, filters: Vec<AclFilter>) -> Answer<Vec<AclEntry>> {
+        let (access, filters) =
+            (self.access.clone(), filters.into_iter().map(Filter::from).collect::<Vec<_>>());
+        Box::pin(async move {
+            let selected = access.removable_acls(filters).await.map_err(|error| problem(&error))?;
+            let selected: BTreeSet<Binding> = selected.into_iter().flatten().collect();
+            Ok(selected.into_iter().map(AclEntry::from).collect())
+        })
+    }
+
+    fn delete_acls(&self, acls: Vec<AclEntry>) -> Answer<()> {
+        let (access, bindings) = (self.access.clone(), acls.into_iter().map(Binding::from).collect());
+        Box::pin(async move { access.delete_known(bindings).await.map_err(|error| problem(&error)) })
+    }
+}

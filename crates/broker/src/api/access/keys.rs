@@ -1,0 +1,54 @@
+//! The keys of the admin API.
+
+use chronik_common::admin::v1::KeyView;
+
+use crate::Node;
+use chronik_admin::{Answer, KeyStore, StoredKey};
+use chronik_metadata::{AccessKey, AdminKey, Command, FIRST_KEY, MetadataImage};
+
+impl KeyStore for Node {
+    fn key(&self, id: &str) -> Option<StoredKey> {
+        let image = self.context.metadata.image();
+        let key = image.keys().get(id)?;
+        Some(StoredKey { view: view(key), hash: key.hash.clone() })
+    }
+
+    fn keys(&self) -> Vec<KeyView> {
+        self.context.metadata.image().keys().values().map(view).collect()
+    }
+
+    fn create_key(&self, key: StoredKey) -> Answer<()> {
+        let StoredKey { view, hash } = key;
+        let KeyView { id, name, role, created_at_ms, created_by } = view;
+        let key = AccessKey {
+            id,
+            name,
+            role,
+            hash,
+            created_at_ms: created_at_ms.unwrap_or_default(),
+            created_by: created_by.unwrap_or_default(),
+        };
+        let (access, id) = (self.access.clone(), key.id.clone());
+        let valid = move |image: &MetadataImage| image.keys().contains_key(&id);
+        Box::pin(async move { access.change_keys(Command::CreateKey { key }, valid).await })
+    }
+
+    fn revoke_key(&self, id: String) -> Answer<()> {
+        let (access, gone) = (self.access.clone(), id.clone());
+        let revoked = move |image: &MetadataImage| match gone.as_str() {
+            FIRST_KEY => image.admin_key().is_some_and(AdminKey::is_revoked),
+            gone => !image.keys().contains_key(gone),
+        };
+        Box::pin(async move { access.change_keys(Command::RevokeKey { id }, revoked).await })
+    }
+}
+
+fn view(key: &AccessKey) -> KeyView {
+    KeyView {
+        id: key.id.clone(),
+        name: key.name.clone(),
+        role: key.role,
+        created_at_ms: Some(key.created_at_ms),
+        created_by: Some(key.created_by.clone()),
+    }
+}

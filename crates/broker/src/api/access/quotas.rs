@@ -1,0 +1,47 @@
+//! Client quotas, as Kafka's port and the admin API change them.
+
+use std::collections::BTreeMap;
+
+use chronik_common::admin::Problem;
+use chronik_common::admin::v1::{QuotaEntity, QuotaView};
+use chronik_quota::{Entity, Limits, QuotaChange};
+
+use crate::Node;
+use crate::errors::{problem, unprocessable};
+use chronik_admin::{Answer, QuotaStore};
+
+impl QuotaStore for Node {
+    fn known_quotas(&self) -> Vec<QuotaView> {
+        let image = self.context.metadata.image();
+        image.quotas().iter().map(|(entity, limits)| view(entity, limits)).collect()
+    }
+
+    fn alter_quota(&self, entity: QuotaEntity, limits: BTreeMap<String, Option<f64>>) -> Answer<QuotaView> {
+        let access = self.access.clone();
+        Box::pin(async move {
+            let entity = Entity::new(entity).map_err(|invalid| refusal(&invalid))?;
+            let change =
+                |(name, limit): (&String, &Option<f64>)| QuotaChange::new(entity.clone(), name, *limit);
+            let changes =
+                limits.iter().map(change).collect::<Result<_, _>>().map_err(|invalid| refusal(&invalid))?;
+            access.change_quotas(changes, false).await.map_err(|error| problem(&error))?;
+            let image = access.context.metadata.image();
+            let left = image.quotas().iter().find(|(known, _)| **known == entity);
+            Ok(left.map_or_else(|| view(&entity, &Limits::new()), |(entity, limits)| view(entity, limits)))
+        })
+    }
+}
+
+fn view(entity: &Entity, limits: &Limits) -> QuotaView {
+    QuotaView {
+        entity: entity
+            .parts()
+            .map(|(kind, name)| (kind.name().to_owned(), name.map(str::to_owned)))
+            .collect(),
+        limits: limits.iter().map(|(key, limit)| (key.name().to_owned(), limit.a_second())).collect(),
+    }
+}
+
+fn refusal(invalid: &dyn std::error::Error) -> Problem {
+    unprocessable("invalid_request", invalid.to_string(), "see chronikctl quota set --help")
+}

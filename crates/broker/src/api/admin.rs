@@ -1,0 +1,286 @@
+//! The admin adapter: the node as the backend of the admin API, and request forwarding to other nodes.
+//!
+//! Answers about the cluster come from the replicated metadata and from the nodes' reports, so any surviving
+//! node can give them.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use chronik_common::admin::v1::{
+    AbortTransactionRequest, AbortedTransaction, AlterTopicRequest, ArchivedClusters, ConfigView,
+    CreateTopicRequest, DeleteGroupRequest, DeleteTopicRequest, DeletedTopics, DrainAnswer, DrainRequest,
+    GroupAnswer, GroupDetail, Groups, HealthReport, MoveReplicasRequest, Past, PromoteRequest, Promoted,
+    RecoveryAnswer, RecoveryRequest, ResetOffsetsAnswer, ResetOffsetsRequest, RestoreAnswer, RestoreRequest,
+    TopicAnswer, TopicClients, TransferLeaderAnswer, TransferLeaderRequest, UndeleteTopicRequest,
+    UnfinishedTransactions, VerifiedLog,
+};
+use chronik_common::admin::{
+    AddNodeAnswer, AddNodeRequest, Health, Members, OperationView, Operations, RebalanceRequest,
+    RemoveNodeRequest, Status, StorageReport,
+};
+use futures::future::BoxFuture;
+
+use crate::Node;
+use chronik_admin::{Act, AdminBackend, Answer, FirstKey, MetricsSnapshot, Neighbours, Observe};
+use chronik_cluster::calls::{Call, Message, Method};
+use chronik_history::{Page, Recalled, Wanted};
+use chronik_status::ClusterSnapshot;
+
+impl Act for Node {
+    fn create_topic(&self, request: CreateTopicRequest) -> Answer<TopicAnswer> {
+        let topics = self.topic_changes.clone();
+        Box::pin(async move { topics.create_topic(request).await })
+    }
+
+    fn alter_topic(&self, topic: String, request: AlterTopicRequest) -> Answer<TopicAnswer> {
+        let topics = self.topic_changes.clone();
+        Box::pin(async move { topics.alter_topic(topic, request).await })
+    }
+
+    fn delete_topic(&self, topic: String, request: DeleteTopicRequest) -> Answer<TopicAnswer> {
+        let topics = self.topic_changes.clone();
+        Box::pin(async move { topics.delete_topic(topic, request).await })
+    }
+
+    fn deleted_topics(&self) -> Answer<DeletedTopics> {
+        let topics = self.topic_changes.clone();
+        Box::pin(async move { Ok(topics.deleted_topics()) })
+    }
+
+    fn undelete_topic(&self, topic: String, request: UndeleteTopicRequest) -> Answer<TopicAnswer> {
+        let topics = self.topic_changes.clone();
+        Box::pin(async move { topics.undelete_topic(topic, request).await })
+    }
+
+    fn topic_clients(&self, topic: String) -> Answer<TopicClients> {
+        let topics = self.topic_changes.clone();
+        Box::pin(async move { topics.topic_clients(topic).await })
+    }
+
+    fn transfer_leader(
+        &self,
+        topic: String,
+        partition: i32,
+        request: TransferLeaderRequest,
+    ) -> Answer<TransferLeaderAnswer> {
+        let placement = self.placement.clone();
+        Box::pin(async move { placement.transfer_leader(topic, partition, request).await })
+    }
+
+    fn move_replicas(
+        &self,
+        topic: String,
+        partition: i32,
+        expected_epoch: Option<i32>,
+        request: MoveReplicasRequest,
+    ) -> Answer<OperationView> {
+        let placement = self.placement.clone();
+        Box::pin(async move { placement.move_replicas(&topic, partition, expected_epoch, request).await })
+    }
+
+    fn recover(&self, request: RecoveryRequest) -> Answer<RecoveryAnswer> {
+        let placement = self.placement.clone();
+        Box::pin(async move { placement.recover(request).await })
+    }
+
+    fn archived_clusters(&self) -> Answer<ArchivedClusters> {
+        let archive = self.archive.clone();
+        Box::pin(async move { archive.clusters().await })
+    }
+
+    fn verify_backup(&self, topic: String, partition: i32, from: i64) -> Answer<VerifiedLog> {
+        let archive = self.archive.clone();
+        Box::pin(async move { archive.verify(&topic, partition, from).await })
+    }
+
+    fn restore(&self, request: RestoreRequest, by: chronik_admin::Requester) -> Answer<RestoreAnswer> {
+        let archive = self.archive.clone();
+        Box::pin(async move { archive.restore(request, by).await })
+    }
+
+    fn promote(&self, request: PromoteRequest) -> Answer<Promoted> {
+        let archive = self.archive.clone();
+        Box::pin(async move { archive.promote(request).await })
+    }
+
+    fn drain(&self, node: i32, drained: bool, request: DrainRequest) -> Answer<DrainAnswer> {
+        let placement = self.placement.clone();
+        Box::pin(async move { placement.drain(node, drained, request.dry_run).await })
+    }
+
+    fn list_groups(&self) -> Answer<Groups> {
+        let groups = self.consumer_groups.clone();
+        Box::pin(async move { Ok(groups.list_groups().await) })
+    }
+
+    fn describe_group(&self, group: String) -> Answer<GroupDetail> {
+        let groups = self.consumer_groups.clone();
+        Box::pin(async move { groups.describe_group(&group).await })
+    }
+
+    fn reset_offsets(&self, group: String, request: ResetOffsetsRequest) -> Answer<ResetOffsetsAnswer> {
+        let groups = self.consumer_groups.clone();
+        Box::pin(async move { groups.reset_offsets(group, request).await })
+    }
+
+    fn delete_group(&self, group: String, request: DeleteGroupRequest) -> Answer<GroupAnswer> {
+        let groups = self.consumer_groups.clone();
+        Box::pin(async move { groups.delete_group(group, request.dry_run).await })
+    }
+
+    fn list_transactions(&self) -> Answer<UnfinishedTransactions> {
+        let transactions = self.transactions.clone();
+        Box::pin(async move { Ok(transactions.list_transactions().await) })
+    }
+
+    fn abort_transaction(&self, request: AbortTransactionRequest) -> Answer<AbortedTransaction> {
+        let transactions = self.transactions.clone();
+        Box::pin(async move { transactions.abort_transaction(request).await })
+    }
+}
+
+impl Observe for Node {
+    fn cluster_snapshot(&self) -> Answer<Arc<ClusterSnapshot>> {
+        let status = self.status.clone();
+        Box::pin(async move { Ok(status.cluster_snapshot().await) })
+    }
+
+    fn remember(&self, report: HealthReport, cluster_snapshot: &ClusterSnapshot) -> HealthReport {
+        self.status.remember_health(report, cluster_snapshot)
+    }
+
+    fn past(&self) -> BoxFuture<'static, Past> {
+        let status = self.status.clone();
+        Box::pin(async move { status.recall_past().await })
+    }
+
+    fn recall(&self, wanted: Wanted) -> BoxFuture<'static, Recalled> {
+        let history = self.history.clone();
+        Box::pin(async move { history.recall(wanted).await })
+    }
+
+    fn follow(&self, from: Option<i64>) -> BoxFuture<'static, Page> {
+        let history = self.history.clone();
+        Box::pin(async move { history.follow(from).await })
+    }
+}
+
+impl AdminBackend for Node {
+    fn health(&self) -> Health {
+        self.status.health()
+    }
+
+    fn status(&self) -> Status {
+        self.status.status()
+    }
+
+    fn members(&self) -> Members {
+        self.status.members()
+    }
+
+    fn first_key(&self) -> FirstKey {
+        if let Some(key) = &self.context.config.admin_api_key {
+            return FirstKey::Configured(key.clone());
+        }
+        match self.context.metadata.image().admin_key() {
+            Some(key) if key.is_revoked() => FirstKey::Revoked,
+            Some(key) => key.reveal().parse().map_or(FirstKey::Unknown, FirstKey::Drawn),
+            None => FirstKey::Unknown,
+        }
+    }
+
+    fn metrics(&self) -> BoxFuture<'static, MetricsSnapshot> {
+        let status = self.status.clone();
+        Box::pin(async move { status.metrics().await })
+    }
+
+    fn add_node(&self, request: AddNodeRequest) -> Answer<AddNodeAnswer> {
+        let placement = self.placement.clone();
+        Box::pin(async move { placement.add_node(request).await })
+    }
+
+    fn remove_node(&self, request: RemoveNodeRequest) -> Answer<OperationView> {
+        let placement = self.placement.clone();
+        Box::pin(async move { placement.remove_node(request).await })
+    }
+
+    fn rebalance(&self, request: RebalanceRequest) -> Answer<OperationView> {
+        let placement = self.placement.clone();
+        Box::pin(async move { placement.rebalance(request).await })
+    }
+
+    fn operations(&self) -> Answer<Operations> {
+        let placement = self.placement.clone();
+        Box::pin(async move { Ok(placement.operations().await) })
+    }
+
+    fn operation(&self, id: u64) -> Answer<OperationView> {
+        let placement = self.placement.clone();
+        Box::pin(async move { placement.operation(id).await })
+    }
+
+    fn cancel_operation(&self, id: u64) -> Answer<OperationView> {
+        let placement = self.placement.clone();
+        Box::pin(async move { placement.cancel_operation(id).await })
+    }
+
+    fn config(&self) -> ConfigView {
+        self.context.config.view()
+    }
+
+    fn last_lines(&self) -> Vec<String> {
+        self.last_lines.all()
+    }
+
+    fn storage(&self) -> Answer<StorageReport> {
+        let status = self.status.clone();
+        Box::pin(async move { Ok(status.storage().await) })
+    }
+}
+
+/// A request of the admin API that another node has authenticated and passes on. Only the admin API knows what the bytes mean.
+pub(crate) struct AdminRequest {
+    pub(crate) head: Bytes,
+    pub(crate) body: Bytes,
+}
+
+impl Call for AdminRequest {
+    const METHOD: Method = Method::Admin;
+    type Reply = Bytes;
+
+    fn encode(self) -> Result<Message, String> {
+        Ok(Message { header: self.head, body: vec![self.body] })
+    }
+
+    fn decode(message: Message) -> Result<Self, String> {
+        Ok(Self { head: message.header, body: message.body.into_iter().next().unwrap_or_default() })
+    }
+
+    fn encode_reply(reply: Bytes) -> Result<Bytes, String> {
+        Ok(reply)
+    }
+
+    fn decode_reply(reply: Bytes) -> Result<Bytes, String> {
+        Ok(reply)
+    }
+}
+
+impl Neighbours for Node {
+    fn node_id(&self) -> i32 {
+        self.context.id()
+    }
+
+    fn members_alive(&self) -> Vec<(i32, bool)> {
+        let image = self.context.metadata.image();
+        image
+            .brokers()
+            .keys()
+            .map(|id| (*id, *id == self.context.id() || self.context.liveness.is_alive(*id)))
+            .collect()
+    }
+
+    fn pass_on(&self, node: i32, head: Bytes, body: Bytes) -> BoxFuture<'static, Result<Bytes, String>> {
+        let call = self.context.caller.call(node, AdminRequest { head, body });
+        Box::pin(async move { call.await.map_err(|error| error.to_string()) })
+    }
+}

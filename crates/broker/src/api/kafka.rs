@@ -1,0 +1,417 @@
+//! The Kafka adapter: the node as the Kafka layer's [`Backend`].
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use chronik_acl::{Authorizer, Binding, Filter};
+use chronik_quota::{QuotaChange, Quotas};
+use kafka_protocol::error::ResponseError;
+use kafka_protocol::messages::{
+    DeleteGroupsRequest, DeleteGroupsResponse, OffsetDeleteRequest, OffsetDeleteResponse,
+};
+use uuid::Uuid;
+
+use crate::Node;
+use crate::errors::failure;
+use crate::records::{FetchWatch, Pipeline};
+use crate::state_topic::StateTopic;
+use chronik_coordinator::GroupRequest;
+use chronik_kafka::backend::{
+    AlterConfig, Backend, BrokerInfo, Client, ClusterInfo, ConfigChange, ConfigEntry, ConfigResource,
+    Coordinated, CreatedTopic, DeletedTopic, EpochEnd, Failure, FoundOffset, GroupApi, Identity, LogDir,
+    MorePartitions, NewTopic, OffsetQuery, ProduceOptions, ProduceOutcome, ProducerIdentity, Quorum,
+    ReadOutcome, ReadRequest, Reassign, Reassignment, Settings, TopicInfo, TopicRef, WatchPoint,
+};
+use chronik_kafka::{AuditCounter, Clients};
+
+impl Backend for Node {
+    type Watch = FetchWatch;
+    type Connection = Pipeline;
+
+    fn cluster(&self, listener: &str) -> Arc<ClusterInfo> {
+        Arc::new(self.topics.cluster_info(listener))
+    }
+
+    fn is_registered(&self, broker: i32) -> bool {
+        self.context.metadata.image().broker(broker).is_some()
+    }
+
+    fn describe_quorum(&self) -> impl Future<Output = Option<Quorum>> + Send + 'static {
+        let status = self.status.clone();
+        async move { status.quorum().await }
+    }
+
+    fn is_cut_off(&self) -> bool {
+        !self.context.metadata.hears_a_majority()
+    }
+
+    fn authorizer(&self) -> Option<Arc<Authorizer>> {
+        self.access.acl_authorizer()
+    }
+
+    fn audit_counter(&self) -> &Arc<AuditCounter> {
+        &self.audit.counter
+    }
+
+    fn clients(&self) -> &Clients {
+        &self.clients
+    }
+
+    fn acls(&self, filter: &Filter) -> Vec<Binding> {
+        self.access.selected_acls(filter)
+    }
+
+    fn create_acls(
+        &self,
+        by: Identity,
+        bindings: Vec<Binding>,
+    ) -> impl Future<Output = Vec<Result<(), Failure>>> + Send + 'static {
+        let node = self.clone();
+        async move {
+            let notes =
+                bindings.iter().map(|binding| node.audit.note(&by, "acl.create", binding.to_string(), false));
+            let notes: Vec<_> = notes.collect();
+            let created = node.access.add_acls(bindings).await.into_iter();
+            let created: Vec<Result<(), Failure>> = created.map(|one| one.map_err(failure)).collect();
+            for (note, created) in notes.into_iter().zip(&created) {
+                node.audit.end_all(vec![note], created);
+            }
+            created
+        }
+    }
+
+    fn delete_acls(
+        &self,
+        by: Identity,
+        filters: Vec<Filter>,
+    ) -> impl Future<Output = Result<Vec<Vec<Binding>>, Failure>> + Send + 'static {
+        let access = self.access.clone();
+        async move { access.remove_acls(&by, filters).await }
+    }
+
+    fn quotas(&self) -> Arc<Quotas> {
+        self.context.metadata.image().quotas().clone()
+    }
+
+    fn alter_quotas(
+        &self,
+        by: Identity,
+        changes: Vec<QuotaChange>,
+        validate_only: bool,
+    ) -> impl Future<Output = Result<(), Failure>> + Send + 'static {
+        let node = self.clone();
+        async move {
+            let entities: BTreeSet<_> = changes.iter().map(|change| change.entity.to_string()).collect();
+            let notes =
+                entities.into_iter().map(|entity| node.audit.note(&by, "quota.set", entity, validate_only));
+            let notes = notes.collect();
+            let altered = node.access.change_quotas(changes, validate_only).await.map_err(failure);
+            node.audit.end_all(notes, &altered);
+            altered
+        }
+    }
+
+    fn settings(&self) -> Settings {
+        let config = &self.context.config;
+        Settings {
+            auto_create_topics: config.auto_create_topics,
+            num_partitions: config.num_partitions,
+            ..Settings::default()
+        }
+    }
+
+    fn topics(&self) -> Vec<Arc<TopicInfo>> {
+        self.topics.all_topics()
+    }
+
+    fn topic(&self, name: &str) -> Option<Arc<TopicInfo>> {
+        self.context.metadata.image().topic(name).map(|t| self.topics.topic_info(t))
+    }
+
+    fn topic_by_id(&self, id: Uuid) -> Option<Arc<TopicInfo>> {
+        self.context.metadata.image().topic_by_id(&id).map(|t| self.topics.topic_info(t))
+    }
+
+    fn auto_create(
+        &self,
+        by: Identity,
+        names: Vec<String>,
+    ) -> impl Future<Output = Vec<Result<(), ResponseError>>> + Send + 'static {
+        let topics = self.topics.clone();
+        async move { topics.auto_create_topics(&by, names).await }
+    }
+
+    fn produce(
+        &self,
+        conn: &Arc<Pipeline>,
+        topic: Arc<TopicInfo>,
+        partition: i32,
+        records: Bytes,
+        options: ProduceOptions,
+    ) -> impl Future<Output = ProduceOutcome> + Send + 'static {
+        self.records.produce(conn, &topic, partition, records, options)
+    }
+
+    fn read(
+        &self,
+        topic: Arc<TopicInfo>,
+        request: ReadRequest,
+    ) -> impl Future<Output = ReadOutcome> + Send + 'static {
+        let records = self.records.clone();
+        async move { records.read(&topic, request).await }
+    }
+
+    fn watch(&self, points: Vec<WatchPoint>) -> FetchWatch {
+        self.records.watch(points)
+    }
+
+    fn list_offset(
+        &self,
+        conn: &Arc<Pipeline>,
+        topic: Arc<TopicInfo>,
+        query: OffsetQuery,
+    ) -> impl Future<Output = Result<FoundOffset, ResponseError>> + Send + 'static {
+        let (records, conn) = (self.records.clone(), conn.clone());
+        async move { records.list_offset(&conn, &topic, query).await }
+    }
+
+    fn offset_for_leader_epoch(
+        &self,
+        topic: Arc<TopicInfo>,
+        partition: i32,
+        current_leader_epoch: Option<i32>,
+        leader_epoch: i32,
+    ) -> impl Future<Output = Result<EpochEnd, ResponseError>> + Send + 'static {
+        let records = self.records.clone();
+        async move { records.offset_for_leader_epoch(&topic, partition, current_leader_epoch, leader_epoch) }
+    }
+
+    fn create_topics(
+        &self,
+        by: Identity,
+        topics: Vec<NewTopic>,
+        validate_only: bool,
+        timeout: Duration,
+    ) -> impl Future<Output = Vec<Result<CreatedTopic, Failure>>> + Send + 'static {
+        let node = self.clone();
+        async move {
+            let mut results = Vec::with_capacity(topics.len());
+            for topic in topics {
+                let object = format!("topic {}", topic.name);
+                let created = node.topics.create_for_client(topic, validate_only, timeout);
+                results.push(node.audit.audited(&by, "topic.create", object, validate_only, created).await);
+                if validate_only {
+                    // Validation awaits nothing, and planning thousands of partitions takes a while: let other tasks run.
+                    tokio::task::yield_now().await;
+                }
+            }
+            results
+        }
+    }
+
+    fn delete_topics(
+        &self,
+        by: Identity,
+        topics: Vec<TopicRef>,
+        timeout: Duration,
+    ) -> impl Future<Output = Vec<Result<DeletedTopic, Failure>>> + Send + 'static {
+        let node = self.clone();
+        async move {
+            let mut results = Vec::with_capacity(topics.len());
+            for topic in topics {
+                let object = format!("topic {}", topic_name(&node, &topic));
+                let deleted = node.topics.delete_for_client(topic, timeout);
+                results.push(node.audit.audited(&by, "topic.delete", object, false, deleted).await);
+            }
+            results
+        }
+    }
+
+    fn create_partitions(
+        &self,
+        by: Identity,
+        topics: Vec<MorePartitions>,
+        validate_only: bool,
+        timeout: Duration,
+    ) -> impl Future<Output = Vec<Result<(), Failure>>> + Send + 'static {
+        let node = self.clone();
+        async move {
+            let mut results = Vec::with_capacity(topics.len());
+            for topic in topics {
+                let object = format!("topic {}", topic.topic);
+                let grown = node.topics.create_partitions(topic, validate_only, timeout);
+                let (what, sets) = (("topic.alter", object), vec!["partitions".to_owned()]);
+                results.push(node.audit.audited_values(&by, what, Some(sets), validate_only, grown).await);
+            }
+            results
+        }
+    }
+
+    fn describe_configs(
+        &self,
+        resources: Vec<ConfigResource>,
+    ) -> impl Future<Output = Vec<Result<Vec<ConfigEntry>, Failure>>> + Send + 'static {
+        let results = resources.iter().map(|r| self.topics.describe_config(r)).collect();
+        std::future::ready(results)
+    }
+
+    fn delete_records(
+        &self,
+        by: Identity,
+        topic: Arc<TopicInfo>,
+        partition: i32,
+        offset: i64,
+        timeout: Duration,
+    ) -> impl Future<Output = Result<i64, ResponseError>> + Send + 'static {
+        let node = self.clone();
+        async move {
+            let deletion = node.records.delete_records(topic.id, partition, offset, timeout);
+            node.audit.delete_records(&by, &topic.name, deletion).await
+        }
+    }
+
+    fn alter_configs(
+        &self,
+        by: Identity,
+        changes: Vec<AlterConfig>,
+        validate_only: bool,
+    ) -> impl Future<Output = Vec<Result<(), Failure>>> + Send + 'static {
+        let node = self.clone();
+        async move {
+            let mut results = Vec::with_capacity(changes.len());
+            for change in changes {
+                let object = configured(&change.resource);
+                let sets = match &change.change {
+                    ConfigChange::Incremental(set) => {
+                        Some(set.iter().map(|(name, _)| name.clone()).collect())
+                    }
+                    ConfigChange::Replace(_) => None,
+                };
+                let what = match change.resource {
+                    ConfigResource::Topic(_) => ("topic.alter", object),
+                    ConfigResource::Broker(_) => ("node.alter", object),
+                };
+                let altered = node.topics.alter_config(change, validate_only);
+                results.push(node.audit.audited_values(&by, what, sets, validate_only, altered).await);
+            }
+            results
+        }
+    }
+
+    fn alter_reassignments(
+        &self,
+        by: Identity,
+        changes: Vec<Reassign>,
+        allow_replication_factor_change: bool,
+        timeout: Duration,
+    ) -> impl Future<Output = Vec<Result<(), Failure>>> + Send + 'static {
+        let node = self.clone();
+        async move {
+            let mut results = Vec::with_capacity(changes.len());
+            for change in changes {
+                let object = format!("partition {}-{}", change.topic.name, change.partition);
+                let reassigned = node.placement.reassign(change, allow_replication_factor_change, timeout);
+                results.push(node.audit.audited(&by, "replicas.move", object, false, reassigned).await);
+            }
+            results
+        }
+    }
+
+    fn list_reassignments(&self) -> Vec<Reassignment> {
+        self.placement.list_reassignments()
+    }
+
+    fn elect_leaders(
+        &self,
+        by: Identity,
+        partitions: Vec<(Arc<TopicInfo>, i32)>,
+        timeout: Duration,
+    ) -> impl Future<Output = Vec<Result<(), Failure>>> + Send + 'static {
+        let placement = self.placement.clone();
+        async move { placement.elect_leaders(&by, partitions, timeout).await }
+    }
+
+    fn log_dir(&self) -> impl Future<Output = LogDir> + Send + 'static {
+        let status = self.status.clone();
+        async move { status.log_dir().await }
+    }
+
+    fn init_producer_id(
+        &self,
+    ) -> impl Future<Output = Result<ProducerIdentity, ResponseError>> + Send + 'static {
+        let topics = self.topics.clone();
+        async move { topics.next_producer_id().await }
+    }
+
+    fn find_coordinators(
+        &self,
+        listener: Arc<str>,
+        kind: Coordinated,
+        keys: Vec<String>,
+    ) -> impl Future<Output = Vec<Result<BrokerInfo, Failure>>> + Send + 'static {
+        let topics = self.topics.clone();
+        async move { topics.find_coordinators(&listener, kind, &keys).await }
+    }
+}
+
+/// The coordinator answers most requests of consumer groups directly.
+impl<R: GroupRequest<StateTopic>> GroupApi<R> for Node {
+    fn ask_coordinator(
+        &self,
+        client: Client,
+        request: R,
+    ) -> impl Future<Output = R::Response> + Send + 'static {
+        let groups = self.consumer_groups.clone();
+        async move {
+            let Client { id, host, api_version, .. } = client;
+            let client = chronik_coordinator::Client { id: &id, host: &host, api_version };
+            request.answered_by(&groups.coordinator, client).await
+        }
+    }
+}
+
+/// Deleting groups is recorded in the audit log.
+impl GroupApi<DeleteGroupsRequest> for Node {
+    fn ask_coordinator(
+        &self,
+        client: Client,
+        request: DeleteGroupsRequest,
+    ) -> impl Future<Output = DeleteGroupsResponse> + Send + 'static {
+        let groups = self.consumer_groups.clone();
+        async move { groups.delete_groups(&client.identity, request).await }
+    }
+}
+
+/// Deleting offsets is recorded in the audit log.
+impl GroupApi<OffsetDeleteRequest> for Node {
+    fn ask_coordinator(
+        &self,
+        client: Client,
+        request: OffsetDeleteRequest,
+    ) -> impl Future<Output = OffsetDeleteResponse> + Send + 'static {
+        let groups = self.consumer_groups.clone();
+        async move { groups.delete_offsets(&client.identity, request).await }
+    }
+}
+
+/// The name of a topic, or its id if no topic has that id.
+fn topic_name(node: &Node, topic: &TopicRef) -> String {
+    match topic {
+        TopicRef::Name(name) => name.clone(),
+        TopicRef::Id(id) => {
+            let image = node.context.metadata.image();
+            image.topic_by_id(id).map_or_else(|| id.to_string(), |topic| topic.name.clone())
+        }
+    }
+}
+
+/// Names what a configuration belongs to, for the audit log.
+fn configured(resource: &ConfigResource) -> String {
+    match resource {
+        ConfigResource::Topic(name) => format!("topic {name}"),
+        ConfigResource::Broker(Some(id)) => format!("node {id}"),
+        ConfigResource::Broker(None) => "all nodes".to_owned(),
+    }
+}

@@ -1,0 +1,45 @@
+//! Maps the calls from other nodes to the services that answer them.
+
+use chronik_admin::Api;
+use chronik_cluster::calls::Handlers;
+
+use super::admin::AdminRequest;
+use crate::Node;
+use crate::groups::ConsumerGroups;
+use crate::history::History;
+use crate::maintenance::Maintenance;
+use crate::placement::Placement;
+use crate::records::Records;
+use crate::status::StatusService;
+use crate::topic_changes::TopicChanges;
+use crate::transactions::Transactions;
+
+/// Lets the services answer calls from other nodes. Calls about the metadata are answered already, and `serve_admin` adds those
+/// of the admin API.
+pub(crate) fn serve(node: &Node, handlers: &Handlers) {
+    handlers.serve(&node.records, Records::append_forwarded);
+    handlers.serve(&node.records, Records::look_up_forwarded);
+    handlers.serve(&node.records, Records::delete_forwarded);
+    handlers.serve(&node.records, Records::undelete_forwarded);
+    handlers.serve(&node.placement, Placement::hand_over_for_peer);
+    handlers.serve(&node.placement, Placement::report);
+    handlers.serve(&node.placement, Placement::report_logs);
+    handlers.serve(&node.consumer_groups, ConsumerGroups::handle_group_query);
+    handlers.serve(&node.transactions, Transactions::register_here);
+    handlers.serve(&node.transactions, Transactions::write_markers_here);
+    handlers.serve(&node.transactions, Transactions::report_unfinished);
+    handlers.serve(&node.transactions, Transactions::abort_here);
+    handlers.serve(&node.topic_changes, TopicChanges::handle_topic_query);
+    handlers.serve(&node.status, StatusService::report_status);
+    handlers.serve(&node.status, StatusService::report_health_history);
+    handlers.serve(&node.history, History::read_for_peer);
+    handlers.serve(&node.maintenance, Maintenance::verify_replica);
+    handlers.serve(&node.maintenance, Maintenance::report_cleaned);
+    handlers.serve(&node.maintenance, Maintenance::scrub_for_peer);
+    handlers.serve(&node.maintenance, Maintenance::learn_from_peer);
+}
+
+/// Lets the admin API answer requests that other nodes pass on.
+pub(crate) fn serve_admin(api: &Api, handlers: &Handlers) {
+    handlers.serve(api, |api, AdminRequest { head, body }| api.answer_peer(head, body));
+}

@@ -1,0 +1,227 @@
+//! The archive of the cluster: what is committed here goes to an object store, and comes back from there.
+//!
+//! - [`upload`]: the leader of each partition archives its records, once for all replicas, and copies of
+//!   compacted logs;
+//! - [`settings`]: topics, users, access control lists and quotas, archived by the leader of the metadata;
+//! - [`gc`]: deleting expired objects and superseded tails (objects shared by many partitions); [`index`]:
+//!   what is kept of the tails;
+//! - [`identity`]: whether all nodes use the same store; [`schedule`]: how often the slow tasks run;
+//! - [`search`]: what the store has of a partition;
+//! - [`standby`]: a standby cluster;
+//! - [`recovery`]: what is there of partitions that have lost their disks;
+//! - [`restore`]: restoring topics, their records, committed offsets and access rules;
+//! - [`remote_read`]: reading what topics with `remote.storage.enable` no longer have on the disks, through a
+//!   cache;
+//! - [`verify`]: which clusters the store has, and whether records can be read back; [`status`]: health and metrics.
+//!
+//! The records stay in the Raft log as well, as long as their retention says. Retention deletes none that is
+//! not in the archive yet. What is deleted in the cluster stays in the store for a while ([`gc`]).
+//!
+//! Must never: keep a producer waiting, or hold more than some 300 MB of records: what is uploaded, fetched and restored at the same time.
+
+mod gc;
+mod identity;
+mod in_flight;
+mod index;
+mod lazy_store;
+mod recovery;
+mod remote_read;
+mod restore;
+mod schedule;
+mod search;
+mod settings;
+mod shared_task;
+mod standby;
+mod status;
+#[cfg(test)]
+mod tests;
+mod upload;
+mod verify;
+
+use std::collections::{BTreeMap, HashMap, HashSet};
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use tokio_util::sync::CancellationToken;
+use tokio_util::task::TaskTracker;
+use tracing::{info, warn};
+
+use crate::audit::Audit;
+use crate::context::Context;
+use crate::groups::ConsumerGroups;
+use chronik_admin::Requester;
+use chronik_archive::{Moments, Run, Starts, Store, StoreError};
+use chronik_common::admin::v1::{PromoteRequest, Promoted, RestoreAnswer, RestoreRequest};
+use chronik_partition::{LivePartition, ReadError};
+use chronik_raft::GroupId;
+use in_flight::InFlight;
+use lazy_store::LazyStore;
+use remote_read::RemoteReader;
+use schedule::Schedule;
+use upload::progress::UploadProgress;
+
+/// The service that archives this node's partitions and restores topics.
+pub(crate) struct Archive {
+    context: Arc<Context>,
+    audit: Audit,
+    consumer_groups: Arc<ConsumerGroups>,
+    opening: Arc<LazyStore>,
+    older: Arc<RemoteReader>,
+    schedule: Schedule,
+    identity: Mutex<identity::Identity>,
+    /// Where the logs on this node began recently, whether it leads them or not.
+    starts: Mutex<HashMap<GroupId, Starts>>,
+    /// When the logs on this node had which end, whether it leads them or not.
+    moments: Mutex<HashMap<GroupId, Moments>>,
+    /// How far the partitions are archived that this node leads.
+    uploads: Mutex<HashMap<GroupId, UploadProgress>>,
+    /// What has become a segment since the last tail: it tells a standby where to look.
+    notes: Mutex<Vec<Run>>,
+    /// What went wrong in the last round of each task.
+    trouble: Mutex<BTreeMap<&'static str, String>>,
+    verified: Mutex<Option<verify::Verified>>,
+    /// Of a standby: the partitions whose log start the other cluster does not archive, because it runs an older version.
+    expiring_here: Mutex<HashSet<GroupId>>,
+    restoring: InFlight<(RestoreRequest, Requester), RestoreAnswer>,
+    promoting: InFlight<PromoteRequest, Promoted>,
+    /// Held by the task that copies topics, settings or offsets of the cluster that is followed.
+    following: tokio::sync::Mutex<()>,
+    /// Of a standby: all that was archived until then is here, in milliseconds since 1970, as far as this node leads.
+    followed_ms: Mutex<Option<i64>>,
+    /// Of a standby: what keeps topics and records from following, by where that was noticed.
+    follow_trouble: Mutex<BTreeMap<&'static str, String>>,
+}
+
+/// Why records were not archived now.
+#[derive(Debug, thiserror::Error)]
+enum ArchiveError {
+    #[error(transparent)]
+    Store(#[from] StoreError),
+    #[error("a partition cannot be read: {0}")]
+    Log(#[from] ReadError),
+}
+
+impl Archive {
+    /// `store` is that of a simulation. Fetched objects are kept in `cache_dir`, or in memory.
+    pub(crate) fn new(
+        context: Arc<Context>,
+        audit: Audit,
+        consumer_groups: Arc<ConsumerGroups>,
+        store: Option<Store>,
+        cache_dir: Option<PathBuf>,
+    ) -> Self {
+        let config = context.config.object_store.clone();
+        let schedule = Schedule::of(config.as_ref().map_or(Duration::MAX, |config| config.keep_deleted));
+        let opening = Arc::new(LazyStore::new(config, store));
+        let older = Arc::new(RemoteReader::new(&context, opening.clone(), cache_dir));
+        context.partitions.set_remote_log(older.clone());
+        Self {
+            context,
+            audit,
+            consumer_groups,
+            opening,
+            older,
+            schedule,
+            identity: Mutex::default(),
+            starts: Mutex::default(),
+            verified: Mutex::default(),
+            expiring_here: Mutex::default(),
+            moments: Mutex::default(),
+            uploads: Mutex::default(),
+            notes: Mutex::default(),
+            trouble: Mutex::default(),
+            follow_trouble: Mutex::default(),
+            restoring: InFlight::default(),
+            promoting: InFlight::default(),
+            following: tokio::sync::Mutex::default(),
+            followed_ms: Mutex::default(),
+        }
+    }
+
+    /// Starts to archive, if there is an object store, and to restore the records of partitions. Runs until
+    /// `stop`.
+    pub(crate) fn begin(self: &Arc<Self>, stop: &CancellationToken, tasks: &TaskTracker) {
+        if self.context.config.object_store.is_some() {
+            tasks.spawn(upload::note_moments(self.clone(), stop.clone()));
+            tasks.spawn(upload::run(self.clone(), stop.clone()));
+            tasks.spawn(upload::segments::run(self.clone(), stop.clone()));
+            tasks.spawn(upload::compacted::run(self.clone(), stop.clone()));
+            tasks.spawn(gc::tails::run(self.clone(), stop.clone()));
+            tasks.spawn(gc::expired::run(self.clone(), stop.clone()));
+            tasks.spawn(restore::records::run(self.clone(), stop.clone()));
+            tasks.spawn(standby::topics::run(self.clone(), stop.clone()));
+        }
+    }
+
+    async fn store(&self) -> Result<Store, StoreError> {
+        self.opening.store().await
+    }
+
+    /// Remembers the outcome of a round of a task. Logs when archiving fails and when it resumes.
+    fn tell(&self, task: &'static str, result: Result<(), ArchiveError>) {
+        let mut known = self.trouble.lock();
+        match result {
+            Ok(()) => {
+                if known.remove(task).is_some() && known.is_empty() {
+                    info!("archiving has resumed");
+                }
+            }
+            Err(trouble) => {
+                if known.is_empty() {
+                    warn!(
+                        "cannot archive; retrying every {} s: {trouble}",
+                        upload::UPLOAD_INTERVAL.as_secs()
+                    );
+                }
+                known.insert(task, trouble.to_string());
+            }
+        }
+    }
+
+    /// Whether the log start of a partition follows that of another cluster, so that retention must not move it.
+    pub(crate) fn follows_log_start(&self, group: GroupId) -> bool {
+        let image = self.context.metadata.image();
+        let restoring = image.partition(group).and_then(|(_, _, partition)| partition.restoring.as_ref());
+        restoring.is_some_and(|from| from.follows) && !self.expiring_here.lock().contains(&group)
+    }
+
+    /// Returns the offset below which retention or compaction may remove records: `wanted`, or less if not
+    /// all of them are in segments.
+    pub(crate) fn may_delete(&self, group: GroupId, wanted: i64) -> i64 {
+        if self.context.config.object_store.is_none() {
+            return wanted;
+        }
+        let image = self.context.metadata.image();
+        // What comes from an archive is there already.
+        if image.partition(group).is_some_and(|(_, _, partition)| partition.restoring.is_some()) {
+            return wanted;
+        }
+        self.settled(group).min(wanted)
+    }
+
+    /// Returns the offset below which this cluster has archived all records of a partition that this node
+    /// leads in remote segments.
+    fn settled(&self, group: GroupId) -> i64 {
+        self.uploads
+            .lock()
+            .get(&group)
+            .filter(|progress| !progress.needs_copy)
+            .map_or(0, |progress| progress.settled)
+    }
+
+    /// Returns the offset below which consumers can read a partition from the archive. If its log was
+    /// cleaned, that needs a compacted copy: the segments have erased records, and aborted ones of which the
+    /// replicas no longer know.
+    pub(crate) fn readable_below(&self, partition: &LivePartition) -> i64 {
+        let cleaned = partition.cleaning().map_or(0, |order| order.below);
+        let copied = self
+            .uploads
+            .lock()
+            .get(&partition.id())
+            .and_then(|progress| progress.copy)
+            .map_or(0, |copy| copy.cleaned);
+        if cleaned > copied.max(partition.first_kept()) { 0 } else { self.settled(partition.id()) }
+    }
+}

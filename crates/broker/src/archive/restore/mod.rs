@@ -1,0 +1,340 @@
+//! Restores topics from the archive: one alongside existing topics, or all of a lost cluster.
+//!
+//! Here the topics are created, with what each partition is to get. Their leaders then restore the
+//! [`records`]. A retry after a failure restores what is missing: topics that exist are left as they are.
+//!
+//! Must never: change a topic that exists, or change users or ACLs for a key without the role `admin`.
+
+pub(super) mod access;
+pub(super) mod offsets;
+pub(super) mod records;
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use chronik_common::admin::Problem;
+use chronik_common::admin::v1::{AuditEntry, RestoreAnswer, RestoreRequest, RestoredTopic};
+use chronik_common::{CommandLine, nearest};
+use futures::{StreamExt, TryStreamExt};
+use twox_hash::XxHash3_64;
+use uuid::{Builder, Uuid};
+
+use super::Archive;
+use super::search::{Copies, Extent, Search};
+use super::settings::{self, Settings, TopicSettings};
+use crate::errors::{conflict, failure, problem, shortened, unavailable, unknown};
+use access::Way;
+use chronik_admin::Requester;
+use chronik_archive::{Store, StoreError};
+use chronik_cluster::ProposalError;
+use chronik_metadata::{COMPACTED_COPY_LEVEL, CONSUMER_OFFSETS, Command, MetadataError, Restoring};
+use offsets::{Committed, committed};
+
+/// How long the metadata may take for each topic.
+const TIMEOUT: Duration = Duration::from_secs(10);
+/// How many partitions are looked for at the same time.
+const AT_ONCE: usize = 16;
+/// The settings that let a topic's records expire.
+const RETENTION: [&str; 2] = ["retention.ms", "retention.bytes"];
+
+impl Archive {
+    /// Restores topics. If that takes long, the answer is `restore_running`, and the same request asks again.
+    pub(crate) async fn restore(
+        self: Arc<Self>,
+        request: RestoreRequest,
+        by: Requester,
+    ) -> Result<RestoreAnswer, Problem> {
+        let archive = self.clone();
+        self.restoring.answer((request.clone(), by.clone()), || archive.carry_out(request, by)).await
+    }
+
+    async fn carry_out(
+        self: Arc<Self>,
+        request: RestoreRequest,
+        by: Requester,
+    ) -> Result<RestoreAnswer, Problem> {
+        if self.context.config.object_store.is_none() {
+            return Err(no_archive());
+        }
+        let store = self.store().await.map_err(|e| lost(&e))?;
+        let cluster = self.cluster_of(&store, &request).await?;
+        if let Some(followed) = self.context.metadata.image().following() {
+            let hint = "promote it first: chronikctl promote";
+            return Err(conflict("standby", format!("this cluster is the standby of {followed}"), hint));
+        }
+        let RestoreRequest { topic, new_name, at_ms, follow, dry_run, .. } = request;
+        let follows = follow && topic.is_none() && at_ms.is_none();
+        if follows {
+            self.check_may_follow(&cluster)?;
+        }
+        if follows && !dry_run {
+            let command = Command::Follow { cluster: Some(cluster.clone()) };
+            self.context.metadata.propose(command, TIMEOUT).await.map_err(|e| problem(&e))?;
+        }
+        let found = settings::read(&store, &cluster, at_ms).await.map_err(|e| lost(&e))?;
+        let Some(settings) = found else {
+            let detail = format!("cluster {cluster} has nothing in the archive from that time");
+            return Err(unknown("unknown_cluster", detail, None, "chronikctl backup list"));
+        };
+        let chosen = choose(&settings, &cluster, topic.as_deref())?;
+        let offsets = settings.topics.iter().find(|topic| topic.name == CONSUMER_OFFSETS);
+        let wanted = chosen.iter().copied().chain(offsets).map(|topic| topic.id).collect();
+        let search = Search::begin(store, &cluster, &wanted, at_ms).await.map_err(|e| lost(&e))?;
+        let groups = match offsets {
+            Some(offsets) => committed(&search, offsets, &chosen).await.map_err(|e| lost(&e))?,
+            None => Committed::new(),
+        };
+        // A single topic, or an earlier time: an operator who restores old records wants to read them, so
+        // they must not expire.
+        let keeps_all = topic.is_some() || at_ms.is_some();
+        let mut answer = RestoreAnswer { cluster: cluster.clone(), ..RestoreAnswer::default() };
+        let mut with_offsets = BTreeSet::new();
+        for from in &chosen {
+            let name = new_name.as_ref().unwrap_or(&from.name);
+            let partitions = self.extents(&search, &cluster, from, follows).await.map_err(|e| lost(&e))?;
+            let records = partitions.iter().map(|from| from.end - from.start - from.missing).sum();
+            let missing = partitions.iter().map(|from| from.missing).sum();
+            let ends: Vec<i64> = partitions.iter().map(|from| from.end).collect();
+            let count = partitions.len() as u64;
+            let id = self.new_id(&cluster, from, name, at_ms);
+            let obstacle = self.create(name, id, from, partitions, keeps_all, dry_run).await?;
+            // A standby takes the offsets over when it is promoted.
+            if obstacle.is_none() && !follows {
+                with_offsets.extend(self.set_offsets(&groups, &from.name, name, &ends, dry_run).await);
+            }
+            answer.topics.push(RestoredTopic {
+                topic: name.clone(),
+                partitions: count,
+                records,
+                missing,
+                obstacle,
+            });
+        }
+        answer.groups = with_offsets.len() as u64;
+        if topic.is_none() {
+            answer.quotas = settings.quotas.len() as u64;
+            if by.is_admin {
+                (answer.users, answer.acls) = (settings.users.len() as u64, settings.acls.len() as u64);
+            }
+            if !dry_run {
+                self.restore_access(&settings, &cluster, &by).await?;
+            }
+        }
+        Ok(answer)
+    }
+
+    /// The cluster from whose archive is restored.
+    async fn cluster_of(&self, store: &Store, request: &RestoreRequest) -> Result<String, Problem> {
+        let all = store.folders("").await.map_err(|e| lost(&e))?;
+        let own = self.context.metadata.image().cluster_id().unwrap_or_default().to_owned();
+        let others: Vec<&str> = all.iter().map(String::as_str).filter(|id| **id != *own).collect();
+        match (&request.cluster, &request.topic, &*others) {
+            (Some(named), ..) if all.contains(named) => Ok(named.clone()),
+            (Some(named), ..) => {
+                let detail = format!(
+                    "cluster '{}' is not in the archive, which has {}",
+                    shortened(named),
+                    all.join(", ")
+                );
+                let known: Vec<&str> = all.iter().map(String::as_str).collect();
+                Err(unknown("unknown_cluster", detail, nearest(named, &known), "chronikctl backup list"))
+            }
+            (None, Some(_), _) => Ok(own),
+            (None, None, [only]) => Ok((*only).to_owned()),
+            (None, None, []) => {
+                let hint = "to restore one of this cluster's own topics, specify the topic";
+                Err(conflict("invalid_request", "the archive contains no other cluster", hint))
+            }
+            (None, None, several) => {
+                let detail = format!("the archive has several clusters: {}", several.join(", "));
+                Err(conflict("invalid_request", detail, "specify the cluster to restore"))
+            }
+        }
+    }
+
+    /// The id of a restored topic. Its first half follows from the request, so that a topic is recognized that the same request has
+    /// created before an interruption. The second half is random, so that no later topic shares its folder in the archive.
+    pub(super) fn new_id(&self, cluster: &str, from: &TopicSettings, name: &str, at_ms: Option<i64>) -> Uuid {
+        let request = XxHash3_64::oneshot(format!("{cluster} {} {name} {at_ms:?}", from.id).as_bytes());
+        let random = (self.context.new_id)().as_u64_pair().1;
+        let new = Builder::from_random_bytes(Uuid::from_u64_pair(request, random).into_bytes()).into_uuid();
+        let existing = self.context.metadata.image().topic(name).map(|topic| topic.id);
+        existing.filter(|id| id.as_u64_pair().0 == new.as_u64_pair().0).unwrap_or(new)
+    }
+
+    /// What each partition of the topic gets. One that `follows` gets what is there without a gap, since the rest may only be late,
+    /// and also the records that can be undeleted.
+    pub(super) async fn extents(
+        &self,
+        search: &Search,
+        cluster: &str,
+        topic: &TopicSettings,
+        follows: bool,
+    ) -> Result<Vec<Restoring>, StoreError> {
+        let has_copies = self.context.metadata.image().level() >= COMPACTED_COPY_LEVEL;
+        let extent = async |partition| {
+            let log = search
+                .log(topic.id, partition, if has_copies { Copies::Best } else { Copies::Only(None) })
+                .await?;
+            let Extent { mut start, mut end, mut missing } =
+                log.extent(&search.store).await?.unwrap_or_default();
+            if follows {
+                let kept = search.bounds(topic.id, partition).current_start().map(|start| start.kept);
+                start = kept.filter(|kept| log.reaches(*kept) >= start).unwrap_or(start);
+                (end, missing) = (log.reaches(start), 0);
+            }
+            let (cluster, topic, copy_ms) = (cluster.to_owned(), topic.id, log.copy.map(|copy| copy.ms));
+            Ok(Restoring { cluster, topic, partition, start, end, missing, follows, copy_ms })
+        };
+        futures::stream::iter(0..topic.partitions).map(extent).buffered(AT_ONCE).try_collect().await
+    }
+
+    /// Creates a topic that is to get records. Returns why it was not created.
+    pub(super) async fn create(
+        &self,
+        name: &str,
+        id: Uuid,
+        from: &TopicSettings,
+        partitions: Vec<Restoring>,
+        keeps_all: bool,
+        dry_run: bool,
+    ) -> Result<Option<String>, Problem> {
+        let nodes = self.context.metadata.image().brokers().len() as i16;
+        let mut config = from.config.clone();
+        // An operator who compacted all topics by mistake wants their earlier records back.
+        if self.context.metadata.image().broker_settings().imposes_compaction(&config) {
+            config.insert("cleanup.policy".to_owned(), "delete".to_owned());
+        }
+        if keeps_all {
+            config.extend(RETENTION.map(|name| (name.to_owned(), "-1".to_owned())));
+        }
+        let command = Command::RestoreTopic {
+            name: name.to_owned(),
+            id,
+            replication_factor: from.replication_factor.min(nodes),
+            config,
+            partitions,
+            unavailable: self.context.unavailable(),
+        };
+        let result = if dry_run {
+            (*self.context.metadata.image()).clone().apply(command).map(drop).map_err(ProposalError::Refused)
+        } else {
+            self.context.metadata.propose(command, TIMEOUT).await.map(drop)
+        };
+        match result {
+            Ok(()) => Ok(None),
+            Err(ProposalError::Refused(e @ MetadataError::TopicExists { .. })) => Ok(Some(e.to_string())),
+            Err(e) => Err(problem(&e)),
+        }
+    }
+
+    /// Refuses to follow another cluster if anything here would have to give way.
+    fn check_may_follow(&self, cluster: &str) -> Result<(), Problem> {
+        let image = self.context.metadata.image();
+        if image.cluster_id() == Some(cluster) {
+            let hint = "specify the other cluster: see chronikctl backup list";
+            return Err(conflict("invalid_request", "a cluster cannot follow itself", hint));
+        }
+        if let Some(topic) = image.topics().find(|topic| !topic.internal) {
+            let detail =
+                format!("only a new cluster can follow another one, and this one has topic {}", topic.name);
+            return Err(conflict(
+                "not_empty",
+                detail,
+                "bootstrap a new cluster as the standby, or delete this cluster's topics",
+            ));
+        }
+        Ok(())
+    }
+
+    /// Gives groups the offsets that they had committed in a topic, where they have none yet. Returns those that had some. None lies
+    /// behind the `ends` of the partitions: what was committed last may have been archived before the records.
+    async fn set_offsets<'g>(
+        &self,
+        groups: &'g Committed,
+        from: &str,
+        topic: &str,
+        ends: &[i64],
+        dry_run: bool,
+    ) -> Vec<&'g str> {
+        let mut set = Vec::new();
+        for (group, offsets) in groups {
+            let here = offsets.iter().filter(|((name, _), _)| name == from);
+            let end = |partition: i32| ends.get(partition as usize).copied().unwrap_or(i64::MAX);
+            let offsets: Vec<_> = here
+                .map(|((_, partition), (offset, metadata))| {
+                    (topic.to_owned(), *partition, end(*partition).min(*offset), metadata.clone())
+                })
+                .collect();
+            if !offsets.is_empty()
+                && (dry_run || self.consumer_groups.put_offsets(group, offsets, false).await)
+            {
+                set.push(group.as_str());
+            }
+        }
+        set
+    }
+
+    /// Adds the quotas that are missing here and, for an admin, the users and ACLs.
+    async fn restore_access(
+        &self,
+        settings: &Settings,
+        cluster: &str,
+        by: &Requester,
+    ) -> Result<(), Problem> {
+        let (key_id, key_name) = (by.key_id.clone(), by.key_name.clone());
+        let reason = format!("restored from the archive of cluster {cluster}");
+        let entry = AuditEntry { key_id, key_name, reason, ..AuditEntry::default() };
+        for command in access::changes(&self.context.metadata.image(), settings, Way::Add) {
+            if by.is_admin || matches!(command, Command::AlterQuotas { .. }) {
+                self.propose_audited(command, &entry).await.map_err(|e| problem(&e))?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Proposes a command. Each user, ACL and quota that it changes gets a copy of `entry` in the audit log.
+    pub(super) async fn propose_audited(
+        &self,
+        command: Command,
+        entry: &AuditEntry,
+    ) -> Result<(), ProposalError> {
+        let note = |(action, object): (&str, String)| {
+            self.audit.note_entry(AuditEntry { action: action.to_owned(), object, ..entry.clone() })
+        };
+        let notes = access::audited(&self.context.metadata.image(), &command).into_iter().map(note).collect();
+        let done = self.context.metadata.propose(command, TIMEOUT).await.map(drop);
+        self.audit.end_all(notes, &done.clone().map_err(failure));
+        done
+    }
+}
+
+/// The topics to restore: the one that is named, or all that are not the brokers' own.
+fn choose<'s>(
+    settings: &'s Settings,
+    cluster: &str,
+    named: Option<&str>,
+) -> Result<Vec<&'s TopicSettings>, Problem> {
+    let theirs = settings.topics.iter().filter(|topic| !topic.internal);
+    let Some(named) = named else { return Ok(theirs.collect()) };
+    let names: Vec<&str> = theirs.clone().map(|topic| topic.name.as_str()).collect();
+    let found: Vec<_> = theirs.filter(|topic| topic.name == named).collect();
+    if found.is_empty() {
+        let detail = format!("topic '{}' did not exist at that time", shortened(named));
+        let list =
+            CommandLine::new("chronikctl restore --all").option("--cluster", cluster).words("--dry-run");
+        return Err(unknown("unknown_topic", detail, nearest(named, &names), &list.to_string()));
+    }
+    Ok(found)
+}
+
+pub(super) fn no_archive() -> Problem {
+    let hint = "set OBJECT_STORE_BACKEND and S3_BUCKET on all nodes: see backup.md in the guide";
+    conflict("no_archive", "no object store is configured", hint)
+}
+
+pub(super) fn lost(error: &StoreError) -> Problem {
+    let hint = "see chronikctl backup status, and the settings under object_store";
+    unavailable("archive_unavailable", error.to_string(), hint)
+}

@@ -1,0 +1,67 @@
+//! The offsets that consumer groups had committed, from the archived log of `__consumer_offsets`.
+
+use std::collections::{BTreeMap, HashMap};
+
+use crate::archive::search::{Copies, Search};
+use crate::archive::settings::TopicSettings;
+use chronik_archive::StoreError;
+use chronik_coordinator::records::{CommittedOffset, Key};
+use chronik_coordinator::{Logged, StateRecord};
+use chronik_log::Outcome;
+
+use crate::state_topic::visit_batch;
+
+/// Offsets with their metadata strings: by group, and by topic and partition there.
+pub(in crate::archive) type Committed = BTreeMap<String, BTreeMap<(String, i32), (i64, String)>>;
+
+/// Reads what groups had committed for these topics, at the time of the search.
+pub(in crate::archive) async fn committed(
+    search: &Search,
+    offsets: &TopicSettings,
+    topics: &[&TopicSettings],
+) -> Result<Committed, StoreError> {
+    let known: HashMap<&str, &TopicSettings> =
+        topics.iter().map(|topic| (topic.name.as_str(), *topic)).collect();
+    let mut all = Committed::new();
+    let mut apply = |(key, value): StateRecord| {
+        let Ok(Key::Offset { group, topic, partition }) = Key::decode(key) else { return };
+        let Some(wanted) = known.get(topic.as_str()) else { return };
+        let at = (topic.to_string(), partition);
+        match value.map(CommittedOffset::decode) {
+            Some(Ok(committed)) if committed.is_of(wanted.id) => {
+                all.entry(group.to_string())
+                    .or_default()
+                    .insert(at, (committed.offset, committed.metadata.to_string()));
+            }
+            // What was committed for an earlier topic of this name says nothing of this one.
+            Some(_) => {}
+            None => {
+                all.get_mut(group.as_str()).and_then(|of_group| of_group.remove(&at));
+            }
+        }
+    };
+    for partition in 0..offsets.partitions {
+        let mut pending: HashMap<i64, Vec<StateRecord>> = HashMap::new();
+        let mut visit = |logged| match logged {
+            Logged::Record(record) => apply(record),
+            Logged::Pending(producer_id, record) => pending.entry(producer_id).or_default().push(record),
+            Logged::Marker(producer_id, outcome) => {
+                let committed = pending.remove(&producer_id).filter(|_| outcome == Outcome::Commit);
+                committed.into_iter().flatten().for_each(&mut apply);
+            }
+        };
+        let log = search.log(offsets.id, partition, Copies::Only(None)).await?;
+        let Some(extent) = log.extent(&search.store).await? else { continue };
+        let mut at = extent.start;
+        while let Some(found) = log.read(&search.store, at).await?.filter(|_| at < extent.end) {
+            for (_, batch) in
+                found.batches().into_iter().filter(|(header, _)| header.base_offset < extent.end)
+            {
+                visit_batch(&batch, &mut visit);
+            }
+            at = found.offsets.end;
+        }
+    }
+    all.retain(|_, of_group| !of_group.is_empty());
+    Ok(all)
+}

@@ -1,0 +1,326 @@
+//! Gives restored partitions their records: each leader gets them from the object store and appends them.
+//!
+//! A new leader resumes at the log end. While a partition is restored, clients see it without a leader, so
+//! that they wait; see [`topics::view`](crate::topics). In a standby cluster the partition then keeps
+//! [following](crate::archive::standby), and only its promotion ends that.
+//!
+//! Must never: give a record another offset, or let producers in before all records are there.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures::StreamExt;
+use tokio::time::Instant;
+use tokio_util::sync::CancellationToken;
+use tracing::{info, warn};
+
+use crate::archive::Archive;
+use crate::archive::search::{ArchivedLog, Copies, Search};
+use crate::archive::standby::log_start::follow_start;
+use crate::archive::standby::records::{Followed, compacted_log};
+use chronik_archive::{Store, StoreError};
+use chronik_metadata::{Command, Restoring};
+use chronik_partition::{AppendError, DeleteError, LivePartition};
+
+/// How often partitions without their records are looked for.
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+/// How long to wait after a failure.
+const PAUSE: Duration = Duration::from_secs(10);
+/// How long a partition of a promoted cluster waits for its last records from an archive that may be lost.
+const LAST_RECORDS_WITHIN: Duration = Duration::from_secs(20);
+/// How many partitions are restored at the same time. Each holds one object.
+const AT_ONCE: usize = 3;
+/// The size from which on batches make an entry of the log.
+const ENTRY_BYTES: usize = 1 << 20;
+/// How long the metadata may take to note that a partition is complete.
+const TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Why a partition did not get its records now.
+#[derive(Debug, thiserror::Error)]
+pub(in crate::archive) enum RestoreError {
+    #[error(transparent)]
+    Store(#[from] StoreError),
+    #[error(transparent)]
+    Append(#[from] AppendError),
+    #[error(transparent)]
+    Begin(#[from] DeleteError),
+    #[error("its log has different records at offset {0}")]
+    Taken(i64),
+    #[error("{0} archived records are no longer in the archive")]
+    Gone(i64),
+    #[error("the records at offset {0} are corrupt in the archive")]
+    Damaged(i64),
+    #[error("the records from offset {0} on are missing from the archive, but later records are present")]
+    Missing(i64),
+    #[error(
+        "the records from offset {0} on were undeleted in the other cluster, and are gone here; delete the topic here to copy it again"
+    )]
+    Undeleted(i64),
+    #[error(
+        "the records from offset {0} on were compacted before they were copied here; delete the topic here to copy it again"
+    )]
+    Compacted(i64),
+    #[error("the partition no longer follows the archive")]
+    Over,
+    #[error("{0}")]
+    DiskSpaceLevel(String),
+    #[error("the metadata: {0}")]
+    Metadata(String),
+}
+
+/// A partition led here that gets records from an archive.
+pub(in crate::archive) struct LedPartition {
+    pub(in crate::archive) partition: Arc<LivePartition>,
+    /// The term in which this node leads it. In another one, another leader may have continued.
+    pub(in crate::archive) term: u64,
+    pub(in crate::archive) name: String,
+    pub(in crate::archive) from: Restoring,
+}
+
+/// Restores the partitions that this node leads, and lets those of a standby follow, until `stop`. No other
+/// task does either, so no record is appended twice.
+pub(in crate::archive) async fn run(archive: Arc<Archive>, stop: CancellationToken) {
+    let rounds = async {
+        let (mut followed, mut silent) = (Followed::default(), None);
+        loop {
+            tokio::time::sleep(CHECK_INTERVAL).await;
+            let wanted = archive.led_from_archive(|from, end, follows| !follows || end < from.end);
+            if !wanted.is_empty()
+                && !archive.restore_all_records(wanted, &mut silent).await
+                && silent.is_none()
+            {
+                tokio::time::sleep(PAUSE).await;
+            }
+            archive.follow_records(&mut followed).await;
+        }
+    };
+    stop.run_until_cancelled(rounds).await;
+}
+
+impl Archive {
+    /// The partitions led here that get records from an archive and that are `wanted`: by what they get,
+    /// where they end, and whether they are to continue following.
+    pub(in crate::archive) fn led_from_archive(
+        &self,
+        wanted: impl Fn(&Restoring, i64, bool) -> bool,
+    ) -> Vec<LedPartition> {
+        let image = self.context.metadata.image();
+        let led = |partition: Arc<LivePartition>| {
+            let (topic, index, assigned) = image.partition(partition.id())?;
+            let (from, term) = (assigned.restoring.clone()?, partition.ready_term()?);
+            let follows = from.follows && image.following().is_some();
+            let name = format!("{}-{index}", topic.name);
+            wanted(&from, partition.bounds().1, follows).then_some(LedPartition {
+                partition,
+                term,
+                name,
+                from,
+            })
+        };
+        image.restores().filter_map(|group| self.context.partitions.get(group)).filter_map(led).collect()
+    }
+
+    /// Returns whether all of them have their records now. `silent` is since when the store has not answered.
+    /// After a while, partitions of a promoted cluster continue with what they have.
+    async fn restore_all_records(&self, wanted: Vec<LedPartition>, silent: &mut Option<Instant>) -> bool {
+        let mut by_cluster: BTreeMap<String, Vec<LedPartition>> = BTreeMap::new();
+        for one in wanted {
+            by_cluster.entry(one.from.cluster.clone()).or_default().push(one);
+        }
+        let mut is_well = true;
+        for (cluster, wanted) in by_cluster {
+            let topics = wanted.iter().map(|one| one.from.topic).collect();
+            let search = match self.store().await {
+                Ok(store) => Search::begin(store, &cluster, &topics, None).await,
+                Err(e) => Err(e),
+            };
+            let search = match search {
+                Ok(search) => search,
+                Err(e) => {
+                    warn!(cluster, "cannot restore partitions; retrying: {e}");
+                    is_well = false;
+                    if silent.get_or_insert_with(Instant::now).elapsed() >= LAST_RECORDS_WITHIN {
+                        for one in wanted.iter().filter(|one| self.is_promoted(one)) {
+                            self.go_on_without(one).await;
+                        }
+                    }
+                    continue;
+                }
+            };
+            *silent = None;
+            let restore_records = async |one: LedPartition| match self.restore_records(&search, &one).await {
+                Ok(()) => {
+                    info!(partition = one.name, end = one.partition.bounds().1, "restored");
+                    true
+                }
+                Err(e) => {
+                    warn!(partition = one.name, "cannot restore the partition; retrying: {e}");
+                    // What is behind that can never be appended.
+                    let is_own = one.from.topic == one.partition.topic();
+                    if matches!(e, RestoreError::Taken(_)) && (is_own || self.is_promoted(&one)) {
+                        self.go_on_without(&one).await;
+                    }
+                    false
+                }
+            };
+            let done = futures::stream::iter(wanted).map(restore_records).buffer_unordered(AT_ONCE);
+            is_well &= done.all(std::future::ready).await;
+        }
+        is_well
+    }
+
+    async fn restore_records(&self, search: &Search, one: &LedPartition) -> Result<(), RestoreError> {
+        let LedPartition { partition, from, .. } = one;
+        let mut log = search.log(from.topic, from.partition, Copies::Only(from.copy_ms)).await?;
+        let at = partition.bounds().1.max(from.start);
+        // After a promotion, an erased record that stays is better than a gap in the live ones.
+        if self.is_promoted(one)
+            && log.reaches(at) < search.noted(from.topic, from.partition)
+            && let Some(compacted) = compacted_log(search, one).await?
+        {
+            warn!(
+                partition = one.name,
+                at,
+                "the partition's next records come from a compacted copy, so earlier ones may lack their tombstones"
+            );
+            log = compacted;
+        }
+        // What is here already need not be there any more.
+        let gone = if at < from.end { log.lacks(&(at..from.end)) - from.missing } else { 0 };
+        if gone > 0 && !from.follows {
+            return Err(RestoreError::Gone(gone));
+        }
+        let end = log.end().filter(|_| self.is_promoted(one)).map_or(from.end, |end| end.max(from.end));
+        self.copy(&search.store, &log, one, at..end, true).await?;
+        Self::complete(one).await?;
+        if from.follows
+            && let Some(start) = search.bounds(from.topic, from.partition).current_start()
+        {
+            match follow_start(one, start.offset, start.kept).await {
+                Err(error @ RestoreError::Undeleted(_)) => warn!(partition = one.name, "{error}"),
+                other => other?,
+            }
+        }
+        self.finish(one).await
+    }
+
+    /// Appends the records with these offsets, as far as the archive has them. Returns where the log ends
+    /// then. Of corrupt objects, it `takes_the_rest`, or nothing.
+    pub(in crate::archive) async fn copy(
+        &self,
+        store: &Store,
+        log: &ArchivedLog,
+        LedPartition { partition, term, .. }: &LedPartition,
+        Range { start: mut at, end }: Range<i64>,
+        takes_the_rest: bool,
+    ) -> Result<i64, RestoreError> {
+        while at < end {
+            let Some(found) = log.read(store, at).await? else { break };
+            if !found.is_intact && !takes_the_rest {
+                return Err(RestoreError::Damaged(at));
+            }
+            // An earlier proposal to stop following may only now have been committed.
+            let image = self.context.metadata.image();
+            if image.partition(partition.id()).is_none_or(|(_, _, assigned)| assigned.restoring.is_none()) {
+                return Err(RestoreError::Over);
+            }
+            self.context.check_disk_space(partition.id()).map_err(RestoreError::DiskSpaceLevel)?;
+            let mut entry = Entry::default();
+            let first = partition.bounds().1;
+            for (header, batch) in found.batches().into_iter().filter(|(header, _)| header.base_offset < end)
+            {
+                // An empty batch of a compacted copy may begin within the log.
+                if header.count == 0 && header.base_offset < first {
+                    partition
+                        .skip_to(*term, header.base_offset + header.offsets().map_or(0, i64::from))
+                        .await?;
+                    continue;
+                }
+                if entry.bytes >= ENTRY_BYTES || entry.end != header.base_offset {
+                    std::mem::take(&mut entry).append_to(partition, *term).await?;
+                    (entry.first, entry.end) = (header.base_offset, header.base_offset);
+                }
+                entry.end += header.offsets().map_or(0, i64::from);
+                entry.bytes += batch.len();
+                entry.batches.push(batch);
+            }
+            entry.append_to(partition, *term).await?;
+            at = found.offsets.end;
+        }
+        Ok(partition.bounds().1)
+    }
+
+    /// Whether a partition has followed another one and must now stop following.
+    fn is_promoted(&self, one: &LedPartition) -> bool {
+        one.from.follows && self.context.metadata.image().following().is_none()
+    }
+
+    /// Lets a partition of a promoted cluster continue with what it has: the archive may be lost.
+    async fn go_on_without(&self, one: &LedPartition) {
+        let (end, lacks) = (one.partition.bounds().1, (one.from.end - one.partition.bounds().1).max(0));
+        match async {
+            Self::complete(one).await?;
+            self.finish(one).await
+        }
+        .await
+        {
+            Ok(()) => warn!(
+                partition = one.name,
+                end, lacks, "the partition continues without its last records from the archive"
+            ),
+            Err(e) => warn!(partition = one.name, "the partition cannot accept writes yet: {e}"),
+        }
+    }
+
+    /// Gives a partition that has its records the planned start and end.
+    async fn complete(LedPartition { partition, term, from, .. }: &LedPartition) -> Result<(), RestoreError> {
+        // What the archive lacks at the end takes up its offsets too: those that groups have committed stay right.
+        partition.skip_to(*term, from.end).await?;
+        if from.start > 0 {
+            partition.propose_log_start(from.start).await?;
+        }
+        Ok(())
+    }
+
+    /// Lets a complete partition accept writes, unless the cluster is a standby.
+    async fn finish(
+        &self,
+        LedPartition { partition, term, from, .. }: &LedPartition,
+    ) -> Result<(), RestoreError> {
+        if from.follows && self.context.metadata.image().following().is_some() {
+            return Ok(());
+        }
+        if from.topic != partition.topic() {
+            partition.forget_producers(*term).await?;
+        }
+        let finish = Command::FinishRestore { group: partition.id() };
+        self.context
+            .metadata
+            .propose(finish, TIMEOUT)
+            .await
+            .map(drop)
+            .map_err(|e| RestoreError::Metadata(e.to_string()))
+    }
+}
+
+/// Successive batches that become one entry of the log.
+#[derive(Default)]
+struct Entry {
+    batches: Vec<Bytes>,
+    bytes: usize,
+    first: i64,
+    end: i64,
+}
+
+impl Entry {
+    async fn append_to(self, partition: &Arc<LivePartition>, term: u64) -> Result<(), RestoreError> {
+        if self.batches.is_empty() || partition.restore(term, self.first, self.batches).await? == self.end {
+            Ok(())
+        } else {
+            Err(RestoreError::Taken(self.first))
+        }
+    }
+}

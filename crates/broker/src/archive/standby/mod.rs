@@ -1,0 +1,122 @@
+//! Lets this cluster follow another one as its standby: what that one archives is here within seconds, to be read only, until an
+//! operator promotes this cluster.
+//!
+//! - [`topics`]: the leader of the metadata keeps topics, their settings, users, access control lists and quotas as they are there;
+//! - [`records`]: the leader of each partition appends what is new, and moves the [`log_start`].
+//!
+//! Offsets that groups have committed there are taken over every few minutes, and when the cluster is promoted.
+//!
+//! Must never: continue following once the cluster is promoted.
+
+pub(super) mod log_start;
+pub(super) mod records;
+#[cfg(test)]
+mod tests;
+pub(super) mod topics;
+
+use std::collections::HashMap;
+use std::collections::hash_map::Entry;
+use std::sync::Arc;
+use std::time::Duration;
+
+use chronik_common::admin::Problem;
+use chronik_common::admin::v1::{PromoteRequest, Promoted};
+use tokio::time::Instant;
+use tracing::info;
+
+use super::Archive;
+use super::restore::offsets::committed;
+use super::search::{Copies, Search};
+use super::settings::{self, TopicSettings};
+use crate::errors::{conflict, problem, unavailable};
+use chronik_archive::StoreError;
+use chronik_metadata::{CONSUMER_OFFSETS, Command, MetadataImage};
+
+/// How long the metadata may take.
+const PATIENCE: Duration = Duration::from_secs(10);
+/// How long the partitions may take to get their last records before the answer says that some do not take any yet.
+const SETTLES_WITHIN: Duration = Duration::from_mins(1);
+/// How often that is looked at.
+const CHECK_INTERVAL: Duration = Duration::from_millis(100);
+
+impl Archive {
+    /// Ends that this cluster follows another one. It then takes records itself.
+    pub(crate) async fn promote(self: Arc<Self>, request: PromoteRequest) -> Result<Promoted, Problem> {
+        let archive = self.clone();
+        self.promoting.answer(request.clone(), || archive.carry_out_promotion(request)).await
+    }
+
+    async fn carry_out_promotion(self: Arc<Self>, request: PromoteRequest) -> Result<Promoted, Problem> {
+        let image = self.context.metadata.image();
+        let Some(cluster) = image.following().map(ToOwned::to_owned) else {
+            let hint = "chronikctl restore --all --follow makes a new cluster the standby of another one";
+            return Err(conflict("not_a_standby", "this cluster is not a standby", hint));
+        };
+        let (mut groups, mut obstacles) = (0, Vec::new());
+        if !request.without_archive {
+            let lost = |e: StoreError| {
+                let hint = "if the object store is lost too: chronikctl promote --without-archive";
+                unavailable("archive_unavailable", e.to_string(), hint)
+            };
+            obstacles = self.follow_topics(&cluster, &mut None).await.map_err(lost)?;
+            groups = self.follow_offsets(&cluster).await.map_err(lost)?;
+        }
+        let end = Command::Follow { cluster: None };
+        self.context.metadata.propose(end, PATIENCE).await.map_err(|e| problem(&e))?;
+        info!(cluster, "this cluster was promoted and is no longer a standby");
+        let deadline = Instant::now() + SETTLES_WITHIN;
+        let mut waiting = still_restored(&self.context.metadata.image());
+        while waiting > 0 && Instant::now() < deadline {
+            tokio::time::sleep(CHECK_INTERVAL).await;
+            waiting = still_restored(&self.context.metadata.image());
+        }
+        Ok(Promoted { cluster, groups, waiting, obstacles })
+    }
+
+    /// Gives the groups here the offsets that they have committed there, as far as the records are archived. Returns how many have some.
+    async fn follow_offsets(&self, cluster: &str) -> Result<u64, StoreError> {
+        let _alone = self.following.lock().await;
+        let store = self.store().await?;
+        let Some(settings) = settings::read(&store, cluster, None).await? else { return Ok(0) };
+        let Some(offsets) = settings.topics.iter().find(|topic| topic.name == CONSUMER_OFFSETS) else {
+            return Ok(0);
+        };
+        let topics: Vec<_> = settings.topics.iter().filter(|topic| !topic.internal).collect();
+        let search = Search::begin(store, cluster, &[offsets.id].into(), None).await?;
+        let (mut ends, mut count) = (HashMap::new(), 0);
+        for (group, offsets) in committed(&search, offsets, &topics).await? {
+            let mut here = Vec::new();
+            for ((topic, partition), (offset, metadata)) in offsets {
+                let Some(from) = topics.iter().find(|from| from.name == topic) else { continue };
+                let key = (from.id, partition);
+                if let Entry::Vacant(unknown) = ends.entry(key) {
+                    unknown.insert(self.end_of(&search, from, partition).await?);
+                }
+                let end = ends.get(&key).copied().unwrap_or_default();
+                here.push((topic, partition, offset.min(end), metadata));
+            }
+            if !self.follows(cluster) {
+                break;
+            }
+            count += u64::from(self.consumer_groups.put_offsets(&group, here, true).await);
+        }
+        Ok(count)
+    }
+
+    /// Up to where the archive has the records of a partition, or this node.
+    async fn end_of(&self, search: &Search, from: &TopicSettings, partition: i32) -> Result<i64, StoreError> {
+        let image = self.context.metadata.image();
+        let own = image.topic(&from.name).and_then(|own| own.partitions.get(partition as usize));
+        let own = own.and_then(|own| self.context.partitions.get(own.group));
+        let known = own.map_or(0, |own| own.bounds().1).max(search.noted(from.id, partition));
+        if known > 0 {
+            return Ok(known);
+        }
+        Ok(search.log(from.id, partition, Copies::Only(None)).await?.end().unwrap_or_default())
+    }
+}
+
+fn still_restored(image: &MetadataImage) -> u64 {
+    let partitions = image.topics().flat_map(|topic| &topic.partitions);
+    partitions.filter(|partition| partition.restoring.is_some()).count() as u64
+}

@@ -1,0 +1,231 @@
+//! Appends to the partitions of a standby what the cluster that it follows has archived since.
+//!
+//! Most of it is in tails, which are listed in each round for all partitions. They also say which partitions
+//! have new segments, for which the store has to be asked about each partition.
+//!
+//! If the next records are missing or corrupt, they may come later: a bucket that is copied to another region
+//! does not get its objects in order. Only after a while are they left out.
+//!
+//! Must never: pass over a record that the archive may still get, or append any once the cluster was promoted.
+
+use std::collections::{HashMap, HashSet};
+use std::time::Duration;
+
+use futures::StreamExt;
+use futures::future::OptionFuture;
+use tokio::sync::Semaphore;
+use tokio::time::Instant;
+use tracing::warn;
+
+use super::PATIENCE;
+use super::log_start::follow_start;
+use crate::archive::Archive;
+use crate::archive::restore::records::{LedPartition, RestoreError};
+use crate::archive::search::{ArchivedLog, Copies, Search};
+use crate::archive::upload::UPLOAD_INTERVAL;
+use chronik_cluster::now_ms;
+use chronik_partition::LivePartition;
+use chronik_raft::GroupId;
+
+/// How often a partition is listed although no tail hints at it, if the other cluster writes no indexes. Otherwise that is done daily.
+const CHECK_INTERVAL: Duration = Duration::from_mins(10);
+/// How long records are waited for that are missing while later ones are there. By then they have become a
+/// segment, if they can.
+const MISSED_FOR: Duration = Duration::from_mins(20);
+/// Where trouble with records is noted.
+const RECORDS: &str = "records";
+/// How many partitions get records at the same time, and how many of them from segments, which are larger.
+const AT_ONCE: usize = 16;
+const CONCURRENT_SEGMENTS: usize = 3;
+
+/// What is known of the archive that is followed.
+#[derive(Default)]
+pub(in crate::archive) struct Followed {
+    known: Option<StandbyPartition>,
+    last: Option<Instant>,
+}
+
+struct StandbyPartition {
+    search: Search,
+    /// The partitions led here, with the terms. Of others, nothing is remembered.
+    led: HashSet<(GroupId, u64)>,
+    looks: HashMap<GroupId, Look>,
+}
+
+/// What is known of a partition.
+#[derive(Clone, Copy, Default)]
+struct Look {
+    /// When its segments were looked through last.
+    at: Option<Instant>,
+    /// Since when its next records have been missing.
+    stuck: Option<Instant>,
+}
+
+impl Archive {
+    /// Takes over what is new, unless it has just done so or this is no standby.
+    pub(in crate::archive) async fn follow_records(&self, followed: &mut Followed) {
+        let image = self.context.metadata.image();
+        let Some(cluster) = image.following() else {
+            *followed = Followed::default();
+            *self.followed_ms.lock() = None;
+            self.follow_trouble.lock().remove(RECORDS);
+            return;
+        };
+        if followed.last.is_some_and(|last| last.elapsed() < UPLOAD_INTERVAL) {
+            return;
+        }
+        followed.last = Some(Instant::now());
+        let began_ms = now_ms();
+        let trouble = match self.follow_round(cluster, &mut followed.known).await {
+            Ok(trouble) => trouble,
+            Err(e) => vec![e.to_string()],
+        };
+        let mut told = self.follow_trouble.lock();
+        if trouble.is_empty() {
+            told.remove(RECORDS);
+            *self.followed_ms.lock() = Some(began_ms);
+        } else {
+            let trouble = trouble.join("; ");
+            if told.get(RECORDS) != Some(&trouble) {
+                warn!(cluster, "the standby cannot copy all records; retrying: {trouble}");
+            }
+            told.insert(RECORDS, trouble);
+        }
+    }
+
+    /// Returns what keeps partitions from following.
+    async fn follow_round(
+        &self,
+        cluster: &str,
+        known: &mut Option<StandbyPartition>,
+    ) -> Result<Vec<String>, RestoreError> {
+        // A promoted cluster must learn of its promotion before it copies another record.
+        let newest = self.context.metadata.catch_up(PATIENCE).await;
+        newest.map_err(|e| RestoreError::Metadata(e.to_string()))?;
+        let followers = self.led_from_archive(|from, end, follows| follows && end >= from.end);
+        let led = followers.iter().map(|one| (one.partition.id(), one.term)).collect();
+        if known.as_ref().is_none_or(|known| known.led != led) {
+            let looks = known.take().map(|known| known.looks).unwrap_or_default();
+            *known = Some(StandbyPartition { search: Search::new(self.store().await?, cluster), led, looks });
+        }
+        let Some(StandbyPartition { search, looks, .. }) = known else { return Ok(Vec::new()) };
+        let wanted: HashSet<_> = followers.iter().map(|one| (one.from.topic, one.from.partition)).collect();
+        search.refresh(|topic, partition| wanted.contains(&(topic, partition))).await?;
+        let has_no_start = |one: &&LedPartition| {
+            let bounds = search.bounds(one.from.topic, one.from.partition);
+            bounds.start.is_none() && one.partition.bounds().1 > 0
+        };
+        *self.expiring_here.lock() =
+            followers.iter().filter(has_no_start).map(|one| one.partition.id()).collect();
+        let (all, turns) = (&*search, Semaphore::new(CONCURRENT_SEGMENTS));
+        let follow = async |one: &LedPartition| {
+            let mut look = looks.get(&one.partition.id()).copied().unwrap_or_default();
+            let result = self.follow(all, one, &mut look, &turns).await;
+            let start = all.bounds(one.from.topic, one.from.partition).start;
+            let moved =
+                OptionFuture::from(start.map(|start| follow_start(one, start.offset, start.kept))).await;
+            match &result {
+                Ok(()) => look.stuck = None,
+                Err(RestoreError::Missing(_) | RestoreError::Damaged(_)) => {
+                    look.stuck.get_or_insert_with(Instant::now);
+                }
+                // That says nothing of the records.
+                Err(_) => {}
+            }
+            (
+                one.partition.id(),
+                look,
+                result.and(moved.unwrap_or(Ok(()))).map_err(|e| format!("{}: {e}", one.name)),
+            )
+        };
+        let done: Vec<_> =
+            futures::stream::iter(&followers).map(follow).buffer_unordered(AT_ONCE).collect().await;
+        for one in &followers {
+            search.forget(one.from.topic, one.from.partition, one.partition.bounds().1);
+        }
+        looks.clear();
+        let mut trouble = Vec::new();
+        for (group, look, result) in done {
+            looks.insert(group, look);
+            trouble.extend(result.err());
+        }
+        Ok(trouble)
+    }
+
+    /// Appends what is new.
+    async fn follow(
+        &self,
+        search: &Search,
+        one: &LedPartition,
+        look: &mut Look,
+        turns: &Semaphore,
+    ) -> Result<(), RestoreError> {
+        let LedPartition { partition, term, name, from } = one;
+        let (end, start) = (partition.bounds().1, search.bounds(from.topic, from.partition).start);
+        let (mut log, mut _turn) = (search.tail(from.topic, from.partition), None);
+        if log.next(end) != Some(end) {
+            let is_due = look.at.is_none_or(|at| {
+                at.elapsed() >= if start.is_some() || end == 0 { self.schedule.daily } else { CHECK_INTERVAL }
+            });
+            if log.next(end).is_none() && search.noted(from.topic, from.partition) <= end && !is_due {
+                return Ok(());
+            }
+            _turn = turns.acquire().await.ok();
+            log = search.log(from.topic, from.partition, Copies::Only(None)).await?;
+            look.at = Some(Instant::now());
+        }
+        // Records that were deleted before they were archived take up their offsets too.
+        let noted = search.noted(from.topic, from.partition).max(start.map_or(0, |start| start.kept));
+        let Some(mut next) = log.next(end).or((noted > end).then_some(noted)) else { return Ok(()) };
+        if next > end
+            && log.began(&search.store, next).await? < next
+            && let Some(compacted) = compacted_log(search, one).await?
+        {
+            if !can_continue(partition, &compacted) {
+                return Err(RestoreError::Compacted(end));
+            }
+            (next, log) = (compacted.next(end).unwrap_or(next), compacted);
+        }
+        let gives_up = look.stuck.is_some_and(|since| since.elapsed() >= MISSED_FOR);
+        if next > end && log.began(&search.store, next).await? < next {
+            if !gives_up {
+                return Err(RestoreError::Missing(end));
+            }
+            warn!(
+                partition = name,
+                from = end,
+                to = next,
+                "skipping records that are missing from the archive"
+            );
+        }
+        partition.skip_to(*term, next).await?;
+        let reached = self.copy(&search.store, &log, one, next..log.reaches(next), gives_up).await?;
+        // An archive of the first format has the log start only in its runs.
+        if let Some(theirs) =
+            log.log_start().filter(|theirs| start.is_none() && *theirs > partition.bounds().0)
+        {
+            partition.propose_log_start(theirs.min(reached)).await?;
+        }
+        Ok(())
+    }
+}
+
+/// The log with a compacted copy that has the next records of a partition; `None` if there is no such copy. A cluster that was promoted
+/// itself has only a copy of what it had cleaned before.
+pub(in crate::archive) async fn compacted_log(
+    search: &Search,
+    LedPartition { partition, from, .. }: &LedPartition,
+) -> Result<Option<ArchivedLog>, RestoreError> {
+    let (log, end) = (search.log(from.topic, from.partition, Copies::Best).await?, partition.bounds().1);
+    let has_them =
+        log.copy.is_some_and(|copy| copy.end > end && log.reaches(copy.start.max(end)) >= copy.end);
+    Ok(has_them.then_some(log))
+}
+
+/// Whether a partition can continue with a compacted copy. The copy may lack the tombstones of records that
+/// the partition has, and the markers of its open transactions.
+fn can_continue(partition: &LivePartition, log: &ArchivedLog) -> bool {
+    let end = partition.bounds().1;
+    partition.first_kept() == end
+        || (log.copy.is_none_or(|copy| copy.tombstones <= end) && partition.open_transactions().is_empty())
+}

@@ -1,0 +1,169 @@
+//! Two nodes, each a cluster of its own. The directory of the first one is copied to that of the second one, as a bucket to another region.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+use chronik_common::admin::v1::{PromoteRequest, RestoreRequest};
+use kafka_protocol::error::ResponseError;
+use tempfile::TempDir;
+use uuid::Uuid;
+
+use crate::archive::tests::{archive, archived_in, content, until};
+use crate::test_node::{TEST_TIMEOUT, TestNode, one_record};
+use chronik_metadata::Command;
+
+/// The id that a topic has in the standby.
+fn own(standby: &TestNode, topic: &str) -> Option<Uuid> {
+    standby.node().context.metadata.image().topic(topic).map(|topic| topic.id)
+}
+
+/// Copies what is new, except objects that are late.
+fn copy(from: &Path, to: &Path, is_late: &dyn Fn(&Path) -> bool) {
+    std::fs::create_dir_all(to).unwrap();
+    for entry in std::fs::read_dir(from).unwrap() {
+        let (path, name) = entry.map(|entry| (entry.path(), entry.file_name())).unwrap();
+        let copied = to.join(name);
+        if path.is_dir() {
+            copy(&path, &copied, is_late);
+        } else if !copied.exists() && !is_late(&path) {
+            let half = copied.with_extension("half");
+            std::fs::copy(&path, &half).unwrap();
+            std::fs::rename(half, copied).unwrap();
+        }
+    }
+}
+
+struct Regions {
+    lead: TempDir,
+    standby: TempDir,
+}
+
+impl Regions {
+    fn copy(&self) {
+        copy(self.lead.path(), self.standby.path(), &|_| false);
+    }
+
+    fn tails(&self) -> BTreeSet<PathBuf> {
+        let clusters = std::fs::read_dir(self.lead.path()).unwrap();
+        let tails =
+            clusters.filter_map(|cluster| std::fs::read_dir(cluster.unwrap().path().join("tail")).ok());
+        tails.flatten().map(|tail| tail.unwrap().path()).collect()
+    }
+}
+
+async fn follows(regions: &Regions, standby: &TestNode, lead: &TestNode, topic: &str, theirs: Uuid) {
+    until("the standby has the same records", async || {
+        archive(lead).await;
+        regions.copy();
+        let Some(own) = own(standby, topic).filter(|own| standby.find(*own).is_some()) else { return false };
+        let (own, theirs) = (content(standby, own).await, content(lead, theirs).await);
+        own == theirs
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn a_standby_follows_until_it_is_promoted_and_goes_on_from_there() {
+    let regions = Regions { lead: tempfile::tempdir().unwrap(), standby: tempfile::tempdir().unwrap() };
+    let lead = TestNode::start(archived_in(regions.lead.path())).await;
+    let orders = lead.topic("orders", "-1").await;
+    lead.append(orders, 1).await;
+    assert!(
+        lead.node()
+            .consumer_groups
+            .put_offsets("billing", vec![("orders".into(), 0, 1000, String::new())], false)
+            .await
+    );
+    until("it is archived", async || archive(&lead).await && lead.node().archive.behind_since_ms().is_none())
+        .await;
+
+    regions.copy();
+    let standby = TestNode::start(archived_in(regions.standby.path())).await;
+    let cluster = lead.node().context.metadata.image().cluster_id().map(ToOwned::to_owned);
+    let request = RestoreRequest { cluster: cluster.clone(), follow: true, ..RestoreRequest::default() };
+    standby
+        .node()
+        .archive
+        .clone()
+        .restore(request.clone(), chronik_admin::Requester::default())
+        .await
+        .unwrap();
+    assert_eq!(standby.node().context.metadata.image().following(), cluster.as_deref());
+    follows(&regions, &standby, &lead, "orders", orders).await;
+    lead.append(orders, 2).await;
+    follows(&regions, &standby, &lead, "orders", orders).await;
+
+    // An object that is late is waited for.
+    let known = regions.tails();
+    lead.append(orders, 2).await;
+    until("it is archived", async || archive(&lead).await && lead.node().archive.behind_since_ms().is_none())
+        .await;
+    let late: BTreeSet<_> = regions.tails().difference(&known).cloned().collect();
+    lead.append(orders, 2).await;
+    until("it is archived", async || archive(&lead).await && lead.node().archive.behind_since_ms().is_none())
+        .await;
+    copy(regions.lead.path(), regions.standby.path(), &|path| late.contains(path));
+    until("the gap is told", async || {
+        standby
+            .node()
+            .archive
+            .report()
+            .is_some_and(|told| told.follow_trouble.contains("later records are present"))
+    })
+    .await;
+    assert_eq!(standby.partition(own(&standby, "orders").unwrap()).bounds().1, 2);
+    follows(&regions, &standby, &lead, "orders", orders).await;
+
+    // What changes there changes here.
+    let later = lead.topic("later", "-1").await;
+    lead.append(later, 3).await;
+    let changes = [("retention.ms".to_owned(), Some("86400000000".to_owned()))].into();
+    let command = Command::AlterTopic { topic: orders, total: 2, changes, unavailable: [].into() };
+    lead.node().topics.change(command, false, TEST_TIMEOUT).await.unwrap();
+    follows(&regions, &standby, &lead, "later", later).await;
+    let image = || standby.node().context.metadata.image();
+    until("the settings follow", async || {
+        image()
+            .topic("orders")
+            .is_some_and(|topic| topic.partitions.len() == 2 && topic.config["retention.ms"] == "86400000000")
+    })
+    .await;
+
+    let refused = standby
+        .node()
+        .archive
+        .clone()
+        .restore(request, chronik_admin::Requester::default())
+        .await
+        .unwrap_err();
+    assert_eq!(refused.code, "standby");
+    let group = standby.partition(own(&standby, "orders").unwrap()).id();
+    let produce = async || {
+        let records = one_record(4);
+        let appended = standby.node().records.append_own(group, records, TEST_TIMEOUT).await;
+        appended.map(|appended| appended.base_offset).map_err(|failure| failure.error)
+    };
+    assert_eq!(produce().await, Err(ResponseError::PolicyViolation));
+    let promoted = standby.node().archive.clone().promote(PromoteRequest::default()).await.unwrap();
+    assert_eq!((promoted.groups, promoted.waiting), (1, 0));
+    assert_eq!(produce().await, Ok(4));
+    lead.append(orders, 5).await;
+    assert!(archive(&lead).await);
+    let described = standby.node().consumer_groups.describe_group("billing").await.unwrap();
+    let committed: Vec<_> = described.partitions.iter().map(|one| one.committed).collect();
+    assert_eq!(committed, [4], "no offset is behind the records that were archived");
+    let again = standby
+        .node()
+        .archive
+        .clone()
+        .promote(PromoteRequest { without_archive: true, ..PromoteRequest::default() })
+        .await;
+    assert_eq!(again.unwrap_err().code, "not_a_standby");
+    assert_eq!(
+        standby.partition(own(&standby, "orders").unwrap()).bounds(),
+        (0, 5),
+        "nothing comes from there"
+    );
+    standby.stop().await;
+    lead.stop().await;
+}

@@ -1,0 +1,169 @@
+//! Keeps the topics of a standby, and their access rules, as they are in the cluster that it follows.
+//!
+//! Must never: touch topics that do not follow.
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::time::{Instant, MissedTickBehavior};
+use tokio_util::sync::CancellationToken;
+use tracing::{info, warn};
+use uuid::Uuid;
+
+use crate::archive::Archive;
+use crate::archive::restore::access::{self, Way};
+use crate::archive::search::Search;
+use crate::archive::settings::{self, TopicSettings};
+use crate::archive::upload::UPLOAD_INTERVAL;
+use chronik_archive::{Store, StoreError};
+use chronik_cluster::now_ms;
+use chronik_common::admin::v1::AuditEntry;
+use chronik_metadata::{Command, MetadataImage, Topic};
+
+/// How often everything is compared although nothing seems to have changed there, and the offsets of groups are taken over.
+const COMPARED: Duration = Duration::from_mins(5);
+/// Where trouble with topics is noted.
+const TOPICS: &str = "topics";
+
+/// Runs until `stop`.
+pub(in crate::archive) async fn run(archive: Arc<Archive>, stop: CancellationToken) {
+    let mut tick = tokio::time::interval(UPLOAD_INTERVAL);
+    tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let (mut seen, mut compared, mut topics) = (None, None, 0);
+    while stop.run_until_cancelled(tick.tick()).await.is_some() {
+        let image = archive.context.metadata.image();
+        let leads = archive.context.metadata.leader() == Some(archive.context.id());
+        let Some(cluster) = image.following().filter(|_| leads) else {
+            (seen, compared) = (None, None);
+            archive.follow_trouble.lock().remove(TOPICS);
+            continue;
+        };
+        let is_due = compared.is_none_or(|at: Instant| at.elapsed() >= COMPARED);
+        if is_due {
+            (seen, compared) = (None, Some(Instant::now()));
+        }
+        // A topic that an operator has deleted here is copied again.
+        if std::mem::replace(&mut topics, image.topic_count()) > image.topic_count() {
+            seen = None;
+        }
+        let follow = async {
+            let known = seen.clone();
+            let obstacles = archive.follow_topics(cluster, &mut seen).await?;
+            if is_due {
+                archive.follow_offsets(cluster).await?;
+            }
+            Ok::<_, StoreError>((known != seen || seen.is_none()).then_some(obstacles))
+        };
+        let trouble = match stop.run_until_cancelled(follow).await {
+            // What was in the way is still there if nothing was compared.
+            Some(Ok(None)) | None => continue,
+            Some(Ok(Some(obstacles))) => obstacles.join("; "),
+            Some(Err(e)) => e.to_string(),
+        };
+        if trouble.is_empty() {
+            archive.follow_trouble.lock().remove(TOPICS);
+        } else if archive.follow_trouble.lock().insert(TOPICS, trouble.clone()).as_ref() != Some(&trouble) {
+            warn!(cluster, "the standby cannot copy all topics and settings; retrying: {trouble}");
+        }
+    }
+}
+
+impl Archive {
+    /// Takes over what has changed in the settings of the cluster that is followed. `seen` is the object that was read last. Returns what
+    /// cannot follow.
+    pub(super) async fn follow_topics(
+        &self,
+        cluster: &str,
+        seen: &mut Option<String>,
+    ) -> Result<Vec<String>, StoreError> {
+        let _alone = self.following.lock().await;
+        let store = self.store().await?;
+        let newest = settings::newest(&store, cluster, None).await?;
+        // Without any, the archive is being deleted.
+        let Some(name) = newest.clone().filter(|_| newest > *seen) else { return Ok(Vec::new()) };
+        let theirs = settings::read_object(&store, name).await?;
+        let image = self.context.metadata.image();
+        let followed = followed(&image, cluster);
+        let new: Vec<_> = theirs
+            .topics
+            .iter()
+            .filter(|topic| !topic.internal && !followed.contains_key(&topic.id))
+            .collect();
+        // First those that go: a new one may have the name.
+        let mut commands = access::changes(&image, &theirs, Way::Mirror);
+        for (id, topic) in followed {
+            commands.extend(match theirs.topics.iter().find(|theirs| theirs.id == id) {
+                Some(theirs) => alteration(topic, theirs),
+                None => Some(Command::SetTopicAside { id: topic.id, now_ms: now_ms() }),
+            });
+        }
+        let mut obstacles = Vec::new();
+        let reason = format!("this cluster is the standby of {cluster}");
+        let entry = AuditEntry { principal: "standby".to_owned(), reason, ..AuditEntry::default() };
+        for command in commands {
+            if !self.follows(cluster) {
+                return Ok(obstacles);
+            }
+            let done = self.propose_audited(command, &entry).await;
+            obstacles.extend(done.err().map(|e| e.to_string()));
+        }
+        obstacles.extend(self.create_followed(store, cluster, new).await?);
+        // What has failed is tried again in the next round.
+        *seen = newest.filter(|_| obstacles.is_empty());
+        Ok(obstacles)
+    }
+
+    /// Whether this cluster is the standby of that one.
+    pub(super) fn follows(&self, cluster: &str) -> bool {
+        self.context.metadata.image().following() == Some(cluster)
+    }
+
+    /// Creates topics that follow. Returns what is in the way.
+    async fn create_followed(
+        &self,
+        store: Store,
+        cluster: &str,
+        new: Vec<&TopicSettings>,
+    ) -> Result<Vec<String>, StoreError> {
+        let mut obstacles = Vec::new();
+        if new.is_empty() {
+            return Ok(obstacles);
+        }
+        let ids = new.iter().map(|topic| topic.id).collect();
+        let search = Search::begin(store, cluster, &ids, None).await?;
+        for from in new {
+            let partitions = self.extents(&search, cluster, from, true).await?;
+            let id = self.new_id(cluster, from, &from.name, None);
+            let created = self.create(&from.name, id, from, partitions, false, false).await;
+            match created {
+                Ok(None) => info!(cluster, topic = from.name, "the standby now follows this topic"),
+                Ok(Some(obstacle)) => obstacles.push(obstacle),
+                Err(problem) => obstacles.push(format!("topic {}: {}", from.name, problem.detail)),
+            }
+        }
+        Ok(obstacles)
+    }
+}
+
+/// The topics that follow, by the id that they have in the cluster that is followed.
+fn followed<'i>(image: &'i MetadataImage, cluster: &str) -> HashMap<Uuid, &'i Topic> {
+    let follows = |topic: &'i Arc<Topic>| {
+        let from = topic.partitions.first()?.restoring.as_ref()?;
+        (from.follows && from.cluster == cluster).then_some((from.topic, &**topic))
+    };
+    image.topics().filter_map(follows).collect()
+}
+
+/// What makes a topic like the one that it follows; `None` if it is.
+fn alteration(own: &Topic, theirs: &TopicSettings) -> Option<Command> {
+    let gone = own.config.keys().filter(|name| !theirs.config.contains_key(*name));
+    let other = theirs.config.iter().filter(|(name, value)| own.config.get(*name) != Some(*value));
+    let changes = gone
+        .map(|name| (name.clone(), None))
+        .chain(other.map(|(name, value)| (name.clone(), Some(value.clone()))));
+    let (changes, total) = (changes.collect::<BTreeMap<_, _>>(), theirs.partitions);
+    let is_same = changes.is_empty() && total as usize <= own.partitions.len();
+    let total = total.max(own.partitions.len() as i32);
+    (!is_same).then(|| Command::AlterTopic { topic: own.id, total, changes, unavailable: BTreeSet::new() })
+}

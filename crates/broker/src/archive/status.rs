@@ -1,0 +1,97 @@
+//! What a node reports of its archive, to the other nodes and as metrics.
+
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use super::Archive;
+use super::schedule::millis;
+use super::upload::progress::UploadProgress;
+use chronik_admin::ArchiveMetrics;
+use chronik_cluster::now_ms;
+use chronik_metadata::Partition;
+use chronik_raft::GroupId;
+use chronik_status::ArchiveReport;
+
+impl Archive {
+    /// The partitions that this node leads of which records are lost in the store, with their number.
+    fn lost(&self) -> Vec<(GroupId, i64)> {
+        let mut lost: Vec<_> = self
+            .uploads
+            .lock()
+            .iter()
+            .filter(|(_, progress)| progress.lost > 0)
+            .map(|(group, progress)| (*group, progress.lost))
+            .collect();
+        lost.sort_unstable();
+        lost
+    }
+
+    /// The metrics of the archive; `None` if there is none.
+    pub(crate) fn metrics(&self) -> Option<ArchiveMetrics> {
+        self.context.config.object_store.as_ref()?;
+        let (store, now_ms) = (self.opening.opened(), now_ms());
+        let count = |counter: fn(&chronik_archive::Usage) -> &AtomicU64| {
+            store.as_ref().map_or(0, |store| counter(store.usage()).load(Ordering::Relaxed))
+        };
+        let age = |since_ms: i64| (now_ms - since_ms).max(0).unsigned_abs() / 1000;
+        let is_standby = self.context.metadata.image().following().is_some();
+        Some(ArchiveMetrics {
+            lag_seconds: self.behind_since_ms().map_or(0, age),
+            is_failing: !self.trouble.lock().is_empty(),
+            lost_records: self.lost().iter().map(|(_, records)| records.unsigned_abs()).sum(),
+            requests: [
+                ("put", count(|usage| &usage.puts)),
+                ("get", count(|usage| &usage.gets)),
+                ("list", count(|usage| &usage.lists)),
+                ("delete", count(|usage| &usage.deletes)),
+            ],
+            failed_requests: count(|usage| &usage.failures),
+            uploaded_bytes: count(|usage| &usage.uploaded_bytes),
+            standby_lag_seconds: self.followed_ms.lock().map(age),
+            is_standby_failing: is_standby.then(|| !self.follow_trouble.lock().is_empty()),
+        })
+    }
+
+    /// The archive status that this node reports to the others.
+    pub(crate) fn report(&self) -> Option<ArchiveReport> {
+        let config = self.context.config.object_store.as_ref()?;
+        Some(ArchiveReport {
+            store: format!("{} {}", config.backend, config.bucket),
+            behind_since_ms: self.behind_since_ms(),
+            trouble: self.trouble.lock().values().next_back().cloned().unwrap_or_default(),
+            store_ids: self.identity.lock().as_ref().map(|(names, _)| names.clone()).unwrap_or_default(),
+            incomplete: self.lost().into_iter().map(|(group, _)| group).collect(),
+            followed_ms: *self.followed_ms.lock(),
+            follow_trouble: self.follow_trouble.lock().values().cloned().collect::<Vec<_>>().join("; "),
+        })
+    }
+
+    /// When the oldest record was written that is not in the archive yet, in milliseconds since 1970.
+    pub(super) fn behind_since_ms(&self) -> Option<i64> {
+        let uploads = self.uploads.lock().clone();
+        let (moments, starts) = (self.moments.lock(), self.starts.lock());
+        let image = self.context.metadata.image();
+        let oldest = self.context.partitions.all().into_iter().filter_map(|partition| {
+            partition.ready_term()?;
+            // What comes from an archive need not be in another one yet.
+            let is_copy = |(_, _, partition): (_, _, &Partition)| partition.restoring.is_some();
+            if image.partition(partition.id()).is_some_and(is_copy) {
+                return None;
+            }
+            let progress = uploads.get(&partition.id());
+            let end = partition.bounds().1;
+            let safe = progress.map_or(0, |progress| progress.safe).max(partition.first_kept());
+            let written_ms = || moments.get(&partition.id())?.written_ms(safe);
+            let of_records = (safe < end).then(|| written_ms().unwrap_or_else(now_ms));
+            let listed_ms =
+                progress.map_or_else(now_ms, |progress| now_ms() - millis(progress.listed.elapsed()));
+            // A new leader archives starts again that its predecessor has archived.
+            let starts = starts
+                .get(&partition.id())
+                .map(|all| all.after(progress.and_then(|progress| progress.start)));
+            let of_start = starts.and_then(|starts| Some(starts.first()?.ms.max(listed_ms)));
+            let of_gap = progress.is_some_and(UploadProgress::has_gap).then_some(listed_ms);
+            [of_records, of_start, of_gap].into_iter().flatten().min()
+        });
+        oldest.min()
+    }
+}

@@ -1,0 +1,321 @@
+//! Archives the newest records of the partitions that this node leads.
+//!
+//! Every few seconds the new records of all partitions go into one object, the *tail*, because stores charge
+//! for each upload. The tail also says where logs begin. Another task writes the [segments](segments), so
+//! that a tail never waits for them. A partition with many new records skips the tail, and the few records of
+//! the others are uploaded twice.
+//!
+//! A new leader begins where the last segment ends that the store lists. What it archives again does no harm.
+//!
+//! Must never: take a record for archived before the store has said so, or give up.
+
+pub(super) mod compacted;
+pub(super) mod progress;
+pub(super) mod reader;
+pub(super) mod segments;
+
+use std::collections::HashSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::StreamExt;
+use tokio::time::{Instant, MissedTickBehavior};
+use tokio_util::sync::CancellationToken;
+use tracing::warn;
+
+use super::schedule::millis;
+use super::settings::ArchivedSettings;
+use super::{Archive, ArchiveError};
+use chronik_archive::{History, ObjectBuilder, Run, Start, Store, StoreError, names};
+use chronik_cluster::now_ms;
+use chronik_metadata::{COMPACTED_COPY_LEVEL, MetadataImage, is_tiered};
+use chronik_partition::LivePartition;
+use chronik_raft::GroupId;
+use progress::{Offsets, UploadProgress, own_layout};
+
+/// How often new records are archived.
+pub(super) const UPLOAD_INTERVAL: Duration = Duration::from_secs(5);
+/// How often the offsets of all logs are noted. A restore to a time has this precision.
+pub(super) const MOMENT: Duration = Duration::from_secs(1);
+/// From this size on, in bytes, records become a segment at once.
+pub(super) const MIN_SEGMENT_BYTES: u64 = 8 << 20;
+/// How large a segment or a tail becomes, in bytes; one batch more at most.
+pub(super) const MAX_OBJECT_BYTES: usize = 32 << 20;
+/// How many partitions are listed at the same time.
+const LISTED_AT_ONCE: usize = 64;
+/// How often a partition with lost records is listed again: an operator may have put the objects back.
+const LOST_LISTED: Duration = Duration::from_mins(1);
+
+/// A partition that this node leads and archives.
+pub(super) struct LedPartition {
+    pub(super) partition: Arc<LivePartition>,
+    pub(super) progress: UploadProgress,
+}
+
+/// A tail that is being filled.
+#[derive(Default)]
+struct Tail {
+    object: ObjectBuilder,
+    /// The partitions in it, with the courses that they have once it is in the store.
+    within: Vec<LedPartition>,
+    /// Which segments are new, until a tail that says so is in the store.
+    notes: Vec<Run>,
+}
+
+/// Notes again and again where the logs begin and end.
+pub(super) async fn note_moments(archive: Arc<Archive>, stop: CancellationToken) {
+    let mut tick = tokio::time::interval(MOMENT);
+    tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    while stop.run_until_cancelled(tick.tick()).await.is_some() {
+        archive.note_offsets();
+    }
+}
+
+/// Archives until `stop`.
+pub(super) async fn run(archive: Arc<Archive>, stop: CancellationToken) {
+    let mut tick = tokio::time::interval(UPLOAD_INTERVAL);
+    tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let rounds = async {
+        let mut settings = None;
+        loop {
+            tick.tick().await;
+            archive.tell("tails", archive.round(&mut settings).await);
+        }
+    };
+    stop.run_until_cancelled(rounds).await;
+}
+
+impl Archive {
+    fn note_offsets(&self) {
+        let (ms, partitions) = (now_ms(), self.context.partitions.all());
+        let (mut moments, mut starts) = (self.moments.lock(), self.starts.lock());
+        moments.retain(|group, _| self.context.partitions.get(*group).is_some());
+        starts.retain(|group, _| moments.contains_key(group));
+        for partition in partitions {
+            let (position, offset, kept) = partition.start_position();
+            let end = partition.bounds().1;
+            if end > 0 {
+                moments.entry(partition.id()).or_default().note(ms, end);
+                let known = starts.entry(partition.id()).or_default();
+                known.note(Start { term: position.term, index: position.index, ms, offset, kept, end });
+                if partition.ready_term().is_none() {
+                    known.forget_before(ms - millis(self.schedule.settles));
+                }
+            }
+        }
+    }
+
+    /// Archives what is new. `settings` are those that were archived last.
+    pub(super) async fn round(&self, settings: &mut Option<ArchivedSettings>) -> Result<(), ArchiveError> {
+        self.forget_verified();
+        if !self.context.has_room() {
+            self.older.free_disk();
+        }
+        let store = self.store().await?;
+        let image = self.context.metadata.image();
+        let Some(cluster) = image.cluster_id() else { return Ok(()) };
+        let records = async {
+            let (led, found) = self.led(&store, cluster, &image).await;
+            self.note_offsets();
+            self.archive_tail(&store, cluster, led).await.and(found)
+        };
+        let (records, settings, identity) = tokio::join!(
+            records,
+            self.archive_settings(&store, cluster, settings),
+            self.identify_store(&store, cluster)
+        );
+        records.and(Ok(settings.and(identity)?))
+    }
+
+    /// The partitions that this node leads and archives, and how far they are.
+    async fn led(
+        &self,
+        store: &Store,
+        cluster: &str,
+        image: &MetadataImage,
+    ) -> (Vec<LedPartition>, Result<(), ArchiveError>) {
+        let leads = |partition: Arc<LivePartition>| {
+            let (topic, _, assigned) =
+                image.partition(partition.id()).filter(|_| partition.bounds().1 > 0)?;
+            // A standby need not archive its copy yet, unless the disks cannot hold it.
+            (assigned.restoring.is_none() || is_tiered(topic)).then_some((partition.ready_term()?, partition))
+        };
+        let led: Vec<_> = self.context.partitions.all().into_iter().filter_map(leads).collect();
+        let ids: HashSet<GroupId> = led.iter().map(|(_, partition)| partition.id()).collect();
+        self.uploads.lock().retain(|group, _| ids.contains(group));
+        let doubted = self.older.take_doubted();
+        let ask = async |(term, partition): (u64, Arc<LivePartition>)| {
+            let is_current = |progress: &UploadProgress| {
+                let is_doubted =
+                    progress.is_doubted || doubted.contains(&(partition.topic(), partition.index()));
+                progress.term == term
+                    && !is_doubted
+                    && (progress.lost == 0 || progress.listed.elapsed() < LOST_LISTED)
+            };
+            if !self.uploads.lock().get(&partition.id()).is_some_and(is_current) {
+                self.list_objects(store, cluster, &partition, term).await?;
+            }
+            let (start, end) = (partition.local_log_start_offset(), partition.bounds().1);
+            let cleaned = partition.cleaning().map_or(0, |order| order.below);
+            let progress = self.update(&partition, term, |progress| {
+                // What is before that was in the archive when it left the disks, or was deleted.
+                (progress.settled, progress.safe) = (progress.settled.max(start), progress.safe.max(start));
+                progress.needs_copy &= start < cleaned;
+                progress.is_doubted |= progress.after_gap.is_some_and(|next| next.first <= progress.settled);
+                progress.unsettled_since =
+                    (progress.settled < end).then(|| progress.unsettled_since.unwrap_or_else(Instant::now));
+            });
+            Ok::<_, StoreError>(progress.map(|progress| LedPartition { partition, progress }))
+        };
+        let found: Vec<_> =
+            futures::stream::iter(led).map(ask).buffer_unordered(LISTED_AT_ONCE).collect().await;
+        let (mut led, mut result) = (Vec::new(), Ok(()));
+        for one in found {
+            match one {
+                Ok(one) => led.extend(one),
+                Err(error) => result = Err(error.into()),
+            }
+        }
+        (led, result)
+    }
+
+    /// Lists the objects of a partition that this node leads in `term`, and derives its upload progress from
+    /// them. Returns them.
+    pub(super) async fn list_objects(
+        &self,
+        store: &Store,
+        cluster: &str,
+        partition: &LivePartition,
+        term: u64,
+    ) -> Result<Vec<chronik_archive::RemoteSegment>, StoreError> {
+        let has_copies = self.context.metadata.image().level() >= COMPACTED_COPY_LEVEL;
+        let offsets = Offsets {
+            log_start: partition.bounds().0,
+            local_start: partition.local_log_start_offset(),
+            cleaned: partition.cleaning().filter(|_| has_copies).map_or(0, |order| order.below),
+        };
+        let segments = store.segments(cluster, partition.topic(), partition.index()).await?;
+        let mut progress = UploadProgress::of(&own_layout(partition, &segments), offsets, term);
+        let mut uploads = self.uploads.lock();
+        let known = uploads.get(&partition.id()).copied();
+        if let Some(known) = known.filter(|known| known.term == term) {
+            (progress.safe, progress.start) = (progress.safe.max(known.safe), known.start);
+            progress.unsettled_since = known.unsettled_since;
+        }
+        if progress.lost > known.map_or(0, |known| known.lost) {
+            let (topic, partition, records) = (partition.topic(), partition.index(), progress.lost);
+            warn!(%topic, partition, records, "records are lost: they were only in the object store, which no longer has them");
+        }
+        if known.is_none_or(|known| known.term <= term) {
+            uploads.insert(partition.id(), progress);
+        }
+        Ok(segments)
+    }
+
+    /// Archives the new records of partitions that have few, where logs begin, and which segments are new.
+    async fn archive_tail(
+        &self,
+        store: &Store,
+        cluster: &str,
+        led: Vec<LedPartition>,
+    ) -> Result<(), ArchiveError> {
+        let mut tail = Tail { notes: std::mem::take(&mut *self.notes.lock()), ..Tail::default() };
+        for note in &tail.notes {
+            tail.object.push(note.clone(), Vec::new());
+        }
+        let result = self.fill_tails(store, cluster, led, &mut tail).await;
+        self.notes.lock().append(&mut tail.notes);
+        result
+    }
+
+    async fn fill_tails(
+        &self,
+        store: &Store,
+        cluster: &str,
+        led: Vec<LedPartition>,
+        tail: &mut Tail,
+    ) -> Result<(), ArchiveError> {
+        let mut result = Ok(());
+        for LedPartition { partition, progress: before } in led {
+            let (mut progress, end) = (before, partition.bounds().1);
+            let is_few = || {
+                partition.bytes_from(if progress.has_gap() { progress.safe } else { progress.settled })
+                    < MIN_SEGMENT_BYTES
+            };
+            if progress.safe < end && is_few() {
+                match self.gather(&partition, progress.term, progress.safe..end, MAX_OBJECT_BYTES).await {
+                    Ok(Some(gathered)) => {
+                        progress.safe = gathered.run.end;
+                        tail.object.push(gathered.run, gathered.pieces);
+                    }
+                    Ok(None) => {}
+                    // The others continue.
+                    Err(error) => result = Err(error.into()),
+                }
+            }
+            let mut starts = self
+                .starts
+                .lock()
+                .get(&partition.id())
+                .map(|all| all.after(progress.start))
+                .unwrap_or_default();
+            starts.retain(|start| start.end <= progress.safe);
+            if !starts.is_empty() {
+                progress.start = starts.last().copied();
+                tail.object
+                    .push_history(History { starts, ..History::new((partition.topic(), partition.index())) });
+            }
+            if progress != before {
+                tail.within.push(LedPartition { partition, progress });
+            }
+            if tail.object.bytes() >= MAX_OBJECT_BYTES as u64 {
+                self.write_tail(store, cluster, tail).await?;
+            }
+        }
+        if !tail.object.is_empty() {
+            self.write_tail(store, cluster, tail).await?;
+        }
+        result
+    }
+
+    async fn write_tail(&self, store: &Store, cluster: &str, tail: &mut Tail) -> Result<(), StoreError> {
+        let name = names::tail(cluster, now_ms(), self.context.id(), (self.context.new_id)().as_fields().0);
+        store.write(&name, std::mem::take(&mut tail.object).finish().0).await?;
+        tail.notes.clear();
+        for LedPartition { partition, progress } in tail.within.drain(..) {
+            self.update(&partition, progress.term, |known| {
+                (known.safe, known.start) = (known.safe.max(progress.safe), progress.start);
+            });
+            if let Some((starts, start)) = self.starts.lock().get_mut(&partition.id()).zip(progress.start) {
+                starts.forget_before(start.ms);
+            }
+        }
+        Ok(())
+    }
+
+    /// Changes the upload progress of a partition, unless this node has lost it since `term`. Returns the new
+    /// progress.
+    pub(super) fn update(
+        &self,
+        partition: &LivePartition,
+        term: u64,
+        change: impl FnOnce(&mut UploadProgress),
+    ) -> Option<UploadProgress> {
+        let mut uploads = self.uploads.lock();
+        let progress = uploads.get_mut(&partition.id()).filter(|progress| progress.term == term)?;
+        change(progress);
+        partition.note_archived(progress.settled);
+        Some(*progress)
+    }
+
+    /// The partitions that this node leads, and whose upload progress it knows.
+    pub(super) fn with_progress(&self) -> Vec<LedPartition> {
+        let uploads: Vec<_> =
+            self.uploads.lock().iter().map(|(group, progress)| (*group, *progress)).collect();
+        let led = |(group, progress): (GroupId, UploadProgress)| {
+            let partition = self.context.partitions.get(group)?;
+            (partition.ready_term() == Some(progress.term)).then_some(LedPartition { partition, progress })
+        };
+        uploads.into_iter().filter_map(led).collect()
+    }
+}

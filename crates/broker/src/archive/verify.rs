@@ -1,0 +1,157 @@
+//! What the archive has: which clusters, and whether the records of a partition can be read back as they were written.
+//!
+//! Must never: change anything in the store.
+
+use std::ops::Range;
+use std::time::Duration;
+
+use chronik_common::admin::Problem;
+use chronik_common::admin::v1::{ArchivedCluster, ArchivedClusters, VerifiedLog};
+use tokio::time::Instant;
+use uuid::Uuid;
+
+use super::Archive;
+use super::restore::{lost, no_archive};
+use super::search::{ArchivedLog, Copies, Extent, Search};
+use super::settings;
+use crate::errors::partition_named;
+use chronik_archive::{Store, StoreError, names};
+use chronik_cluster::now_ms;
+
+/// How long records are read for one answer. One object more at most.
+const READS_FOR: Duration = Duration::from_secs(2);
+/// A record of this age, in milliseconds, counts as missing if it is not in the archive.
+const LATE_MS: i64 = 60_000;
+/// How long the tails are remembered after a request.
+const REMEMBERED: Duration = Duration::from_mins(1);
+
+/// The tails of the topic that was verified last.
+pub(super) struct Verified {
+    topic: Uuid,
+    search: Search,
+    used: Instant,
+}
+
+impl Archive {
+    /// The clusters in the store.
+    pub(crate) async fn clusters(&self) -> Result<ArchivedClusters, Problem> {
+        let store = self.store_for_operators().await?;
+        let image = self.context.metadata.image();
+        let mut clusters = Vec::new();
+        for cluster in store.folders("").await.map_err(|e| lost(&e))? {
+            let times = async |folder: String| {
+                let found = store.list(&folder).await.map_err(|e| lost(&e))?;
+                let time = |name: &str| names::read_settings_time(name).or_else(|| names::read_time(name));
+                let mut times = found.iter().filter_map(|object| time(&object.name));
+                Ok::<_, Problem>((times.next(), times.next_back()))
+            };
+            let (first_ms, changed_ms) = times(names::settings_folder(&cluster)).await?;
+            let (first_tail_ms, last_tail_ms) = times(names::tail_folder(&cluster)).await?;
+            let topics = settings::read(&store, &cluster, None)
+                .await
+                .map_err(|e| lost(&e))?
+                .unwrap_or_default()
+                .topics;
+            clusters.push(ArchivedCluster {
+                own: image.cluster_id() == Some(&cluster),
+                topics: topics.iter().filter(|topic| !topic.internal).count() as u64,
+                first_ms,
+                last_ms: [first_ms, changed_ms, first_tail_ms, last_tail_ms].into_iter().flatten().max(),
+                cluster,
+            });
+        }
+        Ok(ArchivedClusters { clusters })
+    }
+
+    /// Reads back what a restore would get of a partition of this cluster, from an offset on.
+    pub(crate) async fn verify(
+        &self,
+        topic: &str,
+        partition: i32,
+        from: i64,
+    ) -> Result<VerifiedLog, Problem> {
+        let image = self.context.metadata.image();
+        partition_named(&image, topic, partition)?;
+        let store = self.store_for_operators().await?;
+        let Some((cluster, topic)) = image.cluster_id().zip(image.topic(topic)) else {
+            return Ok(VerifiedLog::default());
+        };
+        let log = self.log_to_verify(&store, cluster, topic.id, partition).await.map_err(|e| lost(&e))?;
+        let Extent { mut start, mut end, .. } =
+            log.extent(&store).await.map_err(|e| lost(&e))?.unwrap_or_default();
+        let assigned =
+            topic.partitions.get(partition as usize).filter(|assigned| assigned.restoring.is_none());
+        let live = assigned.and_then(|assigned| self.context.partitions.get(assigned.group));
+        if let Some(live) = &live {
+            // The replica also knows of records that never reached the store.
+            let late =
+                self.moments.lock().get(&live.id()).and_then(|moments| moments.end_at(now_ms() - LATE_MS));
+            (start, end) = (start.max(live.bounds().0), end.max(late.unwrap_or(0)));
+        }
+        let told = read_back(&store, &log, start.max(from)..end).await.map_err(|e| lost(&e))?;
+        if let Some((live, term)) =
+            live.filter(|_| told.missing > 0).and_then(|live| Some((live.clone(), live.ready_term()?)))
+        {
+            self.update(&live, term, |progress| progress.is_doubted = true);
+        }
+        Ok(told)
+    }
+
+    /// The log of a partition. The tails are read once for all partitions of a topic that are verified one after the other.
+    async fn log_to_verify(
+        &self,
+        store: &Store,
+        cluster: &str,
+        topic: Uuid,
+        partition: i32,
+    ) -> Result<ArchivedLog, StoreError> {
+        let known = self.verified.lock().take().filter(|known| known.topic == topic);
+        let mut search = known.map_or_else(|| Search::new(store.clone(), cluster), |known| known.search);
+        search.refresh(|of, _| of == topic).await?;
+        let log = search.log(topic, partition, Copies::Best).await;
+        *self.verified.lock() = Some(Verified { topic, search, used: Instant::now() });
+        log
+    }
+
+    /// Frees the memory of a verification that has ended.
+    pub(super) fn forget_verified(&self) {
+        self.verified.lock().take_if(|known| known.used.elapsed() >= REMEMBERED);
+    }
+
+    async fn store_for_operators(&self) -> Result<Store, Problem> {
+        if self.context.config.object_store.is_none() {
+            return Err(no_archive());
+        }
+        self.store().await.map_err(|e| lost(&e))
+    }
+}
+
+/// Reads objects with these offsets, until the time for one response is over.
+async fn read_back(store: &Store, log: &ArchivedLog, offsets: Range<i64>) -> Result<VerifiedLog, StoreError> {
+    let (mut told, began, mut at) = (VerifiedLog::default(), Instant::now(), offsets.start);
+    while at < offsets.end {
+        let found = match log.read(store, at).await {
+            Ok(Some(found)) => found,
+            Ok(None) => break,
+            // A tail was deleted after it was listed. The next request lists the objects again.
+            Err(StoreError::Missing(_)) if at > offsets.start => {
+                return Ok(VerifiedLog { next_offset: Some(at), ..told });
+            }
+            Err(error) => return Err(error),
+        };
+        let (first, end) = (found.offsets.start.min(offsets.end), found.offsets.end.min(offsets.end));
+        told.missing += first - at;
+        if found.is_intact {
+            told.records += end - first;
+            told.bytes += found.records.len() as u64;
+        } else {
+            told.damaged.push(found.name);
+        }
+        at = end;
+        if at < offsets.end && began.elapsed() >= READS_FOR {
+            return Ok(VerifiedLog { next_offset: Some(at), ..told });
+        }
+    }
+    told.missing += (offsets.end - at).max(0);
+    Ok(told)
+}

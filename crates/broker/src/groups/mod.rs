@@ -1,0 +1,114 @@
+//! Consumer groups: those that this node coordinates, and where the coordinators of the others are.
+//!
+//! - [`admin`]: all groups of the cluster; [`offsets`]: where a reset takes their offsets;
+//! - [`lags`]: how far they are behind.
+
+mod admin;
+mod lags;
+mod offsets;
+
+use std::sync::Arc;
+
+use kafka_protocol::error::ResponseError;
+use kafka_protocol::messages::{
+    DeleteGroupsRequest, DeleteGroupsResponse, OffsetDeleteRequest, OffsetDeleteResponse,
+};
+use tracing::warn;
+
+use crate::audit::Audit;
+use crate::context::Context;
+use crate::records::Records;
+use crate::state_topic::StateTopic;
+use crate::topics::Topics;
+use chronik_coordinator::{Coordinator, CoordinatorConfig};
+use chronik_kafka::backend::Identity;
+use chronik_metadata::CONSUMER_OFFSETS;
+
+use lags::Lags;
+pub(crate) use lags::{TopicLag, TopicLags, USABLE, expiring};
+pub(crate) use offsets::unread;
+
+/// The service for consumer groups: this node's coordinator, and the way to the others.
+pub(crate) struct ConsumerGroups {
+    context: Arc<Context>,
+    audit: Audit,
+    topics: Arc<Topics>,
+    records: Arc<Records>,
+    /// Coordinates the groups whose partition of `__consumer_offsets` this node leads.
+    pub(crate) coordinator: Coordinator<StateTopic>,
+    lags: Lags,
+}
+
+impl ConsumerGroups {
+    pub(crate) fn new(
+        context: Arc<Context>,
+        audit: Audit,
+        topics: Arc<Topics>,
+        records: Arc<Records>,
+    ) -> Self {
+        let config = CoordinatorConfig {
+            initial_rebalance_delay: context.config.group_initial_rebalance_delay,
+            offsets_retention: context.config.offsets_retention,
+            members_max_bytes: context.resources.group_members(),
+            offsets_max_bytes: context.resources.committed_offsets(),
+            ..CoordinatorConfig::default()
+        };
+        let store = StateTopic::new(&context, CONSUMER_OFFSETS);
+        let coordinator = Coordinator::new(Arc::new(store), config);
+        Self { context, audit, topics, records, coordinator, lags: Lags::default() }
+    }
+
+    /// Loads or drops groups at once when the leadership of their partition moved.
+    pub(crate) fn leadership_changed(&self) {
+        let count = self.context.metadata.image().topic(CONSUMER_OFFSETS).map_or(0, |t| t.partitions.len());
+        (0..count as u32).for_each(|p| self.coordinator.leadership_changed(p));
+    }
+
+    /// Lets the groups that this node coordinates forget the offsets of topics that have been deleted.
+    pub(crate) async fn forget_deleted_topics(self: Arc<Self>) {
+        if let Err(e) = self.coordinator.forget_deleted_topics().await {
+            warn!("offsets of deleted topics are kept until the next topic is deleted: {e}");
+        }
+    }
+
+    /// `DeleteGroups`, for a Kafka client.
+    pub(super) async fn delete_groups(
+        &self,
+        by: &Identity,
+        request: DeleteGroupsRequest,
+    ) -> DeleteGroupsResponse {
+        let mut response = DeleteGroupsResponse::default();
+        for id in request.groups_names {
+            let note = self.audit.note(by, "group.delete", format!("group {}", id.as_str()), false);
+            let one = DeleteGroupsRequest::default().with_groups_names(vec![id]);
+            let deleted = self.coordinator.delete_groups(one).await.results;
+            self.audit.end(
+                note,
+                deleted.first().and_then(|result| ResponseError::try_from_code(result.error_code)),
+            );
+            response.results.extend(deleted);
+        }
+        response
+    }
+
+    /// `OffsetDelete`, for a Kafka client.
+    pub(super) async fn delete_offsets(
+        &self,
+        by: &Identity,
+        request: OffsetDeleteRequest,
+    ) -> OffsetDeleteResponse {
+        let changes_something = !request.topics.is_empty();
+        let object = format!("group {}", request.group_id.as_str());
+        let note = changes_something.then(|| self.audit.note(by, "group.delete_offsets", object, false));
+        let response = self.coordinator.offset_delete(request).await;
+        if let Some(note) = note {
+            let of_partitions = response.topics.iter().flat_map(|topic| &topic.partitions);
+            let mut codes = of_partitions.map(|partition| partition.error_code);
+            // If only some offsets were rejected, the others were deleted: that counts as a change.
+            let refused = codes.clone().all(|code| code != 0).then(|| codes.next()).flatten();
+            let code = if response.error_code == 0 { refused.unwrap_or(0) } else { response.error_code };
+            self.audit.end(note, ResponseError::try_from_code(code));
+        }
+        response
+    }
+}

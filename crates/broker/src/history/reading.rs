@@ -1,0 +1,274 @@
+//! The history of the cluster, as any node reads it: from the topic's leader, from its own replica, or from another node that has
+//! one.
+//!
+//! Must never: read more than [`MOST_READ`] entries for one request, or keep more than [`MOST_BYTES`] of
+//! them, or pass off what this node alone knows as everything.
+
+use std::collections::HashSet;
+use std::ops::ControlFlow;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::{Buf, BufMut, Bytes, BytesMut};
+use serde::{Deserialize, Serialize};
+use tokio::time::{sleep, timeout};
+
+use super::History;
+use chronik_cluster::calls::{Call, Message, Method, read_json, write_json};
+use chronik_cluster::now_ms;
+use chronik_history::entry::{self, Stored};
+use chronik_history::{Entry, Page, Recalled, Wanted};
+use chronik_metadata::BrokerId;
+use chronik_partition::{Waiter, Waiting};
+use chronik_raft::GroupId;
+
+/// How many bytes are read at a time.
+const READ_BYTES: usize = 1 << 20;
+/// How long a reader that follows the history waits for new entries.
+const FOR_NEWS: Duration = Duration::from_secs(2);
+/// How long to wait for another node's answer, in addition to the time that it may wait for new entries.
+const TIMEOUT: Duration = Duration::from_secs(2);
+/// How many entries back a reader continues after a gap.
+const PAST: i64 = 2000;
+/// The most offsets that are searched for one request.
+const MOST_READ: i64 = 500_000;
+/// The search for one request ends once it has found this many bytes of JSON.
+const MOST_BYTES: usize = 32 << 20;
+/// An entry that has waited for less than this, in milliseconds, is about to be recorded.
+const ABOUT_TO_BE_RECORDED_MS: i64 = 2000;
+
+/// Asks a node for a part of the topic.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct PartRequest {
+    group: GroupId,
+    from: i64,
+    wait_ms: u64,
+}
+
+/// A part of the topic, with the offsets at which the whole topic begins and ends.
+pub(crate) struct Part {
+    start: i64,
+    end: i64,
+    /// Whether the partition's leader has answered: only then is it certain that the topic has no entries after `end`.
+    is_leaders: bool,
+    stored: Bytes,
+}
+
+/// The wanted entries in a range of offsets.
+#[derive(Default)]
+struct Range {
+    found: Vec<Entry>,
+    /// The length of the entries' JSON.
+    bytes: usize,
+    /// Whether the whole range was written before the time from which entries are wanted.
+    is_past: bool,
+}
+
+impl Call for PartRequest {
+    const METHOD: Method = Method::History;
+    type Reply = Part;
+
+    fn encode(self) -> Result<Message, String> {
+        Ok(Message { header: write_json(&self)?, body: Vec::new() })
+    }
+
+    fn decode(message: Message) -> Result<Self, String> {
+        read_json(&message.header)
+    }
+
+    fn encode_reply(part: Part) -> Result<Bytes, String> {
+        let mut bytes = BytesMut::with_capacity(17 + part.stored.len());
+        bytes.put_i64(part.start);
+        bytes.put_i64(part.end);
+        bytes.put_u8(part.is_leaders.into());
+        bytes.put(part.stored);
+        Ok(bytes.freeze())
+    }
+
+    fn decode_reply(mut reply: Bytes) -> Result<Part, String> {
+        let short = |error: bytes::TryGetError| error.to_string();
+        let (start, end) = (reply.try_get_i64().map_err(short)?, reply.try_get_i64().map_err(short)?);
+        Ok(Part { start, end, is_leaders: reply.try_get_u8().map_err(short)? == 1, stored: reply })
+    }
+}
+
+impl History {
+    /// Whether events can be recorded now: the metadata and the topic both have a leader.
+    pub(crate) fn is_recorded_by_somebody(&self) -> bool {
+        let has_leader = |group| self.context.leadership(group).is_some();
+        self.context.metadata.leader().is_some() && self.history_group().is_some_and(has_leader)
+    }
+
+    /// The entries that this node knows and that are not in the topic, oldest first.
+    fn unrecorded(&self) -> Vec<Entry> {
+        let mut entries = self.recorder.waiting(usize::MAX);
+        if !self.is_recorded_by_somebody() {
+            entries.extend(self.seen.lock().iter().cloned().map(Entry::Event));
+        }
+        entries
+    }
+
+    /// See [`chronik_admin::Observe::recall`].
+    pub(crate) async fn recall(&self, wanted: Wanted) -> Recalled {
+        // These come first: an entry that is written to the topic meanwhile is then found twice, and not missed.
+        let unrecorded = self.unrecorded();
+        let Recalled { mut entries, end } = self.recall_recorded(&wanted).await;
+        entries.extend(unrecorded.into_iter().filter(|entry| wanted.includes(entry)));
+        let mut known = HashSet::new();
+        entries.retain(|entry| known.insert(entry.id().to_owned()));
+        entries.sort_by_key(Entry::at_ms);
+        entries.drain(..entries.len().saturating_sub(wanted.limit));
+        Recalled { entries, end }
+    }
+
+    /// The newest wanted entries of the topic, which is read backwards, in steps that grow.
+    pub(crate) async fn recall_recorded(&self, wanted: &Wanted) -> Recalled {
+        let Some(group) = self.history_group() else { return Recalled::default() };
+        let Some(Part { start, end, .. }) = self.read_history(group, i64::MAX, Duration::ZERO).await else {
+            return Recalled::default();
+        };
+        let (mut found, mut bytes, mut before, mut step) = (Vec::new(), 0, end, 500);
+        while before > start.max(end - MOST_READ) && found.len() < wanted.limit && bytes < MOST_BYTES {
+            let from = (before - step).max(start);
+            let Some(mut range) = self.read_range(group, from, before, wanted).await else {
+                return Recalled::default();
+            };
+            range.found.append(&mut found);
+            found = range.found;
+            bytes += range.bytes;
+            if range.is_past {
+                break;
+            }
+            (before, step) = (from, (step * 2).min(10_000));
+        }
+        Recalled { entries: found, end: Some(end) }
+    }
+
+    /// The wanted entries from the offset `from` up to `before`, which is excluded; `None` if the topic cannot be read.
+    async fn read_range(&self, group: GroupId, from: i64, before: i64, wanted: &Wanted) -> Option<Range> {
+        let mut range = Range { is_past: true, ..Range::default() };
+        let mut at = from;
+        while at < before {
+            let part = self.read_history(group, at, Duration::ZERO).await?;
+            let next = entry::read(&part.stored, |Stored { offset, written_ms, bytes, entry }| {
+                if offset >= before {
+                    return ControlFlow::Break(());
+                }
+                if offset >= at {
+                    // An entry is written after the event that it describes.
+                    range.is_past &= wanted.since_ms.is_some_and(|since| written_ms < since);
+                    if wanted.includes(&entry) {
+                        range.bytes += bytes;
+                        range.found.push(entry);
+                    }
+                }
+                ControlFlow::Continue(())
+            });
+            match next {
+                Some(next) if next > at => at = next,
+                _ => break,
+            }
+        }
+        Some(range)
+    }
+
+    /// See [`chronik_admin::Observe::follow`].
+    pub(crate) async fn follow(&self, from: Option<i64>) -> Page {
+        let waits = |entry: &Entry| entry.at_ms() < now_ms() - ABOUT_TO_BE_RECORDED_MS;
+        let waiting = || self.unrecorded().into_iter().filter(waits).collect();
+        let part = match self.history_group() {
+            Some(group) => self.read_history(group, from.unwrap_or(i64::MAX), FOR_NEWS).await,
+            None => None,
+        };
+        let Some(part) = part else {
+            sleep(FOR_NEWS / 2).await;
+            return Page { next: from.unwrap_or(0), waiting: waiting(), ..Page::default() };
+        };
+        let Some(from) = from else { return Page { next: part.end, ..Page::default() } };
+        if from < part.start || (from > part.end && part.is_leaders) {
+            let next = part.start.max(part.end - PAST);
+            return Page { next, is_gap: true, ..Page::default() };
+        }
+        let mut page = Page { next: from, waiting: waiting(), ..Page::default() };
+        let next = entry::read(&part.stored, |Stored { offset, entry, .. }| {
+            if offset >= from {
+                page.entries.push((offset, entry));
+            }
+            ControlFlow::Continue(())
+        });
+        page.next = next.unwrap_or(from).max(from);
+        page
+    }
+
+    /// Whether the topic's leader answers: only then can everything that was recorded be read.
+    pub(crate) async fn is_history_led(&self) -> bool {
+        let Some(group) = self.history_group() else { return false };
+        self.read_history(group, i64::MAX, Duration::ZERO).await.is_some_and(|part| part.is_leaders)
+    }
+
+    /// Reads a part of the topic from the offset `from` on. If there is nothing at `from` yet, waits up to `wait` for new
+    /// entries. `i64::MAX` reads at the end of the topic and never waits.
+    async fn read_history(&self, group: GroupId, from: i64, wait: Duration) -> Option<Part> {
+        for holder in self.history_holders(group) {
+            let part = if holder == self.context.id() {
+                self.read_own_history(group, from, wait).await
+            } else {
+                self.ask_for_history(holder, group, from, wait).await
+            };
+            if part.is_some() {
+                return part;
+            }
+        }
+        None
+    }
+
+    /// The nodes that have the topic and can be asked: the leader, then this node, then the others.
+    fn history_holders(&self, group: GroupId) -> Vec<BrokerId> {
+        let image = self.context.metadata.image();
+        let replicas =
+            image.partition(group).map(|(_, _, partition)| partition.replicas.clone()).unwrap_or_default();
+        let leader = self.context.leadership(group).map(|led| led.leader);
+        let mut holders: Vec<BrokerId> =
+            replicas.iter().map(|replica| replica.broker).chain(leader).collect();
+        holders.retain(|node| *node == self.context.id() || self.context.liveness.is_reachable(*node));
+        holders.sort_by_key(|node| (Some(*node) != leader, *node != self.context.id(), *node));
+        holders.dedup();
+        holders
+    }
+
+    async fn read_own_history(&self, group: GroupId, from: i64, wait: Duration) -> Option<Part> {
+        let partition = self.context.partitions.get(group)?;
+        if partition.bounds().1 <= from && from != i64::MAX && !wait.is_zero() {
+            let waiter = Arc::new(Waiter::default());
+            let _waiting = Waiting::new(partition.clone(), &waiter, 0, from);
+            drop(timeout(wait, waiter.hits()).await);
+        }
+        let (start, end) = partition.bounds();
+        let slice = partition.read(from.clamp(start, end), READ_BYTES, true).await.ok()?;
+        let is_leaders = partition.ready_term().is_some();
+        let stored = slice.pieces.concat().into();
+        Some(Part { start: slice.log_start_offset, end: slice.high_watermark, is_leaders, stored })
+    }
+
+    async fn ask_for_history(
+        &self,
+        node: BrokerId,
+        group: GroupId,
+        from: i64,
+        wait: Duration,
+    ) -> Option<Part> {
+        let request = PartRequest { group, from, wait_ms: wait.as_millis() as u64 };
+        self.context.caller.call_within(wait + TIMEOUT, node, request).await
+    }
+
+    /// Answers another node.
+    pub(crate) async fn read_for_peer(self: Arc<Self>, request: PartRequest) -> Result<Part, String> {
+        let PartRequest { group, from, wait_ms } = request;
+        if self.history_group() != Some(group) {
+            return Err("not the cluster history topic".into());
+        }
+        let wait = Duration::from_millis(wait_ms).min(FOR_NEWS);
+        let part = self.read_own_history(group, from, wait).await;
+        part.ok_or_else(|| "this node cannot read it".into())
+    }
+}

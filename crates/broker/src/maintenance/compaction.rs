@@ -1,0 +1,280 @@
+//! Compaction: of each key of a compacted topic, the last record stays.
+//!
+//! 1. The leader of a partition finds out how much of the log could be cleaned, by Kafka's rules: what would be in closed segments there
+//!    (`segment.bytes`, `segment.ms`), and is older than `min.compaction.lag.ms`. If enough of that is new (`min.cleanable.dirty.ratio`), or
+//!    the oldest of it has waited for `max.compaction.lag.ms`, the leader writes into the partition's log how far it is to be cleaned.
+//! 2. Each replica cleans its own log up to there, when it has time ([`chronik_partition::CleanedLog`]), one partition after the other.
+//! 3. Tombstones go with a later cleaning: after `delete.retention.ms`, and once every replica has removed what they delete. A replica
+//!    that is away, and would bring deleted records back, holds them up. Kafka would let them go.
+//! 4. When many entries are left with few records, the leader rewrites these as a [compacted prefix](chronik_log::prefix), and each
+//!    replica purges the entries.
+//!
+//! With an archive, only what is in it is cleaned, so that the archive has the state at every point in time.
+//!
+//! Must never: ask a clock which records go, on any node but the leader; or clean the newest record: consumers wait for its offset.
+
+use std::future::{Ready, ready};
+use std::sync::Arc;
+use std::time::Duration;
+
+use chronik_common::blocking;
+use futures::future::join_all;
+use futures::{StreamExt, stream};
+use serde::{Deserialize, Serialize};
+use tokio_util::sync::CancellationToken;
+use tracing::{debug, info, warn};
+
+use super::Maintenance;
+use chronik_cluster::calls::{JsonCall, Method};
+use chronik_cluster::now_ms;
+use chronik_cluster::view::{raft_id, replica};
+use chronik_log::Cleaning;
+use chronik_metadata::{Compaction, PREFIX_LEVEL, Replica, compaction};
+use chronik_partition::{Checked, Cleanable, CleanedLog, LivePartition, PrefixError};
+use chronik_raft::GroupId;
+use chronik_wal::DiskSpaceLevel;
+
+/// The name of the file that says how far each log is clean.
+pub(super) const FILE: &str = "cleaning.json";
+/// How often partitions are looked at, unless retention looks more often; Kafka's `log.cleaner.backoff.ms`.
+const CHECK_INTERVAL: Duration = Duration::from_secs(15);
+/// How soon a replica sees that it has been asked to clean.
+const SOON: Duration = Duration::from_secs(1);
+/// How long a replica waits until the WAL's newest file is full, if some of what it is to clean is in there.
+const FULL_WITHIN_MS: i64 = 60_000;
+/// How many partitions are asked about at the same time.
+const AT_ONCE: usize = 16;
+/// How long another node may take to say how far it is.
+const TIMEOUT: Duration = Duration::from_secs(10);
+
+/// How far a replica of this node is clean.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Progress {
+    replica: Replica,
+    log: CleanedLog,
+    /// Since when some of what is to be cleaned is in the WAL's newest file, in ms since the epoch.
+    waits_since_ms: Option<i64>,
+}
+
+/// Asks a node how far its replica is clean.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(crate) struct CleanedLogRequest {
+    group: GroupId,
+    /// The replica that is meant.
+    replica: Replica,
+}
+
+impl JsonCall for CleanedLogRequest {
+    const METHOD: Method = Method::Cleaned;
+    type Reply = CleanedLog;
+}
+
+/// Runs until `stop`. Cleaning may take hours, and what this node leads must not wait for that.
+pub(crate) async fn run(maintenance: Arc<Maintenance>, stop: CancellationToken) {
+    let interval = maintenance.context.config.upkeep.retention_check_interval.min(CHECK_INTERVAL);
+    let asking = async {
+        loop {
+            tokio::time::sleep(interval).await;
+            maintenance.request_compactions().await;
+        }
+    };
+    let cleaning = async {
+        loop {
+            // To look costs next to nothing.
+            tokio::time::sleep(interval.min(SOON)).await;
+            maintenance.clean_all().await;
+        }
+    };
+    tokio::select! {
+        () = stop.cancelled() => {}
+        () = asking => {}
+        () = cleaning => {}
+    }
+}
+
+/// Whether it is worth while to clean now.
+fn is_due(cleanable: &Cleanable, compaction: &Compaction, now_ms: i64) -> bool {
+    let Cleanable { dirty_bytes, bytes, since_ms, .. } = *cleanable;
+    let waited_ms = since_ms.map_or(0, |since_ms| now_ms.saturating_sub(since_ms));
+    let dirty_millionths = dirty_bytes.saturating_mul(1_000_000) / bytes.max(1);
+    let ratio = f64::from(u32::try_from(dirty_millionths).unwrap_or(u32::MAX)) / 1_000_000.0;
+    ratio >= compaction.min_dirty_ratio || waited_ms >= compaction.max_lag_ms
+}
+
+/// Whether the replicas have all records on their disks.
+fn is_all_local(partition: &LivePartition) -> bool {
+    partition.local_log_start_offset() <= partition.first_kept()
+}
+
+impl Maintenance {
+    /// The partitions of compacted topics on this node.
+    fn compacted(&self) -> Vec<(Arc<LivePartition>, Compaction)> {
+        let image = self.context.metadata.image();
+        let defaults = self.context.topic_defaults().at(&image, Some(self.context.id()));
+        let mut compacted = Vec::new();
+        for topic in image.topics() {
+            let Some(compaction) = compaction(topic, &defaults) else { continue };
+            let here =
+                topic.partitions.iter().filter_map(|partition| self.context.partitions.get(partition.group));
+            compacted.extend(here.map(|partition| (partition, compaction)));
+        }
+        compacted
+    }
+
+    /// Asks for all cleanings that are due in partitions that this node leads.
+    pub(crate) async fn request_compactions(&self) {
+        let ask = async |(partition, compaction): (Arc<LivePartition>, Compaction)| {
+            self.ask_for_cleaning(&partition, &compaction).await;
+        };
+        stream::iter(self.compacted()).for_each_concurrent(AT_ONCE, ask).await;
+    }
+
+    /// Cleans what this node's replicas were asked to clean, one after the other.
+    pub(crate) async fn clean_all(&self) {
+        for (partition, compaction) in self.compacted() {
+            let Some(_lock) = partition.try_lock_log() else { continue };
+            self.clean(&partition, &compaction).await;
+            if let Err(e) = self.remove_dead_entries(&partition).await {
+                info!(group = partition.id(), "cannot remove the log entries of compacted records: {e}");
+            }
+        }
+        self.cleaned.retain(|group| self.context.partitions.get(group).is_some());
+    }
+
+    /// If this node leads the partition, asks all replicas to clean what is due.
+    async fn ask_for_cleaning(&self, partition: &LivePartition, compaction: &Compaction) {
+        // A new order would void the chunks of a prefix that is being written.
+        if partition.ready_term().is_none() || partition.try_lock_log().is_none() {
+            return;
+        }
+        let (id, now_ms) = (partition.id(), now_ms());
+        let before = partition.cleaning().unwrap_or_default();
+        let closed_ms = compaction.segment_ms.min(compaction.max_lag_ms);
+        let archived = self.archive.may_delete(id, i64::MAX);
+        let cleanable =
+            partition.cleanable(archived, closed_ms, compaction.segment_bytes, compaction.min_lag_ms, now_ms);
+        let due = cleanable.filter(|cleanable| is_due(cleanable, compaction, now_ms));
+        let mut below = due.map_or(before.below, |due| due.until);
+        if compaction.min_lag_ms > 0 {
+            let dirty = before.below.max(partition.bounds().0)..below;
+            let oldest_kept = now_ms.saturating_sub(compaction.min_lag_ms).saturating_add(1);
+            if let Checked::NewerAt(offset) | Checked::Below(offset) =
+                self.check_age(partition, dirty, oldest_kept).await
+            {
+                below = offset;
+            }
+        }
+        let has_tombstones = || self.progress(partition).is_some_and(|log| log.tombstones > 0);
+        // Records that are only in the archive cannot be cleaned, so the tombstones that delete them have to stay.
+        let may_go = before.next_tombstones > before.tombstones
+            && is_all_local(partition)
+            && now_ms.saturating_sub(before.since_ms) >= compaction.tombstones_ms
+            && (below > before.below || has_tombstones())
+            && self.is_clean_everywhere(partition, before.next_tombstones).await;
+        let tombstones = if may_go { before.next_tombstones } else { before.tombstones };
+        if (below, tombstones) == (before.below, before.tombstones) {
+            return;
+        }
+        match partition.propose_cleaning(below, tombstones, now_ms).await {
+            Ok(()) => debug!(group = id, below, tombstones, "requested log compaction"),
+            Err(e) => info!(group = id, "cannot request log compaction: {e}"),
+        }
+    }
+
+    /// Whether all replicas, those that are being added among them, have cleaned their logs up to this offset.
+    async fn is_clean_everywhere(&self, partition: &LivePartition, below: i64) -> bool {
+        let Some(group) = partition.group() else { return false };
+        let members = group.members();
+        let all = members.voters().into_iter().chain(members.learners);
+        let others: Vec<_> = all.filter(|replica| *replica != group.me()).collect();
+        if !others.iter().all(|other| self.context.liveness.is_alive(other.broker())) {
+            return false;
+        }
+        let answers = others.into_iter().map(|other| {
+            let question = CleanedLogRequest { group: group.id(), replica: replica(other) };
+            self.context.caller.call_within(TIMEOUT, other.broker(), question)
+        });
+        let mut logs = join_all(answers).await;
+        logs.push(self.progress(partition));
+        logs.into_iter().all(|log| log.is_some_and(|log| log.below >= below && log.unreadable == 0))
+    }
+
+    /// How far this node's replica is clean.
+    fn progress(&self, partition: &LivePartition) -> Option<CleanedLog> {
+        let me = replica(partition.group()?.me());
+        self.cleaned.of(partition.id()).filter(|progress| progress.replica == me).map(|progress| progress.log)
+    }
+
+    /// Answers the leader of a partition.
+    pub(crate) fn report_cleaned(
+        self: Arc<Self>,
+        question: CleanedLogRequest,
+    ) -> Ready<Result<CleanedLog, String>> {
+        let CleanedLogRequest { group, replica } = question;
+        let partition = self.context.partitions.get(group);
+        let is_meant = |partition: &Arc<LivePartition>| {
+            partition.group().is_some_and(|group| group.me() == raft_id(replica))
+        };
+        let progress = partition.filter(is_meant).and_then(|partition| self.progress(&partition));
+        ready(
+            progress.ok_or_else(|| "the replica does not run on this node, or was never cleaned".to_owned()),
+        )
+    }
+
+    /// Rewrites the compacted prefix if this node leads and that is worthwhile, and purges what a prefix replaces.
+    async fn remove_dead_entries(&self, partition: &LivePartition) -> Result<(), PrefixError> {
+        let is_possible = self.context.metadata.image().level() >= PREFIX_LEVEL && is_all_local(partition);
+        let order = partition.cleaning().filter(|order| is_possible && partition.cleaned().fulfils(order));
+        if let Some((order, term)) = order.zip(partition.ready_term()) {
+            // A replica with a full disk accepts control entries, and chunks are large ones.
+            let has_room = |broker| self.context.liveness.room(broker) == DiskSpaceLevel::Ample;
+            let voters = partition.group().map(|group| group.voters()).unwrap_or_default();
+            let all_have_room =
+                || self.context.has_room() && voters.iter().all(|voter| has_room(voter.broker()));
+            partition.rewrite_prefix(term, order.below, all_have_room).await?;
+        }
+        partition.purge_before_prefix(self.context.groups.wal()).await
+    }
+
+    /// Cleans this node's replica as far as its leader has asked for.
+    async fn clean(&self, partition: &LivePartition, compaction: &Compaction) {
+        let Some((order, group)) = partition.cleaning().zip(partition.group()) else { return };
+        let (id, me, now_ms) = (partition.id(), replica(group.me()), now_ms());
+        let before = self.progress(partition).unwrap_or_default();
+        partition.note_clean(&before);
+        if before.fulfils(&order) {
+            return;
+        }
+        let wal = self.context.groups.wal();
+        let log = match partition.clean(wal, before).await {
+            Ok(log) => log,
+            Err(e) => return warn!(group = id, "cannot clean the log of a compacted topic: {e}"),
+        };
+        let is_done = log.fulfils(&order);
+        let waited = self.cleaned.of(id).and_then(|progress| progress.waits_since_ms);
+        let waits_since_ms = (!is_done).then(|| waited.unwrap_or(now_ms));
+        let Cleaning { below, tombstones, .. } = order;
+        let progress = Progress { replica: me, log, waits_since_ms };
+        if self.cleaned.of(id) != Some(progress) {
+            debug!(
+                group = id,
+                below,
+                tombstones,
+                reached = log.below,
+                "cleaned the log of a compacted topic"
+            );
+            self.cleaned.note(id, progress);
+            let cleaned = self.cleaned.clone();
+            blocking::run(move || cleaned.save()).await;
+        }
+        let patience_ms = FULL_WITHIN_MS.min(compaction.segment_ms).min(compaction.max_lag_ms);
+        if waits_since_ms.is_some_and(|since_ms| now_ms.saturating_sub(since_ms) >= patience_ms)
+            && partition.is_being_written(wal, below - 1)
+        {
+            wal.end_file(wal.tail_file());
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

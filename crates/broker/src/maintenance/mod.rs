@@ -1,0 +1,82 @@
+//! Background maintenance of this node's replicas.
+//!
+//! - [`retention`]: deleting old records; [`undelete_expiry`]: permanently deleting those whose undelete
+//!   window has ended; [`purge`]: giving their disk space back;
+//! - [`compaction`]: keeping the last record of each key, in compacted topics;
+//! - [`unvalidated`]: checking the age of records whose batch header may be wrong, before either of these removes them;
+//! - [`repair`]: replacing corrupt replicas; [`verification`]: making sure that another replica has what the
+//!   corrupt one has lost; [`scrub`]: finding damage and differences before a client reads them;
+//! - [`loads`]: measuring how busy partitions are;
+//! - [`handover`]: handing leadership over before the node stops.
+
+mod compaction;
+mod handover;
+mod loads;
+mod purge;
+mod repair;
+mod retention;
+mod scrub;
+mod state_file;
+mod undelete_expiry;
+mod unvalidated;
+mod verification;
+
+use std::collections::HashMap;
+use std::path::Path;
+use std::sync::Arc;
+
+use parking_lot::Mutex;
+use tokio_util::sync::CancellationToken;
+use tokio_util::task::TaskTracker;
+
+use crate::archive::Archive;
+use crate::context::Context;
+use crate::history::History;
+use chronik_cluster::loads::Loads;
+use chronik_raft::GroupId;
+
+pub(crate) use scrub::ScrubStates;
+use state_file::StateFile;
+
+/// The service that looks after this node's own replicas.
+pub(crate) struct Maintenance {
+    context: Arc<Context>,
+    history: Arc<History>,
+    loads: Loads,
+    scrub_states: ScrubStates,
+    archive: Arc<Archive>,
+    /// The retention by which each partition was looked at.
+    retentions: Mutex<HashMap<GroupId, retention::Applied>>,
+    /// How far the logs of compacted topics are clean.
+    cleaned: Arc<StateFile<compaction::Progress>>,
+}
+
+impl Maintenance {
+    pub(crate) fn new(
+        context: Arc<Context>,
+        history: Arc<History>,
+        loads: Loads,
+        scrub_states: ScrubStates,
+        archive: Arc<Archive>,
+        kept_in: Option<&Path>,
+    ) -> Self {
+        let cleaned = Arc::new(StateFile::open(kept_in, compaction::FILE));
+        Self { context, history, loads, scrub_states, archive, retentions: Mutex::default(), cleaned }
+    }
+
+    /// How busy the partitions are that this node leads.
+    pub(crate) fn loads(&self) -> &Loads {
+        &self.loads
+    }
+
+    /// Starts all of these tasks, which run until `stop`.
+    pub(crate) fn begin(self: &Arc<Self>, stop: &CancellationToken, tasks: &TaskTracker) {
+        tasks.spawn(loads::run(self.clone(), stop.clone()));
+        tasks.spawn(retention::run(self.clone(), stop.clone()));
+        tasks.spawn(undelete_expiry::run(self.clone(), stop.clone()));
+        tasks.spawn(compaction::run(self.clone(), stop.clone()));
+        tasks.spawn(purge::run(self.clone(), stop.clone()));
+        tasks.spawn(repair::run(self.clone(), stop.clone()));
+        tasks.spawn(scrub::run(self.clone(), stop.clone()));
+    }
+}

@@ -1,0 +1,130 @@
+//! Gives disk space back: each node purges the head of its own logs once it can no longer be read.
+//!
+//! What may be purged is agreed on: nothing below a partition's local log start offset is served from here. How much of that is purged
+//! is each node's own affair. A log is purged up to the state that the WAL has recorded at the head of the file that holds that offset. That state becomes the snapshot: a replica that lacks purged entries gets the snapshot, and then the rest of the log.
+//! Everything in older files is then dead. Purging further, within that one file, would free no space.
+//!
+//! The metadata log has no records. It is purged up to the head of the last file but one, so that a node that is away for a
+//! moment still finds the entries that it lacks.
+//!
+//! Must never: purge what has not been applied here, or what is still served.
+
+use std::collections::{HashMap, HashSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use chronik_common::blocking;
+use futures::StreamExt;
+use tokio_util::sync::CancellationToken;
+use tracing::{debug, warn};
+
+use super::Maintenance;
+use chronik_raft::{Group, GroupId, METADATA_GROUP};
+use chronik_wal::WalError;
+
+/// How often the logs are checked. A check costs no I/O.
+const CHECK_INTERVAL: Duration = Duration::from_secs(5);
+/// How many logs are purged at the same time. Each purge waits for the disk, and after a start there may be thousands: concurrent
+/// ones share the writes.
+const AT_ONCE: usize = 16;
+
+/// A log that could be purged up to the head of a file.
+struct Due {
+    group: Arc<Group>,
+    /// The first offset that must stay; `None` if the log has no records.
+    log_start: Option<u64>,
+}
+
+impl Due {
+    /// The index of the last entry that may be purged. Reads the disk.
+    async fn limit(&self) -> Option<u64> {
+        let Some(log_start) = self.log_start else { return Some(u64::MAX) };
+        let log = self.group.log().clone();
+        let next = log.state().next_index();
+        match blocking::run(move || log.locate(log_start)).await? {
+            Ok(first) => first.unwrap_or(next).checked_sub(1),
+            Err(e) => {
+                warn!(group = self.group.id(), "cannot find the log start, nothing is purged up to it: {e}");
+                None
+            }
+        }
+    }
+}
+
+/// Runs until `stop`.
+pub(crate) async fn run(maintenance: Arc<Maintenance>, stop: CancellationToken) {
+    let mut tick = tokio::time::interval(CHECK_INTERVAL);
+    // The file whose head each log was last purged to.
+    let mut tried: HashMap<GroupId, u64> = HashMap::new();
+    loop {
+        tokio::select! {
+            () = stop.cancelled() => return,
+            _ = tick.tick() => tick.reset_after(maintenance.context.partitions.pace(CHECK_INTERVAL)),
+        }
+        let due = maintenance.due_for_purge(&mut tried);
+        for (file, logs) in due {
+            if stop.is_cancelled() {
+                return;
+            }
+            maintenance.purge_to_head_of(file, logs).await;
+        }
+    }
+}
+
+impl Maintenance {
+    /// The logs that can be purged up to the head of a file for which that was not tried before, by file.
+    fn due_for_purge(&self, tried: &mut HashMap<GroupId, u64>) -> HashMap<u64, Vec<Due>> {
+        let tail = self.context.groups.wal().tail_file();
+        let mut due: HashMap<u64, Vec<Due>> = HashMap::new();
+        let groups = self.context.groups.all();
+        let running: HashSet<GroupId> = groups.iter().map(|g| g.id()).collect();
+        tried.retain(|group, _| running.contains(group));
+        for group in groups {
+            let beginning = match group.id() {
+                METADATA_GROUP => tail.checked_sub(1).map(|file| (file, None)),
+                id => self.beginning(id, &group, tail),
+            };
+            let Some((file, log_start)) = beginning else { continue };
+            if tried.insert(group.id(), file) != Some(file) {
+                due.entry(file).or_default().push(Due { group, log_start });
+            }
+        }
+        due
+    }
+
+    /// The file that holds the local log start offset, and that offset.
+    fn beginning(&self, id: GroupId, group: &Group, tail: u64) -> Option<(u64, Option<u64>)> {
+        let log_start = self.context.partitions.get(id)?.local_log_start_offset();
+        let (log, log_start) = (group.log(), log_start as u64);
+        let is_due = log_start > log.state().purged_base;
+        is_due.then(|| (log.file_with(log_start).unwrap_or(tail), Some(log_start)))
+    }
+
+    async fn purge_to_head_of(&self, file: u64, logs: Vec<Due>) {
+        let wal = self.context.groups.wal().clone();
+        let ids: HashSet<GroupId> = logs.iter().map(|due| due.group.id()).collect();
+        let states = match blocking::run(move || wal.checkpointed_states(file, &ids)).await {
+            Some(Ok(states)) => states,
+            // The file was deleted meanwhile: the next check finds another one.
+            Some(Err(WalError::NoSuchFile { .. })) | None => return,
+            Some(Err(e)) => {
+                warn!(
+                    file,
+                    "cannot read the states at the head of a WAL file, nothing is purged up to it: {e}"
+                );
+                return;
+            }
+        };
+        let purge = async |due: Due| {
+            let Some(state) = states.get(&due.group.id()) else { return };
+            let Some(limit) = due.limit().await else { return };
+            let group = due.group;
+            match group.purge_up_to(state, limit).await {
+                Ok(Some(index)) => debug!(group = group.id(), index, "purged"),
+                Ok(None) => {}
+                Err(e) => warn!("cannot purge a log: {e}"),
+            }
+        };
+        futures::stream::iter(logs).for_each_concurrent(AT_ONCE, purge).await;
+    }
+}

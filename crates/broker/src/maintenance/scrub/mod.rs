@@ -1,0 +1,313 @@
+//! Scrubbing: every replica of every partition is read through, again and again, and compared with the others.
+//!
+//! A checksum shows that an entry is as it was written. It does not show that it is the entry that was to be written: logs may
+//! have diverged, and a disk may have put an intact block in the wrong place. Old records are seldom read, so either would go
+//! unnoticed until the good copies are gone. The same entry has the same bytes on all replicas, so they can be compared.
+//!
+//! 1. Each leader takes its groups in turn, the one that has waited longest first, each of them once per interval. It goes through
+//!    the entries that were committed when the turn began, a [`PIECE`] at a time, and pauses after each: see [`RATE`].
+//! 2. It asks the nodes of all voters for one checksum of these entries, read from the disk ([`reading`]). What one of them has
+//!    purged is left out. A node that does not answer, or is older than this call, is not compared, and the group is scrubbed
+//!    again soon.
+//! 3. [`verdict`] decides. If an entry fails its own checksum, [`repair`](super::repair) replaces the
+//!    replica, as it always does. If intact copies differ, the leader finds the first entry that does, and
+//!    notifies all nodes of the group.
+//! 4. A copy that a majority of all replicas disagrees with counts as corrupt from then on: its node hands
+//!    over what it leads there, and has the replica replaced, by the same steps and under the same conditions
+//!    as any corrupt one. Without such a majority all copies are kept, and health asks the operator to
+//!    choose.
+//! 5. The leader compares that entry again and again, until the difference is gone. Then it scrubs the whole group once more.
+//!
+//! [`state`] keeps what is known of each group. The metadata group is scrubbed, too; but its log is not
+//! replaced, only purged.
+//!
+//! Must never: change or delete anything, or keep disk, page cache or processor from those whom the node serves.
+
+mod reading;
+mod state;
+mod verdict;
+
+use std::collections::HashSet;
+use std::future::{Ready, ready};
+use std::ops::Range;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::future::join_all;
+use serde::{Deserialize, Serialize};
+use tokio_util::sync::CancellationToken;
+use tracing::error;
+
+use super::Maintenance;
+use chronik_cluster::calls::{JsonCall, Method};
+use chronik_cluster::now_ms;
+use chronik_cluster::view::{raft_id, replica};
+use chronik_common::admin::v1::Difference;
+use chronik_common::blocking;
+use chronik_metadata::Replica;
+use chronik_raft::{Group, GroupId};
+use chronik_wal::{EntryHeader, GroupLog, WalError};
+
+pub(crate) use state::ScrubStates;
+use state::{Found, ScrubState};
+use verdict::{Answer, Copies, Verdict, judge};
+
+/// How many bytes of entries are compared at a time.
+const PIECE: usize = 1 << 20;
+/// How many bytes a second a leader compares. Each replica's disk reads as much.
+const RATE: u64 = 4 << 20;
+/// The shortest pause between two comparisons: there may be thousands of small partitions. With very many it is longer.
+const LEAST_PAUSE: Duration = Duration::from_millis(20);
+/// How often a leader looks for groups that are due, unless the interval is shorter.
+const CHECK_INTERVAL: Duration = Duration::from_secs(10);
+/// How long after their commit entries are compared. Until then all replicas in sync have them on disk.
+const SETTLED: Duration = Duration::from_secs(1);
+/// How many of the groups that are due are chosen at a time, at least.
+const ROUND: usize = 100;
+/// Into how many rounds the groups that are due are divided at most. Choosing a round means looking at all groups.
+const ROUNDS: usize = 20;
+/// How often entries that differ are compared again, unless the interval is shorter.
+const AGAIN: Duration = Duration::from_mins(1);
+/// How long a node may take to read a piece.
+const TIMEOUT: Duration = Duration::from_secs(30);
+
+/// Asks a node for what its replica has of some entries.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(crate) struct ChecksumRequest {
+    group: GroupId,
+    /// The replica that is meant.
+    replica: Replica,
+    entries: Range<u64>,
+    /// The records before this offset are being cleaned, by each replica when it has time: they are read, but not compared.
+    #[serde(default)]
+    cleaned_below: i64,
+}
+
+impl JsonCall for ChecksumRequest {
+    const METHOD: Method = Method::Scrub;
+    type Reply = Answer;
+}
+
+/// Notifies a node of a group's scrub state.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(crate) struct ScrubUpdate {
+    group: GroupId,
+    /// The replica that is meant.
+    replica: Replica,
+    course: ScrubState,
+}
+
+impl JsonCall for ScrubUpdate {
+    const METHOD: Method = Method::Scrubbed;
+    type Reply = ();
+}
+
+/// Runs until `stop`.
+pub(crate) async fn run(maintenance: Arc<Maintenance>, stop: CancellationToken) {
+    let Some(interval) = maintenance.context.config.upkeep.scrub_interval else { return };
+    tokio::select! {
+        () = stop.cancelled() => {}
+        () = maintenance.scrub_in_turn(interval) => {}
+        () = maintenance.follow_differences(interval.min(AGAIN)) => {}
+    }
+    maintenance.save_scrub_states().await;
+}
+
+impl Maintenance {
+    async fn scrub_in_turn(&self, interval: Duration) {
+        loop {
+            let due = self.scrub_states.due(self.scrubbable(), now_ms(), interval);
+            let with_end = |id| {
+                let group = self.context.groups.get(id)?;
+                let end = group.replication()?.committed? + 1;
+                Some((group, end))
+            };
+            let most = ROUND.max(due.len() / ROUNDS);
+            let round: Vec<_> = due.into_iter().filter_map(with_end).take(most).collect();
+            tokio::time::sleep(if round.is_empty() {
+                self.context.partitions.pace(interval.min(CHECK_INTERVAL))
+            } else {
+                SETTLED
+            })
+            .await;
+            for (group, end) in round {
+                self.scrub(&group, end).await;
+            }
+            self.scrub_states.retain(|group| self.context.groups.get(group).is_some());
+            self.save_scrub_states().await;
+        }
+    }
+
+    /// The groups that this node leads, but for those that are getting other replicas.
+    fn scrubbable(&self) -> Vec<GroupId> {
+        let moving: HashSet<GroupId> = self.context.metadata.image().moves().collect();
+        let led = self.context.groups.all().into_iter().filter(|group| group.leads().is_some());
+        led.map(|group| group.id()).filter(|id| !moving.contains(id)).collect()
+    }
+
+    /// Compares all entries before `end`, and notes what that has shown.
+    async fn scrub(&self, group: &Group, end: u64) {
+        let first = || group.log().state().first_index();
+        let (mut next, mut of_all, mut found) = (first(), true, None);
+        while next < end {
+            if group.leads().is_none() {
+                return;
+            }
+            let piece = headers(group.log(), next..end).await.unwrap_or_default();
+            let Some(last) = piece.last() else {
+                of_all = false;
+                break;
+            };
+            let entries = next..last.id.index + 1;
+            match self.compare(group, entries.clone()).await {
+                Verdict::Same { of_all: here } => (next, of_all) = (entries.end, of_all && here),
+                Verdict::Purged { first } => next = first,
+                Verdict::Differ(_) => {
+                    (found, of_all) = (self.first_difference(group, entries).await, false);
+                    break;
+                }
+            }
+            tokio::time::sleep(pause_after(&piece).max(self.context.partitions.pace(LEAST_PAUSE))).await;
+            next = next.max(first());
+        }
+        let (before, tried_at_ms) = (self.scrub_states.of(group.id()), now_ms());
+        let scrubbed_at_ms = if of_all { Some(tried_at_ms) } else { before.scrubbed_at_ms };
+        if let Some(Found { difference, .. }) = &found {
+            self.history.record_difference(group.id(), difference);
+        }
+        self.share(group, ScrubState { tried_at_ms, scrubbed_at_ms, found }).await;
+    }
+
+    /// Asks all replicas for the checksum of these entries.
+    async fn compare(&self, group: &Group, entries: Range<u64>) -> Verdict {
+        let cleaned_below = self.cleaned_below(group.id());
+        let answers = group.voters().into_iter().map(|voter| {
+            let (id, replica) = (group.id(), replica(voter));
+            let question = ChecksumRequest { group: id, replica, entries: entries.clone(), cleaned_below };
+            async move {
+                let answer = if voter == group.me() {
+                    self.answer(question).await
+                } else {
+                    self.context.caller.call_within(TIMEOUT, voter.broker(), question).await
+                };
+                (voter.broker(), answer.unwrap_or(Answer::Missing))
+            }
+        });
+        judge(&join_all(answers).await.into_iter().collect())
+    }
+
+    /// Finds the first of these entries that differs. `None` if a replica does not answer any more.
+    async fn first_difference(&self, group: &Group, mut entries: Range<u64>) -> Option<Found> {
+        while entries.end - entries.start > 1 {
+            let middle = u64::midpoint(entries.start, entries.end);
+            let is_before = matches!(self.compare(group, entries.start..middle).await, Verdict::Differ(_));
+            entries = if is_before { entries.start..middle } else { middle..entries.end };
+        }
+        let Verdict::Differ(copies) = self.compare(group, entries.clone()).await else { return None };
+        let EntryHeader { id, base, count, .. } = headers(group.log(), entries).await.ok()?.pop()?;
+        let (from_offset, end_offset) = (base as i64, (base + u64::from(count)) as i64);
+        let Copies { nodes: copies, is_decided } = copies;
+        Some(Found {
+            entry: id.index,
+            difference: Difference { from_offset, end_offset, copies, is_decided },
+        })
+    }
+
+    /// Compares the entries that differ again and again, until they do not.
+    async fn follow_differences(&self, pause: Duration) {
+        loop {
+            tokio::time::sleep(pause).await;
+            for (id, found) in self.scrub_states.differing(self.scrubbable()) {
+                let Some(group) = self.context.groups.get(id) else { continue };
+                let before = self.scrub_states.of(id);
+                let course = match self.compare(&group, found.entry..found.entry + 1).await {
+                    Verdict::Same { of_all: false } => continue,
+                    Verdict::Differ(Copies { nodes: copies, is_decided }) => {
+                        let difference = Difference { copies, is_decided, ..found.difference };
+                        ScrubState { found: Some(Found { difference, ..found }), ..before }
+                    }
+                    Verdict::Same { of_all: true } | Verdict::Purged { .. } => {
+                        self.history.record_agreement(id);
+                        ScrubState { found: None, tried_at_ms: 0, ..before }
+                    }
+                };
+                self.share(&group, course).await;
+            }
+        }
+    }
+
+    /// Sends the group's scrub state to the nodes of all replicas, this one last: if its copy is outvoted, it
+    /// hands over to one that knows whether its own is.
+    async fn share(&self, group: &Group, course: ScrubState) {
+        let news = |replica| ScrubUpdate { group: group.id(), replica, course: course.clone() };
+        let others = group.voters().into_iter().filter(|voter| *voter != group.me());
+        let told = others
+            .map(|voter| self.context.caller.call_within(TIMEOUT, voter.broker(), news(replica(voter))));
+        join_all(told).await;
+        self.take_in(news(replica(group.me())));
+    }
+
+    fn take_in(&self, ScrubUpdate { group: id, replica, course }: ScrubUpdate) {
+        let Some(group) = self.context.groups.get(id).filter(|group| group.me() == raft_id(replica)) else {
+            return;
+        };
+        let outvoted = course.found.as_ref().filter(|found| found.outvotes(replica.broker));
+        if let Some(Found { entry, .. }) = outvoted
+            && group.log().distrust(*entry)
+        {
+            let who = group.me();
+            error!(group = id, entry, replica = %who, "this replica is corrupt: a majority has a different copy of the entry");
+        }
+        self.scrub_states.note(id, course);
+        self.context.groups.note_changed(id);
+    }
+
+    /// Reads what this node's replica has of some entries. `None` if the replica that is meant does not run here.
+    async fn answer(&self, question: ChecksumRequest) -> Option<Answer> {
+        let ChecksumRequest { group, replica, entries, cleaned_below } = question;
+        let group = self.context.groups.get(group).filter(|group| group.me() == raft_id(replica))?;
+        // The leader did not know yet what it is to clean.
+        if self.cleaned_below(group.id()) > cleaned_below {
+            return None;
+        }
+        let log = group.log().clone();
+        let (answer, bytes) =
+            blocking::run(move || reading::read(&log, entries, cleaned_below as u64)).await?;
+        self.scrub_states.count_read(bytes);
+        Some(answer)
+    }
+
+    /// Offset below which the replicas of a group may have other bytes than each other.
+    fn cleaned_below(&self, group: GroupId) -> i64 {
+        let cleaning = self.context.partitions.get(group).and_then(|partition| partition.cleaning());
+        cleaning.map_or(0, |cleaning| cleaning.below)
+    }
+
+    /// Answers the leader of a group.
+    pub(crate) async fn scrub_for_peer(self: Arc<Self>, question: ChecksumRequest) -> Result<Answer, String> {
+        self.answer(question).await.ok_or_else(|| "the replica does not run on this node".to_owned())
+    }
+
+    /// Takes in what the leader of a group has found out.
+    pub(crate) fn learn_from_peer(self: Arc<Self>, news: ScrubUpdate) -> Ready<Result<(), String>> {
+        self.take_in(news);
+        ready(Ok(()))
+    }
+
+    async fn save_scrub_states(&self) {
+        let scrub_states = self.scrub_states.clone();
+        blocking::run(move || scrub_states.save()).await;
+    }
+}
+
+/// The first of these entries, as many as are compared at a time.
+async fn headers(log: &GroupLog, entries: Range<u64>) -> Result<Vec<EntryHeader>, WalError> {
+    let log = log.clone();
+    blocking::run(move || log.headers(entries, PIECE)).await.unwrap_or(Err(WalError::Closed))
+}
+
+/// How long it takes to compare these entries at the [`RATE`].
+fn pause_after(entries: &[EntryHeader]) -> Duration {
+    let bytes: u64 = entries.iter().map(|entry| u64::from(entry.body_len)).sum();
+    Duration::from_micros(bytes * 1_000_000 / RATE)
+}

@@ -1,0 +1,136 @@
+//! Reads a range of entries from this node's disk, and sums them up in one checksum.
+//!
+//! The checksum covers what is the same on all replicas: an entry's index and term, its kind, its records'
+//! offsets, and its body. It does not cover where the entry lies, nor the leader of its term, which not every
+//! replica knows.
+//!
+//! Must never: hold more than a piece of the log in memory, however long the range is.
+
+use std::hash::Hasher;
+use std::ops::Range;
+
+use twox_hash::XxHash3_64;
+
+use super::PIECE;
+use super::verdict::Answer;
+use chronik_log::Chunk;
+use chronik_wal::{Entry, EntryHeader, GroupLog, LogId, WalError};
+
+/// Reads these entries, and returns what this replica answers about them, and how many bytes of bodies it has read.
+/// Those before the offset `cleaned_below` must be intact, and do not count otherwise.
+pub(super) fn read(log: &GroupLog, entries: Range<u64>, cleaned_below: u64) -> (Answer, u64) {
+    let (mut sum, mut next, mut bytes) = (XxHash3_64::new(), entries.start, 0);
+    while next < entries.end {
+        match log.examine(next..entries.end, PIECE) {
+            Ok(piece) if piece.is_empty() => return (Answer::Missing, bytes),
+            Ok(piece) => {
+                for entry in &piece {
+                    if entry.base >= cleaned_below && !(cleaned_below > 0 && is_chunk(entry)) {
+                        add(&mut sum, entry);
+                    }
+                    bytes += entry.body.len() as u64;
+                }
+                next += piece.len() as u64;
+            }
+            Err(WalError::Purged { first, .. }) => return (Answer::Purged(first), bytes),
+            Err(WalError::Corrupt { .. }) => return (Answer::Damaged, bytes),
+            Err(_) => return (Answer::Missing, bytes),
+        }
+    }
+    (Answer::Sum(sum.finish()), bytes)
+}
+
+/// Whether the entry has a part of a compacted prefix, which each replica cleans in its own time.
+fn is_chunk(entry: &Entry) -> bool {
+    entry.count == 0 && Chunk::decode(&entry.body.to_bytes()).is_some()
+}
+
+fn add(sum: &mut XxHash3_64, entry: &Entry) {
+    let EntryHeader { id: LogId { term, leader: _, index }, kind, base, count, body_len } = entry.header();
+    for number in [term, index, kind.into(), base, count.into(), body_len.into()] {
+        sum.write(&u64::to_le_bytes(number));
+    }
+    entry.body.chunks().iter().for_each(|chunk| sum.write(chunk));
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::Path;
+    use std::sync::mpsc;
+
+    use bytes::Bytes;
+    use chronik_wal::{Body, Options, Wal};
+
+    use super::*;
+
+    const GROUP: u64 = 7;
+
+    /// A WAL in `dir` with the log of a replica. `change` may change the entries before they are written.
+    fn log(dir: &Path, change: impl Fn(&mut Entry)) -> (Wal, GroupLog) {
+        let (wal, _) = Wal::open(dir, Options::with_file_size(1 << 20)).unwrap();
+        let log = wal.group(GROUP);
+        let (done, written) = mpsc::channel();
+        for index in 0..9 {
+            let body = Body::One(Bytes::from(format!("entry {index}").repeat(100)));
+            let mut entry =
+                Entry { id: LogId { term: 3, leader: 1, index }, kind: 1, count: 2, base: 0, body };
+            change(&mut entry);
+            let done = done.clone();
+            log.append(vec![entry], Box::new(move |result| drop(done.send(result)))).unwrap();
+            written.recv().unwrap().unwrap();
+        }
+        (wal, log)
+    }
+
+    fn answers(change: impl Fn(&mut Entry)) -> [Answer; 2] {
+        let dir = tempfile::tempdir().unwrap();
+        let (_wal, log) = log(dir.path(), change);
+        [0..9, 5..9].map(|entries| read(&log, entries, 0).0)
+    }
+
+    #[test]
+    fn replicas_with_the_same_entries_have_the_same_checksum() {
+        let [all, some] = answers(|_| {});
+        assert!(matches!((all, some), (Answer::Sum(a), Answer::Sum(b)) if a != b));
+        let elsewhere = |entry: &mut Entry| {
+            entry.id.leader = 0;
+            let bytes = entry.body.to_bytes();
+            entry.body = vec![bytes.slice(..5), bytes.slice(5..)].into();
+        };
+        assert_eq!(answers(elsewhere), [all, some], "who led and how the bytes came does not matter");
+    }
+
+    #[test]
+    fn an_entry_that_is_intact_and_another_one_changes_the_checksum() {
+        let sound = answers(|_| {});
+        let of_entry_3 = |change: fn(&mut Entry)| {
+            answers(move |entry| {
+                if entry.id.index == 3 {
+                    change(entry);
+                }
+            })
+        };
+        let swapped = |entry: &mut Entry| {
+            let mut bytes = entry.body.to_bytes().to_vec();
+            bytes.swap(0, 1);
+            entry.body = Body::One(bytes.into());
+        };
+        assert_ne!(of_entry_3(swapped)[0], sound[0]);
+        assert_eq!(of_entry_3(swapped)[1], sound[1], "what lies behind it is the same");
+        assert_ne!(of_entry_3(|entry| entry.kind = 2)[0], sound[0]);
+        assert_ne!(of_entry_3(|entry| entry.count = 3), sound, "all offsets behind it are others");
+    }
+
+    #[test]
+    fn what_is_not_there_is_told() {
+        let dir = tempfile::tempdir().unwrap();
+        let (_wal, log) = log(dir.path(), |_| {});
+        assert_eq!(read(&log, 5..10, 0).0, Answer::Missing);
+        let (done, purged) = mpsc::channel();
+        let upto = LogId { term: 3, leader: 1, index: 4 };
+        log.purge(upto, 10, Box::new(move |result| drop(done.send(result)))).unwrap();
+        purged.recv().unwrap().unwrap();
+        assert_eq!(read(&log, 0..9, 0).0, Answer::Purged(5));
+        assert_eq!(read(&log, 9..9, 0), (Answer::Sum(XxHash3_64::new().finish()), 0));
+    }
+}

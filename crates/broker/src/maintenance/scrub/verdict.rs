@@ -1,0 +1,122 @@
+//! What follows from what the replicas of a group answer about the same entries. Pure.
+//!
+//! Must never: outvote a copy without a majority of all replicas. One that does not answer counts as a replica, too.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use chronik_metadata::BrokerId;
+
+/// What a replica answers about a range of entries.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Answer {
+    /// The checksum of the entries.
+    Sum(u64),
+    /// The log begins with this entry. Earlier ones are purged.
+    Purged(u64),
+    /// An entry fails its own checksum. The node of the replica sees to that.
+    Damaged,
+    /// The replica does not answer, or lacks some of the entries.
+    Missing,
+}
+
+/// What the answers of all replicas of a group show.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Verdict {
+    /// All copies that could be read are the same. `of_all`: they are those of all replicas.
+    Same { of_all: bool },
+    /// Some replica has purged some of the entries. Comparing can continue with this one.
+    Purged { first: u64 },
+    /// There are different copies.
+    Differ(Copies),
+}
+
+/// Different copies of the same entries.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct Copies {
+    /// The nodes, those with the same copy together. The most frequent copy comes first.
+    pub(super) nodes: Vec<Vec<BrokerId>>,
+    /// Whether a majority of all replicas has the first copy.
+    pub(super) is_decided: bool,
+}
+
+pub(super) fn judge(answers: &BTreeMap<BrokerId, Answer>) -> Verdict {
+    let mut copies: BTreeMap<u64, Vec<BrokerId>> = BTreeMap::new();
+    let mut purged = None;
+    for (node, answer) in answers {
+        match answer {
+            Answer::Sum(sum) => copies.entry(*sum).or_default().push(*node),
+            Answer::Purged(first) => purged = purged.max(Some(*first)),
+            Answer::Damaged | Answer::Missing => {}
+        }
+    }
+    if let Some(first) = purged {
+        return Verdict::Purged { first };
+    }
+    let mut nodes: Vec<Vec<BrokerId>> = copies.into_values().collect();
+    nodes.sort_by_key(|nodes| (Reverse(nodes.len()), nodes.first().copied()));
+    match &*nodes {
+        [most, _, ..] => {
+            let is_decided = 2 * most.len() > answers.len();
+            Verdict::Differ(Copies { nodes, is_decided })
+        }
+        same => Verdict::Same { of_all: same.concat().len() == answers.len() },
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Answer::{Damaged, Missing, Purged, Sum};
+    use super::*;
+
+    /// Judges the answers of nodes 1, 2, 3 …
+    fn judged(answers: &[Answer]) -> Verdict {
+        judge(&(1..).zip(answers.iter().copied()).collect())
+    }
+
+    fn differ(nodes: &[&[BrokerId]], is_decided: bool) -> Verdict {
+        Verdict::Differ(Copies { nodes: nodes.iter().map(|nodes| nodes.to_vec()).collect(), is_decided })
+    }
+
+    #[test]
+    fn copies_with_the_same_checksum_are_the_same() {
+        assert_eq!(judged(&[Sum(7); 3]), Verdict::Same { of_all: true });
+        assert_eq!(judged(&[Sum(7)]), Verdict::Same { of_all: true }, "a single replica was read through");
+    }
+
+    #[test]
+    fn who_does_not_answer_or_fails_its_own_checksums_is_not_compared() {
+        for other in [Missing, Damaged] {
+            assert_eq!(judged(&[Sum(7), other, Sum(7)]), Verdict::Same { of_all: false });
+            assert_eq!(judged(&[other; 3]), Verdict::Same { of_all: false });
+        }
+    }
+
+    #[test]
+    fn a_minority_is_outvoted() {
+        assert_eq!(judged(&[Sum(7), Sum(8), Sum(7)]), differ(&[&[1, 3], &[2]], true));
+        assert_eq!(judged(&[Sum(8), Sum(7), Sum(7)]), differ(&[&[2, 3], &[1]], true), "be it the leader");
+        let of_five = [Sum(7), Sum(8), Sum(7), Sum(9), Sum(7)];
+        assert_eq!(judged(&of_five), differ(&[&[1, 3, 5], &[2], &[4]], true));
+    }
+
+    #[test]
+    fn without_a_majority_of_all_replicas_nothing_is_decided() {
+        assert_eq!(judged(&[Sum(7), Sum(8)]), differ(&[&[1], &[2]], false));
+        assert_eq!(judged(&[Sum(7), Sum(8), Sum(9)]), differ(&[&[1], &[2], &[3]], false));
+        assert_eq!(judged(&[Sum(7), Sum(8), Sum(8), Sum(7)]), differ(&[&[1, 4], &[2, 3]], false));
+        for other in [Missing, Damaged] {
+            assert_eq!(judged(&[Sum(7), Sum(8), other]), differ(&[&[1], &[2]], false));
+            let two_of_five = [Sum(7), Sum(7), Sum(8), other, other];
+            assert_eq!(judged(&two_of_five), differ(&[&[1, 2], &[3]], false));
+        }
+    }
+
+    #[test]
+    fn what_one_replica_has_purged_is_not_compared() {
+        assert_eq!(judged(&[Sum(7), Purged(50), Sum(8)]), Verdict::Purged { first: 50 });
+        assert_eq!(judged(&[Purged(60), Purged(50), Missing]), Verdict::Purged { first: 60 });
+    }
+}

@@ -1,0 +1,134 @@
+//! A node: the services of one broker, and how they are connected.
+
+use std::sync::Arc;
+
+use chronik_cluster::loads::Loads;
+use chronik_history::{Recorder, values_of};
+use chronik_kafka::Clients;
+
+use crate::access::Access;
+use crate::archive::Archive;
+use crate::audit::Audit;
+use crate::context::{Context, topic_defaults};
+use crate::groups::ConsumerGroups;
+use crate::history::History;
+use crate::last_lines::LastLines;
+use crate::maintenance::{Maintenance, ScrubStates};
+use crate::placement::Placement;
+use crate::ports::Ports;
+use crate::records::Records;
+use crate::status::StatusService;
+use crate::topic_changes::TopicChanges;
+use crate::topics::Topics;
+use crate::transaction_registrar::Registrar;
+use crate::transactions::Transactions;
+
+/// A running node. Cheap to clone.
+#[derive(Clone)]
+pub struct Node {
+    pub(crate) context: Arc<Context>,
+    pub(crate) records: Arc<Records>,
+    pub(crate) topics: Arc<Topics>,
+    pub(crate) topic_changes: Arc<TopicChanges>,
+    pub(crate) consumer_groups: Arc<ConsumerGroups>,
+    pub(crate) transactions: Arc<Transactions>,
+    pub(crate) access: Arc<Access>,
+    pub(crate) placement: Arc<Placement>,
+    pub(crate) history: Arc<History>,
+    pub(crate) audit: Audit,
+    pub(crate) status: Arc<StatusService>,
+    pub(crate) archive: Arc<Archive>,
+    pub(crate) maintenance: Arc<Maintenance>,
+    pub(crate) ports: Arc<Ports>,
+    /// Which Kafka clients lately used which topic.
+    pub(crate) clients: Arc<Clients>,
+    /// The last lines of this process' log.
+    pub(crate) last_lines: LastLines,
+}
+
+impl Node {
+    /// Creates the services and gives each of them the ones that it needs. No service does anything before it is called.
+    pub(crate) fn new(
+        context: Context,
+        ports: Ports,
+        last_lines: LastLines,
+        keeps_state_files: bool,
+        store: Option<chronik_archive::Store>,
+    ) -> Self {
+        let (context, ports, clients, loads) =
+            (Arc::new(context), Arc::new(ports), Arc::new(Clients::default()), Loads::default());
+        let (known, defaults) = (context.metadata.clone(), topic_defaults(&context.config));
+        let (_, life) = (context.new_id)().as_u64_pair();
+        let kept_in = keeps_state_files.then(|| context.config.data_dir.clone());
+        let scrub_states = ScrubStates::open(kept_in.as_deref());
+        let recorder = Recorder::open(context.id(), life as u32, kept_in.as_deref(), move |object| {
+            let image = known.image();
+            values_of(&image, &defaults.at(&image, None), object)
+        });
+        let recorder = Arc::new(recorder);
+        let audit = Audit::new(recorder.clone());
+        let registrar = Arc::new(Registrar::new(context.clone()));
+        let records = Arc::new(Records::new(context.clone(), registrar.clone()));
+        let history = Arc::new(History::new(context.clone(), records.clone(), recorder));
+        let topics = Arc::new(Topics::new(context.clone(), audit.clone()));
+        let consumer_groups =
+            Arc::new(ConsumerGroups::new(context.clone(), audit.clone(), topics.clone(), records.clone()));
+        let transactions =
+            Transactions::new(context.clone(), topics.clone(), consumer_groups.clone(), registrar);
+        let archive = Arc::new(Archive::new(
+            context.clone(),
+            audit.clone(),
+            consumer_groups.clone(),
+            store,
+            kept_in.clone(),
+        ));
+        let placement =
+            Arc::new(Placement::new(context.clone(), audit.clone(), loads.clone(), archive.clone()));
+        let (groups, moves) = (consumer_groups.clone(), placement.clone());
+        Self {
+            topic_changes: Arc::new(TopicChanges::new(
+                context.clone(),
+                topics.clone(),
+                consumer_groups.clone(),
+                records.clone(),
+                clients.clone(),
+            )),
+            access: Arc::new(Access::new(context.clone(), audit.clone())),
+            status: Arc::new(StatusService::new(
+                context.clone(),
+                groups,
+                transactions.clone(),
+                moves,
+                ports.clone(),
+                scrub_states.clone(),
+                archive.clone(),
+                life,
+            )),
+            maintenance: Arc::new(Maintenance::new(
+                context.clone(),
+                history.clone(),
+                loads,
+                scrub_states,
+                archive.clone(),
+                kept_in.as_deref(),
+            )),
+            archive,
+            context,
+            records,
+            topics,
+            consumer_groups,
+            transactions,
+            placement,
+            history,
+            audit,
+            ports,
+            clients,
+            last_lines,
+        }
+    }
+
+    /// This node's broker id.
+    pub fn id(&self) -> i32 {
+        self.context.id()
+    }
+}

@@ -1,0 +1,59 @@
+//! Where the replicas of partitions are and which of them lead, as operators and Kafka clients ask for it.
+//!
+//! - [`operations`]: adding and removing nodes, rebalancing, and the progress of these operations;
+//! - [`moves`]: moving the replicas of one partition for an operator; [`reassignment`]: the same for Kafka clients;
+//! - [`leadership`]: transferring the leadership of a partition; [`drain`]: keeping leaderships away from a node;
+//! - [`recovery`]: continuing partitions that have lost a majority permanently, with what is left of their
+//!   [`logs`].
+
+mod drain;
+mod leadership;
+mod logs;
+mod moves;
+mod operations;
+mod reassignment;
+mod recovery;
+#[cfg(test)]
+pub(crate) mod samples;
+#[cfg(test)]
+mod tests;
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use parking_lot::Mutex;
+
+use crate::archive::Archive;
+use crate::audit::Audit;
+use crate::context::Context;
+use chronik_cluster::loads::Loads;
+use chronik_cluster::reports::{self, Report, ReportRequest, Reports};
+use chronik_metadata::MetadataImage;
+
+/// The service that moves replicas and leaderships.
+pub(crate) struct Placement {
+    context: Arc<Context>,
+    audit: Audit,
+    /// How busy the partitions are that this node leads.
+    loads: Loads,
+    archive: Arc<Archive>,
+    /// The progress of operations that this node has reported, by their ids.
+    progress: Mutex<HashMap<u64, operations::HighestProgress>>,
+}
+
+impl Placement {
+    pub(crate) fn new(context: Arc<Context>, audit: Audit, loads: Loads, archive: Arc<Archive>) -> Self {
+        Self { context, audit, loads, archive, progress: Mutex::default() }
+    }
+
+    /// Collects from all nodes how large and how busy their groups are, and how far the moving ones have come.
+    async fn reports(&self, image: &MetadataImage) -> Reports {
+        let Context { groups, caller, liveness, .. } = &*self.context;
+        reports::collect(groups, &self.loads, caller, image, liveness).await
+    }
+
+    /// This node's part of the reports, for another node.
+    pub(crate) async fn report(self: Arc<Self>, ReportRequest: ReportRequest) -> Result<Report, String> {
+        Ok(reports::local(&self.context.groups, &self.context.metadata.image(), &self.loads).await)
+    }
+}

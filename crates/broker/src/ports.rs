@@ -1,0 +1,36 @@
+//! Traffic and certificates of this node's ports.
+
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+
+use chronik_kafka::Traffic;
+use chronik_status::views::UNSUPPORTED_REPORTED;
+use chronik_tls::{NodeTls, Tls};
+
+/// The counters and certificates that belong to this node's ports.
+#[derive(Default)]
+pub(crate) struct Ports {
+    /// Counts the requests of Kafka clients.
+    pub(crate) traffic: Arc<Traffic>,
+    /// Whether this node accepts Kafka clients.
+    pub(crate) is_serving: AtomicBool,
+    /// The certificates of all ports that speak TLS.
+    pub(crate) tls: Vec<Arc<Tls>>,
+    /// The certificates for traffic between nodes; `None` if that is not encrypted.
+    pub(crate) node_tls: Option<Arc<NodeTls>>,
+}
+
+impl Ports {
+    /// Describes the unsupported requests that health reports, each with its API, version and client id.
+    pub(crate) fn recent_unsupported_requests(&self) -> Vec<String> {
+        let recent =
+            self.traffic.unsupported().into_iter().filter(|counted| counted.age < UNSUPPORTED_REPORTED);
+        recent.map(|counted| counted.request.to_string()).collect()
+    }
+
+    /// When the first of this node's certificates expires, in milliseconds since 1970.
+    pub(crate) fn certificate_expires_ms(&self) -> Option<i64> {
+        let ports = self.tls.iter().map(|tls| tls.expires_ms());
+        ports.chain(self.node_tls.iter().map(|tls| tls.expires_ms())).min()
+    }
+}

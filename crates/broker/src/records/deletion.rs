@@ -1,0 +1,160 @@
+//! Deleting records that a client does not need any more (`DeleteRecords`), here or at the partition's leader.
+//!
+//! Must never: touch a topic whose records are not to be deleted: the coordinator's own, or compacted.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use kafka_protocol::error::ResponseError;
+use serde::{Deserialize, Serialize};
+use uuid::Uuid;
+
+use super::Records;
+use chronik_cluster::calls::{JsonCall, Method};
+use chronik_cluster::now_ms;
+use chronik_kafka::backend::Failure;
+use chronik_metadata::deletes_records;
+use chronik_partition::DeleteError;
+use chronik_raft::GroupId;
+
+/// A deletion that is passed on to the partition's leader.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct ForwardedDeletion {
+    group: GroupId,
+    /// As in the protocol: -1 is the high watermark.
+    offset: i64,
+    timeout_ms: u64,
+}
+
+/// The answer to a forwarded deletion: the log start offset, or an error code with its message.
+type DeletionAnswer = Result<i64, (i16, Option<String>)>;
+
+impl JsonCall for ForwardedDeletion {
+    const METHOD: Method = Method::DeleteRecords;
+    type Reply = DeletionAnswer;
+}
+
+impl Records {
+    /// Deletes the records of a partition below `offset` (-1: the high watermark), here if this node leads it, else at the
+    /// leader. Returns the log start offset once a quorum has stored it.
+    pub(crate) async fn delete_records(
+        &self,
+        topic: Uuid,
+        partition: i32,
+        offset: i64,
+        timeout: Duration,
+    ) -> Result<i64, Failure> {
+        let group = self.context.group_of(&topic, partition).ok_or_else(|| {
+            let what = format!("partition {partition} of the topic does not exist");
+            Failure::new(ResponseError::UnknownTopicOrPartition, what)
+        })?;
+        if self.context.leads(group) {
+            return self.delete_here(group, offset, timeout).await;
+        }
+        match self.context.leadership(group).filter(|known| known.leader != self.context.id()) {
+            Some(known) => self.delete_there(known.leader, group, offset, timeout).await,
+            None => Err(failure(DeleteError::NotLeader)),
+        }
+    }
+
+    async fn delete_here(&self, group: GroupId, offset: i64, timeout: Duration) -> Result<i64, Failure> {
+        let image = self.context.metadata.image();
+        let topic = image
+            .partition_of_group(group)
+            .and_then(|p| image.topic_by_id(&p.topic))
+            .ok_or_else(|| Failure::new(ResponseError::UnknownTopicOrPartition, "the topic was deleted"))?;
+        if topic.internal {
+            let what = format!("{} is an internal topic: its records cannot be deleted", topic.name);
+            return Err(Failure::new(ResponseError::InvalidTopicException, what));
+        }
+        if !deletes_records(topic, &self.context.topic_defaults()) {
+            let what = format!("{} is compacted: its records cannot be deleted", topic.name);
+            return Err(Failure::new(ResponseError::PolicyViolation, what));
+        }
+        let partition = self.context.partitions.get(group).ok_or_else(|| failure(DeleteError::NotLeader))?;
+        let deletion = async {
+            if self.context.keeps_deleted_records(group) {
+                partition.set_aside(offset, now_ms()).await
+            } else {
+                partition.propose_log_start(offset).await
+            }
+        };
+        let deleted = tokio::time::timeout(timeout, deletion).await;
+        let timed_out = |_| {
+            let waited = timeout.as_millis();
+            let what = format!("no quorum responded within {waited} ms; the records may still be deleted");
+            Failure::new(ResponseError::RequestTimedOut, what)
+        };
+        deleted.map_err(timed_out)?.map_err(failure)
+    }
+
+    async fn delete_there(
+        &self,
+        leader: i32,
+        group: GroupId,
+        offset: i64,
+        timeout: Duration,
+    ) -> Result<i64, Failure> {
+        let deletion = ForwardedDeletion { group, offset, timeout_ms: timeout.as_millis() as u64 };
+        let answer = self.context.caller.call(leader, deletion);
+        let lost = |why: String| Failure::new(ResponseError::NotLeaderOrFollower, why);
+        let waited = tokio::time::timeout(timeout + Duration::from_secs(1), answer).await;
+        let answer = waited
+            .map_err(|_| {
+                let what = format!("node {leader} did not respond in time");
+                Failure::new(ResponseError::RequestTimedOut, what)
+            })?
+            .map_err(|e| lost(e.to_string()))?;
+        answer.map_err(|(code, message)| Failure {
+            error: ResponseError::try_from_code(code).unwrap_or(ResponseError::UnknownServerError),
+            message,
+            records: Vec::new(),
+        })
+    }
+
+    /// Deletes records for a client of another node.
+    pub(crate) async fn delete_forwarded(
+        self: Arc<Self>,
+        asked: ForwardedDeletion,
+    ) -> Result<DeletionAnswer, String> {
+        let timeout = Duration::from_millis(asked.timeout_ms);
+        let result = if self.context.leads(asked.group) {
+            self.delete_here(asked.group, asked.offset, timeout).await
+        } else {
+            Err(failure(DeleteError::NotLeader))
+        };
+        Ok(result.map_err(|e| (e.error.code(), e.message)))
+    }
+}
+
+fn failure(e: DeleteError) -> Failure {
+    let error = match e {
+        DeleteError::NotLeader => ResponseError::NotLeaderOrFollower,
+        DeleteError::Unavailable => ResponseError::KafkaStorageError,
+        DeleteError::OutOfRange { .. } => ResponseError::OffsetOutOfRange,
+    };
+    Failure::new(error, e.to_string())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::test_node::{TEST_TIMEOUT, TestNode};
+
+    #[tokio::test]
+    async fn a_deletion_that_another_node_passed_on_is_answered_with_the_log_start_or_the_error() {
+        let alone =
+            TestNode::start(|config| config.upkeep.retention_check_interval = TEST_TIMEOUT * 360).await;
+        let topic = alone.topic("orders", "-1").await;
+        alone.append(topic, 1).await;
+        let passed_on = async |group, offset| {
+            let asked = ForwardedDeletion { group, offset, timeout_ms: 10_000 };
+            alone.node().records.clone().delete_forwarded(asked).await.unwrap().map_err(|(code, _)| code)
+        };
+        let group = alone.partition(topic).id();
+        assert_eq!(passed_on(group, 1).await, Ok(1));
+        assert_eq!(passed_on(group, 2).await, Err(ResponseError::OffsetOutOfRange.code()));
+        assert_eq!(passed_on(group + 1000, 1).await, Err(ResponseError::NotLeaderOrFollower.code()));
+        alone.stop().await;
+    }
+}

@@ -1,0 +1,235 @@
+//! The middle steps of a start: the node opens its ports for other nodes, enters a cluster, and learns the cluster's metadata.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, OnceLock};
+
+use chronik_common::config::{Formation, NodeConfig};
+use chronik_common::{HostPort, VersionRange};
+use tokio_util::sync::CancellationToken;
+use tokio_util::task::TaskTracker;
+use tracing::error;
+
+use super::registration::{newcomer, register};
+use super::storage::Storage;
+use super::watchers::follow_members;
+use super::{Host, StartError, bind_on};
+use chronik_cluster::MetadataLog;
+use chronik_cluster::admission::JoinAdmission;
+use chronik_cluster::calls::{Caller, Handlers};
+use chronik_cluster::identity::{DataDir, Identity};
+use chronik_cluster::joining;
+use chronik_cluster::metadata_state::MetadataState;
+use chronik_cluster::retirement::retirement;
+use chronik_metadata::LEVELS;
+use chronik_raft::liveness::Liveness;
+use chronik_raft::transport::hello::Announced;
+use chronik_raft::transport::server::{Parts, Service, serve, serve_network};
+use chronik_raft::transport::{Dialer, PeerAddress, Peers};
+use chronik_raft::{Group, GroupSpec, Groups, METADATA_GROUP, RaftNodeId, Timing};
+use chronik_tls::NodeTls;
+
+/// A node that belongs to a cluster: its Raft runs, and others can call it.
+pub(super) struct Member {
+    pub(super) identity: Identity,
+    pub(super) liveness: Liveness,
+    pub(super) peers: Peers,
+    pub(super) groups: Groups,
+    /// Which services answer the other nodes.
+    pub(super) handlers: Handlers,
+    data_dir: DataDir,
+    /// How this node introduces itself to other nodes.
+    announced: Announced,
+    doorkeeper: Arc<JoinAdmission>,
+}
+
+impl Member {
+    /// Opens the ports for other nodes, and enters the cluster that this node belongs to. On its first start the node founds or
+    /// joins a cluster, and waits for that as long as it takes.
+    pub(super) async fn enter(
+        config: &NodeConfig,
+        storage: Storage,
+        tls: Option<&Arc<NodeTls>>,
+        host: &Host,
+        stop: &CancellationToken,
+        tasks: &TaskTracker,
+    ) -> Result<Self, StartError> {
+        let Storage { wal, checkpoints, identity: known, data_dir, directory_id } = storage;
+        let (timing, me, levels) = (timing(config), config.node_id, known_levels(config));
+        let runtimes = &host.runtimes;
+        let dialer = host.wires.clone().map_or_else(|| Dialer::new(tls.cloned()), Dialer::over);
+        let introduction = joining::introduction(me, directory_id, levels, &config.formation, known.as_ref());
+        let announced = Announced::new(introduction);
+        let doorkeeper = Arc::new(JoinAdmission::new(me, announced.clone()));
+        let parts = Arc::new(OnceLock::new());
+        let service = Service {
+            me,
+            announced: announced.clone(),
+            admission: doorkeeper.clone(),
+            stop: stop.clone(),
+            parts: parts.clone(),
+        };
+        serve_peers(config, tls, &service, host, stop, tasks).await?;
+        let (identity, members) = if let Some(identity) = known {
+            (identity, configured_peers(config))
+        } else {
+            let newcomer = newcomer(config, directory_id, (host.new_id)(), dialer.clone());
+            let entry = joining::enter(&data_dir, &newcomer, &config.formation, &announced).await?;
+            (entry.identity, entry.members)
+        };
+
+        let liveness = Liveness::new(me, timing, runtimes);
+        let (cluster_id, events) = (identity.cluster_id.clone(), Arc::new(liveness.clone()));
+        let peers = Peers::new(me, cluster_id, directory_id, dialer, events, runtimes);
+        let groups = Groups::new(wal, peers.clone(), liveness.clone(), timing, runtimes, checkpoints)
+            .map_err(StartError::Metadata)?;
+        let handlers = Handlers::default();
+        drop(parts.set(Parts {
+            groups: groups.clone(),
+            calls: Arc::new(handlers.clone()),
+            events: Arc::new(liveness.clone()),
+        }));
+        for (id, address) in &members {
+            peers.connect(*id, address);
+        }
+        Ok(Self { identity, liveness, peers, groups, handlers, data_dir, announced, doorkeeper })
+    }
+
+    /// Starts this node's replica of the metadata, and returns once the node is registered there.
+    pub(super) async fn register(
+        &self,
+        config: &NodeConfig,
+        host: &Host,
+        stop: &CancellationToken,
+        tasks: &TaskTracker,
+    ) -> Result<(MetadataLog, Arc<Group>), StartError> {
+        let Self { identity, liveness, peers, groups, handlers, data_dir, announced, doorkeeper } = self;
+        let (founders, levels) = (founders(config, identity), known_levels(config));
+        let started = start_metadata(groups, liveness, peers, &founders, identity, levels, None).await;
+        let (metadata, group) = started.map_err(|e| match e {
+            StartError::Metadata(_) if groups.wal().group(METADATA_GROUP).is_quarantined() => {
+                StartError::MetadataDamaged { wal: config.wal_dir.clone(), data_dir: config.data_dir.clone() }
+            }
+            e => e,
+        })?;
+        handlers.serve(&metadata, MetadataLog::propose_for_peer);
+        doorkeeper.open((metadata.clone(), liveness.clone()));
+        tasks.spawn(follow_members(peers.clone(), metadata.clone(), stop.clone()));
+        let driver = liveness.clone().run(peers.clone(), stop.clone().cancelled_owned());
+        tasks.spawn_on(driver, host.runtimes.control());
+        tokio::select! {
+            // An entry that this version does not know comes first: even a registered node must not serve clients with outdated
+            // metadata.
+            biased;
+            why = metadata.lost() => return Err(StartError::MetadataLost(why)),
+            registered = register(config, &*host.wal.disk, identity, &metadata) => registered?,
+            reason = retirement(&metadata, liveness) => return Err(StartError::Retired(reason)),
+            why = group.ended() => return Err(StartError::MetadataStopped(why)),
+        }
+        if !identity.registered {
+            data_dir.store(&Identity { registered: true, ..identity.clone() })?;
+            announced.formed();
+        }
+        metadata.has_started();
+        Ok((metadata, group))
+    }
+}
+
+pub(super) fn timing(config: &NodeConfig) -> Timing {
+    Timing {
+        heartbeat: config.heartbeat_interval,
+        sleep_after: config.sleep_after,
+        election: config.election_timeout,
+        replica_lag_max: config.replica_lag_time_max,
+        catch_up_rate: config.upkeep.replica_move_rate.unwrap_or(0),
+    }
+}
+
+/// The addresses of the other nodes from the configuration, for a node that has an identity already. It learns of further nodes
+/// from the metadata.
+fn configured_peers(config: &NodeConfig) -> BTreeMap<i32, PeerAddress> {
+    let address =
+        |raft: &HostPort, wal: &HostPort| PeerAddress { raft: raft.to_string(), wal: wal.to_string() };
+    match &config.formation {
+        Formation::Standalone => BTreeMap::new(),
+        Formation::Peers(peers) => {
+            let others = peers.iter().filter(|p| p.id != config.node_id);
+            others.map(|p| (p.id, address(&p.raft, &p.wal))).collect()
+        }
+        Formation::Seeds(seeds) => seeds.iter().map(|s| (s.id, address(&s.address, &s.address))).collect(),
+    }
+}
+
+/// The first voters of the metadata group; empty if this node is not one of them.
+pub(super) fn founders(config: &NodeConfig, identity: &Identity) -> Vec<i32> {
+    match &config.formation {
+        _ if !identity.is_initial_voter() => Vec::new(),
+        // The identity was written by an older build, which took the initial voters from the configuration.
+        Formation::Peers(peers) if identity.founders.is_empty() => peers.iter().map(|p| p.id).collect(),
+        _ if identity.founders.is_empty() => vec![identity.node_id],
+        _ => identity.founders.iter().map(|f| f.id).collect(),
+    }
+}
+
+/// The feature levels that this node knows, as it reports them to the others.
+pub(super) fn known_levels(config: &NodeConfig) -> VersionRange {
+    let newest = config.newest_feature_level.map_or(LEVELS.newest, |level| level.min(LEVELS.newest));
+    VersionRange { newest, ..LEVELS }
+}
+
+async fn serve_peers(
+    config: &NodeConfig,
+    tls: Option<&Arc<NodeTls>>,
+    service: &Service,
+    host: &Host,
+    stop: &CancellationToken,
+    tasks: &TaskTracker,
+) -> Result<(), StartError> {
+    let runtimes = &host.runtimes;
+    let mut listeners = vec![(&config.bind.raft, "Raft", runtimes.control())];
+    if config.bind.wal != config.bind.raft {
+        listeners.push((&config.bind.wal, "WAL replication", runtimes.serving()));
+    }
+    for (address, purpose, runtime) in listeners {
+        let (tls, service, stop) = (tls.cloned(), service.clone(), stop.clone());
+        let address = address.clone();
+        if let Some(wires) = &host.wires {
+            let incoming = wires.listen(&address);
+            let incoming = incoming.map_err(|source| StartError::Bind { address, purpose, source })?;
+            tasks.spawn_on(serve_network(incoming, service, stop.cancelled_owned()), runtime);
+            continue;
+        }
+        let listener = bind_on(runtime, address, purpose).await?;
+        let serving = async move {
+            if let Err(e) = serve(listener, tls, service, stop.cancelled_owned()).await {
+                error!("the peer listener ended: {e}");
+            }
+        };
+        tasks.spawn_on(serving, runtime);
+    }
+    Ok(())
+}
+
+/// Starts this node's replica of the metadata. `predecessor`: see [`GroupSpec`].
+pub(super) async fn start_metadata(
+    groups: &Groups,
+    liveness: &Liveness,
+    peers: &Peers,
+    founders: &[i32],
+    identity: &Identity,
+    levels: VersionRange,
+    predecessor: Option<RaftNodeId>,
+) -> Result<(MetadataLog, Arc<Group>), StartError> {
+    let state = Arc::new(MetadataState::new(levels));
+    let replica = |id: i32| RaftNodeId::new(id, chronik_metadata::FIRST_INCARNATION);
+    let spec = GroupSpec {
+        id: METADATA_GROUP,
+        me: RaftNodeId::new(identity.node_id, identity.incarnation),
+        founders: founders.iter().map(|id| replica(*id)).collect(),
+        predecessor,
+        preference: Vec::new(),
+        app: state.clone(),
+    };
+    let group = groups.start(spec).await.map_err(StartError::Metadata)?;
+    let log = MetadataLog::new(state, groups.clone(), liveness.clone(), Caller::new(peers.clone()));
+    Ok((log, group))
+}

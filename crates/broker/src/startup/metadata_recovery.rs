@@ -1,0 +1,322 @@
+//! Recovery of the metadata after a majority of its voters was permanently lost: one node continues with its
+//! copy.
+//!
+//! No node starts without metadata, so this runs while the node is stopped. It opens the WAL like a normal
+//! start and shows what this node's copy contains. Only if the operator accepts the loss, it bootstraps the
+//! metadata group again, and removes the lost nodes from the cluster in the same step. Partitions are
+//! recovered separately: once the node runs, `chronikctl recover` shows what is left of them.
+//!
+//! Must never: continue while a majority of the voters is left, without a node that still answers, or from an older copy than
+//! another node has.
+
+use std::collections::BTreeSet;
+use std::fmt::Write as _;
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+use chronik_common::config::NodeConfig;
+use futures::future::LocalBoxFuture;
+use tokio::time::Instant;
+use tokio_util::sync::CancellationToken;
+use uuid::Uuid;
+
+use super::{StartError, founders, known_levels, open_node_tls, start_metadata, timing};
+use crate::context::LEADERSHIP_POLL;
+use chronik_cluster::identity::{DataDir, Identity, IdentityError};
+use chronik_cluster::view::replica;
+use chronik_cluster::{MetadataLog, ProposalError, now_ms};
+use chronik_metadata::{BrokerId, Command, MetadataError, MetadataImage, Replica, listed};
+use chronik_raft::liveness::Liveness;
+use chronik_raft::transport::hello::{self, HelloError, InitialVoter};
+use chronik_raft::transport::{Dialer, Peers};
+use chronik_raft::{Groups, METADATA_GROUP, RaftNodeId, Runtimes};
+use chronik_wal::disk::LocalDisk;
+use chronik_wal::{LogId, Options, Wal, WalError};
+
+/// How long Raft may take to start, and to bootstrap the group again.
+const TIMEOUT: Duration = Duration::from_secs(30);
+
+/// Why the metadata was not recovered from this node's copy.
+#[derive(Debug, thiserror::Error)]
+pub enum RecoveryError {
+    /// The data directory is not that of a node with metadata.
+    #[error("{0} has no metadata: specify the configuration or data directory of a cluster node")]
+    NoMetadata(PathBuf),
+    /// The WAL cannot be opened.
+    #[error(transparent)]
+    Wal(#[from] WalError),
+    /// The data directory is not this node's.
+    #[error(transparent)]
+    Identity(#[from] IdentityError),
+    /// The metadata cannot be read.
+    #[error(transparent)]
+    Start(#[from] StartError),
+    /// The recovery would give up data that is not lost, or cannot run as this user.
+    #[error("{0}")]
+    Refused(String),
+    /// The metadata rejects the command that removes the lost nodes.
+    #[error(transparent)]
+    Metadata(#[from] MetadataError),
+    /// The metadata group was bootstrapped again but does not answer. The recovery can be run again.
+    #[error("the metadata group is not responding: {0}; run this again")]
+    Silent(ProposalError),
+}
+
+/// Describes this node's copy of the metadata. If `accept_loss` is set, the cluster continues with this copy and without the
+/// `lost` nodes. Returns the text to show to the operator.
+///
+/// The future is boxed for the same reason as that of [`start`](super::start()).
+///
+/// # Errors
+/// Nothing was changed, unless the error says so.
+pub fn recover_metadata<'a>(
+    config: &'a NodeConfig,
+    lost: &'a [BrokerId],
+    accept_loss: bool,
+) -> LocalBoxFuture<'a, Result<String, RecoveryError>> {
+    Box::pin(recover(config, lost, accept_loss))
+}
+
+async fn recover(config: &NodeConfig, lost: &[BrokerId], accept_loss: bool) -> Result<String, RecoveryError> {
+    let no_metadata = || RecoveryError::NoMetadata(config.data_dir.clone());
+    let identity = DataDir::new(Arc::new(LocalDisk), &config.data_dir)
+        .identity(config.node_id)?
+        .ok_or_else(no_metadata)?;
+    check_user(&config.data_dir)?;
+    let dialer = Dialer::new(open_node_tls(config)?);
+    let (wal, recovered) = Wal::open(&config.wal_dir, Options::with_file_size(config.wal_file_size))?;
+    let last = wal.group(METADATA_GROUP).state().last.ok_or_else(no_metadata)?;
+    let runtimes = Runtimes::start(config.thread_count()).map_err(StartError::Metadata)?;
+    let timing = timing(config);
+    let liveness = Liveness::new(identity.node_id, timing, &runtimes);
+    let (cluster, directory, events) =
+        (identity.cluster_id.clone(), identity.directory_id, Arc::new(liveness.clone()));
+    let peers = Peers::new(identity.node_id, cluster, directory, dialer, events, &runtimes);
+    let checkpoints = recovered.app_states;
+    let groups = Groups::new(wal.clone(), peers.clone(), liveness.clone(), timing, &runtimes, checkpoints)
+        .map_err(StartError::Metadata)?;
+    let copy = Copy { config, identity, last, liveness, peers, groups, runtimes };
+    let told = copy.recover(lost, accept_loss).await;
+    copy.groups.stop(METADATA_GROUP).await;
+    let closed = wal.close();
+    let told = told?;
+    closed?;
+    Ok(told)
+}
+
+/// This node's copy of the metadata.
+struct Copy<'c> {
+    config: &'c NodeConfig,
+    identity: Identity,
+    /// The id of the last log entry.
+    last: LogId,
+    liveness: Liveness,
+    peers: Peers,
+    groups: Groups,
+    runtimes: Runtimes,
+}
+
+impl Copy<'_> {
+    async fn recover(&self, lost: &[BrokerId], accept_loss: bool) -> Result<String, RecoveryError> {
+        let (me, metadata) = (self.identity.node_id, self.open(None).await?);
+        let voter_sets = self.voter_sets().await;
+        let voters: BTreeSet<BrokerId> = voter_sets.iter().flatten().map(|r| r.broker).collect();
+        let image = metadata.image();
+        let mut told = format!(
+            "Node {me} has the metadata up to entry {} of term {}: {} nodes, {} topics, {} partitions.\n\
+             Voters: {}.\n",
+            self.last.index,
+            self.last.term,
+            image.brokers().len(),
+            image.topic_count(),
+            image.partition_count(),
+            listed(&Vec::from_iter(voters))
+        );
+        if lost.is_empty() {
+            told += "Start them. If the disks of most of them are permanently lost, specify those nodes with --lost.\n";
+            return Ok(told);
+        }
+        let directories: BTreeSet<Uuid> =
+            lost.iter().filter_map(|id| image.broker(*id)).map(|broker| broker.directory_id).collect();
+        let (partitions, metadata_from) = (Vec::new(), Some(me));
+        let order = Command::Recover { lost: directories, partitions, metadata_from, now_ms: now_ms() };
+        let mut without = MetadataImage::clone(&image);
+        without.apply(order.clone())?;
+        let may_go_on = match check(me, &voter_sets, lost, &without) {
+            Ok(()) => self.ask_around(&image, lost).await,
+            refused => refused,
+        };
+        match may_go_on {
+            Err(reason) if accept_loss => return Err(RecoveryError::Refused(reason)),
+            Err(reason) => {
+                let _ = writeln!(told, "Cannot recover: {reason}.");
+                return Ok(told);
+            }
+            Ok(()) => {}
+        }
+        if !accept_loss {
+            told += "Nothing was changed. To continue with this copy and without the lost nodes, add --accept-loss.\n";
+            return Ok(told);
+        }
+        self.go_on(order).await?;
+        let _ = writeln!(
+            told,
+            "The metadata was recovered from this copy. Nodes {} were removed from the cluster: never start them with their old data.\n\
+             Start this node. Then check the partitions: chronikctl recover",
+            listed(lost)
+        );
+        Ok(told)
+    }
+
+    /// The voters of the metadata group according to this copy: one set, or two during a change of members. Raft knows them only
+    /// a moment after it has started.
+    async fn voter_sets(&self) -> Vec<Vec<Replica>> {
+        let deadline = Instant::now() + TIMEOUT;
+        loop {
+            let sets = self.groups.get(METADATA_GROUP).map(|g| g.members().voter_sets).unwrap_or_default();
+            if !sets.is_empty() || Instant::now() >= deadline {
+                return sets.into_iter().map(|set| set.into_iter().map(replica).collect()).collect();
+            }
+            tokio::time::sleep(LEADERSHIP_POLL).await;
+        }
+    }
+
+    async fn open(&self, predecessor: Option<RaftNodeId>) -> Result<MetadataLog, StartError> {
+        let Self { config, identity, liveness, peers, groups, .. } = self;
+        let founders = founders(config, identity);
+        let levels = known_levels(config);
+        let started = start_metadata(groups, liveness, peers, &founders, identity, levels, predecessor).await;
+        started.map(|(metadata, _)| metadata)
+    }
+
+    /// Asks all other nodes for their state. The lost nodes must not answer. All others must answer, and none may have a newer
+    /// copy, because its log would contradict the recovered metadata.
+    async fn ask_around(&self, image: &MetadataImage, lost: &[BrokerId]) -> Result<(), String> {
+        let me = InitialVoter { id: self.identity.node_id, directory_id: self.identity.directory_id };
+        let own = (self.last.term, self.last.index);
+        for broker in image.brokers().values().filter(|broker| broker.id != me.id) {
+            let (id, address) = (broker.id, &broker.endpoints.raft);
+            let answer = hello::ask(self.peers.dialer(), &address.to_string(), me).await;
+            // With TLS, a node may be alive and accept connections, but fail to answer because its certificate has expired.
+            if let Err(HelloError::NoAnswer(what)) = &answer
+                && self.config.node_tls.is_some()
+                && lost.contains(&id)
+            {
+                return Err(format!("something answers at {address}, so node {id} may not be lost: {what}"));
+            }
+            let answer = answer.ok().filter(|answer| answer.directory_id == broker.directory_id);
+            match answer {
+                Some(_) if lost.contains(&id) => {
+                    return Err(format!(
+                        "node {id} answers at {address}, so it is not lost: start the other nodes"
+                    ));
+                }
+                None if !lost.contains(&id) => {
+                    return Err(format!(
+                        "node {id} does not answer at {address}, and may have a newer copy: start it, or declare it lost as well"
+                    ));
+                }
+                Some(answer) if answer.metadata > own => {
+                    return Err(format!(
+                        "node {id} has a newer copy. If it is serving, start this node. Otherwise start this node, stop node {id}, and run this there"
+                    ));
+                }
+                _ => {}
+            }
+        }
+        Ok(())
+    }
+
+    /// Bootstraps the metadata group again, and removes the lost nodes from the cluster.
+    async fn go_on(&self, order: Command) -> Result<(), RecoveryError> {
+        self.groups.stop(METADATA_GROUP).await;
+        let me = RaftNodeId::new(self.identity.node_id, self.identity.incarnation);
+        let metadata = self.open(Some(me)).await?;
+        let stop = CancellationToken::new();
+        let elects = self.liveness.clone().run(self.peers.clone(), stop.clone().cancelled_owned());
+        let driver = self.runtimes.control().spawn(elects);
+        let outcome = metadata.propose(order, TIMEOUT).await;
+        stop.cancel();
+        drop(driver.await);
+        match outcome {
+            Ok(_) => Ok(()),
+            Err(ProposalError::Refused(e)) => Err(e.into()),
+            Err(e) => Err(RecoveryError::Silent(e)),
+        }
+    }
+}
+
+/// Checks whether the metadata may continue without the lost nodes. `without` is the metadata after their removal.
+fn check(
+    me: BrokerId,
+    voter_sets: &[Vec<Replica>],
+    lost: &[BrokerId],
+    without: &MetadataImage,
+) -> Result<(), String> {
+    if lost.contains(&me) {
+        return Err(format!("node {me} is this node, so it is not lost"));
+    }
+    // If this node is the only voter, an earlier recovery bootstrapped the group again and was interrupted.
+    let is_alone = voter_sets.iter().flatten().all(|r| r.broker == me);
+    if is_alone || !voter_sets.iter().all(|set| without.is_majority_left(set, &[])) {
+        return Ok(());
+    }
+    let left = voter_sets.iter().flatten().filter(|r| !without.is_lost(r));
+    let left: BTreeSet<BrokerId> = left.map(|r| r.broker).collect();
+    Err(format!("a majority of the metadata voters is left: start nodes {}", listed(&Vec::from_iter(left))))
+}
+
+/// Checks that the data directory belongs to the current user: the node must be able to read the files that the recovery creates.
+fn check_user(directory: &Path) -> Result<(), RecoveryError> {
+    let owner = std::fs::metadata(directory).map(|found| found.uid());
+    let is_mine = owner.is_ok_and(|owner| owner == rustix::process::geteuid().as_raw());
+    if is_mine {
+        return Ok(());
+    }
+    let reason = format!(
+        "run this as the user that the node runs as: {} belongs to another user",
+        directory.display()
+    );
+    Err(RecoveryError::Refused(reason))
+}
+
+#[cfg(test)]
+mod tests {
+    use chronik_status::samples::image;
+
+    use super::*;
+
+    fn voters(ids: &[BrokerId]) -> Vec<Replica> {
+        ids.iter().map(|id| Replica { broker: *id, incarnation: 1 }).collect()
+    }
+
+    /// Whether node 1 may continue without these nodes, of three.
+    fn without(sets: &[&[BrokerId]], lost: &[BrokerId]) -> Result<(), String> {
+        let mut image = image();
+        let directories = lost.iter().map(|id| image.broker(*id).unwrap().directory_id).collect();
+        let (partitions, metadata_from) = (Vec::new(), Some(1));
+        image.apply(Command::Recover { lost: directories, partitions, metadata_from, now_ms: 0 }).unwrap();
+        check(1, &sets.iter().map(|set| voters(set)).collect::<Vec<_>>(), lost, &image)
+    }
+
+    #[test]
+    fn the_metadata_goes_on_without_a_majority_only_if_that_is_lost() {
+        assert_eq!(without(&[&[1, 2, 3]], &[2, 3]), Ok(()));
+        assert_eq!(without(&[&[1, 2]], &[2]), Ok(()));
+        assert!(without(&[&[1, 2, 3]], &[3]).unwrap_err().contains("start nodes 1, 2"));
+        assert!(without(&[&[1, 2, 3]], &[1]).unwrap_err().contains("node 1 is this node"));
+    }
+
+    #[test]
+    fn while_members_change_a_majority_of_both_sets_decides() {
+        assert_eq!(without(&[&[2, 3], &[1, 2, 3]], &[3]), Ok(()), "one of two elects nobody");
+        assert!(without(&[&[1, 2], &[1, 2, 3]], &[3]).is_err());
+    }
+
+    #[test]
+    fn what_was_interrupted_can_be_done_again() {
+        assert_eq!(without(&[&[1]], &[2, 3]), Ok(()));
+    }
+}

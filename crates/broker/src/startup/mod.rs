@@ -1,0 +1,273 @@
+//! Starts and stops a node.
+//!
+//! The steps of a start: TLS → data directory and WAL ([`storage`]) → the ports for other nodes, the cluster,
+//! its metadata ([`member`]) → services → Kafka listeners → admin API. Each step needs the ones before it;
+//! the first two happen before the node opens any port. The caller supplies the disk, threads, time and
+//! random ids ([`host`]).
+//!
+//! Must never: serve clients before this node's own registration is committed, or say that it is healthy before its replicas
+//! are open.
+
+mod error;
+mod host;
+mod member;
+mod metadata_recovery;
+mod port_tls;
+mod registration;
+mod storage;
+mod watchers;
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use chronik_common::HostPort;
+use chronik_common::config::{KafkaListener, NodeConfig};
+use futures::future::BoxFuture;
+use tokio::net::TcpListener;
+use tokio::runtime::Handle;
+use tokio::sync::oneshot;
+use tokio_util::sync::CancellationToken;
+use tokio_util::task::{AbortOnDropHandle, TaskTracker};
+use tracing::{error, info, warn};
+
+use crate::api::peers;
+use crate::context::{Context, topic_defaults};
+use crate::history::watch_the_cluster;
+use crate::last_lines::LastLines;
+use crate::partitions::Partitions;
+use crate::ports::Ports;
+use crate::{Node, status};
+use chronik_admin::Api;
+use chronik_cluster::calls::Caller;
+use chronik_cluster::controller::Controller;
+use chronik_cluster::leaders::Leaders;
+use chronik_cluster::mover::Mover;
+use chronik_cluster::retirement::retirement;
+use chronik_kafka::Listener;
+use chronik_raft::{Group, Runtimes};
+use chronik_sasl::Mechanism;
+use chronik_tls::Tls;
+use chronik_wal::{Threads, Wal};
+use registration::announce_listeners;
+
+pub use error::StartError;
+pub use host::{Host, Rest};
+use member::Member;
+use member::{founders, known_levels, start_metadata, timing};
+pub use metadata_recovery::{RecoveryError, recover_metadata};
+use port_tls::PortTls;
+use port_tls::open_node_tls;
+use storage::Storage;
+use watchers::{follow_leadership, follow_metadata};
+
+/// A node that runs.
+pub struct Running {
+    /// The node.
+    pub node: Node,
+    metadata: Arc<Group>,
+    stop: CancellationToken,
+    tasks: TaskTracker,
+    wal: Wal,
+    _wal_work: Option<AbortOnDropHandle<()>>,
+    _runtimes: Runtimes,
+}
+
+impl Running {
+    /// Waits until this node cannot follow the metadata any more, and returns the reason: its replica of the metadata has stopped
+    /// after an error, or has met something that only newer versions know. The node must then be stopped and started again.
+    ///
+    /// A partition's replica is started again in the running node. The metadata replica is not, because everything that the node
+    /// does follows its image of the metadata, which must never go back in time. A restart brings everything up in order, and the
+    /// other nodes take over at once, as from any node that stops.
+    pub async fn failure(&self) -> String {
+        tokio::select! {
+            why = self.node.context.metadata.lost() => why,
+            why = self.metadata.ended() => format!("this node's replica of the metadata has stopped: {why}"),
+        }
+    }
+
+    /// Waits until this node is removed from the cluster or replaced, and returns the reason. The node must then be stopped.
+    pub async fn retirement(&self) -> String {
+        retirement(&self.node.context.metadata, &self.node.context.liveness).await
+    }
+
+    /// The counters of the node's WAL.
+    pub fn wal_stats(&self) -> chronik_wal::Stats {
+        self.wal.stats()
+    }
+
+    /// Stops the node: it hands over its leaderships, accepts no new requests, finishes the running ones, and closes the WAL.
+    pub fn stop(self) -> BoxFuture<'static, ()> {
+        Box::pin(self.bring_down())
+    }
+
+    async fn bring_down(self) {
+        self.node.maintenance.transfer_all_leaderships().await;
+        self.stop.cancel();
+        self.tasks.close();
+        if tokio::time::timeout(Duration::from_secs(10), self.tasks.wait()).await.is_err() {
+            warn!("some connections did not end in time");
+        }
+        for group in self.node.context.groups.all() {
+            self.node.context.groups.stop(group.id()).await;
+        }
+        if let Err(e) = self.wal.close() {
+            error!("closing the WAL: {e}");
+        }
+    }
+}
+
+async fn bind(address: &HostPort, purpose: &'static str) -> Result<TcpListener, StartError> {
+    TcpListener::bind((address.host.as_str(), address.port)).await.map_err(|source| StartError::Bind {
+        address: address.clone(),
+        purpose,
+        source,
+    })
+}
+
+/// Binds a listener whose connections are served by that runtime.
+async fn bind_on(
+    runtime: &Handle,
+    address: HostPort,
+    purpose: &'static str,
+) -> Result<TcpListener, StartError> {
+    let bound = runtime.spawn(async move { bind(&address, purpose).await }).await;
+    bound.map_err(|e| StartError::Metadata(std::io::Error::other(e)))?
+}
+
+/// Starts a node, and returns when it serves clients. `host` supplies the disk, threads, time and random ids;
+/// the debug bundle of the node contains `last_lines`.
+///
+/// The future is boxed, like that of [`Running::stop`], so that the node is compiled with this library, and not again with every
+/// program that runs one.
+pub fn start(
+    config: NodeConfig,
+    host: Host,
+    last_lines: LastLines,
+) -> BoxFuture<'static, Result<Running, StartError>> {
+    Box::pin(bring_up(config, host, last_lines))
+}
+
+async fn bring_up(config: NodeConfig, host: Host, last_lines: LastLines) -> Result<Running, StartError> {
+    let tls = PortTls::open(&config)?;
+    let storage = Storage::open(&config, &host)?;
+    let wal = storage.wal.clone();
+    let wal_work = (host.wal.threads != Threads::All).then(|| storage::work(wal.clone(), host.rest.clone()));
+    let (stop, tasks) = (CancellationToken::new(), TaskTracker::new());
+    let member = Member::enter(&config, storage, tls.nodes.as_ref(), &host, &stop, &tasks).await?;
+    let (metadata, metadata_group) = member.register(&config, &host, &stop, &tasks).await?;
+
+    let ports = Ports { tls: tls.shown(), node_tls: tls.nodes, ..Ports::default() };
+    let Member { identity, liveness, peers, groups, handlers, .. } = member;
+    let (partitions, caller) = (Partitions::new(config.node_id, groups.clone()), Caller::new(peers));
+    let Host { runtimes, new_id, wires, keeps_state_files, store, resources, .. } = host;
+    let context = Context { config, metadata, groups, liveness, partitions, caller, new_id, resources };
+    let node = Node::new(context, ports, last_lines, keeps_state_files, store);
+    peers::serve(&node, &handlers);
+    node.context.partitions.reconcile(&node.context.metadata.image()).await;
+    begin(&node, runtimes.serving(), &stop, &tasks);
+    if let Some(tokens) = node.access.tokens.clone() {
+        let (ready, is_ready) = oneshot::channel();
+        tasks.spawn(tokens.run(ready, stop.clone()));
+        // Clients that log in with a token before the keys are known would be rejected.
+        let _ = is_ready.await;
+    }
+    let has_ports = wires.is_none();
+    if has_ports {
+        serve_clients(&node, tls.listeners, runtimes.serving(), &stop, &tasks).await?;
+    }
+    node.ports.is_serving.store(true, Ordering::Release);
+    tasks.spawn(announce_listeners(node.context.clone(), stop.clone()));
+    let api = Api::new(Arc::new(node.clone()), node.history.recorder.clone()).with_tls(tls.admin);
+    peers::serve_admin(&api, &handlers);
+    if has_ports {
+        serve_admin(&node, &api, &stop, &tasks).await?;
+    }
+    info!(node = node.id(), cluster = %identity.cluster_id, "serving");
+    Ok(Running { node, metadata: metadata_group, stop, tasks, wal, _wal_work: wal_work, _runtimes: runtimes })
+}
+
+/// Starts the background tasks of a node.
+fn begin(node: &Node, serving: &Handle, stop: &CancellationToken, tasks: &TaskTracker) {
+    let Context { config, metadata, groups, liveness, caller, .. } = &*node.context;
+    let upkeep = &config.upkeep;
+    let mover = Mover::new(metadata.clone(), groups.clone(), liveness.clone(), topic_defaults(config));
+    tasks.spawn(mover.run(stop.clone()));
+    let controller = Controller::new(
+        metadata.clone(),
+        groups.clone(),
+        liveness.clone(),
+        caller.clone(),
+        node.maintenance.loads().clone(),
+        upkeep,
+    );
+    tasks.spawn(controller.run(stop.clone()));
+    let leaders = Leaders {
+        metadata: metadata.clone(),
+        groups: groups.clone(),
+        liveness: liveness.clone(),
+        settled: upkeep.auto_leader_rebalance.then_some(upkeep.leader_rebalance_after),
+    };
+    tasks.spawn(leaders.run(stop.clone()));
+    tasks.spawn(follow_metadata(node.clone(), stop.clone()));
+    // It starts the tasks of the coordinators, which belong where their clients are served.
+    tasks.spawn_on(follow_leadership(node.clone(), stop.clone()), serving);
+    tasks.spawn(watch_the_cluster(node.history.clone(), stop.clone()));
+    tasks.spawn(crate::audit::run(node.audit.clone(), stop.clone()));
+    tasks.spawn(crate::history::record(node.history.clone(), stop.clone()));
+    tasks.spawn(status::measure(node.status.clone(), stop.clone()));
+    tasks.spawn(status::judge(node.status.clone(), stop.clone()));
+    tasks.spawn(crate::transactions::watch(node.transactions.clone(), stop.clone()));
+    node.archive.begin(stop, tasks);
+    node.maintenance.begin(stop, tasks);
+}
+
+async fn serve_clients(
+    node: &Node,
+    listeners: Vec<(KafkaListener, Option<Arc<Tls>>)>,
+    serving: &Handle,
+    stop: &CancellationToken,
+    tasks: &TaskTracker,
+) -> Result<(), StartError> {
+    let server = chronik_kafka::Server::new(
+        Arc::new(node.clone()),
+        chronik_kafka::Limits {
+            max_reauth: node.context.config.connections_max_reauth,
+            ..node.context.resources.kafka_limits()
+        },
+        node.ports.traffic.clone(),
+    );
+    let mut open = Vec::new();
+    for (listener, tls) in listeners {
+        let is_legible =
+            |mechanism: &Mechanism| matches!(mechanism, Mechanism::Plain | Mechanism::OAuthBearer);
+        if tls.is_none() && listener.sasl.iter().any(is_legible) {
+            warn!(
+                "anyone on the network path can read the passwords and tokens that clients send to the listener {}: enable TLS on it, or disable PLAIN and OAUTHBEARER",
+                listener.name
+            );
+        }
+        let socket = bind_on(serving, listener.bind.clone(), "Kafka clients").await?;
+        let KafkaListener { name, principal_mapping, sasl, .. } = listener;
+        open.push(Listener { name: name.into(), socket, tls, principal_mapping, sasl });
+    }
+    for listener in open {
+        tasks.spawn_on(server.clone().serve(listener, stop.clone()), serving);
+    }
+    Ok(())
+}
+
+/// Serves the admin API on every configured address.
+async fn serve_admin(
+    node: &Node,
+    api: &Api,
+    stop: &CancellationToken,
+    tasks: &TaskTracker,
+) -> Result<(), StartError> {
+    for address in &node.context.config.bind.admin {
+        let listener = bind(address, "the admin API").await?;
+        tasks.spawn(api.clone().serve(listener, stop.clone()));
+    }
+    Ok(())
+}

@@ -1,0 +1,164 @@
+//! Registers this node with the cluster, and stores the cluster's admin API key here.
+//!
+//! Must never: continue before the registration of this node is in the metadata that it knows.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use chronik_common::config::NodeConfig;
+use tokio::time::{Instant, sleep};
+use tokio_util::sync::CancellationToken;
+use tracing::{error, info, warn};
+use uuid::Uuid;
+
+use super::{StartError, known_levels};
+use crate::context::Context;
+use crate::last_lines::SECRET;
+use chronik_cluster::identity::Identity;
+use chronik_cluster::joining::JoiningNode;
+use chronik_cluster::{MetadataLog, ProposalError};
+use chronik_metadata::{
+    ACCESS_LEVEL, AdminKey, Command, Endpoints, MetadataError, MetadataImage, Outcome, Standing,
+};
+use chronik_raft::transport::Dialer;
+use chronik_wal::disk::Disk;
+
+fn endpoints(config: &NodeConfig) -> Endpoints {
+    Endpoints {
+        kafka: config.advertise.kafka.clone(),
+        wal: config.advertise.wal.clone(),
+        raft: config.advertise.raft.clone(),
+        admin: config.advertise.admin.clone(),
+    }
+}
+
+pub(super) fn newcomer(
+    config: &NodeConfig,
+    directory_id: Uuid,
+    new_cluster: Uuid,
+    dialer: Dialer,
+) -> JoiningNode {
+    JoiningNode {
+        id: config.node_id,
+        directory_id,
+        new_cluster,
+        endpoints: endpoints(config),
+        rack: config.rack.clone(),
+        version: env!("CARGO_PKG_VERSION").to_owned(),
+        levels: known_levels(config),
+        dialer,
+    }
+}
+
+/// How long one attempt waits for the cluster before a warning is logged.
+const REGISTRATION_PATIENCE: Duration = Duration::from_secs(10);
+
+/// Registers this node with the cluster. Waits for a metadata leader as long as it takes.
+pub(super) async fn register(
+    config: &NodeConfig,
+    disk: &dyn Disk,
+    identity: &Identity,
+    metadata: &MetadataLog,
+) -> Result<(), StartError> {
+    let (cluster_id, level) = (identity.cluster_id.clone(), identity.founding_level);
+    propose_until_done(metadata, Command::SetClusterId { cluster_id, level }).await?;
+    let command = Command::RegisterBroker {
+        id: config.node_id,
+        directory_id: identity.directory_id,
+        endpoints: endpoints(config),
+        rack: config.rack.clone(),
+        version: env!("CARGO_PKG_VERSION").to_owned(),
+        levels: known_levels(config),
+        standing: if identity.is_initial_voter() { Standing::InitialVoter } else { Standing::Member },
+    };
+    propose_until_done(metadata, command).await?;
+    let applied = |image: &MetadataImage| {
+        image.broker(identity.node_id).is_some_and(|b| b.directory_id == identity.directory_id)
+    };
+    while !metadata.wait_for(Instant::now() + REGISTRATION_PATIENCE, applied).await {
+        warn!("waiting for this node's registration to appear in the metadata");
+    }
+    if config.acl.enabled {
+        // After a restart this node may see its earlier registration, while the access control lists have changed since.
+        while let Err(error) = metadata.catch_up(REGISTRATION_PATIENCE).await {
+            warn!("waiting for the newest access control lists: {error}");
+        }
+    }
+    if config.admin_api_key.is_none() {
+        let drawn = AdminKey::new(Uuid::new_v4().simple().to_string());
+        if let Outcome::AdminKey { key } =
+            propose_until_done(metadata, Command::SetAdminKey { key: drawn }).await?
+        {
+            keep_admin_key(disk, config, &key)?;
+        }
+    }
+    Ok(())
+}
+
+async fn propose_until_done(metadata: &MetadataLog, command: Command) -> Result<Outcome, StartError> {
+    loop {
+        match metadata.propose(command.clone(), REGISTRATION_PATIENCE).await {
+            Ok(outcome) => return Ok(outcome),
+            Err(ProposalError::Refused(e @ MetadataError::DirectoryRetired { .. })) => {
+                return Err(StartError::Retired(e.to_string()));
+            }
+            Err(ProposalError::Refused(e)) => return Err(StartError::Refused(e)),
+            Err(e @ (ProposalError::NoLeader(_) | ProposalError::TimedOut(_))) => {
+                warn!(
+                    "waiting for quorum: {e}; if most nodes are permanently lost, see chronik-server recover-metadata --help"
+                );
+            }
+        }
+    }
+}
+
+/// Keeps the admin API key in a file that only its owner may read, and logs the key once, when it first comes to this node. The
+/// file of a revoked key is removed, because it would only mislead people.
+fn keep_admin_key(disk: &dyn Disk, config: &NodeConfig, key: &AdminKey) -> Result<(), StartError> {
+    let path = config.data_dir.join("admin.key");
+    if key.is_revoked() {
+        return match disk.remove_file(&path) {
+            Err(source) if source.kind() != std::io::ErrorKind::NotFound => {
+                Err(StartError::DataDir { path, source })
+            }
+            _ => Ok(()),
+        };
+    }
+    let known = disk.read_file(&path).ok().flatten().unwrap_or_default();
+    if known.trim_ascii() == key.reveal().as_bytes() {
+        return Ok(());
+    }
+    disk.replace_file(&path, format!("{}\n", key.reveal()).as_bytes())
+        .map_err(|source| StartError::DataDir { path, source })?;
+    info!(target: SECRET, "Admin API key: {}", key.reveal());
+    Ok(())
+}
+
+/// Keeps this node's further listeners in the metadata equal to its configuration. That needs a feature level that older builds
+/// lack: while such nodes are in the cluster, clients of these listeners find no broker.
+pub(super) async fn announce_listeners(context: Arc<Context>, stop: CancellationToken) {
+    let (config, metadata) = (&context.config, &context.metadata);
+    let further = config.further_listeners.iter();
+    let listeners: BTreeMap<_, _> = further.map(|l| (l.name.clone(), l.advertise.clone())).collect();
+    let mut changes = metadata.changes();
+    loop {
+        changes.mark_unchanged();
+        let image = metadata.image();
+        let is_known = image.broker(config.node_id).is_none_or(|me| me.listeners == listeners);
+        if !is_known && image.level() >= ACCESS_LEVEL {
+            let command = Command::SetListeners { id: config.node_id, listeners: listeners.clone() };
+            if let Err(error) = metadata.propose(command, REGISTRATION_PATIENCE).await {
+                error!("cannot advertise this node's listeners yet: {error}");
+                tokio::select! {
+                    () = stop.cancelled() => return,
+                    () = sleep(REGISTRATION_PATIENCE) => continue,
+                }
+            }
+        }
+        tokio::select! {
+            () = stop.cancelled() => return,
+            changed = changes.changed() => if changed.is_err() { return },
+        }
+    }
+}

@@ -1,0 +1,66 @@
+//! The step of a start that opens the data directory, with the identity of its node, and the WAL.
+
+use std::collections::HashMap;
+
+use bytes::Bytes;
+use chronik_common::config::NodeConfig;
+use tokio_util::task::AbortOnDropHandle;
+use tracing::{error, warn};
+use uuid::Uuid;
+
+use super::{Host, Rest, StartError};
+use chronik_cluster::identity::{DataDir, Identity};
+use chronik_raft::{GroupId, METADATA_GROUP};
+use chronik_wal::{Options, Wal};
+
+/// What is on this node's disk.
+pub(super) struct Storage {
+    pub(super) wal: Wal,
+    /// The state of each group's application at the newest checkpoint.
+    pub(super) checkpoints: HashMap<GroupId, Bytes>,
+    /// The identity of this node; `None` if it has not been in a cluster yet.
+    pub(super) identity: Option<Identity>,
+    pub(super) data_dir: DataDir,
+    pub(super) directory_id: Uuid,
+}
+
+impl Storage {
+    /// Opens the data directory and the WAL, and creates their directories if needed. Logs what the WAL has lost.
+    pub(super) fn open(config: &NodeConfig, host: &Host) -> Result<Self, StartError> {
+        let disk = &host.wal.disk;
+        for path in [&config.data_dir, &config.wal_dir] {
+            disk.create_dir(path).map_err(|source| StartError::DataDir { path: path.clone(), source })?;
+        }
+        let data_dir = DataDir::new(disk.clone(), &config.data_dir);
+        let known = data_dir.identity(config.node_id)?;
+        let options = Options { file_size: config.wal_file_size, ..host.wal.clone() };
+        let (wal, recovered) = Wal::open(&config.wal_dir, options)?;
+        for damage in &recovered.corruptions {
+            error!("WAL corruption: {damage:?}; this node does not serve the affected groups");
+        }
+        if let Some(torn) = &recovered.torn_tail {
+            warn!(
+                file = %torn.file.display(),
+                offset = torn.offset,
+                "WAL: an unfinished write was cut off the end of the newest file; there is no sign that it had been acknowledged"
+            );
+        }
+
+        let log = wal.group(METADATA_GROUP);
+        let wal_is_empty = log.state().last.is_none() && !log.is_quarantined();
+        data_dir.check_wal(&config.wal_dir, known.as_ref(), wal_is_empty)?;
+        let directory_id = data_dir.id(known.as_ref(), &*host.new_id)?;
+        Ok(Self { wal, checkpoints: recovered.app_states, identity: known, data_dir, directory_id })
+    }
+}
+
+/// Does the work of a WAL without threads of its own on the current runtime, until the handle is dropped. After its work it rests
+/// for as long as `rest` says.
+pub(super) fn work(wal: Wal, rest: Rest) -> AbortOnDropHandle<()> {
+    AbortOnDropHandle::new(tokio::spawn(async move {
+        loop {
+            while wal.step() {}
+            tokio::time::sleep(rest()).await;
+        }
+    }))
+}

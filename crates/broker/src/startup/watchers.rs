@@ -1,0 +1,91 @@
+//! Keeps partitions, connections and the coordinators up to date when the metadata or leaderships have changed.
+
+use std::collections::BTreeSet;
+
+use tokio_util::sync::CancellationToken;
+use uuid::Uuid;
+
+use super::Node;
+use chronik_cluster::MetadataLog;
+use chronik_metadata::{BrokerId, Endpoints, MetadataImage};
+use chronik_raft::transport::{PeerAddress, Peers};
+
+/// Keeps partitions, cached topics and consumer groups up to date with the metadata. Also starts failed replicas again.
+pub(super) async fn follow_metadata(node: Node, stop: CancellationToken) {
+    let mut changes = node.context.metadata.changes();
+    let mut before = node.context.metadata.image();
+    // How many more passes may look only at what has changed. A full pass also finds logs that belong to no topic. It
+    // comes so rarely that it costs each change a fixed amount.
+    let mut partial_passes = 0;
+    loop {
+        changes.mark_unchanged();
+        let (image, partitions) = (node.context.metadata.image(), &node.context.partitions);
+        let changed =
+            image.topics_changed_since(&before).filter(|_| partial_passes > 0 && !partitions.has_failures());
+        let is_gone = |id: &Uuid| image.topic_by_id(id).is_none() && !image.deleted_topics().contains_key(id);
+        let has_forgotten_topics = if let Some(changed) = &changed {
+            partial_passes -= 1;
+            partitions.reconcile_changes(&before, &image, changed).await;
+            changed.iter().any(is_gone)
+        } else {
+            partial_passes = 16 + image.partition_count() / 8;
+            partitions.reconcile(&image).await;
+            before.topics().map(|topic| &topic.id).chain(before.deleted_topics().keys()).any(is_gone)
+        };
+        node.topics.forget_deleted(changed.as_ref());
+        node.consumer_groups.leadership_changed();
+        if has_forgotten_topics {
+            tokio::spawn(node.consumer_groups.clone().forget_deleted_topics());
+        }
+        before = image;
+        tokio::select! {
+            () = stop.cancelled() => return,
+            changed = changes.changed() => if changed.is_err() { return },
+            () = partitions.failing() => partial_passes = 0,
+        }
+    }
+}
+
+/// Keeps the connections to other nodes up to date with the metadata. This begins before the node is registered: after a restart,
+/// the node may know the others only from its own metadata log.
+pub(super) async fn follow_members(peers: Peers, metadata: MetadataLog, stop: CancellationToken) {
+    let mut changes = metadata.changes();
+    let mut expected = BTreeSet::new();
+    loop {
+        changes.mark_unchanged();
+        let image = metadata.image();
+        reconcile_peers(&peers, &image, &expected);
+        expected = image.invited().keys().copied().collect();
+        tokio::select! {
+            () = stop.cancelled() => return,
+            changed = changes.changed() => if changed.is_err() { return },
+        }
+    }
+}
+
+/// Connects to all members and to all invited nodes. Disconnects nodes that were removed, and nodes whose invitation was
+/// cancelled; the latter were `expected` according to the previous image. The image may be behind: other peers that it does not
+/// know are left alone.
+fn reconcile_peers(peers: &Peers, image: &MetadataImage, expected: &BTreeSet<BrokerId>) {
+    let members = image.brokers().values().map(|b| (b.id, &b.endpoints));
+    let invited = image.invited().iter().map(|(id, endpoints)| (*id, endpoints));
+    for (id, endpoints) in members.chain(invited) {
+        let Endpoints { raft, wal, .. } = endpoints;
+        peers.connect(id, &PeerAddress { raft: raft.to_string(), wal: wal.to_string() });
+    }
+    let is_known = |id: &BrokerId| image.registered(*id) || image.invited().contains_key(id);
+    let is_out = |id: &BrokerId| !is_known(id) && (image.was_removed(*id) || expected.contains(id));
+    peers.ids().into_iter().filter(is_out).for_each(|id| peers.disconnect(id));
+}
+
+pub(super) async fn follow_leadership(node: Node, stop: CancellationToken) {
+    loop {
+        tokio::select! {
+            () = stop.cancelled() => return,
+            () = node.context.liveness.changed() => {
+                node.consumer_groups.leadership_changed();
+                node.transactions.coordinator.follow_leadership();
+            }
+        }
+    }
+}

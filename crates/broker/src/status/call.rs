@@ -1,0 +1,34 @@
+//! The call by which a node asks another for its report.
+
+use bytes::Bytes;
+use prost::Message;
+
+use chronik_cluster::calls::{self, Call, Method};
+use chronik_status::NodeReportRequest;
+
+/// Asks a node for its report. Request and reply are protobuf, because a report of thousands of groups is asked for every second.
+pub(crate) struct NodeReportCall(pub(super) NodeReportRequest);
+
+impl Call for NodeReportCall {
+    const METHOD: Method = Method::Survey;
+    /// An encoded [`chronik_status::NodeReport`]. It is encoded and decoded where the CPU time for that is
+    /// counted.
+    type Reply = Bytes;
+
+    fn encode(self) -> Result<calls::Message, String> {
+        Ok(calls::Message { header: self.0.encode_to_vec().into(), body: Vec::new() })
+    }
+
+    /// A request that cannot be decoded counts as a request for everything.
+    fn decode(message: calls::Message) -> Result<Self, String> {
+        Ok(Self(NodeReportRequest::decode(message.header).unwrap_or_default()))
+    }
+
+    fn encode_reply(reply: Bytes) -> Result<Bytes, String> {
+        Ok(reply)
+    }
+
+    fn decode_reply(reply: Bytes) -> Result<Bytes, String> {
+        Ok(reply)
+    }
+}

@@ -1,0 +1,126 @@
+//! The health of the cluster in the last hour, and since when it has been as it is, so that a dashboard
+//! opened after an alert shows when the problem began. The node judges the health every few seconds by what
+//! it knows without asking others, if that has changed, and once a minute by the reports of the other nodes.
+//!
+//! Must never: take more than half a percent of a core to judge by what it knows itself, however many partitions there are.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use chronik_common::admin::v1::{HealthReport, NodePast, Past};
+use chronik_common::blocking;
+use futures::future::{Ready, join_all, ready};
+use parking_lot::Mutex;
+use serde::{Deserialize, Serialize};
+use tokio::time::{Instant, sleep};
+use tokio_util::sync::CancellationToken;
+
+use super::StatusService;
+use crate::context::Context;
+use chronik_cluster::calls::{JsonCall, Method};
+use chronik_status::{ClusterSnapshot, Hour, Since, views};
+
+/// The shortest time between two judgements.
+const CHECK_INTERVAL: Duration = Duration::from_secs(2);
+/// How often the other nodes are asked for reports. Only they know of their full disks and wrong clocks.
+const ASK: Duration = Duration::from_mins(1);
+/// Judging takes at most one part in this many of one core's CPU time.
+const SHARE: u32 = 200;
+/// How long to wait for another node's last hour.
+const TIMEOUT: Duration = Duration::from_secs(1);
+
+/// What this node remembers.
+#[derive(Default)]
+pub(super) struct Memory {
+    /// This node's measurements of the last hour.
+    pub(super) hour: Mutex<Hour>,
+    /// Since when the cluster has been as it is.
+    pub(super) since: Mutex<Since>,
+}
+
+/// Asks a node for its last hour.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct HealthHistoryRequest;
+
+impl JsonCall for HealthHistoryRequest {
+    const METHOD: Method = Method::Past;
+    type Reply = NodePast;
+}
+
+/// Judges the cluster until `stop`.
+pub(crate) async fn judge(status: Arc<StatusService>, stop: CancellationToken) {
+    let (mut judged, mut asked, mut pause) = (None, None::<Instant>, CHECK_INTERVAL);
+    while stop.run_until_cancelled(sleep(pause)).await.is_some() {
+        let Context { metadata, liveness, .. } = &*status.context;
+        let known = (metadata.generation(), liveness.generation(), metadata.leader());
+        let asks = asked.is_none_or(|at| at.elapsed() >= ASK);
+        pause = CHECK_INTERVAL;
+        if asks || judged != Some(known) {
+            judged = Some(known);
+            asked = if asks { Some(Instant::now()) } else { asked };
+            let Some(took) = stop.run_until_cancelled(status.judge_now(asks)).await else { return };
+            pause = CHECK_INTERVAL.max(took * SHARE);
+        }
+    }
+}
+
+impl StatusService {
+    /// Judges the health of the cluster, by new reports if `asks` is set. Returns the CPU time that judging
+    /// took.
+    async fn judge_now(self: &Arc<Self>, asks: bool) -> Duration {
+        let (reports, operations) = if asks {
+            let (reports, all) = tokio::join!(self.ask_how_they_are(), self.placement.operations());
+            (reports, all.operations)
+        } else {
+            Default::default()
+        };
+        let status = self.clone();
+        let judged = blocking::compute(move || {
+            let cluster_snapshot = status.cluster_snapshot_from(reports);
+            let (nodes, partitions) = (views::nodes(&cluster_snapshot), views::partitions(&cluster_snapshot));
+            let running = operations.iter().find(|operation| !operation.state.is_finished());
+            let report = views::health(&cluster_snapshot, &nodes, &partitions, running);
+            status.past.since.lock().note(&report, &cluster_snapshot);
+        });
+        judged.await.map_or(Duration::ZERO, |((), took)| took)
+    }
+
+    /// Notes a health report that a caller is about to get, and adds since when things have been so.
+    pub(crate) fn remember_health(
+        &self,
+        report: HealthReport,
+        cluster_snapshot: &ClusterSnapshot,
+    ) -> HealthReport {
+        let mut since = self.past.since.lock();
+        since.note(&report, cluster_snapshot);
+        since.date(report)
+    }
+
+    /// The last hour of this node, and of the others that answer in time. Older versions do not support the
+    /// request.
+    pub(crate) async fn recall_past(&self) -> Past {
+        let image = self.context.metadata.image();
+        let others = image.brokers().keys().copied().filter(|id| *id != self.context.id());
+        let reachable = others.filter(|id| self.context.liveness.is_reachable(*id));
+        let asked = reachable.map(|node_id| async move {
+            let past = self.context.caller.call_within(TIMEOUT, node_id, HealthHistoryRequest).await?;
+            Some(NodePast { node_id, ..past })
+        });
+        let mut nodes: Vec<NodePast> = join_all(asked).await.into_iter().flatten().collect();
+        nodes.push(self.own_past());
+        nodes.sort_by_key(|node| node.node_id);
+        Past { nodes, verdicts: self.past.since.lock().verdicts() }
+    }
+
+    /// Answers another node's request for the last hour.
+    pub(crate) fn report_health_history(
+        self: Arc<Self>,
+        HealthHistoryRequest: HealthHistoryRequest,
+    ) -> Ready<Result<NodePast, String>> {
+        ready(Ok(self.own_past()))
+    }
+
+    fn own_past(&self) -> NodePast {
+        self.past.hour.lock().tell(self.context.id())
+    }
+}

@@ -1,0 +1,60 @@
+//! Measures this node's load and latencies every ten seconds, and keeps the last hour for dashboards opened
+//! after an alert.
+//!
+//! Must never: keep a request waiting if the file system does not answer.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use chronik_common::{Latency, blocking};
+use tokio::time::{Instant, MissedTickBehavior, interval};
+use tokio_util::sync::CancellationToken;
+
+use super::StatusService;
+use crate::machine;
+use chronik_cluster::now_ms;
+use chronik_status::hour::STEP_MS;
+use chronik_status::{Latencies, Percentiles, Reading};
+use chronik_wal::FSYNC_BUCKETS_US;
+
+/// Measures until `stop`.
+pub(crate) async fn measure(status: Arc<StatusService>, stop: CancellationToken) {
+    let mut tick = interval(Duration::from_millis(STEP_MS));
+    tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    while stop.run_until_cancelled(tick.tick()).await.is_some() {
+        let measured = status.clone();
+        if let Some((reading, _)) = blocking::compute(move || measured.read_counters()).await {
+            status.past.hour.lock().note(reading);
+        }
+    }
+}
+
+impl StatusService {
+    fn read_counters(&self) -> Reading {
+        let usage = machine::usage();
+        let disk = rustix::fs::statvfs(&self.context.config.wal_dir).ok();
+        Reading {
+            uptime_ms: self.uptime_ms(Instant::now()),
+            now_ms: now_ms(),
+            cpu_us: usage.map(|usage| usage.cpu_us),
+            memory: usage.map(|usage| usage.memory),
+            disk_free: disk.map(|disk| disk.f_bavail.saturating_mul(disk.f_frsize)),
+            bytes_in: self.context.partitions.appended_bytes(),
+            bytes_out: self.ports.traffic.records_bytes(),
+            latencies: self.latencies(),
+        }
+    }
+
+    fn latencies(&self) -> Latencies {
+        let wal = self.context.groups.wal().stats();
+        Latencies {
+            produce: self.ports.traffic.produce_latency(),
+            commit: self.context.partitions.commits().snapshot(),
+            fsync: Latency::counted(&FSYNC_BUCKETS_US, &wal.fsync_buckets, wal.fsync_total),
+        }
+    }
+
+    pub(crate) fn latencies_of_last_minute(&self) -> Percentiles {
+        self.past.hour.lock().last_minute(&self.latencies())
+    }
+}

@@ -1,0 +1,401 @@
+//! Cluster status. Each node reports on itself and on the groups that it leads, and collects such reports
+//! from all nodes that are alive: at most once a second, however many callers there are.
+//!
+//! - [`summary`], [`storage`], [`metrics`]: what a single node answers;
+//! - [`load_history`]: this node's measurements of the last hour; [`health_history`]: the cluster's health in
+//!   the last hour, and since when it has been as it is.
+//!
+//! Must never: inspect its groups unless there is a request; groups that change mark themselves dirty all the
+//! same (`raft/dirty`).
+
+mod call;
+mod health_history;
+mod load_history;
+mod metrics;
+mod quorum;
+mod storage;
+mod summary;
+
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures::future::join_all;
+use prost::Message;
+use tokio::time::Instant;
+
+use crate::archive::Archive;
+use crate::context::Context;
+use crate::groups::{ConsumerGroups, TopicLags, USABLE, expiring};
+use crate::machine;
+use crate::maintenance::ScrubStates;
+use crate::placement::Placement;
+use crate::ports::Ports;
+use crate::transactions::Transactions;
+use chronik_cluster::now_ms;
+use chronik_common::blocking;
+use chronik_metadata::{BrokerId, compaction};
+use chronik_raft::{Group, GroupId, METADATA_GROUP};
+use chronik_status::{
+    ClusterSnapshot, FollowerReport, Known, Ledger, NodeReport, NodeReportRequest, NodeReports,
+    RaftGroupReport, Rates, Seen,
+};
+
+/// Reports are used again while they are younger than this.
+const FRESH: Duration = Duration::from_millis(900);
+/// Rates are computed from the change since earlier reports, if these are younger than this.
+const STALE: Duration = Duration::from_secs(30);
+/// The pause between two reports, where no earlier one is young enough to compute rates.
+const APART: Duration = Duration::from_millis(300);
+/// How long a report waits for the lags of consumer groups. If they take longer, the next report has them.
+const LAGS_PATIENCE: Duration = Duration::from_millis(300);
+/// How long to wait for another node's report.
+const TIMEOUT: Duration = Duration::from_secs(1);
+
+pub(crate) use call::NodeReportCall;
+pub(crate) use health_history::judge;
+pub(crate) use load_history::measure;
+
+/// What this node last saw of its own groups and of the cluster.
+struct LastLook {
+    started: Instant,
+    own: parking_lot::Mutex<LocalReport>,
+    /// Held while the nodes are asked: concurrent callers wait and get the same answers.
+    last: tokio::sync::Mutex<Option<CollectedReports>>,
+}
+
+/// What this node reports of its own groups.
+struct LocalReport {
+    ledger: Ledger,
+    /// How often each peer had come and gone when all groups were last checked; `None` before the first check.
+    passages: Option<HashMap<i32, u64>>,
+    /// The size of all logs on this node, in bytes.
+    log_bytes: u64,
+}
+
+/// The reports of the nodes, when they were collected, and the CPU time that this took here.
+struct CollectedReports {
+    at: Instant,
+    reports: NodeReports,
+    rates: Arc<Rates>,
+    processor_time: Duration,
+}
+
+impl LastLook {
+    fn new(life: u64) -> Self {
+        // No run of a node has the number 0, so the lowest bit is set.
+        let own = LocalReport { ledger: Ledger::new(life | 1), passages: None, log_bytes: 0 };
+        Self {
+            started: Instant::now(),
+            own: parking_lot::Mutex::new(own),
+            last: tokio::sync::Mutex::default(),
+        }
+    }
+}
+
+/// The service that reports on this node and on the whole cluster.
+pub(crate) struct StatusService {
+    context: Arc<Context>,
+    consumer_groups: Arc<ConsumerGroups>,
+    transactions: Arc<Transactions>,
+    placement: Arc<Placement>,
+    ports: Arc<Ports>,
+    scrub_states: ScrubStates,
+    archive: Arc<Archive>,
+    last_look: LastLook,
+    past: health_history::Memory,
+}
+
+impl StatusService {
+    /// `life` distinguishes this run of the node from its earlier ones.
+    #[allow(clippy::too_many_arguments, reason = "it reports on each of these services")]
+    pub(crate) fn new(
+        context: Arc<Context>,
+        consumer_groups: Arc<ConsumerGroups>,
+        transactions: Arc<Transactions>,
+        placement: Arc<Placement>,
+        ports: Arc<Ports>,
+        scrub_states: ScrubStates,
+        archive: Arc<Archive>,
+        life: u64,
+    ) -> Self {
+        let (last_look, past) = (LastLook::new(life), health_history::Memory::default());
+        Self {
+            context,
+            consumer_groups,
+            transactions,
+            placement,
+            ports,
+            scrub_states,
+            archive,
+            last_look,
+            past,
+        }
+    }
+
+    /// The state of the whole cluster. The metadata and the leaderships are those that this node knows now, so that a caller sees
+    /// its own changes. The reports of the nodes are at most a second old.
+    pub(crate) async fn cluster_snapshot(self: &Arc<Self>) -> Arc<ClusterSnapshot> {
+        let mut last = self.last_look.last.lock().await;
+        if let Some(asked) = last.as_ref().filter(|asked| asked.at.elapsed() < FRESH) {
+            return Arc::new(self.compose(asked));
+        }
+        let before = match &*last {
+            Some(asked) if asked.at.elapsed() < STALE => asked.reports.clone(),
+            _ => {
+                let (before, _) = self.gather(&NodeReports::new(), false).await;
+                tokio::time::sleep(APART).await;
+                before
+            }
+        };
+        let (reports, asking) = self.gather(&before, false).await;
+        let after = reports.clone();
+        let (rates, comparing) =
+            blocking::compute(move || Rates::between(&before, &after)).await.unwrap_or_default();
+        let asked = CollectedReports {
+            at: Instant::now(),
+            reports,
+            rates: Arc::new(rates),
+            processor_time: asking + comparing,
+        };
+        Arc::new(self.compose(last.insert(asked)))
+    }
+
+    /// The cluster as this node knows it without contacting other nodes.
+    pub(crate) fn local_cluster_snapshot(&self) -> ClusterSnapshot {
+        self.cluster_snapshot_from(NodeReports::new())
+    }
+
+    /// The state of the cluster according to these reports.
+    pub(crate) fn cluster_snapshot_from(&self, reports: NodeReports) -> ClusterSnapshot {
+        let (rates, processor_time) = (Arc::default(), Duration::ZERO);
+        self.compose(&CollectedReports { at: Instant::now(), reports, rates, processor_time })
+    }
+
+    /// Asks all nodes that are alive for a report without their Raft groups. Coordinators ask for the lags of their consumer
+    /// groups to answer, so this costs more if many partitions are read.
+    pub(crate) async fn ask_how_they_are(self: &Arc<Self>) -> NodeReports {
+        self.gather(&NodeReports::new(), true).await.0
+    }
+
+    fn compose(&self, asked: &CollectedReports) -> ClusterSnapshot {
+        let image = self.context.metadata.image();
+        let metadata = self.context.groups.get(METADATA_GROUP).map(|g| g.members()).unwrap_or_default();
+        ClusterSnapshot {
+            taken_at_ms: now_ms(),
+            me: self.context.id(),
+            leader: self.context.metadata.leader(),
+            metadata_voters: metadata.voters().iter().map(|v| v.broker()).collect(),
+            defaults: self.context.topic_defaults(),
+            limits: self.context.config.health,
+            alive: self.context.liveness.alive().into_iter().collect(),
+            wrong_answers: self.context.caller.wrong_answers(),
+            leaderships: self.context.liveness.leaderships(),
+            missing: image.brokers().keys().copied().filter(|b| !asked.reports.contains_key(b)).collect(),
+            reports: asked.reports.clone(),
+            rates: asked.rates.clone(),
+            processor_time: asked.processor_time,
+            image,
+        }
+    }
+
+    /// Asks all nodes that are alive, including this one, for what has changed since `before`. Nodes that do
+    /// not answer in time are left out. Also returns the CPU time that this took here.
+    async fn gather(self: &Arc<Self>, before: &NodeReports, without_groups: bool) -> (NodeReports, Duration) {
+        let image = self.context.metadata.image();
+        let me = self.context.id();
+        let known = |node: BrokerId| before.get(&node).cloned();
+        let request = |known: Option<&Known>| NodeReportRequest { without_groups, ..Known::request(known) };
+        let others =
+            image.brokers().keys().copied().filter(|b| *b != me && self.context.liveness.is_reachable(*b));
+        let asked = others.map(|node| async move {
+            let known = known(node);
+            let (told, here_ms) = self.ask(node, request(known.as_deref())).await?;
+            Some((node, known, told, here_ms))
+        });
+        let own = known(me);
+        let local = self.local_survey(request(own.as_deref()));
+        let ((told, looking), answers) = tokio::join!(local, join_all(asked));
+        let read = move || {
+            let others = answers.into_iter().flatten().filter_map(|(node, known, told, here_ms)| {
+                let told = NodeReport::decode(told).ok()?;
+                Some((node, Known::after(known.as_deref(), told, here_ms)?))
+            });
+            let here_ms = told.now_ms;
+            let own = Known::after(own.as_deref(), told, here_ms).map(|known| (me, known));
+            others.chain(own).map(|(node, known)| (node, Arc::new(known))).collect()
+        };
+        let (reports, reading) = blocking::compute(read).await.unwrap_or_default();
+        (reports, looking + reading)
+    }
+
+    /// Returns the node's encoded report, and what this node's clock showed half way between request and answer.
+    async fn ask(&self, node: BrokerId, request: NodeReportRequest) -> Option<(Bytes, i64)> {
+        let asked = now_ms();
+        let answer = self.context.caller.call_within(TIMEOUT, node, NodeReportCall(request)).await?;
+        Some((answer, i64::midpoint(asked, now_ms())))
+    }
+
+    /// Answers another node's request for a report.
+    pub(crate) async fn report_status(
+        self: Arc<Self>,
+        NodeReportCall(asked): NodeReportCall,
+    ) -> Result<Bytes, String> {
+        let lags = self.lags_for(&asked).await;
+        let told = blocking::compute(move || self.report_now(&asked, lags).encode_to_vec()).await;
+        told.map(|(report, _)| report.into()).ok_or_else(|| "this node is stopping".to_owned())
+    }
+
+    /// This node's own report, and the CPU time that it took.
+    async fn local_survey(self: &Arc<Self>, asked: NodeReportRequest) -> (NodeReport, Duration) {
+        let (status, lags) = (self.clone(), self.lags_for(&asked).await);
+        blocking::compute(move || status.report_now(&asked, lags)).await.unwrap_or_default()
+    }
+
+    /// The lags of consumer groups for a report. Reports without Raft groups are asked for all the time, so recent lags are good
+    /// enough for them, and the leaders are not asked each time.
+    async fn lags_for(&self, asked: &NodeReportRequest) -> Option<TopicLags> {
+        match self.consumer_groups.last_lags(USABLE).filter(|_| asked.without_groups) {
+            Some(known) => Some(known),
+            None => self.consumer_groups.topic_lags(LAGS_PATIENCE).await,
+        }
+    }
+
+    fn report_now(&self, asked: &NodeReportRequest, lags: Option<TopicLags>) -> NodeReport {
+        let wal = self.context.groups.wal().stats();
+        let disk = rustix::fs::statvfs(&self.context.config.wal_dir).ok();
+        let usage = machine::usage();
+        let latencies = self.latencies_of_last_minute();
+        let mut of_groups = NodeReport::default();
+        if !asked.without_groups {
+            self.report_groups(asked, &mut of_groups);
+        }
+        NodeReport {
+            node: self.context.id(),
+            now_ms: now_ms(),
+            uptime_ms: self.uptime_ms(Instant::now()),
+            memory: usage.map(|u| u.memory),
+            cpu_us: usage.map(|u| u.cpu_us),
+            wal_bytes: wal.disk_bytes,
+            disk_free: disk.as_ref().map(|d| d.f_bavail.saturating_mul(d.f_frsize)),
+            disk_total: disk.as_ref().map(|d| d.f_blocks.saturating_mul(d.f_frsize)),
+            bytes_out: Some(self.ports.traffic.records_bytes()),
+            produce_p50_us: latencies.produce_p50,
+            produce_p99_us: latencies.produce_p99,
+            commit_p99_us: latencies.commit_p99,
+            fsync_p99_us: latencies.fsync_p99,
+            cores: machine::cores(),
+            memory_total: machine::memory_total(),
+            damaged: self.context.partitions.unsound().len() as u64,
+            refuses_records: !self.context.has_room(),
+            is_starting: !self.ports.is_serving.load(Ordering::Acquire),
+            archive: self.archive.report(),
+            open_ports: self.context.config.open_ports().iter().map(ToString::to_string).collect(),
+            certificate_expires_ms: self.ports.certificate_expires_ms(),
+            expiring: lags.map(|lags| expiring(&lags)).unwrap_or_default(),
+            held_back: self.transactions.held_back(),
+            unsupported_requests: self.ports.recent_unsupported_requests(),
+            rejects_offsets: (self.consumer_groups.coordinator.offsets_rejected_ago())
+                .is_some_and(|ago| ago < chronik_status::views::UNSUPPORTED_REPORTED),
+            ..of_groups
+        }
+    }
+
+    fn report_groups(&self, asked: &NodeReportRequest, answer: &mut NodeReport) {
+        let mut own = self.last_look.own.lock();
+        self.look_at_groups(&mut own);
+        answer.log_bytes = own.log_bytes;
+        own.ledger.tell(asked, answer);
+    }
+
+    /// How long this node had been up then, in milliseconds.
+    pub(crate) fn uptime_ms(&self, at: Instant) -> u64 {
+        at.saturating_duration_since(self.last_look.started).as_millis() as u64
+    }
+
+    /// Checks the groups in which something may have changed. These are all groups at the first call, and after a peer has come
+    /// or gone, because that does not mark groups at rest as dirty.
+    fn look_at_groups(&self, own: &mut LocalReport) {
+        let dirty = self.context.groups.take_dirty();
+        let passages = self.context.liveness.reachability_changes();
+        let all = dirty.is_none() || own.passages.as_ref() != Some(&passages);
+        let dirty = dirty.unwrap_or_default();
+        if all || !dirty.is_empty() {
+            own.log_bytes = self.context.partitions.all().iter().map(|p| p.log_bytes()).sum();
+        }
+        let mut due = own.ledger.due(dirty);
+        if all {
+            due.extend(own.ledger.groups());
+            due.extend(self.context.groups.all().iter().map(|group| group.id()));
+            own.passages = Some(passages);
+        }
+        for id in due {
+            let led = self.context.groups.get(id).and_then(|group| Some((group.leads()?, group)));
+            match led.map(|(term, group)| self.look_at(&group, term)) {
+                Some(Some(seen)) => own.ledger.note(id, Some(seen)),
+                // This node has only just become the leader, and Raft does not know the state of the followers yet.
+                Some(None) => own.ledger.look_again(id),
+                None => own.ledger.note(id, None),
+            }
+        }
+    }
+
+    /// How much of a partition was never compacted; `None` if its topic is not.
+    fn uncompacted_bytes(&self, group: GroupId) -> Option<u64> {
+        let partition = self.context.partitions.get(group)?;
+        compaction(
+            self.context.metadata.image().topic_by_id(&partition.topic())?,
+            &self.context.topic_defaults(),
+        )?;
+        Some(partition.uncompacted_bytes())
+    }
+
+    /// The state of a group that this node leads in `term`.
+    fn look_at(&self, group: &Group, term: u64) -> Option<Seen> {
+        let replication = group.replication()?;
+        let log = group.log();
+        let state = log.state();
+        let (first, next) = (state.first_index(), state.next_index());
+        let partition = self.context.partitions.get(group.id());
+        let (log_start, high_watermark) = partition.as_ref().map(|p| p.bounds()).unwrap_or_default();
+        let last = next.saturating_sub(1);
+        let mut is_at_rest = replication.committed == Some(last) && replication.applied == Some(last);
+        let uptime_ms = |at| self.uptime_ms(at);
+        let followers = replication.followers.iter().map(|follower| {
+            let from = follower.matched.map_or(first, |m| (m + 1).max(first));
+            let node = follower.node.broker();
+            let has_all = follower.matched == Some(last);
+            // A reachable follower may still catch up, and that does not mark the group as dirty.
+            is_at_rest &= has_all || !self.context.liveness.is_reachable(node);
+            let caught_up = || self.context.liveness.caught_up(group.id(), node).map(uptime_ms);
+            FollowerReport {
+                node,
+                votes: follower.votes,
+                matched: follower.matched,
+                lacks_bytes: if from < next { log.bytes(from..next) } else { 0 },
+                acked_at_ms: follower.acked.map(uptime_ms),
+                caught_up_at_ms: if has_all { None } else { caught_up() },
+            }
+        });
+        let course = self.scrub_states.of(group.id());
+        let told = RaftGroupReport {
+            group: group.id(),
+            term,
+            first,
+            last,
+            committed: replication.committed,
+            applied: replication.applied.unwrap_or(0),
+            high_watermark,
+            log_start,
+            bytes: partition.map_or(0, |p| p.log_bytes()),
+            snapshot_at_ms: group.snapshot_at_ms(),
+            followers: followers.collect(),
+            scrubbed_at_ms: course.scrubbed_at_ms(),
+            difference: course.difference(),
+            uncompacted_bytes: self.uncompacted_bytes(group.id()),
+        };
+        Some(Seen { told, is_at_rest })
+    }
+}

@@ -1,0 +1,65 @@
+//! The topics whose leaders are coordinators: `__consumer_offsets` and `__transaction_state`. Each is created when it is first needed.
+
+use std::sync::Arc;
+
+use kafka_protocol::error::ResponseError;
+use tokio::time::Instant;
+
+use super::view::broker_info;
+use super::{METADATA_TIMEOUT, NewTopic, Topics};
+use chronik_cluster::ProposalError;
+use chronik_coordinator::partition_for;
+use chronik_kafka::backend::{BrokerInfo, Coordinated, Failure};
+use chronik_metadata::{CONSUMER_OFFSETS, MetadataError, TRANSACTION_LEVEL, TRANSACTION_STATE, Topic};
+
+impl Topics {
+    /// Returns one of the two topics, and creates it if need be.
+    pub(crate) async fn ensure_state_topic(&self, name: &str) -> Result<Arc<Topic>, ProposalError> {
+        if let Some(topic) = self.context.metadata.image().topic(name) {
+            return Ok(topic.clone());
+        }
+        let new = NewTopic { name: name.to_owned(), ..NewTopic::default() };
+        match self.create(new, false, METADATA_TIMEOUT).await {
+            Ok(_) | Err(ProposalError::Refused(MetadataError::TopicExists { .. })) => {}
+            Err(error) => return Err(error),
+        }
+        let deadline = Instant::now() + METADATA_TIMEOUT;
+        self.context.metadata.wait_for(deadline, |image| image.topic(name).is_some()).await;
+        self.context.metadata.image().topic(name).cloned().ok_or(ProposalError::TimedOut(METADATA_TIMEOUT))
+    }
+
+    /// The coordinator of each group or transactional id, as clients of this listener reach it.
+    pub(crate) async fn find_coordinators(
+        &self,
+        listener: &str,
+        kind: Coordinated,
+        keys: &[String],
+    ) -> Vec<Result<BrokerInfo, Failure>> {
+        let unavailable = |why: &str| Err(Failure::new(ResponseError::CoordinatorNotAvailable, why));
+        let name = match kind {
+            Coordinated::Group => CONSUMER_OFFSETS,
+            Coordinated::Transaction if self.context.metadata.image().level() >= TRANSACTION_LEVEL => {
+                TRANSACTION_STATE
+            }
+            Coordinated::Transaction => {
+                return vec![
+                    unavailable("transactions are available once all nodes are upgraded");
+                    keys.len()
+                ];
+            }
+        };
+        let topic = match self.ensure_state_topic(name).await {
+            Ok(topic) => topic,
+            Err(e) => return vec![unavailable(&e.to_string()); keys.len()],
+        };
+        let image = self.context.metadata.image();
+        let coordinator = |key: &String| {
+            let index = partition_for(key, topic.partitions.len() as u32)?;
+            let leader = self.context.leadership(topic.partitions.get(index as usize)?.group)?.leader;
+            broker_info(image.broker(leader)?, listener)
+        };
+        let why =
+            format!("the coordinator's partition of {name} has no leader reachable through this listener");
+        keys.iter().map(|key| coordinator(key).map_or_else(|| unavailable(&why), Ok)).collect()
+    }
+}

@@ -1,0 +1,162 @@
+//! Idle groups quiesce, and clients do not notice.
+
+use std::time::Duration;
+
+use chronik_raft::transport::wire::append_reply::Status;
+use chronik_raft::transport::wire::envelope::Body;
+use chronik_raft::transport::wire::{Append, Entry, LogId, RaftVote};
+
+use crate::harness::{Cluster, GROUP, answer, batch, replica, until};
+
+/// A cluster that sleeps after one record, and the ids of its leader and followers.
+async fn sleeping() -> (Cluster, (i32, i32, i32)) {
+    let cluster = Cluster::start_sleepy().await;
+    assert_eq!(cluster.leader().await.append(&batch("a")).await, Ok(0));
+    cluster.settle(1).await;
+    cluster.all_sleep().await;
+    let roles = cluster.roles().await;
+    (cluster, roles)
+}
+
+#[tokio::test]
+async fn a_record_wakes_the_group_without_an_election_and_without_a_change_of_the_isr() {
+    let (cluster, (leader, ..)) = sleeping().await;
+    let leader = cluster.node(leader);
+    let (before, generation) = (leader.liveness.leadership(GROUP), leader.liveness.generation());
+    for offset in 1..4 {
+        assert_eq!(leader.append(&batch("b")).await, Ok(offset));
+        cluster.settle(offset + 1).await;
+        cluster.all_sleep().await;
+    }
+    assert_eq!((leader.liveness.leadership(GROUP), leader.liveness.generation()), (before, generation));
+    cluster.assert_equal_logs().await;
+    assert!(cluster.nodes.iter().all(|node| node.group().is_quiesced()), "reading wakes nobody");
+}
+
+#[tokio::test]
+async fn batches_keep_their_order_while_the_first_waits_for_the_group_to_wake() {
+    let (cluster, (leader, ..)) = sleeping().await;
+    for round in 0..10 {
+        let mut queued = Vec::new();
+        for _ in 0..8 {
+            queued.push(cluster.node(leader).queue(&batch("b"), None));
+            tokio::time::sleep(Duration::from_millis(1)).await;
+        }
+        for (offset, queued) in (1 + 8 * round..).zip(queued) {
+            assert_eq!(answer(queued).await, Ok(offset));
+        }
+        until("the leader sleeps", || cluster.node(leader).group().is_quiesced()).await;
+    }
+}
+
+#[tokio::test]
+async fn messages_keep_their_order_while_a_follower_wakes() {
+    let (cluster, (leader, follower, _)) = sleeping().await;
+    let group = cluster.node(follower).group();
+    let last = group.log().state().last.unwrap();
+    let (term, vote) =
+        (last.term, Some(RaftVote { term: last.term, node: replica(leader).raw(), committed: true }));
+    let append = |index| {
+        let entries = vec![Entry { term, index: index + 1, kind: 1, count: 1, body: vec![batch("b")] }];
+        Box::pin(group.handle(Body::Append(Append {
+            vote,
+            prev: Some(LogId { term, index }),
+            commit: None,
+            entries,
+        })))
+    };
+    let mut first = append(last.index);
+    assert!(futures::poll!(&mut first).is_pending());
+    until("it is awake", || !group.is_quiesced()).await;
+    let answers = tokio::join!(biased; append(last.index + 1), first);
+    for answer in <[_; 2]>::from(answers) {
+        assert!(matches!(answer, Ok(Body::AppendReply(reply)) if reply.status() == Status::Success));
+    }
+}
+
+#[tokio::test]
+async fn a_sleeper_takes_the_leadership_that_it_is_offered() {
+    let (cluster, (leader, target, _)) = sleeping().await;
+    assert!(cluster.node(leader).group().hand_over(&[replica(target)]).await);
+    assert_eq!(cluster.leader().await.id, target);
+    assert_eq!(cluster.node(target).append(&batch("b")).await, Ok(1));
+}
+
+#[tokio::test]
+async fn sleepers_elect_another_leader_and_the_old_one_does_not_resume_after_its_restart() {
+    let (mut cluster, (old, ..)) = sleeping().await;
+    cluster.kill(old).await;
+    assert_eq!(cluster.leader().await.append(&batch("b")).await, Ok(1));
+    cluster.revive(old).await;
+    assert_eq!(cluster.node(old).group().leads(), None);
+    cluster.settle(2).await;
+    cluster.assert_equal_logs().await;
+}
+
+#[tokio::test]
+async fn a_follower_that_has_missed_nothing_is_in_sync_again_without_waking_the_others() {
+    let (mut cluster, (leader, follower, _)) = sleeping().await;
+    cluster.kill(follower).await;
+    until("it is out of the ISR", || !cluster.node(leader).isr().contains(&follower)).await;
+    cluster.revive(follower).await;
+    let is_back = || {
+        // The follower itself may wake for an election, if it hears the other follower before the leader.
+        assert!(cluster.nodes.iter().all(|node| node.id == follower || node.group().is_quiesced()));
+        cluster.node(leader).isr() == [1, 2, 3]
+    };
+    until("it is in sync", is_back).await;
+}
+
+#[tokio::test]
+async fn a_replica_starts_asleep_with_all_its_records() {
+    let (mut cluster, (leader, follower, third)) = sleeping().await;
+    for id in [follower, third, leader] {
+        cluster.kill(id).await;
+    }
+    cluster.revive(leader).await;
+    let (group, high_watermark) = (cluster.node(leader).group(), cluster.node(leader).high_watermark());
+    assert_eq!((group.is_quiesced(), group.leads(), high_watermark), (true, None, 1));
+}
+
+#[tokio::test]
+async fn a_leader_sleeps_while_a_follower_is_away_and_wakes_to_send_it_what_it_has_missed() {
+    let (mut cluster, (leader, follower, _)) = sleeping().await;
+    cluster.kill(follower).await;
+    for offset in 1..40 {
+        assert_eq!(cluster.node(leader).append(&batch("b")).await, Ok(offset));
+    }
+    cluster.all_sleep().await;
+    cluster.revive(follower).await;
+    cluster.settle(40).await;
+    cluster.assert_equal_logs().await;
+    until("it is in sync", || cluster.node(leader).isr() == [1, 2, 3]).await;
+}
+
+#[tokio::test]
+async fn a_new_replica_gets_the_records_of_a_sleeper_and_not_their_placeholders() {
+    let (mut cluster, (leader, ..)) = sleeping().await;
+    cluster.join(replica(4)).await;
+    cluster.node(leader).group().add_learners(&[replica(4)].into()).await.unwrap();
+    cluster.settle(1).await;
+    cluster.assert_equal_logs().await;
+}
+
+#[tokio::test]
+async fn a_sleeper_agrees_only_to_what_it_has() {
+    let (cluster, (leader, follower, _)) = sleeping().await;
+    let group = cluster.node(follower).group();
+    let last = group.log().state().last.unwrap();
+    let status = async |term, index| {
+        let vote = Some(RaftVote { term, node: replica(leader).raw(), committed: true });
+        let prev = Some(LogId { term: last.term, index });
+        match group.handle(Body::Append(Append { vote, prev, commit: None, entries: vec![] })).await {
+            Ok(Body::AppendReply(reply)) => reply.status(),
+            other => panic!("{other:?}"),
+        }
+    };
+    assert_eq!(status(last.term, last.index).await, Status::Success);
+    assert!(group.is_quiesced());
+    assert_eq!(status(last.term, last.index + 1).await, Status::Conflict);
+    until("it sleeps again", || group.is_quiesced()).await;
+    assert_eq!(status(last.term - 1, last.index).await, Status::HigherVote);
+}

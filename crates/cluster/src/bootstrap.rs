@@ -1,0 +1,311 @@
+//! Cluster bootstrap: decides from the peers' responses whether a fresh node bootstraps a cluster, is one of
+//! its initial voters, joins it, or waits.
+//!
+//! With static peers, the peer with the lowest id bootstraps the cluster once every peer has reported that it
+//! has none. The initial voters (`founders` in stored and transmitted data) are all the peers, each with its
+//! data directory at that time. Every other node joins later: one that lost its directory, was added, or is
+//! configured with different peers. So a cluster is never initialised twice, and a lost disk's votes and
+//! acknowledgements are never given again.
+//!
+//! Must never: do I/O.
+
+use std::collections::BTreeMap;
+
+use chronik_metadata::Level;
+use chronik_raft::transport::hello::{Answer, Cluster, HelloError, InitialVoter};
+use chronik_util::VersionRange;
+
+/// The hello response of each peer.
+pub type HelloResponses = BTreeMap<i32, Result<Answer, HelloError>>;
+
+/// What a fresh node does next.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Decision {
+    /// It bootstraps a cluster with these voters, itself among them, at the newest feature level that all of
+    /// them know.
+    Bootstrap(Vec<InitialVoter>, Level),
+    /// It is an initial voter of this cluster.
+    AlreadyInitialVoter(Cluster),
+    /// It requests to join this cluster.
+    Join(Cluster),
+}
+
+/// Why a fresh node cannot decide.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Undecided {
+    /// The node should retry. Contains what it is waiting for.
+    Wait(String),
+    /// The responses contradict each other, so retrying does not help.
+    BootstrapError(BootstrapError),
+}
+
+impl From<BootstrapError> for Undecided {
+    fn from(e: BootstrapError) -> Self {
+        Self::BootstrapError(e)
+    }
+}
+
+/// Why a fresh node can neither bootstrap nor join a cluster.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum BootstrapError {
+    /// Peers belong to different clusters.
+    #[error(
+        "the configured nodes belong to different clusters ({first} and {second}): check their addresses"
+    )]
+    MixedClusters {
+        /// One of these clusters.
+        first: String,
+        /// Another.
+        second: String,
+    },
+}
+
+/// Decides what a node with static peers does. `levels` are the feature levels that it knows; `answers` has an entry
+/// for each other peer.
+pub fn decide_among_peers(
+    me: InitialVoter,
+    levels: VersionRange,
+    answers: &HelloResponses,
+) -> Result<Decision, Undecided> {
+    if let Some(cluster) = one_cluster(answers)? {
+        return match cluster {
+            cluster if cluster.founders.contains(&me) => Ok(Decision::AlreadyInitialVoter(cluster)),
+            cluster if cluster.formed || !cluster.founders.is_empty() => Ok(Decision::Join(cluster)),
+            cluster => Err(Undecided::Wait(format!(
+                "cluster {} has not formed yet; an older build bootstrapped it without recording its initial voters",
+                cluster.id
+            ))),
+        };
+    }
+    let missing = missing(answers);
+    if !missing.is_empty() {
+        return Err(Undecided::Wait(format!(
+            "a first start needs every peer to answer once ({missing}): start the missing nodes, or correct [[peers]]"
+        )));
+    }
+    let others = answers.values().flatten();
+    let mut founders: Vec<InitialVoter> =
+        others.map(|a| InitialVoter { id: a.node_id, directory_id: a.directory_id }).chain([me]).collect();
+    founders.sort_unstable_by_key(|f| f.id);
+    match founders.first() {
+        Some(lowest) if lowest.id != me.id => Err(Undecided::Wait(format!(
+            "node {}, the peer with the lowest id, has not bootstrapped the cluster yet",
+            lowest.id
+        ))),
+        _ => Ok(Decision::Bootstrap(founders, common_level(levels, answers)?)),
+    }
+}
+
+/// Returns the newest feature level that this node and all peers that answered have in common.
+fn common_level(ours: VersionRange, answers: &HelloResponses) -> Result<Level, Undecided> {
+    let common = answers.values().flatten().try_fold(ours, |common, answer| common.common(answer.levels));
+    common.map(|common| common.newest).ok_or_else(|| {
+        Undecided::Wait(
+            "the peers support no common feature level: start all of them with the same version".into(),
+        )
+    })
+}
+
+/// Returns the cluster that a node with seeds joins: the one that a seed belongs to.
+pub fn decide_by_seeds(answers: &HelloResponses) -> Result<Cluster, Undecided> {
+    match one_cluster(answers)? {
+        Some(cluster) if cluster.formed => Ok(cluster),
+        Some(cluster) => Err(Undecided::Wait(format!("cluster {} has not formed yet", cluster.id))),
+        None => {
+            let missing = missing(answers);
+            let missing = if missing.is_empty() { "none of them has a cluster yet" } else { &missing };
+            Err(Undecided::Wait(format!(
+                "no seed node belongs to a cluster ({missing}): the first node of a cluster is started with seed_nodes = []"
+            )))
+        }
+    }
+}
+
+/// Returns the cluster that the peers belong to. It counts as formed if one of them says so.
+fn one_cluster(answers: &HelloResponses) -> Result<Option<Cluster>, BootstrapError> {
+    let mut found: Option<Cluster> = None;
+    for (peer, answer) in answers {
+        let cluster = match answer {
+            Ok(answer) if answer.node_id == *peer => answer.cluster.clone(),
+            _ => None,
+        };
+        found = match (found, cluster) {
+            (Some(first), Some(second)) if first.id != second.id => {
+                return Err(BootstrapError::MixedClusters { first: first.id, second: second.id });
+            }
+            (Some(first), Some(second)) => Some(Cluster {
+                founders: if first.founders.is_empty() { second.founders } else { first.founders },
+                formed: first.formed || second.formed,
+                founding_level: first.founding_level,
+                id: first.id,
+            }),
+            (first, second) => first.or(second),
+        };
+    }
+    Ok(found)
+}
+
+/// Describes which peers have not answered, and why.
+fn missing(answers: &HelloResponses) -> String {
+    let reason = |(peer, answer): (&i32, &Result<Answer, HelloError>)| match answer {
+        Ok(answer) if answer.node_id == *peer => None,
+        Ok(answer) => Some(format!("node {} answers at the address of node {peer}", answer.node_id)),
+        Err(e) => Some(format!("node {peer}: {e}")),
+    };
+    answers.iter().filter_map(reason).collect::<Vec<_>>().join("; ")
+}
+
+#[cfg(test)]
+mod tests {
+    use chronik_metadata::LEVELS;
+    use uuid::Uuid;
+
+    use super::*;
+
+    /// A node with the directory that it had when the cluster was bootstrapped.
+    fn node(id: i32) -> InitialVoter {
+        InitialVoter { id, directory_id: Uuid::from_u128(id as u128) }
+    }
+
+    /// The same node after it has lost that directory.
+    fn wiped(id: i32) -> InitialVoter {
+        InitialVoter { id, directory_id: Uuid::from_u128(100 + id as u128) }
+    }
+
+    fn cluster(id: &str, formed: bool) -> Cluster {
+        Cluster { id: id.into(), founders: [1, 2, 3].map(node).into(), formed, founding_level: 1 }
+    }
+
+    fn answer(id: i32, levels: VersionRange, cluster: Option<Cluster>) -> (i32, Result<Answer, HelloError>) {
+        let (directory_id, metadata) = (node(id).directory_id, (0, 0));
+        (id, Ok(Answer { node_id: id, directory_id, levels, cluster, metadata }))
+    }
+
+    fn fresh(id: i32) -> (i32, Result<Answer, HelloError>) {
+        answer(id, LEVELS, None)
+    }
+
+    fn member(id: i32, cluster: Cluster) -> (i32, Result<Answer, HelloError>) {
+        answer(id, LEVELS, Some(cluster))
+    }
+
+    fn silent(id: i32) -> (i32, Result<Answer, HelloError>) {
+        (id, Err(HelloError::NoConnection("Connection refused".into())))
+    }
+
+    fn decide<const N: usize>(
+        me: InitialVoter,
+        answers: [(i32, Result<Answer, HelloError>); N],
+    ) -> Result<Decision, Undecided> {
+        decide_among_peers(me, LEVELS, &answers.into())
+    }
+
+    fn waits_for<T: std::fmt::Debug>(decision: Result<T, Undecided>, what: &str) {
+        assert!(matches!(&decision, Err(Undecided::Wait(reason)) if reason.contains(what)), "{decision:?}");
+    }
+
+    #[test]
+    fn the_lowest_of_the_fresh_peers_bootstraps_when_all_have_answered() {
+        let founders = [1, 2, 3].map(node).to_vec();
+        assert_eq!(decide(node(1), [fresh(2), fresh(3)]), Ok(Decision::Bootstrap(founders, LEVELS.newest)));
+        waits_for(decide(node(2), [fresh(1), fresh(3)]), "node 1, the peer with the lowest id");
+        waits_for(decide(node(1), [fresh(2), silent(3)]), "node 3: Connection refused");
+        assert_eq!(
+            decide(node(1), []),
+            Ok(Decision::Bootstrap(vec![node(1)], LEVELS.newest)),
+            "it is the only peer"
+        );
+    }
+
+    #[test]
+    fn a_cluster_is_bootstrapped_at_the_newest_level_that_all_know() {
+        let knows = |id, oldest, newest| answer(id, VersionRange { oldest, newest }, None);
+        let level = |others: [_; 2]| {
+            let ours = VersionRange { oldest: 2, newest: 5 };
+            decide_among_peers(node(1), ours, &others.into()).map(|decision| match decision {
+                Decision::Bootstrap(_, level) => level,
+                other => panic!("{other:?}"),
+            })
+        };
+        assert_eq!(level([knows(2, 1, 4), knows(3, 3, 7)]), Ok(4));
+        waits_for(level([knows(2, 1, 1), knows(3, 3, 7)]), "no common feature level");
+    }
+
+    #[test]
+    fn a_node_that_answers_at_anothers_address_does_not_count() {
+        let mistaken = (3, fresh(4).1);
+        waits_for(decide(node(1), [fresh(2), mistaken]), "node 4 answers at the address of node 3");
+    }
+
+    #[test]
+    fn an_initial_voter_takes_the_cluster_from_any_peer_that_has_it() {
+        let founded = cluster("c", false);
+        for answers in [[member(1, founded.clone()), silent(3)], [fresh(1), member(3, founded.clone())]] {
+            assert_eq!(decide(node(2), answers), Ok(Decision::AlreadyInitialVoter(founded.clone())));
+        }
+    }
+
+    #[test]
+    fn an_initial_voter_that_died_before_it_stored_its_identity_remains_one() {
+        let formed = cluster("c", true);
+        assert_eq!(
+            decide(node(3), [member(1, formed.clone()), silent(2)]),
+            Ok(Decision::AlreadyInitialVoter(formed))
+        );
+    }
+
+    #[test]
+    fn a_wiped_initial_voter_joins_even_if_it_has_the_lowest_id() {
+        let formed = cluster("c", true);
+        assert_eq!(decide(wiped(1), [member(2, formed.clone()), silent(3)]), Ok(Decision::Join(formed)));
+    }
+
+    #[test]
+    fn a_node_that_was_not_there_at_the_bootstrap_joins() {
+        for known in [cluster("c", false), cluster("c", true)] {
+            let answers = [member(1, known.clone()), member(2, known.clone()), silent(3)];
+            assert_eq!(decide(node(4), answers), Ok(Decision::Join(known)));
+        }
+    }
+
+    #[test]
+    fn one_peer_that_has_seen_it_formed_is_enough() {
+        let answers = [member(1, cluster("c", false)), member(2, cluster("c", true))];
+        assert_eq!(decide(node(4), answers), Ok(Decision::Join(cluster("c", true))));
+    }
+
+    #[test]
+    fn a_cluster_of_an_older_build_is_joined_once_it_is_formed() {
+        let old = |formed| Cluster { founders: Vec::new(), ..cluster("c", formed) };
+        waits_for(decide(node(2), [member(1, old(false)), fresh(3)]), "an older build bootstrapped it");
+        assert_eq!(decide(node(2), [member(1, old(true)), fresh(3)]), Ok(Decision::Join(old(true))));
+    }
+
+    #[test]
+    fn peers_of_different_clusters_are_a_mistake() {
+        let answers = HelloResponses::from([member(1, cluster("a", true)), member(2, cluster("b", true))]);
+        let mixed = BootstrapError::MixedClusters { first: "a".into(), second: "b".into() };
+        assert_eq!(decide_among_peers(node(3), LEVELS, &answers), Err(mixed.clone().into()));
+        assert_eq!(decide_by_seeds(&answers), Err(mixed.into()));
+    }
+
+    #[test]
+    fn what_answers_in_place_of_one_peer_keeps_nobody_from_the_cluster_of_the_others() {
+        let stranger = || (1, Err(HelloError::NoAnswer("permission denied".into())));
+        waits_for(decide(node(3), [stranger(), fresh(2)]), "node 1: permission denied");
+        let formed = cluster("c", true);
+        let answers = [stranger(), member(2, formed.clone())];
+        assert_eq!(decide(node(4), answers.clone()), Ok(Decision::Join(formed.clone())));
+        assert_eq!(decide_by_seeds(&answers.into()), Ok(formed));
+    }
+
+    #[test]
+    fn a_node_with_seeds_joins_a_formed_cluster_and_never_bootstraps_one() {
+        let decide = |answers: Vec<_>| decide_by_seeds(&answers.into_iter().collect());
+        let formed = cluster("c", true);
+        assert_eq!(decide(vec![silent(1), member(2, formed.clone())]), Ok(formed));
+        waits_for(decide(vec![member(1, cluster("c", false))]), "has not formed");
+        waits_for(decide(vec![fresh(1), silent(2)]), "node 2: Connection refused");
+        waits_for(decide(vec![fresh(1)]), "none of them has a cluster yet");
+    }
+}

@@ -1,0 +1,195 @@
+//! Move slots: how many moves may start, and which moves to cancel.
+//!
+//! A move cannot advance if a target broker is down or the partition has no leader. Such a move copies
+//! nothing and takes no slot. Moves that replace lost replicas never wait for other moves.
+//!
+//! A move to a node that remains down is cancelled and replanned to a live node. Only a move requested by an
+//! operator waits for the node.
+//!
+//! Must never: read a clock. The caller passes in the time.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use chronik_metadata::{BrokerId, MetadataImage, Partition, Replica};
+use chronik_raft::GroupId;
+use tokio::time::Instant;
+
+/// How many partitions move at a time in the whole cluster. As many may move at a time to replace lost replicas.
+const MAX_MOVING: usize = 64;
+/// How long a move waits for a node that is down. If this were shorter than a restart, records would be copied twice.
+const STALL_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// How many moves may be started now.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct MoveSlots {
+    /// Moves that replace lost replicas.
+    pub(super) repairs: usize,
+    /// Moves of any other kind.
+    pub(super) others: usize,
+}
+
+impl MoveSlots {
+    /// Returns the free slots, given the moves in progress. Only moves for which `can_advance` holds take a
+    /// slot.
+    pub(super) fn beside(image: &MetadataImage, can_advance: impl Fn(&Partition) -> bool) -> Self {
+        let moving = image.moves().filter_map(|group| image.partition(group).map(|(_, _, p)| p));
+        let at_work: Vec<&Partition> = moving.filter(|p| can_advance(p)).collect();
+        let repairs = at_work.iter().filter(|p| is_repair(image, p)).count();
+        Self { repairs: MAX_MOVING.saturating_sub(repairs), others: MAX_MOVING.saturating_sub(at_work.len()) }
+    }
+}
+
+/// Whether a move replaces a lost replica.
+pub(crate) fn is_repair(image: &MetadataImage, partition: &Partition) -> bool {
+    partition.replicas.iter().any(|r| image.is_lost(r))
+}
+
+/// Returns the replicas that a partition gets by its move.
+pub(crate) fn newcomers(partition: &Partition) -> impl Iterator<Item = &Replica> {
+    partition.target().iter().filter(|r| !partition.replicas.contains(r))
+}
+
+/// Whether a move can be cancelled. A move that only gives brokers a new replica in place of a lost one cannot be:
+/// the old replicas are gone. Nor can one that gives a recovered partition its other replicas.
+fn can_go_back(partition: &Partition) -> bool {
+    let newest = |r: &Replica| partition.replica_on(r.broker).unwrap_or(*r);
+    !partition.is_recovering()
+        && !partition.replicas.iter().map(newest).eq(partition.target().iter().copied())
+}
+
+/// Since when brokers have been down, as far as this controller has seen.
+#[derive(Debug, Default)]
+pub(super) struct DownBrokers(BTreeMap<BrokerId, Instant>);
+
+impl DownBrokers {
+    /// Notes which brokers are up.
+    pub(super) fn note(&mut self, image: &MetadataImage, alive: &BTreeSet<BrokerId>, now: Instant) {
+        let is_away = |id: &BrokerId| image.registered(*id) && !alive.contains(id);
+        self.0.retain(|id, _| is_away(id));
+        for id in image.brokers().keys().filter(|id| is_away(id)) {
+            self.0.entry(*id).or_insert(now);
+        }
+    }
+
+    /// Returns the moves to cancel: those that have waited long enough for a node that is down, and those whose
+    /// target has lost every replica. At most as many as may move at a time.
+    pub(super) fn moves_to_cancel(&self, image: &MetadataImage, now: Instant) -> Vec<GroupId> {
+        let stays_away =
+            |r: &Replica| self.0.get(&r.broker).is_some_and(|since| now - *since >= STALL_TIMEOUT);
+        let is_stalled = |group: &GroupId| {
+            image.partition(*group).is_some_and(|(_, _, p)| {
+                let all_lost = || p.target().iter().all(|r| image.is_lost(r));
+                !p.pinned && can_go_back(p) && (newcomers(p).any(stays_away) || all_lost())
+            })
+        };
+        image.moves().filter(is_stalled).take(MAX_MOVING).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use chronik_metadata::{Assignment, Command, Endpoints, LEVELS, MoveRequest, Standing};
+    use chronik_util::HostPort;
+    use uuid::Uuid;
+
+    use super::*;
+
+    fn register(id: BrokerId, disk: u128, standing: Standing) -> Command {
+        let at = |port| HostPort::new(format!("host{id}"), port);
+        let endpoints = Endpoints { kafka: at(9092), wal: at(9291), raft: at(5001), admin: at(10_000) };
+        let (directory_id, rack, version, levels) = (Uuid::from_u128(disk), None, String::new(), LEVELS);
+        Command::RegisterBroker { id, directory_id, endpoints, rack, version, levels, standing }
+    }
+
+    /// Four nodes; 200 partitions, groups 1 to 200, on the first two.
+    fn cluster() -> MetadataImage {
+        let mut image = MetadataImage::new();
+        for id in 1..=4 {
+            image.apply(register(id, id as u128, Standing::InitialVoter)).unwrap();
+        }
+        let (id, config, unavailable) = (Uuid::from_u128(9), BTreeMap::new(), BTreeSet::new());
+        let assignment = Assignment::Explicit(vec![vec![1, 2]; 200]);
+        image.apply(Command::CreateTopic { name: "a".into(), id, assignment, config, unavailable }).unwrap();
+        image
+    }
+
+    fn to(image: &mut MetadataImage, groups: std::ops::RangeInclusive<u64>, brokers: &[BrokerId]) {
+        let planned = |group| {
+            let (_, _, partition) = image.partition(group).unwrap();
+            MoveRequest::planned(partition, brokers.to_vec())
+        };
+        let moves = groups.map(planned).collect();
+        image.apply(Command::MoveReplicas { moves }).unwrap();
+    }
+
+    fn move_slots(image: &MetadataImage, dead: BrokerId) -> (usize, usize) {
+        let can_advance = |p: &Partition| newcomers(p).all(|r| r.broker != dead);
+        let MoveSlots { repairs, others } = MoveSlots::beside(image, can_advance);
+        (repairs, others)
+    }
+
+    #[test]
+    fn moves_towards_a_dead_node_take_no_place() {
+        let mut image = cluster();
+        to(&mut image, 1..=64, &[1, 3]);
+        assert_eq!(move_slots(&image, 0), (64, 0), "a repair does not wait for them even while they advance");
+        assert_eq!(move_slots(&image, 3), (64, 64));
+        to(&mut image, 65..=74, &[1, 4]);
+        assert_eq!(move_slots(&image, 3), (64, 54));
+    }
+
+    #[test]
+    fn repairs_are_bounded_too() {
+        let mut image = cluster();
+        // Node 2 comes back with an empty disk.
+        image.apply(register(2, 22, Standing::Member)).unwrap();
+        to(&mut image, 1..=60, &[1, 3]);
+        assert_eq!(move_slots(&image, 0), (4, 4));
+    }
+
+    #[test]
+    fn a_move_towards_a_node_that_stays_away_is_given_up_and_replanned() {
+        let mut image = cluster();
+        to(&mut image, 1..=2, &[1, 3]);
+        to(&mut image, 3..=3, &[1, 4]);
+        let asked = MoveRequest::asked(4, vec![1, 3]);
+        image.apply(Command::MoveReplicas { moves: vec![asked] }).unwrap();
+
+        let (mut down_brokers, start) = (DownBrokers::default(), Instant::now());
+        let (all, without_3) = (BTreeSet::from([1, 2, 3, 4]), BTreeSet::from([1, 2, 4]));
+        down_brokers.note(&image, &without_3, start);
+        assert!(down_brokers.moves_to_cancel(&image, start + STALL_TIMEOUT / 2).is_empty());
+        // It was there for a moment: a restart, and another one.
+        down_brokers.note(&image, &all, start + STALL_TIMEOUT / 2);
+        down_brokers.note(&image, &without_3, start + STALL_TIMEOUT);
+        assert!(down_brokers.moves_to_cancel(&image, start + STALL_TIMEOUT).is_empty());
+        let groups = down_brokers.moves_to_cancel(&image, start + 2 * STALL_TIMEOUT);
+        assert_eq!(groups, [1, 2], "an operator wants group 4 there");
+
+        image.apply(Command::CancelMoves { groups, asked: false }).unwrap();
+        assert!(down_brokers.moves_to_cancel(&image, start + 2 * STALL_TIMEOUT).is_empty());
+        assert_eq!(move_slots(&image, 3), (64, 61), "on their way back they advance");
+    }
+
+    #[test]
+    fn a_replica_that_is_made_again_where_it_was_is_waited_for() {
+        let mut image = cluster();
+        image.apply(register(2, 22, Standing::Member)).unwrap();
+        to(&mut image, 1..=1, &[1, 2]);
+        let (mut down_brokers, start) = (DownBrokers::default(), Instant::now());
+        down_brokers.note(&image, &BTreeSet::from([1, 3, 4]), start);
+        assert!(
+            down_brokers.moves_to_cancel(&image, start + 2 * STALL_TIMEOUT).is_empty(),
+            "there is nothing to go back to"
+        );
+    }
+
+    #[test]
+    fn what_was_to_have_its_only_replica_on_a_lost_disk_stays_where_it_is() {
+        let mut image = cluster();
+        to(&mut image, 1..=1, &[3]);
+        image.apply(register(3, 33, Standing::Member)).unwrap();
+        assert_eq!(DownBrokers::default().moves_to_cancel(&image, Instant::now()), [1]);
+    }
+}

@@ -1,0 +1,283 @@
+//! A topology snapshot holds the cluster's metadata, live nodes and leaders at one moment. This module finds
+//! the differences between two snapshots.
+//!
+//! A node learns this from the metadata and from its peers' gossip, so every node sees the same things, a
+//! moment apart. Changes that are undone between two snapshots are missed, except for nodes going up and
+//! down, which is counted. Requested changes (topics, settings, keys) are not reported here, because the node
+//! that executes them records them.
+
+use std::collections::{BTreeSet, HashMap};
+use std::sync::Arc;
+
+use chronik_admin_types::v1::EventKind;
+use chronik_metadata::{BrokerId, GroupId, MetadataImage, Operation, OperationState, Topic, brokers_of};
+use chronik_raft::liveness::Leadership;
+
+/// The state of the cluster at one moment.
+#[derive(Clone, Default)]
+pub struct TopologySnapshot {
+    /// The metadata image.
+    pub image: Arc<MetadataImage>,
+    /// The leadership of each group.
+    pub leaderships: HashMap<GroupId, Leadership>,
+    /// How often each other node has come or gone. Odd while the node is alive.
+    pub passages: HashMap<BrokerId, u64>,
+    /// The leader of the metadata group.
+    pub leader: Option<BrokerId>,
+}
+
+/// A difference between two snapshots.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Observation {
+    /// A change of an object of which there are few, such as a node.
+    One {
+        /// The kind of event.
+        kind: EventKind,
+        /// The object that changed.
+        object: String,
+        /// The change in words.
+        message: String,
+        /// The node that came or went.
+        node: Option<BrokerId>,
+    },
+    /// A change of a partition. Thousands of partitions may change in the same way.
+    Partition {
+        /// The kind of event.
+        kind: EventKind,
+        /// The partition's topic.
+        topic: Arc<Topic>,
+        /// The partition's number.
+        index: i32,
+        /// The nodes that the change is about: the previous leader, or the replicas that left or joined the ISR.
+        from: Vec<BrokerId>,
+        /// The state before: the leader, or the whole ISR.
+        was: Vec<BrokerId>,
+        /// The state after: the leader, or the whole ISR. For a move, the replicas.
+        to: Vec<BrokerId>,
+    },
+}
+
+/// Groups that have lost their leader, with their last leadership.
+pub type Lost = HashMap<GroupId, Leadership>;
+
+fn observation(kind: EventKind, object: impl Into<String>, message: impl Into<String>) -> Observation {
+    Observation::One { kind, object: object.into(), message: message.into(), node: None }
+}
+
+/// Returns what happened between two snapshots. `lost` holds the groups that have lost their leader, from one
+/// call to the next. The first leader of a group is not reported: either the partition is new, or this node
+/// has just started.
+pub fn differences(before: &TopologySnapshot, after: &TopologySnapshot, lost: &mut Lost) -> Vec<Observation> {
+    let mut observations = Vec::new();
+    nodes(before, after, &mut observations);
+    operations(before, after, &mut observations);
+    for topic in after.image.topics() {
+        let old = before.image.topic_by_id(&topic.id).filter(|old| !Arc::ptr_eq(old, topic));
+        for (index, partition) in (0..).zip(&topic.partitions) {
+            let mut seen = |(kind, from, was, to)| {
+                observations.push(Observation::Partition {
+                    kind,
+                    topic: topic.clone(),
+                    index,
+                    from,
+                    was,
+                    to,
+                });
+            };
+            leadership(before, after, partition.group, lost, &mut seen);
+            let was = old.and_then(|old| old.partitions.get(index as usize));
+            match was.map(|was| (was.moving.is_some(), partition.moving.is_some())) {
+                Some((false, true)) => {
+                    seen((EventKind::MoveStarted, vec![], vec![], brokers_of(partition.target())));
+                }
+                Some((true, false)) => {
+                    seen((EventKind::MoveFinished, vec![], vec![], brokers_of(&partition.replicas)));
+                }
+                _ => {}
+            }
+        }
+    }
+    lost.retain(|group, _| after.image.partition_of_group(*group).is_some());
+    observations
+}
+
+fn nodes(before: &TopologySnapshot, after: &TopologySnapshot, observations: &mut Vec<Observation>) {
+    let known = |snapshot: &TopologySnapshot| -> BTreeSet<BrokerId> {
+        snapshot.image.brokers().keys().chain(snapshot.image.invited().keys()).copied().collect()
+    };
+    let (old, new) = (known(before), known(after));
+    for id in new.difference(&old) {
+        let joined = after.image.registered(*id);
+        let message = format!("node {id} {}", if joined { "has joined" } else { "may join" });
+        observations.push(observation(EventKind::NodeAdded, format!("node {id}"), message));
+    }
+    for id in old.difference(&new) {
+        observations.push(observation(
+            EventKind::NodeRemoved,
+            format!("node {id}"),
+            format!("node {id} has left the cluster"),
+        ));
+    }
+    for id in after.image.brokers().keys() {
+        let object = format!("node {id}");
+        for is_up in passages(before, after, *id) {
+            let (kind, message) = if is_up {
+                (EventKind::NodeUp, format!("node {id} is up"))
+            } else {
+                (EventKind::NodeDown, format!("lost contact with node {id}"))
+            };
+            observations.push(Observation::One { kind, object: object.clone(), message, node: Some(*id) });
+        }
+    }
+    if before.leader != after.leader {
+        let message = match after.leader {
+            Some(leader) => format!("node {leader} leads the metadata"),
+            None => "the metadata group has no leader".to_owned(),
+        };
+        observations.push(observation(EventKind::ControllerChanged, "__metadata", message));
+    }
+}
+
+/// Returns how the node came (`true`) and went (`false`) between two snapshots, in the order of time. Of many
+/// changes, only the last two are returned.
+fn passages(before: &TopologySnapshot, after: &TopologySnapshot, id: BrokerId) -> impl Iterator<Item = bool> {
+    let of = |snapshot: &TopologySnapshot| snapshot.passages.get(&id).copied().unwrap_or(0);
+    let (old, new) = (of(before), of(after));
+    (old.max(new.saturating_sub(2))..new).map(|passage| passage.is_multiple_of(2))
+}
+
+fn operations(before: &TopologySnapshot, after: &TopologySnapshot, observations: &mut Vec<Observation>) {
+    for operation in after.image.operations() {
+        let Operation { id, kind, .. } = operation;
+        let object = format!("operation {id}");
+        let was = before.image.operation(*id);
+        if was.is_none() {
+            observations.push(observation(
+                EventKind::OperationStarted,
+                &*object,
+                format!("{kind} has started"),
+            ));
+        }
+        if !operation.is_running() && was.is_none_or(Operation::is_running) {
+            let end = match &operation.state {
+                OperationState::Done | OperationState::Running => "is done".to_owned(),
+                OperationState::Failed { reason } => format!("has failed: {reason}"),
+                OperationState::Cancelled => "was cancelled".to_owned(),
+            };
+            observations.push(observation(EventKind::OperationFinished, object, format!("{kind} {end}")));
+        }
+    }
+}
+
+/// A change of a partition: its kind, the nodes that it is about, the state before, and the state after.
+type Change = (EventKind, Vec<BrokerId>, Vec<BrokerId>, Vec<BrokerId>);
+
+fn leadership(
+    before: &TopologySnapshot,
+    after: &TopologySnapshot,
+    group: GroupId,
+    lost: &mut Lost,
+    seen: &mut impl FnMut(Change),
+) {
+    let (old, new) = (before.leaderships.get(&group), after.leaderships.get(&group));
+    let Some(new) = new else {
+        if let Some(old) = old
+            && lost.insert(group, old.clone()).is_none()
+        {
+            seen((EventKind::LeaderLost, vec![old.leader], vec![old.leader], vec![]));
+        }
+        return;
+    };
+    let regained = lost.remove(&group);
+    let Some(last) = regained.as_ref().or(old) else { return };
+    if regained.is_some() || (last.leader, last.term) != (new.leader, new.term) {
+        let led = old.map(|old| old.leader).into_iter().collect();
+        seen((EventKind::LeaderChanged, vec![last.leader], led, vec![new.leader]));
+    }
+    let (stayed, gone): (Vec<_>, Vec<_>) = last.isr.iter().copied().partition(|node| new.isr.contains(node));
+    let back: Vec<BrokerId> = new.isr.iter().filter(|node| !last.isr.contains(node)).copied().collect();
+    if !gone.is_empty() {
+        seen((EventKind::IsrShrank, gone, last.isr.clone(), stayed.clone()));
+    }
+    if !back.is_empty() {
+        seen((EventKind::IsrExpanded, back, stayed, new.isr.clone()));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn led(leader: i32, term: u64, isr: &[i32]) -> TopologySnapshot {
+        let leadership = Leadership { leader, term, isr: isr.to_vec() };
+        TopologySnapshot { leaderships: HashMap::from([(7, leadership)]), ..TopologySnapshot::default() }
+    }
+
+    fn seen(
+        before: &TopologySnapshot,
+        after: &TopologySnapshot,
+        lost: &mut Lost,
+    ) -> Vec<(EventKind, Vec<i32>)> {
+        let mut observations = Vec::new();
+        leadership(before, after, 7, lost, &mut |(kind, from, ..)| observations.push((kind, from)));
+        observations
+    }
+
+    #[test]
+    fn what_was_before_is_what_the_sight_before_left() {
+        let (all, few, nobody) = (led(1, 5, &[1, 2, 3]), led(2, 6, &[2, 4]), TopologySnapshot::default());
+        let (mut leader, mut in_sync, mut lost) = (vec![1], vec![1, 2, 3], Lost::new());
+        for (before, after) in
+            [(&all, &few), (&few, &nobody), (&nobody, &all), (&all, &nobody), (&nobody, &few)]
+        {
+            leadership(before, after, 7, &mut lost, &mut |(kind, _, was, to)| {
+                let is_led = matches!(kind, EventKind::LeaderChanged | EventKind::LeaderLost);
+                let known = if is_led { &mut leader } else { &mut in_sync };
+                assert_eq!(*known, was, "{kind:?}");
+                *known = to;
+            });
+            let now = after.leaderships.get(&7);
+            assert_eq!(leader.first().copied(), now.map(|now| now.leader));
+            assert!(now.is_none_or(|now| now.isr == in_sync));
+        }
+    }
+
+    #[test]
+    fn a_partition_changes_its_leader_and_its_isr() {
+        use EventKind::{IsrExpanded, IsrShrank, LeaderChanged};
+        let calm = led(1, 5, &[1, 2, 3]);
+        let seen =
+            |before: &TopologySnapshot, after: &TopologySnapshot| seen(before, after, &mut Lost::new());
+        assert_eq!(seen(&calm, &calm), []);
+        assert_eq!(seen(&calm, &led(2, 6, &[2, 3])), [(LeaderChanged, vec![1]), (IsrShrank, vec![1])]);
+        assert_eq!(seen(&calm, &led(1, 5, &[1, 2])), [(IsrShrank, vec![3])]);
+        assert_eq!(seen(&led(1, 5, &[1]), &calm), [(IsrExpanded, vec![2, 3])]);
+        assert_eq!(seen(&led(1, 5, &[1, 2]), &led(1, 5, &[1, 3])).len(), 2, "one went, one came");
+    }
+
+    #[test]
+    fn a_leader_is_lost_once_and_found_again_but_a_first_one_is_no_news() {
+        let (calm, nobody) = (led(1, 5, &[1, 2, 3]), TopologySnapshot::default());
+        let mut lost = Lost::new();
+        assert_eq!(seen(&nobody, &calm, &mut lost), []);
+        assert_eq!(seen(&calm, &nobody, &mut lost), [(EventKind::LeaderLost, vec![1])]);
+        assert_eq!(seen(&nobody, &nobody, &mut lost), []);
+        let found = [(EventKind::LeaderChanged, vec![1]), (EventKind::IsrShrank, vec![1, 3])];
+        assert_eq!(seen(&nobody, &led(2, 6, &[2]), &mut lost), found);
+    }
+
+    #[test]
+    fn a_node_that_came_and_went_between_two_snapshots_is_reported() {
+        let snapshot =
+            |count| TopologySnapshot { passages: HashMap::from([(3, count)]), ..TopologySnapshot::default() };
+        let told = |before, after| passages(&snapshot(before), &snapshot(after), 3).collect::<Vec<_>>();
+        let (up, down) = (true, false);
+        assert_eq!(told(0, 0), [true; 0]);
+        assert_eq!(told(0, 1), [up]);
+        assert_eq!(told(1, 2), [down]);
+        assert_eq!(told(0, 2), [up, down], "there for a moment only");
+        assert_eq!(told(1, 3), [down, up], "started again at once");
+        assert_eq!(told(1, 8), [up, down], "only the last of many");
+        assert_eq!(passages(&TopologySnapshot::default(), &snapshot(1), 3).collect::<Vec<_>>(), [up]);
+    }
+}

@@ -1,0 +1,197 @@
+//! The proposer task of a partition: it builds entries from the queued items, proposes them, and responds to
+//! the producers.
+//!
+//! Several proposals may be in flight, so that distant followers do not limit a partition to one entry per
+//! round trip. What is on whose disk: a proposal in flight is in this node's log, perhaps on some disks, and
+//! may still be lost. Its producers get their responses when it is on the disks of a quorum and applied.
+//! Responses are sent in proposal order, and Raft commits none without those before it.
+//!
+//! Each proposal is checked as if those before it were committed. It is therefore passed to Raft only when
+//! they are in the log, and in their term. After a proposal has failed, the task waits for all others, and
+//! the next begins from the applied state.
+//!
+//! A leader that has lost contact with a majority returns an error to all producers, including those whose
+//! batches are in flight. The producers turn to the next leader, which recognises batches of idempotent
+//! producers that it already has. The proposals may still be committed, by either leader, so no other follows
+//! here until their outcome is known.
+//!
+//! Must never: respond before the entry is committed and applied, or let a proposal get into the log without
+//! one that was checked before it.
+
+use std::collections::VecDeque;
+use std::pin::pin;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use futures::future::{BoxFuture, Fuse, FusedFuture};
+use futures::stream::FuturesOrdered;
+use futures::{FutureExt, StreamExt};
+use tokio::time::Instant;
+
+use super::accumulator::{Queued, reply, wait_for_disk};
+use super::proposal::{PendingResponses, ProposalBuilder, Uncommitted};
+use super::tick::Permit;
+use super::{AppendError, AppendedAt, LivePartition};
+use chronik_raft::{Command, Group, ProposeError, Reply};
+use chronik_wal::DiskSpaceLevel;
+
+/// The maximum number of in-flight proposals per partition. With full entries and 80 ms to the followers,
+/// that is 200 MB a second.
+const MAX_IN_FLIGHT: usize = 16;
+
+/// The proposals of one term that follow one another without a pause.
+struct Proposer<'a> {
+    partition: &'a LivePartition,
+    group: Arc<Group>,
+    term: u64,
+    uncommitted: Uncommitted,
+    /// The proposals, oldest first.
+    proposals: FuturesOrdered<BoxFuture<'static, Result<Reply, ProposeError>>>,
+    /// The pending responses of each proposal.
+    in_flight: VecDeque<InFlight>,
+    /// Whether the next proposal has to wait until one has ended.
+    is_blocked: bool,
+    has_failed: bool,
+}
+
+struct InFlight {
+    responses: PendingResponses,
+    bytes: usize,
+    proposed: Instant,
+    _permit: Option<Permit>,
+}
+
+/// Proposes entries until nothing is queued.
+pub(super) async fn run(partition: Arc<LivePartition>) {
+    while partition.has_work() {
+        let permit = next_permit(&partition).await;
+        match partition.ready().await {
+            Ok((group, term)) => Proposer::new(&partition, group, term).run(permit).await,
+            Err(e) => reject(partition.take_queued(), e),
+        }
+    }
+}
+
+async fn next_permit(partition: &LivePartition) -> Option<Permit> {
+    // Batches count against the limit until they are taken: behind a slow disk the queues fill, and producers get an error.
+    wait_for_disk(partition).await;
+    partition.node.tick.next().await
+}
+
+fn reject(batches: Vec<Queued>, why: AppendError) {
+    for queued in batches {
+        reply(queued.answer, Err(why));
+    }
+}
+
+impl<'a> Proposer<'a> {
+    fn new(partition: &'a LivePartition, group: Arc<Group>, term: u64) -> Self {
+        let (uncommitted, proposals, in_flight) = Default::default();
+        Self {
+            partition,
+            group,
+            term,
+            uncommitted,
+            proposals,
+            in_flight,
+            is_blocked: false,
+            has_failed: false,
+        }
+    }
+
+    /// Begins a proposal, and further ones as long as any is in flight.
+    async fn run(mut self, permit: Option<Permit>) {
+        let (partition, group) = (self.partition, self.group.clone());
+        let mut steps_down = pin!(group.steps_down(self.term));
+        // Kept from one pass to the next, so that it does not lose its place in the tick.
+        let mut next = pin!(Fuse::terminated());
+        self.begin(permit);
+        while !self.in_flight.is_empty() {
+            if next.is_terminated() && self.has_capacity() {
+                next.set(partition.has_queued().then(|()| next_permit(partition)).fuse());
+            }
+            tokio::select! {
+                biased;
+                Some(result) = self.proposals.next() => self.end(result),
+                () = &mut steps_down => return self.reject_all().await,
+                permit = &mut next => if self.may_follow() { self.begin(permit) } else { self.is_blocked = true },
+            }
+        }
+    }
+
+    fn has_capacity(&self) -> bool {
+        !self.is_blocked && !self.has_failed && self.in_flight.len() < MAX_IN_FLIGHT
+    }
+
+    /// Whether all proposals in flight are in the log. One that Raft has temporarily rejected is proposed
+    /// again, and must not be overtaken.
+    fn may_follow(&self) -> bool {
+        !self.has_failed
+            && self.uncommitted.end() == Some(self.group.log().state().end as i64)
+            && self.partition.ready_term() == Some(self.term)
+    }
+
+    fn begin(&mut self, permit: Option<Permit>) {
+        let batches = self.partition.take_queued();
+        if self.group.log().room() == DiskSpaceLevel::Full {
+            return reject(batches, AppendError::NoRoom);
+        }
+        let mut builder = ProposalBuilder::after(&mut self.uncommitted);
+        for Queued { item, answer } in batches {
+            builder.admit(&self.partition.state.lock(), self.term, item, answer);
+        }
+        let (entry, responses) = builder.finish();
+        let Some((count, body)) = entry else {
+            // These waiters depend on earlier proposals.
+            if let Some(last) = self.in_flight.back_mut() {
+                last.responses.append(responses);
+            }
+            return;
+        };
+        self.in_flight.push_back(InFlight {
+            responses,
+            bytes: body.len(),
+            proposed: Instant::now(),
+            _permit: permit,
+        });
+        let (group, term) = (self.group.clone(), self.term);
+        self.proposals
+            .push_back(async move { group.propose(term, Command { count, base: 0, body }).await }.boxed());
+    }
+
+    /// Responds to the producers of the oldest proposal.
+    fn end(&mut self, result: Result<Reply, ProposeError>) {
+        let Some(InFlight { responses, bytes, proposed, .. }) = self.in_flight.pop_front() else { return };
+        let partition = self.partition;
+        let result = match result {
+            Ok(Reply::BaseOffset(base)) => {
+                partition.node.commits.record(proposed.elapsed());
+                partition.node.appended.fetch_add(bytes as u64, Ordering::Relaxed);
+                partition.count_traffic(bytes);
+                let log_start_offset = partition.bounds().0;
+                Ok(AppendedAt { base_offset: base as i64, log_start_offset, original_timestamp: None })
+            }
+            Ok(_) => Err(AppendError::Unavailable),
+            // A group also stops when its replica has moved away. Then another node leads it.
+            Err(ProposeError::Stopped { .. }) if partition.broken().is_some() => {
+                Err(AppendError::Unavailable)
+            }
+            Err(ProposeError::NotLeader { .. } | ProposeError::Stopped { .. }) => Err(AppendError::NotLeader),
+        };
+        self.is_blocked = false;
+        self.has_failed |= result.is_err();
+        responses.respond(result);
+    }
+
+    /// Returns a not-leader error to all producers. Their records may still be committed, so even if this
+    /// node leads again, it must not serve the partition before the outcome is known.
+    async fn reject_all(self) {
+        self.partition.unsettled.store(true, Ordering::Release);
+        for proposal in self.in_flight {
+            proposal.responses.respond(Err(AppendError::NotLeader));
+        }
+        self.partition.reject_queued();
+        self.proposals.count().await;
+        self.partition.unsettled.store(false, Ordering::Release);
+    }
+}

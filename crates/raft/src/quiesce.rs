@@ -1,0 +1,202 @@
+//! Quiescence: an idle group stops its [`Instance`] of openraft, with all tasks and queues. It keeps its vote
+//! and log in the WAL, its state, its members and, on a leader, the followers' progress. Anything that needs
+//! Raft wakes the group first.
+//!
+//! Each replica decides on its own and does not notify its peers. To them, a quiesced replica is just
+//! slightly slow to respond: it forgets no vote or entry, and a leader keeps its term. Consumers read from a
+//! quiesced replica without waking it, and quiesced replicas exchange [`heartbeats`] without waking.
+//!
+//! Must never: quiesce while a caller waits for the instance, while an entry is not applied or not durable,
+//! or while a reachable follower lacks one; or run two instances of a group at once.
+
+mod heartbeats;
+
+use std::io;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use futures::FutureExt;
+use futures::future::BoxFuture;
+
+use super::codec::id_from_wal;
+use super::group::Group;
+use super::groups::Groups;
+use super::instance::Instance;
+use super::replication::Replication;
+use super::storage::durable;
+use super::timing::Timing;
+use super::types::{METADATA_GROUP, StoredMembership};
+
+/// Whether a group is awake, and what it remembers of earlier instances.
+pub(super) struct QuiesceState {
+    phase: Phase,
+    /// The members when the group was started or last quiesced.
+    pub(super) membership: Arc<StoredMembership>,
+    /// The term in which this replica led when it last quiesced, and its followers' progress.
+    pub(super) led: Option<(u64, Replication)>,
+}
+
+enum Phase {
+    Awake(Arc<Instance>),
+    /// The instance is ending, and the WAL may not have written all that it was given.
+    Quiescing,
+    Quiesced,
+}
+
+impl QuiesceState {
+    /// A group that is quiesced, with these members.
+    pub(super) fn new(membership: StoredMembership) -> Self {
+        Self { phase: Phase::Quiesced, membership: Arc::new(membership), led: None }
+    }
+
+    fn instance(&self) -> Option<Arc<Instance>> {
+        match &self.phase {
+            Phase::Awake(instance) => Some(instance.clone()),
+            Phase::Quiescing | Phase::Quiesced => None,
+        }
+    }
+}
+
+impl Group {
+    /// Whether the group is quiesced. It then has no tasks and no queues, and the next proposal or message
+    /// wakes it.
+    pub fn is_quiesced(&self) -> bool {
+        matches!(self.quiesce_state.lock().phase, Phase::Quiesced)
+    }
+
+    /// If the group is quiescing, waits until it has finished.
+    pub(super) async fn finish_quiescing(&self) {
+        let is_quiescing = matches!(self.quiesce_state.lock().phase, Phase::Quiescing);
+        if is_quiescing {
+            drop(self.transition.lock().await);
+        }
+    }
+
+    /// The instance, if the group is awake. Looking at it does not count as a use.
+    pub(super) fn instance(&self) -> Option<Arc<Instance>> {
+        self.quiesce_state.lock().instance()
+    }
+
+    /// Returns the instance, for which the group is woken if it is quiesced. The call does not suspend if the
+    /// group is awake.
+    ///
+    /// # Errors
+    /// Why the group has ended. One that cannot be woken ends.
+    pub(super) async fn awake(self: &Arc<Self>) -> Result<Arc<Instance>, String> {
+        let instance = match self.instance() {
+            Some(instance) => instance,
+            // In a task, because openraft must start on the group's runtime, and must not be left half started.
+            None => self.runtime.spawn(self.clone().wake()).await.map_err(|e| e.to_string())??,
+        };
+        instance.note_use();
+        Ok(instance)
+    }
+
+    /// Boxed, because the task that this starts may wake the group again.
+    fn wake(self: Arc<Self>) -> BoxFuture<'static, Result<Arc<Instance>, String>> {
+        async move {
+            let _transition = self.transition.lock().await;
+            match (self.instance(), self.why_ended.get()) {
+                (Some(instance), _) => Ok(instance),
+                (None, Some(why)) => Err(why.clone()),
+                (None, None) => {
+                    let started = self.start_instance().await.map_err(|e| e.to_string());
+                    started.inspect_err(|why| self.finish(format!("it could not be woken: {why}")))
+                }
+            }
+        }
+        .boxed()
+    }
+
+    /// Starts an instance on the current runtime, which must be the group's. No other task may be starting or
+    /// ending one.
+    pub(super) async fn start_instance(self: &Arc<Self>) -> io::Result<Arc<Instance>> {
+        let groups = self.groups.upgrade().ok_or_else(|| io::Error::other("the node has stopped"))?;
+        let instance = Arc::new(Instance::start(self, groups.common()).await?);
+        self.quiesce_state.lock().phase = Phase::Awake(instance.clone());
+        groups.note_awake(self.id());
+        self.runtime.spawn(self.clone().quiesce_when_idle(
+            instance.clone(),
+            groups.common().timing,
+            self.log().state().end,
+        ));
+        Ok(instance)
+    }
+
+    /// Runs as long as the instance does. `records` is the number of records that the log had when the instance started.
+    async fn quiesce_when_idle(self: Arc<Self>, instance: Arc<Instance>, timing: Timing, records: u64) {
+        let (mut idle, look) = (Duration::ZERO, timing.election.min(timing.sleep_after));
+        loop {
+            tokio::select! {
+                biased;
+                () = instance.end.cancelled() => return self.finish(instance.why_ended()),
+                // Every node answers its clients from the metadata, which costs little and must follow at once.
+                () = tokio::time::sleep(look), if self.id() != METADATA_GROUP => {}
+            }
+            idle = if instance.take_use() { Duration::ZERO } else { idle + look };
+            // More records may follow. A group that woke for an election or a purge quiesces again soon, so
+            // that few are awake at a time when thousands have such work.
+            let enough = if self.log().state().end == records { timing.election } else { timing.sleep_after };
+            if idle >= enough && self.quiesce(&instance).await {
+                return;
+            }
+        }
+    }
+
+    /// Ends the instance if it has nothing to do, and returns whether it did.
+    async fn quiesce(self: &Arc<Self>, instance: &Arc<Instance>) -> bool {
+        let Some(groups) = self.groups.upgrade() else { return false };
+        let transition = self.transition.lock().await;
+        let before = self.log().state();
+        let led = self.elected().zip(self.replication());
+        let has_purged = before.first_index() >= instance.purges_before.load(Ordering::Relaxed);
+        if !has_purged || !self.has_applied_all() || !self.followers_are_caught_up(led.as_ref(), &groups) {
+            return false;
+        }
+        let membership = Arc::new(self.machine.membership());
+        {
+            let mut quiesce_state = self.quiesce_state.lock();
+            // One is the group's own, and one that of the caller.
+            if Arc::strong_count(instance) > 2 || instance.end.is_cancelled() {
+                return false;
+            }
+            *quiesce_state = QuiesceState { phase: Phase::Quiescing, membership, led };
+        }
+        drop(instance.raft.shutdown().await);
+        if let Err(e) = durable(|done| self.log().settle(done)).await {
+            self.finish(e.to_string());
+            return true;
+        }
+        let after = self.log().state();
+        if (after.vote, after.last) == (before.vote, before.last) {
+            self.quiesce_state.lock().phase = Phase::Quiesced;
+            // The last commit notification may have been dropped with the instance.
+            self.runtime.spawn(self.clone().heartbeat_while_quiesced(groups));
+        } else {
+            // A response has come at the last moment, for example the vote that has won an election.
+            drop(transition);
+            drop(self.clone().wake().await);
+        }
+        true
+    }
+
+    /// Whether every entry of the log is applied, and so committed.
+    pub(super) fn has_applied_all(&self) -> bool {
+        let last = self.log().state().last;
+        last.is_some() && self.machine.applied_id() == last.map(id_from_wal)
+    }
+
+    /// Whether this replica does not lead, or every follower within reach has its whole log. The others get a
+    /// heartbeat when they are back.
+    fn followers_are_caught_up(&self, led: Option<&(u64, Replication)>, groups: &Groups) -> bool {
+        let Some((_, replication)) = led else { return self.elected().is_none() };
+        let liveness = &groups.common().liveness;
+        let last = self.machine.applied();
+        (replication.last, replication.applied) == (last, last)
+            && replication
+                .followers
+                .iter()
+                .all(|f| f.matched == last || !liveness.is_reachable(f.node.broker()))
+    }
+}

@@ -1,0 +1,40 @@
+//! The whole cluster as one node sees it: the metadata, which nodes are alive, who leads, and what every node reports
+//! about itself.
+//!
+//! Data flow: nodes report in [`messages`]. [`ledger`] holds this node's report and tracks its changes, and
+//! [`known`] holds the reports of the others. [`snapshot`] combines everything at one moment, and [`rates`]
+//! compares two moments. [`views`] are the parts of a snapshot that the admin API shows, [`select`] filters,
+//! sorts and pages partitions, [`board`] caches the partitions for dashboards, and [`delta`] is the
+//! difference between two states of a dashboard. [`hour`] holds a node's measurements of the last hour, and
+//! [`since`] tracks when the cluster entered its current state.
+//!
+//! Everything here is pure. Must never: contact a node or read a clock; a snapshot contains all that is
+//! needed.
+
+#![allow(clippy::cast_precision_loss, reason = "rates and shares are shown, not counted with")]
+
+pub mod board;
+pub mod delta;
+pub mod hour;
+pub mod known;
+pub mod ledger;
+pub mod messages;
+pub mod rates;
+#[cfg(any(test, feature = "samples"))]
+pub mod samples;
+pub mod select;
+pub mod since;
+pub mod snapshot;
+pub mod views;
+
+pub use board::Board;
+pub use hour::{Hour, Latencies, Percentiles, Reading};
+pub use known::{Known, NodeReports};
+pub use ledger::{Ledger, Seen};
+pub use messages::{
+    ArchiveReport, CopyReport, DifferenceReport, ExpiringReport, FollowerReport, NodeReport,
+    NodeReportRequest, RaftGroupReport,
+};
+pub use rates::Rates;
+pub use since::Since;
+pub use snapshot::ClusterSnapshot;

@@ -1,0 +1,269 @@
+//! What a node reports about itself and the Raft groups that it leads, as it is sent to other nodes.
+//!
+//! A report covers thousands of partitions, so it is binary and contains no names: the asking node has the metadata.
+//! After a first complete report, only changes are sent.
+//!
+//! Must never: contain an age. An age grows although nothing happens, so it would be a constant change; points in
+//! time are sent instead.
+
+use prost::Message;
+
+/// Which report the asking node has already.
+#[derive(Clone, PartialEq, Eq, Message)]
+pub struct NodeReportRequest {
+    /// The life of the asked node's process that made it; 0: none.
+    #[prost(uint64, tag = "1")]
+    pub life: u64,
+    /// Its version.
+    #[prost(uint64, tag = "2")]
+    pub version: u64,
+    /// Whether the request is only for the node's own data. Older nodes report their groups nevertheless.
+    #[prost(bool, tag = "3")]
+    pub without_groups: bool,
+}
+
+/// The report of one node.
+#[derive(Clone, PartialEq, Message)]
+pub struct NodeReport {
+    /// The node.
+    #[prost(int32, tag = "1")]
+    pub node: i32,
+    /// Its clock, in milliseconds since 1970.
+    #[prost(int64, tag = "2")]
+    pub now_ms: i64,
+    /// Milliseconds since its process started.
+    #[prost(uint64, tag = "3")]
+    pub uptime_ms: u64,
+    /// Resident memory, in bytes.
+    #[prost(uint64, optional, tag = "4")]
+    pub memory: Option<u64>,
+    /// CPU time used since its process started, in microseconds.
+    #[prost(uint64, optional, tag = "5")]
+    pub cpu_us: Option<u64>,
+    /// Size of the WAL's files, in bytes.
+    #[prost(uint64, tag = "6")]
+    pub wal_bytes: u64,
+    /// Free bytes of the file system that the WAL is on.
+    #[prost(uint64, optional, tag = "7")]
+    pub disk_free: Option<u64>,
+    /// Size of that file system, in bytes.
+    #[prost(uint64, optional, tag = "8")]
+    pub disk_total: Option<u64>,
+    /// Bytes of record batches sent to consumers since its process started.
+    #[prost(uint64, optional, tag = "22")]
+    pub bytes_out: Option<u64>,
+    /// Median time from the arrival of a produce request until its response is ready, in microseconds, over
+    /// the last minute; absent if there was no request. The same holds for the next three.
+    #[prost(uint64, optional, tag = "23")]
+    pub produce_p50_us: Option<u64>,
+    /// The 99th percentile of that time.
+    #[prost(uint64, optional, tag = "24")]
+    pub produce_p99_us: Option<u64>,
+    /// 99th percentile of the time from proposal to commit, in groups that the node leads.
+    #[prost(uint64, optional, tag = "25")]
+    pub commit_p99_us: Option<u64>,
+    /// 99th percentile of the duration of a flush to disk. Older nodes report it since their start, under tag 9.
+    #[prost(uint64, optional, tag = "26")]
+    pub fsync_p99_us: Option<u64>,
+    /// Cores that its process may use.
+    #[prost(uint32, optional, tag = "27")]
+    pub cores: Option<u32>,
+    /// Memory of the machine, or the limit of the process's control group if that is lower, in bytes.
+    #[prost(uint64, optional, tag = "28")]
+    pub memory_total: Option<u64>,
+    /// Replicas on the node that are corrupt, or have stopped after an error.
+    #[prost(uint64, tag = "10")]
+    pub damaged: u64,
+    /// Bytes of record batches in all logs on the node, whether it leads them or not.
+    #[prost(uint64, tag = "11")]
+    pub log_bytes: u64,
+    /// When the first certificate of the node's ports expires, in milliseconds since 1970; absent without TLS.
+    #[prost(int64, optional, tag = "13")]
+    pub certificate_expires_ms: Option<i64>,
+    /// Whether the node takes no records because its disk is nearly full.
+    #[prost(bool, tag = "18")]
+    pub refuses_records: bool,
+    /// How far the node archives what it leads; absent if no object store is configured. Tag 19 was another field.
+    #[prost(message, optional, tag = "31")]
+    pub archive: Option<ArchiveReport>,
+    /// Descriptions of the node's ports that are open to other hosts without TLS or authentication, unless
+    /// that is intended.
+    #[prost(string, repeated, tag = "20")]
+    pub open_ports: Vec<String>,
+    /// Whether the node does not serve Kafka clients yet.
+    #[prost(bool, tag = "21")]
+    pub is_starting: bool,
+    /// The consumer groups that the node coordinates and that will soon lose unread records.
+    #[prost(message, repeated, tag = "30")]
+    pub expiring: Vec<ExpiringReport>,
+    /// The Raft groups of the partitions that the node leads in which one transaction has been open for more than
+    /// [`LONG_TRANSACTION`](crate::views::LONG_TRANSACTION).
+    #[prost(uint64, repeated, tag = "32")]
+    pub held_back: Vec<u64>,
+    /// The requests of unsupported APIs and versions that clients sent within
+    /// [`UNSUPPORTED_REPORTED`](crate::views::UNSUPPORTED_REPORTED); each in words.
+    #[prost(string, repeated, tag = "33")]
+    pub unsupported_requests: Vec<String>,
+    /// Whether the node has rejected an offset commit for lack of memory within that time.
+    #[prost(bool, tag = "34")]
+    pub rejects_offsets: bool,
+    /// The Raft groups that the node leads: all of them, or those that changed after version `since`.
+    #[prost(message, repeated, tag = "12")]
+    pub groups: Vec<RaftGroupReport>,
+    /// Distinguishes this life of the node's process from others.
+    #[prost(uint64, tag = "14")]
+    pub life: u64,
+    /// Grows with every change in the report on the groups.
+    #[prost(uint64, tag = "15")]
+    pub version: u64,
+    /// The report contains the changes after this version; 0: it is complete.
+    #[prost(uint64, tag = "16")]
+    pub since: u64,
+    /// The groups that the node ceased to lead after version `since`.
+    #[prost(uint64, repeated, tag = "17")]
+    pub gone: Vec<u64>,
+}
+
+/// The archive as a node sees it.
+#[derive(Clone, PartialEq, Eq, Message)]
+pub struct ArchiveReport {
+    /// The object store, such as `s3 backups`.
+    #[prost(string, tag = "1")]
+    pub store: String,
+    /// When the oldest record was written that the node leads and has not archived yet, in milliseconds since 1970.
+    #[prost(int64, optional, tag = "2")]
+    pub behind_since_ms: Option<i64>,
+    /// What went wrong last; empty if nothing did.
+    #[prost(string, tag = "3")]
+    pub trouble: String,
+    /// Of a standby: all that the followed cluster had archived by then is here, as far as the node leads; in milliseconds since 1970.
+    #[prost(int64, optional, tag = "4")]
+    pub followed_ms: Option<i64>,
+    /// Of a standby: what keeps it from following; empty if nothing does.
+    #[prost(string, tag = "5")]
+    pub follow_trouble: String,
+    /// The names of the objects that identify the store. Nodes with the same store have one in common.
+    #[prost(string, repeated, tag = "6")]
+    pub store_ids: Vec<String>,
+    /// The groups of the partitions that the node leads and of which records are neither in the store nor on the disks.
+    #[prost(uint64, repeated, tag = "7")]
+    pub incomplete: Vec<u64>,
+}
+
+/// Records of a topic that a consumer group has not read and that retention will delete soon, reported by the group's
+/// coordinator.
+#[derive(Clone, PartialEq, Eq, Message)]
+pub struct ExpiringReport {
+    /// The consumer group.
+    #[prost(string, tag = "1")]
+    pub group: String,
+    /// The topic.
+    #[prost(string, tag = "2")]
+    pub topic: String,
+    /// The partitions that contain these records.
+    #[prost(int32, repeated, tag = "3")]
+    pub partitions: Vec<i32>,
+    /// The number of these records.
+    #[prost(int64, tag = "4")]
+    pub records: i64,
+    /// When the first of them will be deleted, in milliseconds since 1970.
+    #[prost(int64, tag = "5")]
+    pub at_ms: i64,
+}
+
+/// A Raft group, reported by its leader.
+#[derive(Clone, PartialEq, Message)]
+pub struct RaftGroupReport {
+    /// The group.
+    #[prost(uint64, tag = "1")]
+    pub group: u64,
+    /// The leader's term.
+    #[prost(uint64, tag = "2")]
+    pub term: u64,
+    /// First index that the log still has.
+    #[prost(uint64, tag = "3")]
+    pub first: u64,
+    /// Last index of the log.
+    #[prost(uint64, tag = "4")]
+    pub last: u64,
+    /// Last index known to be committed.
+    #[prost(uint64, optional, tag = "5")]
+    pub committed: Option<u64>,
+    /// Last index applied.
+    #[prost(uint64, tag = "6")]
+    pub applied: u64,
+    /// The high watermark; 0 for the metadata.
+    #[prost(int64, tag = "7")]
+    pub high_watermark: i64,
+    /// The log start offset; 0 for the metadata.
+    #[prost(int64, tag = "8")]
+    pub log_start: i64,
+    /// Bytes of its record batches.
+    #[prost(uint64, tag = "9")]
+    pub bytes: u64,
+    /// When the snapshot was taken that a replica too far behind gets, in milliseconds since 1970; absent while
+    /// nothing has been purged.
+    #[prost(int64, optional, tag = "12")]
+    pub snapshot_at_ms: Option<i64>,
+    /// All other members.
+    #[prost(message, repeated, tag = "10")]
+    pub followers: Vec<FollowerReport>,
+    /// When all replicas were last read through and were the same, in milliseconds since 1970.
+    #[prost(int64, optional, tag = "13")]
+    pub scrubbed_at_ms: Option<i64>,
+    /// How the replicas differ; absent if no difference is known.
+    #[prost(message, optional, tag = "14")]
+    pub difference: Option<DifferenceReport>,
+    /// Bytes of the record batches that were never compacted; absent if the topic is not.
+    #[prost(uint64, optional, tag = "15")]
+    pub uncompacted_bytes: Option<u64>,
+}
+
+/// Replicas of a group that differ although their checksums are right.
+#[derive(Clone, PartialEq, Eq, Message)]
+pub struct DifferenceReport {
+    /// Where the first entry begins that differs.
+    #[prost(int64, tag = "1")]
+    pub from_offset: i64,
+    /// Where that entry ends.
+    #[prost(int64, tag = "2")]
+    pub end_offset: i64,
+    /// The copies, the most frequent one first.
+    #[prost(message, repeated, tag = "3")]
+    pub copies: Vec<CopyReport>,
+    /// Whether a majority of the replicas has the first copy.
+    #[prost(bool, tag = "4")]
+    pub is_decided: bool,
+}
+
+/// One of the copies, and the nodes that have it.
+#[derive(Clone, PartialEq, Eq, Message)]
+pub struct CopyReport {
+    /// The nodes.
+    #[prost(int32, repeated, tag = "1")]
+    pub nodes: Vec<i32>,
+}
+
+/// A member of a Raft group, reported by the leader.
+#[derive(Clone, PartialEq, Message)]
+pub struct FollowerReport {
+    /// The node.
+    #[prost(int32, tag = "1")]
+    pub node: i32,
+    /// Whether the member is a voter.
+    #[prost(bool, tag = "2")]
+    pub votes: bool,
+    /// The match index: the last index known to be on the member's disk.
+    #[prost(uint64, optional, tag = "3")]
+    pub matched: Option<u64>,
+    /// Bytes of the leader's log after that index.
+    #[prost(uint64, tag = "4")]
+    pub lacks_bytes: u64,
+    /// The leader's uptime, in milliseconds, when it sent the newest message that the member has answered.
+    #[prost(uint64, optional, tag = "7")]
+    pub acked_at_ms: Option<u64>,
+    /// The leader's uptime, in milliseconds, when the member last had the leader's whole log. Absent if the member
+    /// has it at present.
+    #[prost(uint64, optional, tag = "8")]
+    pub caught_up_at_ms: Option<u64>,
+}

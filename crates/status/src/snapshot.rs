@@ -1,0 +1,107 @@
+//! The cluster snapshot: everything that a node knows about the cluster at one moment.
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::sync::Arc;
+use std::time::Duration;
+
+use chronik_config::HealthLimits;
+
+use super::known::{Known, NodeReports};
+use super::messages::RaftGroupReport;
+use super::rates::Rates;
+use chronik_metadata::{BrokerId, GroupId, MetadataImage, TopicDefaults};
+use chronik_raft::liveness::Leadership;
+
+/// The cluster as one node sees it.
+#[derive(Clone)]
+pub struct ClusterSnapshot {
+    /// When it was taken, in milliseconds since 1970.
+    pub taken_at_ms: i64,
+    /// The node that took it.
+    pub me: BrokerId,
+    /// The leader of the metadata group, if there is one.
+    pub leader: Option<BrokerId>,
+    /// The voters of the metadata group.
+    pub metadata_voters: BTreeSet<BrokerId>,
+    /// The metadata image.
+    pub image: Arc<MetadataImage>,
+    /// The defaults for topics without settings of their own.
+    pub defaults: TopicDefaults,
+    /// The limits of free disk space below which the cluster is not healthy.
+    pub limits: HealthLimits,
+    /// The nodes that are alive, as far as this node can tell.
+    pub alive: BTreeSet<BrokerId>,
+    /// What answers at the address of a node but does not belong to the cluster, by node, in words.
+    pub wrong_answers: BTreeMap<BrokerId, String>,
+    /// The leaders of the groups. Groups without a live leader are omitted.
+    pub leaderships: HashMap<GroupId, Leadership>,
+    /// The reports of the nodes that answered.
+    pub reports: NodeReports,
+    /// Registered nodes that did not respond in time.
+    pub missing: Vec<BrokerId>,
+    /// The rates since the previous snapshot.
+    pub rates: Arc<Rates>,
+    /// CPU time that this node used to collect the reports of the others.
+    pub processor_time: Duration,
+}
+
+/// A leader's report on its group.
+#[derive(Debug, Clone, Copy)]
+pub struct LedGroup<'a> {
+    /// The leader.
+    pub by: &'a Known,
+    /// The report.
+    pub group: &'a Arc<RaftGroupReport>,
+}
+
+impl ClusterSnapshot {
+    /// Returns the leaders' reports on all groups, as far as the leaders answered.
+    pub fn groups(&self) -> HashMap<GroupId, LedGroup<'_>> {
+        let mut groups: HashMap<GroupId, LedGroup<'_>> = HashMap::new();
+        for by in self.reports.values() {
+            for (id, group) in &by.groups {
+                // If two nodes believe to lead a group, the one with the later term is right.
+                if groups.get(id).is_none_or(|known| known.group.term < group.term) {
+                    groups.insert(*id, LedGroup { by, group });
+                }
+            }
+        }
+        groups
+    }
+
+    /// Returns the leader's report on one group, if the leader answered.
+    pub fn group(&self, group: GroupId) -> Option<LedGroup<'_>> {
+        let told =
+            self.reports.values().filter_map(|by| Some(LedGroup { by, group: by.groups.get(&group)? }));
+        told.max_by_key(|told| told.group.term)
+    }
+
+    /// Returns the report on a group by the leader in `leaderships`, if that node answered. A report from an earlier
+    /// term is out of date and not returned.
+    pub fn led_group(&self, group: GroupId) -> Option<LedGroup<'_>> {
+        let leadership = self.leaderships.get(&group)?;
+        let by = self.reports.get(&leadership.leader)?;
+        let group = by.groups.get(&group).filter(|told| told.term >= leadership.term)?;
+        Some(LedGroup { by, group })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::samples::{NODES, cluster_snapshot, tell};
+
+    #[test]
+    fn of_two_nodes_that_believe_to_lead_a_group_the_one_of_the_later_term_does() {
+        let mut snapshot = cluster_snapshot();
+        let group = RaftGroupReport::clone(snapshot.reports[&NODES[0]].groups.values().next().unwrap());
+        let later = RaftGroupReport { term: group.term + 1, ..group.clone() };
+        tell(&mut snapshot, NODES[1], |known| drop(known.groups.insert(group.group, Arc::new(later))));
+        for told in [snapshot.group(group.group), snapshot.groups().get(&group.group).copied()] {
+            assert_eq!(
+                told.map(|told| (told.by.node.node, told.group.term)),
+                Some((NODES[1], group.term + 1))
+            );
+        }
+    }
+}

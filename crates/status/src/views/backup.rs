@@ -1,0 +1,143 @@
+//! How far the cluster is archived, and what to do if it is not.
+
+use chronik_admin_types::units::duration;
+use chronik_admin_types::v1::{BackupStatus, Following, NodeBackup, RestoreProgress, Severity};
+
+use super::health::Findings;
+use super::partitions::name;
+use crate::ClusterSnapshot;
+use chronik_metadata::Restoring;
+
+/// Records should be in the archive after this time, in milliseconds. A slow store may take a few rounds.
+const LATE_MS: i64 = 60_000;
+
+/// Returns how far each node has archived what it leads.
+pub fn backup(snapshot: &ClusterSnapshot) -> BackupStatus {
+    let node = |id: &i32| {
+        let archive = snapshot.reports.get(id).and_then(|known| known.node.archive.as_ref());
+        let behind_ms = |since: Option<i64>| since.map_or(0, |since| (snapshot.taken_at_ms - since).max(1));
+        NodeBackup {
+            node_id: *id,
+            store: archive.map(|archive| archive.store.clone()),
+            behind_ms: archive.map(|archive| behind_ms(archive.behind_since_ms)),
+            trouble: archive.map(|archive| archive.trouble.clone()).filter(|trouble| !trouble.is_empty()),
+        }
+    };
+    let nodes: Vec<NodeBackup> = snapshot.image.brokers().keys().map(node).collect();
+    let each: Option<Vec<i64>> = nodes.iter().map(|node| node.behind_ms).collect();
+    BackupStatus {
+        behind_ms: each.and_then(|each| each.into_iter().max()),
+        nodes,
+        restoring: restoring(snapshot),
+        following: following(snapshot),
+    }
+}
+
+fn following(snapshot: &ClusterSnapshot) -> Option<Following> {
+    let cluster = snapshot.image.following()?.to_owned();
+    let followed_ms = |id| snapshot.reports.get(id)?.node.archive.as_ref()?.followed_ms;
+    let all: Option<Vec<i64>> = snapshot.image.brokers().keys().map(followed_ms).collect();
+    let until_ms = all.and_then(|all| all.into_iter().min());
+    let trouble = snapshot.reports.iter().filter_map(|(id, known)| {
+        let told = &known.node.archive.as_ref()?.follow_trouble;
+        (!told.is_empty()).then(|| format!("node {id}: {told}"))
+    });
+    let behind_ms = until_ms.map(|until| (snapshot.taken_at_ms - until).max(0));
+    Some(Following { cluster, behind_ms, trouble: trouble.collect() })
+}
+
+fn restoring(snapshot: &ClusterSnapshot) -> Option<RestoreProgress> {
+    let mut all = RestoreProgress::default();
+    for partition in snapshot.image.topics().flat_map(|topic| &topic.partitions) {
+        let end = snapshot.led_group(partition.group).map_or(0, |told| told.group.high_watermark);
+        // One that follows has what was there at first, and gets what comes.
+        let lacks_some = |from: &&Restoring| !from.follows || end < from.end;
+        let Some(from) = partition.restoring.as_ref().filter(lacks_some) else { continue };
+        all.partitions += 1;
+        all.records += from.end - from.start;
+        all.restored += end.clamp(from.start, from.end) - from.start;
+    }
+    (all.partitions > 0).then_some(all)
+}
+
+/// Adds what keeps records out of the archive, and partitions that wait for records from there.
+pub(super) fn about_the_archive(findings: &mut Findings, snapshot: &ClusterSnapshot) {
+    about_losses(findings, snapshot);
+    let nodes = backup(snapshot).nodes;
+    let is_archived = nodes.iter().any(|node| node.store.is_some());
+    let problem = |node: &NodeBackup| match (&node.store, node.behind_ms, &node.trouble) {
+        (None, ..) if is_archived && snapshot.reports.contains_key(&node.node_id) => {
+            Some("it has no object store, but other nodes do".to_owned())
+        }
+        (_, Some(behind), Some(trouble)) if behind == 0 || behind > LATE_MS => Some(trouble.clone()),
+        (_, Some(behind), None) if behind > LATE_MS => {
+            Some(format!("backup lag is {}", duration(behind.unsigned_abs() / 1000)))
+        }
+        _ => None,
+    };
+    let behind = nodes.iter().filter_map(|node| Some(format!("node {}: {}", node.node_id, problem(node)?)));
+    findings.add(
+        "archive_behind",
+        Severity::Warning,
+        behind.collect(),
+        |n| format!("{n} behind with archiving: retention is paused there until the archive catches up"),
+        "backup status",
+    );
+    let partitions = snapshot.image.topics().flat_map(|topic| {
+        let waits = |from: &Restoring| !from.follows || snapshot.image.following().is_none();
+        let restoring = (0..)
+            .zip(&topic.partitions)
+            .filter(move |(_, partition)| partition.restoring.as_ref().is_some_and(&waits));
+        restoring.map(|(index, _)| name(&topic.name, index))
+    });
+    findings.add(
+        "restoring",
+        Severity::Info,
+        partitions.collect(),
+        |n| format!("{n} being restored from the archive: clients wait until the restore completes"),
+        "backup status",
+    );
+    let followed = snapshot.image.following().map(|cluster| format!("cluster {cluster}"));
+    findings.add(
+        "standby",
+        Severity::Info,
+        followed.into_iter().collect(),
+        |other| format!("this is the standby of {other}: writes are rejected until it is promoted"),
+        "backup status",
+    );
+}
+
+/// Adds the partitions of which the store has lost records, and the nodes that do not use the store of the most nodes.
+fn about_losses(findings: &mut Findings, snapshot: &ClusterSnapshot) {
+    let archives =
+        || snapshot.reports.iter().filter_map(|(id, known)| Some((*id, known.node.archive.as_ref()?)));
+    let incomplete = archives()
+        .flat_map(|(_, archive)| &archive.incomplete)
+        .filter_map(|group| snapshot.image.partition(*group));
+    findings.add(
+        "archive_incomplete",
+        Severity::Critical,
+        incomplete.map(|(topic, index, _)| name(&topic.name, index)).collect(),
+        |n| format!("records of {n} are missing from the object store, which had the only copy: consumers stop at the gap"),
+        "backup verify",
+    );
+    let stores: Vec<_> =
+        archives().map(|(id, archive)| (id, &archive.store_ids)).filter(|(_, ids)| !ids.is_empty()).collect();
+    let is_same = |one: &[String], other: &[String]| one.iter().any(|id| other.contains(id));
+    let usual = stores
+        .iter()
+        .rev()
+        .max_by_key(|(_, one)| stores.iter().filter(|(_, other)| is_same(one, other)).count());
+    let apart = stores.iter().filter(|(_, ids)| usual.is_some_and(|(_, usual)| !is_same(ids, usual)));
+    findings.add(
+        "archive_split",
+        Severity::Critical,
+        apart.map(|(id, _)| format!("node {id}")).collect(),
+        |n| {
+            format!(
+                "the object store of {n} differs from that of the other nodes: no store has a complete backup"
+            )
+        },
+        "backup status",
+    );
+}

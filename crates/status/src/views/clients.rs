@@ -1,0 +1,38 @@
+//! Clients that fail because they send requests that the nodes do not serve, or exceed a limit.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use chronik_admin_types::units::duration;
+use chronik_admin_types::v1::Severity;
+
+use super::health::Findings;
+use crate::ClusterSnapshot;
+
+/// How long health reports an unsupported request after it last came.
+pub const UNSUPPORTED_REPORTED: Duration = Duration::from_mins(5);
+
+pub(super) fn about_clients(findings: &mut Findings, snapshot: &ClusterSnapshot) {
+    let requests: BTreeSet<_> =
+        snapshot.reports.values().flat_map(|known| &known.node.unsupported_requests).collect();
+    let within = duration(UNSUPPORTED_REPORTED.as_secs());
+    findings.add(
+        "unsupported_requests",
+        Severity::Warning,
+        requests.into_iter().cloned().collect(),
+        |_| format!("clients sent unsupported requests in the last {within}: upgrade them, or configure a newer Kafka version"),
+        "health -o wide",
+    );
+    let rejecting = snapshot.reports.iter().filter(|(_, known)| known.node.rejects_offsets);
+    findings.add(
+        "offset_memory_full",
+        Severity::Warning,
+        rejecting.map(|(node, _)| format!("node {node}")).collect(),
+        |n| {
+            format!(
+                "{n} rejected new committed offsets in the last {within}: delete unused groups, or add memory"
+            )
+        },
+        "group list",
+    );
+}

@@ -1,0 +1,406 @@
+//! The health of the cluster: each finding says what is wrong, where, and what to do next.
+
+use std::borrow::Borrow;
+
+use chronik_admin_types::units::{duration, seconds_between};
+use chronik_admin_types::v1::{
+    Finding, HealthReport, NodeView, PartitionState, PartitionView, Severity, Verdict,
+};
+use chronik_admin_types::{NodeState, OperationView};
+use chronik_config::HealthLimits;
+use chronik_util::CommandLine;
+
+use super::backup::about_the_archive;
+use super::clients::about_clients;
+use super::differences::about_differences;
+use super::partitions::name;
+use super::raft::METADATA_NAME;
+use super::transactions::about_transactions;
+use crate::{ClusterSnapshot, ExpiringReport};
+
+/// Objects named in a finding.
+const NAMED: usize = 20;
+/// Clocks that differ by more than this, in milliseconds, make it hard to compare the times of records and events.
+const CLOCK_SKEW_MS: i64 = 2000;
+/// For how long health reports partitions that lost records, in milliseconds.
+const LOSS_TOLD_MS: i64 = 7 * 24 * 60 * 60 * 1000;
+/// Certificates that expire sooner than this, in milliseconds, should be renewed.
+const RENEW_WITHIN_MS: i64 = 14 * 24 * 60 * 60 * 1000;
+
+/// Returns the findings about the cluster, worst first. `nodes` and `partitions` must be views of the same snapshot;
+/// `running` is the running operation.
+pub fn health(
+    snapshot: &ClusterSnapshot,
+    nodes: &[NodeView],
+    partitions: &[impl Borrow<PartitionView>],
+    running: Option<&OperationView>,
+) -> HealthReport {
+    let mut findings = Findings::default();
+    if snapshot.leader.is_none() {
+        findings.add(
+            "no_metadata_leader",
+            Severity::Critical,
+            vec![METADATA_NAME.to_owned()],
+            |_| "no metadata leader: a majority of the nodes must be up and reach each other".to_owned(),
+            "node list",
+        );
+    }
+    about_partitions(&mut findings, partitions);
+    about_differences(&mut findings, snapshot, partitions);
+    about_losses(&mut findings, snapshot, partitions);
+    about_nodes(&mut findings, snapshot, nodes);
+    about_groups(&mut findings, snapshot);
+    about_transactions(&mut findings, snapshot);
+    about_clients(&mut findings, snapshot);
+    if let Some(operation) = running.filter(|op| !op.blocked_on.is_empty()) {
+        let objects = operation.blocked_on.iter().map(|b| b.object.clone()).collect();
+        let next =
+            operation.operation_id.map_or("operation list".into(), |id| format!("operation show {id}"));
+        findings.add(
+            "operation_blocked",
+            Severity::Warning,
+            objects,
+            |n| format!("the running operation waits for {n}"),
+            &next,
+        );
+    }
+    let mut findings = findings.0;
+    name_cause(&mut findings, nodes, partitions);
+    // A lost node comes before the findings that it explains.
+    findings.sort_by_key(|finding| (std::cmp::Reverse(finding.severity), finding.code != LOST_NODE));
+    let verdict = verdict(findings.first().map(|f| f.severity));
+    HealthReport { verdict, since_ms: None, node_id: snapshot.me, findings, scrubbed: None }
+}
+
+/// Returns the verdict that follows from the worst finding.
+pub(crate) fn verdict(worst: Option<Severity>) -> Verdict {
+    match worst {
+        Some(Severity::Critical) => Verdict::Critical,
+        Some(Severity::Warning) => Verdict::Degraded,
+        Some(Severity::Info) | None => Verdict::Healthy,
+    }
+}
+
+/// Whether a finding can only be made with the reports of the nodes, or with the running operation.
+pub(crate) fn is_told_by_nodes(code: &str) -> bool {
+    [
+        "damaged_replicas",
+        "records_refused",
+        "archive_behind",
+        "archive_incomplete",
+        "archive_split",
+        "disk_full",
+        "disk_low",
+        "clock_skew",
+        "certificate_expired",
+        "certificate_expiring",
+        "open_ports",
+        "operation_blocked",
+        "unread_records_expire",
+        "replicas_differ",
+        "long_transactions",
+        "unsupported_requests",
+    ]
+    .contains(&code)
+}
+
+/// The code of the finding that explains findings about partitions.
+const LOST_NODE: &str = "node_down";
+
+/// Adds to the finding about lost nodes how many partitions they affect, and raises its severity to that of the worst
+/// affected partition.
+fn name_cause(findings: &mut [Finding], nodes: &[NodeView], partitions: &[impl Borrow<PartitionView>]) {
+    let lost: Vec<i32> = nodes.iter().filter(|node| !node.alive).map(|node| node.node_id).collect();
+    let is_explained = |p: &&PartitionView| {
+        let lacks = |node: &i32| p.replicas.contains(node) && !p.isr.contains(node);
+        !matches!(p.state, PartitionState::Healthy | PartitionState::Moving) && lost.iter().any(lacks)
+    };
+    let explained = partitions.iter().map(Borrow::borrow).filter(is_explained).count();
+    let of_partitions = ["leaderless_partitions", "under_min_isr_partitions", "under_replicated_partitions"];
+    let worst =
+        findings.iter().filter(|f| of_partitions.contains(&f.code.as_str())).map(|f| f.severity).max();
+    if let Some(cause) = findings.iter_mut().find(|f| f.code == LOST_NODE && explained > 0) {
+        let plural = if explained == 1 { "" } else { "s" };
+        cause.message = format!("{} ({explained} partition{plural} affected)", cause.message);
+        cause.severity = cause.severity.max(worst.unwrap_or(cause.severity));
+    }
+}
+
+#[derive(Default)]
+pub(super) struct Findings(pub(super) Vec<Finding>);
+
+impl Findings {
+    /// Adds a finding, unless `objects` is empty. `message` gets the affected objects in words, such as `node 3` or
+    /// `3 partitions`.
+    pub(super) fn add(
+        &mut self,
+        code: &str,
+        severity: Severity,
+        mut objects: Vec<String>,
+        message: impl FnOnce(&str) -> String,
+        next: &str,
+    ) {
+        if objects.is_empty() {
+            return;
+        }
+        let count = objects.len();
+        let kinds = ["node", "group"];
+        let what = kinds.into_iter().find(|kind| objects[0].starts_with(&format!("{kind} ")));
+        let what = what.unwrap_or("partition");
+        // The object `node 3: 4 replicas` is called `node 3`.
+        let affected = match &*objects {
+            [one] => one.split(": ").next().unwrap_or(one).to_owned(),
+            _ => format!("{count} {what}s"),
+        };
+        objects.truncate(NAMED);
+        self.0.push(Finding {
+            code: code.to_owned(),
+            severity,
+            message: message(&affected),
+            objects,
+            count: count as u64,
+            since_ms: None,
+            next: Some(next.to_owned()),
+        });
+    }
+
+    /// Like [`Self::add`]. `list` is the command that lists the affected objects; if there is only one, the next
+    /// command describes that object instead.
+    fn add_listed(
+        &mut self,
+        code: &str,
+        severity: Severity,
+        objects: Vec<String>,
+        message: impl FnOnce(&str) -> String,
+        list: &str,
+    ) {
+        let next = if let [one] = &*objects { describe(one) } else { list.to_owned() };
+        self.add(code, severity, objects, message, &next);
+    }
+}
+
+/// The command that describes an affected object, such as `orders-3` or `node 2: 3 replicas`.
+pub(super) fn describe(object: &str) -> String {
+    match object.strip_prefix("node ") {
+        Some(node) => format!("node describe {}", node.split(':').next().unwrap_or(node)),
+        None => CommandLine::new("partition describe").operand(object).to_string(),
+    }
+}
+
+fn about_partitions(findings: &mut Findings, partitions: &[impl Borrow<PartitionView>]) {
+    let in_state = |state: PartitionState| {
+        let some = partitions.iter().map(Borrow::borrow).filter(|p: &&PartitionView| p.state == state);
+        some.map(|p| name(&p.topic, p.partition)).collect::<Vec<_>>()
+    };
+    findings.add_listed(
+        "leaderless_partitions",
+        Severity::Critical,
+        in_state(PartitionState::Leaderless),
+        |n| format!("{n} without a leader: unavailable until a majority of the replicas is up"),
+        "partition list --state leaderless",
+    );
+    findings.add_listed(
+        "under_min_isr_partitions",
+        Severity::Critical,
+        in_state(PartitionState::UnderMinIsr),
+        |n| format!("{n} below min.insync.replicas: writes with acks=all are rejected"),
+        "partition list --state under_min_isr",
+    );
+    findings.add_listed(
+        "under_replicated_partitions",
+        Severity::Warning,
+        in_state(PartitionState::UnderReplicated),
+        |n| format!("{n} with an out-of-sync replica"),
+        "partition list --state under_replicated",
+    );
+}
+
+fn about_losses(
+    findings: &mut Findings,
+    snapshot: &ClusterSnapshot,
+    partitions: &[impl Borrow<PartitionView>],
+) {
+    let is_recent = |at_ms: i64| snapshot.taken_at_ms - at_ms < LOSS_TOLD_MS;
+    let metadata = snapshot.image.recovered_from().filter(|(_, at_ms)| is_recent(*at_ms));
+    findings.add(
+        "recovered_metadata",
+        Severity::Info,
+        metadata.iter().map(|(node, _)| format!("node {node}")).collect(),
+        |_| {
+            "the metadata was recovered from one node after losing its quorum: recent changes may be missing"
+                .into()
+        },
+        "topic list",
+    );
+    let is_told = |p: &&PartitionView| p.recovered.as_ref().is_some_and(|r| is_recent(r.at_ms));
+    let recovered: Vec<&PartitionView> = partitions.iter().map(Borrow::borrow).filter(is_told).collect();
+    let next = recovered.first().map(|p| describe(&name(&p.topic, p.partition)));
+    findings.add(
+        "recovered_partitions",
+        Severity::Info,
+        recovered.iter().map(|p| name(&p.topic, p.partition)).collect(),
+        |n| format!("{n} recovered from one replica after the others were lost: acknowledged records may be missing"),
+        &next.unwrap_or_default(),
+    );
+}
+
+fn about_nodes(findings: &mut Findings, snapshot: &ClusterSnapshot, nodes: &[NodeView]) {
+    let members = || nodes.iter().filter(|n| n.state != NodeState::Invited);
+    let down = named(members().filter(|n| !n.alive).collect());
+    findings.add_listed(
+        "node_down",
+        Severity::Warning,
+        down,
+        |n| format!("lost contact with {n}: restart, or remove if permanently lost"),
+        "node list",
+    );
+    let damaged: Vec<String> = snapshot
+        .reports
+        .iter()
+        .filter(|(_, known)| known.node.damaged > 0)
+        .map(|(node, known)| format!("node {node}: {} replicas", known.node.damaged))
+        .collect();
+    findings.add_listed(
+        "damaged_replicas",
+        Severity::Critical,
+        damaged,
+        |n| format!("{n} with replicas that are corrupt or have stopped after an error; see the node's log for details"),
+        "node list",
+    );
+    let refusing = snapshot.reports.iter().filter(|(_, known)| known.node.refuses_records);
+    findings.add(
+        "records_refused",
+        Severity::Critical,
+        refusing.map(|(node, _)| format!("node {node}")).collect(),
+        |n| {
+            format!(
+                "{n} rejecting records because the disk is full: delete topics or records, shorten the \
+                 retention, or enlarge the disk"
+            )
+        },
+        "topic list",
+    );
+    about_the_archive(findings, snapshot);
+    about_disks(findings, snapshot.limits, &members().collect::<Vec<_>>());
+    let skewed = |n: &&NodeView| n.clock_offset_ms.is_some_and(|ms| ms.abs() > CLOCK_SKEW_MS);
+    findings.add(
+        "clock_skew",
+        Severity::Warning,
+        named(members().filter(skewed).collect()),
+        |n| format!("{n} whose clock differs from node {}'s by more than {CLOCK_SKEW_MS} ms", snapshot.me),
+        "doctor",
+    );
+    let expires_within =
+        |n: &NodeView, ms: i64| n.certificate_expires_ms.is_some_and(|at| at < snapshot.taken_at_ms + ms);
+    findings.add(
+        "certificate_expired",
+        Severity::Critical,
+        named(members().filter(|n| expires_within(n, 0)).collect()),
+        |n| format!("{n} with an expired certificate: clients and nodes that check it refuse to connect"),
+        "doctor",
+    );
+    findings.add(
+        "certificate_expiring",
+        Severity::Warning,
+        named(members().filter(|n| expires_within(n, RENEW_WITHIN_MS) && !expires_within(n, 0)).collect()),
+        |n| format!("{n} with a certificate that expires within {} days", RENEW_WITHIN_MS / 86_400_000),
+        "doctor",
+    );
+    let newest =
+        members().map(|n| n.version.as_str()).max_by_key(|v| numbers(v)).unwrap_or_default().to_owned();
+    findings.add_listed(
+        "version_mismatch",
+        Severity::Info,
+        named(members().filter(|n| n.version != newest).collect()),
+        |n| format!("{n} not running the newest version, {newest}"),
+        "node list",
+    );
+    // This need not be a member: the address may only be in the configuration, for a node that has not joined.
+    findings.add(
+        "wrong_answer",
+        Severity::Info,
+        snapshot.wrong_answers.iter().map(|(node, what)| format!("node {node}: {what}")).collect(),
+        |n| format!("{n} whose address is in use by a process that is not part of the cluster"),
+        "node list",
+    );
+    let open = snapshot.reports.iter().filter(|(_, known)| !known.node.open_ports.is_empty());
+    findings.add(
+        "open_ports",
+        Severity::Info,
+        open.map(|(node, known)| format!("node {node}: {}", known.node.open_ports.join(", "))).collect(),
+        |n| format!("{n} with ports open to other hosts without TLS or authentication; if intended, set insecure = true"),
+        "cert create",
+    );
+    let drained: Vec<&NodeView> = members().filter(|n| n.drained).collect();
+    let next = drained.first().map(|n| format!("node undrain {}", n.node_id)).unwrap_or_default();
+    let message = |n: &str| format!("{n} drained: no partition leaders are placed there");
+    findings.add("node_drained", Severity::Info, named(drained), message, &next);
+}
+
+/// Finds consumer groups that will soon lose unread records to retention.
+fn about_groups(findings: &mut Findings, snapshot: &ClusterSnapshot) {
+    let told = snapshot.reports.values().flat_map(|known| &known.node.expiring);
+    let mut expiring: Vec<&ExpiringReport> = told.collect();
+    expiring.sort_by_key(|one| one.at_ms);
+    let Some(first) = expiring.first() else { return };
+    let soon = |at_ms: i64| match seconds_between(snapshot.taken_at_ms, at_ms) / 60 {
+        0 => "now".to_owned(),
+        minutes => format!("in {}", duration(minutes * 60)),
+    };
+    let object = |one: &&ExpiringReport| {
+        let ExpiringReport { group, topic, partitions, records, at_ms } = one;
+        let partitions: Vec<String> = partitions.iter().map(|p| name(topic, *p)).collect();
+        format!("group {group}: {records} records of {} ({})", partitions.join(" and "), soon(*at_ms))
+    };
+    let records: i64 = expiring.iter().map(|one| one.records).sum();
+    findings.add(
+        "unread_records_expire",
+        Severity::Warning,
+        expiring.iter().map(object).collect(),
+        |_| {
+            let by = if let [one] = &*expiring {
+                format!("group {} has", one.group)
+            } else {
+                "groups have".into()
+            };
+            format!(
+                "retention will delete {records} records that {by} not read, the first {}",
+                soon(first.at_ms)
+            )
+        },
+        &CommandLine::new("group describe").operand(&first.group).to_string(),
+    );
+}
+
+fn about_disks(findings: &mut Findings, limits: HealthLimits, members: &[&NodeView]) {
+    let HealthLimits { disk_low_percent, disk_full_percent } = limits;
+    let less = |node: &NodeView, percent: u8| {
+        node.disk_free_bytes
+            .zip(node.disk_total_bytes)
+            .is_some_and(|(free, total)| u128::from(free) * 100 < u128::from(total) * u128::from(percent))
+    };
+    let (full, roomier): (Vec<_>, Vec<_>) = members.iter().copied().partition(|n| less(n, disk_full_percent));
+    findings.add_listed(
+        "disk_full",
+        Severity::Critical,
+        named(full),
+        |n| format!("{n} with less than {disk_full_percent} % of the disk free"),
+        "node list -o wide",
+    );
+    findings.add_listed(
+        "disk_low",
+        Severity::Warning,
+        named(roomier.into_iter().filter(|n| less(n, disk_low_percent)).collect()),
+        |n| format!("{n} with less than {disk_low_percent} % of the disk free"),
+        "node list -o wide",
+    );
+}
+
+fn named(nodes: Vec<&NodeView>) -> Vec<String> {
+    nodes.iter().map(|n| format!("node {}", n.node_id)).collect()
+}
+
+/// The parts of a version, to compare them as numbers.
+fn numbers(version: &str) -> Vec<u64> {
+    version.split(|c: char| !c.is_ascii_digit()).filter_map(|part| part.parse().ok()).collect()
+}

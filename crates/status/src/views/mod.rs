@@ -1,0 +1,25 @@
+//! The views of a [`ClusterSnapshot`](super::Picture) that the admin API returns.
+
+mod backup;
+mod clients;
+mod differences;
+mod health;
+mod nodes;
+mod partitions;
+mod raft;
+mod stopping;
+#[cfg(test)]
+mod tests;
+mod topics;
+mod transactions;
+
+pub use backup::backup;
+pub use clients::UNSUPPORTED_REPORTED;
+pub use health::health;
+pub(super) use health::{is_told_by_nodes, verdict};
+pub use nodes::nodes;
+pub use partitions::{each, forget_ages, partitions, view};
+pub use raft::{METADATA_NAME, is_group, metadata_raft, raft_groups};
+pub use stopping::can_stop;
+pub use topics::{topic_config, topics};
+pub use transactions::LONG_TRANSACTION;

@@ -1,0 +1,76 @@
+//! Views of Raft groups, from the reports of their leaders.
+
+use chronik_admin_types::v1::{Follower, RaftView};
+
+use super::partitions::name_of;
+use crate::messages::{FollowerReport, RaftGroupReport};
+use crate::snapshot::LedGroup;
+use crate::{ClusterSnapshot, Known};
+use chronik_raft::METADATA_GROUP;
+
+/// The name of the metadata group.
+pub const METADATA_NAME: &str = "__metadata";
+
+/// Returns all groups whose leaders answered: the metadata group first, then by topic and number.
+pub fn raft_groups(snapshot: &ClusterSnapshot) -> Vec<RaftView> {
+    let told = snapshot.groups();
+    let mut groups: Vec<(Option<(String, i32)>, RaftView)> = told
+        .iter()
+        .filter_map(|(group, told)| {
+            if *group == METADATA_GROUP {
+                return Some((None, raft_view(METADATA_NAME.to_owned(), *told)));
+            }
+            let (topic, index, _) = snapshot.image.partition(*group)?;
+            let view = raft_view(name_of(snapshot, *group)?, *told);
+            Some((Some((topic.name.clone(), index)), view))
+        })
+        .collect();
+    groups.sort_by(|a, b| a.0.cmp(&b.0));
+    groups.into_iter().map(|(_, view)| view).collect()
+}
+
+/// Returns the metadata group, if its leader answered.
+pub fn metadata_raft(snapshot: &ClusterSnapshot) -> Option<RaftView> {
+    Some(raft_view(METADATA_NAME.to_owned(), snapshot.group(METADATA_GROUP)?))
+}
+
+/// Whether there is a group of that name, with or without a leader.
+pub fn is_group(snapshot: &ClusterSnapshot, name: &str) -> bool {
+    let partition = || {
+        let (topic, index) = name.rsplit_once('-')?;
+        snapshot.image.topic(topic)?.partitions.get(index.parse::<usize>().ok()?)
+    };
+    name == METADATA_NAME || partition().is_some()
+}
+
+pub(super) fn raft_view(name: String, LedGroup { by, group: told }: LedGroup<'_>) -> RaftView {
+    let mut followers: Vec<Follower> = told.followers.iter().map(|f| follower(f, told, by)).collect();
+    followers.sort_by_key(|f| f.node_id);
+    RaftView {
+        name,
+        group: told.group,
+        leader: by.node.node,
+        term: told.term,
+        first_index: told.first,
+        last_index: told.last,
+        committed_index: told.committed,
+        applied_index: told.applied,
+        snapshot_at_ms: told.snapshot_at_ms,
+        snapshot_age_ms: told
+            .snapshot_at_ms
+            .map(|at| u64::try_from(by.node.now_ms.saturating_sub(at)).unwrap_or(0)),
+        followers,
+    }
+}
+
+fn follower(told: &FollowerReport, group: &RaftGroupReport, by: &Known) -> Follower {
+    let next = told.matched.map_or(group.first, |m| m + 1);
+    Follower {
+        node_id: told.node,
+        votes: told.votes,
+        match_index: told.matched,
+        trails_by: (group.last + 1).saturating_sub(next),
+        trails_by_bytes: told.lacks_bytes,
+        acked_ms: told.acked_at_ms.map(|at| by.ago(at)),
+    }
+}

@@ -1,0 +1,320 @@
+//! What operators are shown of a cluster that is well, and of one that is not.
+
+use chronik_admin_types::v1::{PartitionState, Severity, Verdict};
+use std::sync::Arc;
+
+use chronik_config::HealthLimits;
+use chronik_metadata::{Command, MetadataImage, RecoverRequest, Replica};
+
+use super::*;
+use crate::ClusterSnapshot;
+use crate::messages::{CopyReport, DifferenceReport, ExpiringReport, NodeReport, RaftGroupReport};
+use crate::samples::{LAST, cluster_snapshot, groups, tell, without_node_3};
+
+fn states(snapshot: &ClusterSnapshot) -> Vec<PartitionState> {
+    partitions(snapshot).iter().map(|p| p.state).collect()
+}
+
+fn report(snapshot: &ClusterSnapshot) -> chronik_admin_types::v1::HealthReport {
+    health(snapshot, &nodes(snapshot), &partitions(snapshot), None)
+}
+
+fn codes(snapshot: &ClusterSnapshot) -> Vec<String> {
+    report(snapshot).findings.into_iter().map(|f| f.code).collect()
+}
+
+/// Changes a node's report.
+fn told(snapshot: &mut ClusterSnapshot, node: i32, change: impl FnOnce(&mut NodeReport)) {
+    tell(snapshot, node, |known| change(&mut known.node));
+}
+
+#[test]
+fn a_healthy_cluster_has_no_findings() {
+    let snapshot = cluster_snapshot();
+    assert_eq!(states(&snapshot), [PartitionState::Healthy; 3]);
+    let report = report(&snapshot);
+    assert_eq!((report.verdict, report.findings.len()), (Verdict::Healthy, 0));
+}
+
+#[test]
+fn what_answers_in_place_of_a_node_is_told_and_the_cluster_is_healthy_all_the_same() {
+    let mut snapshot = cluster_snapshot();
+    snapshot.wrong_answers.insert(4, "permission denied".into());
+    let report = report(&snapshot);
+    assert_eq!(report.verdict, Verdict::Healthy);
+    assert_eq!(report.findings[0].objects, ["node 4: permission denied"]);
+}
+
+#[test]
+fn a_dead_node_leaves_its_partitions_leaderless_and_the_others_under_replicated() {
+    let snapshot = without_node_3();
+    assert_eq!(
+        states(&snapshot),
+        [PartitionState::UnderReplicated, PartitionState::UnderReplicated, PartitionState::Leaderless]
+    );
+    let report = report(&snapshot);
+    assert_eq!(report.verdict, Verdict::Critical);
+    let found: Vec<_> = report.findings.iter().map(|f| (f.code.as_str(), f.severity, f.count)).collect();
+    assert_eq!(
+        found,
+        [
+            ("node_down", Severity::Critical, 1),
+            ("leaderless_partitions", Severity::Critical, 1),
+            ("under_replicated_partitions", Severity::Warning, 2),
+        ]
+    );
+    assert_eq!(report.findings[0].objects, ["node 3"]);
+    assert!(report.findings[0].message.ends_with(" (3 partitions affected)"), "{:?}", report.findings[0]);
+    assert_eq!(report.findings[1].objects, ["orders-2"]);
+    let next: Vec<_> = report.findings.iter().filter_map(|f| f.next.as_deref()).collect();
+    let one_or_several =
+        ["node describe 3", "partition describe orders-2", "partition list --state under_replicated"];
+    assert_eq!(next, one_or_several);
+}
+
+#[test]
+fn below_min_insync_replicas_is_worse_than_under_replicated() {
+    let mut snapshot = cluster_snapshot();
+    let group = groups(&snapshot.image)[0];
+    snapshot.leaderships.get_mut(&group).unwrap().isr = vec![1];
+    assert_eq!(states(&snapshot)[0], PartitionState::UnderMinIsr);
+    assert_eq!(codes(&snapshot), ["under_min_isr_partitions"]);
+}
+
+#[test]
+fn a_partition_s_numbers_are_its_leader_s() {
+    let view = partitions(&cluster_snapshot()).remove(1);
+    assert_eq!((view.leader, view.leader_epoch, view.isr), (Some(2), Some(3), vec![2, 3, 1]));
+    assert_eq!(
+        (view.high_watermark, view.log_start_offset, view.bytes),
+        (Some(1_000), Some(100), Some(90_000))
+    );
+    assert_eq!((view.max_lag_bytes, view.max_lag_ms), (Some(0), Some(0)));
+}
+
+#[test]
+fn a_follower_that_trails_is_seen_with_entries_bytes_and_time() {
+    let mut snapshot = cluster_snapshot();
+    let group = groups(&snapshot.image)[0];
+    tell(&mut snapshot, 1, |known| {
+        let mut told = RaftGroupReport::clone(&known.groups[&group]);
+        let follower = &mut told.followers[1];
+        (follower.matched, follower.lacks_bytes) = (Some(LAST - 9), 700);
+        follower.caught_up_at_ms = Some(known.node.uptime_ms - 4_000);
+        known.groups.insert(group, told.into());
+    });
+    let view = partitions(&snapshot).remove(0);
+    assert_eq!((view.max_lag_bytes, view.max_lag_ms), (Some(700), Some(4_000)));
+    let raft = view.raft.unwrap();
+    let trails: Vec<_> = raft.followers.iter().map(|f| (f.node_id, f.trails_by)).collect();
+    assert_eq!(trails, [(2, 0), (3, 9)]);
+}
+
+#[test]
+fn a_new_leader_that_has_not_heard_from_a_voter_does_not_know_its_lag() {
+    let mut snapshot = cluster_snapshot();
+    let group = groups(&snapshot.image)[0];
+    tell(&mut snapshot, 1, |known| {
+        let mut told = RaftGroupReport::clone(&known.groups[&group]);
+        (told.followers[1].matched, told.followers[1].lacks_bytes) = (None, 90_000);
+        known.groups.insert(group, told.into());
+    });
+    let view = partitions(&snapshot).remove(0);
+    assert_eq!(view.max_lag_bytes, None);
+    let known: Vec<_> = view.raft.unwrap().followers.iter().map(|f| (f.node_id, f.is_known())).collect();
+    assert_eq!(known, [(2, true), (3, false)]);
+}
+
+#[test]
+fn what_a_deposed_leader_tells_is_not_believed() {
+    let mut snapshot = cluster_snapshot();
+    let group = groups(&snapshot.image)[0];
+    let leadership = snapshot.leaderships.get_mut(&group).unwrap();
+    (leadership.leader, leadership.term) = (2, 4);
+    let view = partitions(&snapshot).remove(0);
+    assert_eq!((view.leader, view.high_watermark), (Some(2), None));
+    assert!(view.raft.is_none());
+}
+
+#[test]
+fn nodes_are_counted_what_they_lead_hold_and_lack() {
+    let snapshot = without_node_3();
+    let counts: Vec<_> = nodes(&snapshot)
+        .iter()
+        .map(|n| {
+            (n.node_id, n.alive, n.leaders, n.replicas, n.preferred, n.out_of_sync, n.wal_bytes.is_some())
+        })
+        .collect();
+    assert_eq!(
+        counts,
+        [(1, true, 1, 3, 1, 1, true), (2, true, 1, 3, 1, 1, true), (3, false, 0, 3, 1, 3, false)]
+    );
+}
+
+#[test]
+fn what_a_node_does_not_tell_is_not_known() {
+    let mut snapshot = cluster_snapshot();
+    Arc::make_mut(&mut snapshot.rates).bytes_out.insert(1, 7.0);
+    told(&mut snapshot, 2, |s| *s = NodeReport { node: 2, ..NodeReport::default() });
+    let numbers = |n: &chronik_admin_types::v1::NodeView| {
+        let latencies = (n.produce_p50_us, n.produce_p99_us, n.commit_p99_us, n.fsync_p99_us);
+        (latencies, n.cores, n.memory_total_bytes, n.bytes_out_per_second)
+    };
+    let nodes = nodes(&snapshot);
+    let known = ((Some(1_100), Some(4_000), Some(3_000), Some(2_000)), Some(4), Some(8 << 30), Some(7.0));
+    assert_eq!(numbers(&nodes[0]), known);
+    assert_eq!(numbers(&nodes[1]), ((None, None, None, None), None, None, None));
+}
+
+#[test]
+fn a_topic_is_as_bad_as_its_worst_partition() {
+    let snapshot = without_node_3();
+    let topic = topics(&snapshot, &partitions(&snapshot)).remove(0);
+    assert_eq!((topic.state, topic.unhealthy_partitions), (PartitionState::Leaderless, 3));
+    assert_eq!((topic.records, topic.bytes), (1_800, 180_000), "of those whose leaders answer");
+    assert!(topic.records_per_second.is_sign_positive(), "nobody reads -0 records a second");
+}
+
+#[test]
+fn settings_say_whether_they_are_the_topic_s_own() {
+    let snapshot = cluster_snapshot();
+    let config = topic_config(snapshot.image.topic("orders").unwrap(), &snapshot.defaults);
+    let origin =
+        |name: &str| config.iter().find(|e| e.name == name).map(|e| (e.value.as_str(), e.origin.as_str()));
+    assert_eq!(origin("retention.ms"), Some(("3600000", "topic")));
+    assert_eq!(origin("min.insync.replicas"), Some(("2", "default")));
+}
+
+#[test]
+fn ages_are_those_of_the_moment_at_which_the_leader_told() {
+    let raft = metadata_raft(&cluster_snapshot()).unwrap();
+    assert_eq!((raft.snapshot_at_ms, raft.snapshot_age_ms), (Some(940_000), Some(60_000)));
+    assert_eq!(raft.followers.iter().map(|f| f.acked_ms).collect::<Vec<_>>(), [Some(10); 2]);
+}
+
+#[test]
+fn raft_groups_begin_with_the_metadata() {
+    let names: Vec<String> = raft_groups(&cluster_snapshot()).into_iter().map(|g| g.name).collect();
+    assert_eq!(names, ["__metadata", "orders-0", "orders-1", "orders-2"]);
+}
+
+#[test]
+fn disks_clocks_damage_and_the_metadata_are_looked_at() {
+    let with = |change: &dyn Fn(&mut ClusterSnapshot)| {
+        let mut snapshot = cluster_snapshot();
+        change(&mut snapshot);
+        codes(&snapshot)
+    };
+    assert_eq!(with(&|p| told(p, 2, |s| s.disk_free = Some(10 << 30))), ["disk_low"]);
+    assert_eq!(with(&|p| told(p, 2, |s| s.disk_free = Some(1 << 30))), ["disk_full"]);
+    assert_eq!(with(&|p| told(p, 2, |s| s.damaged = 3)), ["damaged_replicas"]);
+    assert_eq!(with(&|p| told(p, 2, |s| s.refuses_records = true)), ["records_refused"]);
+    assert_eq!(
+        with(&|p| told(p, 2, |s| s.open_ports = vec!["Kafka at 0.0.0.0:9092".into()])),
+        ["open_ports"]
+    );
+    let at = |days: i64| Some(cluster_snapshot().taken_at_ms + days * 86_400_000);
+    assert_eq!(with(&|p| told(p, 2, |s| s.certificate_expires_ms = at(15))), [""; 0]);
+    assert_eq!(with(&|p| told(p, 2, |s| s.certificate_expires_ms = at(13))), ["certificate_expiring"]);
+    assert_eq!(with(&|p| told(p, 2, |s| s.certificate_expires_ms = at(-1))), ["certificate_expired"]);
+    let never = HealthLimits { disk_low_percent: 0, disk_full_percent: 0 };
+    let full_and_not_minded = |p: &mut ClusterSnapshot| {
+        told(p, 2, |s| s.disk_free = Some(0));
+        p.limits = never;
+    };
+    assert_eq!(with(&full_and_not_minded), [""; 0]);
+    assert_eq!(with(&|p| tell(p, 2, |known| known.clock_offset_ms = -5_000)), ["clock_skew"]);
+    assert_eq!(with(&|p| p.leader = None), ["no_metadata_leader"]);
+}
+
+#[test]
+fn groups_that_lose_what_they_have_not_read_are_told_and_when() {
+    let mut snapshot = cluster_snapshot();
+    let in_minutes = |minutes: i64| snapshot.taken_at_ms + minutes * 60_000;
+    let expiring = |group: &str, records, at_ms| ExpiringReport {
+        group: group.into(),
+        topic: "orders".into(),
+        partitions: vec![0, 2],
+        records,
+        at_ms,
+    };
+    let (billing, audit) = (expiring("billing", 6005, in_minutes(40)), expiring("audit", 5, in_minutes(-1)));
+    told(&mut snapshot, 2, |s| s.expiring = vec![billing]);
+    let finding = report(&snapshot).findings.remove(0);
+    assert_eq!((finding.code.as_str(), finding.severity), ("unread_records_expire", Severity::Warning));
+    assert_eq!(
+        finding.message,
+        "retention will delete 6005 records that group billing has not read, the first in 40 min"
+    );
+    assert_eq!(finding.objects, ["group billing: 6005 records of orders-0 and orders-2 (in 40 min)"]);
+    told(&mut snapshot, 3, |s| s.expiring = vec![audit]);
+    let finding = report(&snapshot).findings.remove(0);
+    assert_eq!(
+        finding.message,
+        "retention will delete 6010 records that groups have not read, the first now"
+    );
+    assert_eq!((finding.count, finding.next.as_deref()), (2, Some("group describe audit")));
+}
+
+#[test]
+fn what_was_recovered_with_a_loss_is_told_for_a_week() {
+    let mut snapshot = cluster_snapshot();
+    let mut image = MetadataImage::clone(&snapshot.image);
+    let group = groups(&image)[0];
+    let (copy, end_offset) = (Replica { broker: 1, incarnation: 1 }, 1_204);
+    let left =
+        vec![RecoverRequest { group, copy, end_offset, replicas: vec![1], damaged: vec![], restoring: None }];
+    let lost = [2, 3].map(|id| image.broker(id).unwrap().directory_id).into();
+    let (metadata_from, now_ms) = (Some(1), snapshot.taken_at_ms);
+    image.apply(Command::Recover { lost, partitions: left, metadata_from, now_ms }).unwrap();
+    snapshot.image = Arc::new(image);
+
+    let recovered = partitions(&snapshot)[0].recovered.clone().unwrap();
+    assert_eq!((recovered.from, recovered.end_offset), (1, 1_204));
+    let finding = report(&snapshot).findings.into_iter().find(|f| f.code == "recovered_partitions").unwrap();
+    assert_eq!(
+        (finding.objects, finding.next.as_deref()),
+        (vec!["orders-0".to_owned()], Some("partition describe orders-0"))
+    );
+    assert!(codes(&snapshot).contains(&"recovered_metadata".to_owned()));
+    snapshot.taken_at_ms += 8 * 24 * 60 * 60 * 1000;
+    assert!(!codes(&snapshot).iter().any(|code| code.contains("recovered")));
+}
+
+#[test]
+fn replicas_that_differ_are_an_alarm_until_a_majority_or_an_operator_decides() {
+    let differing = |copies: &[&[i32]], is_decided| {
+        let mut snapshot = cluster_snapshot();
+        let group = groups(&snapshot.image)[0];
+        tell(&mut snapshot, 1, |known| {
+            let copies = copies.iter().map(|nodes| CopyReport { nodes: nodes.to_vec() }).collect();
+            let difference = DifferenceReport { from_offset: 7, end_offset: 9, copies, is_decided };
+            let told = RaftGroupReport::clone(&known.groups[&group]);
+            known.groups.insert(group, RaftGroupReport { difference: Some(difference), ..told }.into());
+        });
+        let finding = report(&snapshot).findings.remove(0);
+        assert_eq!(
+            (finding.code.as_str(), finding.next.as_deref()),
+            ("replicas_differ", Some("partition describe orders-0"))
+        );
+        (finding.severity, finding.objects)
+    };
+    let all = ["orders-0: node 1, node 2, node 3 all differ".to_owned()];
+    assert_eq!(differing(&[&[1], &[2], &[3]], false), (Severity::Critical, all.to_vec()));
+    let one = ["orders-0: node 2 differs from nodes 1 and 3".to_owned()];
+    assert_eq!(differing(&[&[1, 3], &[2]], true), (Severity::Warning, one.to_vec()));
+}
+
+#[test]
+fn a_partition_that_a_transaction_holds_back_is_named_once_unless_it_is_deleted() {
+    let mut snapshot = cluster_snapshot();
+    let group = snapshot.image.topic("orders").unwrap().partitions[0].group;
+    for node in [1, 2] {
+        tell(&mut snapshot, node, |known| known.node.held_back = vec![group, u64::MAX]);
+    }
+    let report = health(&snapshot, &nodes(&snapshot), &partitions(&snapshot), None);
+    let finding = &report.findings[0];
+    assert_eq!((finding.code.as_str(), finding.severity), ("long_transactions", Severity::Warning));
+    assert_eq!(finding.objects, ["orders-0"]);
+    assert_eq!(finding.next.as_deref(), Some("transaction list"));
+}

@@ -1,0 +1,51 @@
+//! Runs long computations, and whatever waits for a disk, on threads that serve no requests. In a simulation the current thread
+//! does that work.
+
+use std::time::Duration;
+
+use rustix::time::{ClockId, clock_gettime};
+
+use super::clock;
+
+/// Runs `work` on such a thread. Returns `None` if `work` did not finish: it has panicked, or the process is ending.
+pub async fn run<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Option<T> {
+    if clock::is_simulated() {
+        return Some(work());
+    }
+    tokio::task::spawn_blocking(work).await.ok()
+}
+
+/// Like [`run`]. Also returns the CPU time that `work` took, which is zero in a simulation.
+pub async fn compute<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Option<(T, Duration)> {
+    let counted = move || {
+        let before = processor_time();
+        let done = work();
+        (done, processor_time().saturating_sub(before))
+    };
+    run(counted).await
+}
+
+/// Returns the CPU time that the current thread has taken so far.
+pub fn processor_time() -> Duration {
+    if clock::is_simulated() {
+        return Duration::ZERO;
+    }
+    let time = clock_gettime(ClockId::ThreadCPUTime);
+    Duration::new(time.tv_sec.unsigned_abs(), u32::try_from(time.tv_nsec).unwrap_or(0))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn only_work_is_counted_and_not_waiting() {
+        let (begun, wait) = (std::time::Instant::now(), Duration::from_millis(50));
+        let (done, took) = compute(move || std::thread::sleep(wait)).await.unwrap();
+        assert_eq!(done, ());
+        assert!(took < wait && begun.elapsed() >= wait, "{took:?}");
+        let busy = || (0..5_000_000_u64).fold(0, |sum, n| std::hint::black_box(sum ^ n));
+        let (_, took) = compute(busy).await.unwrap();
+        assert!(took > Duration::ZERO);
+    }
+}

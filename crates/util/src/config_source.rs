@@ -1,0 +1,17 @@
+//! The source of a configuration value, numbered as in `DescribeConfigs`.
+
+/// Where a configuration value comes from (KIP-226).
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[repr(i8)]
+pub enum ConfigSource {
+    /// Set on the topic.
+    Topic = 1,
+    /// Set at run time on one broker.
+    DynamicBroker = 2,
+    /// Set at run time for all brokers.
+    DynamicDefaultBroker = 3,
+    /// From the configuration file, the environment or a flag.
+    StaticBroker = 4,
+    /// Built in.
+    Default = 5,
+}

@@ -1,0 +1,24 @@
+//! Small types and functions that most other crates use. This crate depends on none of them.
+
+pub mod blocking;
+pub mod clock;
+mod command_line;
+mod config_source;
+mod host_port;
+mod latency;
+pub mod screen;
+mod suggest;
+mod topic_name;
+mod versions;
+
+/// The name of the Kafka listener that every node has, at `bind.kafka`.
+pub const DEFAULT_LISTENER: &str = "default";
+
+pub use clock::now_ms;
+pub use command_line::CommandLine;
+pub use config_source::ConfigSource;
+pub use host_port::{HostPort, HostPortError};
+pub use latency::{Latency, LatencyHistogram};
+pub use suggest::nearest;
+pub use topic_name::{MAX_TOPIC_NAME, validate_topic_name};
+pub use versions::VersionRange;

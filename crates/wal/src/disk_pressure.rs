@@ -1,0 +1,211 @@
+//! Disk pressure: classifies the free space on the WAL's disk, and so decides what may still be written.
+//!
+//! A node must survive a full disk, so it rejects records in stages. First the node accepts no more records
+//! from producers, but still follows leaders on other nodes, which have not learned of the shortage yet. Then
+//! it accepts no records at all. What is left is the *reserve*: for votes, for the metadata, and for new log
+//! start offsets and removals of logs, which free space again.
+//!
+//! No other process can take most of the reserve: it is the rest of the file that is being written, and the
+//! whole next file, both of them allocated. The remainder is for copies of the live entries in a mostly dead
+//! file, so that the file can be deleted.
+//!
+//! Must never: reject anything itself. The WAL writes what it is given; callers check the level before they
+//! append records.
+
+use std::io;
+use std::path::Path;
+use std::sync::atomic::{AtomicU8, Ordering::Relaxed};
+
+use parking_lot::Mutex;
+
+use super::disk::Disk;
+
+/// The size of the reserve, in WAL files.
+const RESERVED_FILES: u64 = 3;
+/// The number of bytes that leaders may still send before they learn that this node accepts no more.
+const IN_FLIGHT_BYTES: u64 = 32 << 20;
+/// A WAL file takes at most one part in this many of the disk, so that the reserve is small on a small disk.
+const FILES_ON_DISK: u64 = 32;
+
+/// The level of free disk space.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub enum DiskSpaceLevel {
+    /// There is enough space for all writes.
+    #[default]
+    Ample,
+    /// There is space for records that leaders on other nodes have accepted, but not for records from
+    /// producers.
+    Low,
+    /// There is no space for records: only the reserve is left.
+    Full,
+}
+
+/// The numbers of free bytes below which the level is [`DiskSpaceLevel::Low`] and [`DiskSpaceLevel::Full`].
+#[derive(Clone, Copy, Debug)]
+struct Limits {
+    low: u64,
+    full: u64,
+}
+
+impl Limits {
+    fn for_files_of(size: u64) -> Self {
+        let full = RESERVED_FILES * size;
+        Self { low: full + IN_FLIGHT_BYTES.max(size / 2), full }
+    }
+
+    /// Returns the level for `free` bytes. The level improves only when `free` exceeds the limit by a margin,
+    /// so that it does not flap.
+    fn judge(self, before: DiskSpaceLevel, free: u64) -> DiskSpaceLevel {
+        let margin = (self.low - self.full) / 2;
+        let within = |limit, room| free < limit + if before >= room { margin } else { 0 };
+        match () {
+            () if within(self.full, DiskSpaceLevel::Full) => DiskSpaceLevel::Full,
+            () if within(self.low, DiskSpaceLevel::Low) => DiskSpaceLevel::Low,
+            () => DiskSpaceLevel::Ample,
+        }
+    }
+}
+
+/// The numbers of bytes that can still be written.
+#[derive(Debug, Default)]
+struct Free {
+    /// On the file system, at the last check; `None` before the first.
+    disk: Option<u64>,
+    /// In the next file.
+    next: u64,
+    /// In the file that is being written.
+    tail: u64,
+}
+
+/// The current level. The writer and the preallocator update it, and any thread may read it.
+#[derive(Debug)]
+pub struct Gauge {
+    limits: Limits,
+    free: Mutex<Free>,
+    room: AtomicU8,
+}
+
+impl Gauge {
+    /// Returns the gauge of a WAL with files of `size` bytes.
+    pub fn new(size: u64) -> Self {
+        Self { limits: Limits::for_files_of(size), free: Mutex::default(), room: AtomicU8::new(0) }
+    }
+
+    /// The current level.
+    pub fn room(&self) -> DiskSpaceLevel {
+        match self.room.load(Relaxed) {
+            0 => DiskSpaceLevel::Ample,
+            1 => DiskSpaceLevel::Low,
+            _ => DiskSpaceLevel::Full,
+        }
+    }
+
+    /// Sets the number of bytes that are left in the file that is being written.
+    pub fn tail(&self, left: u64) {
+        self.update(|free| free.tail = left);
+    }
+
+    /// Must be called when the next file, with `left` free bytes, has become the one that is being written.
+    pub fn next_taken(&self, left: u64) {
+        self.update(|free| (free.next, free.tail) = (0, left));
+    }
+
+    /// Queries the file system of `dir` for its free space; `next` bytes are allocated for the next file.
+    /// With `allocation_failed` the free space counts as 0: the file system had no space for a file, whatever
+    /// it reports, because a quota or its inodes are used up.
+    pub fn look(&self, disk: &dyn Disk, dir: &Path, next: u64, allocation_failed: bool) {
+        if let Ok(left) = if allocation_failed { Ok(0) } else { free(disk, dir) } {
+            self.update(|free| (free.disk, free.next) = (Some(left), next));
+        }
+    }
+
+    fn update(&self, change: impl FnOnce(&mut Free)) {
+        let mut free = self.free.lock();
+        change(&mut free);
+        let Some(disk) = free.disk else { return };
+        let (before, left) = (self.room(), disk.saturating_add(free.next).saturating_add(free.tail));
+        let room = self.limits.judge(before, left);
+        self.room.store(room as u8, Relaxed);
+        drop(free);
+        match room {
+            _ if room == before => {}
+            DiskSpaceLevel::Ample => tracing::info!(left, "WAL: the disk has room again: accepting records"),
+            DiskSpaceLevel::Low => tracing::warn!(
+                left,
+                "WAL: the disk is nearly full: rejecting produce requests until space is freed"
+            ),
+            DiskSpaceLevel::Full => {
+                tracing::warn!(left, "WAL: the disk is full but for the reserve: rejecting all records");
+            }
+        }
+    }
+}
+
+/// Bytes that are free on the disk of `dir`.
+pub fn free(disk: &dyn Disk, dir: &Path) -> io::Result<u64> {
+    disk.space(dir).map(|space| space.free)
+}
+
+/// Returns the size of WAL files in `dir` if `wanted` bytes are configured: less on a small disk.
+pub fn file_size(disk: &dyn Disk, dir: &Path, wanted: u64) -> u64 {
+    disk.space(dir).map_or(wanted, |space| wanted.min(space.total / FILES_ON_DISK))
+}
+
+/// Whether an operation failed because the disk, or the share of it that this user may take, is full.
+pub fn is_out_of_space(error: &io::Error) -> bool {
+    matches!(error.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const MIB: u64 = 1 << 20;
+
+    /// The successive levels for these amounts of free MiB, with files of 4 MiB.
+    fn judged<const N: usize>(free: [u64; N]) -> [DiskSpaceLevel; N] {
+        let limits = Limits::for_files_of(4 * MIB);
+        let mut room = DiskSpaceLevel::Ample;
+        free.map(|free| {
+            room = limits.judge(room, free * MIB);
+            room
+        })
+    }
+
+    #[test]
+    fn producers_are_refused_before_leaders_are_and_both_before_the_reserve_is_touched() {
+        assert_eq!(judged([100, 44, 43, 12, 11, 0]), {
+            use DiskSpaceLevel::{Ample, Full, Low};
+            [Ample, Ample, Low, Low, Full, Full]
+        });
+    }
+
+    #[test]
+    fn there_is_space_again_only_when_it_is_clearly_more() {
+        use DiskSpaceLevel::{Ample, Full, Low};
+        assert_eq!(judged([43, 44, 59, 60, 44]), [Low, Low, Low, Ample, Ample]);
+        assert_eq!(judged([11, 12, 27, 28, 60]), [Full, Full, Full, Low, Ample]);
+        assert_eq!(judged([11, 60]), [Full, Ample]);
+    }
+
+    #[test]
+    fn larger_files_keep_more_in_reserve() {
+        let limits = Limits::for_files_of(256 * MIB);
+        assert_eq!((limits.low, limits.full), (896 * MIB, 768 * MIB));
+    }
+
+    #[test]
+    fn what_is_allocated_counts_as_free_and_moves_from_file_to_file() {
+        let gauge = Gauge::new(MIB);
+        gauge.tail(0);
+        assert_eq!(gauge.room(), DiskSpaceLevel::Ample, "nothing is known yet");
+        gauge.update(|free| free.disk = Some(0));
+        assert_eq!(gauge.room(), DiskSpaceLevel::Full);
+        gauge.update(|free| free.next = 100 * MIB);
+        assert_eq!(gauge.room(), DiskSpaceLevel::Ample);
+        gauge.next_taken(100 * MIB);
+        assert_eq!(gauge.room(), DiskSpaceLevel::Ample);
+        gauge.tail(MIB);
+        assert_eq!(gauge.room(), DiskSpaceLevel::Full);
+    }
+}

@@ -1,0 +1,132 @@
+//! A WAL without threads works only in calls to `Wal::step`, with any disk and any clock.
+
+use std::path::Path;
+use std::sync::{Arc, Mutex, mpsc};
+use std::time::{Duration, Instant};
+
+use super::support::*;
+use crate::disk::MemoryDisk;
+use crate::file::PAGE;
+use crate::frame::FrameType;
+use crate::scan::{Found, Scanner};
+use crate::{Clock, GroupLog, Options, Threads, Wal, WalError};
+
+/// Options for a WAL without threads, and its disk.
+fn manual_steps() -> (Options, MemoryDisk) {
+    let disk = MemoryDisk::default();
+    (Options { disk: Arc::new(disk.clone()), threads: Threads::None, ..tiny() }, disk)
+}
+
+fn open(options: &Options) -> Wal {
+    let (wal, recovered) = Wal::open(Path::new("/wal"), options.clone()).unwrap();
+    assert_eq!(recovered.corruptions, []);
+    wal
+}
+
+/// Appends an entry. The receiver gets true when the entry is durable, and false if that fails.
+fn begin_append(log: &GroupLog) -> mpsc::Receiver<bool> {
+    let (tell, told) = mpsc::channel();
+    // Some tests drop the receiver.
+    let done = Box::new(move |result: std::io::Result<()>| {
+        let _ = tell.send(result.is_ok());
+    });
+    log.append(vec![entry(1, log.state().next_index(), 1, &[1; 5000])], done).unwrap();
+    told
+}
+
+#[test]
+fn nothing_is_done_before_a_step_and_all_when_the_wal_is_closed() {
+    let (options, _) = manual_steps();
+    let wal = open(&options);
+    assert!(matches!(Wal::open(Path::new("/wal"), options.clone()), Err(WalError::Locked { .. })));
+    let log = wal.group(1);
+    for _ in 0..30 {
+        let told = begin_append(&log);
+        assert!(told.try_recv().is_err());
+        while wal.step() {}
+        assert_eq!(told.try_recv(), Ok(true));
+    }
+    assert!(wal.stats().files > 1);
+    log.purge(id(1, 28), 29, Box::new(|_| {})).unwrap();
+    while wal.step() {}
+    assert_eq!(wal.stats().files, 1, "space was given back as well");
+    let told = begin_append(&log);
+    wal.close().unwrap();
+    assert_eq!(told.try_recv(), Ok(true));
+    assert!(!wal.step());
+    let expected = everything(&wal);
+    drop((log, wal));
+    assert_eq!(everything(&open(&options)), expected);
+}
+
+struct Stopped(Mutex<Instant>);
+
+impl Clock for Stopped {
+    fn now(&self) -> Instant {
+        *self.0.lock().unwrap()
+    }
+
+    fn sleep(&self, time: Duration) {
+        *self.0.lock().unwrap() += time;
+    }
+}
+
+#[test]
+fn the_log_rests_by_the_clock_that_it_is_given() {
+    let clock = Arc::new(Stopped(Mutex::new(Instant::now())));
+    let quiet = Duration::from_hours(1);
+    let wal = open(&Options { clock: clock.clone(), quiet, ..manual_steps().0 });
+    let last_frame = || {
+        let file = wal.inner.shared.file(wal.tail_file()).unwrap();
+        let mut scanner = Scanner::new(&file);
+        let next = || match scanner.next().unwrap() {
+            Found::Frame { header, .. } => Some(header.frame),
+            _ => None,
+        };
+        std::iter::from_fn(next).last()
+    };
+    begin_append(&wal.group(1));
+    while wal.step() {}
+    assert_eq!(last_frame(), Some(FrameType::Entry));
+    clock.sleep(quiet);
+    assert!(!wal.step());
+    assert_eq!(last_frame(), Some(FrameType::Synced));
+}
+
+#[test]
+fn after_a_failed_fsync_nothing_is_acknowledged() {
+    let (tell, told) = mpsc::channel();
+    let on_fatal = Arc::new(move |message: &str| tell.send(message.to_owned()).unwrap());
+    let (options, disk) = manual_steps();
+    let wal = open(&Options { on_fatal, ..options });
+    let log = wal.group(1);
+    begin_append(&log);
+    while wal.step() {}
+    // The disk still takes the write, but not the fsync.
+    disk.fail_after(1);
+    let answer = begin_append(&log);
+    assert!(!wal.step());
+    assert_eq!(answer.try_recv(), Ok(false));
+    assert!(told.try_recv().unwrap().contains("the disk has failed"));
+    assert!(matches!(log.append(vec![entry(1, 2, 1, b"")], Box::new(|_| {})), Err(WalError::Closed)));
+    assert!(matches!(wal.close(), Err(WalError::Closed)));
+}
+
+#[test]
+fn what_a_failed_flush_was_to_write_is_cut_off() {
+    let (mut options, disk) = manual_steps();
+    options.on_fatal = Arc::new(|_| {});
+    let wal = open(&options);
+    let log = wal.group(1);
+    begin_append(&log);
+    while wal.step() {}
+    let durable = contents(&log);
+    let tail = wal.inner.shared.files.read().last_key_value().unwrap().1.clone();
+    let written = tail.written_end(0).unwrap();
+    disk.fail_next_sync();
+    let answer = begin_append(&log);
+    assert!(!wal.step());
+    assert_eq!(answer.try_recv(), Ok(false));
+    assert_eq!(tail.len(), written.next_multiple_of(PAGE));
+    assert_eq!(contents(&open(&Options { disk: Arc::new(disk.kill()), ..options }).group(1)), durable);
+}
