@@ -16,11 +16,12 @@ import pytest
 import s3
 import wire
 from cluster import Cluster, Node, until
-from primitives import string
+from primitives import compact_array, compact_string, string
 from security import Authority
 
 OFFSET_COMMIT, FIND_COORDINATOR, DELETE_RECORDS, DELETE_TOPICS = 8, 10, 21, 20
-INVALID_COMMIT_OFFSET_SIZE = 28
+CREATE_TOPICS, ALTER_USER_SCRAM_CREDENTIALS = 19, 51
+INVALID_COMMIT_OFFSET_SIZE, POLICY_VIOLATION = 28, 44
 
 
 def limited(*limits):
@@ -95,6 +96,21 @@ def test_health_reports_a_node_whose_offsets_use_all_their_memory():
             assert INVALID_COMMIT_OFFSET_SIZE in codes
             assert commit(connection, "first", "orders") == 0
         until(lambda: "offset_memory_full" in node.ctl("health").stdout, "health reports it")
+
+
+def test_a_request_with_too_many_topics_or_users_is_rejected_whole(alone):
+    names = [f"many{number}" for number in range(10_001)]
+    with wire.Connection(alone.address) as connection:
+        topics = [string(name) + struct.pack(">ih", 1, 1) + array([]) + array([]) for name in names]
+        response = connection.call(CREATE_TOPICS, 2, array(topics) + struct.pack(">i?", 10_000, False))
+        assert (response.i32(), response.i32()) == (0, len(names))
+        assert {(response.string(), response.i16(), response.string())[1] for _ in names} == {POLICY_VIOLATION}
+
+        credential = struct.pack(">bi", 1, 4096) + compact_string("salt") + compact_string("p" * 32) + b"\0"
+        users = compact_array([compact_string(name) + credential for name in names])
+        response = connection.call(ALTER_USER_SCRAM_CREDENTIALS, 0, compact_array([]) + users + b"\0", flexible=True)
+        assert (response.i32(), response.uvarint() - 1) == (0, len(names))
+        assert (response.compact_string(), response.i16()) == ("many0", POLICY_VIOLATION)
 
 
 @pytest.mark.parametrize("group", ["..", ".", "", "-", "--admin=elsewhere", "a b/c?d#e"])

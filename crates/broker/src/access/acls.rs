@@ -8,7 +8,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use chronik_acl::{Authorizer, Binding, Filter, Settings};
+use chronik_acl::{Authorizer, Binding, Filter, FilterIndex, Settings};
 use chronik_common::blocking;
 use chronik_common::config::AclConfig;
 use parking_lot::{Mutex, RwLock};
@@ -204,17 +204,12 @@ fn select(image: &MetadataImage, filters: &[Filter]) -> Result<Vec<Vec<Binding>>
     if filters.len() > MAX_CHANGES {
         return Err(too_many());
     }
+    let index = FilterIndex::new(image.acls().iter());
     let mut remaining = MAX_CHANGES;
     let mut selected = Vec::with_capacity(filters.len());
     for filter in filters {
         // Taking one more than the limit shows whether there are too many.
-        let matches: Vec<Binding> = image
-            .acls()
-            .iter()
-            .filter(|binding| filter.matches(binding))
-            .take(remaining + 1)
-            .cloned()
-            .collect();
+        let matches: Vec<Binding> = index.select(filter).take(remaining + 1).cloned().collect();
         remaining = remaining.checked_sub(matches.len()).ok_or_else(too_many)?;
         selected.push(matches);
     }

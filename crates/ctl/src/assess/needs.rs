@@ -48,7 +48,7 @@ mod tests {
         let guide = include_str!("../../../../docs/deployment.md");
         for figure in [
             format!("| memory of a node without topics | {} MB |", NODE / 1_000_000),
-            format!("| {} kB while it sleeps;", REPLICA[0] / 1000),
+            format!("| {} kB while quiesced, as a planning figure;", REPLICA[0] / 1000),
             format!("up to {} kB as long as it gets records", REPLICA[1] / 1000),
             format!("| 1.{:02} to ", DISK_PERCENT[0] - 100),
             format!("; 1.{:02} with records of 100 bytes", DISK_PERCENT[1] - 100),

@@ -18,7 +18,7 @@ use super::{
         rights::Rights,
         session::Session,
     },
-    Pending, failed, later, next_result, now,
+    Pending, check_count, failed, later, next_result, now,
 };
 
 /// The error message while access control lists are not applied.
@@ -33,6 +33,10 @@ pub(super) fn start<B: Backend>(
     if !rights.are_limited() {
         let disabled = || respond(Err(Failure::new(ResponseError::SecurityDisabled, NO_AUTHORIZER)));
         let results = request.creations.iter().map(|_| disabled()).collect();
+        return now(Response::encode(envelope, &CreateAclsResponse::default().with_results(results)));
+    }
+    if let Err(failure) = check_count(request.creations.len(), "ACLs") {
+        let results = vec![respond(Err(failure)); request.creations.len()];
         return now(Response::encode(envelope, &CreateAclsResponse::default().with_results(results)));
     }
     let mut sound = Vec::new();

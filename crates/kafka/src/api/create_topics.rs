@@ -19,7 +19,7 @@ use super::{
         rights::Rights,
         session::Session,
     },
-    Pending, each_once, failed, later,
+    Pending, check_count, each_once, failed, later,
     mutations::Mutations,
     repeated, text, write_timeout,
 };
@@ -35,12 +35,14 @@ pub(super) fn start<B: Backend>(
     let twice = repeated(request.topics.iter().map(|topic| topic.name.clone()));
     let may_create_all = rights.could_cluster(Operation::Create);
     let usual = session.node.settings().num_partitions;
+    let within_limit = check_count(request.topics.len(), "topics");
     let mut sound = Vec::new();
     let mut checked = Vec::new();
     for topic in each_once(request.topics, |topic| topic.name.clone()) {
         let name = topic.name.clone();
         let may_create = may_create_all || rights.may_topic(Operation::Create, &name);
         let result = check(topic, twice.contains(&name), may_create).and_then(|topic| {
+            within_limit.clone()?;
             let partitions = if request.validate_only { 0 } else { partitions(&topic, usual) };
             mutations.take(partitions)?;
             sound.push(topic);

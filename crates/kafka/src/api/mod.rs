@@ -338,6 +338,18 @@ fn text(text: impl Into<String>) -> StrBytes {
     StrBytes::from_string(text.into())
 }
 
+/// The most topics, users or ACLs that one request may create or change.
+const MAX_CHANGES: usize = 10_000;
+
+/// Rejects a request with more than [`MAX_CHANGES`] elements, before any work is done for them.
+fn check_count(count: usize, elements: &str) -> Result<(), Failure> {
+    if count <= MAX_CHANGES {
+        return Ok(());
+    }
+    let message = format!("A request may contain at most {MAX_CHANGES} {elements}: split it");
+    Err(Failure::new(kafka_protocol::error::ResponseError::PolicyViolation, message))
+}
+
 /// Returns the code and message of a failure. A long message, which may quote a long name, is cut: strings of
 /// the inflexible versions have at most 32,767 bytes.
 fn failed(failure: Failure) -> (i16, Option<StrBytes>) {

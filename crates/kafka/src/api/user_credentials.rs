@@ -26,7 +26,7 @@ use super::{
         response::Response,
         session::Session,
     },
-    Pending, failed, later, repeated, text,
+    Pending, check_count, failed, later, repeated, text,
 };
 
 type CredentialInfos = Vec<(ScramMechanism, u32)>;
@@ -89,15 +89,16 @@ pub(super) fn alter<B: Backend>(
     request: AlterUserScramCredentialsRequest,
 ) -> Pending {
     let known: BTreeMap<String, CredentialInfos> = session.node.users().into_iter().collect();
+    let within_limit = check_count(request.deletions.len() + request.upsertions.len(), "credentials");
     let mut planned = PlannedChanges::new();
     for deletion in request.deletions {
         let user = deletion.name.to_string();
-        let change = remove(&known, deletion);
+        let change = within_limit.clone().and_then(|()| remove(&known, deletion));
         plan(&mut planned, user, change);
     }
     for upsertion in request.upsertions {
         let user = upsertion.name.to_string();
-        plan(&mut planned, user, set(upsertion));
+        plan(&mut planned, user, within_limit.clone().and_then(|()| set(upsertion)));
     }
     let changes: Vec<_> = planned.values().filter_map(|change| change.clone().ok()).collect();
     let altered = if changes.is_empty() {
