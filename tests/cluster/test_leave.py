@@ -267,7 +267,8 @@ def test_a_cancelled_removal_leaves_the_node_in_full_service(slow_four, topic):
 
 def test_a_removal_is_cancelled_at_a_node_that_has_not_heard_of_it_yet(topic):
     """Nor of what it moves: all of that goes back."""
-    with clusters.Cluster(4, settings=SLOW | clusters.UNHURRIED) as four:
+    # A completed move is not undone, so none may complete before the cancellation: at this rate one takes 12 s.
+    with clusters.Cluster(4, settings={"replica_move_rate": 512 << 10} | clusters.UNHURRIED) as four:
         four.wait_settled()
         filled(four, topic)
         here = placement(four, topic)
