@@ -291,10 +291,10 @@ mod tests {
 
     #[test]
     fn what_answers_in_place_of_one_peer_keeps_nobody_from_the_cluster_of_the_others() {
-        let stranger = || (1, Err(HelloError::NoAnswer("permission denied".into())));
-        waits_for(decide(node(3), [stranger(), fresh(2)]), "node 1: permission denied");
+        let denied = || (1, Err(HelloError::NoAnswer("permission denied".into())));
+        waits_for(decide(node(3), [denied(), fresh(2)]), "node 1: permission denied");
         let formed = cluster("c", true);
-        let answers = [stranger(), member(2, formed.clone())];
+        let answers = [denied(), member(2, formed.clone())];
         assert_eq!(decide(node(4), answers.clone()), Ok(Decision::Join(formed.clone())));
         assert_eq!(decide_by_seeds(&answers.into()), Ok(formed));
     }

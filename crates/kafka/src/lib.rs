@@ -39,6 +39,7 @@ pub(crate) mod versions;
 #[cfg(test)]
 mod tests;
 
+pub use api::MAX_CHANGES;
 pub use audit_counter::{AuditCounter, AuditEvent, Counted};
 pub use backend::Backend;
 pub use clients::{Clients, RecentClient, RecentClients};

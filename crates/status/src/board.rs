@@ -86,7 +86,7 @@ mod tests {
     use crate::samples::{LAST, cluster_snapshot, groups, tell, without_node_3};
 
     /// What must be shown, whatever was before.
-    fn anew(snapshot: &ClusterSnapshot) -> Vec<Arc<PartitionView>> {
+    fn recomputed(snapshot: &ClusterSnapshot) -> Vec<Arc<PartitionView>> {
         Board::default().show(snapshot)
     }
 
@@ -118,7 +118,7 @@ mod tests {
             let before = board.show(&snapshot);
             change(&mut snapshot);
             let after = board.show(&snapshot);
-            assert_eq!(after, anew(&snapshot), "{what}");
+            assert_eq!(after, recomputed(&snapshot), "{what}");
             let same: Vec<bool> = before.iter().zip(&after).map(|(a, b)| Arc::ptr_eq(a, b)).collect();
             assert_eq!(same, [false, true, true], "{what}");
         }
@@ -132,7 +132,7 @@ mod tests {
         tell(&mut snapshot, 1, |known| known.node.uptime_ms += 1000);
         let after = board.show(&snapshot);
         assert!(before.iter().zip(&after).all(|(a, b)| Arc::ptr_eq(a, b)));
-        assert_eq!(after, anew(&snapshot));
+        assert_eq!(after, recomputed(&snapshot));
     }
 
     #[test]
@@ -140,14 +140,14 @@ mod tests {
         let (mut board, mut changed) = (Board::default(), cluster_snapshot());
         board.show(&changed);
         changed.defaults.min_insync_replicas = 3;
-        assert_eq!(board.show(&changed), anew(&changed));
+        assert_eq!(board.show(&changed), recomputed(&changed));
         let other = without_node_3();
-        assert_eq!(board.show(&other), anew(&other));
+        assert_eq!(board.show(&other), recomputed(&other));
     }
 
     #[test]
     fn ages_are_not_shown() {
-        let shown = anew(&cluster_snapshot());
+        let shown = recomputed(&cluster_snapshot());
         let raft = shown[0].raft.as_ref().unwrap();
         assert_eq!(
             (raft.snapshot_age_ms, raft.followers[0].acked_ms, shown[0].max_lag_ms),

@@ -17,14 +17,12 @@ use tokio::time::Instant;
 use super::Access;
 use crate::errors::failure;
 use chronik_cluster::ProposalError;
+use chronik_kafka::MAX_CHANGES;
 use chronik_kafka::backend::{Failure, Identity};
 use chronik_metadata::{AclEntries, CLUSTER_HISTORY, Command, MetadataError, MetadataImage, check_acl};
 
 /// How long the metadata may take to commit a change, and this node to apply it.
 const TIMEOUT: Duration = Duration::from_secs(10);
-
-/// The most entries that one request creates or deletes, as in Kafka.
-pub(crate) const MAX_CHANGES: usize = 10_000;
 
 /// The authorizer for the newest lists; `None` if access control lists are disabled.
 pub(crate) struct Acls(Option<Applied>);

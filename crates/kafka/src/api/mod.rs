@@ -339,7 +339,7 @@ fn text(text: impl Into<String>) -> StrBytes {
 }
 
 /// The most topics, users or ACLs that one request may create or change.
-const MAX_CHANGES: usize = 10_000;
+pub const MAX_CHANGES: usize = 10_000;
 
 /// Rejects a request with more than [`MAX_CHANGES`] elements, before any work is done for them.
 fn check_count(count: usize, elements: &str) -> Result<(), Failure> {

@@ -6,10 +6,11 @@ use chronik_acl::{Binding, Filter};
 use chronik_common::admin::v1::{AclEntry, AclFilter, Acls as KnownAcls};
 
 use crate::Node;
-use crate::access::acls::{MAX_CHANGES, check_new};
+use crate::access::acls::check_new;
 use crate::errors::{problem, refusal};
 use chronik_admin::{AclStore, Answer};
 use chronik_cluster::ProposalError;
+use chronik_kafka::MAX_CHANGES;
 
 /// The lists as operators see and change them, through the admin API.
 impl AclStore for Node {
