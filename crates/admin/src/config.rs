@@ -13,7 +13,7 @@ use super::route::{Backend, Route};
 pub(super) fn routes() -> Vec<Route> {
     vec![
         Route::json::<ConfigView>("nodes", "get", "/admin/v1/nodes/{id}/config")
-            .summary("The configuration that a node was started with, without secrets.")
+            .summary("A node's configuration in force, without secrets.")
             .handler(node_config),
     ]
 }

@@ -32,6 +32,7 @@ mod rejected_requests;
 mod route;
 mod router;
 mod server;
+mod settings;
 mod status;
 #[cfg(test)]
 mod tests;
@@ -57,6 +58,7 @@ pub use metrics::{
 };
 pub use probes::{Probe, READY, Readiness};
 pub use quotas::QuotaStore;
+pub use settings::SettingsStore;
 pub use users::UserStore;
 pub use v1::{Act, Observe};
 
@@ -70,7 +72,17 @@ pub type Answer<T> = BoxFuture<'static, Result<T, Problem>>;
 /// a change that the node has proposed by then is still executed. Every change must therefore be safe to
 /// repeat.
 pub trait AdminBackend:
-    Act + Observe + KeyStore + UserStore + QuotaStore + AclStore + Neighbours + Send + Sync + 'static
+    Act
+    + Observe
+    + KeyStore
+    + UserStore
+    + QuotaStore
+    + AclStore
+    + SettingsStore
+    + Neighbours
+    + Send
+    + Sync
+    + 'static
 {
     /// Whether clients can use this node, and the reasons if they cannot.
     fn health(&self) -> Health;
@@ -101,7 +113,7 @@ pub trait AdminBackend:
     /// Cancels an operation. One that has ended stays as it is.
     /// Problems: `unknown_operation` (404), `no_leader` (503).
     fn cancel_operation(&self, id: u64) -> Answer<OperationView>;
-    /// The configuration that this node was started with, without secrets.
+    /// This node's configuration in force, without secrets.
     fn config(&self) -> ConfigView;
     /// The last lines of this node's log, oldest first, without secrets.
     fn last_lines(&self) -> Vec<String>;

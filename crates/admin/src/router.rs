@@ -27,6 +27,7 @@ pub(super) fn routes() -> Vec<Route> {
         changes::routes,
         v1::routes,
         config::routes,
+        super::settings::routes,
         keys::routes,
         users::routes,
         quotas::routes,

@@ -15,6 +15,7 @@ use crate::partitions::Partitions;
 use crate::resources::Resources;
 use chronik_cluster::MetadataLog;
 use chronik_cluster::calls::Caller;
+use chronik_cluster::live_config::LiveConfig;
 use chronik_log::Retention;
 use chronik_metadata::{
     BrokerId, DynamicDefaults, Replica, Topic, TopicDefaults, UNDELETE_RECORDS_LEVEL, is_tiered,
@@ -32,7 +33,9 @@ pub type NewId = Arc<dyn Fn() -> Uuid + Send + Sync>;
 
 /// The parts of a node that all of its services share.
 pub(crate) struct Context {
+    /// The configuration at the start. Settings that can change at run time are read from `live_config`.
     pub(crate) config: NodeConfig,
+    pub(crate) live_config: Arc<LiveConfig>,
     pub(crate) metadata: MetadataLog,
     /// The Raft groups of this node, including the metadata group.
     pub(crate) groups: Groups,

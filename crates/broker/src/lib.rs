@@ -9,8 +9,8 @@
 //! - [`startup`]: starts and stops a node. No service imports it.
 //! - [`api`]: the adapters for Kafka clients, the admin API and other nodes. [`node`]: connects the services.
 //! - The services: [`status`], [`maintenance`], [`placement`], [`archive`], [`transactions`],
-//!   [`topic_changes`], [`groups`], [`topics`], [`history`], [`records`] and [`access`]. Each owns a few
-//!   fields and is given the services that it needs.
+//!   [`topic_changes`], [`groups`], [`topics`], [`history`], [`records`], [`node_settings`] and [`access`].
+//!   Each owns a few fields and is given the services that it needs.
 //! - What services share: [`errors`] (their error type), [`audit`],
 //!   [`transaction_registrar`], [`state_topic`] (where coordinators store
 //!   their state), [`ports`], [`context`], [`partitions`] (the local replicas) and [`failures`] (when failed
@@ -31,6 +31,7 @@ pub mod last_lines;
 mod machine;
 mod maintenance;
 mod node;
+mod node_settings;
 mod partitions;
 mod placement;
 mod ports;

@@ -14,10 +14,10 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use chronik_broker::last_lines::{LastLines, SECRET};
-use chronik_common::config::LogFormat;
+use chronik_common::config::{LogFormat, LogLevel, LogLevels, NodeConfig, settings};
 use chronik_common::screen::visible;
+use tokio::sync::watch;
 use tracing::{Level, Metadata, Subscriber, warn};
-use tracing_subscriber::Layer;
 use tracing_subscriber::field::RecordFields;
 use tracing_subscriber::filter::{LevelFilter, Targets, filter_fn};
 use tracing_subscriber::fmt::FormatFields;
@@ -26,17 +26,39 @@ use tracing_subscriber::fmt::writer::{BoxMakeWriter, MakeWriterExt};
 use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::registry::LookupSpan;
 use tracing_subscriber::util::SubscriberInitExt;
+use tracing_subscriber::{Layer, Registry, reload};
 
-/// Starts logging. Returns a handle to the last lines of the log.
-pub fn begin(format: LogFormat) -> LastLines {
-    let filter = filter(&env::var("RUST_LOG").unwrap_or_default());
+/// The target of the lines that record changes. `log_level` cannot hide them.
+const AUDIT: &str = "chronik_history::note";
+
+/// A handle to the filter of the running log.
+pub struct LogFilter(reload::Handle<Targets, Registry>);
+
+impl LogFilter {
+    /// Applies the `log_level` of each configuration that the node gets.
+    pub async fn follow(self, mut config: watch::Receiver<Arc<NodeConfig>>) {
+        loop {
+            let filter = configured_filter(&config.borrow_and_update());
+            if let Err(error) = self.0.reload(filter) {
+                warn!("cannot change the log level: {error}");
+            }
+            if config.changed().await.is_err() {
+                return;
+            }
+        }
+    }
+}
+
+/// Starts logging. Returns handles to the last lines of the log and to its filter.
+pub fn begin(config: &NodeConfig) -> (LastLines, LogFilter) {
+    let (filter, handle) = reload::Layer::new(configured_filter(config));
     let (writer, unwritable) = match service_log() {
         Some((path, Ok(file))) => (BoxMakeWriter::new(io::stdout.and(Arc::new(file))), (path, None)),
         Some((path, Err(e))) => (BoxMakeWriter::new(io::stdout), (path, Some(e))),
         None => (BoxMakeWriter::new(io::stdout), Default::default()),
     };
     let log = tracing_subscriber::fmt::layer().with_target(false).with_writer(writer);
-    let log = match format {
+    let log = match config.log_format {
         LogFormat::Text => log.with_ansi(std::io::stdout().is_terminal()).fmt_fields(Visible).boxed(),
         LogFormat::Json => {
             log.json().flatten_event(true).with_current_span(false).with_span_list(false).boxed()
@@ -47,7 +69,7 @@ pub fn begin(format: LogFormat) -> LastLines {
     if let (path, Some(e)) = unwritable {
         warn!("cannot write the log to {}: {e}", path.display());
     }
-    last_lines
+    (last_lines, LogFilter(handle))
 }
 
 /// Returns the layer that keeps the last lines as text. It leaves out lines that contain a secret, and all lines below `info`,
@@ -75,6 +97,30 @@ fn service_log() -> Option<(PathBuf, io::Result<File>)> {
     // The log contains the admin API key: only the owner may read it.
     let open = |path| File::options().create(true).append(true).mode(0o600).open(path);
     folder.is_dir().then(|| (path.clone(), open(path)))
+}
+
+/// Returns the filter of `log_level`, or else that of `RUST_LOG`.
+fn configured_filter(config: &NodeConfig) -> Targets {
+    let levels = config.get(&settings::LOG_LEVEL);
+    levels
+        .map_or_else(|| filter(&env::var("RUST_LOG").unwrap_or_default()), |levels| filter_of_levels(&levels))
+}
+
+/// Returns the filter of a `log_level`. Libraries never log below `info`, because their debug output can contain
+/// secrets and records.
+fn filter_of_levels(levels: &LogLevels) -> Targets {
+    let level = |level| match level {
+        LogLevel::Error => Level::ERROR,
+        LogLevel::Warn => Level::WARN,
+        LogLevel::Info => Level::INFO,
+        LogLevel::Debug => Level::DEBUG,
+    };
+    let modules = levels.modules.iter().map(|(module, of)| (format!("chronik_{module}"), level(*of)));
+    filter("")
+        .with_default(level(levels.default.min(LogLevel::Info)))
+        .with_target("chronik_", level(levels.default))
+        .with_targets(modules)
+        .with_target(AUDIT, Level::INFO)
 }
 
 /// Returns the filter for log events. `wanted` is a level, or `target=level` parts separated by commas; text that cannot be
@@ -130,6 +176,22 @@ mod tests {
         ];
         for (wanted, ours, openraft) in cases {
             assert_eq!(filter(wanted), format!("{ours},{openraft}").parse().unwrap(), "{wanted}");
+        }
+    }
+
+    #[test]
+    fn log_level_enables_no_debug_output_of_libraries_and_hides_no_audit_line() {
+        for (levels, target, level, is_enabled) in [
+            ("debug", "chronik_wal::space", Level::DEBUG, true),
+            ("debug", "rustls::server", Level::DEBUG, false),
+            ("debug", "openraft::core", Level::WARN, false),
+            ("warn,raft::transport=debug", "chronik_raft::transport::link", Level::DEBUG, true),
+            ("warn,raft::transport=debug", "chronik_raft::liveness", Level::INFO, false),
+            ("error", "hyper", Level::WARN, false),
+            ("error,history::note=error", AUDIT, Level::INFO, true),
+        ] {
+            let filter = filter_of_levels(&levels.parse().unwrap());
+            assert_eq!(filter.would_enable(target, &level), is_enabled, "{levels}: {target}");
         }
     }
 

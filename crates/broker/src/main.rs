@@ -172,7 +172,7 @@ async fn recover_metadata(args: RecoverArgs) -> ExitCode {
 async fn serve(config: NodeConfig) -> ExitCode {
     let terminated = termination();
     let exit = exit_when(terminated.clone());
-    let last_lines = logging::begin(config.log_format);
+    let (last_lines, log_filter) = logging::begin(&config);
     let threads = config.thread_count();
     info!(node = config.node_id, threads, data_dir = %config.data_dir.display(), "chronik-server {}", env!("CARGO_PKG_VERSION"));
     for port in config.open_ports() {
@@ -189,6 +189,7 @@ async fn serve(config: NodeConfig) -> ExitCode {
         }
     };
     drop(exit);
+    let _log_filter = AbortOnDropHandle::new(tokio::spawn(log_filter.follow(running.config())));
     let code = tokio::select! {
         () = terminated.cancelled() => {
             info!("stopping");

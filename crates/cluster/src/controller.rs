@@ -22,6 +22,7 @@ mod joined_brokers;
 mod move_slots;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::Duration;
 
 use balance_schedule::BalanceSchedule;
@@ -36,11 +37,12 @@ use uuid::Uuid;
 
 use super::calls::Caller;
 use super::leaders::may_lead;
+use super::live_config::LiveConfig;
 use super::loads::Loads;
 use super::reports::{self, Reports};
 use super::view::{condition, plan, requests};
 use super::{MetadataLog, ProposalError, now_ms};
-use chronik_config::Upkeep;
+use chronik_config::settings;
 use chronik_metadata::{
     Broker, BrokerId, Command, DeletedTopic, FIRST_INCARNATION, MetadataError, MetadataImage, MoveRequest,
     Operation, OperationKind, OperationResult, Partition, Replica,
@@ -66,8 +68,7 @@ pub struct Controller {
     liveness: Liveness,
     caller: Caller,
     loads: Loads,
-    /// Whether the cluster is rebalanced without an operator's request when a node has joined.
-    auto_rebalance: bool,
+    config: Arc<LiveConfig>,
     /// When leaders are spread by load.
     balance_schedule: BalanceSchedule,
     /// Decides when to raise the feature level.
@@ -99,17 +100,17 @@ impl Controller {
         liveness: Liveness,
         caller: Caller,
         loads: Loads,
-        upkeep: &Upkeep,
+        config: Arc<LiveConfig>,
     ) -> Self {
-        let load_check_interval = upkeep.leader_load_check_interval.filter(|_| upkeep.auto_leader_rebalance);
+        let upkeep = config.get().upkeep.clone();
         Self {
             metadata,
             groups,
             liveness,
             caller,
             loads,
-            auto_rebalance: upkeep.auto_rebalance,
-            balance_schedule: BalanceSchedule::new(load_check_interval),
+            config,
+            balance_schedule: BalanceSchedule::new(None),
             level_upgrade: FeatureLevelUpgrade::new(upkeep.feature_level_after),
             undelete_within: upkeep.undelete_within.unwrap_or_default(),
             down_brokers: DownBrokers::default(),
@@ -169,6 +170,9 @@ impl Controller {
         }
         self.forget_operation();
         self.rebalance_for_new_broker(&image, generation).await?;
+        let upkeep = self.config.get().upkeep.clone();
+        self.balance_schedule
+            .set_interval(upkeep.leader_load_check_interval.filter(|_| upkeep.auto_leader_rebalance));
         self.even_load(&image, generation).await
     }
 
@@ -348,7 +352,7 @@ impl Controller {
         image: &MetadataImage,
         generation: u64,
     ) -> Result<(), ProposalError> {
-        if !self.auto_rebalance || image.partition_count() == 0 {
+        if !self.config.get().upkeep.auto_rebalance || image.partition_count() == 0 {
             return Ok(());
         }
         let newcomer = image.brokers().values().find(|b| {
@@ -386,7 +390,7 @@ impl Controller {
 
     /// Returns how many moves may be started now.
     fn move_slots(&self, image: &MetadataImage) -> MoveSlots {
-        MoveSlots::beside(image, |partition| {
+        MoveSlots::beside(image, self.config.get().get(&settings::MAX_CONCURRENT_MOVES), |partition| {
             let takes_records = |r: &Replica| {
                 let has_room = self.liveness.room(r.broker) != DiskSpaceLevel::Full;
                 self.liveness.is_alive(r.broker) && has_room && !image.is_lost(r)

@@ -7,12 +7,14 @@
 //! [`Group::hand_over`]: chronik_raft::Group::hand_over
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
 use tokio_util::sync::CancellationToken;
 use tracing::debug;
 
 use super::MetadataLog;
+use super::live_config::LiveConfig;
 use super::view::raft_id;
 use chronik_metadata::{BrokerId, MetadataImage, OperationKind, Partition, brokers_of};
 use chronik_planner::{Leadership, leadership_moves};
@@ -38,8 +40,8 @@ pub struct Leaders {
     pub groups: Groups,
     /// Which brokers are alive, and what they lead.
     pub liveness: Liveness,
-    /// How long the preferred leader must have been up; `None`: only a rebalance hands leaderships back.
-    pub settled: Option<Duration>,
+    /// Says whether leaderships are handed back without a rebalance, and when.
+    pub config: Arc<LiveConfig>,
 }
 
 impl Leaders {
@@ -66,7 +68,9 @@ impl Leaders {
             let rebalancing = image
                 .running_operation()
                 .is_some_and(|op| matches!(op.kind, OperationKind::Rebalance { .. }));
-            let settled = if rebalancing { Some(Duration::ZERO) } else { self.settled };
+            let upkeep = self.config.get().upkeep.clone();
+            let automatic = upkeep.auto_leader_rebalance.then_some(upkeep.leader_rebalance_after);
+            let settled = if rebalancing { Some(Duration::ZERO) } else { automatic };
             let Some(settled) = settled else { continue };
             let up_for = self.up_for(&image, settled);
             let situation = Some((generations, up_for.keys().copied().collect::<Vec<_>>()));

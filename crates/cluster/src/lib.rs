@@ -32,6 +32,7 @@ pub mod invitation;
 pub mod join_secret;
 pub mod joining;
 pub mod leaders;
+pub mod live_config;
 pub mod loads;
 pub mod metadata_log;
 pub mod metadata_state;

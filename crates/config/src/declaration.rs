@@ -5,12 +5,12 @@ use std::collections::BTreeMap;
 use std::marker::PhantomData;
 use std::time::Duration;
 
-use super::Secret;
 use super::error::{ConfigError, ConfigErrorKind as Kind};
 use super::layer::{Located, Origin, Setting};
 use super::outside::{Environment, boolean, host, whole_number};
 use super::section::Section;
 use super::settings::ALL;
+use super::{LogLevels, Secret, log_level};
 
 /// The length of the shortest secret. A proof of a shorter one could be used to guess it.
 const MIN_SECRET_LENGTH: usize = 16;
@@ -25,6 +25,8 @@ pub(super) struct Declaration {
     pub name: &'static str,
     pub variable: &'static str,
     pub values: Values,
+    /// Whether it can be changed at run time.
+    pub is_live: bool,
     #[cfg_attr(not(test), expect(dead_code, reason = "a test writes the reference"))]
     pub description: &'static str,
 }
@@ -43,6 +45,8 @@ pub(super) enum Values {
     Text,
     /// A host name or an IP address, which may contain placeholders.
     Host,
+    /// A log level, and levels for modules.
+    LogLevels,
     /// It cannot be set in the file, and is never shown.
     Secret,
 }
@@ -84,6 +88,12 @@ from_value! {
     Option<Secret>: Secret => |secret| Some(Some(secret)),
 }
 
+impl FromValue for Option<LogLevels> {
+    fn from_value(value: Value) -> Option<Self> {
+        Some(Option::<String>::from_value(value)??.parse().ok())
+    }
+}
+
 /// 0 and -1 mean "none".
 impl FromValue for Option<u64> {
     fn from_value(value: Value) -> Option<Self> {
@@ -105,6 +115,7 @@ impl Declaration {
             Values::RetentionLimit(_) => reject_zero(section.number(key, -1..=i64::MAX)?)?,
             Values::Boolean(_) => wrap(section.boolean(key)?, Value::Boolean),
             Values::Text => wrap(section.text(key)?, Value::Text),
+            Values::LogLevels => wrap(section.text(key)?.map(log_level::read).transpose()?, Value::Text),
             Values::Host => wrap(section.expanded(key)?.map(host).transpose()?, Value::Text),
             Values::Secret => {
                 let Some(origin) = section.origin_of(key) else { return Ok(None) };
@@ -120,13 +131,14 @@ impl Declaration {
         })
     }
 
-    fn read_variable(&self, environment: &Environment) -> Result<Setting<Value>, ConfigError> {
+    pub(super) fn read_variable(&self, environment: &Environment) -> Result<Setting<Value>, ConfigError> {
         let text = environment.setting(self.variable);
         Ok(match self.values {
             Values::Integer { min, max, .. } => wrap(whole_number(text, min..=max)?, Value::Integer),
             Values::RetentionLimit(_) => reject_zero(whole_number(text, -1..=i64::MAX)?)?,
             Values::Boolean(_) => wrap(boolean(text)?, Value::Boolean),
             Values::Text => wrap(text, Value::Text),
+            Values::LogLevels => wrap(text.map(log_level::read).transpose()?, Value::Text),
             Values::Host => wrap(environment.expanded(self.variable)?.map(host).transpose()?, Value::Text),
             Values::Secret => wrap(text.map(secret).transpose()?, Value::Secret),
         })
@@ -138,7 +150,7 @@ impl Declaration {
                 Some(Value::Integer(default))
             }
             Values::Boolean(default) => Some(Value::Boolean(default)),
-            Values::Text | Values::Host | Values::Secret => None,
+            Values::Text | Values::Host | Values::LogLevels | Values::Secret => None,
         }
     }
 
@@ -190,6 +202,11 @@ impl DeclaredValues {
         let value = either(setting.name, setting.read_key(key, section)?, self.0.remove(setting.name))?;
         self.0.extend(value.map(|value| (setting.name, value)));
         Ok(())
+    }
+
+    /// Replaces the value of a setting.
+    pub fn set(&mut self, setting: &Declaration, value: Located<Value>) {
+        self.0.insert(setting.name, value);
     }
 
     /// Merges these values over `lower`, which supplies those that are not set here.

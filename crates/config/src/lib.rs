@@ -3,6 +3,7 @@
 //! A value comes from the first of these sources that sets it: flag, environment variable, file, default. The
 //! result is one [`NodeConfig`] in which every value is resolved, or one [`ConfigError`] that names the
 //! place, the mistake and the remedy. A key that would have no effect is rejected, never silently accepted.
+//! Some settings can be overridden while the node runs: see [`live`].
 //!
 //! Only [`load`] reads files, and only [`Environment::of_process`] reads the environment; everything else
 //! is pure.
@@ -18,7 +19,9 @@ mod file;
 mod health;
 mod layer;
 mod listener;
+pub mod live;
 mod log_format;
+mod log_level;
 mod maintenance;
 mod node_tls;
 mod oauthbearer;
@@ -53,6 +56,7 @@ pub use health::HealthLimits;
 pub use layer::Origin;
 pub use listener::{KafkaListener, Protection};
 pub use log_format::LogFormat;
+pub use log_level::{LogLevel, LogLevels};
 pub use maintenance::Upkeep;
 pub use node_tls::NodeTlsConfig;
 pub use oauthbearer::OAuthBearerConfig;

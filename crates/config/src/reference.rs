@@ -144,6 +144,7 @@ fn settings() -> Vec<Setting> {
             Values::Integer { min, max, default } => (Takes::Number(min, max), default.to_string()),
             Values::RetentionLimit(default) => (Takes::Limit, default.to_string()),
             Values::Boolean(default) => (Takes::Boolean, default.to_string()),
+            Values::LogLevels => (Takes::Text, "\"info,raft=debug\"".into()),
             Values::Text | Values::Host | Values::Secret => (Takes::Text, "\"some.name.example.com\"".into()),
         };
         let meaning = declared.description.trim();
@@ -203,8 +204,9 @@ fn origin(config: &NodeConfig, name: &str) -> String {
 
 fn table() -> String {
     let alone = configured("", &[]).unwrap().view();
-    let mut table =
-        String::from("| Setting | Takes | Default | Variable | Meaning |\n|---|---|---|---|---|\n");
+    let mut table = String::from(
+        "| Setting | Takes | Default | Variable | Live | Meaning |\n|---|---|---|---|---|---|\n",
+    );
     for setting in &settings() {
         let of_alone = || alone.entries.iter().find(|entry| entry.name == setting.name)?.value.clone();
         let default = setting
@@ -212,8 +214,13 @@ fn table() -> String {
             .map_or_else(|| format!("`{}`", of_alone().expect(setting.name)), ToOwned::to_owned);
         let variable = setting.variable.map_or_else(String::new, |name| format!("`{name}`"));
         let Setting { name, takes, meaning, .. } = setting;
-        writeln!(table, "| `{name}` | {} | {default} | {variable} | {meaning} |", takes.description())
-            .unwrap();
+        let live = if super::live::names().contains(name) { "yes" } else { "" };
+        writeln!(
+            table,
+            "| `{name}` | {} | {default} | {variable} | {live} | {meaning} |",
+            takes.description()
+        )
+        .unwrap();
     }
     table
 }

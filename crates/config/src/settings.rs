@@ -3,12 +3,14 @@
 //! modules of their own.
 //!
 //! A declaration has the description, the type, the key in the file, the environment variable and the accepted values.
+//! One that ends with `live` can be [changed at run time](super::live): the code that uses it must read the
+//! node's current configuration each time.
 
 use std::marker::PhantomData;
 use std::time::Duration;
 
 use super::declaration::{Declaration, Key, Values};
-use super::{MAX_MESSAGE_BYTES_LIMIT, Secret};
+use super::{LogLevels, MAX_MESSAGE_BYTES_LIMIT, Secret};
 
 const DAY_MS: i64 = 24 * 60 * 60 * 1000;
 /// The largest value of an integer setting in Kafka.
@@ -19,11 +21,19 @@ const fn integer(min: i64, max: i64, default: i64) -> Values {
 }
 
 macro_rules! declare {
-    ($($(#[doc = $doc:literal])+ $key:ident: $type:ty = ($name:literal, $variable:literal, $values:expr);)*) => {
+    (@is_live) => { false };
+    (@is_live live) => { true };
+    ($($(#[doc = $doc:literal])+ $key:ident: $type:ty = ($name:literal, $variable:literal, $values:expr $(, $live:ident)?);)*) => {
         $(
             $(#[doc = $doc])+
             pub const $key: Key<$type> = Key(
-                Declaration { name: $name, variable: $variable, values: $values, description: concat!($($doc),+) },
+                Declaration {
+                    name: $name,
+                    variable: $variable,
+                    values: $values,
+                    is_live: declare!(@is_live $($live)?),
+                    description: concat!($($doc),+),
+                },
                 PhantomData,
             );
         )*
@@ -70,15 +80,19 @@ declare! {
     /// authentication. Does not open or close any port.
     INSECURE: bool = ("insecure", "CHRONIK_INSECURE", Values::Boolean(false));
 
+    /// What the node logs: `error`, `warn`, `info` or `debug`, and optionally other levels for modules, as in
+    /// `info,coordinator=debug`. If unset, `RUST_LOG` applies, or else `info`.
+    LOG_LEVEL: Option<LogLevels> = ("log_level", "CHRONIK_LOG_LEVEL", Values::LogLevels, live);
+
     /// The rack or zone; replicas are spread over racks.
     RACK: Option<String> = ("broker.rack", "CHRONIK_RACK", Values::Text);
 
     /// Default number of partitions for new topics.
-    NUM_PARTITIONS: i32 = ("broker.num_partitions", "CHRONIK_NUM_PARTITIONS", integer(1, 10_000, 1));
+    NUM_PARTITIONS: i32 = ("broker.num_partitions", "CHRONIK_NUM_PARTITIONS", integer(1, 10_000, 1), live);
 
     /// Create a topic when a client requests one that does not exist, unless it was deleted in the last ten
     /// minutes.
-    AUTO_CREATE_TOPICS: bool = ("broker.auto_create_topics_enable", "CHRONIK_AUTO_CREATE_TOPICS_ENABLE", Values::Boolean(true));
+    AUTO_CREATE_TOPICS: bool = ("broker.auto_create_topics_enable", "CHRONIK_AUTO_CREATE_TOPICS_ENABLE", Values::Boolean(true), live);
 
     /// Maximum record batch size for topics without an override, in bytes.
     MESSAGE_MAX_BYTES: i32 = ("broker.message_max_bytes", "CHRONIK_MESSAGE_MAX_BYTES", integer(1, MAX_MESSAGE_BYTES_LIMIT as i64, (1 << 20) + 12));
@@ -129,28 +143,34 @@ declare! {
 
     /// Bytes per second that this node may send to replicas that are catching up; 0 for no limit.
     // Faster moves delay clients more: `bench/run --only moves` measures 16 and 100 MiB/s.
-    REPLICA_MOVE_RATE: Option<u64> = ("replica_move_rate", "CHRONIK_REPLICA_MOVE_RATE", integer(0, i64::MAX, 16 << 20));
+    REPLICA_MOVE_RATE: Option<u64> = ("replica_move_rate", "CHRONIK_REPLICA_MOVE_RATE", integer(0, i64::MAX, 16 << 20), live);
+
+    /// How many partitions a rebalance or a node removal moves at a time. As many may move at a time to replace
+    /// lost replicas.
+    MAX_CONCURRENT_MOVES: usize = ("max_concurrent_moves", "CHRONIK_MAX_CONCURRENT_MOVES", integer(1, 1024, 64), live);
 
     /// Rebalance replicas and leaders after a node joins.
-    AUTO_REBALANCE: bool = ("auto_rebalance", "CHRONIK_AUTO_REBALANCE", Values::Boolean(true));
+    AUTO_REBALANCE: bool = ("auto_rebalance", "CHRONIK_AUTO_REBALANCE", Values::Boolean(true), live);
 
     /// Return leadership to the preferred leader automatically.
-    AUTO_LEADER_REBALANCE: bool = ("auto_leader_rebalance", "CHRONIK_AUTO_LEADER_REBALANCE", Values::Boolean(true));
+    AUTO_LEADER_REBALANCE: bool = ("auto_leader_rebalance", "CHRONIK_AUTO_LEADER_REBALANCE", Values::Boolean(true), live);
 
     /// How long a preferred leader must be alive and in sync before it regains leadership, in ms.
-    LEADER_REBALANCE_AFTER: Duration = ("leader_rebalance_after_ms", "CHRONIK_LEADER_REBALANCE_AFTER_MS", integer(0, DAY_MS, 30_000));
+    LEADER_REBALANCE_AFTER: Duration = ("leader_rebalance_after_ms", "CHRONIK_LEADER_REBALANCE_AFTER_MS", integer(0, DAY_MS, 30_000), live);
 
     /// How often leaders are balanced by load, a few at a time and only with `auto_leader_rebalance`, in ms; 0
     /// for never.
-    LEADER_LOAD_CHECK_INTERVAL: Option<Duration> = ("leader_load_check_interval_ms", "CHRONIK_LEADER_LOAD_CHECK_INTERVAL_MS", integer(0, DAY_MS, 60_000));
+    LEADER_LOAD_CHECK_INTERVAL: Option<Duration> = ("leader_load_check_interval_ms", "CHRONIK_LEADER_LOAD_CHECK_INTERVAL_MS", integer(0, DAY_MS, 60_000), live);
 
     /// How long all nodes must run a newer version before the cluster raises its feature level, in ms. Until
     /// then a node can be downgraded. See day-2.md.
     FEATURE_LEVEL_AFTER: Duration = ("feature_level_after_ms", "CHRONIK_FEATURE_LEVEL_AFTER_MS", integer(0, DAY_MS, 600_000));
 
-    /// How often all replicas of a partition are read in full and compared, in ms; 0 for never. A leader scrubs
-    /// at most 4 MiB/s.
-    SCRUB_INTERVAL: Option<Duration> = ("scrub_interval_ms", "CHRONIK_SCRUB_INTERVAL_MS", integer(0, 366 * DAY_MS, 7 * DAY_MS));
+    /// How often all replicas of a partition are read in full and compared, in ms; 0 for never.
+    SCRUB_INTERVAL: Option<Duration> = ("scrub_interval_ms", "CHRONIK_SCRUB_INTERVAL_MS", integer(0, 366 * DAY_MS, 7 * DAY_MS), live);
+
+    /// Bytes per second that a leader scrubs at most. Each replica reads as much from its disk.
+    SCRUB_RATE: u64 = ("scrub_rate", "CHRONIK_SCRUB_RATE", integer(64 << 10, i64::MAX, 4 << 20), live);
 
     /// How long `chronikctl topic undelete` can restore a deleted topic, or the most recently deleted records
     /// of an existing topic, in ms; 0: deletion is immediate and permanent. They are purged earlier if a disk

@@ -20,6 +20,8 @@ pub struct Origins {
     /// By the name in the file. A setting that is missing here has its default.
     by_name: BTreeMap<&'static str, Origin>,
     pub(super) declared: DeclaredValues,
+    /// The origins of the values that were [set at run time](super::live), as the API shows them.
+    pub(super) live: BTreeMap<&'static str, String>,
 }
 
 impl Origins {
@@ -59,7 +61,7 @@ impl Origins {
             .chain(layer.admin_tls.origins_of_admin())
             .chain(layer.node_tls.origins());
         let by_name = settings.filter_map(|(name, origin)| Some((name, origin?.clone()))).collect();
-        Self { by_name, declared: declared.clone() }
+        Self { by_name, declared: declared.clone(), live: BTreeMap::new() }
     }
 }
 
@@ -93,6 +95,7 @@ impl NodeConfig {
 
     fn entry(&self, name: &str, value: Option<String>) -> ConfigEntry {
         let origin = self.origins.by_name.get(name).map_or_else(|| "default".to_owned(), describe_origin);
+        let origin = self.origins.live.get(name).cloned().unwrap_or(origin);
         ConfigEntry { name: name.to_owned(), value, origin, secret: false }
     }
 

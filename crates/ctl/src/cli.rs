@@ -125,7 +125,7 @@ pub enum Command {
     /// Create and renew certificates for nodes and clients
     #[command(subcommand)]
     Cert(CertCommand),
-    /// Show settings and their sources; set topic settings
+    /// Show settings and their sources; change node and topic settings
     #[command(subcommand)]
     Config(ConfigCommand),
     /// Save connection settings for clusters, and switch between them

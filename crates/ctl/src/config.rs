@@ -1,4 +1,6 @@
-//! `config`: shows the configuration of nodes and of `chronikctl`, and changes settings of topics.
+//! `config`: shows the configuration of nodes and of `chronikctl`, and changes settings of nodes and topics.
+
+use std::collections::BTreeMap;
 
 use chronik_common::admin::command::{CommandError, CommonArgs, Report, node_id};
 use chronik_common::admin::v1::{ConfigEntry, ConfigView};
@@ -9,6 +11,7 @@ use crate::call::{Call, answer, help_end};
 use crate::complete;
 use crate::contexts::{Context, File};
 use crate::guard::ChangeArgs;
+use crate::node_settings;
 use crate::table::{Column, known, prose, render, text};
 use crate::topic::{alter, setting};
 
@@ -17,11 +20,15 @@ use crate::topic::{alter, setting};
 pub enum ConfigCommand {
     /// Show the configuration of a node, or of chronikctl itself if no node is given
     View(ViewArgs),
-    /// Set topic settings; node settings cannot be changed at run time
+    /// List the node settings that are set at run time, and those that can be
+    List(ListArgs),
+    /// Change node settings without a restart, or the settings of a topic
     #[command(
-        long_about = "Set topic settings.\n\nNode settings cannot be changed at run time: edit each node's file and do a rolling restart. Configure chronikctl itself with \"context add\" and environment variables."
+        long_about = "Change node settings without a restart, or the settings of a topic.\n\nA node setting applies to all nodes, including those that are down or join later, unless --node is given. It is stored in the cluster and survives restarts. A node's own value takes precedence over the value for all nodes, and both over flags, variables and the file. \"config list\" names the settings that can be changed; the others need a restart."
     )]
     Set(SetArgs),
+    /// Remove values that were set with "config set"
+    Unset(UnsetArgs),
 }
 
 /// The arguments of `config view`.
@@ -41,16 +48,66 @@ pub struct ViewArgs {
     pub common: CommonArgs,
 }
 
-/// The arguments of `config set`.
+/// The arguments of `config list`.
 #[derive(Debug, Clone, Args)]
-#[command(after_help = help_end(&["config set --topic orders retention.ms=86400000"]))]
-pub struct SetArgs {
-    /// Topic to configure
+#[command(after_help = help_end(&["config list"]))]
+pub struct ListArgs {
+    /// Connection and output options.
+    #[command(flatten)]
+    pub common: CommonArgs,
+}
+
+/// Whose settings are changed: those of a node, of a topic, or else of all nodes.
+#[derive(Debug, Clone, Args)]
+pub struct ScopeArgs {
+    /// Only this node, instead of all nodes
+    #[arg(long, value_name = "ID", value_parser = node_id(), add = complete::nodes(), conflicts_with = "topic")]
+    pub node: Option<i32>,
+
+    /// Topic to configure, instead of the nodes
     #[arg(long, add = complete::topics())]
-    pub topic: String,
+    pub topic: Option<String>,
+}
+
+/// The arguments of `config unset`.
+#[derive(Debug, Clone, Args)]
+#[command(after_help = help_end(&[
+    "config unset replica_move_rate",
+    "config unset log_level --node 2",
+    "config unset --topic orders retention.ms",
+]))]
+pub struct UnsetArgs {
+    /// The node or topic.
+    #[command(flatten)]
+    pub scope: ScopeArgs,
 
     /// The settings
-    #[arg(value_name = "NAME=VALUE", required = true, value_parser = setting)]
+    #[arg(value_name = "NAME", required = true, add = node_settings::candidates(""))]
+    pub names: Vec<String>,
+
+    /// Dry-run and confirmation options.
+    #[command(flatten)]
+    pub change: ChangeArgs,
+
+    /// Connection and output options.
+    #[command(flatten)]
+    pub common: CommonArgs,
+}
+
+/// The arguments of `config set`.
+#[derive(Debug, Clone, Args)]
+#[command(after_help = help_end(&[
+    "config set replica_move_rate=100MiB",
+    "config set log_level=info,coordinator=debug --node 2",
+    "config set --topic orders retention.ms=86400000",
+]))]
+pub struct SetArgs {
+    /// The node or topic.
+    #[command(flatten)]
+    pub scope: ScopeArgs,
+
+    /// The settings
+    #[arg(value_name = "NAME=VALUE", required = true, value_parser = setting, add = node_settings::candidates("="))]
     pub set: Vec<(String, String)>,
 
     /// Dry-run and confirmation options.
@@ -66,7 +123,15 @@ impl ConfigCommand {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         match self {
             Self::View(args) => args.run(call).await,
-            Self::Set(args) => args.run(call).await,
+            Self::List(args) => node_settings::list(call, &args.common).await,
+            Self::Set(args) => {
+                let values = args.set.into_iter().map(|(name, value)| (name, Some(value))).collect();
+                args.scope.alter(call, &args.common, args.change, values).await
+            }
+            Self::Unset(args) => {
+                let values = args.names.into_iter().map(|name| (name, None)).collect();
+                args.scope.alter(call, &args.common, args.change, values).await
+            }
         }
     }
 }
@@ -156,10 +221,18 @@ impl ViewArgs {
     }
 }
 
-impl SetArgs {
-    async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let config = self.set.into_iter().map(|(name, value)| (name, Some(value))).collect();
-        alter(call, &self.common, self.change, &self.topic, None, config).await
+impl ScopeArgs {
+    async fn alter(
+        self,
+        call: &Call<'_>,
+        common: &CommonArgs,
+        change: ChangeArgs,
+        values: BTreeMap<String, Option<String>>,
+    ) -> Result<Report, CommandError> {
+        match self.topic {
+            Some(topic) => alter(call, common, change, &topic, None, values).await,
+            None => node_settings::alter(call, common, change, self.node, values).await,
+        }
     }
 }
 

@@ -29,6 +29,7 @@ mod input;
 mod kafka;
 mod key;
 mod node;
+mod node_settings;
 mod partition;
 mod quota;
 mod raft;

@@ -124,6 +124,10 @@ quota delete --ip-defaults --yes
 quota delete --client app producer_byte_rate --yes
 config view 2
 config set retention.ms=1 --topic orders
+config unset retention.ms --topic orders
+config list
+config set replica_move_rate=1MiB log_level=info,raft=debug --dry-run
+config unset log_level --node 2 --reason done
 ";
 
 /// The node refuses everything, so each command ends with its first request and exit code 1.

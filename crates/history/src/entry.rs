@@ -152,6 +152,7 @@ pub fn sentence(change: &AuditEntry) -> String {
             "delete" => "deleted",
             "undelete" => "undeleted",
             "alter" | "set" => "updated",
+            "unset" => "reset",
             "revoke" => "revoked",
             _ => action,
         },

@@ -312,6 +312,13 @@ pub enum Command {
         /// Values by Kafka's name for the setting of brokers; `None` takes a value away.
         changes: BTreeMap<String, Option<String>>,
     },
+    /// Sets and removes run-time values of node settings.
+    AlterNodeSettings {
+        /// The node; `None`: all nodes.
+        node: Option<BrokerId>,
+        /// Values by the setting's name in the configuration file; `None` removes a value.
+        changes: BTreeMap<String, Option<String>>,
+    },
 }
 
 /// The replicas that one partition should have.
@@ -476,5 +483,10 @@ pub enum Outcome {
     BrokerConfigAltered {
         /// What is set there now.
         values: BTreeMap<String, String>,
+    },
+    /// The run-time values of a node's settings, or those for all nodes, were changed.
+    NodeSettingsAltered {
+        /// All values that were set there before.
+        previous: BTreeMap<String, String>,
     },
 }

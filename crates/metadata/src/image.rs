@@ -16,6 +16,7 @@ use super::change_log::ChangeLog;
 use super::deleted::DeletedTopic;
 use super::key::AccessKey;
 use super::level::{FIRST_LEVEL, Level};
+use super::node_settings::NodeSettings;
 use super::operation::Operation;
 use super::partition::{FIRST_PARTITION_GROUP, GroupId, Partition, Replica};
 use super::placement::{Candidate, Load};
@@ -104,6 +105,7 @@ pub struct MetadataImage {
     pub(super) acls: Arc<AclEntries>,
     pub(super) quotas: Arc<Quotas>,
     pub(super) broker_settings: Arc<BrokerSettings>,
+    pub(super) node_settings: Arc<NodeSettings>,
     pub(super) brokers: Arc<BTreeMap<BrokerId, Broker>>,
     pub(super) invited: Arc<BTreeMap<BrokerId, Endpoints>>,
     pub(super) retired: Arc<BTreeMap<Uuid, BrokerId>>,
@@ -501,6 +503,7 @@ impl PartialEq for MetadataImage {
             && self.acls == other.acls
             && self.quotas == other.quotas
             && self.broker_settings == other.broker_settings
+            && self.node_settings == other.node_settings
             && self.brokers == other.brokers
             && self.invited == other.invited
             && self.retired == other.retired

@@ -41,7 +41,8 @@ pub const FIRST_LEVEL: Level = 1;
 /// 11: every leader corrects the timestamp in batch headers, and partitions record from which offset on; offset records have
 /// version 3; `max.message.bytes` can be any number; replication throttles can be set on brokers; compacted logs have a
 /// rewritten prefix, and a compacted copy in the archive; producer ids differ from those of other clusters.
-pub const LEVELS: VersionRange = VersionRange { oldest: FIRST_LEVEL, newest: 11 };
+/// 12: node settings can be changed at run time ([`Command::AlterNodeSettings`]).
+pub const LEVELS: VersionRange = VersionRange { oldest: FIRST_LEVEL, newest: 12 };
 
 /// The level that introduced [`Command::Recover`].
 pub(super) const RECOVERY_LEVEL: Level = 2;
@@ -86,6 +87,8 @@ pub(super) const PRODUCER_IDS_LEVEL: Level = 11;
 /// The level that introduced `max.message.bytes` above [`MAX_MESSAGE_BYTES_LIMIT`], and replication throttles
 /// on brokers.
 const WIDER_SETTINGS_LEVEL: Level = 11;
+/// The level that introduced node settings at run time.
+const NODE_SETTINGS_LEVEL: Level = 12;
 
 /// The levels of a broker that registered without naming any.
 pub(super) fn first_level_only() -> VersionRange {
@@ -131,6 +134,7 @@ pub fn level_of(command: &Command) -> Level {
             };
             if changes.iter().any(is_new) { WIDER_SETTINGS_LEVEL } else { SETTINGS_LEVEL }
         }
+        Command::AlterNodeSettings { node: _, changes: _ } => NODE_SETTINGS_LEVEL,
         Command::NoteProgress { id: _, progress: _ } => PROGRESS_LEVEL,
         Command::SetTopicAside { id: _, now_ms: _ }
         | Command::ForgetTopics { topics: _ }

@@ -16,6 +16,7 @@ mod error;
 mod image;
 mod key;
 mod level;
+mod node_settings;
 mod operation;
 mod partition;
 mod placement;
@@ -39,6 +40,7 @@ pub use level::{
     OFFSET_RECORD_LEVEL, PREFIX_LEVEL, PROGRESS_LEVEL, RECOVER_FROM_ARCHIVE_LEVEL, TRANSACTION_LEVEL,
     UNDELETE_LEVEL, UNDELETE_RECORDS_LEVEL, VALIDATION_LEVEL, level_of,
 };
+pub use node_settings::NodeSettings;
 pub use operation::{Operation, OperationKind, OperationResult, OperationState, Progress};
 pub use partition::{
     FIRST_PARTITION_GROUP, GroupId, METADATA_GROUP, Move, Partition, Recovery, Replica, Restoring, brokers_of,

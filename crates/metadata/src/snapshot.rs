@@ -17,6 +17,7 @@ use super::deleted::DeletedTopic;
 use super::image::{AdminKey, MetadataImage, Topic};
 use super::key::AccessKey;
 use super::level::{Level, first_level};
+use super::node_settings::NodeSettings;
 use super::operation::Operation;
 use super::partition::GroupId;
 use super::topic_config::BrokerSettings;
@@ -39,6 +40,8 @@ struct SerializeView<'a> {
     quotas: &'a Quotas,
     #[serde(skip_serializing_if = "BrokerSettings::is_empty")]
     broker_settings: &'a BrokerSettings,
+    #[serde(skip_serializing_if = "NodeSettings::is_empty")]
+    node_settings: &'a NodeSettings,
     next_group: GroupId,
     next_incarnation: u32,
     next_operation: u64,
@@ -76,6 +79,8 @@ struct Read {
     quotas: Quotas,
     #[serde(default)]
     broker_settings: BrokerSettings,
+    #[serde(default)]
+    node_settings: NodeSettings,
     next_group: GroupId,
     #[serde(default = "first_allocated_incarnation")]
     next_incarnation: u32,
@@ -132,6 +137,7 @@ impl Serialize for MetadataImage {
             acls: self.acls.iter().collect(),
             quotas: &self.quotas,
             broker_settings: &self.broker_settings,
+            node_settings: &self.node_settings,
             next_group: self.next_group,
             next_incarnation: self.next_incarnation,
             next_operation: self.next_operation,
@@ -170,6 +176,7 @@ impl TryFrom<Read> for MetadataImage {
         image.acls = Arc::new(read.acls.into_iter().collect());
         image.quotas = Arc::new(read.quotas);
         image.broker_settings = Arc::new(read.broker_settings);
+        image.node_settings = Arc::new(read.node_settings);
         image.next_group = read.next_group;
         image.next_incarnation = read.next_incarnation;
         image.next_operation = read.next_operation;

@@ -122,6 +122,11 @@ impl Groups {
         &self.inner.common.peers
     }
 
+    /// Changes [`Timing::catch_up_rate`], also for the replicas that are catching up now.
+    pub fn set_catch_up_rate(&self, rate: u64) {
+        self.inner.common.throttle.set_rate(rate);
+    }
+
     /// The group, if it runs on this node.
     pub fn get(&self, id: GroupId) -> Option<Arc<Group>> {
         self.inner.groups.read().get(&id).cloned()

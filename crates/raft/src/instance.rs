@@ -36,7 +36,7 @@ pub(super) struct Common {
     pub(super) timing: Timing,
     /// One permit per in-flight heartbeat of a quiesced group.
     pub(super) heartbeats: Arc<Semaphore>,
-    throttle: Arc<Throttle>,
+    pub(super) throttle: Arc<Throttle>,
     /// For a replica that does not lead.
     following: Arc<Config>,
     /// For a replica that quiesced as the leader and resumes its term.

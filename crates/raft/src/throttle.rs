@@ -9,15 +9,23 @@
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use tokio::time::Instant;
+use tokio::sync::Notify;
+use tokio::time::{Instant, timeout};
 
 /// The limit of one node, over all groups and peers.
 #[derive(Debug)]
 pub struct Throttle {
+    bucket: Mutex<Bucket>,
+    /// Wakes the waiting senders when the rate changes.
+    changed: Notify,
+}
+
+#[derive(Debug)]
+struct Bucket {
     /// Bytes per second; 0: no limit.
     rate: u64,
     /// The moment at which the debt is paid; in the past if there is no debt.
-    paid_up: Mutex<Instant>,
+    paid_up: Instant,
 }
 
 /// After a pause, as much may be sent at once as the rate allows in this time.
@@ -26,25 +34,39 @@ const BURST: Duration = Duration::from_millis(100);
 impl Throttle {
     /// A limit of `rate` bytes per second; 0: none.
     pub fn new(rate: u64) -> Self {
-        Self { rate, paid_up: Mutex::new(Instant::now()) }
+        Self { bucket: Mutex::new(Bucket { rate, paid_up: Instant::now() }), changed: Notify::new() }
+    }
+
+    /// Changes the limit. The debt was computed at the old rate, so it is dropped, and the waiting senders queue
+    /// again.
+    pub fn set_rate(&self, rate: u64) {
+        let mut bucket = self.bucket.lock();
+        if bucket.rate != rate {
+            *bucket = Bucket { rate, paid_up: Instant::now() };
+            drop(bucket);
+            self.changed.notify_waiters();
+        }
     }
 
     /// Waits until `bytes` may be sent.
     pub async fn admit(&self, bytes: usize) {
-        let wait = self.charge(bytes, Instant::now());
-        if !wait.is_zero() {
-            tokio::time::sleep(wait).await;
+        loop {
+            let changed = self.changed.notified();
+            let wait = self.charge(bytes, Instant::now());
+            if wait.is_zero() || timeout(wait, changed).await.is_err() {
+                return;
+            }
         }
     }
 
     /// Adds the bytes to the debt, and returns how long their sender has to wait.
     fn charge(&self, bytes: usize, now: Instant) -> Duration {
-        if self.rate == 0 {
+        let Bucket { rate, paid_up } = &mut *self.bucket.lock();
+        if *rate == 0 {
             return Duration::ZERO;
         }
-        let nanos = (bytes as u128 * 1_000_000_000) / u128::from(self.rate);
+        let nanos = (bytes as u128 * 1_000_000_000) / u128::from(*rate);
         let cost = Duration::from_nanos(u64::try_from(nanos).unwrap_or(u64::MAX));
-        let mut paid_up = self.paid_up.lock();
         let from = (*paid_up).max(now.checked_sub(BURST).unwrap_or(now));
         *paid_up = from + cost;
         from.saturating_duration_since(now)
@@ -70,6 +92,18 @@ mod tests {
         assert_eq!(throttle.charge(100, later), Duration::ZERO);
         assert_eq!(throttle.charge(1000, later), Duration::ZERO, "the saved moment");
         assert_eq!(throttle.charge(1, later), Duration::from_secs(1));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_new_rate_applies_to_senders_that_already_wait() {
+        let (throttle, start) = (Throttle::new(1), Instant::now());
+        throttle.admit(1000).await;
+        let raise = async {
+            tokio::time::sleep(Duration::from_secs(1)).await;
+            throttle.set_rate(1000);
+        };
+        tokio::join!(throttle.admit(1000), throttle.admit(1000), raise);
+        assert_eq!(start.elapsed().as_secs(), 2, "one is admitted at the change, the other a second later");
     }
 
     #[test]

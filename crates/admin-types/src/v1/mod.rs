@@ -20,6 +20,7 @@ mod past;
 mod quota;
 mod recovery;
 mod scrub;
+mod settings;
 mod stopping;
 mod topic;
 mod transaction;
@@ -53,6 +54,7 @@ pub use past::{NodePast, Past, VerdictFrom};
 pub use quota::{AlterQuotaRequest, DeleteQuotaRequest, QuotaEntity, QuotaView, Quotas, quota_entity_text};
 pub use recovery::{LogCondition, PartitionRecovery, RecoveryAnswer, RecoveryRequest, ReplicaLog};
 pub use scrub::{Difference, Scrubbed};
+pub use settings::{AlterSettingsRequest, AlteredSettings, LiveSetting, LiveSettings, settings_scope};
 pub use stopping::CanStop;
 pub use topic::{
     AlterTopicRequest, CreateTopicRequest, DeleteTopicRequest, DeletedTopicView, DeletedTopics, TopicAnswer,

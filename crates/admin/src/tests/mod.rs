@@ -7,6 +7,7 @@ mod documented;
 mod metrics;
 mod observe;
 mod questions;
+mod settings;
 mod tls;
 
 use std::net::SocketAddr;

@@ -232,7 +232,7 @@ impl AdminBackend for Node {
     }
 
     fn config(&self) -> ConfigView {
-        self.context.config.view()
+        self.context.live_config.get().view()
     }
 
     fn last_lines(&self) -> Vec<String> {

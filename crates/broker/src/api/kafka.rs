@@ -114,7 +114,7 @@ impl Backend for Node {
     }
 
     fn settings(&self) -> Settings {
-        let config = &self.context.config;
+        let config = self.context.live_config.get();
         Settings {
             auto_create_topics: config.auto_create_topics,
             num_partitions: config.num_partitions,

@@ -9,4 +9,5 @@ mod admin;
 mod kafka;
 pub(crate) mod peers;
 mod problem;
+mod settings;
 mod transactions;

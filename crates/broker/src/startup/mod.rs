@@ -25,7 +25,7 @@ use std::time::Duration;
 use chronik_common::config::{KafkaListener, NodeConfig, settings};
 use futures::future::BoxFuture;
 use tokio::runtime::Handle;
-use tokio::sync::oneshot;
+use tokio::sync::{oneshot, watch};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::{AbortOnDropHandle, TaskTracker};
 use tracing::{error, info, warn};
@@ -41,6 +41,7 @@ use chronik_admin::{Api, Readiness};
 use chronik_cluster::calls::Caller;
 use chronik_cluster::controller::Controller;
 use chronik_cluster::leaders::Leaders;
+use chronik_cluster::live_config::LiveConfig;
 use chronik_cluster::mover::Mover;
 use chronik_cluster::retirement::retirement;
 use chronik_kafka::Listener;
@@ -95,6 +96,11 @@ impl Running {
     /// Waits until this node is removed from the cluster or replaced, and returns the reason. The node must then be stopped.
     pub async fn retirement(&self) -> String {
         retirement(&self.node.context.metadata, &self.node.context.liveness).await
+    }
+
+    /// Returns a receiver of the node's configuration, including the settings that are changed at run time.
+    pub fn config(&self) -> watch::Receiver<Arc<NodeConfig>> {
+        self.node.context.live_config.changes()
     }
 
     /// The counters of the node's WAL.
@@ -161,7 +167,9 @@ async fn bring_up(mut config: NodeConfig, host: Host, last_lines: LastLines) -> 
     let Member { identity, liveness, peers, groups, handlers, .. } = member;
     let (partitions, caller) = (Partitions::new(config.node_id, groups.clone()), Caller::new(peers));
     let Host { runtimes, new_id, keeps_state_files, store, resources, .. } = host;
-    let context = Context { config, metadata, groups, liveness, partitions, caller, new_id, resources };
+    let live_config = LiveConfig::new(config.clone(), metadata.clone(), groups.clone());
+    let context =
+        Context { config, live_config, metadata, groups, liveness, partitions, caller, new_id, resources };
     let node = Node::new(context, ports, last_lines, keeps_state_files, store);
     peers::serve(&node, &handlers);
     node.context.partitions.reconcile(&node.context.metadata.image()).await;
@@ -212,8 +220,8 @@ async fn serve_probes(
 
 /// Starts the background tasks of a node.
 fn begin(node: &Node, serving: &Handle, stop: &CancellationToken, tasks: &TaskTracker) {
-    let Context { config, metadata, groups, liveness, caller, .. } = &*node.context;
-    let upkeep = &config.upkeep;
+    let Context { config, live_config, metadata, groups, liveness, caller, .. } = &*node.context;
+    tasks.spawn(live_config.clone().run(stop.clone()));
     let mover = Mover::new(metadata.clone(), groups.clone(), liveness.clone(), topic_defaults(config));
     tasks.spawn(mover.run(stop.clone()));
     let controller = Controller::new(
@@ -222,14 +230,14 @@ fn begin(node: &Node, serving: &Handle, stop: &CancellationToken, tasks: &TaskTr
         liveness.clone(),
         caller.clone(),
         node.maintenance.loads().clone(),
-        upkeep,
+        live_config.clone(),
     );
     tasks.spawn(controller.run(stop.clone()));
     let leaders = Leaders {
         metadata: metadata.clone(),
         groups: groups.clone(),
         liveness: liveness.clone(),
-        settled: upkeep.auto_leader_rebalance.then_some(upkeep.leader_rebalance_after),
+        config: live_config.clone(),
     };
     tasks.spawn(leaders.run(stop.clone()));
     tasks.spawn(follow_metadata(node.clone(), stop.clone()));

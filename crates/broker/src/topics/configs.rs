@@ -102,7 +102,7 @@ impl Topics {
         let retention = changeable.iter().find(|entry| entry.name == "log.retention.ms");
         let retention_ms = retention.and_then(|entry| entry.value.as_ref()?.parse().ok());
         let mut entries =
-            static_configs(id, &self.context.config, &self.context.metadata.image(), retention_ms);
+            static_configs(id, &self.context.live_config.get(), &self.context.metadata.image(), retention_ms);
         entries.extend(changeable);
         entries
     }

@@ -110,7 +110,7 @@ impl Topics {
         timeout: Duration,
     ) -> Result<Topic, ProposalError> {
         new.config.iter_mut().for_each(|(name, value)| tidy(name, value));
-        let node = &self.context.config;
+        let node = self.context.live_config.get();
         let usual = usual_partitions(&new.name, node.num_partitions, node.offsets_topic_partitions);
         check_creation(&new, usual)?;
         self.check_remote_storage(new.config.get(REMOTE_STORAGE_ENABLE))?;

@@ -6,7 +6,7 @@ use chronik_kafka::backend::ConfigKind::{Boolean, Int, List, Long};
 use chronik_kafka::backend::{ConfigEntry, ConfigKind, ConfigSource};
 use chronik_metadata::{BrokerId, CONSUMER_OFFSETS, MetadataImage, TRANSACTION_STATE};
 
-/// Returns the settings that cannot be changed at run time. `retention_ms` is the default of topics; `None`: unlimited.
+/// Returns the settings that Kafka clients cannot change. `retention_ms` is the default of topics; `None`: unlimited.
 pub(super) fn static_configs(
     id: BrokerId,
     config: &NodeConfig,

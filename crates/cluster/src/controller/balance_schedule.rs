@@ -34,6 +34,13 @@ impl BalanceSchedule {
         Self { interval, next: None, changed: BTreeMap::new() }
     }
 
+    /// Changes the interval. A new one begins with the next call of [`Self::is_due`].
+    pub(super) fn set_interval(&mut self, interval: Option<Duration>) {
+        if self.interval != interval {
+            (self.interval, self.next) = (interval, None);
+        }
+    }
+
     /// Resets the state because this node no longer leads the metadata group.
     pub(super) fn forget(&mut self) {
         self.next = None;

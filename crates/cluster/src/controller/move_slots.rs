@@ -15,8 +15,8 @@ use chronik_metadata::{BrokerId, MetadataImage, Partition, Replica};
 use chronik_raft::GroupId;
 use tokio::time::Instant;
 
-/// How many partitions move at a time in the whole cluster. As many may move at a time to replace lost replicas.
-const MAX_MOVING: usize = 64;
+/// How many stalled moves are cancelled at a time.
+const MAX_CANCELLED: usize = 64;
 /// How long a move waits for a node that is down. If this were shorter than a restart, records would be copied twice.
 const STALL_TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -30,13 +30,17 @@ pub(super) struct MoveSlots {
 }
 
 impl MoveSlots {
-    /// Returns the free slots, given the moves in progress. Only moves for which `can_advance` holds take a
-    /// slot.
-    pub(super) fn beside(image: &MetadataImage, can_advance: impl Fn(&Partition) -> bool) -> Self {
+    /// Returns the free slots, given the moves in progress and the `limit` for each kind. Only moves for which
+    /// `can_advance` holds take a slot.
+    pub(super) fn beside(
+        image: &MetadataImage,
+        limit: usize,
+        can_advance: impl Fn(&Partition) -> bool,
+    ) -> Self {
         let moving = image.moves().filter_map(|group| image.partition(group).map(|(_, _, p)| p));
         let at_work: Vec<&Partition> = moving.filter(|p| can_advance(p)).collect();
         let repairs = at_work.iter().filter(|p| is_repair(image, p)).count();
-        Self { repairs: MAX_MOVING.saturating_sub(repairs), others: MAX_MOVING.saturating_sub(at_work.len()) }
+        Self { repairs: limit.saturating_sub(repairs), others: limit.saturating_sub(at_work.len()) }
     }
 }
 
@@ -73,7 +77,7 @@ impl DownBrokers {
     }
 
     /// Returns the moves to cancel: those that have waited long enough for a node that is down, and those whose
-    /// target has lost every replica. At most as many as may move at a time.
+    /// target has lost every replica. At most [`MAX_CANCELLED`].
     pub(super) fn moves_to_cancel(&self, image: &MetadataImage, now: Instant) -> Vec<GroupId> {
         let stays_away =
             |r: &Replica| self.0.get(&r.broker).is_some_and(|since| now - *since >= STALL_TIMEOUT);
@@ -83,7 +87,7 @@ impl DownBrokers {
                 !p.pinned && can_go_back(p) && (newcomers(p).any(stays_away) || all_lost())
             })
         };
-        image.moves().filter(is_stalled).take(MAX_MOVING).collect()
+        image.moves().filter(is_stalled).take(MAX_CANCELLED).collect()
     }
 }
 
@@ -125,7 +129,7 @@ mod tests {
 
     fn move_slots(image: &MetadataImage, dead: BrokerId) -> (usize, usize) {
         let can_advance = |p: &Partition| newcomers(p).all(|r| r.broker != dead);
-        let MoveSlots { repairs, others } = MoveSlots::beside(image, can_advance);
+        let MoveSlots { repairs, others } = MoveSlots::beside(image, 64, can_advance);
         (repairs, others)
     }
 

@@ -16,6 +16,7 @@ mod histories;
 mod keys;
 mod levels;
 mod moves;
+mod node_settings;
 mod operations;
 mod quotas;
 mod recovery;

@@ -5,7 +5,7 @@
 //! unnoticed until the good copies are gone. The same entry has the same bytes on all replicas, so they can be compared.
 //!
 //! 1. Each leader takes its groups in turn, the one that has waited longest first, each of them once per interval. It goes through
-//!    the entries that were committed when the turn began, a [`PIECE`] at a time, and pauses after each: see [`RATE`].
+//!    the entries that were committed when the turn began, a [`PIECE`] at a time, and pauses after each: see `scrub_rate`.
 //! 2. It asks the nodes of all voters for one checksum of these entries, read from the disk ([`reading`]). What one of them has
 //!    purged is left out. A node that does not answer, or is older than this call, is not compared, and the group is scrubbed
 //!    again soon.
@@ -28,11 +28,12 @@ mod state;
 mod verdict;
 
 use std::collections::HashSet;
-use std::future::{Ready, ready};
+use std::future::{Ready, pending, ready};
 use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::FutureExt;
 use futures::future::join_all;
 use serde::{Deserialize, Serialize};
 use tokio_util::sync::CancellationToken;
@@ -44,6 +45,7 @@ use chronik_cluster::now_ms;
 use chronik_cluster::view::{raft_id, replica};
 use chronik_common::admin::v1::Difference;
 use chronik_common::blocking;
+use chronik_common::config::settings;
 use chronik_metadata::Replica;
 use chronik_raft::{Group, GroupId};
 use chronik_wal::{EntryHeader, GroupLog, WalError};
@@ -54,8 +56,6 @@ use verdict::{Answer, Copies, Verdict, judge};
 
 /// How many bytes of entries are compared at a time.
 const PIECE: usize = 1 << 20;
-/// How many bytes a second a leader compares. Each replica's disk reads as much.
-const RATE: u64 = 4 << 20;
 /// The shortest pause between two comparisons: there may be thousands of small partitions. With very many it is longer.
 const LEAST_PAUSE: Duration = Duration::from_millis(20);
 /// How often a leader looks for groups that are due, unless the interval is shorter.
@@ -105,13 +105,25 @@ impl JsonCall for ScrubUpdate {
 
 /// Runs until `stop`.
 pub(crate) async fn run(maintenance: Arc<Maintenance>, stop: CancellationToken) {
-    let Some(interval) = maintenance.context.config.upkeep.scrub_interval else { return };
-    tokio::select! {
-        () = stop.cancelled() => {}
-        () = maintenance.scrub_in_turn(interval) => {}
-        () = maintenance.follow_differences(interval.min(AGAIN)) => {}
+    let mut config = maintenance.context.live_config.changes();
+    while !stop.is_cancelled() {
+        let interval = config.borrow().upkeep.scrub_interval;
+        let scrubbing = async {
+            let Some(interval) = interval else { return pending().await };
+            tokio::join!(
+                maintenance.scrub_in_turn(interval),
+                maintenance.follow_differences(interval.min(AGAIN))
+            );
+        };
+        tokio::select! {
+            () = stop.cancelled() => {}
+            () = scrubbing => {}
+            () = config.wait_for(|config| config.upkeep.scrub_interval != interval).map(drop) => {}
+        }
+        if interval.is_some() {
+            maintenance.save_scrub_states().await;
+        }
     }
-    maintenance.save_scrub_states().await;
 }
 
 impl Maintenance {
@@ -168,7 +180,9 @@ impl Maintenance {
                     break;
                 }
             }
-            tokio::time::sleep(pause_after(&piece).max(self.context.partitions.pace(LEAST_PAUSE))).await;
+            let rate = self.context.live_config.get().get(&settings::SCRUB_RATE);
+            tokio::time::sleep(pause_after(&piece, rate).max(self.context.partitions.pace(LEAST_PAUSE)))
+                .await;
             next = next.max(first());
         }
         let (before, tried_at_ms) = (self.scrub_states.of(group.id()), now_ms());
@@ -307,8 +321,8 @@ async fn headers(log: &GroupLog, entries: Range<u64>) -> Result<Vec<EntryHeader>
     blocking::run(move || log.headers(entries, PIECE)).await.unwrap_or(Err(WalError::Closed))
 }
 
-/// How long it takes to compare these entries at the [`RATE`].
-fn pause_after(entries: &[EntryHeader]) -> Duration {
+/// How long it takes to compare these entries at `rate` bytes per second.
+fn pause_after(entries: &[EntryHeader], rate: u64) -> Duration {
     let bytes: u64 = entries.iter().map(|entry| u64::from(entry.body_len)).sum();
-    Duration::from_micros(bytes * 1_000_000 / RATE)
+    Duration::from_micros(bytes * 1_000_000 / rate.max(1))
 }

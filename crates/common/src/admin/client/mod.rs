@@ -9,6 +9,7 @@
 
 mod error;
 mod exchange;
+mod settings;
 mod sse;
 mod stream;
 mod tls;

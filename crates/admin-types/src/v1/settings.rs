@@ -1,0 +1,65 @@
+//! Node settings that are changed at run time.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use super::ChangedValue;
+
+/// `GET /admin/v1/settings`: the node settings that are set at run time.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct LiveSettings {
+    /// The values, sorted by name and node.
+    pub settings: Vec<LiveSetting>,
+    /// The names of all settings that can be set at run time.
+    pub changeable: Vec<String>,
+}
+
+/// A value that overrides the configuration that nodes were started with.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema)]
+pub struct LiveSetting {
+    /// The setting's name in the configuration file.
+    pub name: String,
+    /// The node; absent for all nodes. A node's own value takes precedence.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub node_id: Option<i32>,
+    /// The value, without a unit.
+    pub value: String,
+}
+
+/// `PATCH /admin/v1/settings`. If one value is rejected, none is changed.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct AlterSettingsRequest {
+    /// The node; absent for all nodes, including those that join later.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub node_id: Option<i32>,
+    /// Values by name, with or without a unit; `null` removes a value.
+    pub settings: BTreeMap<String, Option<String>>,
+    /// Only validate the change.
+    #[serde(default)]
+    pub dry_run: bool,
+    /// The reason, for the audit log.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reason: Option<String>,
+}
+
+/// The response to [`AlterSettingsRequest`].
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct AlteredSettings {
+    /// The node; absent for all nodes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub node_id: Option<i32>,
+    /// Whether it was a dry run.
+    pub dry_run: bool,
+    /// The values that differ. `old` and `new` are run-time values of this scope, and absent if there is none.
+    pub changes: Vec<ChangedValue>,
+    /// After a change for all nodes: the nodes' own values of the same settings, which take precedence.
+    pub overridden_by: Vec<LiveSetting>,
+}
+
+/// Names the scope of a setting as the audit log does: `node 2` or `all nodes`.
+pub fn settings_scope(node_id: Option<i32>) -> String {
+    node_id.map_or_else(|| "all nodes".to_owned(), |id| format!("node {id}"))
+}

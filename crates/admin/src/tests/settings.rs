@@ -1,0 +1,34 @@
+//! The routes for node settings.
+
+use chronik_admin_types::v1::{AlterSettingsRequest, AlteredSettings, AuditLog, ChangedValue, LiveSettings};
+
+use super::*;
+
+/// Every setting had the value `1`.
+impl SettingsStore for FakeNode {
+    fn live_settings(&self) -> LiveSettings {
+        LiveSettings::default()
+    }
+
+    fn alter_settings(&self, request: AlterSettingsRequest) -> Answer<AlteredSettings> {
+        let changed = |(name, new)| ChangedValue { name, old: Some("1".into()), new };
+        let changes = request.settings.clone().into_iter().map(changed).collect();
+        self.changes(request, true, AlteredSettings { changes, ..AlteredSettings::default() })
+    }
+}
+
+#[tokio::test]
+async fn the_audit_entry_of_a_node_setting_has_its_scope_and_values() {
+    let served = served().await;
+    for (body, action, object, new) in [
+        (r#"{"settings": {"a": "2"}}"#, "config.set", "all nodes", Some("2")),
+        (r#"{"node_id": 2, "settings": {"a": null}}"#, "config.unset", "node 2", None),
+    ] {
+        let headers = [("X-API-Key", KEY), ("content-length", &body.len().to_string())];
+        assert_eq!(served.ask_with("PATCH", "/admin/v1/settings", &headers, body).await.status, 200);
+        let log: AuditLog = served.get("/admin/v1/audit").await.json();
+        let entry = log.entries.iter().find(|entry| entry.action == action).unwrap();
+        let values = [ChangedValue { name: "a".into(), old: Some("1".into()), new: new.map(Into::into) }];
+        assert_eq!((entry.object.as_str(), &entry.values[..]), (object, &values[..]));
+    }
+}
