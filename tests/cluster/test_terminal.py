@@ -355,5 +355,5 @@ def test_colours_are_for_terminals_that_are_not_told_otherwise(shop, tmp_path):
         assert coloured.styles() and not plain.styles()
         for terminal in (coloured, plain):
             terminal.begin("chronikctl top")
-            terminal.wait("one row per node")
+            terminal.wait("internal hidden")
         assert coloured.colours() and not plain.colours()

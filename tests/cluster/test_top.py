@@ -6,8 +6,8 @@ from cluster import ctl_binary, until
 from terminal import Terminal
 
 VIEWS = [
-    ("overview", "last hour"),
-    ("nodes", "leads"),
+    ("overview", "health since"),
+    ("nodes", "leaders"),
     ("partitions", "replicas"),
     ("topics", "unhealthy"),
     ("groups", "consumer groups"),
@@ -15,6 +15,7 @@ VIEWS = [
     ("events", "what happened"),
     ("operations", "operations"),
 ]
+ABBREVIATED = {"partitions": "parts", "operations": "ops"}
 
 
 def top(cluster, *arguments, columns=120, lines=40):
@@ -34,10 +35,10 @@ def create(cluster, topic, partitions=3):
 def test_every_view_is_a_key_away(cluster, topic, columns, lines):
     create(cluster, topic)
     with top(cluster, columns=columns, lines=lines) as terminal:
-        terminal.wait("1 overview]", "now")
+        terminal.wait("1 overview]", "live")
         for number, (view, says) in enumerate(VIEWS, 1):
             terminal.press(str(number))
-            terminal.wait(f"[{number} {view}]", says)
+            terminal.wait(f"[{number} {view if columns > 80 else ABBREVIATED.get(view, view)}]", says)
         terminal.press("?")
         terminal.wait("keys", "this help")
         terminal.press("Escape")
@@ -63,7 +64,7 @@ def test_a_leader_is_moved_only_after_the_plan_and_a_yes(unhurried_cluster, topi
     until(lambda: unhurried_cluster.partitions(topic)[0].leader == heir, f"node {heir} leads")
     with top(unhurried_cluster, "--view", "partitions", "--rw") as terminal:
         terminal.wait(f"{topic[:20]}", "ARMED")
-        terminal.press("Down", "t")
+        terminal.press("t")
         told = terminal.wait("> Cancel <", "same as  chronikctl partition transfer-leader", "leader: node")
         terminal.press("Enter")
         until(lambda: "Cancel" not in terminal.screen(), "the question is gone")

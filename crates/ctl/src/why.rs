@@ -1,14 +1,32 @@
 //! `why`: shows what has happened to an object, and what explains it.
 
+use std::time::Duration;
+
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::units::count;
-use chronik_common::admin::v1::{Moment, Timeline};
+use chronik_common::admin::v1::{GroupDetail, Moment, Timeline};
+use chronik_common::admin::{AdminClient, AdminError, explain_stuck};
+use chronik_common::screen::hanging;
+use chronik_common::{CommandLine, now_ms};
 use clap::Args;
+use serde::Serialize;
 
 use crate::call::{Call, answer, help_end};
 use crate::complete;
 use crate::table::{Column, prose, render, text};
 use crate::time;
+
+/// How long to wait for the state of a consumer group. The timeline must be available while its coordinator is not.
+const GROUP_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The timeline of an object and, for a consumer group, its current state.
+#[derive(Serialize)]
+struct Explanation {
+    #[serde(flatten)]
+    timeline: Timeline,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    group: Option<GroupDetail>,
+}
 
 /// The arguments of `why`.
 #[derive(Debug, Clone, Args)]
@@ -31,16 +49,37 @@ impl WhyArgs {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let client = call.client(&self.common)?;
         let since: Vec<_> = self.since.map(|ms| ("since_ms", ms.to_string())).into_iter().collect();
-        let timeline = client.why(&self.object.join(" "), &since).await?;
-        let names = || timeline.moments.iter().map(|moment| moment.id.clone()).collect();
-        let table = |width| match &*timeline.moments {
-            [] => {
-                let nothing = format!("No events for {} in this period", timeline.object);
-                call.next(&format!("{nothing}. To see all events"), "events", &self.common)
-            }
-            _ => render_timeline(&timeline, width),
+        let object = self.object.join(" ");
+        let timeline = client.why(&object, &since).await?;
+        let group = match object.strip_prefix("group ") {
+            Some(name) => group_state(&client, name).await.unwrap_or_else(|cause| {
+                call.session.console.note(&format!("The current state of the group is unknown: {cause}"));
+                None
+            }),
+            // A name without a kind may be a group's.
+            None if self.object.len() == 1 => group_state(&client, &object).await.ok().flatten(),
+            None => None,
         };
-        answer(&self.common, "Timeline", &timeline, table, names)
+        let explanation = Explanation { timeline, group };
+        let Explanation { timeline, group } = &explanation;
+        let names = || timeline.moments.iter().map(|moment| moment.id.clone()).collect();
+        let table = |width| {
+            let state = group.as_ref().map(|group| render_group(group, now_ms(), width) + "\n");
+            let history = match (&*timeline.moments, group) {
+                ([], Some(group)) => {
+                    let describe = CommandLine::new("group describe").operand(&group.summary.group);
+                    let purpose = "No events in this period. To see its partitions and members";
+                    call.next(purpose, &describe.to_string(), &self.common)
+                }
+                ([], None) => {
+                    let nothing = format!("No events for {} in this period", timeline.object);
+                    call.next(&format!("{nothing}. To see all events"), "events", &self.common)
+                }
+                _ => render_timeline(timeline, width),
+            };
+            state.unwrap_or_default() + &history
+        };
+        answer(&self.common, "Timeline", &explanation, table, names)
     }
 }
 
@@ -61,10 +100,59 @@ fn render_timeline(timeline: &Timeline, width: Option<u16>) -> String {
     render(&TABLE, &timeline.moments.iter().map(row).collect::<Vec<_>>(), width)
 }
 
+/// Returns the state of a consumer group, `None` if there is no such group, or the reason why that is unknown.
+async fn group_state(client: &AdminClient, name: &str) -> Result<Option<GroupDetail>, String> {
+    match tokio::time::timeout(GROUP_TIMEOUT, client.group(name)).await {
+        Ok(Ok(group)) => Ok(Some(group)),
+        Ok(Err(AdminError::Refused { problem, .. })) if problem.status == 404 => Ok(None),
+        Ok(Err(error)) => Err(error.to_string()),
+        Err(_) => Err("its coordinator does not respond".to_owned()),
+    }
+}
+
+fn render_group(group: &GroupDetail, now_ms: i64, width: Option<u16>) -> String {
+    let summary = &group.summary;
+    let lag = summary.lag.map_or("unknown".to_owned(), |lag| count(lag.unsigned_abs(), "record"));
+    let members = count(summary.members, "member");
+    let mut sentences = vec![format!("Group {}: {}, {members}, lag {lag}.", summary.group, summary.state)];
+    sentences.extend(explain_stuck(group, now_ms));
+    if summary.stuck_on.is_none() && summary.lag.is_some() {
+        sentences.push("It is not stuck.".to_owned());
+    }
+    let mut out = String::new();
+    for sentence in sentences {
+        hanging(&mut out, "", &sentence, width);
+    }
+    out
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::table::at_each_width;
+
+    #[test]
+    fn a_group_is_stuck_only_if_the_node_reports_it() {
+        let mut group: GroupDetail = serde_json::from_value(serde_json::json!({
+            "group": "billing", "state": "Stable", "coordinator": 1, "members": 1, "lag": "940",
+            "stuck_on": "orders-1",
+            "members_detail": [{ "member_id": "m", "client_id": "app\u{1b}[2J", "host": "10.0.0.7" }],
+            "partitions": [
+                { "topic": "orders", "partition": 0, "committed": "9", "lag": "900", "committed_since_ms": 0 },
+                { "topic": "orders", "partition": 1, "committed": "5", "lag": "40", "committed_since_ms": 0,
+                  "member_id": "m" },
+            ]
+        }))
+        .unwrap();
+        assert_eq!(
+            render_group(&group, 75_000, None),
+            "Group billing: Stable, 1 member, lag 940 records.\n\
+             Stuck on orders-1: committed offset 5 has not advanced for 1 min 15 s (lag: 40 records).\n\
+             The partition is assigned to app\\u001b[2J on 10.0.0.7.\n"
+        );
+        group.summary.stuck_on = None;
+        assert!(render_group(&group, 75_000, None).ends_with("940 records.\nIt is not stuck.\n"));
+    }
 
     #[test]
     fn what_follows_stands_beneath_what_explains_it() {

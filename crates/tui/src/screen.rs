@@ -29,7 +29,7 @@ const AIRY: u16 = 34;
 enum Place {
     ToDo,
     Map,
-    Chart(Chart, bool),
+    Chart(Chart),
     Sparks,
     Nodes,
     Behind,
@@ -171,80 +171,94 @@ pub(crate) fn details_fit(state: &State) -> bool {
     state.size.1 >= TALL
 }
 
+/// Whether any details of the selected row are on the screen.
+pub(crate) fn shows_details(state: &State) -> bool {
+    let body = body(state, Rect::new(0, 0, state.size.0, state.size.1));
+    state.is_open || details_fit(state) || spare_rows(state, body).is_some()
+}
+
+/// Returns how many rows a short table leaves in a small terminal, if they are enough for the first details.
+fn spare_rows(state: &State, body: Rect) -> Option<u16> {
+    let table = u16::try_from(state.listed.len().max(1) + 2).ok()?;
+    body.height.checked_sub(table).filter(|spare| *spare >= 8)
+}
+
 fn places(look: Look<'_>, body: Rect) -> Vec<(Place, Rect)> {
-    let gap = u16::from(body.height + 4 >= AIRY);
+    let is_airy = body.height + 4 >= AIRY;
     if look.state.view != View::Overview {
-        return table(look, body, gap);
+        return table(look, body, u16::from(is_airy));
     }
-    let places = layout(body, gap, &overview(look, body, (u16::MAX, u16::MAX)));
+    // A large cluster needs the free rows for itself.
+    let cluster_rows =
+        map::want(look, body.width).1 + nodes::want(look, body.height).map_or(0, |want| want.1);
+    let gap = u16::from(is_airy && cluster_rows <= body.height * 2 / 5);
+    let mut rows = Rows { todo: u16::MAX, map: body.height * 2 / 5, charts: (body.height / 4).max(6) };
+    let places = layout(body, gap, &overview(look, body, rows));
     // These two panels use several rows at a time. Rows that they have no use for go to other panels.
     let used = |panel, used: fn(Look<'_>, Rect) -> u16| {
         places.iter().find(|(place, _)| *place == panel).map_or(u16::MAX, |(_, rect)| used(look, *rect))
     };
-    layout(body, gap, &overview(look, body, (used(Place::ToDo, todo::used), used(Place::Map, map::used))))
+    (rows.todo, rows.map) = (used(Place::ToDo, todo::used), used(Place::Map, map::used));
+    let places = layout(body, gap, &overview(look, body, rows));
+    // The charts take the rows that no list needs.
+    rows.charts += body.bottom() - places.iter().map(|(_, rect)| rect.bottom()).max().unwrap_or(body.y);
+    layout(body, gap, &overview(look, body, rows))
 }
 
-/// Lays out the overview. What there is to do takes its rows from the lowest panels, so that the map and the curves
-/// keep their places. `most` limits the rows of what there is to do, and those of the map.
-fn overview(look: Look<'_>, body: Rect, most: (u16, u16)) -> Vec<Band<Place>> {
+/// The most rows that these panels of the overview get.
+#[derive(Debug, Clone, Copy)]
+struct Rows {
+    todo: u16,
+    map: u16,
+    charts: u16,
+}
+
+/// Lays out the overview: what there is to do, the map, the nodes, the charts, and the lists. In a small terminal the
+/// charts are left out first.
+fn overview(look: Look<'_>, body: Rect, most: Rows) -> Vec<Band<Place>> {
     let (columns, rows) = (body.width, body.height);
-    let want = |panel: Place, (least, best): (u16, u16)| Want { panel, least, best };
+    let one =
+        |share, panel: Place, (least, best): (u16, u16)| column(share, vec![Want { panel, least, best }]);
     let mut bands = Vec::new();
     if let Some((least, best)) = todo::want(look, columns, rows) {
-        bands.push(whole(Place::ToDo, least, best.min(most.0)));
+        bands.push(whole(Place::ToDo, least, best.min(most.todo)));
     }
-    let behind = want(Place::Behind, behind::want(look));
-    let changed = want(Place::Changed, changed::want(look));
-    let nodes = nodes::want(look).map(|rows| want(Place::Nodes, rows));
-    let busiest = busiest::want(look).map(|rows| want(Place::Busiest, rows));
-    let map = |columns| {
-        let (least, best) = map::want(look, columns);
-        want(Place::Map, (least, best.min(most.1)))
-    };
-    match columns {
-        140.. => {
-            let map = map(columns * 2 / 3);
-            let (mut beside, mut below): (Vec<_>, Vec<_>) =
-                (vec![map], nodes.into_iter().chain(busiest).collect());
-            // A replica grid is short, which leaves space below it.
-            let is_grid = map.best < 14;
-            if is_grid {
-                beside.append(&mut below);
-            }
-            // The curves end in the same row as the lanes.
-            let rows = if is_grid { 9 } else { (map.best.saturating_sub(2) / 3).clamp(4, 9) };
-            let chart = |which, has_axis| want(Place::Chart(which, has_axis), (4, rows));
-            let curves = vec![
-                chart(Chart::Throughput, false),
-                chart(Chart::Produce, false),
-                chart(Chart::Flush, true),
-            ];
-            bands.push(vec![column(2, beside), column(1, curves)]);
-            let below = Some(column(1, below)).filter(|column| !column.panels.is_empty());
-            bands
-                .push(below.into_iter().chain([column(1, vec![behind]), column(1, vec![changed])]).collect());
-        }
-        100..140 => {
-            bands.push(vec![column(1, vec![map(columns)])]);
-            let chart = |which| want(Place::Chart(which, true), (5, 10));
-            let curves = vec![chart(Chart::Throughput), chart(Chart::Produce)];
-            let beside = nodes.into_iter().chain(busiest.filter(|_| look.data.nodes().len() <= 4)).collect();
-            bands.push(vec![column(1, curves), column(1, beside)]);
-            bands.push(vec![column(1, vec![behind]), column(1, vec![changed])]);
-        }
-        60..100 => {
-            bands.push(vec![column(1, vec![map(columns)])]);
-            bands.push(whole(Place::Sparks, 2, 2));
-            bands.push(vec![column(1, vec![changed])]);
-            bands.push(vec![column(1, vec![behind])]);
-            bands.extend(nodes.map(|nodes| vec![column(1, vec![nodes])]));
-        }
-        _ => {
-            bands.push(vec![column(1, vec![map(columns)])]);
-            bands.push(vec![column(1, vec![changed])]);
-            bands.push(vec![column(1, vec![behind])]);
-        }
+    let (least, best) = map::want(look, columns);
+    bands.push(whole(Place::Map, least, best.min(most.map).max(least)));
+    let nodes = nodes::want(look, rows).map(|want| vec![one(1, Place::Nodes, want)]);
+    let (behind, changed) = (behind::want(look), changed::want(look));
+    if columns < 100 {
+        // With many nodes the map has a row for each already, and lags and events need the rest.
+        let (first, last) =
+            if columns >= 60 && look.data.nodes().len() <= 4 { (nodes, None) } else { (None, nodes) };
+        // The table of nodes shows the current traffic.
+        let has_sparks = columns >= 60 && (first.is_none() || rows >= 24);
+        bands.extend(first);
+        bands.push(vec![one(1, Place::Behind, (behind.0, behind.1.min((rows / 4).max(behind.0))))]);
+        bands.push(vec![one(1, Place::Changed, (2, changed.1))]);
+        bands.extend(has_sparks.then(|| whole(Place::Sparks, 3, 3)));
+        bands.extend(last);
+        return bands;
     }
+    bands.extend(nodes);
+    // The lists get a fifth of the rows before the charts get any, as far as they can use them.
+    let list =
+        |share, panel, (least, best): (u16, u16)| one(share, panel, (best.min(rows / 5).max(least), best));
+    let changed = (changed.0, changed.1.min((rows / 4).max(behind.1)));
+    let mut lists = vec![list(13, Place::Behind, behind), list(10, Place::Changed, changed)];
+    let mut curves = vec![Chart::Throughput, Chart::Produce];
+    if columns >= 140 {
+        curves.push(Chart::Flush);
+        lists.splice(0..0, busiest::want(look).map(|want| list(8, Place::Busiest, want)));
+    }
+    let least = |band: &Band<Place>| band.iter().map(|column| column.panels[0].least).max().unwrap_or(0);
+    let taken: u16 = bands.iter().chain([&lists]).map(least).sum();
+    bands.push(match rows.saturating_sub(taken) {
+        5.. => curves.into_iter().map(|which| one(1, Place::Chart(which), (5, most.charts))).collect(),
+        3.. => whole(Place::Sparks, 3, 3),
+        _ => Vec::new(),
+    });
+    bands.push(lists);
     bands
 }
 
@@ -256,7 +270,14 @@ fn table(look: Look<'_>, body: Rect, gap: u16) -> Vec<(Place, Rect)> {
     let details = || renamed(details::bands(look, body.width), Place::Detail);
     if !details_fit(state) {
         let is_open = state.is_open && state.selected_index().is_some();
-        let bands = if is_open { details() } else { vec![whole(Place::Table, 3, body.height)] };
+        let bands = match spare_rows(state, body) {
+            _ if is_open => details(),
+            Some(spare) => {
+                let rows = body.height - spare;
+                std::iter::once(whole(Place::Table, rows, rows)).chain(details()).collect()
+            }
+            None => vec![whole(Place::Table, 3, body.height)],
+        };
         return layout(body, gap, &bands);
     }
     let listed = u16::try_from(state.listed.len()).unwrap_or(u16::MAX).saturating_add(2);
@@ -273,7 +294,7 @@ fn draw_place(look: Look<'_>, place: Place, buffer: &mut Buffer, area: Rect) {
     match place {
         Place::ToDo => todo::draw(look, buffer, area),
         Place::Map => map::draw(look, buffer, area),
-        Place::Chart(which, has_axis) => charts::draw(look, which, has_axis, buffer, area),
+        Place::Chart(which) => charts::draw(look, which, buffer, area),
         Place::Sparks => charts::sparks(look, buffer, area),
         Place::Nodes => nodes::draw(look, buffer, area),
         Place::Behind => behind::draw(look, buffer, area),

@@ -17,6 +17,6 @@ pub use client::{
     StreamEvent, Subscription, WatchItem,
 };
 pub use render::{
-    human_bytes, human_duration, ids, problems, progress_line, render_added, render_operation,
-    render_operations, render_plan, render_status, table,
+    explain_stuck, human_bytes, human_duration, ids, problems, progress_line, render_added, render_operation,
+    render_operations, render_plan, render_status, stuck_partition, table,
 };

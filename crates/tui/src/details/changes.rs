@@ -51,7 +51,7 @@ pub(super) fn band<P>(panel: P, events: &[&Event]) -> Band<P> {
 }
 
 pub(super) fn draw(events: &[&Event], note: &str, buffer: &mut Buffer, area: Rect) {
-    rule(buffer, area, "changed", note, false);
+    rule(buffer, area, "recent events", note, false);
     let inner = Rect { y: area.y + 1, height: area.height - 1, ..area };
     if events.is_empty() {
         write(buffer, inner.x + 1, inner.y, inner.width, "No recent events", DIM);

@@ -1,8 +1,9 @@
 //! The details of a consumer group: what holds it up and at which member, how much is left to read in each partition,
 //! and the members.
 
-use chronik_common::admin::units::{duration, grouped, seconds_between};
+use chronik_common::admin::units::{count, duration, grouped, seconds_between};
 use chronik_common::admin::v1::{GroupDetail, GroupPartition, GroupSummary};
+use chronik_common::admin::{explain_stuck, stuck_partition};
 use chronik_common::screen::visible;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -16,9 +17,12 @@ use crate::draw::rule::rule;
 use crate::draw::table::cell;
 use crate::draw::text::write;
 use crate::draw::theme::{ACCENT, DIM, GOOD, INK, WARNING};
+use crate::draw::unit::Unit;
 use crate::panels::{Look, charts};
-use crate::views::groups::pace;
+use crate::views::known;
+use crate::views::nodes::roughly;
 use crate::views::pace::Pace;
+use crate::views::progress::Progress;
 
 /// Its panels.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -27,6 +31,7 @@ pub(crate) enum Part {
     Unread,
     Lag,
     Members,
+    Partitions,
 }
 
 fn get(look: Look<'_>, index: usize) -> Option<(&GroupSummary, Option<&GroupDetail>)> {
@@ -49,6 +54,8 @@ pub(super) fn bands(look: Look<'_>, index: usize, width: u16) -> Vec<Band<Part>>
     if let Some(detail) = detail {
         let members = detail.members_detail.len() as u16;
         bands.push(whole(Part::Members, 2 + members.min(2), 2 + members.max(1)));
+        let partitions = detail.partitions.len().min(100) as u16;
+        bands.extend((partitions > 0).then(|| whole(Part::Partitions, 3, 2 + partitions)));
     }
     bands
 }
@@ -59,7 +66,8 @@ pub(super) fn draw(look: Look<'_>, index: usize, part: Part, buffer: &mut Buffer
     match (part, detail) {
         (Part::Culprit, _) => {
             let partitions = detail.map_or(String::new(), |detail| {
-                format!("{} members read {} partitions · ", group.members, detail.partitions.len())
+                let partitions = count(detail.partitions.len() as u64, "partition");
+                format!("{} · {partitions} · ", count(group.members, "member"))
             });
             let note = format!("{partitions}coordinator: node {}", group.coordinator);
             rule(buffer, area, &visible(&group.group), &note, false);
@@ -68,6 +76,7 @@ pub(super) fn draw(look: Look<'_>, index: usize, part: Part, buffer: &mut Buffer
         (Part::Lag, _) => lag(look, group, buffer, area),
         (Part::Unread, Some(detail)) => unread(detail, buffer, area),
         (Part::Members, Some(detail)) => members(detail, buffer, area),
+        (Part::Partitions, Some(detail)) => partitions(detail, look.data.now_ms, buffer, area),
         (_, None) => {}
     }
 }
@@ -89,36 +98,42 @@ fn culprit(look: Look<'_>, group: &GroupSummary, detail: Option<&GroupDetail>) -
         text: visible(&text).into_owned(),
         style: INK,
     };
-    let mut all = vec![match (pace(look.data, group), group.stuck_on.as_deref()) {
-        (_, Some(partition)) => {
+    let explained = detail.map(|detail| explain_stuck(detail, look.data.now_ms)).unwrap_or_default();
+    let mut all = vec![match Progress::of(look.data, group) {
+        Progress::Stuck(_) if !explained.is_empty() => {
+            let marks = std::iter::once("!").chain(std::iter::repeat(""));
+            return marks.zip(explained).map(|(mark, text)| said(mark, WARNING, text)).collect();
+        }
+        Progress::Stuck(partition) => {
             said("!", WARNING, format!("Stuck on {partition}: the committed offset is not advancing."))
         }
-        (Pace::CaughtUp, _) => said("ok", GOOD, "The group has no lag.".into()),
-        (Pace::In(seconds), _) => {
+        Progress::KeepsUp => said("ok", GOOD, "The group is keeping up.".into()),
+        Progress::Trend(Pace::CaughtUp) => said("ok", GOOD, "The group has no lag.".into()),
+        Progress::Trend(Pace::In(seconds)) => {
             said("ok", GOOD, format!("The group will catch up in about {}.", duration(seconds.max(1))))
         }
-        (Pace::Grows(_), _) => said("!", WARNING, "Lag is growing.".into()),
-        (Pace::Stands, _) => said("!", WARNING, "Stuck: lag is not shrinking.".into()),
-        (Pace::First(_), _) => said("!", WARNING, "The group has no members.".into()),
-        (Pace::Unknown, _) => said("", DIM, "Measuring the lag trend.".into()),
+        Progress::Trend(Pace::Grows(_)) => said("!", WARNING, "Lag is growing.".into()),
+        Progress::Trend(Pace::Steady) => said("i", DIM, "Lag is steady.".into()),
+        Progress::Trend(Pace::First(_)) => said("!", WARNING, "The group has no members.".into()),
+        Progress::Trend(Pace::Unknown) => said("", DIM, "Measuring the lag trend.".into()),
     }];
     if let Some((detail, worst)) = detail.and_then(|detail| Some((detail, worst(detail)?))) {
         let share = worst.lag.unwrap_or(0) as f64 / detail.summary.lag.unwrap_or(0).max(1) as f64 * 100.0;
-        let since = worst.committed_since_ms.map(|since| seconds_between(since, look.data.now_ms));
-        let stands = since.filter(|seconds| *seconds >= 60).map_or(String::new(), |seconds| {
-            format!(", and its committed offset has not moved for {}", duration(seconds))
-        });
-        all.push(said("", DIM, format!("{}: {share:.0}% of total lag{stands}.", title(worst))));
+        all.push(said("", DIM, format!("{}: {share:.0}% of total lag.", title(worst))));
         let reader =
             detail.members_detail.iter().find(|member| Some(&member.member_id) == worst.member_id.as_ref());
         if let Some(reader) = reader {
-            all.push(said("", DIM, format!("Assigned to {} on {}.", reader.client_id, reader.host)));
+            all.push(said(
+                "",
+                DIM,
+                format!("Assigned to {} on {}.", reader.client_id, reader.host.trim_start_matches('/')),
+            ));
         }
     }
     all
 }
 
-/// Draws one column for each partition, so that the culprit stands out.
+/// Draws one bar for each partition.
 fn unread(detail: &GroupDetail, buffer: &mut Buffer, area: Rect) {
     let values: Vec<f64> = detail.partitions.iter().map(|one| one.lag.unwrap_or(0).max(0) as f64).collect();
     let plot = Rect {
@@ -127,8 +142,11 @@ fn unread(detail: &GroupDetail, buffer: &mut Buffer, area: Rect) {
         y: area.y + 1,
         height: area.height.saturating_sub(2),
     };
-    let several = bars(buffer, plot, &values, WARNING);
-    let note = if several == 1 { "one per column".into() } else { format!("{several} per column") };
+    // A few partitions get wider bars, with a free column after each.
+    let width = (usize::from(plot.width) / values.len().max(1)).clamp(1, 5);
+    let bar = |value: &f64| std::iter::repeat_n(*value, (width - 1).max(1)).chain((width > 1).then_some(0.0));
+    let several = bars(buffer, plot, &values.iter().flat_map(bar).collect::<Vec<_>>(), WARNING);
+    let note = if several == 1 { "one per bar".into() } else { format!("{several} per bar") };
     rule(buffer, area, "lag by partition", &note, false);
     let text = match worst(detail) {
         Some(worst) => {
@@ -145,13 +163,30 @@ fn lag(look: Look<'_>, group: &GroupSummary, buffer: &mut Buffer, area: Rect) {
     let values = |parts| {
         data.past.numbers.group(&group.group).map(|series| series.window(window, parts)).unwrap_or_default()
     };
-    let frame =
-        Frame { title: "lag (records)", window, mark: charts::mark(data), has_axis: true, at_least: 10.0 };
-    chart(buffer, area, frame, &[Curve::of("", ACCENT, &values)]);
+    let frame = Frame {
+        title: "lag (records)",
+        window,
+        mark: charts::mark(data),
+        has_axis: true,
+        at_least: 10.0,
+        unit: Unit::Plain,
+    };
+    let now = group.lag.map(|lag| lag as f64);
+    chart(buffer, area, frame, &[Curve { now, ..Curve::of("", ACCENT, &values) }]);
 }
 
-/// The title and the width of each column, and whether it has numbers.
-const COLUMNS: [(&str, u16, bool); 4] =
+/// The title and the width of a column, and whether it has numbers.
+type Heading = (&'static str, u16, bool);
+
+const PARTITIONS: [Heading; 6] = [
+    ("partition", 24, false),
+    ("committed", 14, true),
+    ("end offset", 14, true),
+    ("lag", 11, true),
+    ("time lag", 8, true),
+    ("client", 18, false),
+];
+const MEMBERS: [Heading; 4] =
     [("client", 24, false), ("host", 18, false), ("partitions", 10, true), ("lag (records)", 15, true)];
 
 /// Draws the members. Those with the most to read come first.
@@ -168,21 +203,56 @@ fn members(detail: &GroupDetail, buffer: &mut Buffer, area: Rect) {
         write(buffer, area.x + 1, area.y + 1, area.width - 1, "no members", DIM);
         return;
     }
-    let mut x = area.x + 1;
-    for (index, (title, width, is_number)) in COLUMNS.into_iter().enumerate() {
-        if x + width > area.right() {
-            break;
+    let rows = members.iter().map(|(lag, member)| {
+        [
+            Some(member.client_id.clone()),
+            Some(member.host.trim_start_matches('/').to_owned()),
+            Some(member.assignment.len().to_string()),
+            Some(grouped((*lag).max(0) as u64)),
+        ]
+    });
+    table(MEMBERS, rows, buffer, area);
+}
+
+/// Draws the group's position in each partition: the stuck one first, then those with the highest lag.
+fn partitions(detail: &GroupDetail, now_ms: i64, buffer: &mut Buffer, area: Rect) {
+    rule(buffer, area, "partitions", "highest lag first", false);
+    let stuck = stuck_partition(detail);
+    let mut partitions: Vec<&GroupPartition> = detail.partitions.iter().collect();
+    partitions.sort_by_key(|one| std::cmp::Reverse((Some(*one) == stuck, one.lag)));
+    let number = |value: i64| grouped(value.max(0) as u64);
+    let rows = partitions.into_iter().map(|one| {
+        let member =
+            detail.members_detail.iter().find(|member| Some(&member.member_id) == one.member_id.as_ref());
+        [
+            Some(title(one)),
+            Some(number(one.committed)),
+            one.high_watermark.map(number),
+            one.lag.map(number),
+            one.first_unread_ms.map(|at| roughly(seconds_between(at, now_ms) as f64)),
+            member.map(|member| member.client_id.clone()),
+        ]
+    });
+    table(PARTITIONS, rows, buffer, area);
+}
+
+/// Draws headings and rows below a rule, as far as they fit.
+fn table<const N: usize>(
+    headings: [Heading; N],
+    rows: impl Iterator<Item = [Option<String>; N]>,
+    buffer: &mut Buffer,
+    area: Rect,
+) {
+    let titles = headings.map(|(title, ..)| Line::styled(title, DIM));
+    let lines = std::iter::once(titles).chain(rows.map(|row| row.map(known)));
+    for (y, line) in (area.y + 1..area.bottom()).zip(lines) {
+        let mut x = area.x + 1;
+        for ((_, width, is_number), text) in headings.into_iter().zip(line) {
+            if x + width > area.right() {
+                break;
+            }
+            cell(buffer, (x, y), width, is_number, &text);
+            x += width + 2;
         }
-        cell(buffer, (x, area.y + 1), width, is_number, &Line::styled(title, DIM));
-        for (y, (lag, member)) in (area.y + 2..area.bottom()).zip(&members) {
-            let text = match index {
-                0 => member.client_id.clone(),
-                1 => member.host.clone(),
-                2 => member.assignment.len().to_string(),
-                _ => grouped((*lag).max(0) as u64),
-            };
-            cell(buffer, (x, y), width, is_number, &Line::raw(visible(&text).into_owned()));
-        }
-        x += width + 2;
     }
 }

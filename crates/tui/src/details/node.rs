@@ -12,6 +12,7 @@ use crate::draw::lines::{Curve, Frame, chart};
 use crate::draw::paragraphs::{Paragraph, height, paragraphs};
 use crate::draw::rule::rule;
 use crate::draw::theme::{ACCENT, BAD_CHIP, DIM, GOOD, INK, WARNING};
+use crate::draw::unit::Unit;
 use crate::panels::{Look, charts};
 use crate::state::past::Measure;
 
@@ -95,22 +96,20 @@ fn about(node: &NodeView) -> String {
 }
 
 fn hour(look: Look<'_>, node: &NodeView, curve: Curved, buffer: &mut Buffer, area: Rect) {
-    const GIB: f64 = 1_073_741_824.0;
-    const MIB: f64 = 1_048_576.0;
     let data = look.data;
     let window = look.state.hour();
-    let (measure, title, scale, at_least) = match curve {
-        Curved::Cpu => (Measure::Cpu, "cpu, %", 1.0, 100.0),
-        Curved::Flush => (Measure::FsyncP99, "flush p99, ms", 0.001, 1.0),
-        Curved::Disk => (Measure::DiskFree, "free disk, GiB", 1.0 / GIB, 0.1),
-        Curved::Written => (Measure::BytesIn, "in, MiB/s", 1.0 / MIB, 0.1),
+    let (measure, title, scale, at_least, unit) = match curve {
+        Curved::Cpu => (Measure::Cpu, "cpu, %", 1.0, 100.0, Unit::Plain),
+        Curved::Flush => (Measure::FsyncP99, "flush p99, ms", 0.001, 1.0, Unit::Plain),
+        Curved::Disk => (Measure::DiskFree, "free disk", 1.0, 1024.0, Unit::Bytes),
+        Curved::Written => (Measure::BytesIn, "in", 1.0, 1024.0, Unit::BytesPerSecond),
     };
     let series = data.past.numbers.node(node.node_id, measure);
     let values = |parts| {
         let values = series.map(|series| series.window(window, parts));
         values.unwrap_or_default().into_iter().map(|value| value.map(|value| value * scale)).collect()
     };
-    let frame = Frame { title, window, mark: charts::mark(data), has_axis: true, at_least };
+    let frame = Frame { title, window, mark: charts::mark(data), has_axis: true, at_least, unit };
     // The last part of the curve stands for ten seconds or more, and has the largest value of that time, not the
     // present one.
     let now = series.and_then(|series| series.at(data.now_ms)).map(|value| value * scale);

@@ -15,6 +15,7 @@ use crate::draw::meter::meter;
 use crate::draw::rule::rule;
 use crate::draw::text::{put, write};
 use crate::draw::theme::{ACCENT, BAD_CHIP, BOLD, GOOD, INK, WARNING};
+use crate::draw::unit::Unit;
 use crate::panels::replica_grid::{ReplicaGrid, lacks};
 use crate::panels::{Look, charts};
 use crate::state::Data;
@@ -32,7 +33,6 @@ pub(crate) enum Part {
 
 /// The width of a follower's meter, in columns.
 const METER: usize = 11;
-const MIB: f64 = 1_048_576.0;
 
 fn get(look: Look<'_>, index: usize) -> Option<&PartitionView> {
     look.data.model.partitions().get(index).map(|view| &**view)
@@ -45,7 +45,7 @@ pub(super) fn bands(look: Look<'_>, index: usize, width: u16) -> Vec<Band<Part>>
     let behind = Want { panel: Part::Behind, least: 5, best: 9 };
     let rows = 2 + look.data.nodes().len() as u16;
     let topic = Want { panel: Part::Topic, least: rows, best: rows };
-    let fits = |columns| ReplicaGrid::of(vec![look.data.model.partitions_of(&view.topic)], columns).is_some();
+    let fits = |columns| ReplicaGrid::of_topic(look.data, &view.topic, columns).is_some();
     if fits(width / 2 - 2) {
         bands.push(vec![column(1, vec![behind]), column(1, vec![topic])]);
     } else {
@@ -113,7 +113,7 @@ fn role(data: Data<'_>, view: &PartitionView, id: i32) -> (&'static str, Style) 
         () if view.leader == Some(id) => ("leads", GOOD),
         () if !is_up => ("DOWN", BAD_CHIP),
         () if view.isr.contains(&id) => ("in sync", INK),
-        () => ("! behind", WARNING),
+        () => ("! lagging", WARNING),
     }
 }
 
@@ -151,17 +151,18 @@ fn behind(data: Data<'_>, view: &PartitionView, buffer: &mut Buffer, area: Rect)
     let window = (data.now_ms - charts::WINDOW_MS, data.now_ms);
     let mut series = Series::default();
     for (at, bytes) in data.past.behind(window, &view.topic, view.partition) {
-        series.push(at, bytes / MIB);
+        series.push(at, bytes);
     }
     if let Some(bytes) = view.max_lag_bytes {
-        series.push(data.now_ms, bytes as f64 / MIB);
+        series.push(data.now_ms, bytes as f64);
     }
     let frame = Frame {
-        title: "max follower lag, MiB",
+        title: "max follower lag",
         window,
         mark: charts::mark(data),
         has_axis: true,
-        at_least: BEHIND_BYTES as f64 / MIB,
+        at_least: BEHIND_BYTES as f64,
+        unit: Unit::Bytes,
     };
     let values = |parts| series.window(window, parts);
     chart(buffer, area, frame, &[Curve::of("", ACCENT, &values)]);
@@ -170,7 +171,7 @@ fn behind(data: Data<'_>, view: &PartitionView, buffer: &mut Buffer, area: Rect)
 /// Draws a topic, with one column for each partition and one row for each node.
 pub(super) fn topic(data: Data<'_>, name: &str, selected: Option<usize>, buffer: &mut Buffer, area: Rect) {
     rule(buffer, area, &visible(name), "one per column, one row per node", false);
-    if let Some(grid) = ReplicaGrid::of(vec![data.model.partitions_of(name)], area.width) {
+    if let Some(grid) = ReplicaGrid::of_topic(data, name, area.width) {
         grid.draw(data, selected, buffer, Rect { y: area.y + 1, height: area.height - 1, ..area });
     }
 }

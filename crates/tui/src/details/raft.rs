@@ -15,6 +15,7 @@ use crate::draw::paragraphs::{Paragraph, height, paragraphs};
 use crate::draw::rule::rule;
 use crate::draw::text::{put, write};
 use crate::draw::theme::{ACCENT, BAD_CHIP, BOLD, DIM, GOOD, INK, WARNING};
+use crate::draw::unit::Unit;
 use crate::panels::{Look, charts};
 use crate::state::past::Measure;
 use crate::views::raft::lacks;
@@ -168,6 +169,13 @@ fn commit(look: Look<'_>, group: &RaftView, buffer: &mut Buffer, area: Rect) {
         values.into_iter().map(|value| value.map(|us| us / 1000.0)).collect()
     };
     let title = format!("commit latency on node {}, ms", group.leader);
-    let frame = Frame { title: &title, window, mark: charts::mark(data), has_axis: true, at_least: 1.0 };
+    let frame = Frame {
+        title: &title,
+        window,
+        mark: charts::mark(data),
+        has_axis: true,
+        at_least: 1.0,
+        unit: Unit::Plain,
+    };
     chart(buffer, area, frame, &[Curve::of("p99", ACCENT, &values)]);
 }

@@ -20,7 +20,7 @@ pub(crate) enum Part {
 pub(super) fn bands(look: Look<'_>, index: usize, width: u16) -> Vec<Band<Part>> {
     let Some(topic) = look.data.model.topics.get(index) else { return Vec::new() };
     let mut bands = Vec::new();
-    if ReplicaGrid::of(vec![look.data.model.partitions_of(&topic.name)], width).is_some() {
+    if ReplicaGrid::of_topic(look.data, &topic.name, width).is_some() {
         let rows = 2 + look.data.nodes().len() as u16;
         bands.push(vec![column(1, vec![Want { panel: Part::ReplicaGrid, least: rows, best: rows }])]);
     }

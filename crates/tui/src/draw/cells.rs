@@ -14,35 +14,43 @@ pub fn sign(mark: Mark) -> (char, Style) {
         Mark::Load(shade) => (SHADES[usize::from(shade.min(3))], GOOD),
         Mark::Moving => ('>', ACCENT),
         Mark::Behind(step) => (BEHIND[usize::from(step.clamp(1, 6)) - 1], WARNING),
-        Mark::InSync(count) => (digit(count.0), WARNING),
-        Mark::UnderMinIsr(count) => (digit(count.0), BAD_CHIP),
+        Mark::UnderReplicated => ('▞', WARNING),
+        Mark::UnderMinIsr => ('!', BAD_CHIP),
         Mark::Leaderless => ('X', BAD_CHIP),
     }
 }
 
-/// The condition of a replica that does not lead.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Follower {
+/// What a node has of a partition, in a replica grid. If a cell stands for several partitions, it shows the last of
+/// their variants.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Replica {
     /// There is no replica on the node.
     None,
-    /// The replica has everything.
+    /// A follower that is in sync.
     InSync,
-    /// The replica lags, in the steps of [`Mark::Behind`].
+    /// The leader, with the shade of [`Mark::Load`].
+    Leader(u8),
+    /// A replica that is being added.
+    Adding,
+    /// A follower that lags, in the steps of [`Mark::Behind`].
     Behind(u8),
     /// The node of the replica is down.
-    Lost,
+    Offline,
+    /// The preferred leader of a partition that has no leader.
+    Leaderless,
 }
 
-/// The sign of a follower in a replica grid.
-pub fn follower(follower: Follower) -> (char, Style) {
-    match follower {
-        Follower::None => (' ', DIM),
-        Follower::InSync => ('·', DIM),
-        Follower::Behind(step) => (BEHIND[usize::from(step.clamp(1, 6)) - 1], WARNING),
-        Follower::Lost => ('x', WARNING),
+impl Replica {
+    /// Returns the sign in a replica grid.
+    pub fn sign(self) -> (char, Style) {
+        match self {
+            Self::None => (' ', DIM),
+            Self::InSync => ('·', DIM),
+            Self::Leader(shade) => sign(Mark::Load(shade)),
+            Self::Adding => sign(Mark::Moving),
+            Self::Behind(step) => sign(Mark::Behind(step)),
+            Self::Offline => ('x', WARNING),
+            Self::Leaderless => sign(Mark::Leaderless),
+        }
     }
-}
-
-fn digit(count: u8) -> char {
-    char::from_digit(u32::from(count), 10).unwrap_or('+')
 }

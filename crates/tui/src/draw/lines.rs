@@ -8,6 +8,7 @@ use ratatui::style::Style;
 use super::rule::rule;
 use super::text::{width, write};
 use super::theme::{BOLD, DIM};
+use super::unit::Unit;
 
 /// A braille sign has two dots beside each other, and four above each other.
 const ACROSS: usize = 2;
@@ -38,7 +39,7 @@ impl<'a> Curve<'a> {
 /// What all curves of a chart have in common.
 #[derive(Clone, Copy)]
 pub struct Frame<'a> {
-    /// What is shown, with its unit.
+    /// What is shown, with its unit if that is plain.
     pub title: &'a str,
     /// The first and the last moment, in milliseconds since 1970.
     pub window: (i64, i64),
@@ -48,21 +49,24 @@ pub struct Frame<'a> {
     pub has_axis: bool,
     /// The scale goes up to this value at least.
     pub at_least: f64,
+    /// The unit of the values.
+    pub unit: Unit,
 }
 
 /// Draws the rule, the curves and, if asked for, the times.
 pub fn chart(buffer: &mut Buffer, area: Rect, frame: Frame<'_>, curves: &[Curve<'_>]) {
     let rows = area.height.saturating_sub(1 + u16::from(frame.has_axis));
     // Room for the longest name and the longest number.
-    let label = curves.iter().map(|curve| width(curve.name)).max().unwrap_or(0) + 6;
+    let label = curves.iter().map(|curve| width(curve.name)).max().unwrap_or(0) + 1 + frame.unit.width();
     let columns = (area.width as usize).saturating_sub(label + 1);
     if rows == 0 || columns == 0 {
         return rule(buffer, area, frame.title, "", false);
     }
     let drawn: Vec<Vec<Option<f64>>> = curves.iter().map(|curve| (curve.values)(columns * ACROSS)).collect();
     let largest = drawn.iter().flatten().flatten().copied().fold(frame.at_least, f64::max);
-    let top = ceiling(largest);
-    rule(buffer, area, frame.title, &format!("up to {}", number(top)), false);
+    let (size, _) = frame.unit.multiple(largest);
+    let top = ceiling(largest / size) * size;
+    rule(buffer, area, frame.title, &format!("up to {}", frame.unit.render(top)), false);
     let plot = Rect { x: area.x, y: area.y + 1, width: columns as u16, height: rows };
     mark(buffer, plot, frame);
     let mut ends = Vec::new();
@@ -73,13 +77,18 @@ pub fn chart(buffer: &mut Buffer, area: Rect, frame: Frame<'_>, curves: &[Curve<
     // Names stand where the curves end. If two ends are close together, the larger value stands above.
     ends.sort_by(|(_, a), (_, b)| a.total_cmp(b));
     let mut free = plot.bottom();
-    for (curve, last) in ends {
-        let y = (plot.y + (dot(*last, top, plot.height as usize) / DOWN) as u16).min(free.saturating_sub(1));
+    let count = ends.len() as u16;
+    for (below, (curve, last)) in (0..).zip(ends) {
+        // A name leaves a row above itself for each name that follows.
+        let highest = plot.y + (count - 1 - below).min(plot.height - 1);
+        let y = (plot.y + (dot(*last, top, plot.height as usize) / DOWN) as u16).max(highest);
+        let y = y.min(free.saturating_sub(1));
         if y < plot.y {
             break;
         }
         free = y;
-        let text = format!("{} {:>5}", curve.name, number(curve.now.unwrap_or(*last)));
+        let value = frame.unit.render(curve.now.unwrap_or(*last));
+        let text = format!("{} {value:>width$}", curve.name, width = frame.unit.width());
         write(buffer, plot.right() + 1, y, area.right().saturating_sub(plot.right() + 1), &text, curve.style);
     }
     if frame.has_axis {
@@ -189,7 +198,14 @@ mod tests {
         let values = |points: usize| {
             (0..points).map(|point| values[point * values.len() / points]).collect::<Vec<_>>()
         };
-        let frame = Frame { title: "in, MiB/s", window: (0, 60_000), mark, has_axis: true, at_least: 0.0 };
+        let frame = Frame {
+            title: "in, MiB/s",
+            window: (0, 60_000),
+            mark,
+            has_axis: true,
+            at_least: 0.0,
+            unit: Unit::Plain,
+        };
         chart(&mut buffer, area, frame, &[Curve::of("in", BOLD, &values)]);
         let rows = buffer.content.chunks(34).map(|row| row.iter().map(Cell::symbol).collect::<String>());
         rows.map(|row| row.trim_end().to_owned()).collect::<Vec<_>>().join("\n")
@@ -199,6 +215,18 @@ mod tests {
     fn a_curve_has_its_peaks_its_name_and_its_times() {
         let values: Vec<_> = (0..60).map(|at| Some(if at == 40 { 95.0 } else { 20.0 })).collect();
         insta::assert_snapshot!(drawn(&values, Some(40_000)));
+    }
+
+    #[test]
+    fn curves_that_end_at_the_top_all_have_their_names() {
+        let area = Rect::new(0, 0, 40, 5);
+        let mut buffer = Buffer::empty(area);
+        let values = |points| vec![Some(46_080.0); points];
+        let unit = Unit::BytesPerSecond;
+        let frame = Frame { title: "", window: (0, 1), mark: None, has_axis: true, at_least: 0.0, unit };
+        chart(&mut buffer, area, frame, &[Curve::of("in", BOLD, &values), Curve::of("out", BOLD, &values)]);
+        let text: String = buffer.content.iter().map(Cell::symbol).collect();
+        assert!(text.contains("in  45 KiB/s") && text.contains("out  45 KiB/s"), "{text}");
     }
 
     #[test]

@@ -12,5 +12,6 @@ pub mod rule;
 pub mod table;
 pub mod text;
 pub mod theme;
+pub mod unit;
 
 pub use theme::Theme;

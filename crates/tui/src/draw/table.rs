@@ -55,6 +55,13 @@ pub fn page(selected: usize, height: usize) -> usize {
 }
 
 impl Table<'_> {
+    /// Returns where the first of the columns from `first` on is drawn, if any of them fits.
+    pub fn left_of(self, first: usize, area: Rect) -> Option<u16> {
+        let columns = fit(self.rows.columns(), area.width.saturating_sub(1));
+        let before = columns.iter().position(|(index, _)| *index >= first)?;
+        Some(area.x + 1 + columns[..before].iter().map(|(_, width)| width + BETWEEN).sum::<u16>())
+    }
+
     /// Draws the titles and as many rows as there is room for. The first column of the area is the cursor's.
     pub fn draw(self, buffer: &mut Buffer, area: Rect) {
         if area.height == 0 || area.width < 2 {

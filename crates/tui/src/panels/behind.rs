@@ -12,12 +12,14 @@ use crate::views::Panel;
 
 pub(crate) fn want(look: Look<'_>) -> Want {
     let rows = look.listed(Panel::Behind).len() as u16;
-    (2 + rows.min(2), 2 + rows.clamp(1, 12))
+    (2 + rows.min(1), 2 + rows.min(16))
 }
 
 pub(crate) fn draw(look: Look<'_>, buffer: &mut Buffer, area: Rect) {
     let (listed, selected) = (look.listed(Panel::Behind), look.selected(Panel::Behind));
-    rule(buffer, area, "highest lag", "", selected.is_some());
+    let rows = usize::from(area.height).saturating_sub(2);
+    let note = if rows < listed.len() { format!("{rows} of {}", listed.len()) } else { String::new() };
+    rule(buffer, area, "highest lag", &note, selected.is_some());
     let inner = Rect { y: area.y + 1, height: area.height - 1, ..area };
     if listed.is_empty() {
         write(buffer, inner.x + 1, inner.y, inner.width, "all replicas and groups have caught up", DIM);

@@ -1,46 +1,60 @@
-//! Shows the topics to which most is written.
+//! Shows the users' topics, the one with the highest write rate first.
 
 use chronik_common::screen::visible;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
+use ratatui::text::Line;
 
 use super::{Look, Want};
 use crate::draw::meter::meter;
 use crate::draw::rule::rule;
 use crate::draw::table::cell;
-use crate::draw::text::{put, shortened, write};
-use crate::draw::theme::{ACCENT, INK};
-use crate::state::model::Topic;
-use crate::views::rate;
+use crate::draw::text::{put, shortened, width, write};
+use crate::draw::theme::{ACCENT, DIM, INK};
+use crate::draw::unit::Unit;
+use crate::state::model::{Topic, is_internal};
+use crate::views::short_rate;
 
-/// The width of a rate and of a share together, in columns.
-const NUMBERS: u16 = 20;
+/// The widths of the size and of the write rate, with the space before each.
+const SIZE: u16 = 9;
+const RATE: u16 = 11;
+/// The least width of the meter, with the space before it.
+const METER: u16 = 7;
 
-fn busiest(look: Look<'_>) -> Vec<&Topic> {
-    let mut topics: Vec<&Topic> =
-        look.data.model.topics.iter().filter(|topic| topic.bytes_per_second >= 1.0).collect();
-    topics.sort_by(|a, b| b.bytes_per_second.total_cmp(&a.bytes_per_second));
-    topics
+fn topics(look: Look<'_>) -> impl Iterator<Item = &Topic> {
+    look.data.model.topics.iter().filter(|topic| !is_internal(&topic.name))
 }
 
 pub(crate) fn want(look: Look<'_>) -> Option<Want> {
-    let topics = busiest(look).len() as u16;
-    (topics > 0).then_some((1 + topics.min(2), 1 + topics.min(12)))
+    let topics = topics(look).take(16).count() as u16;
+    (topics > 0).then_some((2 + topics.min(2), 2 + topics))
 }
 
 pub(crate) fn draw(look: Look<'_>, buffer: &mut Buffer, area: Rect) {
-    rule(buffer, area, "busiest topics", "", false);
-    let topics = busiest(look);
+    let mut topics: Vec<&Topic> = topics(look).collect();
+    topics.sort_by(|a, b| b.bytes_per_second.total_cmp(&a.bytes_per_second));
     let total: f64 = topics.iter().map(|topic| topic.bytes_per_second).sum();
-    let name = (area.width.saturating_sub(NUMBERS) * 3 / 5).max(10);
-    for (y, topic) in (area.y + 1..area.bottom()).zip(topics) {
+    let shown = &topics[..topics.len().min(usize::from(area.height).saturating_sub(2))];
+    let note = if shown.len() < topics.len() {
+        format!("{} of {}", shown.len(), topics.len())
+    } else {
+        String::new()
+    };
+    rule(buffer, area, "busiest topics", &note, false);
+    let longest = shown.iter().map(|topic| width(&topic.name)).fold("topic".len(), usize::max) as u16;
+    let name = longest.min(area.width.saturating_sub(1 + SIZE + RATE + METER));
+    let x = area.x + 1 + name;
+    let (meter_x, header) = (x + SIZE + RATE + 2, area.y + 1);
+    let meter_width = area.right().saturating_sub(meter_x);
+    write(buffer, area.x + 1, header, name, "topic", DIM);
+    cell(buffer, (x, header), SIZE, true, &Line::styled("size", DIM));
+    cell(buffer, (x + SIZE, header), RATE, true, &Line::styled("in", DIM));
+    write(buffer, meter_x, header, meter_width, "share", DIM);
+    for (y, topic) in (header + 1..).zip(shown) {
         write(buffer, area.x + 1, y, name, &shortened(&visible(&topic.name), name.into()), INK);
-        let x = area.x + 1 + name;
-        cell(buffer, (x, y), 12, true, &rate(Some(topic.bytes_per_second)));
-        let share = topic.bytes_per_second / total;
-        let columns = area.right().saturating_sub(x + 12 + 2 + 6);
-        let [full, rest] = meter(share, columns.into(), ACCENT);
-        let x = put(buffer, x + 14, y, columns, &vec![full, rest].into());
-        write(buffer, x, y, 6, &format!(" {:>3.0} %", share * 100.0), INK);
+        cell(buffer, (x, y), SIZE, true, &Line::raw(Unit::Bytes.render(topic.bytes as f64)));
+        cell(buffer, (x + SIZE, y), RATE, true, &short_rate(Some(topic.bytes_per_second)));
+        let share = meter(topic.bytes_per_second / total, meter_width.into(), ACCENT);
+        put(buffer, meter_x, y, meter_width, &share.to_vec().into());
     }
 }

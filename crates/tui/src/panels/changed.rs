@@ -23,7 +23,7 @@ pub(crate) fn want(look: Look<'_>) -> Want {
 
 pub(crate) fn draw(look: Look<'_>, buffer: &mut Buffer, area: Rect) {
     let selected = look.selected(Panel::Changed);
-    rule(buffer, area, "changed", "", selected.is_some());
+    rule(buffer, area, "recent events", "", selected.is_some());
     let inner = Rect { y: area.y + 1, height: area.height - 1, ..area };
     let events = &look.data.journal.events;
     if events.is_empty() {

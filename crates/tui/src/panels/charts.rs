@@ -7,14 +7,17 @@ use ratatui::text::{Line, Span};
 use super::{Look, head};
 use crate::draw::lines::{Curve, Frame, chart, number};
 use crate::draw::meter::own_spark;
+use crate::draw::rule::rule;
 use crate::draw::text::put;
 use crate::draw::theme::{ACCENT, DIM, INK, SECOND};
+use crate::draw::unit::Unit;
 use crate::state::Data;
 use crate::state::past::Measure;
 
 /// The time that a chart shows, in milliseconds.
 pub(crate) const WINDOW_MS: i64 = 300_000;
-const MIB: f64 = 1_048_576.0;
+/// The time that the charts of a new cluster show, in milliseconds.
+const SHORTEST_MS: i64 = 60_000;
 
 /// A chart of the whole cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -38,62 +41,101 @@ fn scaled(values: Vec<Option<f64>>, unit: f64) -> Vec<Option<f64>> {
     values.into_iter().map(|value| value.map(|value| value / unit)).collect()
 }
 
-pub(crate) fn draw(look: Look<'_>, which: Chart, has_axis: bool, buffer: &mut Buffer, area: Rect) {
+/// Returns the last five minutes, or as much of them as is known.
+fn window(data: Data<'_>) -> (i64, i64) {
+    let known_ms = data.past.conditions().first().map_or(0, |(first, _)| data.now_ms.saturating_sub(*first));
+    (data.now_ms - known_ms.clamp(SHORTEST_MS, WINDOW_MS), data.now_ms)
+}
+
+/// Returns the nodes' current values of a measure. The end of a curve has the peak of several seconds instead.
+fn current(data: Data<'_>, measure: Measure) -> impl Iterator<Item = f64> {
+    let alive = data.nodes().iter().filter(|node| node.alive);
+    alive.filter_map(move |node| data.past.numbers.node(node.node_id, measure)?.at(data.now_ms))
+}
+
+fn current_rate(data: Data<'_>, measure: Measure) -> Option<f64> {
+    current(data, measure).reduce(|sum, value| sum + value)
+}
+
+fn current_ms(data: Data<'_>, measure: Measure) -> Option<f64> {
+    current(data, measure).reduce(f64::max).map(|us| us / 1000.0)
+}
+
+pub(crate) fn draw(look: Look<'_>, which: Chart, buffer: &mut Buffer, area: Rect) {
     let data = look.data;
-    let window = (data.now_ms - WINDOW_MS, data.now_ms);
-    let total = |measure, parts| scaled(data.past.numbers.total(measure, window, parts), MIB);
-    let worst = |measure, parts| scaled(data.past.numbers.worst(measure, window, parts), 1000.0);
-    let frame = |title, at_least| Frame { title, window, mark: mark(data), has_axis, at_least };
+    let window = window(data);
+    let total = |measure| move |parts| data.past.numbers.total(measure, window, parts);
+    let worst = |measure| move |parts| scaled(data.past.numbers.worst(measure, window, parts), 1000.0);
+    let frame =
+        |title, at_least, unit| Frame { title, window, mark: mark(data), has_axis: true, at_least, unit };
     match which {
         Chart::Throughput => {
-            let (read, written) =
-                (|parts| total(Measure::BytesOut, parts), |parts| total(Measure::BytesIn, parts));
-            let curves = [Curve::of("out", SECOND, &read), Curve::of("in ", ACCENT, &written)];
-            chart(buffer, area, frame("throughput, MiB/s", 0.1), &curves);
+            let (read, written) = (total(Measure::BytesOut), total(Measure::BytesIn));
+            let curves = [
+                Curve { now: current_rate(data, Measure::BytesOut), ..Curve::of("out", SECOND, &read) },
+                Curve { now: current_rate(data, Measure::BytesIn), ..Curve::of("in ", ACCENT, &written) },
+            ];
+            chart(buffer, area, frame("throughput", 1024.0, Unit::BytesPerSecond), &curves);
         }
         Chart::Produce => {
-            let (slow, usual) =
-                (|parts| worst(Measure::ProduceP99, parts), |parts| worst(Measure::ProduceP50, parts));
-            let curves = [Curve::of("p99", SECOND, &slow), Curve::of("p50", ACCENT, &usual)];
-            chart(buffer, area, frame("produce latency, ms", 1.0), &curves);
+            let (slow, usual) = (worst(Measure::ProduceP99), worst(Measure::ProduceP50));
+            let curves = [
+                Curve { now: current_ms(data, Measure::ProduceP99), ..Curve::of("p99", SECOND, &slow) },
+                Curve { now: current_ms(data, Measure::ProduceP50), ..Curve::of("p50", ACCENT, &usual) },
+            ];
+            chart(buffer, area, frame("produce latency, ms", 1.0, Unit::Plain), &curves);
         }
         Chart::Flush => {
-            let slow = |parts| worst(Measure::FsyncP99, parts);
-            let curves = [Curve::of("p99", ACCENT, &slow)];
-            chart(buffer, area, frame("disk flush, slowest node, ms", 1.0), &curves);
+            let slow = worst(Measure::FsyncP99);
+            let curves =
+                [Curve { now: current_ms(data, Measure::FsyncP99), ..Curve::of("p99", ACCENT, &slow) }];
+            chart(buffer, area, frame("slowest disk flush, ms", 1.0, Unit::Plain), &curves);
         }
     }
+}
+
+/// Returns the current values of all charts as a text, for a screen that has no room for curves.
+pub(crate) fn summary(data: Data<'_>) -> String {
+    let rate =
+        |name, measure| Some(format!("{name} {}", Unit::BytesPerSecond.render(current_rate(data, measure)?)));
+    let time = |name, measure| Some(format!("{name} {} ms", number(current_ms(data, measure)?)));
+    let parts = [
+        rate("in", Measure::BytesIn),
+        rate("out", Measure::BytesOut),
+        time("produce p99", Measure::ProduceP99),
+    ];
+    parts.into_iter().flatten().collect::<Vec<_>>().join(" · ")
 }
 
 /// Draws the same values in two rows, if there is no room for curves.
 pub(crate) fn sparks(look: Look<'_>, buffer: &mut Buffer, area: Rect) {
     let data = look.data;
-    let window = (data.now_ms - WINDOW_MS, data.now_ms);
-    let half = area.width / 2;
+    let (window, half) = (window(data), area.width / 2);
+    let parts = usize::from(half).saturating_sub(25);
     let flow = |name: &str, measure| {
-        spark(name, "MiB/s", half, |parts| scaled(data.past.numbers.total(measure, window, parts), MIB))
+        let now = current_rate(data, measure).map(|rate| Unit::BytesPerSecond.render(rate));
+        spark(name, now, &data.past.numbers.total(measure, window, parts))
     };
     let time = |name: &str, measure| {
-        spark(name, "ms", half, |parts| scaled(data.past.numbers.worst(measure, window, parts), 1000.0))
+        let now = current_ms(data, measure).map(|ms| format!("{} ms", number(ms)));
+        spark(name, now, &data.past.numbers.worst(measure, window, parts))
     };
     let lines = [
         (flow("in", Measure::BytesIn), time("produce p99", Measure::ProduceP99)),
         (flow("out", Measure::BytesOut), time("flush p99", Measure::FsyncP99)),
     ];
-    for (y, (left, right)) in (area.y..area.bottom()).zip(lines) {
+    rule(buffer, area, "traffic", "", false);
+    for (y, (left, right)) in (area.y + 1..area.bottom()).zip(lines) {
         put(buffer, area.x + 1, y, half, &left);
         put(buffer, area.x + half + 1, y, area.width - half - 1, &right);
     }
 }
 
-fn spark(name: &str, unit: &str, columns: u16, values: impl Fn(usize) -> Vec<Option<f64>>) -> Line<'static> {
-    let max_width = usize::from(columns).saturating_sub(27);
-    let values = values(max_width);
-    let last = values.iter().rev().flatten().next().map_or("-".into(), |value| number(*value));
+fn spark(name: &str, now: Option<String>, values: &[Option<f64>]) -> Line<'static> {
     vec![
         Span::styled(format!("{name:<11} "), DIM),
-        Span::styled(format!("{last:>5} {unit:<5}  "), INK),
-        Span::styled(own_spark(&values), ACCENT),
+        Span::styled(format!("{:>9}  ", now.unwrap_or_else(|| "-".into())), INK),
+        Span::styled(own_spark(values), ACCENT),
     ]
     .into()
 }

@@ -6,8 +6,9 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::text::{Line, Span};
 
+use super::head;
 use crate::cmd::Scene;
-use crate::draw::hour::hour as bar;
+use crate::draw::hour::{Condition, hour as bar};
 use crate::draw::lines::clock;
 use crate::draw::text::{broken, put, write};
 use crate::draw::theme::{ACCENT, BAD_CHIP, DIM, INK, WARNING};
@@ -16,22 +17,39 @@ use crate::state::listing::{Choice, Within};
 use crate::state::{Mode, Replay, State};
 use crate::views::View;
 
-/// Draws the condition of the cluster over the last hour, or over a recording.
+/// Draws the condition of the cluster over the known part of the last hour, or over a recording. The clock is here if
+/// the first row has no room for it.
 pub(crate) fn hour(state: &State, buffer: &mut Buffer, row: Rect) {
+    let end = match head::displaced_clock(state, row.width) {
+        Some(clock) => clock,
+        None if state.replay().is_some() => Line::raw(""),
+        None => Line::raw("now "),
+    };
+    let end_width = end.width() as u16;
+    put(buffer, row.right() - end_width, row.y, end_width, &end);
+    let row = Rect { width: row.width - end_width, ..row };
     if let Some(replay) = state.replay() {
         return recording(replay, buffer, row);
     }
-    let (from, to) = state.hour();
-    let name = if row.width < 60 { " " } else { " last hour " };
+    let (hour_ago, to) = state.hour();
+    let conditions = state.data().past.conditions();
+    let Some((first, _)) = conditions.iter().find(|(_, condition)| *condition != Condition::Unknown) else {
+        return;
+    };
+    let from = hour_ago.max(*first);
+    let name = match () {
+        () if row.width < 56 => " ",
+        () if from > hour_ago => " health since ",
+        () => " last hour ",
+    };
     // HH:MM is enough for an hour.
     let begin = clock(from).chars().take(5).collect::<String>();
     let x = write(buffer, row.x, row.y, row.width, name, DIM);
     let x = write(buffer, x, row.y, row.width, &begin, INK) + 1;
-    let columns = usize::from(row.right().saturating_sub(x + 5));
+    let columns = usize::from(row.right().saturating_sub(x + 1));
     let shown = state.past().map(|_| state.shown_ms());
-    let line: Line<'_> = bar(state.data().past.conditions(), (from, to), shown, columns).into();
-    let x = put(buffer, x, row.y, columns as u16, &line);
-    write(buffer, x + 1, row.y, 4, "now", INK);
+    let line: Line<'_> = bar(conditions, (from, to), shown, columns).into();
+    put(buffer, x, row.y, columns as u16, &line);
 }
 
 /// Draws whether a recording is playing, the position in it, and the condition of the cluster over its length.
@@ -116,7 +134,7 @@ fn mode(state: &State) -> Line<'static> {
 
 fn others(state: &State) -> Vec<(&'static str, &'static str)> {
     if let Some(plays) = state.past() {
-        let space = if plays { "hold" } else { "play" };
+        let space = if plays { "pause" } else { "play" };
         return vec![(", .", "changes"), ("$", "now"), ("[ ]", "10 s"), ("Space", space), ("0", "oldest")];
     }
     let mut keys = Vec::new();

@@ -14,59 +14,128 @@ use ratatui::text::{Line, Span};
 use crate::draw::hour::Condition;
 use crate::draw::lines::clock;
 use crate::draw::text::{broken, put, shortened, width, write};
-use crate::draw::theme::{BAD_CHIP, BOLD, CHOSEN, DIM, GOOD_CHIP, INK, WARNING_CHIP, context};
+use crate::draw::theme::{ACCENT, BAD_CHIP, BOLD, CHOSEN, DIM, GOOD_CHIP, INK, WARNING_CHIP, context};
 use crate::event::Link;
 use crate::state::{Data, State};
 use crate::views::{View, behind};
 
 /// The width of the verdict. It stays the same while the text changes, so that the counters keep their places.
 const CHIP: usize = 26;
+/// The name of the cluster is never shortened to fewer columns than this.
+const SHORTEST_NAME: usize = 10;
+
+/// How the views are labelled.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Labels {
+    /// Whole names, two columns apart.
+    Spaced,
+    /// Whole names, one column apart.
+    Close,
+    /// The two longest names are abbreviated.
+    Short,
+    /// Only the view that is shown has its name.
+    Selected,
+    /// Only the keys.
+    Keys,
+}
+
+/// The contents of the first row.
+struct Header {
+    name: Line<'static>,
+    labels: Vec<(View, String)>,
+    has_clock: bool,
+}
+
+impl Header {
+    /// Returns the most complete header that fits. The clock gives way before the names of the views do.
+    fn fit(state: &State, columns: u16) -> Self {
+        let usual = usize::from(columns / 5).max(SHORTEST_NAME);
+        let header = |(labels, name_width, has_clock)| Self {
+            name: name(state, name_width),
+            labels: self::labels(state.view, labels),
+            has_clock,
+        };
+        let fits = |header: &Self| {
+            let clock = if header.has_clock { time(state, columns).width() + 1 } else { 0 };
+            let labels: usize = header.labels.iter().map(|(_, text)| text.len()).sum();
+            header.name.width() + labels + clock <= usize::from(columns)
+        };
+        [
+            (Labels::Spaced, usual, true),
+            (Labels::Close, usual, true),
+            (Labels::Close, usual, false),
+            (Labels::Short, usual, false),
+            (Labels::Short, SHORTEST_NAME, false),
+            (Labels::Selected, usual, true),
+        ]
+        .into_iter()
+        .map(header)
+        .find(fits)
+        .unwrap_or_else(|| header((Labels::Keys, SHORTEST_NAME, true)))
+    }
+}
 
 /// Draws the name of the cluster, the views with their keys, and the time that is shown.
 pub(crate) fn tabs(state: &State, buffer: &mut Buffer, row: Rect) {
-    let clock = time(state, row.width);
-    let clock_width = clock.width() as u16;
-    let mut line = name(state, row.width);
-    for (view, text) in labels(state, row.width) {
-        line.push_span(Span::styled(text, if view == state.view { CHOSEN } else { INK }));
+    let Header { name: mut line, labels, has_clock } = Header::fit(state, row.width);
+    for (view, text) in labels {
+        if view == state.view {
+            line.push_span(Span::styled(text, CHOSEN));
+        } else {
+            let (key, name) = text.split_at(text.find(char::is_numeric).map_or(0, |at| at + 1));
+            line.extend([Span::styled(key.to_owned(), ACCENT), Span::raw(name.to_owned())]);
+        }
     }
     put(buffer, row.x, row.y, row.width, &line);
-    put(buffer, row.right() - clock_width, row.y, clock_width, &clock);
+    if has_clock {
+        let clock = time(state, row.width);
+        let clock_width = clock.width() as u16;
+        put(buffer, row.right() - clock_width, row.y, clock_width, &clock);
+    }
 }
 
-/// Returns the labels of the views, as far as there is room. The names of the views that are not shown are left out
-/// before anything else.
-fn labels(state: &State, columns: u16) -> impl Iterator<Item = (View, String)> {
-    let (shown, taken) = (state.view, name(state, columns).width() + time(state, columns).width() + 1);
-    let is_wide = taken + tab_width(state, true) <= usize::from(columns);
-    View::ALL.into_iter().enumerate().map(move |(index, view)| {
-        let text = match (view == shown, is_wide || (view == shown && columns >= 60)) {
-            (true, true) => format!("[{} {}]", index + 1, view.name()),
-            (true, false) => format!("[{}]", index + 1),
-            (false, true) => format!(" {} {} ", index + 1, view.name()),
-            (false, false) => format!(" {}", index + 1),
+/// Returns the clock if the first row has no room for it.
+pub(crate) fn displaced_clock(state: &State, columns: u16) -> Option<Line<'static>> {
+    (!Header::fit(state, columns).has_clock).then(|| time(state, columns))
+}
+
+/// Returns the labels of the views. The one that is shown is in brackets.
+fn labels(shown: View, labels: Labels) -> Vec<(View, String)> {
+    let label = |(index, view): (usize, View)| {
+        let key = index + 1;
+        let text = match (labels, view) {
+            (Labels::Keys, _) => key.to_string(),
+            (Labels::Selected, _) if view != shown => key.to_string(),
+            (Labels::Short, View::Partitions) => format!("{key} parts"),
+            (Labels::Short, View::Operations) => format!("{key} ops"),
+            _ => format!("{key} {}", view.name()),
+        };
+        let follows_shown = index > 0 && View::ALL[index - 1] == shown;
+        let text = match labels {
+            Labels::Close | Labels::Selected if view == shown && index > 0 => format!(" [{text}]"),
+            _ if view == shown => format!("[{text}]"),
+            Labels::Spaced => format!(" {text} "),
+            Labels::Short if follows_shown => text,
+            _ => format!(" {text}"),
         };
         (view, text)
-    })
+    };
+    View::ALL.into_iter().enumerate().map(label).collect()
 }
 
 /// Returns the view whose label is in this column of the first row.
 pub(crate) fn tab_at(state: &State, columns: u16, x: u16) -> Option<View> {
-    let mut until = name(state, columns).width();
+    let header = Header::fit(state, columns);
+    let mut until = header.name.width();
     let begin = until;
-    labels(state, columns).find_map(|(view, text)| {
+    header.labels.into_iter().find_map(|(view, text)| {
         until += text.len();
         (begin..until).contains(&usize::from(x)).then_some(view)
     })
 }
 
-fn tab_width(state: &State, with_names: bool) -> usize {
-    let name = |view: View| if with_names || view == state.view { view.name().len() + 1 } else { 0 };
-    View::ALL.into_iter().map(|view| name(view) + 3).sum()
-}
-
-/// Returns the name of the context, or else the address of the node that answers, in at most a fifth of the columns.
-fn name(state: &State, columns: u16) -> Line<'static> {
+/// Returns the name of the context, or else the address of the node that answers, shortened to a width.
+fn name(state: &State, max_width: usize) -> Line<'static> {
     let (name, style) = match (&state.context, &state.link) {
         (Some(named), _) => (named.name.clone(), context(named.colour)),
         (None, Some(Link::Connected(url))) => {
@@ -75,11 +144,9 @@ fn name(state: &State, columns: u16) -> Line<'static> {
         }
         (None, _) => return Line::raw(" "),
     };
-    vec![
-        Span::styled(format!(" {} ", shortened(&visible(&name), usize::from(columns / 5).max(10))), style),
-        Span::raw(" "),
-    ]
-    .into()
+    let chip = Span::styled(format!(" {} ", shortened(&visible(&name), max_width)), style);
+    let gap = if max_width > SHORTEST_NAME { " " } else { "" };
+    vec![chip, Span::raw(gap)].into()
 }
 
 /// Says whether the present is shown, and what time it is at the moment that is shown.
@@ -90,7 +157,7 @@ fn time(state: &State, width: u16) -> Line<'static> {
         return Span::styled(format!(" PAST {at}{zone} "), WARNING_CHIP).into();
     }
     let word = match () {
-        () if state.frozen() => "held  ",
+        () if state.frozen() => "paused  ",
         () if state.replay().is_some() => "recorded  ",
         () if width < 60 => "",
         () => "live  ",
@@ -175,7 +242,7 @@ pub(crate) fn window_title(state: &State) -> String {
             Verdict::Critical => "CRITICAL",
         },
     };
-    format!("{verdict}{}", name(state, 200).to_string().trim_end())
+    format!("{verdict}{}", name(state, 40).to_string().trim_end())
 }
 
 /// Returns the counters as a line of text.
@@ -207,7 +274,8 @@ fn all(data: Data<'_>) -> Vec<Counter> {
     let members = || data.nodes().iter().filter(|node| node.state != NodeState::Invited);
     let (up, nodes) = (members().filter(|node| node.alive).count(), members().count());
     let lacks: u64 = data.nodes().iter().map(|node| behind::lacks(data, node.node_id)).sum();
-    let behind = (0..data.groups().len()).filter(|index| View::Groups.rows().faulty(data, *index)).count();
+    let stuck = data.groups().iter().filter(|group| group.stuck_on.is_some()).count();
+    let faulty = (0..data.groups().len()).filter(|index| View::Groups.rows().faulty(data, *index)).count();
     vec![
         Counter {
             name: "nodes",
@@ -218,15 +286,16 @@ fn all(data: Data<'_>) -> Vec<Counter> {
         count("leaderless", state(PartitionState::Leaderless), Some(BAD_CHIP)),
         count("under min ISR", state(PartitionState::UnderMinIsr), Some(BAD_CHIP)),
         count("under-replicated", state(PartitionState::UnderReplicated), Some(WARNING_CHIP)),
-        Counter { name: "scrubbed", value: scrubbed(data), min_width: 0, fault: None },
+        count("stuck groups", stuck as u64, Some(WARNING_CHIP)),
+        count("lagging groups", (faulty - stuck) as u64, Some(WARNING_CHIP)),
         count("moving", state(PartitionState::Moving), None),
         Counter {
-            name: "replicas behind",
+            name: "replica lag",
             value: human_bytes(lacks),
             min_width: 8,
             fault: (lacks > 0).then_some(WARNING_CHIP),
         },
-        count("groups behind", behind as u64, Some(WARNING_CHIP)),
+        Counter { name: "scrubbed", value: scrubbed(data), min_width: 0, fault: None },
     ]
 }
 

@@ -4,9 +4,9 @@
 //! cell stands for one partition, or for the smallest number of neighbours with which all lanes fit on the
 //! screen.
 
+use chronik_common::admin::NodeState;
 use chronik_common::admin::units::{duration, grouped, seconds_between};
-use chronik_common::admin::v1::{EventKind, NodeView};
-use chronik_common::admin::{NodeState, human_bytes};
+use chronik_common::admin::v1::EventKind;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
@@ -16,14 +16,13 @@ use super::{Look, Want};
 use crate::draw::cells::sign;
 use crate::draw::rule::rule;
 use crate::draw::text::{broken, width, write};
-use crate::draw::theme::{ACCENT, BAD_CHIP, BOLD, CHOSEN, DIM, INK, WARNING_CHIP};
+use crate::draw::theme::{ACCENT, BAD_CHIP, BOLD, CHOSEN, DIM, INK};
 use crate::state::Data;
 use crate::state::marks::Lane;
 use crate::views::Panel;
-use crate::views::behind::lacks;
 
-/// How many rows a lane needs to show everything that there is to say about its node.
-const WHOLE_LANE: u16 = 3;
+/// The most rows of a lane.
+const LANE_ROWS: u16 = 4;
 
 /// The layout of the lanes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -34,8 +33,6 @@ struct Lanes {
     columns: usize,
     /// Rows of a lane.
     rows: u16,
-    /// Rows between two lanes.
-    gap: u16,
     /// How many partitions a cell stands for.
     several: usize,
     /// For how many lanes there is room.
@@ -45,27 +42,16 @@ struct Lanes {
 impl Lanes {
     /// Computes the layout for so many columns and rows, without those for the rule and the line of signs.
     fn fit(lanes: &[Lane], columns: u16, rows: u16) -> Self {
-        let label = if columns >= 100 {
-            25
-        } else if columns >= 60 {
-            17
-        } else {
-            1
-        };
+        let label = if columns >= 60 { 17 } else { 1 };
         let cells = usize::from(columns.saturating_sub(label + 1)).max(1);
         let count = (lanes.len() as u16).max(1);
         let longest = lanes.iter().map(|lane| lane.partitions.len()).max().unwrap_or(0);
-        let several = |height: u16| longest.div_ceil(cells * usize::from(height.max(1))).max(1);
-        let (tight, airy) = ((rows / count).max(1), ((rows + 1) / count).saturating_sub(1));
-        // There is a free row between two lanes, unless cells would then have to stand for more partitions.
-        let has_air = label == 25 && airy >= WHOLE_LANE && several(airy) == several(tight);
-        let (height, gap) = if has_air { (airy, 1) } else { (tight, 0) };
-        let several = several(height);
-        // A lane has no more rows than its cells or the text about its node need.
-        let needed = longest.div_ceil(several).div_ceil(cells) as u16;
-        let height = height.min(needed.max(if label == 25 { WHOLE_LANE } else { 1 }));
-        let shown = usize::from((rows + gap) / (height + gap)).min(lanes.len());
-        Self { label, columns: cells, rows: height, gap, several, shown }
+        let height = (rows / count).max(1);
+        let several = longest.div_ceil(cells * usize::from(height)).max(1);
+        // A lane has no more rows than its cells need.
+        let height = height.min(longest.div_ceil(several).div_ceil(cells) as u16).max(1);
+        let shown = usize::from(rows / height).min(lanes.len());
+        Self { label, columns: cells, rows: height, several, shown }
     }
 
     /// Returns the cells of a lane.
@@ -89,8 +75,8 @@ fn lanes(data: Data<'_>, columns: u16) -> Vec<Lane> {
 /// Returns how many rows the map can use, for this many columns.
 pub(crate) fn want(look: Look<'_>, columns: u16) -> Want {
     let data = look.data;
-    if data.model.partitions().is_empty() {
-        return (4, 6);
+    if is_empty(data) {
+        return (4, if columns < 80 { 6 } else { 4 });
     }
     if columns < 60 {
         return (1, 3);
@@ -105,26 +91,23 @@ pub(crate) fn want(look: Look<'_>, columns: u16) -> Want {
     let frame = 2;
     let cells = Lanes::fit(&lanes, columns, count).columns;
     let longest = lanes.iter().map(|lane| lane.partitions.len()).max().unwrap_or(0);
-    let best = match (longest.div_ceil(cells) as u16, columns) {
-        (needed, ..100) => count * needed.clamp(1, 2),
-        // One more row is worth it if each partition then has a cell of its own.
-        (4, _) => count * 4,
-        _ => count * (WHOLE_LANE + 1) - 1,
-    };
-    (frame + count.min(8), frame + best)
+    let lane_rows = longest.div_ceil(cells).clamp(1, LANE_ROWS.into()) as u16;
+    (frame + count.min(8), frame + count * lane_rows)
+}
+
+/// Whether the map has no partition to show.
+fn is_empty(data: Data<'_>) -> bool {
+    data.model.partitions().len() == data.model.map.hidden
 }
 
 /// Returns how many rows of an area the map has a use for.
 pub(crate) fn used(look: Look<'_>, area: Rect) -> u16 {
     let data = look.data;
-    if area.width < 60
-        || data.model.partitions().is_empty()
-        || ReplicaGrid::of_all(data, area.width).is_some()
-    {
+    if area.width < 60 || is_empty(data) || ReplicaGrid::of_all(data, area.width).is_some() {
         return area.height;
     }
     let plan = Lanes::fit(&data.model.map.lanes, area.width, area.height.saturating_sub(2));
-    2 + (plan.shown as u16 * (plan.rows + plan.gap)).saturating_sub(plan.gap)
+    2 + plan.shown as u16 * plan.rows
 }
 
 /// What to do if there is no topic yet.
@@ -135,7 +118,7 @@ const START: [&str; 2] = [
 
 /// Returns the command to run if nothing is selected.
 pub(crate) fn next_command(data: Data<'_>) -> &'static str {
-    if data.model.partitions().is_empty() { START[1].trim_start() } else { "chronikctl status" }
+    if is_empty(data) { START[1].trim_start() } else { "chronikctl status" }
 }
 
 pub(crate) fn draw(look: Look<'_>, buffer: &mut Buffer, area: Rect) {
@@ -143,8 +126,7 @@ pub(crate) fn draw(look: Look<'_>, buffer: &mut Buffer, area: Rect) {
     let selected = look.selected(Panel::Map);
     // Until the user moves the cursor, the last row explains the signs.
     let partition = selected.and(look.state.selected_index()).filter(|_| look.state.is_put());
-    let total = data.model.partitions().len();
-    if total == 0 {
+    if is_empty(data) {
         rule(buffer, area, "partitions", "", selected.is_some());
         let address = data.nodes().iter().find(|node| node.alive).map(|node| node.kafka.to_string());
         let write_to_it =
@@ -160,8 +142,11 @@ pub(crate) fn draw(look: Look<'_>, buffer: &mut Buffer, area: Rect) {
     let last = Rect { y: area.bottom() - 1, height: 1, ..area };
     let inner = Rect { y: area.y + 1, height: area.height.saturating_sub(2), ..area };
     if let Some(grid) = ReplicaGrid::of_all(data, area.width).filter(|_| area.width >= 60) {
-        let note = format!("{}: one per column, one row per node", grouped(total as u64));
-        rule(buffer, area, "partitions", &note, selected.is_some());
+        let what = match grid.folded() {
+            Some(several) => format!("one per column; internal: {several} per column"),
+            None => "one per column".to_owned(),
+        };
+        rule(buffer, area, "partitions", &note(data, &what), selected.is_some());
         grid.draw(data, partition, buffer, inner);
         return about(look, partition, GRID, buffer, last);
     }
@@ -175,17 +160,25 @@ pub(crate) fn draw(look: Look<'_>, buffer: &mut Buffer, area: Rect) {
     let plan = Lanes::fit(&all, area.width, inner.height);
     let what = match plan.several {
         _ if plan.shown < all.len() => format!("the worst {} of {} nodes", plan.shown, all.len()),
-        1 => "one per cell, next to its leader".to_owned(),
+        1 => "one per cell, by leader".to_owned(),
         several => format!("{several} per cell, worst shown"),
     };
-    rule(buffer, area, "partitions", &format!("{}: {what}", grouped(total as u64)), selected.is_some());
+    rule(buffer, area, "partitions", &note(data, &what), selected.is_some());
     let mut y = inner.y;
     for lane in visible(data, &all, plan.shown, partition) {
         let place = Rect { y, height: plan.rows.min(inner.bottom().saturating_sub(y)), ..inner };
         draw_lane(data, &plan, lane, partition, buffer, place);
-        y += plan.rows + plan.gap;
+        y += plan.rows;
     }
-    about(look, partition, if area.width < 100 { SHORT } else { LANES }, buffer, last);
+    about(look, partition, if area.width < 140 { SHORT } else { LANES }, buffer, last);
+}
+
+/// Returns the note in the rule: how many partitions are shown, in which way, and how many are left out.
+fn note(data: Data<'_>, what: &str) -> String {
+    let hidden = data.model.map.hidden;
+    let shown = grouped((data.model.partitions().len() - hidden) as u64);
+    let hidden = if hidden > 0 { format!(" · {hidden} internal hidden") } else { String::new() };
+    format!("{shown}: {what}{hidden}")
 }
 
 /// Returns all lanes, in the order of their nodes, if there is room for them. Otherwise returns the worst ones, and the
@@ -221,11 +214,11 @@ fn draw_lane(
         write(buffer, area.x + 1, area.y, plan.label - 1, &format!("node {} ?", lane.node), DIM);
         return;
     };
-    let end = area.x + plan.label - 2;
-    for (y, (name, value, style)) in (area.y..area.bottom()).zip(label(data, node, plan.label)) {
-        write(buffer, area.x + 1, y, plan.label, &name, if y == area.y { BOLD } else { DIM });
-        write(buffer, end.saturating_sub(width(&value) as u16), y, plan.label, &value, style);
-    }
+    write(buffer, area.x + 1, area.y, plan.label, &format!("node {}", node.node_id), BOLD);
+    let (value, style) =
+        if node.alive { (grouped(lane.partitions.len() as u64), INK) } else { ("DOWN".into(), BAD_CHIP) };
+    let x = (area.x + plan.label - 2).saturating_sub(width(&value) as u16);
+    write(buffer, x, area.y, plan.label, &value, style);
     if !node.alive && node.state != NodeState::Invited {
         // The text stands behind the partitions that this node should lead, and that no other node can lead.
         let taken = plan.cells(lane).count().min(plan.columns) as u16;
@@ -244,25 +237,6 @@ pub(crate) fn lost(data: Data<'_>, node: i32) -> String {
         Some(event) => format!("lost contact {} ago", duration(seconds_between(event.at_ms, data.now_ms))),
         None => "lost contact".into(),
     }
-}
-
-/// Returns what there is to say about a node beside its lane, one row each.
-fn label(data: Data<'_>, node: &NodeView, max_width: u16) -> Vec<(String, String, ratatui::style::Style)> {
-    let name = format!("node {}", node.node_id);
-    let is_down = !node.alive;
-    if max_width < 25 {
-        let value = if is_down { "DOWN".into() } else { grouped(node.leaders) };
-        return vec![(name, value, if is_down { BAD_CHIP } else { INK })];
-    }
-    let in_sync = node.replicas.saturating_sub(node.out_of_sync);
-    let lacks = lacks(data, node.node_id);
-    let chip = |is_fault| if is_fault { WARNING_CHIP } else { INK };
-    let leads = if is_down { "DOWN".into() } else { format!("leads {}", grouped(node.leaders)) };
-    vec![
-        (name, leads, if is_down { BAD_CHIP } else { INK }),
-        ("in sync".into(), format!("{in_sync} of {}", node.replicas), chip(node.out_of_sync > 0)),
-        ("behind".into(), human_bytes(lacks), chip(lacks > 0)),
-    ]
 }
 
 fn draw_cells(
@@ -295,13 +269,13 @@ pub(crate) fn row_at(look: Look<'_>, area: Rect, (x, y): (u16, u16)) -> Option<u
     }
     if let Some(grid) = ReplicaGrid::of_all(data, area.width) {
         let partition = grid.partition_at((x - area.x).checked_sub(super::replica_grid::LABEL)?)?;
-        return grid.topics.into_iter().flatten().position(|index| index == partition);
+        return grid.partitions().position(|index| index == partition);
     }
     let lanes = &data.model.map.lanes;
     let plan = Lanes::fit(lanes, area.width, inner.height);
     let partition =
         look.selected(Panel::Map).and(look.state.selected_index()).filter(|_| look.state.is_put());
-    let (line, rows) = (y - inner.y, plan.rows + plan.gap);
+    let (line, rows) = (y - inner.y, plan.rows);
     let lane = *visible(data, lanes, plan.shown, partition).get(usize::from(line / rows))?;
     let column = usize::from((x - area.x).checked_sub(plan.label)?);
     let place = (usize::from(line % rows) * plan.columns + column) * plan.several;
@@ -312,7 +286,7 @@ pub(crate) fn row_at(look: Look<'_>, area: Rect, (x, y): (u16, u16)) -> Option<u
 /// Returns the partitions in the order in which the cursor goes through them.
 pub(crate) fn order(data: Data<'_>, columns: u16) -> Vec<usize> {
     match ReplicaGrid::of_all(data, columns) {
-        Some(grid) if columns >= 60 => grid.topics.into_iter().flatten().collect(),
+        Some(grid) if columns >= 60 => grid.partitions().collect(),
         _ => lanes(data, columns)
             .iter()
             .flat_map(|lane| &lane.partitions)

@@ -20,25 +20,28 @@ pub(super) const LANES: Signs = &[
     ("▒", GOOD, "512 KiB/s"),
     ("▓", GOOD, "4 MiB/s"),
     ("█", GOOD, "above"),
-    ("▃", WARNING, "behind"),
-    ("2", WARNING, "in sync"),
+    ("▃", WARNING, "follower lag"),
+    ("▞", WARNING, "under-replicated"),
+    ("!", BAD_CHIP, "under min ISR"),
     ("X", BAD_CHIP, "no leader"),
     (">", ACCENT, "moving"),
 ];
 /// The same signs in fewer columns.
 pub(super) const SHORT: Signs = &[
     ("░▒▓█", GOOD, "load"),
-    ("▃", WARNING, "behind"),
-    ("2", WARNING, "in sync"),
+    ("▃", WARNING, "lag"),
+    ("▞", WARNING, "under-replicated"),
+    ("!", BAD_CHIP, "under min ISR"),
     ("X", BAD_CHIP, "no leader"),
     (">", ACCENT, "moving"),
 ];
 pub(super) const GRID: Signs = &[
-    ("░▒▓█", GOOD, "leads"),
-    ("·", DIM, "follows, in sync"),
-    ("▃", WARNING, "behind"),
-    ("x", WARNING, "node is down"),
+    ("░▒▓█", GOOD, "leader, by load"),
+    ("·", DIM, "follower"),
+    ("▃", WARNING, "lagging"),
+    ("x", WARNING, "offline"),
     ("X", BAD_CHIP, "no leader"),
+    (">", ACCENT, "moving"),
 ];
 
 /// Draws what the signs mean or, while the cursor is in the map, what is known about the partition under it.
@@ -58,10 +61,10 @@ pub(super) fn about(look: Look<'_>, partition: Option<usize>, signs: Signs, buff
 }
 
 fn description(data: Data<'_>, view: &PartitionView) -> Line<'static> {
-    let leader = view.leader.map_or("no leader".into(), |leader| format!("node {leader} leads"));
+    let leader = view.leader.map_or("no leader".into(), |leader| format!("leader {leader}"));
     let list = |ids: Vec<i32>| ids.iter().map(ToString::to_string).collect::<Vec<_>>().join(" ");
     let missing: Vec<i32> = view.replicas.iter().copied().filter(|id| !view.isr.contains(id)).collect();
-    let not = if missing.is_empty() { String::new() } else { format!(", not {}", list(missing)) };
+    let not = if missing.is_empty() { String::new() } else { format!(", out of sync {}", list(missing)) };
     let name = chronik_common::screen::visible(&partitions::title(view)).into_owned();
     let mut line = Line::from(vec![
         Span::styled(name, BOLD),
@@ -69,7 +72,7 @@ fn description(data: Data<'_>, view: &PartitionView) -> Line<'static> {
     ]);
     if let Some(lag) = view.max_lag_bytes.filter(|lag| *lag > 0) {
         line.push_span(format!("  lag {}, ", human_bytes(lag)));
-        line.extend(partitions::pace(data, view).line());
+        line.extend(partitions::pace(data, view).status());
     }
     line
 }

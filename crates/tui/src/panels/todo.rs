@@ -34,9 +34,8 @@ impl Entry {
             ..60 => command.trim_start_matches("chronikctl ").to_owned(),
             _ => command,
         });
-        let is_beside = command
-            .as_ref()
-            .is_some_and(|command| columns >= 120 && width(&sentence) + width(command) + 3 <= max_width);
+        let is_beside =
+            command.as_ref().is_some_and(|command| width(&sentence) + width(command) + 3 <= max_width);
         Self {
             mark: item.mark(),
             sentence: broken(&sentence, max_width),

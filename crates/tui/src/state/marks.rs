@@ -1,12 +1,12 @@
 //! The marks of the partitions in the map, and the node beside which each of them stands.
 
-use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use chronik_common::admin::NodeState;
 use chronik_common::admin::v1::{NodeView, PartitionState, PartitionView};
 
+use super::model::is_internal;
 use super::past::BEHIND_BYTES;
 
 /// The worst that is true of a partition or, if nothing is wrong, how much is written to it. The order goes from best
@@ -21,10 +21,10 @@ pub enum Mark {
     /// All replicas are in sync, but one is behind. Step 1 begins at 64 KiB, and each further one, up to 6, at eight
     /// times as much.
     Behind(u8),
-    /// This many replicas are in sync, fewer than there should be.
-    InSync(Reverse<u8>),
-    /// This many replicas are in sync, which is too few for `acks=all`.
-    UnderMinIsr(Reverse<u8>),
+    /// A replica is out of sync.
+    UnderReplicated,
+    /// Too few replicas are in sync for `acks=all`.
+    UnderMinIsr,
     /// It has no leader.
     Leaderless,
 }
@@ -32,11 +32,10 @@ pub enum Mark {
 impl Mark {
     /// Returns the mark of a partition.
     pub fn of(view: &PartitionView) -> Self {
-        let in_sync = Reverse(u8::try_from(view.isr.len()).unwrap_or(u8::MAX));
         match view.state {
             PartitionState::Leaderless => Self::Leaderless,
-            PartitionState::UnderMinIsr => Self::UnderMinIsr(in_sync),
-            PartitionState::UnderReplicated => Self::InSync(in_sync),
+            PartitionState::UnderMinIsr => Self::UnderMinIsr,
+            PartitionState::UnderReplicated => Self::UnderReplicated,
             state => match behind(view.max_lag_bytes.unwrap_or(0)) {
                 0 if state == PartitionState::Moving => Self::Moving,
                 0 => Self::Load(load(view.bytes_per_second.unwrap_or(0.0))),
@@ -54,11 +53,16 @@ impl Mark {
     fn rank(self) -> u8 {
         match self {
             Self::Leaderless => 0,
-            Self::UnderMinIsr(_) => 1,
-            Self::InSync(_) => 2,
+            Self::UnderMinIsr => 1,
+            Self::UnderReplicated => 2,
             _ => 3,
         }
     }
+}
+
+/// Whether the map leaves a partition out. It shows those of internal topics only while they are unhealthy.
+pub fn is_hidden(view: &PartitionView) -> bool {
+    view.state <= PartitionState::Moving && is_internal(&view.topic)
 }
 
 /// Returns the shade for a write rate.
@@ -95,6 +99,8 @@ pub struct Map {
     pub marks: Vec<Mark>,
     /// By node.
     pub lanes: Vec<Lane>,
+    /// How many partitions the map leaves out.
+    pub hidden: usize,
 }
 
 impl Map {
@@ -103,18 +109,21 @@ impl Map {
         let marks: Vec<Mark> = partitions.iter().map(|view| Mark::of(view)).collect();
         let members = nodes.iter().filter(|node| node.state != NodeState::Invited);
         let mut lanes: BTreeMap<i32, Vec<u32>> = members.map(|node| (node.node_id, Vec::new())).collect();
+        let mut hidden = 0;
         for rank in 0..=3 {
             // In most clusters nearly all are well: the worse ones cost one look each.
             for (index, view) in
                 partitions.iter().enumerate().filter(|(index, _)| marks[*index].rank() == rank)
             {
-                if let Some(node) = view.leader.or(view.replicas.first().copied()) {
+                if is_hidden(view) {
+                    hidden += 1;
+                } else if let Some(node) = view.leader.or(view.replicas.first().copied()) {
                     lanes.entry(node).or_default().push(index as u32);
                 }
             }
         }
         let lanes = lanes.into_iter().map(|(node, partitions)| Lane { node, partitions }).collect();
-        Self { marks, lanes }
+        Self { marks, lanes, hidden }
     }
 
     /// Returns the mark of a cell that stands for several partitions: their worst mark or, if nothing is wrong, the
@@ -141,9 +150,6 @@ mod tests {
             [0, 0, 1, 1, 2, 2, 3, 3]
         );
         assert_eq!([0, 1 << 16, 1 << 19, 1 << 22, 1 << 60].map(behind), [0, 1, 2, 3, 15]);
-        assert!(
-            Mark::InSync(Reverse(1)) > Mark::InSync(Reverse(2))
-                && Mark::Leaderless > Mark::UnderMinIsr(Reverse(0))
-        );
+        assert!(Mark::Leaderless > Mark::UnderMinIsr && Mark::UnderReplicated > Mark::Behind(6));
     }
 }

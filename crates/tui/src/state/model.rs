@@ -59,6 +59,11 @@ pub struct Topic {
     pub bytes_per_second: f64,
 }
 
+/// Whether a topic is one that the cluster keeps for itself, such as `__consumer_offsets`.
+pub fn is_internal(topic: &str) -> bool {
+    topic.starts_with("__")
+}
+
 impl Topic {
     fn of(first: &PartitionView) -> Self {
         let mut topic = Self {

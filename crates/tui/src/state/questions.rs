@@ -52,8 +52,7 @@ impl State {
         if !(0..OLD_MS).contains(&(self.now_ms - self.answers.received_ms)) {
             self.answers.received = None;
         }
-        let is_seen = self.is_open || screen::details_fit(self);
-        if !is_seen || !self.is_present() || self.stale() {
+        if !screen::shows_details(self) || !self.is_present() || self.stale() {
             return None;
         }
         let index = self.selected_index()?;

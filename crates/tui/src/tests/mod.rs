@@ -3,6 +3,7 @@
 mod cursor;
 mod demo;
 mod fixture;
+mod legibility;
 mod moving;
 mod overview;
 mod pictures;

@@ -39,9 +39,9 @@ fn the_cursor_goes_from_cell_to_cell_in_the_map() {
     let second = on(&state);
     types(&mut state, "jk");
     assert_eq!(on(&state), second, "a row down and up again");
-    types(&mut state, "jjj");
+    types(&mut state, "jj");
     let view = &state.data().model.partitions()[state.selected_index().unwrap()];
-    assert_eq!(view.leader, Some(2), "a lane has three rows");
+    assert_eq!(view.leader, Some(2), "a lane has two rows");
     enter(&mut state);
     assert_eq!(state.view, View::Partitions);
 }
@@ -83,10 +83,7 @@ fn a_click_puts_the_cursor_there_and_a_second_one_opens() {
     state.on(Event::Click(3, row(&text, "billing")));
     assert_eq!(on(&state), "billing");
     types(&mut state, "1");
-    state.on(Event::Click(
-        25,
-        row(&super::screens::screen(&state, 160, 45).to_string(), "node 5            DOWN"),
-    ));
+    state.on(Event::Click(17, row(&super::screens::screen(&state, 160, 45).to_string(), "node 5    DOWN")));
     assert_eq!((state.panel(), on(&state)), (Panel::Map, "lab-events-4".into()));
 }
 

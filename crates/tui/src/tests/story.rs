@@ -85,7 +85,7 @@ pub(super) fn stuck(state: &mut State, moment: i64) {
             committed: 1_000_000,
             high_watermark: Some(1_000_000 + lag),
             lag: Some(lag),
-            first_unread_ms: None,
+            first_unread_ms: Some(moment - if index == 17 { 176_000 } else { 1_000 }),
             committed_since_ms: Some(moment - if index == 17 { 176_000 } else { 1_000 }),
             expiring: None,
             member_id: Some(members[index as usize / 12].into()),
@@ -268,7 +268,8 @@ fn groups(at_ms: i64) -> Vec<GroupSummary> {
         topics: topics.iter().map(|topic| (*topic).to_owned()).collect(),
         lag: Some(lag),
         max_lag: Some(lag * 9 / 10),
-        first_unread_ms: None,
+        first_unread_ms: (lag > 0)
+            .then(|| at_ms - if name == "billing" { 176_000 } else { 20_000 + lag * 2 }),
         stuck_on: (name == "billing").then(|| "orders-17".into()),
     };
     vec![

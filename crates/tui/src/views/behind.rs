@@ -3,11 +3,11 @@
 use std::borrow::Cow;
 
 use chronik_common::admin::human_bytes;
-use chronik_common::admin::units::grouped;
 use ratatui::text::Line;
 
 use super::pace::Pace;
-use super::{Column, Order, Rows, column, graphic, groups, ink, number, wide};
+use super::progress::Progress;
+use super::{Column, Order, Rows, graphic, groups, ink, number, wide};
 use crate::draw::meter::own_spark;
 use crate::draw::theme::ACCENT;
 use crate::state::Data;
@@ -15,11 +15,12 @@ use crate::state::past::Measure;
 
 pub(super) struct Behind;
 
-const COLUMNS: [Column; 4] = [
-    wide("group or node", 14, 0),
+const COLUMNS: [Column; 5] = [
+    wide("group or node", 13, 0),
     number("lag", 10, 1),
-    graphic("5 min", 6, 3),
-    column("caught up in", 12, 2),
+    number("time lag", 8, 3),
+    graphic("5 min", 6, 4),
+    wide("status", 19, 2),
 ];
 /// The width of the curve, in columns.
 const CURVE: usize = 6;
@@ -44,10 +45,11 @@ impl Who {
         Some(Self::Group(at, data.groups().get(at)?.lag.unwrap_or(0)))
     }
 
-    fn is_behind(&self) -> bool {
+    fn is_behind(&self, data: Data<'_>) -> bool {
         match self {
             Self::Node(_, bytes) => *bytes > 0,
-            Self::Group(_, records) => *records > 0,
+            // The total lag is unknown while any partition has no leader.
+            Self::Group(group, records) => *records > 0 || data.groups()[*group].stuck_on.is_some(),
         }
     }
 }
@@ -81,7 +83,7 @@ impl Rows for Behind {
     }
 
     fn is_shown(&self, data: Data<'_>, index: usize) -> bool {
-        Who::get(data, index).is_some_and(|who| who.is_behind())
+        Who::get(data, index).is_some_and(|who| who.is_behind(data))
     }
 
     fn name<'a>(&self, data: Data<'a>, index: usize) -> Cow<'a, str> {
@@ -112,7 +114,7 @@ impl Rows for Behind {
     fn badness(&self, data: Data<'_>, index: usize) -> f64 {
         match Who::get(data, index) {
             Some(Who::Node(_, bytes)) => 1e18 + bytes as f64,
-            Some(Who::Group(_, records)) => records as f64,
+            Some(Who::Group(group, _)) => groups::badness(&data.groups()[group]),
             None => 0.0,
         }
     }
@@ -129,8 +131,10 @@ impl Rows for Behind {
         match (column, Who::get(data, index)) {
             (0, _) => ink(self.name(data, index)),
             (1, Some(Who::Node(_, bytes))) => ink(human_bytes(bytes)),
-            (1, Some(Who::Group(_, records))) => ink(grouped(records.max(0) as u64)),
-            (2, Some(who)) => {
+            (1, Some(Who::Group(group, _))) => super::count(data.groups()[group].lag.map(i64::unsigned_abs)),
+            (2, Some(Who::Node(..))) => super::known::<u8>(None),
+            (2, Some(Who::Group(group, _))) => groups::time_lag(data, &data.groups()[group]),
+            (3, Some(who)) => {
                 let series = match who {
                     Who::Node(node, _) => data.past.numbers.node(node, Measure::Behind),
                     Who::Group(group, _) => data.past.numbers.group(&data.groups()[group].group),
@@ -138,8 +142,8 @@ impl Rows for Behind {
                 let values = series.map(|series| series.window(window, CURVE)).unwrap_or_default();
                 super::styled(own_spark(&values), ACCENT)
             }
-            (_, Some(Who::Node(node, _))) => node_pace(data, node).line(),
-            (_, Some(Who::Group(group, _))) => groups::pace(data, &data.groups()[group]).line(),
+            (_, Some(Who::Node(node, _))) => node_pace(data, node).status(),
+            (_, Some(Who::Group(group, _))) => Progress::of(data, &data.groups()[group]).line(),
             (_, None) => ink(""),
         }
     }

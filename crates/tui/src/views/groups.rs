@@ -3,27 +3,29 @@
 use std::borrow::Cow;
 
 use chronik_common::CommandLine;
-use chronik_common::admin::units::grouped;
+use chronik_common::admin::units::{grouped, seconds_between};
 use chronik_common::admin::v1::GroupSummary;
 use ratatui::text::Line;
 
-use super::pace::Pace;
+use super::nodes::roughly;
+use super::progress::Progress;
 use super::{Column, Order, Rows, column, count, graphic, ink, known, number, styled, wide};
 use crate::draw::meter::own_spark;
-use crate::draw::theme::{ACCENT, WARNING};
+use crate::draw::theme::ACCENT;
 use crate::state::Data;
 
 pub(super) struct Groups;
 
-const COLUMNS: [Column; 8] = [
-    wide("group", 18, 0),
-    column("state", 12, 4),
-    number("members", 7, 5),
-    number("lag", 12, 1),
-    graphic("5 min", 7, 6),
-    number("change", 12, 3),
-    column("caught up in", 12, 2),
-    wide("reads", 14, 7),
+const COLUMNS: [Column; 9] = [
+    wide("group", 16, 0),
+    column("state", 12, 5),
+    number("members", 7, 4),
+    number("lag", 11, 1),
+    number("time lag", 8, 3),
+    graphic("5 min", 7, 7),
+    number("change", 9, 8),
+    wide("status", 20, 2),
+    wide("topics", 14, 6),
 ];
 
 /// Returns by how many records per second the group falls behind.
@@ -31,18 +33,20 @@ pub(crate) fn slope(data: Data<'_>, group: &GroupSummary) -> Option<f64> {
     data.past.numbers.group(&group.group)?.trend(data.now_ms).map(|(_, slope)| slope)
 }
 
-/// Returns when the group will have caught up.
-pub(crate) fn pace(data: Data<'_>, group: &GroupSummary) -> Pace {
-    let lag = group.lag.unwrap_or(0).max(0);
-    if lag > 0 && group.members == 0 {
-        return Pace::First("no members");
-    }
-    let trend = data.past.numbers.group(&group.group).and_then(|series| series.trend(data.now_ms));
-    match trend {
-        // The group had read everything a moment ago. What came since then is on its way.
-        Some((0.0, _)) => Pace::CaughtUp,
-        trend => Pace::records(lag as f64, trend.map(|(_, slope)| slope)),
-    }
+/// Renders the age of the group's oldest unread record.
+pub(crate) fn time_lag(data: Data<'_>, group: &GroupSummary) -> Line<'static> {
+    known(time_lag_seconds(data, group).map(roughly))
+}
+
+fn time_lag_seconds(data: Data<'_>, group: &GroupSummary) -> Option<f64> {
+    let age = group.first_unread_ms.map(|at| seconds_between(at, data.now_ms) as f64);
+    if group.lag == Some(0) { Some(0.0) } else { age }
+}
+
+/// Returns the rank of a group: those that are stuck come first, then those with the highest lag.
+pub(crate) fn badness(group: &GroupSummary) -> f64 {
+    let stuck = if group.stuck_on.is_some() { 1e15 } else { 0.0 };
+    stuck + group.lag.unwrap_or(0) as f64
 }
 
 /// Returns the command that describes the group.
@@ -64,13 +68,11 @@ impl Rows for Groups {
     }
 
     fn badness(&self, data: Data<'_>, index: usize) -> f64 {
-        data.groups()[index].lag.unwrap_or(0) as f64
+        badness(&data.groups()[index])
     }
 
-    /// A group has a fault if it has something to read and is not catching up.
     fn faulty(&self, data: Data<'_>, index: usize) -> bool {
-        let group = &data.groups()[index];
-        group.stuck_on.is_some() || matches!(pace(data, group), Pace::Grows(_) | Pace::First(_))
+        Progress::of(data, &data.groups()[index]).is_fault()
     }
 
     fn order(&self, data: Data<'_>, index: usize, column: usize) -> Order {
@@ -78,10 +80,11 @@ impl Rows for Groups {
         match column {
             1 => Order::Text(group.state.clone()),
             2 => Order::count(Some(group.members)),
-            3 | 4 => Order::known(group.lag.map(|lag| lag as f64)),
-            5 => Order::known(slope(data, group)),
-            6 => Order::Number(pace(data, group).seconds()),
-            7 => Order::Text(group.topics.join(", ")),
+            4 => Order::known(time_lag_seconds(data, group)),
+            3 | 5 => Order::known(group.lag.map(|lag| lag as f64)),
+            6 => Order::known(slope(data, group)),
+            7 => Order::Number(Progress::of(data, group).seconds()),
+            8 => Order::Text(group.topics.join(", ")),
             _ => Order::Number(index as f64),
         }
     }
@@ -92,23 +95,24 @@ impl Rows for Groups {
             1 => ink(&group.state),
             2 => count(Some(group.members)),
             3 => known(group.lag.map(|lag| grouped(lag.max(0) as u64))),
-            4 => {
+            4 => time_lag(data, group),
+            5 => {
                 let series = data.past.numbers.group(&group.group);
                 let window = (data.now_ms - 300_000, data.now_ms);
                 styled(own_spark(&series.map(|series| series.window(window, 7)).unwrap_or_default()), ACCENT)
             }
-            5 => match slope(data, group).map(f64::round) {
-                Some(slope) if slope > 0.0 => styled(format!("+{}/s", grouped(slope as u64)), WARNING),
-                slope => known(slope.map(|slope| {
-                    format!("{}{}/s", if slope < 0.0 { "-" } else { "" }, grouped(slope.abs() as u64))
-                })),
-            },
-            // The column beside it shows by how much the lag grows.
-            6 => match pace(data, group) {
-                Pace::Grows(_) => styled("never", WARNING),
-                pace => pace.line(),
-            },
-            7 => ink(group.topics.join(", ")),
+            6 => known(slope(data, group).map(f64::round).map(|slope| {
+                let sign = if slope > 0.0 {
+                    "+"
+                } else if slope < 0.0 {
+                    "-"
+                } else {
+                    ""
+                };
+                format!("{sign}{}/s", grouped(slope.abs() as u64))
+            })),
+            7 => Progress::of(data, group).line(),
+            8 => ink(group.topics.join(", ")),
             _ => ink(&group.group),
         }
     }

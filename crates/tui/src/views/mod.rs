@@ -9,6 +9,7 @@ pub mod nodes;
 pub mod operations;
 pub mod pace;
 pub mod partitions;
+pub(crate) mod progress;
 pub(crate) mod raft;
 mod topics;
 
@@ -22,7 +23,7 @@ use ratatui::text::{Line, Span};
 use serde::{Deserialize, Serialize};
 
 use crate::draw::theme::{BAD_CHIP, DIM, INK, WARNING};
-
+use crate::draw::unit::Unit;
 use crate::state::Data;
 use crate::state::listing::Within;
 
@@ -273,6 +274,11 @@ pub(crate) fn bytes(value: Option<u64>) -> Line<'static> {
 
 pub(crate) fn rate(value: Option<f64>) -> Line<'static> {
     known(value.map(|value| format!("{}/s", chronik_common::admin::human_bytes(value.max(0.0) as u64))))
+}
+
+/// Renders a rate in at most nine columns, such as `45 KiB/s`.
+pub(crate) fn short_rate(value: Option<f64>) -> Line<'static> {
+    known(value.map(|value| Unit::BytesPerSecond.render(value)))
 }
 
 pub(crate) fn count(value: Option<u64>) -> Line<'static> {

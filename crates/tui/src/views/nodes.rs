@@ -2,35 +2,41 @@
 
 use std::borrow::Cow;
 
+use chronik_common::admin::NodeState;
 use chronik_common::admin::units::grouped;
 use chronik_common::admin::v1::NodeView;
-use chronik_common::admin::{NodeState, human_bytes, human_duration};
 use ratatui::text::{Line, Span};
 
 use super::behind::lacks;
-use super::{Column, Order, Rows, bytes, column, ink, known, number, rate, styled};
+use super::{Column, Order, Rows, column, ink, known, number, short_rate, styled};
 use crate::draw::meter::{meter, spark};
 use crate::draw::theme::{ACCENT, BAD_CHIP, GOOD, INK, WARNING, WARNING_CHIP};
+use crate::draw::unit::Unit;
 use crate::state::Data;
 use crate::state::past::numbers::cores;
 use crate::state::past::{HOUR_MS, Measure};
 
 pub(super) struct Nodes;
 
-const COLUMNS: [Column; 12] = [
-    column("node", 5, 0),
+const COLUMNS: [Column; 15] = [
+    column("node", 4, 0),
     column("state", 8, 1),
-    number("leads", 7, 2),
-    number("in sync", 14, 2),
-    number("behind", 9, 4),
-    number("cpu", 13, 6),
-    number("memory", 9, 7),
-    number("disk", 12, 4),
-    number("full in", 9, 6),
-    number("flush p99", 9, 5),
-    number("in", 11, 6),
-    number("up", 10, 8),
+    number("leaders", 7, 2),
+    number("replicas", 8, 2),
+    number("in sync", 7, 2),
+    number("lag", 7, 7),
+    number("in", 9, 3),
+    number("out", 9, 3),
+    number("cpu", 11, 5),
+    number("memory", 7, 8),
+    number("disk", 11, 4),
+    number("full in", 7, 10),
+    number("flush p99", 9, 6),
+    number("produce p99", 11, 9),
+    number("uptime", 7, 11),
 ];
+/// The first column with values that only a running node reports.
+pub(crate) const FIRST_MEASURED: usize = 6;
 
 /// Returns the state of a node in a word.
 pub(crate) fn state(node: &NodeView) -> Line<'static> {
@@ -75,7 +81,7 @@ pub(crate) fn ms(microseconds: Option<u64>) -> Line<'static> {
 }
 
 /// Renders the used part of the disk as a meter and a number.
-pub(crate) fn disk_line(node: &NodeView, columns: usize) -> Line<'static> {
+fn disk_line(node: &NodeView, columns: usize) -> Line<'static> {
     let Some(used) = disk(node) else { return known::<u8>(None) };
     let (style, number) = match used {
         used if used >= 0.95 => (WARNING, BAD_CHIP),
@@ -87,7 +93,7 @@ pub(crate) fn disk_line(node: &NodeView, columns: usize) -> Line<'static> {
 }
 
 /// Renders the CPU load of the last minutes, and the current one.
-pub(crate) fn cpu_line(data: Data<'_>, node: &NodeView, columns: usize) -> Line<'static> {
+fn cpu_line(data: Data<'_>, node: &NodeView, columns: usize) -> Line<'static> {
     let Some(percent) = node.cpu_percent else { return known::<u8>(None) };
     let series = data.past.numbers.node(node.node_id, Measure::Cpu);
     let shares =
@@ -121,15 +127,18 @@ impl Rows for Nodes {
         match column {
             1 => Order::Text(state(node).to_string()),
             2 => Order::count(Some(node.leaders)),
-            3 => Order::count(Some(node.replicas.saturating_sub(node.out_of_sync))),
-            4 => Order::count(Some(lacks(data, node.node_id))),
-            5 => Order::known(node.cpu_percent.map(|percent| percent / cores(node.cores))),
-            6 => Order::count(node.memory_bytes),
-            7 => Order::known(disk(node)),
-            8 => Order::known(full_in(data, node)),
-            9 => Order::count(node.fsync_p99_us),
-            10 => Order::known(node.bytes_in_per_second),
-            11 => Order::count(node.uptime_seconds),
+            3 => Order::count(Some(node.replicas)),
+            4 => Order::count(Some(node.replicas.saturating_sub(node.out_of_sync))),
+            5 => Order::count(Some(lacks(data, node.node_id))),
+            6 => Order::known(node.bytes_in_per_second),
+            7 => Order::known(node.bytes_out_per_second),
+            8 => Order::known(node.cpu_percent.map(|percent| percent / cores(node.cores))),
+            9 => Order::count(node.memory_bytes),
+            10 => Order::known(disk(node)),
+            11 => Order::known(full_in(data, node)),
+            12 => Order::count(node.fsync_p99_us),
+            13 => Order::count(node.produce_p99_us),
+            14 => Order::count(node.uptime_seconds),
             _ => Order::Number(f64::from(node.node_id)),
         }
     }
@@ -139,21 +148,25 @@ impl Rows for Nodes {
         match column {
             1 => state(node),
             2 => ink(grouped(node.leaders)),
-            3 => {
-                let text = format!("{} of {}", node.replicas.saturating_sub(node.out_of_sync), node.replicas);
-                styled(text, if node.out_of_sync > 0 { WARNING } else { INK })
+            3 => ink(grouped(node.replicas)),
+            4 => {
+                let in_sync = grouped(node.replicas.saturating_sub(node.out_of_sync));
+                styled(in_sync, if node.out_of_sync > 0 { WARNING_CHIP } else { INK })
             }
-            4 => match lacks(data, node.node_id) {
+            5 => match lacks(data, node.node_id) {
+                0 if !node.alive => known::<u8>(None),
                 0 => ink("0 B"),
-                lacks => styled(human_bytes(lacks), WARNING),
+                lacks => styled(Unit::Bytes.render(lacks as f64), WARNING),
             },
-            5 => cpu_line(data, node, 7),
-            6 => bytes(node.memory_bytes),
-            7 => disk_line(node, 6),
-            8 => known(full_in(data, node).map(roughly)),
-            9 => ms(node.fsync_p99_us),
-            10 => rate(node.bytes_in_per_second),
-            11 => known(node.uptime_seconds.map(human_duration)),
+            6 => short_rate(node.bytes_in_per_second),
+            7 => short_rate(node.bytes_out_per_second),
+            8 => cpu_line(data, node, 5),
+            9 => known(node.memory_bytes.map(|bytes| Unit::Bytes.render(bytes as f64))),
+            10 => disk_line(node, 5),
+            11 => known(full_in(data, node).map(roughly)),
+            12 => ms(node.fsync_p99_us),
+            13 => ms(node.produce_p99_us),
+            14 => known(node.uptime_seconds.map(|seconds| roughly(seconds as f64))),
             _ => ink(node.node_id.to_string()),
         }
     }

@@ -3,6 +3,7 @@
 use chronik_common::admin::units::{duration, grouped};
 use ratatui::text::{Line, Span};
 
+use super::nodes::roughly;
 use crate::draw::theme::{DIM, INK, WARNING};
 
 /// The estimated trend of a lag.
@@ -15,7 +16,7 @@ pub enum Pace {
     /// The lag grows. The text says by how much per second.
     Grows(String),
     /// The lag neither grows nor shrinks.
-    Stands,
+    Steady,
     /// Something has to happen first.
     First(&'static str),
     /// The lag has not been watched for long enough.
@@ -32,10 +33,10 @@ impl Pace {
             Some(slope) if slope < 0.0 => match (lacks / -slope).ceil() {
                 // Estimates beyond this time are not meaningful.
                 seconds if seconds < 30.0 * 86_400.0 => Self::In(seconds as u64),
-                _ => Self::Stands,
+                _ => Self::Steady,
             },
             Some(slope) if slope > 0.0 => Self::Grows(format!("+{}/s", unit(slope))),
-            Some(_) => Self::Stands,
+            Some(_) => Self::Steady,
         }
     }
 
@@ -59,11 +60,20 @@ impl Pace {
             Self::CaughtUp => ("caught up".into(), DIM),
             Self::In(seconds) => (duration((*seconds).max(1)), INK),
             Self::Grows(text) => (text.clone(), WARNING),
-            Self::Stands => ("stuck".into(), WARNING),
+            Self::Steady => ("lag steady".into(), INK),
             Self::First(what) => ((*what).to_owned(), WARNING),
             Self::Unknown => ("-".into(), DIM),
         };
         Span::styled(text, style).into()
+    }
+
+    /// Renders the pace for a column that has other statuses too.
+    pub fn status(&self) -> Line<'static> {
+        match self {
+            Self::In(seconds) => Line::raw(format!("catches up in {}", roughly((*seconds).max(1) as f64))),
+            Self::Grows(rate) => Span::styled(format!("growing {rate}"), WARNING).into(),
+            _ => self.line(),
+        }
     }
 
     /// Returns the number by which rows are sorted. A lag that never ends is the worst.
@@ -72,7 +82,7 @@ impl Pace {
             Self::CaughtUp => 0.0,
             Self::Unknown => 0.5,
             Self::In(seconds) => *seconds as f64,
-            Self::Stands | Self::Grows(_) | Self::First(_) => f64::MAX,
+            Self::Steady | Self::Grows(_) | Self::First(_) => f64::MAX,
         }
     }
 }
@@ -85,7 +95,7 @@ mod tests {
     fn what_is_lacked_is_divided_by_how_fast_it_becomes_less() {
         assert_eq!(Pace::records(1200.0, Some(-100.0)), Pace::In(12));
         assert_eq!(Pace::records(1200.0, Some(90.2)), Pace::Grows("+90/s".into()));
-        assert_eq!(Pace::records(1200.0, Some(0.1)), Pace::Stands);
+        assert_eq!(Pace::records(1200.0, Some(0.1)), Pace::Steady);
         assert_eq!(Pace::records(0.0, Some(-100.0)), Pace::CaughtUp);
         assert_eq!(Pace::bytes(5.0, None), Pace::Unknown);
         assert_eq!(Pace::bytes(1.0, Some(2048.0)), Pace::Grows("+2.0 KiB/s".into()));

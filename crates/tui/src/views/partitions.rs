@@ -15,6 +15,7 @@ use crate::draw::meter::{meter, own_spark};
 use crate::draw::theme::{ACCENT, BAD_CHIP, WARNING};
 use crate::state::Data;
 use crate::state::listing::Within;
+use crate::state::model::is_internal;
 use crate::state::past::BEHIND_BYTES;
 
 pub(super) struct Partitions;
@@ -110,11 +111,12 @@ impl Rows for Partitions {
         }
     }
 
-    /// The state comes first, and then the lag. Lag alone is no fault.
+    /// The state comes first, and then the lag. Lag alone is no fault. Healthy internal partitions come last.
     fn badness(&self, data: Data<'_>, index: usize) -> f64 {
         let partition = &data.model.partitions()[index];
         let lag = partition.max_lag_bytes.unwrap_or(0) as f64;
         match state_badness(partition.state) {
+            0.0 if is_internal(&partition.topic) => lag / 1e18 - 101.0,
             0.0 => lag / 1e18 - 100.0,
             bad => bad + lag / 1e20,
         }

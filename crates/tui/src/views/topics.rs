@@ -10,8 +10,9 @@ use super::{
     wide,
 };
 use crate::draw::cells::sign;
-use crate::draw::theme::WARNING;
+use crate::draw::theme::{DIM, WARNING};
 use crate::state::Data;
+use crate::state::model::is_internal;
 
 pub(super) struct Topics;
 
@@ -54,8 +55,10 @@ impl Rows for Topics {
         data.model.topics[index].name.as_str().into()
     }
 
+    /// Among topics in the same state, internal ones come last.
     fn badness(&self, data: Data<'_>, index: usize) -> f64 {
-        state_badness(data.model.topics[index].state)
+        let topic = &data.model.topics[index];
+        state_badness(topic.state) - if is_internal(&topic.name) { 0.5 } else { 0.0 }
     }
 
     fn order(&self, data: Data<'_>, index: usize, column: usize) -> Order {
@@ -80,6 +83,7 @@ impl Rows for Topics {
             4 => cells(data, index),
             5 => rate(Some(topic.bytes_per_second)),
             6 => bytes(Some(topic.bytes)),
+            _ if is_internal(&topic.name) => styled(&topic.name, DIM),
             _ => ink(&topic.name),
         }
     }

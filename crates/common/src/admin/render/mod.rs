@@ -1,6 +1,7 @@
 //! Renders responses as text for people. These are pure functions of the response: they use no clock and no
 //! terminal, and decide nothing about the cluster.
 
+mod group;
 mod lag;
 mod operation;
 mod plan;
@@ -12,6 +13,7 @@ use crate::admin::BlockedOn;
 use crate::screen::{line, paragraph};
 
 use super::units;
+pub use group::{explain_stuck, stuck_partition};
 pub use operation::{render_added, render_operation, render_operations};
 pub use plan::{render_plan, render_plan_within};
 pub use progress::progress_line;

@@ -1,0 +1,101 @@
+//! Tests that the overview states the facts, at all usual sizes.
+
+use std::sync::Arc;
+
+use chronik_common::admin::v1::{GroupSummary, PartitionState, PartitionView, Snapshot};
+
+use super::fixture::{NOW, dashboard, group, snapshot, types};
+use super::screens::{SIZES, screen};
+use crate::event::Event;
+use crate::state::State;
+use crate::views::View;
+
+fn showing(snapshot: Snapshot) -> State {
+    let mut state = dashboard(View::Overview, false);
+    state.on(Event::Snapshot(Box::new(snapshot)));
+    state
+}
+
+/// A cluster with small topics, and 50 partitions of `__consumer_offsets` in this state.
+fn with_internal(state: PartitionState) -> Snapshot {
+    let mut cluster = snapshot(8);
+    (cluster.health.findings, cluster.operations) = (vec![], vec![]);
+    let model = PartitionView { state: PartitionState::Healthy, ..(*cluster.partitions[0]).clone() };
+    let view = |topic: &str, partition, state| {
+        Arc::new(PartitionView { topic: topic.into(), partition, state, ..model.clone() })
+    };
+    cluster.partitions.push(view("invoices", 0, PartitionState::Healthy));
+    cluster.partitions.extend((0..50).map(|index| view("__consumer_offsets", index, state)));
+    cluster
+}
+
+fn row(text: &str, part: &str) -> String {
+    text.lines().find(|line| line.contains(part)).unwrap_or_else(|| panic!("no {part} in\n{text}")).to_owned()
+}
+
+#[test]
+fn only_a_group_that_the_nodes_report_is_stuck() {
+    let mut state = dashboard(View::Overview, false);
+    for second in 1..=40 {
+        let now = NOW + second * 1000;
+        let mut cluster = with_internal(PartitionState::Healthy);
+        cluster.taken_at_ms = now;
+        cluster.groups = vec![
+            GroupSummary { stuck_on: Some("orders-1".into()), ..group("analytics", second * 10, 1) },
+            GroupSummary { first_unread_ms: Some(now - 3000), ..group("shipping", 30 + second, 1) },
+            GroupSummary { first_unread_ms: Some(now - 600_000), ..group("warehouse", 9000, 1) },
+        ];
+        state.on(Event::Tick(now));
+        state.on(Event::Snapshot(Box::new(cluster)));
+    }
+    for keys in ["1", "5"] {
+        types(&mut state, keys);
+        for (width, height) in &SIZES[..4] {
+            let text = screen(&state, *width, *height).to_string();
+            assert!(row(&text, "analytics").contains("stuck on orders-1"), "{text}");
+            assert!(row(&text, "warehouse").contains("lag steady"), "{text}");
+            assert!(row(&text, "shipping").contains("keeping up"), "{text}");
+            assert!(text.contains("stuck groups 1"), "{text}");
+        }
+    }
+}
+
+#[test]
+fn internal_topics_are_in_the_map_only_while_they_are_unhealthy() {
+    let [healthy, unhealthy] =
+        [PartitionState::Healthy, PartitionState::UnderReplicated].map(|state| showing(with_internal(state)));
+    for (width, height) in &SIZES[..4] {
+        let [before, after] = [&healthy, &unhealthy].map(|state| screen(state, *width, *height).to_string());
+        assert!(before.contains("50 internal hidden") && !before.contains("__consumer"), "{before}");
+        assert!(row(&after, "invoices").contains("internal") && !after.contains("hidden"), "{after}");
+        assert_eq!(row(&before, "invoices"), row(&after, "invoices").replace("internal", "        "));
+    }
+}
+
+#[test]
+fn all_views_and_the_time_are_named_from_80_columns_on() {
+    let mut state = showing(snapshot(8));
+    for width in 80..=160 {
+        for key in 1..=8 {
+            types(&mut state, &key.to_string());
+            let text = screen(&state, width, 24).to_string();
+            let tabs = row(&text, "1 overview");
+            assert!(["3 part", "5 groups", "8 op"].iter().all(|name| tabs.contains(name)), "{tabs}");
+            assert!(text.contains("live  08:00:00 UTC"), "{text}");
+        }
+    }
+}
+
+#[test]
+fn a_new_cluster_shows_small_rates_and_no_unknown_hour() {
+    let mut cluster = with_internal(PartitionState::Healthy);
+    for node in &mut cluster.nodes {
+        node.bytes_in_per_second = Some(23_040.0);
+    }
+    let state = showing(cluster);
+    for (width, height) in &SIZES[..4] {
+        let text = screen(&state, *width, *height).to_string();
+        assert!(text.contains("in 45 KiB/s") && row(&text, "leaders").contains("replicas"), "{text}");
+        assert!(!row(&text, "health since 08:00").contains('?'), "{text}");
+    }
+}

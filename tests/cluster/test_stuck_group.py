@@ -1,0 +1,76 @@
+"""`top`, `group list` and `why` agree on which consumer group is stuck."""
+
+import json
+import threading
+from contextlib import contextmanager
+
+import checker
+import pytest
+from cluster import until
+from confluent_kafka import Consumer
+from test_top import top
+
+POISON_OFFSET = 5
+
+
+@contextmanager
+def consuming(cluster, topic, group, stops_on=None):
+    """A consumer that commits all that it reads, except from POISON_OFFSET on in the partition `stops_on`."""
+    servers = ",".join(str(node.address) for node in cluster.nodes)
+    settings = {"bootstrap.servers": servers, "group.id": group, "client.id": f"{group}-app"}
+    consumer = Consumer(settings | {"auto.offset.reset": "earliest", "enable.auto.offset.store": False})
+    done = threading.Event()
+
+    def run():
+        consumer.subscribe([topic])
+        while not done.is_set():
+            for message in consumer.consume(100, 0.2):
+                if not message.error() and (message.partition() != stops_on or message.offset() < POISON_OFFSET):
+                    consumer.store_offsets(message)
+
+    thread = threading.Thread(target=run)
+    thread.start()
+    try:
+        yield
+    finally:
+        done.set()
+        thread.join()
+        consumer.close()
+
+
+@pytest.mark.slow
+def test_only_the_group_whose_offset_does_not_advance_is_stuck(fresh_cluster):
+    """It takes a minute until a group counts as stuck. The other group always has some lag, too."""
+    cluster, node = fresh_cluster, fresh_cluster.any_node()
+    checker.create(cluster, "orders", 2)
+
+    def stuck_on():
+        groups = json.loads(node.ctl("group", "list", "-o", "json").stdout)["groups"]
+        return {group["group"]: group.get("stuck_on") for group in groups}
+
+    def row(screen, group):
+        return next((line for line in screen.splitlines() if f"{group}  " in line), "")
+
+    with (
+        checker.Load(cluster, "orders", 2, records_per_second=40),
+        consuming(cluster, "orders", "shipping"),
+        consuming(cluster, "orders", "billing", stops_on=1),
+        top(cluster, columns=160, lines=45) as terminal,
+    ):
+
+        def is_listed():
+            assert "stuck" not in row(terminal.screen(), "shipping")
+            return stuck_on() == {"billing": "orders-1", "shipping": None}
+
+        until(is_listed, lambda: f"billing is stuck: {stuck_on()}", 120)
+        assert "stuck on orders-1" in row(terminal.wait("stuck groups 1", "stuck on orders-1"), "billing")
+        terminal.press("5")
+        explanation = f"Stuck on orders-1: committed offset {POISON_OFFSET} has not advanced for 1 min"
+        terminal.wait(explanation, "assigned to billing-app")
+        until(lambda: "keeping up" in row(terminal.screen(), "shipping"), terminal.screen)
+
+        for words in (["group", "billing"], ["billing"]):
+            assert explanation in node.ctl("why", *words).stdout
+        assert json.loads(node.ctl("why", "group", "billing", "-o", "json").stdout)["group"]["stuck_on"] == "orders-1"
+        assert "It is not stuck." in node.ctl("why", "group", "shipping").stdout
+        assert "No events for group nobody" in node.ctl("why", "group", "nobody").stdout
