@@ -13,6 +13,7 @@ import test_assess  # noqa: F401
 import test_demo  # noqa: F401
 import test_desired_state  # noqa: F401
 import test_live_settings  # noqa: F401
+import test_records  # noqa: F401
 import test_recover  # noqa: F401
 import test_terminal_shape  # noqa: F401
 import test_terminal_transactions  # noqa: F401

@@ -2,7 +2,7 @@
 //!
 //! Reading needs the role `read`, changes need `operator`, and everything about access itself needs `admin`. The
 //! cluster's first key, configured or drawn, has the id `bootstrap` and may do everything; all other keys have the
-//! form `id.secret`.
+//! form `id.secret`. Records need a right instead, which `admin` includes and other keys are granted.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -12,9 +12,10 @@ use axum::http::header::AUTHORIZATION;
 use axum::http::{HeaderMap, HeaderValue, Method};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
-use chronik_admin_types::v1::Role;
+use chronik_admin_types::v1::{Right, Role};
 use chronik_admin_types::{API_KEY_HEADER, Problem};
 use chronik_history::Recorder;
+use chronik_history::entry::{READ_RECORDS, WRITE_RECORDS};
 use parking_lot::Mutex;
 use subtle::ConstantTimeEq;
 use tokio::time::Instant;
@@ -25,6 +26,7 @@ use super::caller::{Caller, Principal, on_behalf};
 use super::forward::{Forwarded, SERVED_BY};
 use super::keys::{FirstKey, by_secret, id_of};
 use super::limiter::FailureLimiter;
+use super::records::{AccessLog, right_for};
 use super::rejected_requests::RejectedRequests;
 use super::unauthenticated::ConnectionHandle;
 
@@ -43,12 +45,25 @@ pub(super) struct Authenticator {
     recorder: Arc<Recorder>,
     failures: Arc<Mutex<FailureLimiter>>,
     refused: Arc<RejectedRequests>,
+    access_log: AccessLog,
 }
 
 impl Authenticator {
     pub(super) fn new(backend: Arc<dyn AdminBackend>, recorder: Arc<Recorder>) -> Self {
         let failures = FailureLimiter::new(Instant::now());
-        Self { backend, recorder, failures: Arc::new(Mutex::new(failures)), refused: Arc::default() }
+        let access_log = AccessLog::new(recorder.clone());
+        Self {
+            backend,
+            recorder,
+            failures: Arc::new(Mutex::new(failures)),
+            refused: Arc::default(),
+            access_log,
+        }
+    }
+
+    /// The audit of accesses to records, which includes those that are denied here.
+    pub(super) fn access_log(&self) -> AccessLog {
+        self.access_log.clone()
     }
 
     /// The counts of rejected requests.
@@ -75,6 +90,14 @@ impl Authenticator {
         allow(&principal, needed(request.method(), request.uri().path()))
             .inspect_err(|refusal| note(refusal, Some(&principal.key_id)))?;
         let host = peer.map(|peer| peer.to_canonical().to_string()).unwrap_or_default();
+        if let Some((right, topic)) = right_for(request.uri().path())
+            && let Err(refusal) = allow_right(&principal, right)
+        {
+            note(&refusal, Some(&principal.key_id));
+            let action = if right == Right::ReadRecords { READ_RECORDS } else { WRITE_RECORDS };
+            self.access_log.begin_for(Some(&principal), host, action, topic, None).fail(refusal.code());
+            return Err(refusal);
+        }
         Ok(Caller { principal, host, forwarded: forwarded.is_some(), recorder: self.recorder.clone() })
     }
 }
@@ -107,6 +130,9 @@ pub(super) fn needed(method: &Method, path: &str) -> Role {
     if FOR_ADMINS.into_iter().any(is_below) {
         return Role::Admin;
     }
+    if right_for(path).is_some() {
+        return Role::Read;
+    }
     if [Method::GET, Method::HEAD].contains(method) { Role::Read } else { Role::Operator }
 }
 
@@ -124,6 +150,18 @@ pub(super) fn allow(principal: &Principal, needed: Role) -> Result<(), ApiError>
         format!("use a key with the role {needed}; an admin can create one: chronikctl key create"),
     )
     .into())
+}
+
+/// Rejects a key that lacks a right.
+fn allow_right(principal: &Principal, needed: Right) -> Result<(), ApiError> {
+    if Right::in_effect(principal.role, &principal.allow).contains(&needed) {
+        return Ok(());
+    }
+    let detail =
+        format!("this request requires the right {needed}, which the key {} lacks", principal.key_id);
+    let hint =
+        format!("an admin can create a key with it: chronikctl key create NAME --role read --allow {needed}");
+    Err(Problem::new(403, "forbidden", "Forbidden", detail, hint).into())
 }
 
 /// The name of a role in requests and answers.
@@ -216,7 +254,7 @@ mod tests {
     #[test]
     fn each_role_may_do_what_those_before_it_may() {
         for (has, may) in [(Role::Read, 1), (Role::Operator, 2), (Role::Admin, 3)] {
-            let principal = Principal { key_id: "k1".into(), key_name: String::new(), role: has };
+            let principal = Principal { key_id: "k1".into(), role: has, ..Principal::bootstrap() };
             let allowed =
                 [Role::Read, Role::Operator, Role::Admin].map(|role| allow(&principal, role).is_ok());
             assert_eq!(allowed.iter().filter(|allowed| **allowed).count(), may);

@@ -3,7 +3,7 @@
 use axum::body::{Body, to_bytes};
 use axum::http::StatusCode;
 use chronik_admin_types::v1::{
-    AlterQuotaRequest, CreateAclsRequest, CreateKeyRequest, CreateUserRequest, DeleteAclsRequest,
+    AlterQuotaRequest, CreateAclsRequest, CreateKeyWithRightsRequest, CreateUserRequest, DeleteAclsRequest,
     DeleteQuotaRequest, DeleteUserRequest, RevokeKeyRequest, SetPasswordRequest,
 };
 use chronik_admin_types::{AddNodeRequest, CancelRequest, RebalanceRequest, RemoveNodeRequest};
@@ -38,7 +38,7 @@ impl RequestBody for CancelRequest {
     const EXAMPLE: &str = r#"{"reason": "too slow"}"#;
 }
 
-impl RequestBody for CreateKeyRequest {
+impl RequestBody for CreateKeyWithRightsRequest {
     const EXAMPLE: &str = r#"{"name": "the dashboard", "role": "read"}"#;
 }
 
@@ -81,7 +81,12 @@ pub(super) async fn read<T: RequestBody>(body: Body) -> Result<T, ApiError> {
         let detail = format!("the body was not received or is larger than {MAX_BODY} bytes");
         return Err(ApiError::invalid_request(StatusCode::PAYLOAD_TOO_LARGE, detail, hint::<T>()));
     };
-    let json: &[u8] = if bytes.is_empty() { b"{}" } else { &bytes };
+    parse(&bytes)
+}
+
+/// Parses a body that has been received.
+pub(super) fn parse<T: RequestBody>(bytes: &[u8]) -> Result<T, ApiError> {
+    let json: &[u8] = if bytes.is_empty() { b"{}" } else { bytes };
     let mut json = serde_json::Deserializer::from_slice(json);
     let (field, error) = match serde_path_to_error::deserialize(&mut json) {
         Ok(read) => match json.end() {

@@ -5,10 +5,11 @@
 //!
 //! Must never: be set by anything but authentication ([`super::auth`]).
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use axum::response::Response;
-use chronik_admin_types::v1::Role;
+use chronik_admin_types::v1::{Right, Role};
 use chronik_history::Recorder;
 use serde::{Deserialize, Serialize};
 
@@ -25,12 +26,15 @@ pub(super) struct Principal {
     pub key_name: String,
     /// What it allows.
     pub role: Role,
+    /// The rights that were granted in addition. A node of an earlier version forwards none.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub allow: BTreeSet<Right>,
 }
 
 impl Principal {
     /// The cluster's first key, which may do everything.
     pub(super) fn bootstrap() -> Self {
-        Self { key_id: BOOTSTRAP.into(), key_name: String::new(), role: Role::Admin }
+        Self { key_id: BOOTSTRAP.into(), key_name: String::new(), role: Role::Admin, allow: BTreeSet::new() }
     }
 }
 
@@ -46,7 +50,7 @@ pub struct Requester {
 }
 
 impl From<Principal> for Requester {
-    fn from(Principal { key_id, key_name, role }: Principal) -> Self {
+    fn from(Principal { key_id, key_name, role, .. }: Principal) -> Self {
         Self { key_id, key_name, is_admin: role == Role::Admin }
     }
 }

@@ -27,6 +27,7 @@ use tokio::time::Instant;
 use super::api_error::ApiError;
 use super::body::MAX_BODY;
 use super::caller::Principal;
+use super::records::only_reads;
 
 const IDEMPOTENCY_KEY: HeaderName = HeaderName::from_static("idempotency-key");
 /// Longest key, in bytes.
@@ -145,7 +146,7 @@ pub(super) async fn once(
     request: Request,
     next: Next,
 ) -> Response {
-    let asks = [Method::GET, Method::HEAD].contains(request.method());
+    let asks = [Method::GET, Method::HEAD].contains(request.method()) || only_reads(request.uri().path());
     let key = request.headers().get(IDEMPOTENCY_KEY).filter(|_| !asks).cloned();
     match (key, request.extensions().get::<Principal>().cloned()) {
         (Some(key), Some(principal)) => match key.to_str() {

@@ -7,12 +7,17 @@
 //!
 //! Must never: show a secret again, log it, or store it.
 
+use std::collections::BTreeSet;
+
 use axum::body::Body;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use axum::{Extension, Json};
 use chronik_admin_types::Problem;
-use chronik_admin_types::v1::{CreateKeyRequest, KeyView, Keys, NewKey, RevokeKeyRequest, Role};
+use chronik_admin_types::v1::{
+    CreateKeyWithRightsRequest, KeyView, KeyWithRights, KeysWithRights, NewKey, NewKeyWithRights,
+    RevokeKeyRequest, Right, Role,
+};
 use chronik_config::ApiKey;
 use chronik_util::now_ms;
 use sha2::{Digest, Sha256};
@@ -32,6 +37,8 @@ use super::{AdminBackend, Answer};
 pub struct StoredKey {
     /// The part of the key that may be shown.
     pub view: KeyView,
+    /// The rights that were granted in addition to its role.
+    pub allow: BTreeSet<Right>,
     /// The SHA-256 of the secret in hexadecimal, lower case.
     pub hash: String,
 }
@@ -76,7 +83,7 @@ pub trait KeyStore: Send + Sync + 'static {
 pub(super) fn by_secret(backend: &dyn AdminBackend, offered: &[u8]) -> Option<Principal> {
     let (id, secret) = std::str::from_utf8(offered).ok()?.split_once('.')?;
     let key = key_with_secret(backend, id, secret)?;
-    Some(Principal { key_id: key.view.id, key_name: key.view.name, role: key.view.role })
+    Some(Principal { key_id: key.view.id, key_name: key.view.name, role: key.view.role, allow: key.allow })
 }
 
 /// Returns the key of this id if `secret` is its secret.
@@ -115,12 +122,12 @@ pub(super) fn draw_secret() -> String {
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        Route::json::<Keys>("keys", "get", "/admin/v1/keys")
+        Route::json::<KeysWithRights>("keys", "get", "/admin/v1/keys")
             .summary("List API keys, without their secrets.")
             .handler(list_keys),
-        Route::json::<NewKey>("keys", "post", "/admin/v1/keys")
+        Route::json::<NewKeyWithRights>("keys", "post", "/admin/v1/keys")
             .summary("Create an API key; its secret is shown only once.")
-            .body::<CreateKeyRequest>()
+            .body::<CreateKeyWithRightsRequest>()
             .statuses(&[201])
             .handler(create_key),
         Route::json::<KeyView>("keys", "delete", "/admin/v1/keys/{id}")
@@ -130,19 +137,23 @@ pub(super) fn routes() -> Vec<Route> {
     ]
 }
 
-async fn list_keys(State(backend): Backend) -> Json<Keys> {
+async fn list_keys(State(backend): Backend) -> Json<KeysWithRights> {
     let mut keys = backend.keys();
     if backend.first_key().valid().is_some() {
         keys.insert(0, first_view());
     }
-    Json(Keys { keys })
+    let with_rights = |key: KeyView| {
+        let granted = backend.key(&key.id).map(|stored| stored.allow).unwrap_or_default();
+        KeyWithRights { allow: Right::in_effect(key.role, &granted), key }
+    };
+    Json(KeysWithRights { keys: keys.into_iter().map(with_rights).collect() })
 }
 
 async fn create_key(
     State(backend): Backend,
     body: Body,
-) -> Result<(StatusCode, Extension<Repeated>, Json<NewKey>), ApiError> {
-    let request: CreateKeyRequest = read(body).await?;
+) -> Result<(StatusCode, Extension<Repeated>, Json<NewKeyWithRights>), ApiError> {
+    let request: CreateKeyWithRightsRequest = read(body).await?;
     let (_, id) = Uuid::new_v4().as_u64_pair();
     let key = KeyView {
         id: format!("k{id:016x}"),
@@ -152,11 +163,18 @@ async fn create_key(
         created_by: caller::current().map(|caller| caller.principal.key_id),
     };
     let secret = draw_secret();
-    let stored = StoredKey { view: key.clone(), hash: hash(&secret) };
+    let allow = Right::in_effect(key.role, &request.allow);
+    // The role admin includes every right, so such a key needs no feature level.
+    let granted = if key.role == Role::Admin { BTreeSet::new() } else { request.allow };
+    let stored = StoredKey { view: key.clone(), allow: granted, hash: hash(&secret) };
     let audit = Audit::new("key.create", format!("key {}", key.id), false, request.reason.as_ref());
     audit.record(backend.create_key(stored)).await?;
     let secret = format!("{}.{secret}", key.id);
-    Ok((StatusCode::CREATED, Extension(shown_once(&key.id)), Json(NewKey { key, secret })))
+    Ok((
+        StatusCode::CREATED,
+        Extension(shown_once(&key.id)),
+        Json(NewKeyWithRights { new: NewKey { key, secret }, allow }),
+    ))
 }
 
 fn shown_once(id: &str) -> Repeated {

@@ -4,7 +4,8 @@
 //!
 //! A node that does not know the cluster's key yet rejects every route that needs one: a missing key never opens the
 //! API. The role of a key decides what it allows: reading needs `read`, changes need `operator`, and the management
-//! of access needs `admin`. Errors are problem details (RFC 9457). Every change leaves a line in the log, whatever
+//! of access needs `admin`. Records need a right of their own.
+//! Errors are problem details (RFC 9457). Every change leaves a line in the log, whatever
 //! its result.
 //!
 //! This crate knows HTTP but not the broker, which it reaches through the trait [`AdminBackend`].
@@ -28,6 +29,7 @@ mod name;
 mod openapi;
 mod probes;
 mod quotas;
+mod records;
 mod rejected_requests;
 mod route;
 mod router;
@@ -58,6 +60,7 @@ pub use metrics::{
 };
 pub use probes::{Probe, READY, Readiness};
 pub use quotas::QuotaStore;
+pub use records::RecordStore;
 pub use settings::SettingsStore;
 pub use users::UserStore;
 pub use v1::{Act, Observe};
@@ -74,6 +77,7 @@ pub type Answer<T> = BoxFuture<'static, Result<T, Problem>>;
 pub trait AdminBackend:
     Act
     + Observe
+    + RecordStore
     + KeyStore
     + UserStore
     + QuotaStore

@@ -13,6 +13,7 @@ use super::api_error::ApiError;
 use super::auth::{Authenticator, require_key};
 use super::idempotency::once;
 use super::openapi::AllRoutes;
+use super::records::{self, RecordRequests};
 use super::route::Route;
 use super::v1::Dashboards;
 use super::{
@@ -26,6 +27,7 @@ pub(super) fn routes() -> Vec<Route> {
         probes::routes,
         changes::routes,
         v1::routes,
+        records::routes,
         config::routes,
         super::settings::routes,
         keys::routes,
@@ -42,12 +44,14 @@ pub(super) fn routes() -> Vec<Route> {
 /// Builds the router. A route requires a key unless it is declared open.
 pub(super) fn router(backend: Arc<dyn AdminBackend>, authenticator: Authenticator) -> Router {
     let rejected = authenticator.refused();
+    let record_requests = Arc::new(RecordRequests::new(authenticator.access_log()));
     let (open, keyed) = routes().into_iter().partition(|route| route.open);
     serving(keyed)
         .route_layer(middleware::from_fn_with_state(Arc::default(), once))
         .route_layer(middleware::from_fn_with_state(authenticator, require_key))
         .merge(serving(open))
         .layer(Extension(rejected))
+        .layer(Extension(record_requests))
         .layer(Extension(Arc::new(Dashboards::default())))
         .layer(Extension(AllRoutes(routes)))
         .fallback(not_found)

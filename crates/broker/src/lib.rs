@@ -9,8 +9,8 @@
 //! - [`startup`]: starts and stops a node. No service imports it.
 //! - [`api`]: the adapters for Kafka clients, the admin API and other nodes. [`node`]: connects the services.
 //! - The services: [`status`], [`maintenance`], [`placement`], [`archive`], [`transactions`],
-//!   [`topic_changes`], [`groups`], [`topics`], [`history`], [`records`], [`node_settings`] and [`access`].
-//!   Each owns a few fields and is given the services that it needs.
+//!   [`topic_changes`], [`record_access`], [`groups`], [`topics`], [`history`], [`records`],
+//!   [`node_settings`] and [`access`]. Each owns a few fields and is given the services that it needs.
 //! - What services share: [`errors`] (their error type), [`audit`],
 //!   [`transaction_registrar`], [`state_topic`] (where coordinators store
 //!   their state), [`ports`], [`context`], [`partitions`] (the local replicas) and [`failures`] (when failed
@@ -35,6 +35,7 @@ mod node_settings;
 mod partitions;
 mod placement;
 mod ports;
+mod record_access;
 mod records;
 mod resources;
 mod startup;

@@ -16,6 +16,7 @@ use crate::last_lines::LastLines;
 use crate::maintenance::{Maintenance, ScrubStates};
 use crate::placement::Placement;
 use crate::ports::Ports;
+use crate::record_access::RecordAccess;
 use crate::records::Records;
 use crate::status::StatusService;
 use crate::topic_changes::TopicChanges;
@@ -28,6 +29,7 @@ use crate::transactions::Transactions;
 pub struct Node {
     pub(crate) context: Arc<Context>,
     pub(crate) records: Arc<Records>,
+    pub(crate) record_access: Arc<RecordAccess>,
     pub(crate) topics: Arc<Topics>,
     pub(crate) topic_changes: Arc<TopicChanges>,
     pub(crate) consumer_groups: Arc<ConsumerGroups>,
@@ -86,6 +88,7 @@ impl Node {
             Arc::new(Placement::new(context.clone(), audit.clone(), loads.clone(), archive.clone()));
         let (groups, moves) = (consumer_groups.clone(), placement.clone());
         Self {
+            record_access: Arc::new(RecordAccess::new(context.clone(), records.clone(), topics.clone())),
             topic_changes: Arc::new(TopicChanges::new(
                 context.clone(),
                 topics.clone(),

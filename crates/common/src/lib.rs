@@ -5,6 +5,7 @@
 
 pub mod admin;
 mod download;
+pub mod record_text;
 
 pub use chronik_config as config;
 pub use chronik_config::{PrincipalMapping, PrincipalMappingError};

@@ -74,7 +74,7 @@ pub enum Command {
     Node(NodeCommand),
     /// Print the order and commands for a rolling restart; nothing is restarted
     RestartPlan(RestartPlanArgs),
-    /// List, describe, create, alter and delete topics
+    /// List, describe, create, alter and delete topics; read, search and write their records
     #[command(subcommand)]
     Topic(TopicCommand),
     /// List and describe partitions, transfer their leadership, move their replicas

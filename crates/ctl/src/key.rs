@@ -1,7 +1,12 @@
 //! `key`: manages the API keys of the cluster.
 
+use std::collections::BTreeSet;
+
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
-use chronik_common::admin::v1::{CreateKeyRequest, Keys, NewKey, RevokeKeyRequest, Role};
+use chronik_common::admin::v1::{
+    CreateKeyWithRightsRequest, KeyWithRights, KeysWithRights, NewKeyWithRights, RevokeKeyRequest, Right,
+    Role,
+};
 use clap::{Args, Subcommand, ValueEnum};
 use serde::Serialize;
 
@@ -32,7 +37,11 @@ pub struct ListArgs {
 
 /// The arguments of `key create`.
 #[derive(Debug, Clone, Args)]
-#[command(after_help = help_end(&["key create grafana --role read", "key create ci --role operator -o name > ci.key"]))]
+#[command(after_help = help_end(&[
+    "key create grafana --role read",
+    "key create ci --role operator -o name > ci.key",
+    "key create support --role read --allow records:read",
+]))]
 pub struct CreateArgs {
     /// Name that describes the key's purpose
     pub name: String,
@@ -40,6 +49,10 @@ pub struct CreateArgs {
     /// Role of the key
     #[arg(long, value_enum, ignore_case = true)]
     pub role: RoleArg,
+
+    /// Rights in addition to the role, separated by commas; the role admin includes them
+    #[arg(long, value_enum, value_name = "RIGHT", value_delimiter = ',', ignore_case = true)]
+    pub allow: Vec<RightArg>,
 
     /// Confirmation and audit options.
     #[command(flatten)]
@@ -73,7 +86,7 @@ pub enum RoleArg {
     Read,
     /// Read, and change nodes, topics, partitions, groups and operations
     Operator,
-    /// Full access, including keys
+    /// Full access, including keys and records
     Admin,
 }
 
@@ -83,6 +96,26 @@ impl From<RoleArg> for Role {
             RoleArg::Read => Self::Read,
             RoleArg::Operator => Self::Operator,
             RoleArg::Admin => Self::Admin,
+        }
+    }
+}
+
+/// A right that a key can have in addition to its role.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub enum RightArg {
+    /// Read and search the records of all topics except the internal ones
+    #[value(name = "records:read")]
+    ReadRecords,
+    /// Write records to all topics except the internal ones
+    #[value(name = "records:write")]
+    WriteRecords,
+}
+
+impl From<RightArg> for Right {
+    fn from(right: RightArg) -> Self {
+        match right {
+            RightArg::ReadRecords => Self::ReadRecords,
+            RightArg::WriteRecords => Self::WriteRecords,
         }
     }
 }
@@ -100,9 +133,9 @@ impl KeyCommand {
 impl ListArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let client = call.client(&self.common)?;
-        let keys = client.keys().await?;
+        let keys = client.keys_with_rights().await?;
         call.warn_if_stale(&client);
-        let names = || keys.keys.iter().map(|key| key.id.clone()).collect();
+        let names = || keys.keys.iter().map(|listed| listed.key.id.clone()).collect();
         let table = |width| match &*keys.keys {
             [] => call.next("There are no keys. To create one", "key create NAME --role read", &self.common),
             _ => table(&keys, width),
@@ -114,12 +147,12 @@ impl ListArgs {
 impl CreateArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let client = call.client(&self.common)?;
-        let effect = format!("create a key of role {}", word(Role::from(self.role)));
+        let (role, allow) = (self.role.into(), self.allow.into_iter().map(Right::from).collect());
+        let effect = format!("create a key of role {}", role_and_rights(role, &allow));
         call.confirm(&self.intent, &effect, Risk::Harmless)?;
-        let request =
-            CreateKeyRequest { name: self.name, role: self.role.into(), reason: self.intent.reason };
-        let key = client.create_key(&request).await?;
-        answer(&self.common, "NewKey", &key, |_| created(&key), || vec![key.secret.clone()])
+        let request = CreateKeyWithRightsRequest { name: self.name, role, allow, reason: self.intent.reason };
+        let key = client.create_key_with_rights(&request).await?;
+        answer(&self.common, "NewKey", &key, |_| created(&key), || vec![key.new.secret.clone()])
     }
 }
 
@@ -141,27 +174,50 @@ impl RevokeArgs {
     }
 }
 
-fn created(key: &NewKey) -> String {
+fn rights(allow: &BTreeSet<Right>) -> String {
+    allow.iter().map(ToString::to_string).collect::<Vec<_>>().join(",")
+}
+
+fn role_and_rights(role: Role, allow: &BTreeSet<Right>) -> String {
+    if allow.is_empty() || role == Role::Admin {
+        word(role)
+    } else {
+        format!("{} with {}", word(role), rights(allow))
+    }
+}
+
+fn created(NewKeyWithRights { new: key, allow }: &NewKeyWithRights) -> String {
     format!(
         "Key {} of role {} is created. Its secret is shown only once; keep it in a file that only you can read:\n{}\n",
         key.key.id,
-        word(key.key.role),
+        role_and_rights(key.key.role, allow),
         key.secret
     )
 }
 
-const TABLE: [Column; 5] =
-    [text("ID", 0), text("ROLE", 0), text("NAME", 0), text("CREATED (UTC)", 1), text("BY", 1)];
+const TABLE: [Column; 6] = [
+    text("ID", 0),
+    text("ROLE", 0),
+    text("NAME", 0),
+    text("RIGHTS", 0),
+    text("CREATED (UTC)", 1),
+    text("BY", 1),
+];
 
-fn table(keys: &Keys, width: Option<u16>) -> String {
+fn table(keys: &KeysWithRights, width: Option<u16>) -> String {
     let rows: Vec<_> = keys
         .keys
         .iter()
-        .map(|key| {
+        .map(|KeyWithRights { key, allow }| {
             vec![
                 key.id.clone(),
                 word(key.role),
                 key.name.clone(),
+                match key.role {
+                    Role::Admin => "all".into(),
+                    _ if allow.is_empty() => "-".into(),
+                    _ => rights(allow),
+                },
                 known(key.created_at_ms, time::moment),
                 known(key.created_by.as_ref(), ToString::to_string),
             ]
@@ -177,14 +233,19 @@ mod tests {
 
     #[test]
     fn the_list_shows_no_secret_and_creation_shows_it_once() {
-        let new: NewKey = serde_json::from_value(serde_json::json!({
+        let new: NewKeyWithRights = serde_json::from_value(serde_json::json!({
             "id": "3f9a", "name": "grafana", "role": "read", "created_at_ms": 0, "created_by": "bootstrap",
-            "secret": "3f9a.c0ffee"
+            "secret": "3f9a.c0ffee", "allow": ["records:read"]
         }))
         .unwrap();
         insta::assert_snapshot!(
             "key_list",
-            at_each_width(|width| table(&Keys { keys: vec![new.key.clone()] }, width))
+            at_each_width(|width| table(
+                &KeysWithRights {
+                    keys: vec![KeyWithRights { key: new.new.key.clone(), allow: new.allow.clone() }]
+                },
+                width
+            ))
         );
         insta::assert_snapshot!("key_created", created(&new));
     }

@@ -33,6 +33,7 @@ mod node_settings;
 mod partition;
 mod quota;
 mod raft;
+mod records;
 mod recover;
 mod restart_plan;
 mod restore;

@@ -18,6 +18,7 @@ use crate::effect;
 use crate::guard::{ChangeArgs, Risk};
 use crate::input::topic_setting;
 use crate::partition;
+use crate::records::{ConsumeArgs, ProduceArgs, SearchArgs};
 use crate::table::{Column, facts, missing, number, quantity, render, text, whole};
 use crate::undelete::{self, UndeleteArgs};
 
@@ -30,6 +31,15 @@ pub enum TopicCommand {
     Describe(DescribeArgs),
     /// Show the clients that produced to or consumed from a topic in the last five minutes
     Clients(ClientsArgs),
+    /// Print a topic's records; needs the right records:read
+    Consume(ConsumeArgs),
+    /// Find records by key, text, header or JSON field; needs the right records:read
+    ///
+    /// A record must meet all conditions. The partitions' leaders search their logs and send only the matches.
+    /// Progress, and a summary of what was and was not read, go to standard error.
+    Search(SearchArgs),
+    /// Write one record for each line of the input; needs the right records:write
+    Produce(ProduceArgs),
     /// Create a topic
     Create(CreateArgs),
     /// Add partitions to a topic, or change its settings
@@ -205,6 +215,9 @@ impl TopicCommand {
             Self::List(args) => args.run(call).await,
             Self::Describe(args) => args.run(call).await,
             Self::Clients(args) => args.run(call).await,
+            Self::Consume(args) => args.run(call).await,
+            Self::Search(args) => args.run(call).await,
+            Self::Produce(args) => args.run(call).await,
             Self::Create(args) => args.run(call).await,
             Self::Alter(args) => args.run(call).await,
             Self::Delete(args) => args.run(call).await,

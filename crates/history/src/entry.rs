@@ -99,6 +99,18 @@ pub fn is_made(change: &AuditEntry) -> bool {
         }
 }
 
+/// The action of a read of records through the admin API.
+pub const READ_RECORDS: &str = "records.read";
+/// The action of a search of records.
+pub const SEARCH_RECORDS: &str = "records.search";
+/// The action of a write of records through the admin API.
+pub const WRITE_RECORDS: &str = "records.write";
+
+/// Whether an entry is about an access to records. Only the audit log shows these.
+pub(crate) fn is_record_access(change: &AuditEntry) -> bool {
+    [READ_RECORDS, SEARCH_RECORDS, WRITE_RECORDS].contains(&change.action.as_str())
+}
+
 fn happened(change: &AuditEntry) -> Option<Event> {
     if !is_made(change) || change.times.is_some() {
         return None;

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
 use chronik_admin_types::v1::{Event, EventKind, Moment, Timeline, numbers, partition_named};
 
-use super::entry::{Entry, is_made, sentence};
+use super::entry::{Entry, is_made, is_record_access, sentence};
 
 /// The kinds of objects in a request. A name without a kind may be of any of them.
 const KINDS: [&str; 6] = ["topic", "partition", "node", "group", "user", "key"];
@@ -99,7 +99,7 @@ fn is_about(object: &str, entry: &Entry) -> bool {
         }
         // A change that was rejected or only planned explains nothing. A change of a topic concerns its
         // partitions too.
-        Entry::Change(change) if is_made(change) => {
+        Entry::Change(change) if is_made(change) && !is_record_access(change) => {
             let of_topic = || {
                 let (topic, _) = partition_named(name)?;
                 Some(matches!(kind, None | Some("partition")) && change.object == format!("topic {topic}"))

@@ -51,7 +51,13 @@ pub fn values_of(image: &MetadataImage, defaults: &TopicDefaults, object: &str) 
             Values::of([("logs in by", mechanisms.join(" "))])
         }),
         "key" => image.keys().get(name).map(|key| {
-            Values::of([("name", key.name.clone()), ("role", format!("{:?}", key.role).to_lowercase())])
+            let mut values =
+                Values::of([("name", key.name.clone()), ("role", format!("{:?}", key.role).to_lowercase())]);
+            if !key.allow.is_empty() {
+                let rights: Vec<_> = key.allow.iter().map(ToString::to_string).collect();
+                values.set.insert("allow".into(), rights.join(" "));
+            }
+            values
         }),
         _ => None,
     };

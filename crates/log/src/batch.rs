@@ -74,8 +74,30 @@ impl BatchHeader {
             return Err(BatchError::Magic(magic));
         }
         let header = bytes.first_chunk::<HEADER_LEN>();
-        let mut fields: &[u8] = header.ok_or(BatchError::Truncated { have, need: HEADER_LEN })?;
+        Self::read(header.ok_or(BatchError::Truncated { have, need: HEADER_LEN })?, have)
+    }
 
+    /// Like [`Self::parse`], for a batch in two pieces: its [`patched_prefix`] and the rest.
+    ///
+    /// # Errors
+    /// [`BatchError::Truncated`], [`BatchError::Length`] and [`BatchError::Magic`].
+    pub fn parse_split(prefix: &[u8], rest: &[u8]) -> Result<Self, BatchError> {
+        let have = prefix.len() + rest.len();
+        let fields = rest.get(..HEADER_LEN - PREFIX_LEN).filter(|_| prefix.len() == PREFIX_LEN);
+        let fields = fields.ok_or(BatchError::Truncated { have, need: HEADER_LEN })?;
+        let mut header = [0; HEADER_LEN];
+        header[..PREFIX_LEN].copy_from_slice(prefix);
+        header[PREFIX_LEN..].copy_from_slice(fields);
+        match header[MAGIC_AT] {
+            MAGIC => Self::read(&header, have),
+            magic => Err(BatchError::Magic(magic)),
+        }
+    }
+
+    /// Reads the header of a batch of which `have` bytes are present.
+    #[inline]
+    fn read(header: &[u8; HEADER_LEN], have: usize) -> Result<Self, BatchError> {
+        let mut fields: &[u8] = header;
         let base_offset = fields.get_i64();
         let length = fields.get_i32();
         let size = usize::try_from(length).unwrap_or(0).saturating_add(LENGTH_OVERHEAD);

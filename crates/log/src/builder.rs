@@ -1,6 +1,6 @@
 //! Builds the record batches that the broker itself writes, such as those of `__consumer_offsets`.
 //!
-//! These batches are uncompressed, and their records have no headers.
+//! These batches are uncompressed.
 
 use bytes::{BufMut, Bytes, BytesMut};
 
@@ -30,12 +30,28 @@ impl BatchBuilder {
         Self::of(producer, sequence, TRANSACTIONAL)
     }
 
+    /// An empty batch of an idempotent producer. `sequence` is that of its first record.
+    pub fn idempotent(producer: ProducerEpoch, sequence: i32) -> Self {
+        Self::of(producer, sequence, 0)
+    }
+
     pub(super) fn of(producer: ProducerEpoch, sequence: i32, attributes: i16) -> Self {
         Self { attributes, producer: Some((producer, sequence)), ..Self::default() }
     }
 
     /// Adds a record. `timestamp` is in ms since the epoch; a key or value of `None` is Kafka's null.
     pub fn push(&mut self, timestamp: i64, key: Option<&[u8]>, value: Option<&[u8]>) {
+        self.push_with_headers(timestamp, key, value, std::iter::empty());
+    }
+
+    /// Like [`Self::push`], with the keys and values of headers.
+    pub fn push_with_headers<'h>(
+        &mut self,
+        timestamp: i64,
+        key: Option<&[u8]>,
+        value: Option<&[u8]>,
+        headers: impl ExactSizeIterator<Item = (&'h [u8], Option<&'h [u8]>)> + Clone,
+    ) {
         if self.count == 0 {
             (self.base_timestamp, self.max_timestamp) = (timestamp, timestamp);
         }
@@ -47,14 +63,19 @@ impl BatchBuilder {
             + varint_len(self.count.into())
             + nullable_len(key)
             + nullable_len(value)
-            + 1; // the header count, 0
+            + varint_len(headers.len() as i64)
+            + headers.clone().map(|(key, value)| nullable_len(Some(key)) + nullable_len(value)).sum::<usize>();
         put_varint(&mut self.records, length as i64);
         self.records.put_u8(0);
         put_varint(&mut self.records, timestamp_delta);
         put_varint(&mut self.records, self.count.into());
         put_nullable(&mut self.records, key);
         put_nullable(&mut self.records, value);
-        put_varint(&mut self.records, 0);
+        put_varint(&mut self.records, headers.len() as i64);
+        for (key, value) in headers {
+            put_nullable(&mut self.records, Some(key));
+            put_nullable(&mut self.records, value);
+        }
         self.count += 1;
     }
 

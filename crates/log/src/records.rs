@@ -5,7 +5,7 @@
 
 use std::borrow::Cow;
 
-use super::batch::{BatchHeader, HEADER_LEN};
+use super::batch::{BatchHeader, HEADER_LEN, PREFIX_LEN};
 use super::compression;
 use super::error::BatchError;
 
@@ -39,6 +39,22 @@ impl<'a> RecordSet<'a> {
         let need = header.size;
         let payload = batch.get(HEADER_LEN..need).ok_or(BatchError::Truncated { have: batch.len(), need })?;
         Ok(Self { header, payload: compression::expand(header.codec()?, payload, max)? })
+    }
+
+    /// Like [`Self::open`], for the header and the second piece of [`BatchHeader::parse_split`].
+    ///
+    /// # Errors
+    /// [`BatchError::Truncated`], and whatever [`compression::expand`] finds.
+    pub fn open_split(header: BatchHeader, rest: &'a [u8], max: usize) -> Result<Self, BatchError> {
+        let payload = rest.get(HEADER_LEN - PREFIX_LEN..header.size.saturating_sub(PREFIX_LEN));
+        let payload =
+            payload.ok_or(BatchError::Truncated { have: PREFIX_LEN + rest.len(), need: header.size })?;
+        Ok(Self { header, payload: compression::expand(header.codec()?, payload, max)? })
+    }
+
+    /// The encoded records, after decompression.
+    pub fn payload(&self) -> &[u8] {
+        &self.payload
     }
 
     /// The header of the batch.
@@ -153,6 +169,23 @@ fn read_record<'a>(rest: &mut &'a [u8], header: &BatchHeader) -> Result<Record<'
         header.base_timestamp.saturating_add(timestamp_delta)
     };
     Ok(Record { offset_delta, timestamp, key, value })
+}
+
+/// Returns the keys and values of a record's headers. `record` is its bytes from [`RecordSet::with_bytes`].
+pub fn headers(mut record: &[u8]) -> impl Iterator<Item = (&[u8], Option<&[u8]>)> {
+    let count = skip_to_headers(&mut record).unwrap_or(0);
+    (0..count).map_while(move |_| Some((read_nullable(&mut record).ok()??, read_nullable(&mut record).ok()?)))
+}
+
+/// Returns the number of headers that follow.
+fn skip_to_headers(record: &mut &[u8]) -> Result<i32, &'static str> {
+    read_varint(record)?; // length
+    take_byte(record)?; // attributes
+    read_varlong(record)?; // timestamp delta
+    read_varint(record)?; // offset delta
+    read_nullable(record)?; // key
+    read_nullable(record)?; // value
+    read_varint(record)
 }
 
 fn read_nullable<'a>(bytes: &mut &'a [u8]) -> Result<Option<&'a [u8]>, &'static str> {

@@ -1,6 +1,8 @@
 //! API keys besides the cluster's first one. The cluster stores only the hashes of their secrets.
 
-use chronik_admin_types::v1::Role;
+use std::collections::BTreeSet;
+
+use chronik_admin_types::v1::{Right, Role};
 use serde::{Deserialize, Serialize};
 
 /// Most keys at one time. They are looked up for every request and travel with every snapshot.
@@ -19,6 +21,9 @@ pub struct AccessKey {
     pub name: String,
     /// What it allows.
     pub role: Role,
+    /// The rights that were granted in addition to the role.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub allow: BTreeSet<Right>,
     /// The SHA-256 of its secret in hexadecimal, lower case.
     pub hash: String,
     /// The proposer's clock, in milliseconds since 1970.

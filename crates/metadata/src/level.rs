@@ -41,9 +41,12 @@ pub const FIRST_LEVEL: Level = 1;
 /// 11: every leader corrects the timestamp in batch headers, and partitions record from which offset on; offset records have
 /// version 3; `max.message.bytes` can be any number; replication throttles can be set on brokers; compacted logs have a
 /// rewritten prefix, and a compacted copy in the archive; producer ids differ from those of other clusters.
-/// 12: node settings can be changed at run time ([`Command::AlterNodeSettings`]).
+/// 12: node settings can be changed at run time ([`Command::AlterNodeSettings`]); API keys can have rights to records,
+/// and leaders read records for the admin API.
 pub const LEVELS: VersionRange = VersionRange { oldest: FIRST_LEVEL, newest: 12 };
 
+/// The level that introduced the rights of API keys, and the calls that read records for the admin API.
+pub const RECORD_ACCESS_LEVEL: Level = 12;
 /// The level that introduced [`Command::Recover`].
 pub(super) const RECOVERY_LEVEL: Level = 2;
 /// The level that introduced listeners, users and access control lists.
@@ -126,6 +129,7 @@ pub fn level_of(command: &Command) -> Level {
         Command::SetListeners { id: _, listeners: _ }
         | Command::CreateAcls { bindings: _ }
         | Command::DeleteAcls { bindings: _ } => ACCESS_LEVEL,
+        Command::CreateKey { key } if !key.allow.is_empty() => RECORD_ACCESS_LEVEL,
         Command::AlterQuotas { changes: _ } => QUOTA_LEVEL,
         Command::AlterBrokerConfig { changes, broker: _ } => {
             let is_new = |(name, value): (&String, &Option<String>)| {

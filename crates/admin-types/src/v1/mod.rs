@@ -18,7 +18,10 @@ mod node;
 mod partition;
 mod past;
 mod quota;
+mod record;
+mod record_bytes;
 mod recovery;
+mod right;
 mod scrub;
 mod settings;
 mod stopping;
@@ -52,7 +55,14 @@ pub use partition::{
 };
 pub use past::{NodePast, Past, VerdictFrom};
 pub use quota::{AlterQuotaRequest, DeleteQuotaRequest, QuotaEntity, QuotaView, Quotas, quota_entity_text};
+pub use record::{
+    IsolationLevel, JsonField, MAX_WRITE_BODY, NewRecord, PartitionOffsets, ProducerInfo, ProducerRequest,
+    ProducerSequence, ReadRecordsRequest, RecordHeader, RecordOffsets, RecordOffsetsRequest, RecordPage,
+    RecordView, SearchFilter, SkippedOffsets, UnavailablePartition, WriteRecordsRequest, WrittenRecords,
+};
+pub use record_bytes::RecordBytes;
 pub use recovery::{LogCondition, PartitionRecovery, RecoveryAnswer, RecoveryRequest, ReplicaLog};
+pub use right::{CreateKeyWithRightsRequest, KeyWithRights, KeysWithRights, NewKeyWithRights, Right};
 pub use scrub::{Difference, Scrubbed};
 pub use settings::{AlterSettingsRequest, AlteredSettings, LiveSetting, LiveSettings, settings_scope};
 pub use stopping::CanStop;

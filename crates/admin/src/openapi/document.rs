@@ -8,6 +8,7 @@ use chronik_admin_types::{API_KEY_HEADER, PROBLEM_JSON, Problem};
 use serde_json::{Map, Value, json};
 
 use crate::auth::{name, needed};
+use crate::records::{only_reads, right_for};
 use crate::route::{Content, Route, SchemaType};
 
 /// The whole document.
@@ -62,6 +63,9 @@ fn operation(route: &Route) -> Value {
         operation["security"] = json!([{ "key": [] }]);
         operation["x-role"] = json!(role(route));
     }
+    if let Some((right, _)) = right_for(route.path) {
+        operation["x-right"] = json!(right);
+    }
     if let Some((schema, example)) = route.request {
         let example: Value = serde_json::from_str(example).unwrap_or_default();
         operation["requestBody"] = json!({ "content": { "application/json": { "schema": schema.reference(), "example": example } } });
@@ -89,7 +93,7 @@ fn parameters(route: &Route) -> Vec<Value> {
     let in_path = parts.map(|name| parameter("path", name, "identifies the resource"));
     let in_query = route.query.iter().map(|(name, meaning)| parameter("query", name, meaning));
     let in_head = route.headers.iter().map(|(name, meaning)| parameter("header", name, meaning));
-    let repeated = (route.method != "get").then(|| {
+    let repeated = (route.method != "get" && !only_reads(route.path)).then(|| {
         parameter("header", "Idempotency-Key", "a retry with the same key returns the first response")
     });
     in_path.chain(in_query).chain(in_head).chain(repeated).collect()

@@ -322,6 +322,7 @@ async fn passed_on(served: &Served, to: i32, forwarded: bool, path: &str, body: 
         key_id: "k1".into(),
         key_name: "one".into(),
         role: chronik_admin_types::v1::Role::Operator,
+        allow: [].into(),
     };
     let recorder = served.node.observer.recorder.clone();
     let caller = Caller { principal, host: String::new(), forwarded, recorder };

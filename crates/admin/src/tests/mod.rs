@@ -7,6 +7,7 @@ mod documented;
 mod metrics;
 mod observe;
 mod questions;
+mod records;
 mod settings;
 mod tls;
 

@@ -2,6 +2,7 @@
 //!
 //! - [`kafka`], [`transactions`]: Kafka clients; [`admin`]: the admin API; [`peers`]: other nodes;
 //! - [`access`]: users, ACLs, quotas and API keys, for Kafka clients and the admin API;
+//! - [`records`]: reads and writes of records through the admin API;
 //! - [`problem`]: the HTTP status of each error of a service.
 
 mod access;
@@ -9,5 +10,6 @@ mod admin;
 mod kafka;
 pub(crate) mod peers;
 mod problem;
+mod records;
 mod settings;
 mod transactions;

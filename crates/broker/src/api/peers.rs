@@ -9,6 +9,7 @@ use crate::groups::ConsumerGroups;
 use crate::history::History;
 use crate::maintenance::Maintenance;
 use crate::placement::Placement;
+use crate::record_access::RecordAccess;
 use crate::records::Records;
 use crate::status::StatusService;
 use crate::topic_changes::TopicChanges;
@@ -21,6 +22,8 @@ pub(crate) fn serve(node: &Node, handlers: &Handlers) {
     handlers.serve(&node.records, Records::look_up_forwarded);
     handlers.serve(&node.records, Records::delete_forwarded);
     handlers.serve(&node.records, Records::undelete_forwarded);
+    handlers.serve(&node.record_access, RecordAccess::offsets_here);
+    handlers.serve(&node.record_access, RecordAccess::read_for_peer);
     handlers.serve(&node.placement, Placement::hand_over_for_peer);
     handlers.serve(&node.placement, Placement::report);
     handlers.serve(&node.placement, Placement::report_logs);

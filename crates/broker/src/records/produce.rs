@@ -231,6 +231,27 @@ impl Records {
         timeout: Duration,
     ) -> Result<Appended, Failure> {
         let offered = Offered { records, acks: 1, insists: false, writer: None, conn: None };
+        self.append_at_leader(group, offered, timeout).await
+    }
+
+    /// Appends a batch from the admin API, here or at its leader. Its producer has no earlier batch in flight, so
+    /// a partition that has forgotten the producer accepts any sequence number.
+    pub(crate) async fn append_for_operator(
+        &self,
+        group: GroupId,
+        records: Bytes,
+        timeout: Duration,
+    ) -> Result<Appended, Failure> {
+        let offered = Offered { records, acks: -1, insists: true, writer: None, conn: None };
+        self.append_at_leader(group, offered, timeout).await
+    }
+
+    async fn append_at_leader(
+        &self,
+        group: GroupId,
+        offered: Offered,
+        timeout: Duration,
+    ) -> Result<Appended, Failure> {
         if self.context.leads(group) {
             return self.append_here(group, offered, timeout).await;
         }

@@ -69,6 +69,10 @@ pub enum Method {
     Unfinished = 26,
     /// Abort a transaction for an operator, at its coordinator.
     AbortTransaction = 27,
+    /// Look up the readable offsets of partitions for an operator, at their leader.
+    RecordOffsets = 50,
+    /// Read or search records for an operator, at the partition's leader.
+    ReadRecords = 51,
 }
 
 impl Method {
@@ -78,6 +82,8 @@ impl Method {
             Self::ProposeMetadata | Self::HandOver => Class::Control,
             Self::Produce
             | Self::ListOffset
+            | Self::RecordOffsets
+            | Self::ReadRecords
             | Self::DeleteRecords
             | Self::UndeleteRecords
             | Self::Report

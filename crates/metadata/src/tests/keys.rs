@@ -6,6 +6,7 @@ use super::*;
 
 fn key(id: &str) -> AccessKey {
     AccessKey {
+        allow: [].into(),
         id: id.into(),
         name: "the dashboard".into(),
         role: Role::Read,

@@ -11,7 +11,7 @@ impl KeyStore for Node {
     fn key(&self, id: &str) -> Option<StoredKey> {
         let image = self.context.metadata.image();
         let key = image.keys().get(id)?;
-        Some(StoredKey { view: view(key), hash: key.hash.clone() })
+        Some(StoredKey { view: view(key), allow: key.allow.clone(), hash: key.hash.clone() })
     }
 
     fn keys(&self) -> Vec<KeyView> {
@@ -19,12 +19,13 @@ impl KeyStore for Node {
     }
 
     fn create_key(&self, key: StoredKey) -> Answer<()> {
-        let StoredKey { view, hash } = key;
+        let StoredKey { view, allow, hash } = key;
         let KeyView { id, name, role, created_at_ms, created_by } = view;
         let key = AccessKey {
             id,
             name,
             role,
+            allow,
             hash,
             created_at_ms: created_at_ms.unwrap_or_default(),
             created_by: created_by.unwrap_or_default(),

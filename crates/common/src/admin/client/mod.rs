@@ -9,6 +9,7 @@
 
 mod error;
 mod exchange;
+mod records;
 mod settings;
 mod sse;
 mod stream;

@@ -353,7 +353,11 @@ impl AdminClient {
     }
 
     /// Sends a read that needs a quorum. If no node has one, a node responds from its local state.
-    async fn fresh<T: DeserializeOwned>(&self, path: &str, query: &Query<'_>) -> Result<T, AdminError> {
+    pub(super) async fn fresh<T: DeserializeOwned>(
+        &self,
+        path: &str,
+        query: &Query<'_>,
+    ) -> Result<T, AdminError> {
         match self.question(&with_query(path, query)).await {
             Err(AdminError::Refused { problem, .. }) if problem.code == "no_leader" => {
                 let stale = [query, &[("consistency", "stale".to_owned())]].concat();
@@ -382,7 +386,7 @@ fn with_query(path: &str, query: &Query<'_>) -> String {
 
 /// Escapes a text for one segment of a path or one value of a query. A segment of nothing but dots would be taken for a
 /// directory, so its dots are escaped too.
-fn escaped(text: &str) -> String {
+pub(super) fn escaped(text: &str) -> String {
     let dots = text.chars().all(|c| c == '.');
     text.bytes().fold(String::new(), |mut out, byte| {
         if byte.is_ascii_alphanumeric() || b"-_~".contains(&byte) || (byte == b'.' && !dots) {

@@ -1,0 +1,268 @@
+//! Reading, searching and writing records: the routes under `/admin/v1/topics/{topic}/records`.
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use super::RecordBytes;
+
+/// The most bytes of a request that writes records: the largest batch (64 MiB) in base64, and its JSON.
+pub const MAX_WRITE_BODY: usize = 96 << 20;
+
+/// Which records of transactions are read (`isolation.level`).
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum IsolationLevel {
+    /// Up to the last stable offset, without the records of aborted transactions.
+    #[default]
+    ReadCommitted,
+    /// All records up to the high watermark.
+    ReadUncommitted,
+}
+
+/// A record of a partition.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct RecordView {
+    /// Its partition.
+    pub partition: i32,
+    /// Its offset.
+    pub offset: i64,
+    /// Its timestamp, in milliseconds since 1970; -1 if it has none.
+    pub timestamp_ms: i64,
+    /// Its key, which may be null.
+    pub key: Option<RecordBytes>,
+    /// Its value; null for a tombstone.
+    pub value: Option<RecordBytes>,
+    /// Its headers in order. A key may occur more than once.
+    pub headers: Vec<RecordHeader>,
+}
+
+/// A header of a record.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct RecordHeader {
+    /// Its key.
+    pub key: RecordBytes,
+    /// Its value, which may be null.
+    pub value: Option<RecordBytes>,
+}
+
+/// `POST /admin/v1/topics/{topic}/records/offsets`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct RecordOffsetsRequest {
+    /// The partitions; all if empty.
+    pub partitions: Vec<i32>,
+    /// Also find the first record at or after this time, in milliseconds since 1970.
+    pub at_ms: Option<i64>,
+    /// Determines the end offsets.
+    pub isolation: IsolationLevel,
+    /// The request fails with `topic_replaced` unless the topic has this id.
+    pub topic_id: Option<String>,
+}
+
+/// The response to a [`RecordOffsetsRequest`].
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct RecordOffsets {
+    /// The id of the topic.
+    pub topic_id: String,
+    /// The number of partitions that the topic has.
+    pub partition_count: i32,
+    /// The requested partitions whose leader responded, by number.
+    pub partitions: Vec<PartitionOffsets>,
+    /// The other requested partitions, by number.
+    pub unavailable: Vec<UnavailablePartition>,
+}
+
+/// The offsets that can be read from a partition.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct PartitionOffsets {
+    /// Its number.
+    pub partition: i32,
+    /// The log start offset.
+    pub log_start_offset: i64,
+    /// The last stable offset for `read_committed`, otherwise the high watermark.
+    pub end_offset: i64,
+    /// The high watermark.
+    pub high_watermark: i64,
+    /// The offset of the first record at or after `at_ms`; absent if there is none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub offset_at: Option<i64>,
+}
+
+/// A partition that cannot be read now.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct UnavailablePartition {
+    /// Its number.
+    pub partition: i32,
+    /// The cause.
+    pub reason: String,
+}
+
+/// `POST /admin/v1/topics/{topic}/records/read`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ReadRecordsRequest {
+    /// The partition.
+    pub partition: i32,
+    /// The first offset to read.
+    pub offset: i64,
+    /// Stop before this offset.
+    #[serde(default)]
+    pub end_offset: Option<i64>,
+    /// The most records to return.
+    #[serde(default)]
+    pub max_records: Option<u32>,
+    /// The isolation level.
+    #[serde(default)]
+    pub isolation: IsolationLevel,
+    /// Return only the records that match.
+    #[serde(default)]
+    pub filter: Option<SearchFilter>,
+    /// The request fails with `topic_replaced` unless the topic has this id.
+    #[serde(default)]
+    pub topic_id: Option<String>,
+}
+
+/// The conditions of a search. A record must meet all of them.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct SearchFilter {
+    /// The key is exactly this.
+    pub key: Option<RecordBytes>,
+    /// The key, the value or the value of a header contains each of these.
+    pub text: Vec<RecordBytes>,
+    /// The record has each of these headers; one without a value matches any value.
+    pub headers: Vec<RecordHeader>,
+    /// The value is JSON and has each of these fields.
+    pub fields: Vec<JsonField>,
+}
+
+/// A field of a JSON value.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct JsonField {
+    /// The names that lead to it. In an array, a number selects one element; otherwise any element may match.
+    pub path: Vec<String>,
+    /// Its value: a string without its quotes, a number, `true`, `false` or `null`.
+    pub value: String,
+}
+
+/// The response to a [`ReadRecordsRequest`]. A node limits the bytes and the time of one request, so a page may be
+/// empty although records follow: continue at `next_offset`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct RecordPage {
+    /// The records, by offset. Transaction markers are left out.
+    pub records: Vec<RecordView>,
+    /// The offset to continue at.
+    pub next_offset: i64,
+    /// The log start offset.
+    pub log_start_offset: i64,
+    /// The last stable offset for `read_committed`, otherwise the high watermark.
+    pub end_offset: i64,
+    /// The number of records that were examined.
+    pub scanned_records: u64,
+    /// The bytes of the batches that were examined, as stored.
+    pub scanned_bytes: u64,
+    /// The offsets before `next_offset` that could not be read.
+    pub skipped: Vec<SkippedOffsets>,
+}
+
+/// Offsets that could not be read.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct SkippedOffsets {
+    /// The first of them.
+    pub offset: i64,
+    /// The offset after the last.
+    pub end_offset: i64,
+    /// `deleted`: they are below the log start offset. `undecodable`: their batch is malformed or too large.
+    pub code: String,
+    /// The cause in words.
+    pub reason: String,
+}
+
+impl SkippedOffsets {
+    /// The code of offsets below the log start offset.
+    pub const DELETED: &str = "deleted";
+    /// The code of offsets whose batch is malformed or too large.
+    pub const UNDECODABLE: &str = "undecodable";
+}
+
+/// `POST /admin/v1/topics/{topic}/records/producer`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct ProducerRequest {
+    /// Only check that the topic can be written; no producer id is allocated.
+    pub dry_run: bool,
+}
+
+/// The response to a [`ProducerRequest`]: what a client needs to write to a topic.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct ProducerInfo {
+    /// The id of the topic.
+    pub topic_id: String,
+    /// The number of its partitions.
+    pub partition_count: i32,
+    /// Its `max.message.bytes`, which limits the records of one request.
+    pub max_message_bytes: u64,
+    /// Whether it is compacted, so that every record needs a key.
+    pub requires_keys: bool,
+    /// A new producer id; absent for a dry run.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub producer_id: Option<i64>,
+}
+
+/// `POST /admin/v1/topics/{topic}/records/write`. The records become one batch: all are written, or none.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct WriteRecordsRequest {
+    /// The partition.
+    pub partition: i32,
+    /// At least one record.
+    pub records: Vec<NewRecord>,
+    /// Makes the request safe to repeat at any node.
+    #[serde(default)]
+    pub producer: Option<ProducerSequence>,
+    /// The request fails with `topic_replaced` unless the topic has this id.
+    #[serde(default)]
+    pub topic_id: Option<String>,
+    /// Reason to record in the audit log.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reason: Option<String>,
+}
+
+/// Identifies a batch of an idempotent producer. A producer sends one request per partition at a time.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ProducerSequence {
+    /// The `producer_id` of a [`ProducerInfo`].
+    pub id: i64,
+    /// The number of records that the producer has written to this partition before, modulo 2^31.
+    pub sequence: i32,
+}
+
+/// A record to write.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct NewRecord {
+    /// Its timestamp, in milliseconds since 1970; the node's clock if absent.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub timestamp_ms: Option<i64>,
+    /// Its key, which may be null.
+    pub key: Option<RecordBytes>,
+    /// Its value; null for a tombstone.
+    pub value: Option<RecordBytes>,
+    /// Its headers in order.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub headers: Vec<RecordHeader>,
+}
+
+/// The response to a [`WriteRecordsRequest`].
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct WrittenRecords {
+    /// The partition.
+    pub partition: i32,
+    /// The offset of the first record.
+    pub offset: i64,
+    /// The offset after the last record.
+    pub end_offset: i64,
+}

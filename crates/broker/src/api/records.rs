@@ -1,0 +1,36 @@
+//! The admin API's access to records.
+
+use chronik_common::admin::v1::{
+    ProducerInfo, ProducerRequest, ReadRecordsRequest, RecordOffsets, RecordOffsetsRequest, RecordPage,
+    WriteRecordsRequest, WrittenRecords,
+};
+
+use super::problem::problem;
+use crate::Node;
+use chronik_admin::{Answer, RecordStore};
+
+impl RecordStore for Node {
+    fn is_internal_topic(&self, topic: &str) -> bool {
+        self.record_access.is_internal(topic)
+    }
+
+    fn record_offsets(&self, topic: String, request: RecordOffsetsRequest) -> Answer<RecordOffsets> {
+        let records = self.record_access.clone();
+        Box::pin(async move { records.offsets(&topic, request).await.map_err(problem) })
+    }
+
+    fn read_records(&self, topic: String, request: ReadRecordsRequest) -> Answer<RecordPage> {
+        let records = self.record_access.clone();
+        Box::pin(async move { records.read(&topic, request).await.map_err(problem) })
+    }
+
+    fn new_producer(&self, topic: String, request: ProducerRequest) -> Answer<ProducerInfo> {
+        let records = self.record_access.clone();
+        Box::pin(async move { records.new_producer(&topic, request).await.map_err(problem) })
+    }
+
+    fn write_records(&self, topic: String, request: WriteRecordsRequest) -> Answer<WrittenRecords> {
+        let records = self.record_access.clone();
+        Box::pin(async move { records.write(&topic, request).await.map_err(problem) })
+    }
+}

@@ -1,0 +1,60 @@
+//! The conditions of a search, prepared for many records. Pure.
+
+use chronik_common::admin::v1::SearchFilter;
+use memchr::memmem::Finder;
+
+use super::json_field::FieldMatcher;
+use chronik_log::Record;
+use chronik_log::records::headers;
+
+/// The most conditions of a search. Each costs a pass over the records.
+pub(super) const MAX_CONDITIONS: usize = 16;
+
+pub(super) fn conditions(filter: &SearchFilter) -> usize {
+    usize::from(filter.key.is_some()) + filter.text.len() + filter.headers.len() + filter.fields.len()
+}
+
+pub(super) struct Filter {
+    key: Option<Finder<'static>>,
+    text: Vec<Finder<'static>>,
+    headers: Vec<(Finder<'static>, Option<Finder<'static>>)>,
+    fields: Vec<FieldMatcher>,
+}
+
+impl Filter {
+    pub(super) fn new(filter: &SearchFilter) -> Self {
+        let finder = |bytes: &[u8]| Finder::new(bytes).into_owned();
+        let headers = filter.headers.iter().map(|one| (finder(&one.key), one.value.as_deref().map(finder)));
+        Self {
+            key: filter.key.as_deref().map(finder),
+            text: filter.text.iter().map(|text| finder(text)).collect(),
+            headers: headers.collect(),
+            fields: filter.fields.iter().map(FieldMatcher::new).collect(),
+        }
+    }
+
+    /// Returns false if none of the encoded records in `bytes` can match.
+    pub(super) fn may_match(&self, bytes: &[u8]) -> bool {
+        let in_headers = self.headers.iter().flat_map(|(key, value)| value.iter().chain([key]));
+        self.key.iter().chain(&self.text).chain(in_headers).all(|finder| finder.find(bytes).is_some())
+            && self.fields.iter().all(|field| field.may_match(bytes))
+    }
+
+    /// Whether a record, whose encoding is `bytes`, meets all conditions.
+    pub(super) fn matches(&self, record: &Record<'_>, bytes: &[u8]) -> bool {
+        let has_text = |text: &Finder<'_>| {
+            let contains = |part: Option<&[u8]>| part.is_some_and(|part| text.find(part).is_some());
+            contains(record.value) || contains(record.key) || headers(bytes).any(|(_, value)| contains(value))
+        };
+        let has_header = |(key, value): &(Finder<'_>, Option<Finder<'_>>)| {
+            headers(bytes).any(|header| {
+                header.0 == key.needle()
+                    && value.as_ref().is_none_or(|value| header.1 == Some(value.needle()))
+            })
+        };
+        self.key.as_ref().is_none_or(|key| record.key == Some(key.needle()))
+            && self.text.iter().all(has_text)
+            && self.headers.iter().all(has_header)
+            && self.fields.iter().all(|field| record.value.is_some_and(|value| field.matches(value)))
+    }
+}

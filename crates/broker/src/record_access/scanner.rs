@@ -1,0 +1,254 @@
+//! Fills a page with records from slices of a log. Pure.
+//!
+//! Only records that enter the page are copied. A search does not parse the records of a batch whose bytes cannot
+//! contain a match.
+
+use std::collections::BTreeMap;
+
+use chronik_common::admin::v1::{
+    ReadRecordsRequest, RecordBytes, RecordHeader, RecordPage, RecordView, SkippedOffsets,
+};
+
+use super::filter::Filter;
+use chronik_log::records::headers;
+use chronik_log::{BatchError, BatchHeader, Record, RecordSet};
+use chronik_partition::Slice;
+
+/// A page is full at this size. Its first record may be larger.
+const PAGE_BYTES: usize = 2 << 20;
+/// What a record and a header count in addition to their bytes, for their JSON and their memory.
+const RECORD_OVERHEAD: usize = 128;
+const HEADER_OVERHEAD: usize = 64;
+/// The most bytes of a batch after decompression, and of one record with its overhead. A batch is stored with at
+/// most 64 MiB, and a page must fit into a message between nodes.
+const MAX_EXPANDED: usize = 65 << 20;
+/// The decompressed bytes after which the rest of a slice is left for the next turn.
+const TURN_BYTES: usize = 16 << 20;
+/// The most skipped ranges in a page.
+const MAX_SKIPPED: usize = 100;
+
+pub(super) struct Scanner {
+    partition: i32,
+    end_offset: i64,
+    max_records: usize,
+    filter: Option<Filter>,
+    page: RecordPage,
+    page_bytes: usize,
+    is_full: bool,
+}
+
+impl Scanner {
+    pub(super) fn new(request: &ReadRecordsRequest) -> Self {
+        Self {
+            partition: request.partition,
+            end_offset: request.end_offset.unwrap_or(i64::MAX),
+            max_records: request.max_records.map_or(usize::MAX, |most| most as usize),
+            filter: request.filter.as_ref().map(Filter::new),
+            page: RecordPage { next_offset: request.offset, ..RecordPage::default() },
+            page_bytes: 0,
+            is_full: false,
+        }
+    }
+
+    pub(super) fn page(&self) -> &RecordPage {
+        &self.page
+    }
+
+    pub(super) fn finish(self) -> RecordPage {
+        self.page
+    }
+
+    pub(super) fn is_done(&self) -> bool {
+        self.is_full
+            || self.page.next_offset >= self.end_offset
+            || self.page.records.len() >= self.max_records
+            || self.page.skipped.len() >= MAX_SKIPPED
+    }
+
+    /// Continues at the log start offset.
+    pub(super) fn skip_deleted(&mut self, log_start_offset: i64) {
+        self.skip(log_start_offset, SkippedOffsets::DELETED, "they were deleted".into());
+    }
+
+    /// Examines the batches of a slice from the page's next offset on.
+    pub(super) fn scan(&mut self, slice: &Slice) {
+        let aborted: BTreeMap<(i64, i64), i64> =
+            slice.aborted.iter().map(|one| ((one.producer_id, one.marker), one.first)).collect();
+        let is_aborted = |header: &BatchHeader| {
+            let (producer, base) = (header.producer_id, header.base_offset);
+            let next_marker = aborted.range((producer, base)..=(producer, i64::MAX)).next();
+            header.is_transactional() && next_marker.is_some_and(|(_, first)| *first <= base)
+        };
+        let mut expanded = 0;
+        for batch in slice.pieces.chunks_exact(2) {
+            if self.is_done() || expanded >= TURN_BYTES {
+                return;
+            }
+            let header = match BatchHeader::parse_split(&batch[0], &batch[1]) {
+                Ok(header) => header,
+                Err(error) => {
+                    return self.skip(slice.offsets.end, SkippedOffsets::UNDECODABLE, error.to_string());
+                }
+            };
+            let end = header.base_offset + i64::from(header.last_offset_delta) + 1;
+            self.advance(header.base_offset);
+            self.page.scanned_bytes += header.size as u64;
+            if header.is_control() || is_aborted(&header) {
+                self.advance(end);
+                continue;
+            }
+            let scanned = RecordSet::open_split(header, &batch[1], MAX_EXPANDED).and_then(|records| {
+                expanded += records.payload().len();
+                self.scan_batch(&records, end)
+            });
+            if let Err(error) = scanned {
+                expanded = TURN_BYTES;
+                let reason = match error {
+                    BatchError::Expanded { max, .. } => {
+                        format!("their batch expands to more than {} MiB; use a Kafka client", max >> 20)
+                    }
+                    error => error.to_string(),
+                };
+                self.skip(end, SkippedOffsets::UNDECODABLE, reason);
+            }
+        }
+    }
+
+    /// Examines the records of a batch that ends before the offset `end`.
+    fn scan_batch(&mut self, records: &RecordSet<'_>, end: i64) -> Result<(), BatchError> {
+        let BatchHeader { base_offset, count, .. } = *records.header();
+        let is_whole = self.page.next_offset <= base_offset && end <= self.end_offset;
+        if is_whole && self.filter.as_ref().is_some_and(|filter| !filter.may_match(records.payload())) {
+            self.page.scanned_records += count as u64;
+            self.advance(end);
+            return Ok(());
+        }
+        for record in records.with_bytes() {
+            let (record, bytes) = record?;
+            let offset = base_offset + i64::from(record.offset_delta);
+            if offset < self.page.next_offset {
+                continue;
+            }
+            self.advance(offset);
+            if self.is_done() {
+                return Ok(());
+            }
+            if self.filter.as_ref().is_none_or(|filter| filter.matches(&record, bytes)) {
+                self.add(offset, &record, bytes);
+                if self.is_full {
+                    return Ok(());
+                }
+            }
+            self.page.scanned_records += 1;
+            self.advance(offset + 1);
+        }
+        self.advance(end);
+        Ok(())
+    }
+
+    /// Adds a record to the page, unless the page is full.
+    fn add(&mut self, offset: i64, record: &Record<'_>, bytes: &[u8]) {
+        let size = bytes.len() + RECORD_OVERHEAD + headers(bytes).count() * HEADER_OVERHEAD;
+        if size > MAX_EXPANDED {
+            let reason = "the record has too many headers; use a Kafka client".into();
+            return self.skip(offset + 1, SkippedOffsets::UNDECODABLE, reason);
+        }
+        self.is_full = !self.page.records.is_empty() && self.page_bytes + size > PAGE_BYTES;
+        if self.is_full {
+            return;
+        }
+        self.page_bytes += size;
+        let header = |(key, value): (&[u8], Option<&[u8]>)| RecordHeader {
+            key: key.into(),
+            value: value.map(RecordBytes::from),
+        };
+        self.page.records.push(RecordView {
+            partition: self.partition,
+            offset,
+            timestamp_ms: record.timestamp,
+            key: record.key.map(RecordBytes::from),
+            value: record.value.map(RecordBytes::from),
+            headers: headers(bytes).map(header).collect(),
+        });
+    }
+
+    fn advance(&mut self, offset: i64) {
+        self.page.next_offset = self.page.next_offset.max(offset.min(self.end_offset));
+    }
+
+    /// Continues at `offset`, and reports the offsets before it.
+    fn skip(&mut self, offset: i64, code: &str, reason: String) {
+        let from = self.page.next_offset;
+        self.advance(offset);
+        let end_offset = self.page.next_offset;
+        if from < end_offset {
+            self.page.skipped.push(SkippedOffsets { offset: from, end_offset, code: code.into(), reason });
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use bytes::Bytes;
+    use chronik_common::admin::v1::SearchFilter;
+
+    use super::*;
+    use chronik_log::batch::PREFIX_LEN;
+    use chronik_log::{BatchBuilder, patched_prefix};
+
+    fn batch(values: &[&[u8]]) -> Vec<u8> {
+        let mut builder = BatchBuilder::new();
+        for value in values {
+            builder.push(1, None, Some(value));
+        }
+        builder.finish().unwrap().to_vec()
+    }
+
+    fn scan(batches: &[Vec<u8>], request: ReadRecordsRequest) -> RecordPage {
+        let mut slice = Slice::default();
+        for batch in batches {
+            let prefix = patched_prefix(batch, slice.offsets.end, 0).unwrap();
+            slice.pieces.extend([&prefix, &batch[PREFIX_LEN..]].map(Bytes::copy_from_slice));
+            slice.offsets.end += i64::from(BatchHeader::parse(batch).unwrap().count);
+        }
+        let mut scanner = Scanner::new(&request);
+        scanner.scan(&slice);
+        scanner.finish()
+    }
+
+    fn offsets(page: &RecordPage) -> (Vec<i64>, i64) {
+        (page.records.iter().map(|record| record.offset).collect(), page.next_offset)
+    }
+
+    #[test]
+    fn a_page_begins_and_ends_inside_batches() {
+        let batches = [batch(&[b"a", b"b", b"c"]), batch(&[b"d", b"b"])];
+        let from_one = ReadRecordsRequest { offset: 1, ..ReadRecordsRequest::default() };
+        let page = scan(&batches, ReadRecordsRequest { end_offset: Some(4), ..from_one.clone() });
+        assert_eq!(offsets(&page), (vec![1, 2, 3], 4));
+        let page = scan(&batches, ReadRecordsRequest { max_records: Some(1), ..from_one.clone() });
+        assert_eq!(offsets(&page), (vec![1], 2));
+        let filter = Some(SearchFilter { text: vec!["c".into()], ..SearchFilter::default() });
+        let page = scan(&batches, ReadRecordsRequest { filter, ..from_one });
+        assert_eq!((offsets(&page), page.scanned_records), ((vec![2], 5), 4));
+    }
+
+    #[test]
+    fn a_record_larger_than_a_page_gets_a_page_of_its_own() {
+        let batches = [batch(&[b"a", &vec![0; 2 * PAGE_BYTES], b"c"])];
+        for offset in 0..3 {
+            let page = scan(&batches, ReadRecordsRequest { offset, ..ReadRecordsRequest::default() });
+            assert_eq!(offsets(&page), (vec![offset], offset + 1));
+        }
+    }
+
+    #[test]
+    fn a_batch_that_cannot_be_decompressed_is_reported() {
+        let mut not_gzip = batch(&[b"b", b"c"]);
+        not_gzip[22] |= 1;
+        let page = scan(&[batch(&[b"a"]), not_gzip], ReadRecordsRequest::default());
+        assert_eq!(offsets(&page), (vec![0], 3));
+        let [skipped] = &page.skipped[..] else { panic!("{page:?}") };
+        assert_eq!((skipped.offset, skipped.end_offset, &*skipped.code), (1, 3, "undecodable"));
+    }
+}

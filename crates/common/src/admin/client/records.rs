@@ -1,0 +1,128 @@
+//! The calls that read and write records, and those that manage the rights to do so.
+
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+
+use super::exchange::Reply;
+use super::v1::escaped;
+use super::{AdminClient, AdminError, refusal};
+use crate::admin::v1::{
+    CreateKeyWithRightsRequest, KeysWithRights, NewKeyWithRights, ProducerInfo, ProducerRequest,
+    ReadRecordsRequest, RecordOffsets, RecordOffsetsRequest, RecordPage, WriteRecordsRequest, WrittenRecords,
+};
+
+/// How long a node may take for a lookup. It waits up to 3 s for each leader.
+const LOOKUP_TIMEOUT: Duration = Duration::from_secs(6);
+/// How long a node may take to read or write records. It waits up to 15 s for the leader.
+const RECORDS_TIMEOUT: Duration = Duration::from_secs(25);
+
+/// Whether a request may be sent to the next node after a node may have executed it.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Retry {
+    Always,
+    IfNotExecuted,
+}
+
+impl AdminClient {
+    /// Returns the offsets that can be read from the partitions of a topic. Needs the right `records:read`.
+    pub async fn record_offsets(
+        &self,
+        topic: &str,
+        request: &RecordOffsetsRequest,
+    ) -> Result<RecordOffsets, AdminError> {
+        self.records_call(topic, "offsets", request, LOOKUP_TIMEOUT, Retry::Always).await
+    }
+
+    /// Reads or searches one page of a partition. Needs the right `records:read`. After an error that
+    /// [may pass](AdminError::is_passing), such as a change of leader, the request can be repeated.
+    pub async fn read_records(
+        &self,
+        topic: &str,
+        request: &ReadRecordsRequest,
+    ) -> Result<RecordPage, AdminError> {
+        self.records_call(topic, "read", request, RECORDS_TIMEOUT, Retry::Always).await
+    }
+
+    /// Checks that a topic can be written, and allocates a producer id. Needs the right `records:write`.
+    pub async fn new_producer(
+        &self,
+        topic: &str,
+        request: &ProducerRequest,
+    ) -> Result<ProducerInfo, AdminError> {
+        self.records_call(topic, "producer", request, RECORDS_TIMEOUT, Retry::Always).await
+    }
+
+    /// Writes records, at most once. They may have been written after [`AdminError::AnswerLost`],
+    /// [`AdminError::BadAnswer`] and a problem with the status 504; after any other error they were not.
+    pub async fn write_records(
+        &self,
+        topic: &str,
+        request: &WriteRecordsRequest,
+    ) -> Result<WrittenRecords, AdminError> {
+        self.records_call(topic, "write", request, RECORDS_TIMEOUT, Retry::IfNotExecuted).await
+    }
+
+    /// Returns all API keys with their rights, without their secrets.
+    pub async fn keys_with_rights(&self) -> Result<KeysWithRights, AdminError> {
+        self.fresh("admin/v1/keys", &[]).await
+    }
+
+    /// Creates an API key with rights. Only this response contains the secret.
+    pub async fn create_key_with_rights(
+        &self,
+        request: &CreateKeyWithRightsRequest,
+    ) -> Result<NewKeyWithRights, AdminError> {
+        self.change("admin/v1/keys", request).await
+    }
+
+    /// Tries one node after another. A node of an earlier version, which lacks the route, is skipped.
+    async fn records_call<T: DeserializeOwned>(
+        &self,
+        topic: &str,
+        verb: &str,
+        body: &(impl Serialize + Sync),
+        timeout: Duration,
+        retry: Retry,
+    ) -> Result<T, AdminError> {
+        let path = format!("admin/v1/topics/{}/records/{verb}", escaped(topic));
+        let request = |http: &reqwest::Client, url| http.post(url).timeout(timeout).json(body);
+        let (mut unreachable, mut refused, mut outdated) = (Vec::new(), None, None);
+        for (index, url) in self.in_order() {
+            let uncertain = match self.ask(url, &path, request).await {
+                Reply::Answer(answer) => return Ok(self.answered(index, answer)),
+                Reply::NotSent(attempt) => {
+                    unreachable.push(attempt);
+                    continue;
+                }
+                Reply::Lost(attempt) if retry == Retry::Always => {
+                    unreachable.push(attempt);
+                    continue;
+                }
+                Reply::Problem { url, mut problem } if problem.code == "not_found" => {
+                    problem.detail = "this node's version cannot read or write records".into();
+                    problem.hint = "upgrade it, or use another node".into();
+                    outdated = outdated.or(Some(AdminError::Refused { url, problem }));
+                    continue;
+                }
+                Reply::Problem { url, problem } if problem.status < 500 => return Err(refusal(url, problem)),
+                Reply::Problem { url, problem } if problem.status != 504 => {
+                    refused = refused.or(Some(AdminError::Refused { url, problem }));
+                    continue;
+                }
+                Reply::Problem { url, problem } => AdminError::Refused { url, problem },
+                Reply::Lost(lost) => AdminError::AnswerLost { lost, retry: None },
+                Reply::Strange(error) => error,
+            };
+            if retry == Retry::IfNotExecuted {
+                // The caller's next attempt begins with another node.
+                self.first.store(index + 1, Ordering::Relaxed);
+                return Err(uncertain);
+            }
+            refused = refused.or(Some(uncertain));
+        }
+        Err(refused.or(outdated).unwrap_or(AdminError::Unreachable(unreachable)))
+    }
+}

@@ -1,0 +1,58 @@
+//! `topic consume`, `search` and `produce`: records through the admin API.
+//!
+//! - [`consume`] and [`search`] select a [`range`], which [`scan`] reads page by page. [`print`] renders one record,
+//!   and [`summary`] reports what was not read.
+//! - [`produce`] splits its input into [`lines`], turns each into a record ([`parse`]), and passes them to the
+//!   [`writer`].
+//! - [`partitioner`] maps keys to partitions as Kafka's clients do.
+
+mod consume;
+mod lines;
+mod parse;
+mod partitioner;
+mod print;
+mod produce;
+mod range;
+mod scan;
+mod search;
+mod stdout;
+mod summary;
+mod writer;
+
+use std::time::Duration;
+
+use chronik_common::admin::AdminError;
+use chronik_common::admin::v1::RecordHeader;
+
+pub use consume::ConsumeArgs;
+pub use produce::ProduceArgs;
+pub use search::SearchArgs;
+
+/// The most requests that a command has in flight.
+const PARALLEL_REQUESTS: usize = 6;
+/// The pause before a failed request is repeated, and between the polls of `--follow`.
+const PAUSE: Duration = Duration::from_millis(200);
+/// The exit code of a command that was interrupted.
+const INTERRUPTED: u8 = 130;
+
+/// Reads `NAME=VALUE`, or `NAME` for a header without a value.
+fn header(text: &str) -> RecordHeader {
+    match text.split_once('=') {
+        Some((key, value)) => RecordHeader { key: key.into(), value: Some(value.into()) },
+        None => RecordHeader { key: text.into(), value: None },
+    }
+}
+
+/// Returns the cause of an error without the node's address and the remedy.
+fn cause(error: &AdminError) -> String {
+    match error {
+        AdminError::Refused { problem, .. } | AdminError::Unauthorized { problem, .. } => {
+            problem.detail.clone()
+        }
+        AdminError::AnswerLost { lost, .. } => {
+            format!("the response from {} was lost ({})", lost.url, lost.cause)
+        }
+        AdminError::Unreachable(_) => "no node responds".into(),
+        AdminError::BadAnswer { .. } => error.to_string(),
+    }
+}
