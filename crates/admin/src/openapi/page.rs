@@ -45,6 +45,7 @@ fn by_tag(document: &Value) -> Vec<(&str, Vec<Found<'_>>)> {
 
 fn route(path: &str, method: &str, operation: &Value) -> String {
     let role = operation["x-role"].as_str().map_or("no key".to_owned(), |role| format!("role {role}"));
+    let role = operation["x-right"].as_str().map_or(role, |right| format!("right {right}"));
     let parameters: Vec<String> = operation["parameters"]
         .as_array()
         .into_iter()

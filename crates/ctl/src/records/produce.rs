@@ -351,6 +351,7 @@ fn describe(produced: &Produced, width: Option<u16>) -> String {
         text += &render(&TABLE, &produced.partitions.iter().map(row).collect::<Vec<_>>(), width);
     }
     if let Some(failure) = &produced.failure {
+        text.push('\n');
         text += &failure.describe();
         text.push('\n');
     }
