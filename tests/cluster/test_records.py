@@ -38,7 +38,12 @@ AWKWARD = [
 
 
 def command(cluster, *arguments, nodes=None):
-    return [ctl_binary(), "topic", *map(str, arguments), *(f"--admin=http://{node.at('admin')}" for node in nodes or cluster.nodes)]
+    return [
+        ctl_binary(),
+        "topic",
+        *map(str, arguments),
+        *(f"--admin=http://{node.at('admin')}" for node in nodes or cluster.nodes),
+    ]
 
 
 def variables(cluster, key=None):
@@ -53,9 +58,9 @@ def run(cluster, *arguments, stdin=b"", code=0, key=None, nodes=None):
 
 
 @contextlib.contextmanager
-def running(cluster, *arguments, key=None):
+def running(cluster, *arguments, key=None, nodes=None):
     pipes = dict.fromkeys(("stdin", "stdout", "stderr"), subprocess.PIPE)
-    with subprocess.Popen(command(cluster, *arguments), env=variables(cluster, key), **pipes) as process:
+    with subprocess.Popen(command(cluster, *arguments, nodes=nodes), env=variables(cluster, key), **pipes) as process:
         try:
             yield process
         finally:
@@ -100,12 +105,16 @@ def send(cluster, topic, messages, **settings):
 
 def fetch(cluster, topic, partitions, count):
     """Consumes with librdkafka."""
-    consumer = Consumer({"bootstrap.servers": cluster.bootstrap, "group.id": "unused", "enable.auto.commit": False, "fetch.wait.max.ms": 20})
+    consumer = Consumer(
+        {"bootstrap.servers": cluster.bootstrap, "group.id": "unused", "enable.auto.commit": False, "fetch.wait.max.ms": 20}
+    )
     consumer.assign([TopicPartition(topic, partition, 0) for partition in range(partitions)])
     found = []
     until(lambda: found.extend(consumer.consume(count, 0.05)) or len(found) >= count, f"{count} records arrive", SECONDS, 0)
     consumer.close()
-    return sorted((one.partition(), one.offset(), one.timestamp()[1], one.key(), one.value(), one.headers() or []) for one in found)
+    return sorted(
+        (one.partition(), one.offset(), one.timestamp()[1], one.key(), one.value(), one.headers() or []) for one in found
+    )
 
 
 def new_key(cluster, *arguments):
@@ -122,14 +131,23 @@ def test_records_of_every_codec_are_copied_byte_for_byte(cluster, topic):
         create(cluster, name, len(codecs), "retention.ms=-1")
     for partition, codec in enumerate(codecs):
         numbered = enumerate([*AWKWARD, compressible])
-        messages = [{"key": k, "value": v, "headers": h, "partition": partition, "timestamp": NOON - n} for n, (k, v, h) in numbered]
+        messages = [
+            {"key": k, "value": v, "headers": h, "partition": partition, "timestamp": NOON - n} for n, (k, v, h) in numbered
+        ]
         send(cluster, topic, messages, **{"compression.type": codec})
     expected = fetch(cluster, topic, len(codecs), 25)
 
     for node in cluster.nodes:
         done = run(cluster, "consume", topic, "-o", "json", nodes=[node])
         assert expected == [
-            (r["partition"], r["offset"], r["timestamp_ms"], decoded(r["key"]), decoded(r["value"]), [(decoded(h["key"]).decode(), decoded(h["value"])) for h in r["headers"]])
+            (
+                r["partition"],
+                r["offset"],
+                r["timestamp_ms"],
+                decoded(r["key"]),
+                decoded(r["value"]),
+                [(decoded(h["key"]).decode(), decoded(h["value"])) for h in r["headers"]],
+            )
             for r in records(done)
         ]
     run(cluster, "produce", copy, "--format", "json", stdin=done.stdout)
@@ -169,7 +187,12 @@ def test_transactions_are_read_as_librdkafka_reads_them(cluster, topic):
     create(cluster, topic)
     producer = Producer({"bootstrap.servers": cluster.bootstrap, "transactional.id": topic})
     producer.init_transactions(SECONDS)
-    for name, end in (("a", producer.commit_transaction), ("b", producer.abort_transaction), ("c", producer.commit_transaction), ("d", None)):
+    for name, end in (
+        ("a", producer.commit_transaction),
+        ("b", producer.abort_transaction),
+        ("c", producer.commit_transaction),
+        ("d", None),
+    ):
         producer.begin_transaction()
         for number in (1, 2):
             producer.produce(topic, f"{name}{number}")
@@ -179,12 +202,26 @@ def test_transactions_are_read_as_librdkafka_reads_them(cluster, topic):
     assert values(cluster, "consume", topic) == ["a1", "a2", "c1", "c2"]
     assert values(cluster, "consume", topic, "--last", 3) == ["a2", "c1", "c2"]
     assert values(cluster, "consume", topic, "--offset", 4) == ["c1", "c2"]
-    assert values(cluster, "consume", topic, "--isolation", "read_uncommitted") == ["a1", "a2", "b1", "b2", "c1", "c2", "d1", "d2"]
+    assert values(cluster, "consume", topic, "--isolation", "read_uncommitted") == [
+        "a1",
+        "a2",
+        "b1",
+        "b2",
+        "c1",
+        "c2",
+        "d1",
+        "d2",
+    ]
     found, summary = search(cluster, topic, "--text", "b")
-    assert (found, [(one["code"], one["offset"], one["end_offset"]) for one in summary["not_read"]]) == ([], [("open_transaction", 9, 11)])
+    assert (found, [(one["code"], one["offset"], one["end_offset"]) for one in summary["not_read"]]) == (
+        [],
+        [("open_transaction", 9, 11)],
+    )
     producer.commit_transaction(SECONDS)
     until(lambda: values(cluster, "consume", topic, "--last", 1) == ["d2"], "the commit is visible")
-    assert [value.encode() for value in values(cluster, "consume", topic)] == [record[4] for record in fetch(cluster, topic, 1, 6)]
+    assert [value.encode() for value in values(cluster, "consume", topic)] == [
+        record[4] for record in fetch(cluster, topic, 1, 6)
+    ]
 
 
 def test_a_key_is_found_where_each_client_puts_it(cluster, topic):
@@ -224,7 +261,10 @@ def test_a_search_by_text_header_and_field_says_where_it_stopped(cluster, topic)
     ]:
         assert [one["offset"] for one in search(cluster, topic, *conditions)[0]] == expected, conditions
     found, summary = search(cluster, topic, "--header", "source")
-    assert [one["offset"] for one in found] == list(range(5000)) and (summary["scanned_records"], summary["not_read"]) == (5000, [])
+    assert [one["offset"] for one in found] == list(range(5000)) and (summary["scanned_records"], summary["not_read"]) == (
+        5000,
+        [],
+    )
     _, summary = search(cluster, topic, "--text", "web", "--limit", 2)
     assert [(one["code"], one["offset"], one["end_offset"]) for one in summary["not_read"]] == [("limit", 2008, 5000)]
 
@@ -234,7 +274,9 @@ def test_a_failed_produce_says_which_lines_were_written(cluster, topic):
 
     def produce(given, *arguments, code):
         text = "".join(json.dumps({"key": "k", "partition": 0, **record}) + "\n" for record in given)
-        return json.loads(run(cluster, "produce", topic, "--format", "json", "-o", "json", *arguments, stdin=text.encode(), code=code).stdout)
+        return json.loads(
+            run(cluster, "produce", topic, "--format", "json", "-o", "json", *arguments, stdin=text.encode(), code=code).stdout
+        )
 
     assert produce([{"value": "planned"}], "--dry-run", code=0)["records"] == 1
     result = produce([{"value": "a"}, {"value": "keyless", "key": None}, {"value": "never"}], code=USAGE)
@@ -242,7 +284,11 @@ def test_a_failed_produce_says_which_lines_were_written(cluster, topic):
 
     result = produce([{"value": "b"}, {"value": "future", "partition": 1, "timestamp_ms": 2**50}, {"value": "c"}], code=1)
     assert result["partitions"] == [{"partition": 0, "records": 2, "first_offset": 1, "last_offset": 2}]
-    assert {name: result["failure"][name] for name in ("not_written_lines", "unknown_lines", "next_line")} == {"not_written_lines": [2], "unknown_lines": [], "next_line": 4}
+    assert {name: result["failure"][name] for name in ("not_written_lines", "unknown_lines", "next_line")} == {
+        "not_written_lines": [2],
+        "unknown_lines": [],
+        "next_line": 4,
+    }
 
     result = produce([{"value": "d" * 9000}, {"value": os.urandom(9000).hex()}, {"value": "never"}], code=1)
     assert (result["records"], result["failure"]["next_line"]) == (1, 2) and "max.message.bytes" in result["failure"]["message"]
@@ -266,7 +312,12 @@ def test_records_need_rights_and_are_audited_without_their_contents(cluster, top
     _, writer = new_key(cluster, "--role", "read", "--allow", "records:write")
     reader_id, reader = new_key(cluster, "--role", "read", "--allow", "records:read")
     assert {key["id"]: key["allow"] for key in ctl_json(cluster.nodes[1], "key list")["keys"]}[reader_id] == ["records:read"]
-    for key, arguments in [(operator, ["consume"]), (operator, ["produce"]), (reader, ["produce"]), (writer, ["search", "-t", "x"])]:
+    for key, arguments in [
+        (operator, ["consume"]),
+        (operator, ["produce"]),
+        (reader, ["produce"]),
+        (writer, ["search", "-t", "x"]),
+    ]:
         assert b"requires the right" in run(cluster, *arguments, topic, key=key, code=DENIED).stderr
     run(cluster, "consume", "__cluster_history", key=reader, code=DENIED)
     assert b"internal topic" in run(cluster, "produce", "__cluster_history", stdin=b"x\n", code=1).stderr
@@ -280,7 +331,11 @@ def test_records_need_rights_and_are_audited_without_their_contents(cluster, top
         assert follower.wait(SECONDS) == DENIED
 
     entries = [entry for entry in ctl_json(cluster.nodes[0], f"audit --object {topic}")["entries"] if "times" not in entry]
-    allowed = sorted((e["action"], e["reason"], e["values"][0]["new"]) for e in entries if e["action"] != "topic.create" and e["result"] == "ok")
+    allowed = sorted(
+        (e["action"], e["reason"], e["values"][0]["new"])
+        for e in entries
+        if e["action"] != "topic.create" and e["result"] == "ok"
+    )
     writes = [("records.write", "replay", f"offsets {n}-{n}") for n in range(3)]
     assert allowed == [("records.read", "", "offsets 0-0"), ("records.search", "", "offsets 0-2"), *writes]
     assert sum(entry["result"] == "forbidden" for entry in entries) == 4
@@ -308,8 +363,14 @@ def test_produce_and_follow_survive_the_death_of_the_leader_that_they_use(fresh_
     first = cluster.nodes[0]
     ctl(first, f"topic create {topic}-single --partitions 3 --replication-factor 1 --set min.insync.replicas=1")
     cluster.wait_in_sync(f"{topic}-single")
-    until(lambda: first.ctl("partition", "transfer-leader", f"{topic}-0", "--to", first.id) and cluster.leader(topic) is first, "the first node leads")
-    with running(cluster, "consume", topic, "--follow", "--format", "value") as follower, running(cluster, "produce", topic, "-o", "json") as producer:
+    until(
+        lambda: first.ctl("partition", "transfer-leader", f"{topic}-0", "--to", first.id) and cluster.leader(topic) is first,
+        "the first node leads",
+    )
+    with (
+        running(cluster, "consume", topic, "--follow", "--format", "value") as follower,
+        running(cluster, "produce", topic, "-o", "json") as producer,
+    ):
         feeder = threading.Thread(target=lambda: (producer.stdin.write(lines(range(count))), producer.stdin.flush()))
         feeder.start()
         assert follower.stdout.readline() == b"0\n"
@@ -328,6 +389,29 @@ def test_produce_and_follow_survive_the_death_of_the_leader_that_they_use(fresh_
 
 
 @pytest.mark.slow
+@pytest.mark.kills
+def test_a_line_that_may_still_be_committed_is_not_reported_as_unwritten(fresh_cluster, topic):
+    cluster = fresh_cluster
+    create(cluster, topic)
+    leader = cluster.leader(topic)
+    with running(cluster, "produce", topic, "--timeout", "1s", "-o", "json", nodes=[leader]) as producer:
+        producer.stdin.write(b"first\n")
+        producer.stdin.flush()
+        until(lambda: values(cluster, "consume", topic) == ["first"], "the first line is written")
+        for follower in cluster.others(leader):
+            follower.pause()
+        output, _ = producer.communicate(b"second\n", SECONDS)
+        for follower in cluster.others(leader):
+            follower.resume()
+    failure = json.loads(output)["failure"]
+    # A leader that has noticed the loss of its followers rejects the batch.
+    assert (failure["unknown_lines"], failure["next_line"]) in [([2], 3), ([], 2)]
+    run(cluster, "produce", topic, stdin=b"third\n")
+    possible = [["first", "third"]] + [["first", "second", "third"]] * len(failure["unknown_lines"])
+    assert values(cluster, "consume", topic) in possible
+
+
+@pytest.mark.slow
 def test_the_largest_record_passes_through_another_node(fresh_cluster, topic):
     limit = 64 << 20
     create(fresh_cluster, topic, 1, f"max.message.bytes={limit}")
@@ -340,7 +424,7 @@ def test_the_largest_record_passes_through_another_node(fresh_cluster, topic):
 
 
 @pytest.mark.slow
-def test_tiered_and_compacted_records_are_read_and_a_standby_is_read_only(topic):
+def test_tiered_records_are_read_and_a_standby_is_read_only(topic):
     with s3.Store() as store:
         settings = clusters.merged(clusters.UNHURRIED, clusters.SMALL_FILES, store.settings, {"retention_check_interval_ms": 500})
         with clusters.Cluster(1, settings=settings) as cluster, clusters.Cluster(1, settings=settings) as standby:
@@ -350,14 +434,27 @@ def test_tiered_and_compacted_records_are_read_and_a_standby_is_read_only(topic)
                 until(lambda: connection.local_log_start(topic, 0) > 7, "old records have left the disk", SECONDS)
             assert [one["offset"] for one in search(cluster, topic, "--key", 7)[0]] == [7]
 
-            create(cluster, "table", 1, "cleanup.policy=compact", "segment.ms=100", "min.cleanable.dirty.ratio=0.01")
-            run(cluster, "produce", "table", "-K", ":", stdin=b"first:kept\n" + b"".join(b"k:%d\n" % n for n in range(1000)))
-            until(lambda: values(cluster, "consume", "table", "--last", 2) == ["kept", "999"], "the topic is compacted", SECONDS)
-
-            until(lambda: standby.nodes[0].ctl("restore", "--all", "--follow", "--yes").returncode == 0, "the standby follows", SECONDS)
+            until(
+                lambda: standby.nodes[0].ctl("restore", "--all", "--follow", "--yes").returncode == 0,
+                "the standby follows",
+                SECONDS,
+            )
             until(lambda: standby.partitions(topic), "the standby has the topic")
             until(lambda: len(search(standby, topic, "--key", 1999)[0]) == 1, "the standby has the records", SECONDS)
             assert b"standby" in run(standby, "produce", topic, stdin=b"x\n", code=1).stderr
+
+
+@pytest.mark.slow
+def test_the_last_records_of_a_compacted_topic_are_counted_across_gaps(topic):
+    with clusters.Cluster(1, settings={"retention_check_interval_ms": 500}) as cluster:
+        create(cluster, topic, 1, "cleanup.policy=compact", "segment.ms=100", "min.cleanable.dirty.ratio=0.01")
+        run(cluster, "produce", topic, "-K", ":", stdin=b"first:kept\n" + b"".join(b"k:%d\n" % n for n in range(1000)))
+
+        def is_compacted():
+            run(cluster, "produce", topic, "--key", "later", stdin=b"closes the segment\n")
+            return values(cluster, "consume", topic, "--last", 2, "--until-offset", 1001) == ["kept", "999"]
+
+        until(is_compacted, "the last two records are 1,000 offsets apart", SECONDS, 0.5)
 
 
 class Older(Node):
@@ -386,10 +483,18 @@ def test_records_are_typed_read_and_searched_in_a_terminal(cluster, tmp_path):
     (tmp_path / "parcels.jsonl").write_text("".join(json.dumps(record | {"timestamp_ms": NOON}) + "\n" for record in given))
     known = literals(cluster, tmp_path)
     with prompt(cluster, tmp_path) as terminal:
-        shots = [terminal.run(f"chronikctl topic produce parcels --format json{more} < parcels.jsonl") for more in (" --dry-run", "")]
+        shots = [
+            terminal.run(f"chronikctl topic produce parcels --format json{more} < parcels.jsonl") for more in (" --dry-run", "")
+        ]
         consume = "chronikctl topic consume parcels"
-        keep("topic consume", [terminal.run(consume + more) for more in ("", " --last 1 --format hex", " --since 1h", " --raw")], known)
-        searches = [terminal.run(f"chronikctl topic search parcels {conditions}") for conditions in ("--key p-17", "--field city=Oslo")]
+        keep(
+            "topic consume",
+            [terminal.run(consume + more) for more in ("", " --last 1 --format hex", " --since 1h", " --raw")],
+            known,
+        )
+        searches = [
+            terminal.run(f"chronikctl topic search parcels {conditions}") for conditions in ("--key p-17", "--field city=Oslo")
+        ]
         keep("topic search", [re.sub(r"in \d+\.\d s", "in <age>", shot) for shot in searches], known)
         terminal.begin("chronikctl topic produce parcels -K :")
         terminal.answer("Ctrl-D ends the input.", "p-19:typed")
