@@ -160,7 +160,7 @@ def test_kafka_clients_see_live_values_and_their_throttles_change_none(live, top
 
 def test_scrubbing_can_be_switched_on(live, topic):
     checker.create(live, topic)
-    ctl(live, "config", "set", "scrub_interval_ms=1s")
+    ctl(live, "config", "set", "scrub_interval_ms=1s", "scrub_rate=1GiB")
     until(lambda: ctl(live, "partition", "describe", f"{topic}-0").get("scrubbed_at_ms"), "the partition is scrubbed", SECONDS)
 
 

@@ -10,6 +10,7 @@ import pytest
 import sessions
 import test_archive  # noqa: F401 - these declare their sessions
 import test_assess  # noqa: F401
+import test_client_list  # noqa: F401
 import test_demo  # noqa: F401
 import test_desired_state  # noqa: F401
 import test_live_settings  # noqa: F401

@@ -20,6 +20,7 @@ mod bundle;
 mod caller;
 mod changes;
 mod config;
+mod connections;
 mod forward;
 mod idempotency;
 mod keys;
@@ -119,6 +120,8 @@ pub trait AdminBackend:
     fn cancel_operation(&self, id: u64) -> Answer<OperationView>;
     /// This node's configuration in force, without secrets.
     fn config(&self) -> ConfigView;
+    /// The open connections of Kafka clients to this node.
+    fn connections(&self) -> Vec<std::sync::Arc<chronik_kafka::ConnectionStats>>;
     /// The last lines of this node's log, oldest first, without secrets.
     fn last_lines(&self) -> Vec<String>;
     /// What the files of this node's WAL hold.

@@ -17,7 +17,8 @@ use super::records::{self, RecordRequests};
 use super::route::Route;
 use super::v1::Dashboards;
 use super::{
-    AdminBackend, acls, audit, bundle, changes, config, keys, openapi, probes, quotas, status, users, v1,
+    AdminBackend, acls, audit, bundle, changes, config, connections, keys, openapi, probes, quotas, settings,
+    status, users, v1,
 };
 
 /// All routes.
@@ -28,8 +29,9 @@ pub(super) fn routes() -> Vec<Route> {
         changes::routes,
         v1::routes,
         records::routes,
+        connections::routes,
         config::routes,
-        super::settings::routes,
+        settings::routes,
         keys::routes,
         users::routes,
         quotas::routes,

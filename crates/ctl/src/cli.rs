@@ -18,6 +18,7 @@ use crate::backup::BackupCommand;
 use crate::bundle::DebugCommand;
 use crate::call::Call;
 use crate::cert::CertCommand;
+use crate::client::ClientCommand;
 use crate::complete::{self, CompletionsArgs};
 use crate::config::ConfigCommand;
 use crate::context::{ContextCommand, SELECTION_HELP};
@@ -83,6 +84,9 @@ pub enum Command {
     /// List, describe, reset and delete consumer groups
     #[command(subcommand)]
     Group(GroupCommand),
+    /// List the connections of Kafka clients
+    #[command(subcommand)]
+    Client(ClientCommand),
     /// List unfinished transactions, and abort one
     #[command(subcommand)]
     Transaction(TransactionCommand),
@@ -246,6 +250,7 @@ impl Command {
             Self::Topic(command) => command.run(call).await,
             Self::Partition(command) => command.run(call).await,
             Self::Group(command) => command.run(call).await,
+            Self::Client(command) => command.run(call).await,
             Self::Transaction(command) => command.run(call).await,
             Self::Raft(command) => command.run(call).await,
             Self::Recover(args) => args.run(call).await,

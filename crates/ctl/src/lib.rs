@@ -13,6 +13,7 @@ mod call;
 mod can_stop;
 mod cert;
 mod cli;
+mod client;
 mod complete;
 mod config;
 mod context;

@@ -102,6 +102,8 @@ group describe my/group
 group reset-offsets g --to-earliest --yes
 group reset-offsets g --to-latest --topic orders --dry-run
 group delete g --yes
+client list
+client list --node 2 --listener outside --host ::1 --principal alice --client-id a&b --software java --sort IDLE --limit 5
 transaction list --topic orders
 transaction abort ../a?b --yes --reason gone
 transaction abort t --dry-run

@@ -187,7 +187,11 @@ pub(crate) async fn serve<B: Backend, R: AsyncRead + Unpin, W: AsyncWrite + Unpi
                 gather(answer, &mut running, &mut outbox)
             }
             received = &mut receiving => {
-                deadline = Instant::now() + limits.idle_timeout;
+                let now = Instant::now();
+                deadline = now + limits.idle_timeout;
+                if let Ok(Some((received, _))) = &received {
+                    socket.stats.record(&received.incoming, now);
+                }
                 match received {
                     Ok(None) => Some(Closed::ByClient),
                     Err(closed) => Some(closed),

@@ -21,6 +21,7 @@ use super::{
     backend::Backend,
     budget::{Account, Budget},
     connection::{self, Closed, Reauthentication},
+    connection_stats::ConnectionStats,
     frame::FrameReader,
     log_rate_limiter::LogRateLimiter,
     login::{self, Authenticator, LoggedIn},
@@ -221,10 +222,10 @@ impl<B: Backend> Server<B> {
                 return self.log_limited(log);
             }
         }
-        let _open = self.traffic.opened();
+        let stats = self.traffic.open.insert(ConnectionStats::new(Arc::clone(&listener.name), peer));
         let accepted =
             UnauthenticatedClient { peer, account, certificate: None, shutdown: shutdown.child_token() };
-        let mut socket = Socket::new(stream);
+        let mut socket = Socket::new(stream, Arc::clone(&stats));
         let closed = match &listener.tls {
             None => {
                 let (reading, watched) = (socket.clone(), socket.clone());
@@ -302,7 +303,7 @@ impl<B: Backend> Server<B> {
         let mut reader = FrameReader::new(reading, max_request_bytes, frame_timeout, Arc::clone(&account));
         let mut login = None;
         if !listener.sasl.is_empty() {
-            login = Some(self.log_in(listener, &mut reader, writing, &shutdown, None).await?);
+            login = Some(self.log_in(listener, &mut reader, writing, socket, &shutdown, None).await?);
         }
         let user = match (&login, certificate) {
             (Some(login), _) => login.user.clone(),
@@ -315,6 +316,7 @@ impl<B: Backend> Server<B> {
         let (node, name) = (Arc::clone(&self.node), Arc::clone(&listener.name));
         let throttle = Throttle::new(Arc::clone(&self.meters), Arc::clone(&self.traffic));
         let session = Arc::new(Session::new(node, name, &user, peer, account, shutdown, throttle));
+        socket.stats.set_principal(&session.identity.principal);
         loop {
             let until = login.as_ref().and_then(|login| login.until);
             let serving =
@@ -330,7 +332,8 @@ impl<B: Backend> Server<B> {
             })?;
             reader = back;
             let again = login.map(|login| (handshake, login));
-            login = Some(self.log_in(listener, &mut reader, writing, &session.shutdown, again).await?);
+            login =
+                Some(self.log_in(listener, &mut reader, writing, socket, &session.shutdown, again).await?);
         }
     }
 
@@ -340,6 +343,7 @@ impl<B: Backend> Server<B> {
         listener: &Listener,
         reader: &mut FrameReader<R>,
         writing: &mut W,
+        socket: &Socket,
         shutdown: &CancellationToken,
         again: Option<(Incoming, LoggedIn)>,
     ) -> Result<LoggedIn, Closed> {
@@ -348,6 +352,7 @@ impl<B: Backend> Server<B> {
             mechanisms: &listener.sasl,
             hashing: &self.hashing,
             lifetime: self.limits.max_reauth,
+            stats: &socket.stats,
         };
         // A client that logs in again may be busy with records that it has fetched, and is served nothing
         // else meanwhile.

@@ -34,6 +34,7 @@ use super::{
     api,
     backend::Users,
     connection::Closed,
+    connection_stats::ConnectionStats,
     frame::FrameReader,
     request::{Envelope, Incoming, Request},
     response::Response,
@@ -87,6 +88,8 @@ pub(crate) struct Authenticator<'a, U> {
     pub(crate) hashing: &'a Arc<Semaphore>,
     /// How long a SASL session lasts; `None`: as long as the connection.
     pub(crate) lifetime: Option<Duration>,
+    /// Counts the requests of the connection.
+    pub(crate) stats: &'a ConnectionStats,
 }
 
 /// A client that has logged in.
@@ -108,7 +111,7 @@ pub(crate) async fn log_in<U: Users, R: AsyncRead + Unpin, W: AsyncWrite + Unpin
 ) -> Result<LoggedIn, Closed> {
     let (handshake, before) = match again {
         Some((handshake, before)) => (served(handshake)?, Some(before)),
-        None => (after_versions(reader, writer).await?, None),
+        None => (after_versions(reader, writer, authenticator.stats).await?, None),
     };
     let mechanisms =
         before.as_ref().map_or(authenticator.mechanisms, |before| slice::from_ref(&before.mechanism));
@@ -119,6 +122,7 @@ pub(crate) async fn log_in<U: Users, R: AsyncRead + Unpin, W: AsyncWrite + Unpin
     let mut exchange = Exchange::begin(mechanism);
     loop {
         let frame = next_frame(reader).await?;
+        authenticator.stats.count_request(Instant::now());
         let (message, envelope) = if is_bare {
             (frame, None)
         } else {
@@ -157,9 +161,11 @@ pub(crate) async fn log_in<U: Users, R: AsyncRead + Unpin, W: AsyncWrite + Unpin
 async fn after_versions<R: AsyncRead + Unpin, W: AsyncWrite + Unpin>(
     reader: &mut FrameReader<R>,
     writer: &mut W,
+    stats: &ConnectionStats,
 ) -> Result<Request, Closed> {
     loop {
         let incoming = Incoming::parse(next_frame(reader).await?)?;
+        stats.record(&incoming, Instant::now());
         match api::versions(&incoming)? {
             Some(answer) => write(writer, answer).await?,
             None => return served(incoming),

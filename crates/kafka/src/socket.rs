@@ -15,20 +15,25 @@ use tokio::{
     net::TcpStream,
 };
 
+use super::connection_stats::ConnectionStats;
+
 /// A connected socket. At most one clone reads, one writes, and one waits for the client to hang up. The
 /// socket closes when the last clone is dropped.
 #[derive(Debug, Clone)]
-pub(crate) struct Socket(Arc<TcpStream>);
+pub(crate) struct Socket {
+    stream: Arc<TcpStream>,
+    pub(crate) stats: Arc<ConnectionStats>,
+}
 
 impl Socket {
-    pub(crate) fn new(stream: TcpStream) -> Self {
-        Self(Arc::new(stream))
+    pub(crate) fn new(stream: TcpStream, stats: Arc<ConnectionStats>) -> Self {
+        Self { stream: Arc::new(stream), stats }
     }
 
     /// Waits until the client closes its side, even if there are bytes that have not been read.
     pub(crate) async fn hung_up(&self) -> io::Result<()> {
         // The socket is not registered for priority data, so only the end of the stream makes this ready.
-        self.0.ready(Interest::PRIORITY).await.map(drop)
+        self.stream.ready(Interest::PRIORITY).await.map(drop)
     }
 }
 
@@ -39,10 +44,10 @@ impl AsyncRead for Socket {
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
         loop {
-            ready!(self.0.poll_read_ready(context))?;
-            match self.0.try_read_buf(buffer) {
+            ready!(self.stream.poll_read_ready(context))?;
+            match self.stream.try_read_buf(buffer) {
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}
-                read => return Poll::Ready(read.map(drop)),
+                read => return Poll::Ready(read.map(|bytes| self.stats.count_received(bytes))),
             }
         }
     }
@@ -59,10 +64,10 @@ impl AsyncWrite for Socket {
         slices: &[IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
         loop {
-            ready!(self.0.poll_write_ready(context))?;
-            match self.0.try_write_vectored(slices) {
+            ready!(self.stream.poll_write_ready(context))?;
+            match self.stream.try_write_vectored(slices) {
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}
-                written => return Poll::Ready(written),
+                written => return Poll::Ready(written.inspect(|bytes| self.stats.count_sent(*bytes))),
             }
         }
     }
@@ -76,6 +81,6 @@ impl AsyncWrite for Socket {
     }
 
     fn poll_shutdown(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Poll::Ready(socket2::SockRef::from(&*self.0).shutdown(std::net::Shutdown::Write))
+        Poll::Ready(socket2::SockRef::from(&*self.stream).shutdown(std::net::Shutdown::Write))
     }
 }

@@ -10,6 +10,7 @@ use chronik_util::{Latency, LatencyHistogram};
 use kafka_protocol::messages::ApiKey;
 use tokio::time::Instant;
 
+use super::connection_stats::{ConnectionStats, ConnectionTable};
 use super::response::Response;
 use super::unsupported::{UnsupportedCount, UnsupportedRequests};
 use super::versions::SERVED;
@@ -23,7 +24,7 @@ static PLACES: LazyLock<Vec<Option<usize>>> = LazyLock::new(|| {
 /// The counters of one node.
 #[derive(Debug)]
 pub struct Traffic {
-    open: AtomicU64,
+    pub(crate) open: ConnectionTable,
     received: AtomicU64,
     sent: AtomicU64,
     /// The part of `sent` that is record batches for consumers.
@@ -37,7 +38,7 @@ pub struct Traffic {
 impl Default for Traffic {
     fn default() -> Self {
         Self {
-            open: AtomicU64::new(0),
+            open: ConnectionTable::default(),
             received: AtomicU64::new(0),
             sent: AtomicU64::new(0),
             records: AtomicU64::new(0),
@@ -67,15 +68,6 @@ pub struct TrafficReport {
     pub unsupported: Vec<UnsupportedCount>,
 }
 
-/// A connection that is open until this is dropped.
-pub(super) struct Open(Arc<Traffic>);
-
-impl Drop for Open {
-    fn drop(&mut self) {
-        self.0.open.fetch_sub(1, Relaxed);
-    }
-}
-
 /// A request that has arrived and has no response yet.
 pub(super) struct InFlightRequest {
     traffic: Arc<Traffic>,
@@ -100,9 +92,9 @@ impl InFlightRequest {
 }
 
 impl Traffic {
-    pub(super) fn opened(self: &Arc<Self>) -> Open {
-        self.open.fetch_add(1, Relaxed);
-        Open(Arc::clone(self))
+    /// The open connections, in no order.
+    pub fn connections(&self) -> Vec<Arc<ConnectionStats>> {
+        self.open.all()
     }
 
     /// Counts a request of this many bytes that has just arrived.
@@ -144,7 +136,7 @@ impl Traffic {
             .zip(&self.requests)
             .map(|(served, taken)| (format!("{:?}", served.api), taken.snapshot()));
         TrafficReport {
-            connections: self.open.load(Relaxed),
+            connections: self.open.len() as u64,
             received_bytes: self.received.load(Relaxed),
             sent_bytes: self.sent.load(Relaxed),
             records_bytes: self.records_bytes(),

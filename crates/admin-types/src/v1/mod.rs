@@ -9,6 +9,7 @@
 mod access;
 mod acl;
 mod backup;
+mod connection;
 mod consumer;
 mod debug;
 mod effect;
@@ -38,6 +39,7 @@ pub use backup::{
     ArchivedCluster, ArchivedClusters, BackupStatus, Following, NodeBackup, PromoteRequest, Promoted,
     RestoreAnswer, RestoreProgress, RestoreRequest, RestoredTopic, VerifiedLog,
 };
+pub use connection::{ClientConnection, ClientConnections};
 pub use consumer::{
     DeleteGroupRequest, ExpiringRecords, GroupAnswer, GroupDetail, GroupMember, GroupPartition, GroupSummary,
     Groups, OffsetChange, ResetOffsetsAnswer, ResetOffsetsRequest, ResetTo,

@@ -155,6 +155,10 @@ impl AdminBackend for FakeNode {
         ConfigView { node_id: self.node_id(), entries: vec![] }
     }
 
+    fn connections(&self) -> Vec<Arc<chronik_kafka::ConnectionStats>> {
+        vec![Arc::new(chronik_kafka::ConnectionStats::new("default".into(), ([10, 0, 0, 1], 40_000).into()))]
+    }
+
     fn last_lines(&self) -> Vec<String> {
         vec!["INFO serving".into()]
     }

@@ -235,6 +235,10 @@ impl AdminBackend for Node {
         self.context.live_config.get().view()
     }
 
+    fn connections(&self) -> Vec<Arc<chronik_kafka::ConnectionStats>> {
+        self.ports.traffic.connections()
+    }
+
     fn last_lines(&self) -> Vec<String> {
         self.last_lines.all()
     }

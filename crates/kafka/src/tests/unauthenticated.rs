@@ -52,6 +52,7 @@ impl Authenticator {
             mechanisms: &Mechanism::ALL,
             hashing: &self.hashing,
             lifetime: None,
+            stats: &crate::ConnectionStats::new("test".into(), (Ipv4Addr::LOCALHOST, 1).into()),
         };
         let log_in = log_in(&mut reader, &mut writing, &authenticator, None);
         matches!(timeout(login::TIME, log_in).await, Ok(Ok(_)))

@@ -7,6 +7,7 @@
 //! It must never apply a change twice. A read may be retried on the next node for any reason; a change only
 //! under the rules of [`AdminClient::change`].
 
+mod connections;
 mod error;
 mod exchange;
 mod records;

@@ -378,7 +378,7 @@ fn named(collection: &str, name: &str, action: &str) -> String {
     }
 }
 
-fn with_query(path: &str, query: &Query<'_>) -> String {
+pub(super) fn with_query(path: &str, query: &Query<'_>) -> String {
     let pairs: Vec<_> = query.iter().map(|(name, value)| format!("{name}={}", escaped(value))).collect();
     let joint = if path.contains('?') { '&' } else { '?' };
     if pairs.is_empty() { path.to_owned() } else { format!("{path}{joint}{}", pairs.join("&")) }

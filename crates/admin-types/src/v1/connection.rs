@@ -1,0 +1,55 @@
+//! The open connections of Kafka clients.
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+/// `GET /admin/v1/connections`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct ClientConnections {
+    /// The first connections in the requested order.
+    pub connections: Vec<ClientConnection>,
+    /// How many connections match, including those beyond the limit.
+    pub total: u64,
+    /// Nodes that did not respond, or whose version cannot list connections. Their connections are missing.
+    pub missing_nodes: Vec<i32>,
+}
+
+/// An open connection. The client chooses its id and the software's name and version; long ones are cut.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct ClientConnection {
+    /// The node that it is connected to.
+    pub node_id: i32,
+    /// The name of the listener.
+    pub listener: String,
+    /// The client's IP address and port.
+    pub address: String,
+    /// Such as `User:alice`; absent until the client has authenticated.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub principal: Option<String>,
+    /// The first `client.id` that it sent.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub client_id: Option<String>,
+    /// The client library, from `ApiVersions` version 3 or later.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub software_name: Option<String>,
+    /// The version of that library.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub software_version: Option<String>,
+    /// How long it has been open, in milliseconds.
+    pub age_ms: u64,
+    /// The time since its last request arrived, in milliseconds.
+    pub idle_ms: u64,
+    /// Requests since it was opened.
+    pub requests: u64,
+    /// Bytes from the client since it was opened, including those of TLS.
+    pub bytes_in: u64,
+    /// Bytes to the client since it was opened, including those of TLS.
+    pub bytes_out: u64,
+}
+
+impl ClientConnection {
+    /// Returns the software's name and version, separated by a blank.
+    pub fn software(&self) -> Option<String> {
+        Some(format!("{} {}", self.software_name.as_ref()?, self.software_version.as_ref()?))
+    }
+}

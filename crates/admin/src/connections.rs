@@ -1,0 +1,159 @@
+//! Lists the open connections of Kafka clients on all nodes. Each node filters, sorts and limits its own, and the
+//! node that got the request merges the results.
+
+use std::cmp::Ordering;
+use std::net::IpAddr;
+
+use axum::Json;
+use axum::extract::rejection::QueryRejection;
+use axum::extract::{Query, State};
+use axum::http::{Method, StatusCode, Uri};
+use chronik_admin_types::Problem;
+use chronik_admin_types::v1::{ClientConnection, ClientConnections};
+use chronik_kafka::ConnectionStats;
+use serde::Deserialize;
+
+use super::api_error::ApiError;
+use super::forward::{Call, gather};
+use super::route::{Backend, LIMIT, Route};
+
+const DEFAULT_LIMIT: usize = 1000;
+const MAX_LIMIT: usize = 10_000;
+const PARAMETERS: &[(&str, &str)] = &[
+    ("node", "only connections to this node"),
+    ("listener", "only connections to the listener of this name"),
+    ("host", "only connections from this IP address"),
+    ("principal", "a substring of the principal"),
+    ("client_id", "a substring of the client id"),
+    ("software", "a substring of the software's name and version, separated by a blank"),
+    ("sort", "traffic (default), in, out, requests, age or idle, descending; client or node, ascending"),
+    LIMIT,
+];
+
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Filter {
+    node: Option<i32>,
+    listener: Option<String>,
+    host: Option<IpAddr>,
+    principal: Option<String>,
+    client_id: Option<String>,
+    software: Option<String>,
+    #[serde(default)]
+    sort: SortKey,
+    limit: Option<usize>,
+}
+
+#[derive(Debug, Clone, Copy, Default, Deserialize)]
+#[serde(rename_all = "lowercase")]
+enum SortKey {
+    #[default]
+    Traffic,
+    In,
+    Out,
+    Requests,
+    Age,
+    Idle,
+    Client,
+    Node,
+}
+
+impl SortKey {
+    fn compare(self, a: &ClientConnection, b: &ClientConnection) -> Ordering {
+        let descending = |key: fn(&ClientConnection) -> u64| key(b).cmp(&key(a));
+        let order = match self {
+            Self::Traffic => descending(|c| c.bytes_in.saturating_add(c.bytes_out)),
+            Self::In => descending(|c| c.bytes_in),
+            Self::Out => descending(|c| c.bytes_out),
+            Self::Requests => descending(|c| c.requests),
+            Self::Age => descending(|c| c.age_ms),
+            Self::Idle => descending(|c| c.idle_ms),
+            Self::Client => a.client_id.cmp(&b.client_id),
+            Self::Node => Ordering::Equal,
+        };
+        order.then_with(|| (a.node_id, &a.address).cmp(&(b.node_id, &b.address)))
+    }
+}
+
+impl Filter {
+    fn includes(&self, node: i32) -> bool {
+        self.node.is_none_or(|wanted| wanted == node)
+    }
+
+    /// Returns the description of a connection, if it matches.
+    fn select(&self, node_id: i32, stats: &ConnectionStats) -> Option<ClientConnection> {
+        let contains = |text: Option<&str>, part: Option<&str>| {
+            part.is_none_or(|part| text.is_some_and(|text| text.contains(part)))
+        };
+        let is_match = self.includes(node_id)
+            && self.listener.as_ref().is_none_or(|name| name.eq_ignore_ascii_case(stats.listener()))
+            && self.host.is_none_or(|host| host.to_canonical() == stats.peer().ip())
+            && contains(stats.principal(), self.principal.as_deref())
+            && contains(stats.client_id(), self.client_id.as_deref());
+        let connection = is_match.then(|| describe(node_id, stats))?;
+        contains(connection.software().as_deref(), self.software.as_deref()).then_some(connection)
+    }
+}
+
+fn describe(node_id: i32, stats: &ConnectionStats) -> ClientConnection {
+    let (name, version) = stats.software().unzip();
+    ClientConnection {
+        node_id,
+        listener: stats.listener().to_owned(),
+        address: stats.peer().to_string(),
+        principal: stats.principal().map(str::to_owned),
+        client_id: stats.client_id().map(str::to_owned),
+        software_name: name.map(str::to_owned),
+        software_version: version.map(str::to_owned),
+        idle_ms: stats.idle().as_millis() as u64,
+        age_ms: stats.age().as_millis() as u64,
+        requests: stats.requests(),
+        bytes_in: stats.received_bytes(),
+        bytes_out: stats.sent_bytes(),
+    }
+}
+
+pub(super) fn routes() -> Vec<Route> {
+    vec![
+        Route::json::<ClientConnections>("nodes", "get", "/admin/v1/connections")
+            .summary("List the open connections of Kafka clients on all nodes.")
+            .query(PARAMETERS)
+            .handler(list_connections),
+    ]
+}
+
+async fn list_connections(
+    State(backend): Backend,
+    filter: Result<Query<Filter>, QueryRejection>,
+    method: Method,
+    uri: Uri,
+) -> Result<Json<ClientConnections>, ApiError> {
+    let Query(filter) = filter.map_err(|rejection| {
+        let names: Vec<_> = PARAMETERS.iter().map(|(name, _)| *name).collect();
+        let hint = format!("the parameters are {}", names.join(", "));
+        ApiError::invalid_request(rejection.status(), rejection.body_text(), hint)
+    })?;
+    let limit = filter.limit.unwrap_or(DEFAULT_LIMIT);
+    if !(1..=MAX_LIMIT).contains(&limit) {
+        let hint = format!("use a limit from 1 to {MAX_LIMIT}");
+        return Err(ApiError::invalid_request(StatusCode::BAD_REQUEST, "the limit is out of range", hint));
+    }
+    if let Some(id) = filter.node.filter(|id| backend.members_alive().iter().all(|(member, _)| member != id))
+    {
+        let detail = format!("no member of the cluster has the id {id}");
+        return Err(Problem::new(404, "unknown_node", "Not Found", detail, "see chronikctl node list").into());
+    }
+    let mut gathered = gather::<ClientConnections>(&*backend, Call::new(&method, &uri)).await;
+    let me = backend.node_id();
+    let mut connections: Vec<_> =
+        backend.connections().iter().filter_map(|stats| filter.select(me, stats)).collect();
+    let mut total = connections.len() as u64;
+    for (_, of_node) in gathered.answers {
+        total = total.saturating_add(of_node.total);
+        connections.extend(of_node.connections);
+    }
+    connections.sort_by(|a, b| filter.sort.compare(a, b));
+    connections.truncate(limit);
+    gathered.missing.retain(|node| filter.includes(*node));
+    Ok(Json(ClientConnections { connections, total, missing_nodes: gathered.missing }))
+}

@@ -1,0 +1,196 @@
+//! Describes each open connection for operators: who the client is, and how much it sends and receives.
+//!
+//! Only a connection's own task writes its counters, with relaxed atomic operations. Texts are copied once. The
+//! table of all connections is locked only to open, close and list them.
+//!
+//! Must never: keep more than a bounded prefix of a text that a client has chosen.
+
+use std::{
+    collections::HashMap,
+    net::SocketAddr,
+    ops::Deref,
+    sync::{
+        Arc, OnceLock,
+        atomic::{AtomicU64, Ordering::Relaxed},
+    },
+    time::Duration,
+};
+
+use kafka_protocol::messages::{ApiKey, ApiVersionsRequest};
+use parking_lot::Mutex;
+use tokio::time::Instant;
+
+use super::request::Incoming;
+
+/// The longest part of a client id or a principal that is kept, in bytes.
+const MAX_NAME: usize = 250;
+/// The longest part of a software's name or version that is kept, in bytes.
+const MAX_SOFTWARE: usize = 64;
+
+/// What is known of one connection.
+#[derive(Debug)]
+pub struct ConnectionStats {
+    listener: Arc<str>,
+    peer: SocketAddr,
+    opened: Instant,
+    principal: OnceLock<String>,
+    client_id: OnceLock<String>,
+    software: OnceLock<(String, String)>,
+    /// When the last request arrived, in milliseconds after `opened`.
+    last_request_ms: AtomicU64,
+    requests: AtomicU64,
+    received: AtomicU64,
+    sent: AtomicU64,
+}
+
+impl ConnectionStats {
+    /// Describes a connection that has just been accepted.
+    pub fn new(listener: Arc<str>, peer: SocketAddr) -> Self {
+        Self {
+            listener,
+            peer: SocketAddr::new(peer.ip().to_canonical(), peer.port()),
+            opened: Instant::now(),
+            principal: OnceLock::new(),
+            client_id: OnceLock::new(),
+            software: OnceLock::new(),
+            last_request_ms: AtomicU64::new(0),
+            requests: AtomicU64::new(0),
+            received: AtomicU64::new(0),
+            sent: AtomicU64::new(0),
+        }
+    }
+
+    /// The name of the listener.
+    pub fn listener(&self) -> &str {
+        &self.listener
+    }
+
+    /// The client's address.
+    pub fn peer(&self) -> SocketAddr {
+        self.peer
+    }
+
+    /// The client's principal; `None` until it has authenticated.
+    pub fn principal(&self) -> Option<&str> {
+        self.principal.get().map(String::as_str)
+    }
+
+    /// The first client id that was not empty.
+    pub fn client_id(&self) -> Option<&str> {
+        self.client_id.get().map(String::as_str)
+    }
+
+    /// The name and version of the client's software (KIP-511), if it has sent them.
+    pub fn software(&self) -> Option<(&str, &str)> {
+        self.software.get().map(|(name, version)| (name.as_str(), version.as_str()))
+    }
+
+    /// How long the connection has been open.
+    pub fn age(&self) -> Duration {
+        self.opened.elapsed()
+    }
+
+    /// The time since the last request arrived, or else since the connection was opened.
+    pub fn idle(&self) -> Duration {
+        self.age().saturating_sub(Duration::from_millis(self.last_request_ms.load(Relaxed)))
+    }
+
+    /// The number of requests.
+    pub fn requests(&self) -> u64 {
+        self.requests.load(Relaxed)
+    }
+
+    /// The bytes that were read from the socket, including those of TLS.
+    pub fn received_bytes(&self) -> u64 {
+        self.received.load(Relaxed)
+    }
+
+    /// The bytes that were written to the socket, including those of TLS.
+    pub fn sent_bytes(&self) -> u64 {
+        self.sent.load(Relaxed)
+    }
+
+    pub(crate) fn count_received(&self, bytes: usize) {
+        self.received.fetch_add(bytes as u64, Relaxed);
+    }
+
+    pub(crate) fn count_sent(&self, bytes: usize) {
+        self.sent.fetch_add(bytes as u64, Relaxed);
+    }
+
+    pub(crate) fn count_request(&self, now: Instant) {
+        self.requests.fetch_add(1, Relaxed);
+        self.last_request_ms.store(now.saturating_duration_since(self.opened).as_millis() as u64, Relaxed);
+    }
+
+    pub(crate) fn set_principal(&self, principal: &str) {
+        self.principal.get_or_init(|| prefix(principal, MAX_NAME));
+    }
+
+    /// Counts a request, and notes what it says about the client if that is not known yet.
+    pub(crate) fn record(&self, incoming: &Incoming, now: Instant) {
+        self.count_request(now);
+        let Incoming::Request(request) = incoming else { return };
+        if let Some(id) = request.client_id.as_deref().filter(|id| !id.is_empty()) {
+            self.client_id.get_or_init(|| prefix(id, MAX_NAME));
+        }
+        // A large request must not be decoded on the connection's thread.
+        if incoming.api() == ApiKey::ApiVersions
+            && request.envelope.version >= 3
+            && !incoming.is_large()
+            && self.software.get().is_none()
+            && let Ok(versions) = request.decode::<ApiVersionsRequest>()
+        {
+            let (name, version) = (&versions.client_software_name, &versions.client_software_version);
+            self.software.get_or_init(|| (prefix(name, MAX_SOFTWARE), prefix(version, MAX_SOFTWARE)));
+        }
+    }
+}
+
+fn prefix(text: &str, bytes: usize) -> String {
+    text.split_at(text.floor_char_boundary(bytes)).0.to_owned()
+}
+
+/// The open connections of a node.
+#[derive(Debug, Default)]
+pub(crate) struct ConnectionTable {
+    next_id: AtomicU64,
+    open: Mutex<HashMap<u64, Arc<ConnectionStats>>>,
+}
+
+impl ConnectionTable {
+    pub(crate) fn insert(&self, stats: ConnectionStats) -> TableEntry<'_> {
+        let (id, stats) = (self.next_id.fetch_add(1, Relaxed), Arc::new(stats));
+        self.open.lock().insert(id, Arc::clone(&stats));
+        TableEntry { table: self, id, stats }
+    }
+
+    pub(crate) fn len(&self) -> usize {
+        self.open.lock().len()
+    }
+
+    pub(crate) fn all(&self) -> Vec<Arc<ConnectionStats>> {
+        self.open.lock().values().cloned().collect()
+    }
+}
+
+/// A connection that is in the table until this is dropped.
+pub(crate) struct TableEntry<'t> {
+    table: &'t ConnectionTable,
+    id: u64,
+    stats: Arc<ConnectionStats>,
+}
+
+impl Deref for TableEntry<'_> {
+    type Target = Arc<ConnectionStats>;
+
+    fn deref(&self) -> &Self::Target {
+        &self.stats
+    }
+}
+
+impl Drop for TableEntry<'_> {
+    fn drop(&mut self) {
+        self.table.open.lock().remove(&self.id);
+    }
+}
