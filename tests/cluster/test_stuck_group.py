@@ -68,6 +68,8 @@ def test_only_the_group_whose_offset_does_not_advance_is_stuck(fresh_cluster):
         explanation = f"Stuck on orders-1: committed offset {POISON_OFFSET} has not advanced for 1 min"
         terminal.wait(explanation, "assigned to billing-app")
         until(lambda: "keeping up" in row(terminal.screen(), "shipping"), terminal.screen)
+        terminal.press("r")
+        terminal.wait("records of orders-1", f"offset {POISON_OFFSET}  time", "Group billing is stuck at this record")
 
         for words in (["group", "billing"], ["billing"]):
             assert explanation in node.ctl("why", *words).stdout

@@ -40,9 +40,9 @@ def test_every_view_is_a_key_away(cluster, topic, columns, lines):
             terminal.press(str(number))
             terminal.wait(f"[{number} {view if columns > 80 else ABBREVIATED.get(view, view)}]", says)
         terminal.press("?")
-        terminal.wait("keys", "this help")
+        terminal.wait("keys", "next panel of the overview")
         terminal.press("Escape")
-        until(lambda: "this help" not in terminal.screen(), "the help is gone")  # Escape with a key at once is Alt and that key
+        until(lambda: "next panel of the overview" not in terminal.screen(), "the help is gone")  # Escape with a key at once is Alt and that key
         terminal.press("q")
         assert terminal.status() == 0
 

@@ -31,6 +31,8 @@ pub enum Cmd {
     Panel,
     /// Copy the command of the selection.
     Copy,
+    /// Show the record of the selection.
+    Record,
     /// Show the keys.
     Help,
     /// Type a filter.
@@ -114,6 +116,15 @@ const LOOK: &Help = &[
     ("s S", "sort by next column, reverse"),
     ("!", "faults only"),
     ("y", "copy the command"),
+    ("r", "show a record of the topic, partition or group"),
+];
+
+/// The keys of the records view.
+const RECORD: &Help = &[
+    ("h l", "previous, next record"),
+    ("0 $", "oldest, newest record"),
+    ("Tab", "record of the next partition"),
+    ("b", "record as hexadecimal bytes"),
 ];
 
 /// The keys that move in the last hour.
@@ -150,10 +161,10 @@ const LEAVE: &Help = &[("?", "this help"), ("q", "quit")];
 
 /// Returns the keys that work in a scene, and what each of them does.
 pub fn help(scene: Scene) -> impl Iterator<Item = &'static (&'static str, &'static str)> {
-    let others: [&Help; 3] = match scene {
-        Scene::Cluster => [TRAVEL, &[], CHANGE],
-        Scene::Recording => [STEER, &[], &[]],
-        Scene::Demo => [TRAVEL, STRIKE, CHANGE],
+    let others: [&Help; 4] = match scene {
+        Scene::Cluster => [TRAVEL, &[], CHANGE, RECORD],
+        Scene::Recording => [STEER, &[], &[], &[]],
+        Scene::Demo => [TRAVEL, STRIKE, CHANGE, RECORD],
     };
     LOOK.iter().chain(others.into_iter().flatten()).chain(LEAVE)
 }
@@ -167,6 +178,7 @@ pub fn manual() -> String {
     let always: Vec<_> = LOOK.iter().chain(LEAVE).copied().collect();
     [
         section("Keys", &always),
+        section("Keys for records", RECORD),
         section("Keys for history", TRAVEL),
         section("Keys with --rw", CHANGE),
         section("Keys with --replay", STEER),
@@ -194,6 +206,7 @@ pub fn of(key: Key, after_g: bool) -> Option<Cmd> {
         Key::Left | Key::Char('h') => Cmd::Across(-1),
         Key::Char('w') => Cmd::Panel,
         Key::Char('y') => Cmd::Copy,
+        Key::Char('r') => Cmd::Record,
         Key::Char('?') => Cmd::Help,
         Key::Char('/') => Cmd::Filter,
         Key::Char(':') => Cmd::Palette,

@@ -4,6 +4,7 @@ use chronik_common::admin::v1;
 use serde::{Deserialize, Serialize};
 
 use crate::act::Act;
+use crate::records::Found;
 
 /// Something that happened.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -35,6 +36,10 @@ pub enum Event {
     Done(Result<String, String>),
     /// The result of a query about the selection.
     Answered(Answer),
+    /// The response to the request for a record with this number. It cannot be serialised, so that no record is ever
+    /// written to a recording.
+    #[serde(skip)]
+    Record(u64, Box<Result<Found, String>>),
 }
 
 /// A query for data that is not in the stream. It is sent while that data is shown.

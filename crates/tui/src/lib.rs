@@ -18,6 +18,7 @@ pub mod draw;
 pub mod event;
 mod panels;
 pub mod plain;
+pub mod records;
 pub mod screen;
 pub mod shell;
 pub mod state;

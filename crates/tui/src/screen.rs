@@ -13,7 +13,7 @@ use crate::draw::table::{Table, row_at};
 use crate::draw::theme::{ACCENT, CHOSEN, INK, Theme};
 use crate::draw::{overlay, text};
 use crate::panels::charts::Chart;
-use crate::panels::{Look, behind, busiest, changed, charts, foot, head, map, nodes, todo};
+use crate::panels::{Look, behind, busiest, changed, charts, foot, head, map, nodes, record, todo};
 use crate::state::{Mode, State};
 use crate::views::{Panel, View};
 
@@ -58,10 +58,12 @@ pub fn draw(state: &State, theme: Theme, frame: &mut Frame<'_>) {
         let style = if y + 1 == body.y { ACCENT } else { INK };
         text::write(buffer, area.x + 2, y, area.width - 2, line, style);
     }
-    // Before the first snapshot there is nothing to show.
-    let places = if look.data.model.cluster.is_some() { places(look, body) } else { Vec::new() };
-    for (place, rect) in places {
-        draw_place(look, place, buffer, rect);
+    if let Some(pane) = state.record() {
+        record::draw(pane, state.now_ms, buffer, body);
+    } else if look.data.model.cluster.is_some() {
+        for (place, rect) in places(look, body) {
+            draw_place(look, place, buffer, rect);
+        }
     }
     if state.stale() {
         // What is shown may no longer be true.
@@ -132,6 +134,9 @@ pub(crate) fn hit(state: &State, (x, y): (u16, u16)) -> Option<Hit> {
     if y == 0 {
         return head::tab_at(state, state.size.0, x).map(Hit::View);
     }
+    if state.record().is_some() {
+        return None;
+    }
     let look = Look::of(state);
     let places = places(look, body(state, Rect::new(0, 0, state.size.0, state.size.1)));
     let (place, area) = places.into_iter().find(|(_, area)| area.contains((x, y).into()))?;
@@ -164,6 +169,13 @@ pub(crate) fn page(state: &State) -> u16 {
     let places = places(Look::of(state), body(state, area));
     let place = places.into_iter().find(|(place, _)| has_focus(place));
     place.map_or(1, |(_, rect)| rect.height.saturating_sub(2).max(1))
+}
+
+/// Returns how many columns and rows the text of a record has.
+pub(crate) fn record_size(state: &State) -> (usize, usize) {
+    let body = body(state, Rect::new(0, 0, state.size.0.max(SMALLEST.0), state.size.1));
+    let rows = state.record().map_or(body, |pane| record::rows_area(pane, body));
+    (usize::from(rows.width) - 2, rows.height.into())
 }
 
 /// Whether the details of a table stand below it, and not in its place.

@@ -110,7 +110,7 @@ fn replicas(data: Data<'_>, view: &PartitionView, buffer: &mut Buffer, area: Rec
 fn role(data: Data<'_>, view: &PartitionView, id: i32) -> (&'static str, Style) {
     let is_up = data.nodes().iter().any(|node| node.node_id == id && node.alive);
     match () {
-        () if view.leader == Some(id) => ("leads", GOOD),
+        () if view.leader == Some(id) => ("leader", GOOD),
         () if !is_up => ("DOWN", BAD_CHIP),
         () if view.isr.contains(&id) => ("in sync", INK),
         () => ("! lagging", WARNING),

@@ -133,6 +133,17 @@ fn mode(state: &State) -> Line<'static> {
 }
 
 fn others(state: &State) -> Vec<(&'static str, &'static str)> {
+    if state.record().is_some() {
+        return vec![
+            ("Esc", "back"),
+            ("h l", "prev/next"),
+            ("j k", "scroll"),
+            ("b", "hex"),
+            ("y", "copy"),
+            ("Tab", "partition"),
+            ("0 $", "oldest/newest"),
+        ];
+    }
     if let Some(plays) = state.past() {
         let space = if plays { "pause" } else { "play" };
         return vec![(", .", "changes"), ("$", "now"), ("[ ]", "10 s"), ("Space", space), ("0", "oldest")];
@@ -148,6 +159,9 @@ fn others(state: &State) -> Vec<(&'static str, &'static str)> {
             View::Operations => &[("c", "cancel")][..],
             _ => &[],
         });
+    }
+    if state.scene() != Scene::Recording && state.selected_record().is_some() {
+        keys.push(("r", "record"));
     }
     if state.view == View::Overview {
         keys.extend([("Enter", "open"), ("w", "next panel")]);

@@ -8,6 +8,7 @@ pub mod foot;
 pub mod head;
 pub mod map;
 pub mod nodes;
+pub mod record;
 pub mod replica_grid;
 mod signs;
 pub mod todo;

@@ -2,6 +2,7 @@
 
 mod network;
 mod record;
+mod records;
 mod replay;
 mod stage;
 mod terminal;
@@ -105,7 +106,7 @@ pub async fn run(options: TopOptions, client: AdminClient) -> Result<u8, TopErro
     }
     state.context.clone_from(&options.context);
     let tasks = network::start(&client, &sender);
-    let ended = interactive(&options, state, Some(Arc::new(client)), None, sender, receiver).await;
+    let ended = interactive(&options, state, Some(client), None, sender, receiver).await;
     for task in tasks {
         task.abort();
     }
@@ -115,11 +116,13 @@ pub async fn run(options: TopOptions, client: AdminClient) -> Result<u8, TopErro
 async fn interactive(
     options: &TopOptions,
     mut state: State,
-    acts: Option<Arc<dyn Acts>>,
+    client: Option<AdminClient>,
     stage: Option<Arc<dyn Stage>>,
     sender: mpsc::Sender<Event>,
     mut receiver: mpsc::Receiver<Event>,
 ) -> Result<(), TopError> {
+    let acts = client.clone().map(|client| Arc::new(client) as Arc<dyn Acts>);
+    let mut reader = client.map(|client| records::Reader::new(client, sender.clone()));
     let mut recorder = Recorder::open(options.record.as_deref(), options.record_limit)?;
     let mut terminal = terminal::Screen::open(options.mouse).map_err(TopError::Terminal)?;
     let keys = terminal::start(sender.clone(), if acts.is_some() { SECOND } else { FRAME });
@@ -144,6 +147,11 @@ async fn interactive(
         for action in actions {
             match (action, &acts, &stage) {
                 (Action::Copy(text), ..) => terminal::Screen::copy(text),
+                (Action::Read(request, seek), ..) => {
+                    if let Some(reader) = &mut reader {
+                        reader.start(request, seek);
+                    }
+                }
                 (Action::Strike(node), _, Some(stage)) => stage::strike(stage, node, sender.clone()),
                 (action, Some(acts), _) => network::act(acts, action, sender.clone()),
                 (_, None, _) => {}

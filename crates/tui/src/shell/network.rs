@@ -58,7 +58,7 @@ pub(super) fn act(acts: &Arc<dyn Acts>, action: Action, sender: Sender<Event>) {
     tokio::spawn(async move {
         let event = match action {
             // The shell executes these actions itself.
-            Action::Quit | Action::Strike(_) | Action::Copy(_) => return,
+            Action::Quit | Action::Strike(_) | Action::Copy(_) | Action::Read(..) => return,
             Action::Plan(act) => {
                 let plan = acts.plan(act.clone()).await;
                 Event::Planned(act, plan)

@@ -29,9 +29,12 @@ impl Recorder {
     }
 
     /// Writes an event, unless there is no file or no room for it. After that nothing more is written, so that the file
-    /// has no gaps.
+    /// has no gaps. Records are left out.
     pub(super) fn write(&mut self, event: &Event) -> Result<(), TopError> {
         let Some((path, file)) = &mut self.file else { return Ok(()) };
+        if matches!(event, Event::Record(..)) {
+            return Ok(());
+        }
         let failed = |reason: String| TopError::File { file: path.clone(), reason };
         let mut line = serde_json::to_vec(event).map_err(|error| failed(error.to_string()))?;
         line.push(b'\n');

@@ -42,7 +42,7 @@ pub async fn run_demo(
     let (sender, receiver) = mpsc::channel(QUEUE);
     let mut tasks = network::start(&client, &sender);
     tasks.push(speak(&stage, &sender));
-    let ended = interactive(options, state, Some(Arc::new(client)), Some(stage), sender, receiver).await;
+    let ended = interactive(options, state, Some(client), Some(stage), sender, receiver).await;
     tasks.iter().for_each(JoinHandle::abort);
     ended
 }

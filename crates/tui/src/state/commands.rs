@@ -23,6 +23,7 @@ impl State {
         self.touched_ms = self.now_ms;
         let scene = self.scene();
         match &mut self.mode {
+            Mode::Rows if self.record.is_some() => return self.record_key(key),
             Mode::Rows => {
                 let cmd = cmd::of(key, self.begun.take() == Some('g'));
                 self.begun = Some('g').filter(|_| key == Key::Char('g') && cmd.is_none());
@@ -109,6 +110,7 @@ impl State {
             }
             Cmd::Panel => self.next_panel(),
             Cmd::Copy => return self.copy(),
+            Cmd::Record => return self.open_record(),
             Cmd::Help => self.mode = Mode::Help(0),
             Cmd::Filter => {
                 if self.view == View::Overview {

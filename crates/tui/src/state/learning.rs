@@ -56,6 +56,7 @@ impl State {
             | Event::Resize(..)
             | Event::Tick(_)
             | Event::Planned(..)
+            | Event::Record(..)
             | Event::Done(_) => {
                 return false;
             }

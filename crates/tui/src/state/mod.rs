@@ -18,6 +18,7 @@ mod open;
 pub mod past;
 mod prompt;
 mod questions;
+mod records;
 mod replay;
 mod travel;
 
@@ -25,6 +26,8 @@ use crate::act::Act;
 use crate::cmd::{Scene, Steer};
 use crate::event::{Event, Link, Question};
 use crate::panels::map;
+use crate::records::Seek;
+use crate::records::pane::Pane;
 use crate::screen;
 use crate::views::{Panel, Rows, View};
 
@@ -61,6 +64,8 @@ pub enum Action {
     Ask(Question),
     /// Copy a command to the clipboard, through the terminal.
     Copy(String),
+    /// Read a record. The response has the same number.
+    Read(u64, Seek),
 }
 
 /// What the keys do at the moment.
@@ -131,6 +136,10 @@ pub struct State {
     touched_ms: i64,
     /// How many rows there were to choose from when they were last listed.
     counted: usize,
+    /// The records view, while it takes the place of the view.
+    record: Option<Box<Pane>>,
+    /// How many records have been requested.
+    record_requests: u64,
     /// What the keys do at the moment.
     pub mode: Mode,
     /// The connection to the cluster; absent until the first attempt has ended.
@@ -253,7 +262,9 @@ impl State {
                 self.size = (columns, rows);
                 // The new size may change the layout of the map, and with it the order of the rows.
                 self.refresh();
+                self.lay_out_record();
             }
+            Event::Record(request, result) => return self.take_record(request, *result),
             Event::Tick(now_ms) => return self.tick(now_ms),
             Event::Planned(act, plan) => {
                 // The plan of a closed dialog must not appear in the next one.

@@ -34,6 +34,7 @@ impl State {
         let choice = Choice { faults: self.choice.faults, ..Choice::default() };
         self.arrive(Place { view, panel: None, choice, cursor: Cursor::default() });
         self.above.clear();
+        self.record = None;
     }
 
     /// Moves the focus to the next panel of the overview in which keys can move the cursor.

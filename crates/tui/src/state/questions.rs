@@ -52,7 +52,7 @@ impl State {
         if !(0..OLD_MS).contains(&(self.now_ms - self.answers.received_ms)) {
             self.answers.received = None;
         }
-        if !screen::shows_details(self) || !self.is_present() || self.stale() {
+        if !screen::shows_details(self) || self.record.is_some() || !self.is_present() || self.stale() {
             return None;
         }
         let index = self.selected_index()?;

@@ -8,6 +8,7 @@ mod moving;
 mod overview;
 mod pictures;
 mod random;
+mod records;
 mod reducer;
 mod replay;
 mod screens;

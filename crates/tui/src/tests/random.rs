@@ -32,6 +32,7 @@ fn keys() -> impl Strategy<Value = Vec<Event>> {
         (0_i32..20).prop_map(|partitions| Event::Snapshot(Box::new(snapshot(partitions)))),
         (30_u16..200, 5_u16..70).prop_map(|(columns, rows)| Event::Resize(columns, rows)),
         (0_i64..100_000).prop_map(|ms| Event::Tick(super::fixture::NOW + ms)),
+        (0_u64..4).prop_map(|request| super::records::response(request, Some(7))),
         Just(Event::Planned(Act::Undrain(2), Ok(vec!["plan".into()]))),
         Just(Event::Planned(Act::Undrain(2), Err("refused".into()))),
     ];
@@ -51,7 +52,7 @@ proptest! {
                 terminal.backend_mut().resize(columns, rows);
             }
             let actions = state.on(event);
-            let only_looks = |action: &Action| matches!(action, Action::Quit | Action::Ask(_) | Action::Copy(_));
+            let only_looks = |action: &Action| matches!(action, Action::Quit | Action::Ask(_) | Action::Copy(_) | Action::Read(..));
             prop_assert!(actions.iter().all(only_looks));
             terminal.draw(|frame| screen::draw(&state, theme, frame)).unwrap();
         }
