@@ -38,8 +38,10 @@ def test_records_are_shown_safely_and_never_recorded(cluster, tmp_path):
     producer = Producer(servers(cluster))
     now_ms = int(time.time() * 1000)
     producer.produce("top-parcels", "older", partition=0, timestamp=now_ms - 5000)
-    for value in (TITLE.encode() + b"\xff", "text \u009b2J\u202e confidential", json.dumps({"to": {"city": "Köln"}, "kg": 1.5}, ensure_ascii=False)):
-        producer.produce("top-parcels", value, "parcel-7", partition=1, timestamp=now_ms, headers=[(TITLE, b"\x00"), ("trace", b"abc")])
+    document = json.dumps({"to": {"city": "Köln"}, "kg": 1.5}, ensure_ascii=False)
+    headers = [(TITLE, b"\x00"), ("trace", b"abc")]
+    for value in (TITLE.encode() + b"\xff", "text \u009b2J\u202e confidential", document):
+        producer.produce("top-parcels", value, "parcel-7", partition=1, timestamp=now_ms, headers=headers)
     assert producer.flush(SECONDS) == 0
     recording = tmp_path / "seen.jsonl"
     with top(cluster, "--record", recording) as terminal:
