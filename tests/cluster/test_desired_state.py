@@ -1,9 +1,13 @@
 """export, diff and apply against real nodes. The results are checked through the admin API and a Kafka client."""
 
+import contextlib
+import http.client
+import http.server
 import json
 import os
 import re
 import subprocess
+import threading
 import time
 
 import cluster as clusters
@@ -137,6 +141,81 @@ def test_records_and_objects_are_deleted_only_when_confirmed(single, node, tmp_p
 
     ctl(node, f"{prune} --yes")
     assert state(node) == before | {"topics": {"orders": (3, {"retention.ms": "60000"})}}
+
+
+def test_compaction_starts_only_when_confirmed(node, tmp_path):
+    def policy(value):
+        return write(tmp_path, f"topics: [{{name: orders, partitions: 1, config: {{cleanup.policy: '{value}'}}}}]")
+
+    ctl(node, "topic create orders --partitions 1")
+    for value in ("compact", "delete,COMPACT"):
+        rejected = node.ctl("apply", "-f", policy(value))
+        assert rejected.returncode == 2 and "pass --yes to apply 1 change and delete records of 1 topic" in rejected.stderr
+        assert "Compaction permanently deletes" in rejected.stderr
+    assert state(node)["topics"]["orders"] == (1, {})
+    ctl(node, f"apply -f {policy('compact,delete')} --yes")
+    assert "Compaction" not in ctl(node, f"apply -f {policy('compact')} --dry-run")
+
+
+@contextlib.contextmanager
+def held_apply(single, tmp_path, held_method, *flags):
+    """Starts an apply that creates bob and then deletes the rest, through a proxy that withholds a response about users."""
+    (node,) = single.nodes
+    ctl(node, f"apply -f {write(tmp_path, SHOP)}")
+    held, released = threading.Event(), threading.Event()
+
+    class Proxy(http.server.BaseHTTPRequestHandler):
+        def forward(self):
+            with contextlib.closing(http.client.HTTPConnection(node.at("admin"), timeout=60)) as connection:
+                body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
+                connection.request(self.command, self.path, body, dict(self.headers))
+                response = connection.getresponse()
+                body = response.read()
+            if self.command == held_method and "/users" in self.path:
+                held.set()
+                released.wait()
+            with contextlib.suppress(ConnectionError):
+                self.send_response(response.status)
+                self.end_headers()
+                self.wfile.write(body)
+
+        do_GET = do_POST = do_DELETE = forward
+
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Proxy) as proxy:
+        threading.Thread(target=proxy.serve_forever, args=(0.02,)).start()
+        file = write(tmp_path, NOTHING.replace("users: []", "users: [bob]"))
+        command = [clusters.ctl_binary(), "apply", "-f", file, "--prune", "--yes", f"--cluster-id={cluster_id(node)}", *flags]
+        variables = environment(single, CHRONIK_ADMIN_URL=f"http://127.0.0.1:{proxy.server_port}")
+        with subprocess.Popen(command, env=variables, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as process:
+            try:
+                assert held.wait(60)
+                yield process, released
+            finally:
+                released.set()
+                process.kill()
+                proxy.shutdown()
+
+
+def test_a_password_is_printed_before_the_next_change(single, node, tmp_path):
+    with held_apply(single, tmp_path, "DELETE") as (process, _):
+        process.kill()
+        assert re.search(r"^  bob  \S{16,}$", process.communicate()[0], re.MULTILINE)
+
+
+def test_sigterm_waits_for_the_password_in_flight(single, node, tmp_path):
+    with held_apply(single, tmp_path, "POST", "-o", "json") as (process, released):
+        process.terminate()
+        released.set()
+        stdout, stderr = process.communicate()
+    (bob,) = [change for change in json.loads(stdout)["changes"] if change["name"] == "bob"]
+    assert (process.returncode, bob["status"]) == (143, "done")
+    assert bob["password"] not in stderr
+    assert "orders" in state(node)["topics"]
+
+
+def test_choices_ignore_case(node):
+    assert ctl(node, "export --format TOML --only Topics") == ctl(node, "export --format toml --only topics")
+    assert "NODE" in ctl(node, "top --once --view NODES")
 
 
 @pytest.mark.parametrize("topic", ["{name: orders, partitions: 1}", "{name: wide, replication_factor: 5}"])

@@ -21,10 +21,10 @@ impl FromStr for LogFormat {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        match text {
+        match text.to_ascii_lowercase().as_str() {
             "text" => Ok(Self::Text),
             "json" => Ok(Self::Json),
-            other => Err(format!("\"{other}\" is not a log format")),
+            _ => Err(format!("\"{text}\" is not a log format")),
         }
     }
 }

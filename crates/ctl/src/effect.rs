@@ -14,6 +14,9 @@ const SHOWN: usize = 10;
 pub(crate) fn render_effect(answer: &TopicAnswer, width: Option<u16>) -> String {
     let mut out = format!("{}\n", chronik_common::screen::visible(&answer.message));
     if let Some(effect) = &answer.effect {
+        if starts_compaction(answer) {
+            out += "\nCompaction permanently deletes all but the latest record of each key.\n";
+        }
         out += &losses(effect, width);
         out += &users(&answer.topic, &effect.clients, width);
         out += &missing(&effect.missing_nodes, "their groups and clients may be missing", width);
@@ -23,7 +26,19 @@ pub(crate) fn render_effect(answer: &TopicAnswer, width: Option<u16>) -> String 
 
 /// Whether a change deletes records, or may delete some.
 pub(crate) fn deletes(answer: &TopicAnswer) -> bool {
-    answer.effect.as_ref().is_some_and(|effect| effect.records > 0 || !effect.unknown_partitions.is_empty())
+    answer.effect.as_ref().is_some_and(|effect| {
+        effect.records > 0 || !effect.unknown_partitions.is_empty() || starts_compaction(answer)
+    })
+}
+
+/// A dry run does not count the records that compaction deletes, because it would have to read all keys.
+fn starts_compaction(answer: &TopicAnswer) -> bool {
+    let compacts = |policies: Option<&str>| {
+        policies.is_some_and(|all| all.split(',').any(|policy| policy.trim().eq_ignore_ascii_case("compact")))
+    };
+    answer.changes.iter().any(|change| {
+        change.name == "cleanup.policy" && compacts(change.new.as_deref()) && !compacts(change.old.as_deref())
+    })
 }
 
 fn losses(effect: &Effect, width: Option<u16>) -> String {

@@ -25,7 +25,7 @@ use crate::guard::{self, Risk};
 #[expect(clippy::struct_excessive_bools, reason = "each is a flag of its own")]
 pub struct TopArgs {
     /// The view to start with
-    #[arg(long, value_name = "VIEW", default_value = View::Overview.name(), value_parser = view())]
+    #[arg(long, value_name = "VIEW", default_value = View::Overview.name(), value_parser = view(), ignore_case = true)]
     pub view: View,
 
     /// Allow changes; each is shown as a plan and confirmed before it is made
@@ -69,7 +69,7 @@ fn manual() -> String {
 
 fn view() -> impl TypedValueParser<Value = View> {
     PossibleValuesParser::new(View::ALL.map(View::name))
-        .try_map(|name| View::named(&name).ok_or("there is no such view"))
+        .try_map(|name| View::named(&name.to_ascii_lowercase()).ok_or("there is no such view"))
 }
 
 impl TopArgs {

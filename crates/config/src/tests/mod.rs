@@ -261,6 +261,8 @@ fn a_log_is_for_people_unless_programs_read_it() {
     let environment = [("CHRONIK_LOG_FORMAT", "text")];
     let config = settle("log_format = \"json\"\n", &environment, &Flags::default()).unwrap();
     assert_eq!(config.log_format, LogFormat::Text);
+    let config = settle("", &[("CHRONIK_LOG_FORMAT", "JSON")], &Flags::default()).unwrap();
+    assert_eq!(config.log_format, LogFormat::Json);
 }
 
 #[test]

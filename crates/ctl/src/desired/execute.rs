@@ -18,6 +18,7 @@ use chronik_common::admin::v1::{
 };
 use chronik_common::admin::{AdminClient, AdminError};
 use futures::{FutureExt, StreamExt, future, stream};
+use tokio::signal::unix::{SignalKind, signal};
 
 use super::IN_FLIGHT;
 use super::file::File;
@@ -28,6 +29,8 @@ const BATCH_BYTES: usize = 32 << 10;
 
 /// The exit code after Ctrl-C.
 const INTERRUPTED: u8 = 130;
+/// The exit code after SIGTERM, as a shell reports it.
+const TERMINATED: u8 = 143;
 
 /// Sends requests with one audit reason.
 pub(super) struct Sender<'s> {
@@ -64,7 +67,7 @@ impl Sender<'_> {
     }
 
     /// Sends one of [`batches`], and returns the password that it generated.
-    pub async fn send(&self, steps: Vec<Step>) -> Result<Option<String>, AdminError> {
+    pub async fn send(&self, steps: &[Step]) -> Result<Option<String>, AdminError> {
         let (client, reason) = (self.client, self.reason.clone());
         let acls = steps.iter().filter_map(acl).cloned().map(AclEntry::from);
         match steps.first().cloned() {
@@ -155,17 +158,28 @@ pub(super) async fn apply(
         }
     };
     let interruption = async {
-        console.interrupted().await;
-        exit_code.set(INTERRUPTED);
+        exit_code.set(tokio::select! {
+            () = console.interrupted() => INTERRUPTED,
+            () = terminated() => TERMINATED,
+        });
         future::pending::<()>().await;
     };
-    // The interruption is polled first, so that its signal handler is installed before any request is sent.
+    // The interruption is polled first, so that its signal handlers are installed before any request is sent.
     tokio::select! {
         biased;
         () = interruption => {}
         () = work => {}
     }
     if changes.iter().all(|change| change.status == Status::Done) { 0 } else { exit_code.get() }
+}
+
+/// Resolves at SIGTERM, which is how CI systems cancel a job.
+async fn terminated() {
+    match signal(SignalKind::terminate()) {
+        Ok(mut signals) => drop(signals.recv().await),
+        // Without a handler, the signal ends the process.
+        Err(_) => future::pending().await,
+    }
 }
 
 fn failure(step: &Step, error: &AdminError) -> String {

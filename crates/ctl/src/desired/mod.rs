@@ -10,6 +10,7 @@ mod cluster;
 mod execute;
 mod export;
 mod file;
+mod passwords;
 mod plan;
 mod render;
 mod state;
@@ -27,7 +28,8 @@ use clap::{Args, ValueHint};
 
 use self::execute::Sender;
 use self::file::File;
-use self::plan::{Plan, Status};
+use self::passwords::Passwords;
+use self::plan::{Plan, Status, Step};
 use self::state::{KIND, Section, Topic};
 use self::syntax::Format;
 use crate::call::{Call, answer, help_end};
@@ -45,11 +47,11 @@ const DIFFERS: u8 = 10;
 #[command(after_help = help_end(&["export > cluster.yaml", "export --format toml --only topics > topics.toml"]))]
 pub struct ExportArgs {
     /// Syntax of the file
-    #[arg(long, value_enum, default_value = "yaml", conflicts_with = "output")]
+    #[arg(long, value_enum, ignore_case = true, default_value = "yaml", conflicts_with = "output")]
     pub format: Format,
 
     /// Export only these sections, separated by commas
-    #[arg(long, value_enum, value_name = "SECTION", value_delimiter = ',')]
+    #[arg(long, value_enum, ignore_case = true, value_name = "SECTION", value_delimiter = ',')]
     pub only: Vec<Section>,
 
     /// Connection and output options.
@@ -65,11 +67,11 @@ pub struct FileArgs {
     pub file: PathBuf,
 
     /// Syntax of the file [default: toml for *.toml, otherwise yaml]
-    #[arg(long, value_enum)]
+    #[arg(long, value_enum, ignore_case = true)]
     pub format: Option<Format>,
 
     /// Use only these sections of the file, separated by commas
-    #[arg(long, value_enum, value_name = "SECTION", value_delimiter = ',')]
+    #[arg(long, value_enum, ignore_case = true, value_name = "SECTION", value_delimiter = ',')]
     pub only: Vec<Section>,
 
     /// Also plan to delete what the file does not list; sections that it omits are left alone
@@ -183,18 +185,24 @@ impl ApplyArgs {
         };
         call.pass(&change, &confirmation.effect, risk)?;
 
-        let exit_code =
-            execute::apply(&mut plan.changes, console, async |steps| sender.send(steps).await).await;
-        let passwords = render::passwords(&plan);
-        if common.output == Output::Name && (exit_code != 0 || !passwords.is_empty()) {
-            // A list of names has no place for passwords and errors.
+        let passwords = Passwords::new(common.output, console);
+        let send = async |steps: Vec<Step>| {
+            let password = sender.send(&steps).await?;
+            if let ([Step::CreateUser(user)], Some(password)) = (&*steps, &password) {
+                passwords.generated(user, password);
+            }
+            Ok(password)
+        };
+        let exit_code = execute::apply(&mut plan.changes, console, send).await;
+        if common.output == Output::Name && exit_code != 0 {
+            // A list of names has no place for errors.
             console.note(render::result(&plan, width()).trim_end());
         }
         let names = || {
             plan.changes.iter().filter(|change| change.status == Status::Done).map(render::title).collect()
         };
         let report = answer(&common, kind, &plan, |width| render::result(&plan, width), names)
-            .inspect_err(|_| console.note(&passwords))?;
+            .inspect_err(|_| passwords.print_withheld())?;
         Ok(Report { exit_code, ..report })
     }
 }

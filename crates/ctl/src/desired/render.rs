@@ -1,6 +1,6 @@
 //! Renders plans and their results for people. Pure.
 //!
-//! Must never: print a name unescaped; omit a generated password.
+//! Must never: print a name unescaped.
 
 use chronik_common::admin::units::{count, grouped};
 use chronik_common::admin::v1::ChangedValue;
@@ -85,20 +85,6 @@ pub(super) fn result(plan: &Plan, width: Option<u16>) -> String {
             }
         }
         out += "\nRun the command again to apply the rest.\n";
-    }
-    let passwords = passwords(plan);
-    if passwords.is_empty() { out } else { format!("{out}\n{passwords}") }
-}
-
-/// Lists the generated passwords. Empty if there are none.
-pub(super) fn passwords(plan: &Plan) -> String {
-    let mut out = String::new();
-    for change in &plan.changes {
-        let Some(password) = &change.password else { continue };
-        if out.is_empty() {
-            out += "Passwords of the new users are shown only once; store them safely:\n";
-        }
-        line(&mut out, format_args!("  {}  {password}", change.name));
     }
     out
 }

@@ -361,6 +361,7 @@ async fn a_failure_stops_the_plan_and_keeps_the_passwords() {
     })
     .await;
     assert_eq!((exit_code, sent.borrow().len()), (3, 6));
+    assert_eq!(plan.changes.iter().filter(|change| change.password.is_some()).count(), 1);
     insta::assert_snapshot!("stopped", render::result(&plan, Some(80)));
 }
 
