@@ -10,6 +10,7 @@ import pytest
 import s3
 from cluster import until
 from confluent_kafka import Consumer, KafkaException, TopicPartition
+from confluent_kafka.admin import AdminClient
 from sessions import keep, literals, prompt, session
 
 QUICK = clusters.merged(clusters.UNHURRIED, {"retention_check_interval_ms": 500})
@@ -157,6 +158,11 @@ def test_a_standby_goes_on_when_the_other_region_is_lost(store, topic, tmp_path)
         wait_archived(lost, load, 1)
         last = ends(lost, topic, 3)
         until(lambda: ends(standby, topic, 3) == last, lambda: f"the standby has what is at {last}, and not {ends(standby, topic, 3)}", 60)
+        assert "this cluster is a standby" in node.ctl("topic", "trim", topic, "--before-offset", 1, "--yes").stderr
+        admin = AdminClient({"bootstrap.servers": standby.bootstrap})
+        (deletion,) = admin.delete_records([TopicPartition(topic, 0, 1)]).values()
+        with pytest.raises(KafkaException, match="POLICY_VIOLATION"):
+            deletion.result(60)
         for one in lost.nodes:
             one.kill()
         until(lambda: "chronik_standby_lag_seconds " in node.admin("/metrics"), "the standby's lag is a metric")

@@ -18,6 +18,7 @@ import test_records  # noqa: F401
 import test_recover  # noqa: F401
 import test_terminal_shape  # noqa: F401
 import test_terminal_transactions  # noqa: F401
+import test_undo  # noqa: F401
 import wire
 from cluster import until
 from sessions import ask, keep, keep_soon, literals, prompt, session
@@ -139,7 +140,14 @@ def test_a_topic_lives_and_dies_only_when_its_name_is_typed(shop, tmp_path):
         terminal.begin("chronikctl topic delete invoices --reason 'paid, all of them'")
         terminal.answer("Type invoices to confirm:", "invoices")
         keep("topic delete", [refused, terminal.shot(), terminal.run("chronikctl topic describe invoices")], known)
-        keep_soon("audit", lambda: [ask(one, "audit --object 'topic invoices'", "audit") for one in (terminal, watcher)], known)
+
+        def audit(columns):
+            # Ids differ in length from run to run, which must not move the line breaks.
+            entries = shop.nodes[0].admin("/admin/v1/audit?object=invoices", timeout=30)["entries"]
+            with prompt(shop, tmp_path, columns + max(len(entry["id"]) for entry in entries) - 14, 40) as fitted:
+                return ask(fitted, "audit --object 'topic invoices'", "audit")
+
+        keep_soon("audit", lambda: [audit(80), audit(120)], known)
         keep_soon("why", lambda: [ask(watcher, "why invoices", "why")], known)
 
 

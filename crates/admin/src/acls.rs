@@ -7,8 +7,9 @@ use axum::body::Body;
 use axum::extract::rejection::QueryRejection;
 use axum::extract::{Query, State};
 use axum::http::StatusCode;
-use chronik_admin_types::Problem;
 use chronik_admin_types::v1::{AclEntry, AclFilter, Acls, ChangedAcls, CreateAclsRequest, DeleteAclsRequest};
+use chronik_history::Subject;
+use chronik_history::exact::{self, BySubject};
 
 use super::Answer;
 use super::api_error::ApiError;
@@ -76,7 +77,7 @@ async fn create_acls(
     let CreateAclsRequest { mut acls, reason } = read(body).await?;
     acls.iter_mut().for_each(normalize);
     let audits = audits("acl.create", &acls, false, reason.as_ref());
-    end_all(audits, backend.create_acls(acls.clone()).await)?;
+    record_all(audits, &acls, backend.create_acls(acls.clone())).await?;
     Ok((StatusCode::CREATED, Json(ChangedAcls { acls })))
 }
 
@@ -96,8 +97,9 @@ async fn delete_acls(State(backend): Backend, body: Body) -> Result<Json<Changed
     let DeleteAclsRequest { filters, dry_run, reason } = read(body).await?;
     let acls = backend.select_acls(filters).await?;
     let audits = audits("acl.delete", &acls, dry_run, reason.as_ref());
-    let deleted = if dry_run { Ok(()) } else { backend.delete_acls(acls.clone()).await };
-    end_all(audits, deleted)?;
+    let deletion: Answer<()> =
+        if dry_run { Box::pin(async { Ok(()) }) } else { backend.delete_acls(acls.clone()) };
+    record_all(audits, &acls, deletion).await?;
     Ok(Json(ChangedAcls { acls }))
 }
 
@@ -106,11 +108,12 @@ fn audits(action: &str, acls: &[AclEntry], dry_run: bool, reason: Option<&String
     acls.iter().map(|entry| Audit::new(action, entry.to_string(), dry_run, reason)).collect()
 }
 
-fn end_all<T>(audits: Vec<Audit>, answer: Result<T, Problem>) -> Result<T, ApiError> {
-    let answer = answer.map_err(ApiError::from);
+async fn record_all(audits: Vec<Audit>, acls: &[AclEntry], change: Answer<()>) -> Result<(), ApiError> {
+    let (answer, exact) = exact::collect(change).await;
+    let (answer, mut exact) = (answer.map_err(ApiError::from), BySubject::new(exact));
     let result = answer.as_ref().err().map_or("ok", ApiError::code);
-    for audit in audits {
-        audit.end(result);
+    for (audit, entry) in audits.into_iter().zip(acls) {
+        audit.end_exact(result, exact.take(Subject::Acl { binding: entry.clone().into() }));
     }
     answer
 }

@@ -18,7 +18,7 @@ use axum::extract::{Query, State};
 use axum::http::{Method, Uri};
 use chronik_admin_types::OperationView;
 use chronik_admin_types::v1::{AuditEntry, AuditLog, ChangedValue};
-use chronik_history::{Entry, Note};
+use chronik_history::{Entry, ExactChange, Note, exact};
 use serde::Deserialize;
 
 use super::Answer;
@@ -26,11 +26,14 @@ use super::api_error::ApiError;
 use super::caller::{self, Caller, Principal};
 use super::forward::{Call, gather, is_forwarded};
 use super::route::{Backend, Route};
+use super::undo_header;
 
 /// Entries in a response if the request names no limit.
 const USUAL_LIMIT: usize = 100;
 /// Most entries in a response.
 const MAX_LIMIT: usize = 1000;
+/// The most offsets that an entry shows.
+pub(super) const MAX_VALUES: usize = 1000;
 
 /// The note of one change.
 pub(super) struct Audit(Note);
@@ -51,6 +54,20 @@ impl Audit {
     /// Ends the audit with the result: `ok`, or the code of a problem.
     pub(super) fn end(self, result: &str) {
         self.0.end(result);
+    }
+
+    /// Like [`Self::end`], with the values from which the change can be undone.
+    pub(super) fn end_exact(mut self, result: &str, exact: Option<ExactChange>) {
+        self.0.set_exact(exact);
+        if let Some(id) = self.0.end_with_id(result) {
+            undo_header::add(id);
+        }
+    }
+
+    /// Notes a value whatever the result.
+    pub(super) fn with_value(mut self, value: ChangedValue) -> Self {
+        self.0.changes(vec![value]);
+        self
     }
 
     /// Waits for the response and notes its result.
@@ -82,11 +99,14 @@ impl Audit {
     }
 
     async fn note<T>(mut self, answer: Answer<T>, tell: impl FnOnce(&mut Note, &T)) -> Result<T, ApiError> {
-        let answer = answer.await.map_err(ApiError::from);
+        let (answer, mut exact) = exact::collect(answer).await;
+        let answer = answer.map_err(ApiError::from);
         if let Ok(answer) = &answer {
             tell(&mut self.0, answer);
         }
-        self.0.end(answer.as_ref().err().map_or("ok", ApiError::code));
+        // A change of several objects cannot be undone by the values of one.
+        let exact = exact.pop().filter(|_| exact.is_empty());
+        self.end_exact(answer.as_ref().err().map_or("ok", ApiError::code), exact);
         answer
     }
 }

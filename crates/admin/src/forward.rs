@@ -40,7 +40,7 @@ use super::caller::{self, Principal};
 /// The header that names the node whose handler made the response.
 pub(super) const SERVED_BY: HeaderName = HeaderName::from_static("x-chronik-served-by");
 /// Headers that are copied from the other node's answer.
-const CARRIED: [HeaderName; 3] = [CONTENT_TYPE, ETAG, RETRY_AFTER];
+const CARRIED: [HeaderName; 4] = [CONTENT_TYPE, ETAG, RETRY_AFTER, super::undo_header::UNDO];
 /// Longest wait for another node. It is shorter than the lifetime of the caller's connection.
 const PATIENCE: Duration = Duration::from_secs(10);
 /// Longest wait for each node when all are asked, because one slow node delays the responses of all others.
@@ -75,10 +75,6 @@ impl Call {
     }
 
     /// Adds a body. Types of the admin API can always be written as JSON; if one cannot, the body stays empty.
-    #[cfg_attr(
-        not(test),
-        allow(dead_code, reason = "for writes that another node executes; so far only reads are forwarded")
-    )]
     pub(super) fn json(self, body: &impl Serialize) -> Self {
         Self { body: serde_json::to_vec(body).unwrap_or_default().into(), ..self }
     }

@@ -40,6 +40,7 @@ mod status;
 #[cfg(test)]
 mod tests;
 mod unauthenticated;
+mod undo_header;
 mod users;
 mod v1;
 

@@ -49,6 +49,7 @@ pub(super) fn router(backend: Arc<dyn AdminBackend>, authenticator: Authenticato
     let record_requests = Arc::new(RecordRequests::new(authenticator.access_log()));
     let (open, keyed) = routes().into_iter().partition(|route| route.open);
     serving(keyed)
+        .route_layer(middleware::from_fn(super::undo_header::set_header))
         .route_layer(middleware::from_fn_with_state(Arc::default(), once))
         .route_layer(middleware::from_fn_with_state(authenticator, require_key))
         .merge(serving(open))

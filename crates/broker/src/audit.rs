@@ -17,7 +17,8 @@ use parking_lot::Mutex;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
-use chronik_history::{Note, Recorder};
+use chronik_history::exact::{self, BySubject};
+use chronik_history::{Note, Recorder, Subject};
 use chronik_kafka::backend::{Failure, Identity};
 use chronik_kafka::{AuditCounter, AuditEvent, Counted};
 
@@ -67,6 +68,20 @@ impl Audit {
         }
     }
 
+    /// Waits for a change of several subjects, and adds the exact values of each subject to its entry.
+    pub(crate) async fn track<T>(
+        notes: Vec<(Note, Subject)>,
+        change: impl Future<Output = T>,
+    ) -> (Vec<Note>, T) {
+        let (result, exact) = exact::collect(change).await;
+        let mut exact = BySubject::new(exact);
+        let notes = notes.into_iter().map(|(mut note, subject)| {
+            note.set_exact(exact.take(subject));
+            note
+        });
+        (notes.collect(), result)
+    }
+
     /// Drops the entry and counts the request instead.
     fn count(&self, note: Note, error: Option<ResponseError>) {
         let AuditEntry { principal, host, action, object, .. } = note.withdraw();
@@ -99,7 +114,8 @@ impl Audit {
         if let Some(names) = names {
             note.sets(names);
         }
-        let result = change.await;
+        let (result, mut exact) = exact::collect(change).await;
+        note.set_exact(exact.pop());
         self.end(note, result.as_ref().err().map(|failure| failure.error));
         result
     }

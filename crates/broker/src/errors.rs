@@ -114,6 +114,7 @@ impl From<MetadataError> for ServiceError {
             MetadataError::LevelTooLow { .. } => {
                 "chronikctl status shows which feature levels each node supports"
             }
+            MetadataError::ChangedSince { .. } => "undo the later change first, or set the value directly",
             MetadataError::LimitReached { .. } => "delete what is no longer needed",
             MetadataError::InternalTopic { .. } => {
                 "to remove offsets, delete consumer groups or their offsets: see chronikctl group"
@@ -207,6 +208,25 @@ pub(crate) fn unknown_topic(image: &MetadataImage, name: &str) -> ServiceError {
     let names: Vec<&str> = image.topics().map(|t| t.name.as_str()).collect();
     let message = format!("topic '{}' does not exist", shortened(name));
     unknown("unknown_topic", message, nearest(name, &names), "chronikctl topic list")
+}
+
+/// The error for undoing a change that concerned an earlier topic of this name.
+pub(crate) fn topic_replaced(image: &MetadataImage, name: &str) -> ServiceError {
+    let (what, remedy) = match image.topic(name) {
+        Some(_) => {
+            ("deleted and created again", "the change concerned the earlier topic; set the values directly")
+        }
+        None => ("deleted", "restore it with chronikctl topic undelete, and try again"),
+    };
+    conflict("changed_since", format!("topic {} has been {what} since the change", shortened(name)), remedy)
+}
+
+pub(crate) fn already_undone(object: &str) -> ServiceError {
+    conflict(
+        "already_undone",
+        format!("{object} is already as it was before the change"),
+        "there is nothing to undo",
+    )
 }
 
 /// Cuts a name that a caller has sent to a readable length.

@@ -9,9 +9,9 @@
 //! - [`startup`]: starts and stops a node. No service imports it.
 //! - [`api`]: the adapters for Kafka clients, the admin API and other nodes. [`node`]: connects the services.
 //! - The services: [`status`], [`maintenance`], [`placement`], [`archive`], [`transactions`],
-//!   [`topic_changes`], [`record_access`], [`groups`], [`topics`], [`history`], [`records`],
+//!   [`undo`], [`topic_changes`], [`record_access`], [`groups`], [`topics`], [`history`], [`records`],
 //!   [`node_settings`] and [`access`]. Each owns a few fields and is given the services that it needs.
-//! - What services share: [`errors`] (their error type), [`audit`],
+//! - What services share: [`errors`] (their error type), [`audit`], [`tracking`] (the values that a change replaces),
 //!   [`transaction_registrar`], [`state_topic`] (where coordinators store
 //!   their state), [`ports`], [`context`], [`partitions`] (the local replicas) and [`failures`] (when failed
 //!   replicas restart).
@@ -45,8 +45,10 @@ mod status;
 mod test_node;
 mod topic_changes;
 mod topics;
+mod tracking;
 mod transaction_registrar;
 mod transactions;
+mod undo;
 
 pub use context::NewId;
 pub use node::Node;

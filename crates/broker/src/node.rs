@@ -23,6 +23,7 @@ use crate::topic_changes::TopicChanges;
 use crate::topics::Topics;
 use crate::transaction_registrar::Registrar;
 use crate::transactions::Transactions;
+use crate::undo::Undo;
 
 /// A running node. Cheap to clone.
 #[derive(Clone)]
@@ -32,6 +33,7 @@ pub struct Node {
     pub(crate) record_access: Arc<RecordAccess>,
     pub(crate) topics: Arc<Topics>,
     pub(crate) topic_changes: Arc<TopicChanges>,
+    pub(crate) undo: Arc<Undo>,
     pub(crate) consumer_groups: Arc<ConsumerGroups>,
     pub(crate) transactions: Arc<Transactions>,
     pub(crate) access: Arc<Access>,
@@ -87,15 +89,17 @@ impl Node {
         let placement =
             Arc::new(Placement::new(context.clone(), audit.clone(), loads.clone(), archive.clone()));
         let (groups, moves) = (consumer_groups.clone(), placement.clone());
+        let topic_changes = Arc::new(TopicChanges::new(
+            context.clone(),
+            topics.clone(),
+            consumer_groups.clone(),
+            records.clone(),
+            clients.clone(),
+        ));
         Self {
             record_access: Arc::new(RecordAccess::new(context.clone(), records.clone(), topics.clone())),
-            topic_changes: Arc::new(TopicChanges::new(
-                context.clone(),
-                topics.clone(),
-                consumer_groups.clone(),
-                records.clone(),
-                clients.clone(),
-            )),
+            undo: Arc::new(Undo::new(context.clone(), topic_changes.clone(), consumer_groups.clone())),
+            topic_changes,
             access: Arc::new(Access::new(context.clone(), audit.clone())),
             status: Arc::new(StatusService::new(
                 context.clone(),

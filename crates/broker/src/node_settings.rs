@@ -46,7 +46,7 @@ pub(crate) async fn alter(
     let outcome = if dry_run {
         (*metadata.image()).clone().apply(command)?
     } else {
-        metadata.propose(command, TIMEOUT).await?
+        context.propose_tracked(command, TIMEOUT).await?
     };
     let Outcome::NodeSettingsAltered { previous } = outcome else {
         let message = "the metadata returned the outcome of another command";

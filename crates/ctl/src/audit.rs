@@ -49,7 +49,8 @@ impl AuditArgs {
     }
 }
 
-const TABLE: [Column; 8] = [
+const TABLE: [Column; 9] = [
+    text("ID", 0),
     text("TIME (UTC)", 0),
     text("BY", 0),
     text("FROM", 3),
@@ -66,6 +67,7 @@ fn table(log: &AuditLog, width: Option<u16>) -> String {
         .iter()
         .map(|entry| {
             vec![
+                known(Some(&entry.id).filter(|id| !id.is_empty()), Clone::clone),
                 time::moment(entry.at_ms),
                 entry.by().unwrap_or_default().to_owned(),
                 entry.host.clone(),
@@ -111,7 +113,7 @@ mod tests {
             "entries": [
                 { "at_ms": 1_000, "node_id": 1, "key_id": "k7", "action": "topic.delete", "object": "topic orders",
                   "dry_run": true, "reason": "test is over", "result": "ok" },
-                { "at_ms": 700, "node_id": 1, "key_id": "k7", "key_name": "ops", "host": "10.0.0.7", "action": "topic.alter",
+                { "id": "1-5f3a9c20-17", "at_ms": 700, "node_id": 1, "key_id": "k7", "key_name": "ops", "host": "10.0.0.7", "action": "topic.alter",
                   "object": "topic orders", "result": "ok", "values": [
                       { "name": "partitions", "old": "12", "new": "24" }, { "name": "retention.ms", "old": "604800000 (default)", "new": "3600000" }
                   ] },

@@ -42,6 +42,7 @@ use crate::restore::{PromoteArgs, RestoreArgs};
 use crate::top::TopArgs;
 use crate::topic::{self, TopicCommand};
 use crate::transaction::TransactionCommand;
+use crate::undo::UndoArgs;
 use crate::user::UserCommand;
 use crate::why::WhyArgs;
 
@@ -106,6 +107,8 @@ pub enum Command {
     Events(EventsArgs),
     /// Show the audit log: who requested each change, and the result
     Audit(AuditArgs),
+    /// Revert an audited change of settings, ACLs, quotas or group offsets
+    Undo(UndoArgs),
     /// Show the history of a topic, partition, node or group, with causes
     Why(WhyArgs),
     /// List, create and revoke API keys
@@ -259,6 +262,7 @@ impl Command {
             Self::Promote(args) => args.run(call).await,
             Self::Events(args) => args.run(call).await,
             Self::Audit(args) => args.run(call).await,
+            Self::Undo(args) => args.run(call).await,
             Self::Why(args) => args.run(call).await,
             Self::Key(command) => command.run(call).await,
             Self::User(command) => command.run(call).await,

@@ -150,6 +150,16 @@ pub(crate) fn groups() -> ArgValueCandidates {
     })
 }
 
+/// Ids of the newest successful changes in the audit log.
+pub(crate) fn audit_ids() -> ArgValueCandidates {
+    ArgValueCandidates::new(|| {
+        live(async |client| {
+            let entries = client.audit(&[("limit", "20".to_owned())]).await?.entries.into_iter();
+            Ok(entries.filter(|entry| entry.result == "ok").map(|entry| entry.id).collect())
+        })
+    })
+}
+
 /// Transactional ids that have an open transaction.
 pub(crate) fn transactions() -> ArgValueCandidates {
     ArgValueCandidates::new(|| {

@@ -3,41 +3,53 @@
 
 use chronik_common::CommandLine;
 use chronik_common::admin::units::{count, duration};
-use chronik_common::admin::v1::{Effect, TopicAnswer, TopicClient, TopicClients};
+use chronik_common::admin::v1::{ChangedValue, Effect, TopicAnswer, TopicClient, TopicClients};
 
 use crate::table::{Column, known, missing, number, prose, quantity, render, text};
 
 /// How many groups and clients are shown: as many as a user reads before deciding.
 const SHOWN: usize = 10;
+/// The warning before a change that starts compaction.
+pub(crate) const COMPACTION: &str =
+    "\nCompaction permanently deletes all but the latest record of each key.\n";
 
 /// Renders the response to a change of a topic, with everything that a dry run reports.
 pub(crate) fn render_effect(answer: &TopicAnswer, width: Option<u16>) -> String {
     let mut out = format!("{}\n", chronik_common::screen::visible(&answer.message));
     if let Some(effect) = &answer.effect {
-        if starts_compaction(answer) {
-            out += "\nCompaction permanently deletes all but the latest record of each key.\n";
+        if starts_compaction(&answer.changes) {
+            out += COMPACTION;
         }
-        out += &losses(effect, width);
-        out += &users(&answer.topic, &effect.clients, width);
-        out += &missing(&effect.missing_nodes, "their groups and clients may be missing", width);
+        out += &details(Some(&answer.topic), effect, width);
     }
     out
+}
+
+/// Renders the groups that lose records and, if the effect concerns a single topic, its clients.
+pub(crate) fn details(topic: Option<&str>, effect: &Effect, width: Option<u16>) -> String {
+    let (users, unknown) = match topic {
+        Some(topic) => (users(topic, &effect.clients, width), "their groups and clients may be missing"),
+        None => (String::new(), "their partitions and groups may be missing"),
+    };
+    losses(effect, width) + &users + &missing(&effect.missing_nodes, unknown, width)
 }
 
 /// Whether a change deletes records, or may delete some.
 pub(crate) fn deletes(answer: &TopicAnswer) -> bool {
     answer.effect.as_ref().is_some_and(|effect| {
-        effect.records > 0 || !effect.unknown_partitions.is_empty() || starts_compaction(answer)
+        effect.records > 0 || !effect.unknown_partitions.is_empty() || starts_compaction(&answer.changes)
     })
 }
 
 /// A dry run does not count the records that compaction deletes, because it would have to read all keys.
-fn starts_compaction(answer: &TopicAnswer) -> bool {
+pub(crate) fn starts_compaction(changes: &[ChangedValue]) -> bool {
     let compacts = |policies: Option<&str>| {
         policies.is_some_and(|all| all.split(',').any(|policy| policy.trim().eq_ignore_ascii_case("compact")))
     };
-    answer.changes.iter().any(|change| {
-        change.name == "cleanup.policy" && compacts(change.new.as_deref()) && !compacts(change.old.as_deref())
+    changes.iter().any(|change| {
+        matches!(&*change.name, "cleanup.policy" | "log.cleanup.policy")
+            && compacts(change.new.as_deref())
+            && !compacts(change.old.as_deref())
     })
 }
 

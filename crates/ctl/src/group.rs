@@ -5,7 +5,8 @@ use std::cmp::Reverse;
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::units::{count, duration, seconds_between};
 use chronik_common::admin::v1::{
-    DeleteGroupRequest, GroupDetail, GroupPartition, Groups, OffsetChange, ResetOffsetsRequest, ResetTo,
+    DeleteGroupRequest, GroupDetail, GroupPartition, Groups, OffsetChange, OffsetsAnswer,
+    ResetOffsetsRequest, ResetTo,
 };
 use chronik_common::now_ms;
 use chronik_common::screen::{line, paragraph, width};
@@ -14,9 +15,11 @@ use serde::Serialize;
 
 use crate::call::{Call, answer, help_end};
 use crate::complete;
+use crate::copy_offsets::CopyArgs;
 use crate::guard::{ChangeArgs, Risk};
 use crate::table::{Column, facts, known, missing, number, prose, quantity, render, text};
 use crate::time;
+use crate::undo;
 
 /// The subcommands for consumer groups.
 #[derive(Debug, Clone, Subcommand)]
@@ -25,8 +28,10 @@ pub enum GroupCommand {
     List(ListArgs),
     /// Show one group: members, and the lag of every partition
     Describe(DescribeArgs),
-    /// Set the committed offsets of a group that has no members
+    /// Set the committed offsets of a group that has no members, or create a group
     ResetOffsets(ResetArgs),
+    /// Copy the committed offsets of one group to another
+    CopyOffsets(CopyArgs),
     /// Delete a group that has no members, and its offsets
     Delete(DeleteArgs),
 }
@@ -59,13 +64,14 @@ pub struct DescribeArgs {
     "group reset-offsets billing --to-earliest --dry-run",
     "group reset-offsets billing --topic orders --partitions 0,3 --to-offset 1200",
     "group reset-offsets billing --to-time 2h --yes",
+    "group reset-offsets new-service --topic orders --to-latest",
 ]))]
 pub struct ResetArgs {
     /// Name of the group
     #[arg(add = complete::groups())]
     pub group: String,
 
-    /// Only this topic; may be repeated
+    /// Only this topic; may be repeated. Required for a group that does not exist yet
     #[arg(long = "topic", value_name = "TOPIC", add = complete::topics())]
     pub topics: Vec<String>,
 
@@ -148,6 +154,7 @@ impl GroupCommand {
             Self::List(args) => args.run(call).await,
             Self::Describe(args) => args.run(call).await,
             Self::ResetOffsets(args) => args.run(call).await,
+            Self::CopyOffsets(args) => args.run(call).await,
             Self::Delete(args) => args.run(call).await,
         }
     }
@@ -198,17 +205,37 @@ impl ResetArgs {
             reason: self.change.intent.reason.clone(),
         };
         if call.decides(&self.change) {
-            let plan = client.reset_offsets(&self.group, &request).await?;
-            call.session.console.note(&changes(&plan.changes, width()));
+            let plan = client.set_offsets(&self.group, &request).await?;
+            call.session.console.note(&new_offsets(&plan, true, width()));
         }
         call.pass(&self.change, &format!("set the offsets of group {}", self.group), Risk::Destructive)?;
         request.dry_run = self.change.dry_run;
-        let reset = client.reset_offsets(&self.group, &request).await?;
-        let names = || reset.changes.iter().map(|c| format!("{}-{}", c.topic, c.partition)).collect();
-        let note = if request.dry_run { "\nNothing was changed: this was a dry run.\n" } else { "" };
-        let table = |width| changes(&reset.changes, width) + note;
-        answer(&self.common, "OffsetsReset", &reset, table, names)
+        let reset = client.set_offsets(&self.group, &request).await?;
+        let report = offsets_report(&self.common, "OffsetsReset", &reset, request.dry_run)?;
+        Ok(undo::with_hint(report, call, &client, &self.common))
     }
+}
+
+/// Renders the result of resetting or copying offsets.
+pub(crate) fn offsets_report(
+    common: &CommonArgs,
+    kind: &str,
+    set: &OffsetsAnswer,
+    dry_run: bool,
+) -> Result<Report, CommandError> {
+    let names = || set.changes.iter().map(|c| format!("{}-{}", c.topic, c.partition)).collect();
+    let note = if dry_run { "\nNothing was changed: this was a dry run.\n" } else { "" };
+    answer(common, kind, set, |width| new_offsets(set, dry_run, width) + note, names)
+}
+
+/// Renders the new offsets of a group, and says whether they create it.
+pub(crate) fn new_offsets(set: &OffsetsAnswer, is_plan: bool, width: Option<u16>) -> String {
+    let mut out = changes(&set.changes, width);
+    if set.creates_group {
+        let verb = if is_plan { "does not exist: this creates it" } else { "was created" };
+        paragraph(&mut out, format_args!("Group {} {verb}.", set.group));
+    }
+    out
 }
 
 /// The result of a deletion.
@@ -229,7 +256,9 @@ impl DeleteArgs {
         let verb = if dry_run { "could be" } else { "is" };
         let text = format!("Group {} {verb} deleted.\n", chronik_common::screen::visible(&self.group));
         let deleted = Deleted { group: self.group, dry_run };
-        answer(&self.common, "GroupDeleted", &deleted, |_| text, || vec![deleted.group.clone()])
+        let report =
+            answer(&self.common, "GroupDeleted", &deleted, |_| text, || vec![deleted.group.clone()])?;
+        Ok(undo::with_hint(report, call, &client, &self.common))
     }
 }
 

@@ -18,6 +18,7 @@ mod complete;
 mod config;
 mod context;
 mod contexts;
+mod copy_offsets;
 mod demo;
 mod desired;
 mod doctor;
@@ -44,7 +45,9 @@ mod time;
 mod top;
 mod topic;
 mod transaction;
+mod trim;
 mod undelete;
+mod undo;
 mod user;
 mod why;
 

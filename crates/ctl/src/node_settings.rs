@@ -14,6 +14,7 @@ use clap_complete::engine::{ArgValueCandidates, CompletionCandidate};
 use crate::call::{Call, answer};
 use crate::guard::{ChangeArgs, Risk};
 use crate::table::{Column, prose, render, text};
+use crate::undo;
 
 /// Completes the names of the settings, each followed by `suffix`.
 pub(crate) fn candidates(suffix: &'static str) -> ArgValueCandidates {
@@ -51,7 +52,8 @@ pub(crate) async fn alter(
     request.dry_run = change.dry_run;
     let altered = client.alter_settings(&request).await?;
     let names = || altered.changes.iter().map(|value| value.name.clone()).collect();
-    answer(common, "AlteredSettings", &altered, |width| render_change(&altered, width), names)
+    let report = answer(common, "AlteredSettings", &altered, |width| render_change(&altered, width), names)?;
+    Ok(undo::with_hint(report, call, &client, common))
 }
 
 const LIST: [Column; 3] = [text("NAME", 0), text("SCOPE", 0), prose("VALUE", 0)];

@@ -13,6 +13,7 @@ use crate::call::{Call, answer, help_end};
 use crate::guard::{IntentArgs, Risk};
 use crate::input::quota_limit;
 use crate::table::{Column, number, render, text, whole};
+use crate::undo;
 
 /// The subcommands for quotas.
 #[derive(Debug, Clone, Subcommand)]
@@ -145,7 +146,7 @@ impl SetArgs {
         let limits = self.limits.into_iter().map(|(name, limit)| (name, Some(limit))).collect();
         let quota =
             client.alter_quota(&AlterQuotaRequest { entity, limits, reason: self.intent.reason }).await?;
-        quota_report(&self.common, &quota, "")
+        Ok(undo::with_hint(quota_report(&self.common, &quota, "")?, call, &client, &self.common))
     }
 }
 
@@ -159,11 +160,16 @@ impl DeleteArgs {
         let reason = self.intent.reason;
         if self.limits.is_empty() {
             let quota = client.delete_quota(&DeleteQuotaRequest { entity, reason }).await?;
-            return quota_report(&self.common, &quota, "no longer ");
+            return Ok(undo::with_hint(
+                quota_report(&self.common, &quota, "no longer ")?,
+                call,
+                &client,
+                &self.common,
+            ));
         }
         let limits = self.limits.into_iter().map(|name| (name, None)).collect();
         let quota = client.alter_quota(&AlterQuotaRequest { entity, limits, reason }).await?;
-        quota_report(&self.common, &quota, "")
+        Ok(undo::with_hint(quota_report(&self.common, &quota, "")?, call, &client, &self.common))
     }
 }
 

@@ -20,7 +20,9 @@ use crate::input::topic_setting;
 use crate::partition;
 use crate::records::{ConsumeArgs, ProduceArgs, SearchArgs};
 use crate::table::{Column, facts, missing, number, quantity, render, text, whole};
+use crate::trim::TrimArgs;
 use crate::undelete::{self, UndeleteArgs};
+use crate::undo;
 
 /// The subcommands for topics.
 #[derive(Debug, Clone, Subcommand)]
@@ -44,6 +46,8 @@ pub enum TopicCommand {
     Create(CreateArgs),
     /// Add partitions to a topic, or change its settings
     Alter(AlterArgs),
+    /// Delete the records before an offset or a time
+    Trim(TrimArgs),
     /// Delete a topic and all its records; it can be undeleted for a day
     Delete(DeleteArgs),
     /// Restore a deleted topic and its records
@@ -220,6 +224,7 @@ impl TopicCommand {
             Self::Produce(args) => args.run(call).await,
             Self::Create(args) => args.run(call).await,
             Self::Alter(args) => args.run(call).await,
+            Self::Trim(args) => args.run(call).await,
             Self::Delete(args) => args.run(call).await,
             Self::Undelete(args) => args.run(call).await,
         }
@@ -312,7 +317,8 @@ pub(crate) async fn alter(
     }
     call.pass(&change, &what, risk)?;
     request.dry_run = change.dry_run;
-    done(common, "TopicAltered", &client.alter_topic(topic, &request).await?)
+    let report = done(common, "TopicAltered", &client.alter_topic(topic, &request).await?)?;
+    Ok(undo::with_hint(report, call, &client, common))
 }
 
 impl DeleteArgs {

@@ -69,6 +69,8 @@ fn wrong_usage_exits_with_2_and_prints_nothing_on_standard_output() {
         &["topic", "alter", "orders"],
         &["topic", "create", "orders", "--set", "retention"],
         &["topic", "create", "orders", "--partitions", "0"],
+        &["topic", "trim", "orders", "--yes"],
+        &["topic", "trim", "orders", "--yes", "--before-offset", "1", "--before-time", "1h"],
         &["partition", "describe", "orders"],
         &["partition", "move", "orders-3"],
         &["partition", "list", "--state", "sick"],
@@ -145,6 +147,8 @@ fn nobody_is_there_to_confirm_exits_with_2_before_anything_is_sent() {
     let key = [("CHRONIK_ADMIN_API_KEY", "correct-horse"), ("CHRONIK_ADMIN_URL", "http://127.0.0.1:1")];
     for arguments in [
         &["topic", "delete", "orders"][..],
+        &["topic", "trim", "orders", "--before-offset", "1"],
+        &["group", "copy-offsets", "billing", "shipping"],
         &["group", "delete", "billing"],
         &["group", "reset-offsets", "billing", "--to-earliest"],
         &["transaction", "abort", "checkout-1"],

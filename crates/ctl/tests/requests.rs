@@ -90,6 +90,8 @@ topic describe a.b
 topic clients orders
 topic create orders --partitions 6 --replication-factor 3 --set retention.ms=1
 topic alter orders --partitions 8
+topic trim orders --partitions 0,3 --before-offset 12 --yes
+topic trim orders --before-time 2026-12-26T00:00:00Z --dry-run
 topic delete orders --yes
 topic delete orders --dry-run
 partition list --state under-replicated,leaderless --topic orders --node 3 --limit 5
@@ -101,6 +103,7 @@ group list
 group describe my/group
 group reset-offsets g --to-earliest --yes
 group reset-offsets g --to-latest --topic orders --dry-run
+group copy-offsets g my/group --topic orders --yes
 group delete g --yes
 client list
 client list --node 2 --listener outside --host ::1 --principal alice --client-id a&b --software java --sort IDLE --limit 5
@@ -112,6 +115,8 @@ raft list
 raft describe __metadata
 events --object orders-3 --limit 5
 audit --object orders --limit 5
+undo 1-5f3a9c20-17
+undo 1-5f3a9c20-17 --yes --reason typo
 acl list
 acl list --principal User:a --topic orders
 acl create --principal User:a --operation read --topic orders

@@ -1,12 +1,15 @@
 //! An entry of the cluster's history and its form as a record: the key is the object that the entry is about, the
 //! value is JSON.
 
-use std::ops::ControlFlow;
+use std::ops::{ControlFlow, Deref};
+use std::sync::Arc;
 
 use bytes::Bytes;
 use chronik_admin_types::v1::{AuditEntry, Event, EventKind};
 use chronik_log::{BatchBuilder, RecordSet, batches};
 use serde::{Deserialize, Serialize};
+
+use super::exact::{ExactChange, lenient};
 
 /// Largest size to which a compressed batch may expand, in bytes. The brokers themselves write uncompressed batches.
 const MAX_EXPANDED: usize = 16 << 20;
@@ -22,7 +25,32 @@ pub enum Entry {
     /// Something that happened to the cluster.
     Event(Event),
     /// A requested change, and its result.
-    Change(AuditEntry),
+    Change(Change),
+}
+
+/// A requested change as the history stores it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Change {
+    /// The entry that the audit log shows.
+    #[serde(flatten)]
+    pub entry: AuditEntry,
+    /// The values from which the change can be undone. Older versions ignore this field.
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "lenient")]
+    pub exact: Option<Arc<ExactChange>>,
+}
+
+impl From<AuditEntry> for Change {
+    fn from(entry: AuditEntry) -> Self {
+        Self { entry, exact: None }
+    }
+}
+
+impl Deref for Change {
+    type Target = AuditEntry;
+
+    fn deref(&self) -> &AuditEntry {
+        &self.entry
+    }
 }
 
 impl Entry {
@@ -54,7 +82,7 @@ impl Entry {
     pub fn into_change(self) -> Option<AuditEntry> {
         match self {
             Self::Event(_) => None,
-            Self::Change(change) => Some(change),
+            Self::Change(change) => Some(change.entry),
         }
     }
 
@@ -155,6 +183,7 @@ pub fn sentence(change: &AuditEntry) -> String {
         "node.undrain" => "undrained",
         "user.password" => "password changed",
         "group.reset_offsets" => "offsets changed",
+        "group.copy_offsets" => "offsets copied",
         "group.delete_offsets" => "some offsets deleted",
         // Kafka's clients name a partition, and not the transaction.
         "transaction.abort" if change.object.starts_with("partition ") => "had a transaction aborted",
@@ -240,7 +269,7 @@ mod tests {
     #[test]
     fn entries_come_back_from_their_records() {
         let event = Event { id: "1-a-8".into(), kind: EventKind::NodeDown, ..Event::default() };
-        let entries = [Entry::Change(change("topic.alter", "ok")), Entry::Event(event)];
+        let entries = [Entry::Change(change("topic.alter", "ok").into()), Entry::Event(event)];
         let mut found = Vec::new();
         let (batch_of_both, count) = batch(&entries, 5).unwrap();
         assert_eq!(count, 2);
@@ -256,12 +285,12 @@ mod tests {
 
     #[test]
     fn a_change_that_was_made_has_happened_and_one_that_was_not_has_not() {
-        let event = Entry::Change(change("topic.alter", "ok")).into_event().unwrap();
+        let event = Entry::Change(change("topic.alter", "ok").into()).into_event().unwrap();
         assert_eq!((event.kind, event.by.as_deref()), (EventKind::TopicAltered, Some("User:alice")));
         assert_eq!(event.message, "topic orders updated: partitions 12 → 24");
         let planned = AuditEntry { dry_run: true, ..change("topic.alter", "ok") };
         for nothing in [change("topic.alter", "denied"), planned, change("leader.transfer", "ok")] {
-            assert_eq!(Entry::Change(nothing).into_event(), None);
+            assert_eq!(Entry::Change(nothing.into()).into_event(), None);
         }
     }
 }

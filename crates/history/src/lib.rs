@@ -13,6 +13,7 @@
 mod changes;
 pub mod deletions;
 pub mod entry;
+pub mod exact;
 pub mod gathering;
 pub mod note;
 pub mod recorder;
@@ -20,8 +21,10 @@ pub mod timeline;
 pub mod topology;
 pub mod values;
 
+pub use chronik_metadata::Subject;
 pub use deletions::Deletions;
-pub use entry::Entry;
+pub use entry::{Change, Entry};
+pub use exact::ExactChange;
 pub use gathering::Gatherer;
 pub use note::Note;
 pub use recorder::{Ids, Recorder};

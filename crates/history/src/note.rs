@@ -7,6 +7,7 @@ use chronik_util::now_ms;
 use tracing::field::debug;
 
 use super::entry::{Outcome, outcome};
+use super::exact::ExactChange;
 use super::recorder::Recorder;
 use super::values::Values;
 
@@ -20,8 +21,10 @@ pub struct Note {
     /// The names of the values that the change sets; `None`: all that have changed. Others may change the same object
     /// at the same time.
     sets: Option<Vec<String>>,
+    exact: Option<ExactChange>,
     recorder: Option<Arc<Recorder>>,
-    is_withdrawn: bool,
+    /// Whether the note has been written or withdrawn.
+    is_closed: bool,
 }
 
 /// The longest text in an entry, in bytes, so that a few changes cannot fill the history.
@@ -33,7 +36,7 @@ impl Note {
     pub fn begin(recorder: Option<Arc<Recorder>>, change: AuditEntry) -> Self {
         let before = recorder.as_ref().map(|recorder| recorder.values(&change.object)).unwrap_or_default();
         let change = AuditEntry { result: "abandoned".into(), ..change };
-        Self { change, before, sets: None, recorder, is_withdrawn: false }
+        Self { change, before, sets: None, exact: None, recorder, is_closed: false }
     }
 
     /// Names the values that the change sets.
@@ -42,8 +45,19 @@ impl Note {
     }
 
     /// Ends the note with the result: `ok`, or the code of a problem.
-    pub fn end(mut self, result: impl Into<String>) {
+    pub fn end(self, result: impl Into<String>) {
+        self.end_with_id(result);
+    }
+
+    /// Like [`Self::end`]. Returns the entry's id if the change can be undone.
+    pub fn end_with_id(mut self, result: impl Into<String>) -> Option<String> {
         self.change.result = result.into();
+        self.write()
+    }
+
+    /// Sets the values from which the change can be undone.
+    pub fn set_exact(&mut self, exact: Option<ExactChange>) {
+        self.exact = exact;
     }
 
     /// Notes the operation that executes the change.
@@ -58,15 +72,14 @@ impl Note {
 
     /// Returns the entry without writing it.
     pub fn withdraw(mut self) -> AuditEntry {
-        self.is_withdrawn = true;
+        self.is_closed = true;
         std::mem::take(&mut self.change)
     }
-}
 
-impl Drop for Note {
-    fn drop(&mut self) {
-        if self.is_withdrawn {
-            return;
+    /// Writes the note, once. Returns the entry's id if the change can be undone.
+    fn write(&mut self) -> Option<String> {
+        if std::mem::replace(&mut self.is_closed, true) {
+            return None;
         }
         let mut change = std::mem::take(&mut self.change);
         let may_be_made =
@@ -96,10 +109,16 @@ impl Drop for Note {
             values,
             "audit"
         );
-        if let Some(recorder) = self.recorder.as_ref().filter(|_| !change.dry_run) {
-            change.at_ms = now_ms();
-            recorder.note(change);
-        }
+        let recorder = self.recorder.as_ref().filter(|_| !change.dry_run)?;
+        change.at_ms = now_ms();
+        let exact = self.exact.take().filter(|_| outcome(&change.result) == Outcome::Made);
+        recorder.note_exact(change, exact)
+    }
+}
+
+impl Drop for Note {
+    fn drop(&mut self) {
+        self.write();
     }
 }
 

@@ -20,7 +20,8 @@ use chronik_admin_types::v1::AuditEntry;
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 
-use super::entry::{Entry, Outcome, outcome};
+use super::entry::{Change, Entry, Outcome, outcome};
+use super::exact::ExactChange;
 use super::values::Values;
 
 /// The most unrecorded entries. Beyond that, the oldest ones are lost; the node's log has them. One request may make
@@ -30,6 +31,13 @@ const MOST_WAITING: usize = 100_000;
 const MOST_REJECTED: usize = 5_000;
 /// The file is rewritten when it reaches this size, in bytes, and twice the size that it had after the last rewrite.
 const MAX_FILE: u64 = 16 << 20;
+
+/// The largest exact values of a change, in bytes of JSON.
+const MAX_EXACT: usize = 1 << 20;
+/// The same for a Kafka client. It needs few rights to delete groups, and must not fill the history that way.
+const MAX_EXACT_OF_CLIENTS: usize = 64 << 10;
+/// The most bytes of exact values in unrecorded entries.
+const MAX_EXACT_WAITING: usize = 64 << 20;
 
 /// Creates ids that are unique in the cluster.
 #[derive(Debug)]
@@ -43,6 +51,14 @@ impl Ids {
     /// Creates the ids of a node that has just started. `life` is a random number.
     pub fn new(node: i32, life: u32) -> Self {
         Self { life: format!("{node}-{life:08x}"), next: AtomicU64::new(0) }
+    }
+
+    /// Returns the node that created an id; `None` if the text is not an id.
+    pub fn node_of(id: &str) -> Option<i32> {
+        let (node, rest) = id.split_once('-')?;
+        let (life, number) = rest.split_once('-')?;
+        let is_id = u32::from_str_radix(life, 16).is_ok() && number.parse::<u64>().is_ok();
+        node.parse().ok().filter(|_| is_id)
     }
 
     /// Returns a new id.
@@ -72,6 +88,8 @@ struct Kept {
     file: Option<(File, u64)>,
     /// The size of the file after it was last rewritten.
     rewritten: u64,
+    /// The bytes of exact values that were added since `waiting` was last empty.
+    exact_bytes: usize,
 }
 
 impl Recorder {
@@ -101,10 +119,33 @@ impl Recorder {
     }
 
     /// Adds a change, whatever its result, and gives it its id and this node's.
-    pub fn note(&self, mut change: AuditEntry) {
-        change.id = self.ids.next();
-        change.node_id = self.node_id;
-        self.record(Entry::Change(change));
+    pub fn note(&self, change: AuditEntry) {
+        self.note_exact(change, None);
+    }
+
+    /// Like [`Self::note`], with the change's exact values. Returns the entry's id if the change can be undone.
+    pub fn note_exact(&self, mut entry: AuditEntry, exact: Option<ExactChange>) -> Option<String> {
+        entry.id = self.ids.next();
+        entry.node_id = self.node_id;
+        let limit = if entry.principal.is_empty() { MAX_EXACT } else { MAX_EXACT_OF_CLIENTS };
+        let exact = exact.map(|exact| Arc::new(self.bounded(exact, limit)));
+        let id = exact.as_ref().and_then(|exact| exact.undo_action()).map(|_| entry.id.clone());
+        self.record(Entry::Change(Change { entry, exact }));
+        id
+    }
+
+    /// Drops exact values that are too large. A part of them would undo only a part of the change.
+    fn bounded(&self, exact: ExactChange, limit: usize) -> ExactChange {
+        let bytes = serde_json::to_vec(&exact).map_or(usize::MAX, |json| json.len());
+        let mut kept = self.kept.lock();
+        if kept.waiting.is_empty() {
+            kept.exact_bytes = 0;
+        }
+        if bytes > limit || kept.exact_bytes + bytes > MAX_EXACT_WAITING {
+            return ExactChange::TooLarge;
+        }
+        kept.exact_bytes += bytes;
+        exact
     }
 
     /// Adds an entry.

@@ -176,7 +176,7 @@ mod tests {
 
     fn change(id: &str, at_ms: i64, action: &str, object: &str, result: &str) -> Entry {
         let [id, action, object, result] = [id, action, object, result].map(str::to_owned);
-        Entry::Change(AuditEntry { id, at_ms, action, object, result, ..AuditEntry::default() })
+        Entry::Change(AuditEntry { id, at_ms, action, object, result, ..AuditEntry::default() }.into())
     }
 
     /// A node is lost while a topic is altered.

@@ -15,6 +15,7 @@ use super::key::AccessKey;
 use super::level::{Level, first_level, first_level_only};
 use super::operation::{Operation, OperationKind, OperationResult, Progress};
 use super::partition::{GroupId, Partition, Replica, Restoring};
+use super::revision::Revision;
 use super::user::HidingKey;
 
 /// A change of the cluster's metadata, as it is written to the log (JSON).
@@ -300,6 +301,17 @@ pub enum Command {
         /// The entries, each as it was created: filters are applied by the proposer.
         bindings: Vec<Binding>,
     },
+    /// Applies a command that has [subjects](Command::subjects), and reports the values that it replaced. A repeated
+    /// proposal reports none.
+    Tracked {
+        /// The command.
+        command: Box<Command>,
+    },
+    /// Restores the values that a tracked command replaced. Rejected if one of them has changed since.
+    Revert {
+        /// The values.
+        revision: Revision,
+    },
     /// Sets and removes quotas of clients. If a change is rejected, none is made.
     AlterQuotas {
         /// The changes, applied in this order.
@@ -477,6 +489,13 @@ pub enum Outcome {
     AclsCreated,
     /// The entries are not in the access control lists (any more).
     AclsDeleted,
+    /// The tracked command was applied.
+    Tracked {
+        /// Its own outcome.
+        outcome: Box<Outcome>,
+        /// The subjects that it changed.
+        revisions: Vec<Revision>,
+    },
     /// The quotas are as described.
     QuotasAltered,
     /// The settings of a broker, or of all, were changed.

@@ -217,6 +217,16 @@ pub enum MetadataError {
         /// The user's name.
         user: String,
     },
+    /// A value that is to be reverted is not the one that the change had set.
+    #[error("{name} has changed since: expected {expected}, found {found}")]
+    ChangedSince {
+        /// The value's name.
+        name: String,
+        /// The value that the change had set.
+        expected: String,
+        /// The present value.
+        found: String,
+    },
     /// A majority of the partition's replicas is left, so it needs no recovery.
     #[error(
         "a majority of the replicas of partition {partition} is not lost: start their nodes and they will elect a leader"
@@ -315,6 +325,7 @@ impl MetadataError {
             Self::UnknownOperation { .. } => "unknown_operation",
             Self::StaleMove { .. } => "stale_move",
             Self::StalePassword { .. } => "stale_password",
+            Self::ChangedSince { .. } => "changed_since",
             Self::MajorityLeft { .. } => "majority_left",
             Self::LevelTooLow { .. } => "feature_level_too_low",
             Self::LevelUnknown { .. } | Self::BrokerLacksLevel { .. } => "feature_level_unknown",

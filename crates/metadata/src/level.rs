@@ -42,7 +42,8 @@ pub const FIRST_LEVEL: Level = 1;
 /// version 3; `max.message.bytes` can be any number; replication throttles can be set on brokers; compacted logs have a
 /// rewritten prefix, and a compacted copy in the archive; producer ids differ from those of other clusters.
 /// 12: node settings can be changed at run time ([`Command::AlterNodeSettings`]); API keys can have rights to records,
-/// and leaders read records for the admin API.
+/// and leaders read records for the admin API; changes report the values that they replace ([`Command::Tracked`]), and
+/// can be undone ([`Command::Revert`]).
 pub const LEVELS: VersionRange = VersionRange { oldest: FIRST_LEVEL, newest: 12 };
 
 /// The level that introduced the rights of API keys, and the calls that read records for the admin API.
@@ -75,6 +76,8 @@ pub const COMPACTION_LEVEL: Level = 10;
 const SETTINGS_LEVEL: Level = 10;
 /// The level that introduced transactions.
 pub const TRANSACTION_LEVEL: Level = 10;
+/// The level from which the metadata and the group coordinators report the values that a change replaces.
+pub const REVISION_LEVEL: Level = 12;
 /// The level that introduced standby clusters.
 pub(super) const STANDBY_LEVEL: Level = 9;
 /// The level from which every leader corrects the timestamp in batch headers.
@@ -130,6 +133,10 @@ pub fn level_of(command: &Command) -> Level {
         | Command::CreateAcls { bindings: _ }
         | Command::DeleteAcls { bindings: _ } => ACCESS_LEVEL,
         Command::CreateKey { key } if !key.allow.is_empty() => RECORD_ACCESS_LEVEL,
+        Command::Tracked { command } => level_of(command).max(REVISION_LEVEL),
+        Command::Revert { revision } => {
+            revision.inverse().map_or(REVISION_LEVEL, |inverse| level_of(&inverse).max(REVISION_LEVEL))
+        }
         Command::AlterQuotas { changes: _ } => QUOTA_LEVEL,
         Command::AlterBrokerConfig { changes, broker: _ } => {
             let is_new = |(name, value): (&String, &Option<String>)| {

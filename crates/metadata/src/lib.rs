@@ -20,6 +20,7 @@ mod node_settings;
 mod operation;
 mod partition;
 mod placement;
+mod revision;
 mod snapshot;
 mod topic_config;
 mod topic_name;
@@ -38,7 +39,7 @@ pub use key::{AccessKey, FIRST_KEY, MAX_KEYS};
 pub use level::{
     ACCESS_LEVEL, COMPACTED_COPY_LEVEL, COMPACTION_LEVEL, FIRST_LEVEL, HISTORY_LEVEL, LEVELS, Level,
     OFFSET_RECORD_LEVEL, PREFIX_LEVEL, PROGRESS_LEVEL, RECORD_ACCESS_LEVEL, RECOVER_FROM_ARCHIVE_LEVEL,
-    TRANSACTION_LEVEL, UNDELETE_LEVEL, UNDELETE_RECORDS_LEVEL, VALIDATION_LEVEL, level_of,
+    REVISION_LEVEL, TRANSACTION_LEVEL, UNDELETE_LEVEL, UNDELETE_RECORDS_LEVEL, VALIDATION_LEVEL, level_of,
 };
 pub use node_settings::NodeSettings;
 pub use operation::{Operation, OperationKind, OperationResult, OperationState, Progress};
@@ -46,6 +47,7 @@ pub use partition::{
     FIRST_PARTITION_GROUP, GroupId, METADATA_GROUP, Move, Partition, Recovery, Replica, Restoring, brokers_of,
 };
 pub use placement::{Candidate, Load, place};
+pub use revision::{Revision, Subject};
 pub use snapshot::level_of_snapshot;
 pub use topic_config::{
     BrokerSettings, Compaction, ConfigEntry, ConfigError, ConfigSource, ConfigType, DynamicDefaults, Effect,

@@ -74,7 +74,8 @@ impl Quotas {
         self.limit(&change.entity, change.key) == change.limit
     }
 
-    fn limit(&self, entity: &Entity, key: Key) -> Option<Limit> {
+    /// Returns the limit that the entity itself has.
+    pub fn limit(&self, entity: &Entity, key: Key) -> Option<Limit> {
         self.0.get(entity)?.get(&key).copied()
     }
 

@@ -92,7 +92,7 @@ pub fn entries() -> Vec<Value> {
         values: vec![value],
         ..AuditEntry::default()
     };
-    let entries = [Entry::Event(down), Entry::Event(lost), Entry::Change(change)];
+    let entries = [Entry::Event(down), Entry::Event(lost), Entry::Change(change.into())];
     entries.iter().map(|entry| to_value(entry).expect("text and numbers")).collect()
 }
 

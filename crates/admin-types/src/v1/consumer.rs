@@ -140,7 +140,7 @@ pub struct ExpiringRecords {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ResetOffsetsRequest {
-    /// Only these topics; absent: all of which it has offsets.
+    /// Only these topics; absent: all of which it has offsets. Required to create a group that does not exist.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub topics: Option<Vec<String>>,
     /// Only these partitions of the one topic named.

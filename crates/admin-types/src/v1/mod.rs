@@ -16,6 +16,7 @@ mod effect;
 mod event;
 mod health;
 mod node;
+mod offsets;
 mod partition;
 mod past;
 mod quota;
@@ -28,6 +29,8 @@ mod settings;
 mod stopping;
 mod topic;
 mod transaction;
+mod trim;
+mod undo;
 mod user;
 mod watch;
 
@@ -51,6 +54,7 @@ pub use event::{
 };
 pub use health::{Finding, HealthReport, Severity, Verdict};
 pub use node::{ConfigEntry, ConfigView, DrainAnswer, DrainRequest, NodeView, Nodes};
+pub use offsets::{CopyOffsetsRequest, OffsetsAnswer};
 pub use partition::{
     Follower, LeadershipMove, MoveReplicasAnswer, MoveReplicasRequest, PartitionState, PartitionView,
     Partitions, RaftGroups, RaftView, Recovered, TransferLeaderAnswer, TransferLeaderRequest,
@@ -76,5 +80,7 @@ pub use transaction::{
     AbortTransactionRequest, AbortedTransaction, TransactionPartition, TransactionState, TransactionView,
     UnfinishedTransactions,
 };
+pub use trim::{TrimTopicAnswer, TrimTopicRequest, TrimmedPartition};
+pub use undo::{UNDO_HEADER, UndoAnswer, UndoRequest};
 pub use user::{CreateUserRequest, DeleteUserRequest, NewPassword, SetPasswordRequest, UserView, Users};
 pub use watch::{Delta, Snapshot};

@@ -4,10 +4,14 @@ use chronik_admin_types::v1::{
     AbortTransactionRequest, AbortedTransaction, AlterTopicRequest, ArchivedClusters, CreateTopicRequest,
     DeleteGroupRequest, DeleteTopicRequest, DeletedTopics, DrainAnswer, DrainRequest, GroupAnswer,
     GroupDetail, GroupSummary, Groups, LeadershipMove, MoveReplicasRequest, PromoteRequest, Promoted,
-    RecoveryAnswer, RecoveryRequest, ResetOffsetsAnswer, ResetOffsetsRequest, ResetTo, RestoreAnswer,
-    RestoreRequest, TopicAnswer, TopicClients, TransferLeaderAnswer, TransferLeaderRequest,
-    UndeleteTopicRequest, UnfinishedTransactions, VerifiedLog,
+    RecoveryAnswer, RecoveryRequest, ResetOffsetsRequest, ResetTo, RestoreAnswer, RestoreRequest,
+    TopicAnswer, TopicClients, TransferLeaderAnswer, TransferLeaderRequest, UndeleteTopicRequest,
+    UnfinishedTransactions, VerifiedLog,
 };
+use chronik_admin_types::v1::{
+    CopyOffsetsRequest, OffsetsAnswer, TrimTopicAnswer, TrimTopicRequest, UndoAnswer,
+};
+use chronik_history::ExactChange;
 
 use super::*;
 
@@ -122,9 +126,21 @@ impl Act for FakeNode {
         self.changes(&name, name != "9", answer)
     }
 
-    fn reset_offsets(&self, name: String, request: ResetOffsetsRequest) -> Answer<ResetOffsetsAnswer> {
+    fn reset_offsets(&self, name: String, request: ResetOffsetsRequest) -> Answer<OffsetsAnswer> {
         let known = name != "9";
-        self.changes(request, known, ResetOffsetsAnswer { group: name, changes: vec![] })
+        self.changes(request, known, OffsetsAnswer { group: name, ..OffsetsAnswer::default() })
+    }
+
+    fn copy_offsets(&self, name: String, request: CopyOffsetsRequest) -> Answer<OffsetsAnswer> {
+        self.changes(request, name != "9", OffsetsAnswer::default())
+    }
+
+    fn trim_topic(&self, name: String, request: TrimTopicRequest) -> Answer<TrimTopicAnswer> {
+        self.changes(request, name != "9", TrimTopicAnswer::default())
+    }
+
+    fn undo(&self, object: String, change: Arc<ExactChange>, dry_run: bool) -> Answer<UndoAnswer> {
+        self.changes((object, change, dry_run), true, UndoAnswer::default())
     }
 
     fn delete_group(&self, name: String, request: DeleteGroupRequest) -> Answer<GroupAnswer> {

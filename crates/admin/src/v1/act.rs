@@ -1,13 +1,19 @@
 //! The trait that the routes for changes need of the node.
 
+use std::sync::Arc;
+
 use chronik_admin_types::OperationView;
 use chronik_admin_types::v1::{
     AbortTransactionRequest, AbortedTransaction, AlterTopicRequest, ArchivedClusters, CreateTopicRequest,
     DeleteGroupRequest, DeleteTopicRequest, DeletedTopics, DrainAnswer, DrainRequest, GroupAnswer,
     GroupDetail, Groups, MoveReplicasRequest, PromoteRequest, Promoted, RecoveryAnswer, RecoveryRequest,
-    ResetOffsetsAnswer, ResetOffsetsRequest, RestoreAnswer, RestoreRequest, TopicAnswer, TopicClients,
-    TransferLeaderAnswer, TransferLeaderRequest, UndeleteTopicRequest, UnfinishedTransactions, VerifiedLog,
+    ResetOffsetsRequest, RestoreAnswer, RestoreRequest, TopicAnswer, TopicClients, TransferLeaderAnswer,
+    TransferLeaderRequest, UndeleteTopicRequest, UnfinishedTransactions, VerifiedLog,
 };
+use chronik_admin_types::v1::{
+    CopyOffsetsRequest, OffsetsAnswer, TrimTopicAnswer, TrimTopicRequest, UndoAnswer,
+};
+use chronik_history::ExactChange;
 
 use crate::{Answer, Requester};
 
@@ -23,6 +29,9 @@ pub trait Act {
     fn alter_topic(&self, topic: String, request: AlterTopicRequest) -> Answer<TopicAnswer>;
     /// Deletes a topic. Problems: `internal_topic` (409).
     fn delete_topic(&self, topic: String, request: DeleteTopicRequest) -> Answer<TopicAnswer>;
+    /// Deletes the oldest records of a topic. Problems: `invalid_request`, `offset_out_of_range` (422), `internal_topic`,
+    /// `policy_violation`, `restoring` (409), `leaderless` (503).
+    fn trim_topic(&self, topic: String, request: TrimTopicRequest) -> Answer<TrimTopicAnswer>;
     /// The deleted topics that can be brought back.
     fn deleted_topics(&self) -> Answer<DeletedTopics>;
     /// Brings a deleted topic back. Problems: `topic_exists` (409) if another one has the name.
@@ -69,7 +78,12 @@ pub trait Act {
     fn describe_group(&self, group: String) -> Answer<GroupDetail>;
     /// Sets committed offsets of a group without members. Problems: `group_not_empty`, `nothing_committed` (409),
     /// `leaderless`, `coordinator_unavailable` (503).
-    fn reset_offsets(&self, group: String, request: ResetOffsetsRequest) -> Answer<ResetOffsetsAnswer>;
+    fn reset_offsets(&self, group: String, request: ResetOffsetsRequest) -> Answer<OffsetsAnswer>;
+    /// Gives a group without members the offsets of another. Problems: as for a reset, and `feature_level_too_low` (409).
+    fn copy_offsets(&self, group: String, request: CopyOffsetsRequest) -> Answer<OffsetsAnswer>;
+    /// Restores the values that a change of `object` replaced. Problems: `changed_since`, `already_undone` (409), and those
+    /// of the equivalent change.
+    fn undo(&self, object: String, change: Arc<ExactChange>, dry_run: bool) -> Answer<UndoAnswer>;
     /// Deletes a group without members, and its offsets. Problems: `group_not_empty` (409), `coordinator_unavailable`
     /// (503).
     fn delete_group(&self, group: String, request: DeleteGroupRequest) -> Answer<GroupAnswer>;

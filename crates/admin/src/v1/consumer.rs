@@ -4,18 +4,19 @@ use axum::Json;
 use axum::body::Body;
 use axum::extract::State;
 use chronik_admin_types::v1::{
-    ChangedValue, DeleteGroupRequest, GroupAnswer, GroupDetail, Groups, ResetOffsetsAnswer,
+    ChangedValue, CopyOffsetsRequest, DeleteGroupRequest, GroupAnswer, GroupDetail, Groups, OffsetsAnswer,
     ResetOffsetsRequest,
 };
 
 use crate::api_error::ApiError;
-use crate::audit::Audit;
+use crate::audit::{Audit, MAX_VALUES};
 use crate::body::{RequestBody, read};
 use crate::name::Name;
 use crate::route::{Backend, NAME, Route};
 
-/// The most offsets of one reset that the audit notes.
-const MAX_VALUES: usize = 1000;
+impl RequestBody for CopyOffsetsRequest {
+    const EXAMPLE: &str = r#"{"source": "billing-v1", "topics": ["orders"], "dry_run": true}"#;
+}
 
 impl RequestBody for DeleteGroupRequest {
     const EXAMPLE: &str = r#"{"dry_run": true, "reason": "not needed any more"}"#;
@@ -39,15 +40,20 @@ pub(super) fn routes() -> Vec<Route> {
             .query(&[NAME])
             .body::<DeleteGroupRequest>()
             .handler(delete),
-        Route::json::<ResetOffsetsAnswer>(
+        Route::json::<OffsetsAnswer>(
             "consumer groups",
             "post",
             "/admin/v1/groups/{group}/reset-offsets",
         )
-        .summary("Set the committed offsets of a consumer group that has no members.")
+        .summary("Set the committed offsets of a consumer group that has no members. With topics, a missing group is created.")
         .query(&[NAME])
         .body::<ResetOffsetsRequest>()
         .handler(reset_offsets),
+        Route::json::<OffsetsAnswer>("consumer groups", "post", "/admin/v1/groups/{group}/copy-offsets")
+            .summary("Copy the committed offsets of another group to this one, which is created if it is missing.")
+            .query(&[NAME])
+            .body::<CopyOffsetsRequest>()
+            .handler(copy_offsets),
     ]
 }
 
@@ -63,15 +69,27 @@ async fn reset_offsets(
     State(backend): Backend,
     Name(group): Name,
     body: Body,
-) -> Result<Json<ResetOffsetsAnswer>, ApiError> {
+) -> Result<Json<OffsetsAnswer>, ApiError> {
     let request: ResetOffsetsRequest = read(body).await?;
     let object = format!("group {group}");
     let audit = Audit::new("group.reset_offsets", object, request.dry_run, request.reason.as_ref());
     audit.record_values(backend.reset_offsets(group, request), offsets).await.map(Json)
 }
 
-/// The offsets before and after the reset.
-fn offsets(answer: &ResetOffsetsAnswer) -> Vec<ChangedValue> {
+async fn copy_offsets(
+    State(backend): Backend,
+    Name(group): Name,
+    body: Body,
+) -> Result<Json<OffsetsAnswer>, ApiError> {
+    let request: CopyOffsetsRequest = read(body).await?;
+    let source = ChangedValue { name: "source".into(), old: None, new: Some(request.source.clone()) };
+    let audit =
+        Audit::new("group.copy_offsets", format!("group {group}"), request.dry_run, request.reason.as_ref());
+    audit.with_value(source).record_values(backend.copy_offsets(group, request), offsets).await.map(Json)
+}
+
+/// The offsets before and after the change.
+fn offsets(answer: &OffsetsAnswer) -> Vec<ChangedValue> {
     let changed = answer.changes.iter().map(|change| ChangedValue {
         name: format!("{}-{}", change.topic, change.partition),
         old: change.from.map(|offset| offset.to_string()),

@@ -11,6 +11,8 @@ mod recovery;
 mod restore;
 mod topic;
 mod transaction;
+mod trim;
+mod undo;
 
 use axum::http::StatusCode;
 
@@ -25,11 +27,13 @@ pub(super) fn routes() -> Vec<Route> {
     let modules = [
         observe::routes,
         topic::routes,
+        trim::routes,
         partition::routes,
         recovery::routes,
         restore::routes,
         drain::routes,
         consumer::routes,
+        undo::routes,
         transaction::routes,
     ];
     modules.into_iter().flat_map(|routes| routes()).collect()

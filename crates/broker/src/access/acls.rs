@@ -15,11 +15,14 @@ use parking_lot::{Mutex, RwLock};
 use tokio::time::Instant;
 
 use super::Access;
+use crate::audit::Audit;
 use crate::errors::failure;
 use chronik_cluster::ProposalError;
 use chronik_kafka::MAX_CHANGES;
 use chronik_kafka::backend::{Failure, Identity};
-use chronik_metadata::{AclEntries, CLUSTER_HISTORY, Command, MetadataError, MetadataImage, check_acl};
+use chronik_metadata::{
+    AclEntries, CLUSTER_HISTORY, Command, MetadataError, MetadataImage, Subject, check_acl,
+};
 
 /// How long the metadata may take to commit a change, and this node to apply it.
 const TIMEOUT: Duration = Duration::from_secs(10);
@@ -155,9 +158,13 @@ impl Access {
         let selected = self.removable_acls(filters).await.map_err(failure)?;
         // An entry that two filters select is deleted once.
         let bindings: BTreeSet<&Binding> = selected.iter().flatten().collect();
-        let note = |binding: &&Binding| self.audit.note(by, "acl.delete", binding.to_string(), false);
-        let notes = bindings.iter().map(note).collect();
-        let deleted = self.delete_known(bindings.into_iter().cloned().collect()).await.map_err(failure);
+        let note = |binding: Binding| {
+            (self.audit.note(by, "acl.delete", binding.to_string(), false), Subject::Acl { binding })
+        };
+        let bindings: Vec<Binding> = bindings.into_iter().cloned().collect();
+        let notes = bindings.iter().cloned().map(note).collect();
+        let (notes, deleted) = Audit::track(notes, self.delete_known(bindings)).await;
+        let deleted = deleted.map_err(failure);
         self.audit.end_all(notes, &deleted);
         deleted.map(|()| selected)
     }
@@ -190,7 +197,7 @@ impl Access {
         command: Command,
         is_known: impl Fn(&MetadataImage) -> bool,
     ) -> Result<(), ProposalError> {
-        self.context.metadata.propose(command, TIMEOUT).await?;
+        self.context.propose_tracked(command, TIMEOUT).await?;
         self.context.metadata.wait_for(Instant::now() + TIMEOUT, is_known).await;
         let access = self.clone();
         blocking::compute(move || access.acls.refresh(|| access.context.metadata.image())).await;

@@ -29,7 +29,7 @@ impl Access {
         if changes.is_empty() {
             return Ok(());
         }
-        metadata.propose(command, TIMEOUT).await?;
+        self.context.propose_tracked(command, TIMEOUT).await?;
         let is_known = |image: &MetadataImage| changes.iter().all(|change| image.quotas().has(change));
         metadata.wait_for(Instant::now() + TIMEOUT, is_known).await;
         Ok(())

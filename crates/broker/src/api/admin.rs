@@ -10,9 +10,12 @@ use chronik_common::admin::v1::{
     AbortTransactionRequest, AbortedTransaction, AlterTopicRequest, ArchivedClusters, ConfigView,
     CreateTopicRequest, DeleteGroupRequest, DeleteTopicRequest, DeletedTopics, DrainAnswer, DrainRequest,
     GroupAnswer, GroupDetail, Groups, HealthReport, MoveReplicasRequest, Past, PromoteRequest, Promoted,
-    RecoveryAnswer, RecoveryRequest, ResetOffsetsAnswer, ResetOffsetsRequest, RestoreAnswer, RestoreRequest,
-    TopicAnswer, TopicClients, TransferLeaderAnswer, TransferLeaderRequest, UndeleteTopicRequest,
-    UnfinishedTransactions, VerifiedLog,
+    RecoveryAnswer, RecoveryRequest, ResetOffsetsRequest, RestoreAnswer, RestoreRequest, TopicAnswer,
+    TopicClients, TransferLeaderAnswer, TransferLeaderRequest, UndeleteTopicRequest, UnfinishedTransactions,
+    VerifiedLog,
+};
+use chronik_common::admin::v1::{
+    CopyOffsetsRequest, OffsetsAnswer, TrimTopicAnswer, TrimTopicRequest, UndoAnswer,
 };
 use chronik_common::admin::{
     AddNodeAnswer, AddNodeRequest, Health, Members, OperationView, Operations, RebalanceRequest,
@@ -24,7 +27,7 @@ use super::problem::problem;
 use crate::Node;
 use chronik_admin::{Act, AdminBackend, Answer, FirstKey, MetricsSnapshot, Neighbours, Observe};
 use chronik_cluster::calls::{Call, Message, Method};
-use chronik_history::{Page, Recalled, Wanted};
+use chronik_history::{ExactChange, Page, Recalled, Wanted};
 use chronik_status::ClusterSnapshot;
 
 impl Act for Node {
@@ -41,6 +44,11 @@ impl Act for Node {
     fn delete_topic(&self, topic: String, request: DeleteTopicRequest) -> Answer<TopicAnswer> {
         let topics = self.topic_changes.clone();
         Box::pin(async move { topics.delete_topic(topic, request).await.map_err(problem) })
+    }
+
+    fn trim_topic(&self, topic: String, request: TrimTopicRequest) -> Answer<TrimTopicAnswer> {
+        let topics = self.topic_changes.clone();
+        Box::pin(async move { topics.trim_topic(topic, request).await.map_err(problem) })
     }
 
     fn deleted_topics(&self) -> Answer<DeletedTopics> {
@@ -121,9 +129,19 @@ impl Act for Node {
         Box::pin(async move { groups.describe_group(&group).await.map_err(problem) })
     }
 
-    fn reset_offsets(&self, group: String, request: ResetOffsetsRequest) -> Answer<ResetOffsetsAnswer> {
+    fn reset_offsets(&self, group: String, request: ResetOffsetsRequest) -> Answer<OffsetsAnswer> {
         let groups = self.consumer_groups.clone();
         Box::pin(async move { groups.reset_offsets(group, request).await.map_err(problem) })
+    }
+
+    fn copy_offsets(&self, group: String, request: CopyOffsetsRequest) -> Answer<OffsetsAnswer> {
+        let groups = self.consumer_groups.clone();
+        Box::pin(async move { groups.copy_offsets(group, request).await.map_err(problem) })
+    }
+
+    fn undo(&self, object: String, change: Arc<ExactChange>, dry_run: bool) -> Answer<UndoAnswer> {
+        let undo = self.undo.clone();
+        Box::pin(async move { undo.undo(&object, &change, dry_run).await.map_err(problem) })
     }
 
     fn delete_group(&self, group: String, request: DeleteGroupRequest) -> Answer<GroupAnswer> {

@@ -14,10 +14,12 @@ use kafka_protocol::messages::{
 use uuid::Uuid;
 
 use crate::Node;
+use crate::audit::Audit;
 use crate::errors::failure;
 use crate::records::{FetchWatch, Pipeline};
 use crate::state_topic::StateTopic;
 use chronik_coordinator::GroupRequest;
+use chronik_history::Subject;
 use chronik_kafka::backend::{
     AlterConfig, Backend, BrokerInfo, Client, ClusterInfo, ConfigChange, ConfigEntry, ConfigResource,
     Coordinated, CreatedTopic, DeletedTopic, EpochEnd, Failure, FoundOffset, GroupApi, Identity, LogDir,
@@ -70,11 +72,13 @@ impl Backend for Node {
     ) -> impl Future<Output = Vec<Result<(), Failure>>> + Send + 'static {
         let node = self.clone();
         async move {
-            let notes =
-                bindings.iter().map(|binding| node.audit.note(&by, "acl.create", binding.to_string(), false));
-            let notes: Vec<_> = notes.collect();
-            let created = node.access.add_acls(bindings).await.into_iter();
-            let created: Vec<Result<(), Failure>> = created.map(|one| one.map_err(failure)).collect();
+            let notes = bindings.iter().cloned().map(|binding| {
+                (node.audit.note(&by, "acl.create", binding.to_string(), false), Subject::Acl { binding })
+            });
+            let notes = notes.collect();
+            let (notes, created) = Audit::track(notes, node.access.add_acls(bindings)).await;
+            let created: Vec<Result<(), Failure>> =
+                created.into_iter().map(|one| one.map_err(failure)).collect();
             for (note, created) in notes.into_iter().zip(&created) {
                 node.audit.end_all(vec![note], created);
             }
@@ -103,11 +107,17 @@ impl Backend for Node {
     ) -> impl Future<Output = Result<(), Failure>> + Send + 'static {
         let node = self.clone();
         async move {
-            let entities: BTreeSet<_> = changes.iter().map(|change| change.entity.to_string()).collect();
-            let notes =
-                entities.into_iter().map(|entity| node.audit.note(&by, "quota.set", entity, validate_only));
+            let entities: BTreeSet<_> = changes.iter().map(|change| change.entity.clone()).collect();
+            let notes = entities.into_iter().map(|entity| {
+                (
+                    node.audit.note(&by, "quota.set", entity.to_string(), validate_only),
+                    Subject::Quota { entity },
+                )
+            });
             let notes = notes.collect();
-            let altered = node.access.change_quotas(changes, validate_only).await.map_err(failure);
+            let (notes, altered) =
+                Audit::track(notes, node.access.change_quotas(changes, validate_only)).await;
+            let altered = altered.map_err(failure);
             node.audit.end_all(notes, &altered);
             altered
         }

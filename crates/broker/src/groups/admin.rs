@@ -11,8 +11,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chronik_common::admin::v1::{
-    GroupAnswer, GroupDetail, GroupMember, GroupPartition, GroupSummary, Groups, OffsetChange,
-    ResetOffsetsAnswer, ResetOffsetsRequest, ResetTo,
+    GroupAnswer, GroupDetail, GroupMember, GroupPartition, GroupSummary, Groups, OffsetChange, OffsetsAnswer,
+    ResetOffsetsRequest, ResetTo,
 };
 use chronik_common::nearest;
 use futures::future::join_all;
@@ -24,6 +24,7 @@ use tracing::warn;
 use super::ConsumerGroups;
 use super::lags::Unread;
 use super::offsets::{Bounds, Destination, destination, lags, stuck_on, unread};
+use super::revisions::{OffsetsCall, OffsetsReply};
 use crate::context::LEADERSHIP_POLL;
 use crate::errors::{
     ServiceError, conflict, invalid, partition_named, shortened, topic_named, unavailable, unknown,
@@ -39,7 +40,7 @@ use chronik_raft::GroupId;
 /// How long to wait for a node's answer.
 const WITHIN: Duration = Duration::from_secs(2);
 /// How long a coordinator may take to be ready.
-const TIMEOUT: Duration = Duration::from_secs(10);
+pub(super) const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// What one node asks of another about consumer groups.
 #[derive(Debug, Serialize, Deserialize)]
@@ -53,6 +54,8 @@ pub(crate) enum GroupQuery {
     /// Like `SetOffsets`, with a metadata string for each offset. Nodes below feature level 11 do not
     /// understand this request.
     RestoreOffsets(String, Vec<(String, i32, i64, String)>),
+    /// Read or change the offsets of a group. Nodes below feature level 12 do not understand this request.
+    Offsets(String, OffsetsCall),
     /// Delete a group.
     Delete(String),
     /// The log start offset and the high watermark of these partitions, as far as the node leads them.
@@ -67,6 +70,7 @@ pub(crate) enum GroupQuery {
 pub(crate) enum GroupReply {
     Groups(Vec<GroupReport>),
     Changed,
+    Offsets(OffsetsReply),
     Bounds(Vec<(GroupId, i64, i64)>),
     Unread(Vec<Unread>),
     /// An error code of the Kafka protocol.
@@ -148,12 +152,17 @@ impl ConsumerGroups {
         &self,
         group: String,
         request: ResetOffsetsRequest,
-    ) -> Result<ResetOffsetsAnswer, ServiceError> {
+    ) -> Result<OffsetsAnswer, ServiceError> {
         let ResetOffsetsRequest { topics, partitions, to, dry_run, .. } = request;
         let image = self.context.metadata.image();
-        let (coordinator, report) = self.group_report(&group).await?;
-        require_empty(&report)?;
-        let selected = selection(&image, &report, topics.as_deref(), partitions.as_deref(), to)?;
+        let existing = self.offsets_to_replace(&group, topics.is_some()).await?;
+        let selected = selection(
+            &image,
+            existing.as_deref().unwrap_or_default(),
+            topics.as_deref(),
+            partitions.as_deref(),
+            to,
+        )?;
         let raft_groups: Vec<GroupId> = selected.iter().map(|s| s.group).collect();
         let bounds = self.gather_bounds(&raft_groups).await;
         let mut changes = Vec::with_capacity(selected.len());
@@ -187,10 +196,11 @@ impl ConsumerGroups {
             });
         }
         if !dry_run && !changes.is_empty() {
-            let offsets = changes.iter().map(|c| (c.topic.clone(), c.partition, c.to)).collect();
-            self.change_group(coordinator, &group, GroupQuery::SetOffsets(group.clone(), offsets)).await?;
+            let offsets =
+                changes.iter().map(|c| (c.topic.clone(), c.partition, c.to, String::new())).collect();
+            self.store_offsets(&group, offsets).await?;
         }
-        Ok(ResetOffsetsAnswer { group, changes })
+        Ok(OffsetsAnswer { creates_group: existing.is_none() && !changes.is_empty(), group, changes })
     }
 
     /// Sets offsets of a group, which need not exist: topic, partition, offset, metadata. Those that it has committed already stay, unless they are
@@ -259,12 +269,12 @@ impl ConsumerGroups {
                 format!("group '{group}' and its {offsets} offsets would be deleted, nothing was done");
             return Ok(GroupAnswer { group, message });
         }
-        self.change_group(coordinator, &group, GroupQuery::Delete(group.clone())).await?;
+        self.remove_group(coordinator, &group).await?;
         Ok(GroupAnswer { message: format!("group '{group}' and its {offsets} offsets were deleted"), group })
     }
 
     /// Returns the group's coordinator, and what it knows of the group.
-    async fn group_report(&self, group: &str) -> Result<(BrokerId, GroupReport), ServiceError> {
+    pub(super) async fn group_report(&self, group: &str) -> Result<(BrokerId, GroupReport), ServiceError> {
         let image = self.context.metadata.image();
         if image.topic(CONSUMER_OFFSETS).is_none() {
             return Err(self.unknown_group(group).await);
@@ -279,20 +289,20 @@ impl ConsumerGroups {
         }
     }
 
-    fn coordinator_of(&self, image: &MetadataImage, group: &str) -> Option<BrokerId> {
+    pub(super) fn coordinator_of(&self, image: &MetadataImage, group: &str) -> Option<BrokerId> {
         let index = self.coordinator.partition_for(group)?;
         let partition = image.topic(CONSUMER_OFFSETS)?.partitions.get(index as usize)?;
         self.context.leadership(partition.group).map(|l| l.leader)
     }
 
-    async fn unknown_group(&self, group: &str) -> ServiceError {
+    pub(super) async fn unknown_group(&self, group: &str) -> ServiceError {
         let known = self.list_groups().await;
         let names: Vec<&str> = known.groups.iter().map(|g| g.group.as_str()).collect();
         let detail = format!("group '{}' does not exist", shortened(group));
         unknown("unknown_group", detail, nearest(group, &names), "chronikctl group list")
     }
 
-    async fn change_group(
+    pub(super) async fn change_group(
         &self,
         coordinator: BrokerId,
         group: &str,
@@ -351,7 +361,7 @@ impl ConsumerGroups {
         join_all(asked).await.into_iter().flatten().collect()
     }
 
-    async fn gather_bounds(&self, groups: &[GroupId]) -> BoundsByGroup {
+    pub(super) async fn gather_bounds(&self, groups: &[GroupId]) -> BoundsByGroup {
         let mut known = BoundsByGroup::new();
         for reply in self.ask_leaders(groups.iter().copied(), |group| *group, GroupQuery::Bounds).await {
             if let GroupReply::Bounds(bounds) = reply {
@@ -390,7 +400,7 @@ impl ConsumerGroups {
     }
 
     /// Asks a node, which may be this one. Nothing if it does not answer in time.
-    async fn ask_about_groups(&self, node: BrokerId, call: GroupQuery) -> Option<GroupReply> {
+    pub(super) async fn ask_about_groups(&self, node: BrokerId, call: GroupQuery) -> Option<GroupReply> {
         if node == self.context.id() {
             return tokio::time::timeout(WITHIN, self.query_locally(call)).await.ok();
         }
@@ -419,6 +429,7 @@ impl ConsumerGroups {
             GroupQuery::RestoreOffsets(group, offsets) => {
                 coordinator.set_offsets(group, offsets).await.map(|()| GroupReply::Changed)
             }
+            GroupQuery::Offsets(group, call) => self.offsets_here(group, call).await.map(GroupReply::Offsets),
             GroupQuery::Delete(group) => {
                 coordinator.delete_group_named(group).await.map(|()| GroupReply::Changed)
             }
@@ -457,13 +468,13 @@ struct Selected {
 /// offset.
 fn selection(
     image: &MetadataImage,
-    report: &GroupReport,
+    offsets: &[(String, i32, i64)],
     topics: Option<&[String]>,
     partitions: Option<&[i32]>,
     to: ResetTo,
 ) -> Result<Vec<Selected>, ServiceError> {
     let committed: BTreeMap<(&str, i32), i64> =
-        report.offsets.iter().map(|(topic, p, offset)| ((topic.as_str(), *p), *offset)).collect();
+        offsets.iter().map(|(topic, p, offset)| ((topic.as_str(), *p), *offset)).collect();
     let asked: Vec<(&str, i32)> = match (topics, partitions) {
         (None, None) => {
             committed.keys().copied().filter(|(t, p)| raft_group(image, t, *p).is_some()).collect()
@@ -496,7 +507,7 @@ fn selection(
     each_once.into_iter().map(select).collect()
 }
 
-fn raft_group(image: &MetadataImage, topic: &str, partition: i32) -> Option<GroupId> {
+pub(super) fn raft_group(image: &MetadataImage, topic: &str, partition: i32) -> Option<GroupId> {
     Some(image.topic(topic)?.partitions.get(usize::try_from(partition).ok()?)?.group)
 }
 
@@ -550,11 +561,11 @@ fn member(member: MemberReport) -> GroupMember {
     GroupMember { member_id, instance_id, client_id, host, assignment }
 }
 
-fn require_empty(report: &GroupReport) -> Result<(), ServiceError> {
+pub(super) fn require_empty(report: &GroupReport) -> Result<(), ServiceError> {
     if report.members.is_empty() { Ok(()) } else { Err(not_empty(&report.group)) }
 }
 
-fn not_empty(group: &str) -> ServiceError {
+pub(super) fn not_empty(group: &str) -> ServiceError {
     let detail = format!("group '{group}' has members");
     conflict(
         "group_not_empty",
@@ -563,7 +574,7 @@ fn not_empty(group: &str) -> ServiceError {
     )
 }
 
-fn no_coordinator() -> ServiceError {
+pub(super) fn no_coordinator() -> ServiceError {
     let detail = "the group coordinator is not responding";
     let hint = "see chronikctl health for partitions of __consumer_offsets without a leader, and try again";
     unavailable("coordinator_unavailable", detail, hint)

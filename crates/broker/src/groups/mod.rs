@@ -1,11 +1,14 @@
 //! Consumer groups: those that this node coordinates, and where the coordinators of the others are.
 //!
 //! - [`admin`]: all groups of the cluster; [`offsets`]: where a reset takes their offsets;
+//! - [`offset_changes`]: operators' changes of offsets; [`revisions`]: their execution at the coordinator;
 //! - [`lags`]: how far they are behind.
 
 mod admin;
 mod lags;
+mod offset_changes;
 mod offsets;
+mod revisions;
 
 use std::sync::Arc;
 
@@ -37,6 +40,8 @@ pub(crate) struct ConsumerGroups {
     /// Coordinates the groups whose partition of `__consumer_offsets` this node leads.
     pub(crate) coordinator: Coordinator<StateTopic>,
     lags: Lags,
+    /// Held while this node reads and replaces offsets for an operator.
+    changing_offsets: tokio::sync::Mutex<()>,
 }
 
 impl ConsumerGroups {
@@ -55,7 +60,15 @@ impl ConsumerGroups {
         };
         let store = StateTopic::new(&context, CONSUMER_OFFSETS);
         let coordinator = Coordinator::new(Arc::new(store), config);
-        Self { context, audit, topics, records, coordinator, lags: Lags::default() }
+        Self {
+            context,
+            audit,
+            topics,
+            records,
+            coordinator,
+            lags: Lags::default(),
+            changing_offsets: tokio::sync::Mutex::default(),
+        }
     }
 
     /// Loads or drops groups at once when the leadership of their partition moved.
@@ -79,7 +92,9 @@ impl ConsumerGroups {
     ) -> DeleteGroupsResponse {
         let mut response = DeleteGroupsResponse::default();
         for id in request.groups_names {
-            let note = self.audit.note(by, "group.delete", format!("group {}", id.as_str()), false);
+            let mut note = self.audit.note(by, "group.delete", format!("group {}", id.as_str()), false);
+            let before = self.before_deletion(&id, None).await;
+            self.note_deletion(&mut note, &id, before, None);
             let one = DeleteGroupsRequest::default().with_groups_names(vec![id]);
             let deleted = self.coordinator.delete_groups(one).await.results;
             self.audit.end(
@@ -100,8 +115,11 @@ impl ConsumerGroups {
         let changes_something = !request.topics.is_empty();
         let object = format!("group {}", request.group_id.as_str());
         let note = changes_something.then(|| self.audit.note(by, "group.delete_offsets", object, false));
+        let group = request.group_id.clone();
+        let before = self.before_deletion(&group, Some(&request.topics)).await;
         let response = self.coordinator.offset_delete(request).await;
-        if let Some(note) = note {
+        if let Some(mut note) = note {
+            self.note_deletion(&mut note, &group, before, Some(&response));
             let of_partitions = response.topics.iter().flat_map(|topic| &topic.partitions);
             let mut codes = of_partitions.map(|partition| partition.error_code);
             // If only some offsets were rejected, the others were deleted: that counts as a change.

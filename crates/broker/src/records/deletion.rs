@@ -1,6 +1,7 @@
 //! Deleting records that a client does not need any more (`DeleteRecords`), here or at the partition's leader.
 //!
-//! Must never: touch a topic whose records are not to be deleted: the coordinator's own, or compacted.
+//! Must never: touch a topic whose records are not to be deleted: an internal one, a compacted one, or one that is
+//! being filled from the archive.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,7 +14,7 @@ use super::Records;
 use chronik_cluster::calls::{JsonCall, Method};
 use chronik_cluster::now_ms;
 use chronik_kafka::backend::Failure;
-use chronik_metadata::deletes_records;
+use chronik_metadata::{MetadataImage, Topic, deletes_records};
 use chronik_partition::DeleteError;
 use chronik_raft::GroupId;
 
@@ -57,12 +58,13 @@ impl Records {
         }
     }
 
-    async fn delete_here(&self, group: GroupId, offset: i64, timeout: Duration) -> Result<i64, Failure> {
-        let image = self.context.metadata.image();
-        let topic = image
-            .partition_of_group(group)
-            .and_then(|p| image.topic_by_id(&p.topic))
-            .ok_or_else(|| Failure::new(ResponseError::UnknownTopicOrPartition, "the topic was deleted"))?;
+    /// Rejects a partition whose records cannot be deleted.
+    pub(crate) fn check_deletion(
+        &self,
+        image: &MetadataImage,
+        topic: &Topic,
+        group: GroupId,
+    ) -> Result<(), Failure> {
         if topic.internal {
             let what = format!("{} is an internal topic: its records cannot be deleted", topic.name);
             return Err(Failure::new(ResponseError::InvalidTopicException, what));
@@ -71,6 +73,30 @@ impl Records {
             let what = format!("{} is compacted: its records cannot be deleted", topic.name);
             return Err(Failure::new(ResponseError::PolicyViolation, what));
         }
+        // The archive determines the log start offset of such a partition.
+        match image.partition(group).and_then(|(_, _, partition)| partition.restoring.as_ref()) {
+            Some(from) if from.follows && image.following().is_some() => {
+                let what = format!(
+                    "this cluster is a standby: delete the records of {} in the cluster that it follows",
+                    topic.name
+                );
+                Err(Failure::new(ResponseError::PolicyViolation, what))
+            }
+            Some(_) => {
+                let what = format!("{} is being restored from the archive", topic.name);
+                Err(Failure::new(ResponseError::KafkaStorageError, what))
+            }
+            None => Ok(()),
+        }
+    }
+
+    async fn delete_here(&self, group: GroupId, offset: i64, timeout: Duration) -> Result<i64, Failure> {
+        let image = self.context.metadata.image();
+        let topic = image
+            .partition_of_group(group)
+            .and_then(|p| image.topic_by_id(&p.topic))
+            .ok_or_else(|| Failure::new(ResponseError::UnknownTopicOrPartition, "the topic was deleted"))?;
+        self.check_deletion(&image, topic, group)?;
         let partition = self.context.partitions.get(group).ok_or_else(|| failure(DeleteError::NotLeader))?;
         let deletion = async {
             if self.context.keeps_deleted_records(group) {

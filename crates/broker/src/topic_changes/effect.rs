@@ -21,6 +21,7 @@ use uuid::Uuid;
 
 use super::TopicChanges;
 use super::clients::{merged, with_groups};
+use super::default_retention::Changes;
 use crate::errors::{ServiceError, topic_named};
 use crate::groups::unread;
 use chronik_cluster::calls::{JsonCall, Method};
@@ -38,6 +39,8 @@ pub(crate) enum Removal {
     All,
     /// The records that the next retention check deletes if these are the topic's settings.
     Expired(BTreeMap<String, String>),
+    /// The records before these offsets, by partition. Older versions do not understand this.
+    Before(BTreeMap<i32, i64>),
 }
 
 /// What one node asks of another about the topic of this id.
@@ -47,12 +50,16 @@ pub(crate) enum TopicQuery {
     Losses(Uuid, Removal),
     /// Which clients of the node have used the topic lately.
     Clients(Uuid),
+    /// Which records of any topic are deleted after these changes of broker settings. Older versions do not understand
+    /// this request.
+    LossesByDefaults(Option<BrokerId>, Changes),
 }
 
 /// The answer to a [`TopicQuery`].
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum TopicReply {
     Losses(Vec<Loss>),
+    LossesByTopic(Vec<(String, Vec<Loss>)>),
     Clients { clients: Vec<TopicClient>, is_incomplete: bool },
 }
 
@@ -89,7 +96,7 @@ impl Losses {
     }
 
     /// The groups that have not read all of the deleted records, the greatest loss first.
-    fn of_groups<'r>(
+    pub(super) fn of_groups<'r>(
         &self,
         topic: &str,
         groups: impl IntoIterator<Item = &'r GroupReport>,
@@ -188,39 +195,48 @@ impl TopicChanges {
 
     /// Asks a node, which may be this one. Nothing if it does not answer in time, or does not support the
     /// request.
-    async fn ask_about_topic(&self, node: BrokerId, call: TopicQuery) -> Option<TopicReply> {
+    pub(super) async fn ask_about_topic(&self, node: BrokerId, call: TopicQuery) -> Option<TopicReply> {
         if node == self.context.id() {
-            return Some(self.query_locally(call).await);
+            return self.query_locally(call).await;
         }
         self.context.caller.call_within(WITHIN, node, call).await
     }
 
     /// Answers another node.
     pub(crate) async fn handle_topic_query(self: Arc<Self>, call: TopicQuery) -> Result<TopicReply, String> {
-        Ok(self.query_locally(call).await)
+        self.query_locally(call).await.ok_or_else(|| "the settings are not valid".to_owned())
     }
 
-    async fn query_locally(&self, call: TopicQuery) -> TopicReply {
-        match call {
+    async fn query_locally(&self, call: TopicQuery) -> Option<TopicReply> {
+        Some(match call {
+            TopicQuery::LossesByDefaults(broker, changes) => {
+                TopicReply::LossesByTopic(self.losses_by_defaults(broker, changes).await?)
+            }
             TopicQuery::Losses(topic, going) => TopicReply::Losses(self.losses_here(topic, going).await),
             TopicQuery::Clients(topic) => {
                 let recent = self.clients.of(topic, Instant::now());
                 let clients = recent.clients.into_iter().map(super::clients::shown).collect();
                 TopicReply::Clients { clients, is_incomplete: recent.is_incomplete }
             }
-        }
+        })
     }
 
     /// The records that are deleted in the partitions that this node leads.
-    async fn losses_here(&self, topic: Uuid, going: Removal) -> Vec<Loss> {
+    pub(super) async fn losses_here(&self, topic: Uuid, going: Removal) -> Vec<Loss> {
         let image = self.context.metadata.image();
         let Some(topic) = image.topic_by_id(&topic) else { return Vec::new() };
-        let retention = match going {
-            Removal::All => None,
+        let retention = match &going {
+            Removal::All | Removal::Before(_) => None,
             Removal::Expired(config) => {
                 let (name, partitions) = (topic.name.clone(), Vec::new());
                 let Topic { id, internal, .. } = **topic;
-                Some(self.context.retention(&Topic { name, id, internal, partitions, config }))
+                Some(self.context.retention(&Topic {
+                    name,
+                    id,
+                    internal,
+                    partitions,
+                    config: config.clone(),
+                }))
             }
         };
         let now = now_ms();
@@ -234,9 +250,12 @@ impl TopicChanges {
                 continue;
             };
             let (log_start, high_watermark) = led.bounds();
-            let until = match retention {
-                None => high_watermark,
-                Some(retention) => led.expired(retention, now).unwrap_or(log_start),
+            let until = match (&going, retention) {
+                (Removal::Before(offsets), _) => offsets
+                    .get(&partition)
+                    .map_or(log_start, |offset| high_watermark.min(*offset).max(log_start)),
+                (_, None) => high_watermark,
+                (_, Some(retention)) => led.expired(retention, now).unwrap_or(log_start),
             };
             losses.push(Loss {
                 partition,

@@ -4,7 +4,9 @@
 //! which clients are affected ([`effect`]).
 
 mod clients;
+mod default_retention;
 mod effect;
+mod trim;
 
 use std::cmp::Reverse;
 use std::sync::Arc;

@@ -151,7 +151,7 @@ impl Topics {
         if write_json(&command).is_ok_and(|json| json.len() > LARGE_COMMAND) {
             (*self.context.metadata.image()).clone().apply(command.clone())?;
         }
-        self.context.metadata.propose(command, timeout).await
+        self.context.propose_tracked(command, timeout).await
     }
 
     /// Rejects a command that sets one of the two compaction lags so that they contradict each other.

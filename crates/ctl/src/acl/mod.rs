@@ -15,6 +15,7 @@ use serde::Serialize;
 use crate::call::{Call, answer, help_end};
 use crate::guard::{ChangeArgs, IntentArgs, Risk};
 use crate::table::{Column, prose, render, text, word};
+use crate::undo;
 use entries::{EntryArgs, ResourceArgs, principal};
 
 /// The subcommands for access control lists.
@@ -150,7 +151,12 @@ impl CreateArgs {
         let client = call.client(&self.common)?;
         call.confirm(&self.intent, "create access control entries", Risk::Harmless)?;
         let created = client.create_acls(&CreateAclsRequest { acls, reason: self.intent.reason }).await?;
-        changed(&self.common, "AclsCreated", &created, "Created")
+        Ok(undo::with_hint(
+            changed(&self.common, "AclsCreated", &created, "Created")?,
+            call,
+            &client,
+            &self.common,
+        ))
     }
 }
 
@@ -171,7 +177,12 @@ impl DeleteArgs {
         call.pass(&self.change, &effect, Risk::Destructive)?;
         request.dry_run = false;
         let deleted = client.delete_acls(&request).await?;
-        changed(&self.common, "AclsDeleted", &deleted, "Deleted")
+        Ok(undo::with_hint(
+            changed(&self.common, "AclsDeleted", &deleted, "Deleted")?,
+            call,
+            &client,
+            &self.common,
+        ))
     }
 }
 

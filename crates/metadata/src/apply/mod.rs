@@ -10,6 +10,7 @@ mod moves;
 mod operations;
 mod quotas;
 mod recovery;
+mod revisions;
 mod settings;
 mod topics;
 mod users;
@@ -98,6 +99,8 @@ impl MetadataImage {
             Command::CreateKey { key } => self.create_key(key),
             Command::AlterUsers { changes, hiding_key } => self.alter_users(changes, hiding_key),
             Command::RevokeKey { id } => Ok(self.revoke_key(&id)),
+            Command::Tracked { command } => self.apply_tracked(*command),
+            Command::Revert { revision } => self.revert(&revision),
             Command::CreateAcls { bindings } => self.create_acls(bindings),
             Command::DeleteAcls { bindings } => Ok(self.delete_acls(&bindings)),
             Command::AlterQuotas { changes } => self.alter_quotas(changes),

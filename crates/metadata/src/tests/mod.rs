@@ -21,6 +21,7 @@ mod operations;
 mod quotas;
 mod recovery;
 mod restoring;
+mod revisions;
 mod settings;
 mod snapshots;
 mod topics;

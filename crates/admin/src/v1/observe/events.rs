@@ -82,7 +82,7 @@ fn is_admin() -> bool {
 }
 
 /// Only admins may see changes of users, keys and access control lists.
-fn may_see(is_admin: bool, entry: &Entry) -> bool {
+pub(crate) fn may_see(is_admin: bool, entry: &Entry) -> bool {
     let is_secret =
         |change: &AuditEntry| ["user.", "key.", "acl."].iter().any(|kind| change.action.starts_with(kind));
     is_admin || !matches!(entry, Entry::Change(change) if is_secret(change))

@@ -19,6 +19,7 @@ use chronik_status::ClusterSnapshot;
 use futures::future::BoxFuture;
 
 pub(crate) use self::dashboard::Dashboards;
+pub(super) use self::events::may_see;
 pub(crate) use self::stream::Endless;
 use crate::Answer;
 use crate::route::Route;

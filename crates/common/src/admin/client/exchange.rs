@@ -9,6 +9,7 @@ use serde::de::DeserializeOwned;
 use super::error::{AdminError, Attempt};
 use super::tls::Trust;
 use crate::admin::Problem;
+use crate::admin::v1::UNDO_HEADER;
 
 /// How long a node may take for a whole response.
 pub const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
@@ -51,16 +52,20 @@ fn builder() -> reqwest::ClientBuilder {
         .user_agent(concat!("chronik/", env!("CARGO_PKG_VERSION")))
 }
 
-pub(super) async fn exchange<T: DeserializeOwned>(url: String, request: RequestBuilder) -> Reply<T> {
+/// Sends a request. Returns its outcome, and the undo header of the response.
+pub(super) async fn exchange<T: DeserializeOwned>(
+    url: String,
+    request: RequestBuilder,
+) -> (Reply<T>, Option<String>) {
     match transfer(request).await {
-        Ok((status, body)) => understand(url, status, &body),
-        Err(Loss { sent: true, cause }) => Reply::Lost(Attempt { url, cause }),
-        Err(Loss { sent: false, cause }) => Reply::NotSent(Attempt { url, cause }),
+        Ok((status, undo_header, body)) => (understand(url, status, &body), undo_header),
+        Err(Loss { sent: true, cause }) => (Reply::Lost(Attempt { url, cause }), None),
+        Err(Loss { sent: false, cause }) => (Reply::NotSent(Attempt { url, cause }), None),
     }
 }
 
-/// The status and the body of a response, whatever they say.
-type Transferred = Result<(StatusCode, Vec<u8>), Loss>;
+/// The status, the undo header and the body of a response, whatever they say.
+type Transferred = Result<(StatusCode, Option<String>, Vec<u8>), Loss>;
 
 /// A request that got no response.
 struct Loss {
@@ -78,8 +83,10 @@ fn transfer(request: RequestBuilder) -> Pin<Box<dyn Future<Output = Transferred>
             Loss { sent, cause: innermost(&error) }
         })?;
         let status = response.status();
+        let undo_header =
+            response.headers().get(UNDO_HEADER).and_then(|ids| Some(ids.to_str().ok()?.to_owned()));
         let body = read(response).await.map_err(|cause| Loss { sent: true, cause })?;
-        Ok((status, body))
+        Ok((status, undo_header, body))
     })
 }
 

@@ -15,11 +15,12 @@ mod settings;
 mod sse;
 mod stream;
 mod tls;
+mod undo;
 mod url;
 mod v1;
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use reqwest::{Method, RequestBuilder};
@@ -62,6 +63,8 @@ pub struct AdminClient {
     first: Arc<AtomicUsize>,
     /// Whether any response came from a node without a quorum.
     stale: Arc<AtomicBool>,
+    /// See [`AdminClient::undoable`].
+    undoable: Arc<Mutex<Vec<String>>>,
 }
 
 impl AdminClient {
@@ -87,6 +90,7 @@ impl AdminClient {
             key,
             first: Arc::default(),
             stale: Arc::default(),
+            undoable: Arc::default(),
         })
     }
 
@@ -241,7 +245,11 @@ impl AdminClient {
         if let Some(key) = &self.key {
             request = request.header(API_KEY_HEADER, key.reveal());
         }
-        exchange(name, request).await
+        let (reply, undo_header) = exchange(name, request).await;
+        if let Some(header) = undo_header {
+            self.note_undoable(&header);
+        }
+        reply
     }
 
     /// Returns the nodes with their indexes, beginning with the node that responded last.

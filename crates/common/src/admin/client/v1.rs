@@ -371,7 +371,7 @@ impl AdminClient {
 }
 
 /// The path of a group or a user, followed by `action`. A name that cannot be a segment of a path goes into the query.
-fn named(collection: &str, name: &str, action: &str) -> String {
+pub(super) fn named(collection: &str, name: &str, action: &str) -> String {
     match name {
         "" | "." | ".." => format!("{collection}/-{action}?name={name}"),
         _ => format!("{collection}/{}{action}", escaped(name)),

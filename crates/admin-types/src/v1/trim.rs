@@ -1,0 +1,59 @@
+//! Deleting the oldest records of a topic.
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use super::Effect;
+
+/// `POST /admin/v1/topics/{topic}/trim`. Exactly one of `before_offset` and `before_timestamp_ms` is required.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct TrimTopicRequest {
+    /// Only these partitions; absent: all.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub partitions: Option<Vec<i32>>,
+    /// The first offset to keep in each partition. It must not exceed the high watermark.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub before_offset: Option<i64>,
+    /// Keep each partition from its first record at or after this time, in milliseconds since 1970.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub before_timestamp_ms: Option<i64>,
+    /// Only report what would be done.
+    #[serde(default)]
+    pub dry_run: bool,
+    /// Reason to record in the audit log.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reason: Option<String>,
+}
+
+/// The response to a [`TrimTopicRequest`].
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct TrimTopicAnswer {
+    /// The topic.
+    pub topic: String,
+    /// Whether this was a dry run.
+    pub dry_run: bool,
+    /// The number of deleted offsets, including those of transaction markers and compacted records.
+    pub records: i64,
+    /// The selected partitions.
+    pub partitions: Vec<TrimmedPartition>,
+    /// Whether the records stay on disk for a while, so that they can be undeleted.
+    pub can_undelete: bool,
+    /// For a dry run: the size of the records, the groups that have not read them, and the topic's clients.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub effect: Option<Effect>,
+}
+
+/// A partition whose log start offset moves.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct TrimmedPartition {
+    /// The partition's number.
+    pub partition: i32,
+    /// The log start offset before.
+    pub from: i64,
+    /// The log start offset afterwards; with an error, the one that was requested.
+    pub to: i64,
+    /// Why the deletion in this partition failed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub error: Option<String>,
+}

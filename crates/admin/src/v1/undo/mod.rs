@@ -1,0 +1,130 @@
+//! Undoes the change of an audit entry.
+//!
+//! An undo is audited under the action of the equivalent change, such as `acl.delete`. Every node, including one
+//! of an older version, therefore hides it from the same keys as that change.
+//!
+//! Must never: let a key tell an entry that it may not see from one that does not exist, or show it who made a
+//! change and why.
+
+mod blockers;
+
+use axum::body::Body;
+use axum::extract::{Path, State};
+use axum::http::{Method, StatusCode, Uri};
+use axum::response::{IntoResponse, Response};
+use axum::{Extension, Json};
+use chronik_admin_types::Problem;
+use chronik_admin_types::v1::{ChangedValue, Role, UndoAnswer, UndoRequest};
+use chronik_history::entry::is_made;
+use chronik_history::{Change, Entry, Ids, Wanted};
+
+use super::observe::may_see;
+use crate::AdminBackend;
+use crate::api_error::ApiError;
+use crate::audit::{Audit, MAX_VALUES};
+use crate::auth::allow;
+use crate::body::{RequestBody, read};
+use crate::caller::Principal;
+use crate::forward::{self, Call, is_forwarded};
+use crate::route::{Backend, Route};
+
+impl RequestBody for UndoRequest {
+    const EXAMPLE: &str = r#"{"dry_run": true, "reason": "wrong topic"}"#;
+}
+
+pub(super) fn routes() -> Vec<Route> {
+    vec![
+        Route::json::<UndoAnswer>("cluster", "post", "/admin/v1/audit-entries/{id}/undo")
+            .summary(
+                "Undo an audited change of settings, ACLs, quotas or group offsets, unless a value has changed since. \
+                 ACLs need the role admin. The response to such a change names its ids in the header X-Chronik-Undo.",
+            )
+            .body::<UndoRequest>()
+            .handler(undo),
+    ]
+}
+
+async fn undo(
+    State(backend): Backend,
+    Extension(principal): Extension<Principal>,
+    Path(id): Path<String>,
+    method: Method,
+    uri: Uri,
+    body: Body,
+) -> Result<Response, ApiError> {
+    let request: UndoRequest = read(body).await?;
+    let rejected = |error: ApiError| {
+        let audit = Audit::new("undo", format!("audit entry {id}"), request.dry_run, request.reason.as_ref());
+        audit.end(error.code());
+        error
+    };
+    let Some(author) = Ids::node_of(&id) else { return Err(rejected(unknown(&principal))) };
+    let change = match find(&*backend, &id, &principal).await {
+        Ok(change) => change,
+        // The node that asked reports the error, and audits it with the caller's address.
+        Err(error) if is_forwarded() => return Err(error),
+        Err(error) => {
+            // A new entry is only on the node that made the change, until that node has written it to the topic.
+            if author != backend.node_id() && backend.members_alive().contains(&(author, true)) {
+                let response =
+                    forward::to(&*backend, author, Call::new(&method, &uri).json(&request)).await?;
+                if response.status() != StatusCode::NOT_FOUND {
+                    return Ok(response);
+                }
+            }
+            return Err(rejected(error));
+        }
+    };
+    let (exact, action) = blockers::check(&change).map_err(|problem| rejected((*problem).into()))?;
+    if action.starts_with("acl.") {
+        allow(&principal, Role::Admin).map_err(rejected)?;
+    }
+
+    let audit = Audit::new(action, change.object.clone(), request.dry_run, request.reason.as_ref())
+        .sets(Vec::new())
+        .with_value(ChangedValue { name: "undoes".into(), old: None, new: Some(id.clone()) });
+    let values = |answer: &UndoAnswer| answer.changes.iter().take(MAX_VALUES).cloned().collect();
+    let undone = backend.undo(change.object.clone(), exact, request.dry_run);
+    let mut answer = audit.record_values(undone, values).await?;
+    if blockers::adds_partitions(&change) {
+        answer.warnings.push("The added partitions stay, because partitions cannot be removed.".into());
+    }
+    let Change { entry, .. } = change;
+    let (at_ms, action, object, dry_run) = (entry.at_ms, entry.action, entry.object, request.dry_run);
+    Ok(Json(UndoAnswer { audit_id: id, at_ms, action, object, dry_run, ..answer }).into_response())
+}
+
+/// Finds an entry that the caller may see: a change that its events and timelines show, or one of its own.
+async fn find(backend: &dyn AdminBackend, id: &str, principal: &Principal) -> Result<Change, ApiError> {
+    let (id, key_id, is_admin) = (id.to_owned(), principal.key_id.clone(), principal.role == Role::Admin);
+    let fits = move |entry: &Entry| {
+        let Entry::Change(change) = entry else { return false };
+        change.id == id
+            && may_see(is_admin, entry)
+            && (is_admin || is_made(change) || change.key_id == key_id)
+    };
+    let mut recalled = backend.recall(Wanted { since_ms: None, limit: 1, fits: Box::new(fits) }).await;
+    match recalled.entries.pop() {
+        Some(Entry::Change(change)) => Ok(change),
+        _ if recalled.end.is_some() => Err(unknown(principal)),
+        _ => {
+            let (detail, hint) = ("the audit log cannot be read now", "see chronikctl health, and try again");
+            Err(Problem::new(503, "history_unavailable", "Service Unavailable", detail, hint).into())
+        }
+    }
+}
+
+fn unknown(principal: &Principal) -> ApiError {
+    let (detail, hint) = if principal.role == Role::Admin {
+        (
+            "the audit log has no entry with this id",
+            "see the column ID of chronikctl audit; dry runs have no entry",
+        )
+    } else {
+        (
+            "the audit log has no entry with this id that the role operator may see",
+            "chronikctl events -o json shows ids; undoing a change of ACLs requires the role admin",
+        )
+    };
+    Problem::new(404, "unknown_audit_entry", "Not Found", detail, hint).into()
+}

@@ -1,0 +1,70 @@
+//! The calls that trim topics, set group offsets and undo changes.
+
+use std::sync::PoisonError;
+use std::time::Duration;
+
+use reqwest::Method;
+
+use super::v1::{escaped, named};
+use super::{AdminClient, AdminError};
+use crate::admin::v1::{
+    CopyOffsetsRequest, OffsetsAnswer, ResetOffsetsRequest, TrimTopicAnswer, TrimTopicRequest, UndoAnswer,
+    UndoRequest,
+};
+
+/// How long a node may take. It may have to search the audit log, call every leader of a topic, or create
+/// `__consumer_offsets`.
+const TIMEOUT: Duration = Duration::from_secs(30);
+
+impl AdminClient {
+    /// Deletes the oldest records of a topic.
+    pub async fn trim_topic(
+        &self,
+        topic: &str,
+        request: &TrimTopicRequest,
+    ) -> Result<TrimTopicAnswer, AdminError> {
+        let path = format!("admin/v1/topics/{}/trim", escaped(topic));
+        self.change_within(TIMEOUT, Method::POST, &path, request).await
+    }
+
+    /// Like [`AdminClient::reset_offsets`]; the response also says whether the group is created.
+    pub async fn set_offsets(
+        &self,
+        group: &str,
+        request: &ResetOffsetsRequest,
+    ) -> Result<OffsetsAnswer, AdminError> {
+        self.change_within(TIMEOUT, Method::POST, &named("admin/v1/groups", group, "/reset-offsets"), request)
+            .await
+    }
+
+    /// Copies the committed offsets of another group to this one.
+    pub async fn copy_offsets(
+        &self,
+        group: &str,
+        request: &CopyOffsetsRequest,
+    ) -> Result<OffsetsAnswer, AdminError> {
+        self.change_within(TIMEOUT, Method::POST, &named("admin/v1/groups", group, "/copy-offsets"), request)
+            .await
+    }
+
+    /// Undoes the change of an audit entry.
+    pub async fn undo(&self, id: &str, request: &UndoRequest) -> Result<UndoAnswer, AdminError> {
+        let path = format!("admin/v1/audit-entries/{}/undo", escaped(id));
+        self.change_within(TIMEOUT, Method::POST, &path, request).await
+    }
+
+    /// The audit ids of this client's last change that can be undone. Empty if there was none, or if that change
+    /// has too many entries to list.
+    pub fn undoable(&self) -> Vec<String> {
+        self.undoable.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    /// Remembers the ids in the undo header of a response. They are shown as part of a command line, so only the
+    /// characters of an id are accepted.
+    pub(super) fn note_undoable(&self, header: &str) {
+        if header.bytes().all(|byte| byte.is_ascii_hexdigit() || b"-,".contains(&byte)) {
+            *self.undoable.lock().unwrap_or_else(PoisonError::into_inner) =
+                header.split(',').map(str::to_owned).collect();
+        }
+    }
+}

@@ -1,0 +1,176 @@
+//! The exact values of a change, from which it can be undone. The values in an audit entry itself are text for
+//! people: they are shortened, and do not tell an unset value from a default.
+//!
+//! The code that makes a change [`report`]s its exact values, and the code that audits the change
+//! [`collect`]s them. The layers in between need no parameter for them.
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use chronik_metadata::{Revision, Subject};
+use serde::{Deserialize, Deserializer, Serialize};
+use uuid::Uuid;
+
+/// The values of one object before and after a change.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum ExactChange {
+    /// Settings, a quota or an ACL.
+    Metadata(Revision),
+    /// The committed offsets of a group.
+    Offsets(OffsetsRevision),
+    /// The values were too large for the history.
+    TooLarge,
+    /// A newer version recorded values that this version cannot read.
+    Unknown,
+}
+
+impl ExactChange {
+    /// The audit action of the change that undoes this one; `None` if there are no values to restore.
+    pub fn undo_action(&self) -> Option<&'static str> {
+        match self {
+            Self::Metadata(Revision { values, .. }) if values.is_empty() => None,
+            Self::Metadata(Revision { subject, values }) => Some(match subject {
+                Subject::Topic { .. } => "topic.alter",
+                Subject::Brokers { .. } => "node.alter",
+                Subject::Nodes { .. } if values.iter().any(|value| value.old.is_some()) => "config.set",
+                Subject::Nodes { .. } => "config.unset",
+                Subject::Quota { .. } => "quota.set",
+                Subject::Acl { .. } if values.iter().any(|value| value.old.is_some()) => "acl.create",
+                Subject::Acl { .. } => "acl.delete",
+            }),
+            Self::Offsets(revision) => (!revision.topics.is_empty()).then_some("group.reset_offsets"),
+            Self::TooLarge | Self::Unknown => None,
+        }
+    }
+}
+
+/// A committed offset and its metadata string.
+pub type Committed = (i64, String);
+
+/// The committed offsets of a group that a change replaced.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct OffsetsRevision {
+    /// The group id.
+    pub group: String,
+    /// The topics in which offsets changed.
+    pub topics: Vec<TopicOffsets>,
+}
+
+impl OffsetsRevision {
+    /// Each changed offset: topic, partition, before, after.
+    pub fn offsets(&self) -> impl Iterator<Item = (&str, i32, Option<&Committed>, Option<&Committed>)> {
+        self.topics.iter().flat_map(|TopicOffsets { topic, partitions, .. }| {
+            partitions.iter().map(|(partition, old, new)| (&**topic, *partition, old.as_ref(), new.as_ref()))
+        })
+    }
+}
+
+/// The changed offsets of one topic.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct TopicOffsets {
+    /// The topic's name.
+    pub topic: String,
+    /// Its id, which a later topic of the same name does not share.
+    pub id: Uuid,
+    /// Partition, before, after. These are tuples because a group may have thousands of them.
+    pub partitions: Vec<(i32, Option<Committed>, Option<Committed>)>,
+}
+
+/// Reads the values of an entry. Values that this version does not know must not make the whole entry unreadable.
+pub(crate) fn lenient<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Arc<ExactChange>>, D::Error> {
+    let json = serde_json::Value::deserialize(from)?;
+    Ok(Some(Arc::new(serde_json::from_value(json).unwrap_or(ExactChange::Unknown))))
+}
+
+tokio::task_local! {
+    static REPORTED: RefCell<Vec<ExactChange>>;
+}
+
+/// Passes the values of a change to the enclosing [`collect`], if there is one.
+pub fn report(change: ExactChange) {
+    // Changes that the cluster makes by itself have no collector.
+    let _ = REPORTED.try_with(|reported| reported.borrow_mut().push(change));
+}
+
+/// Waits for a change. Returns its result, and the values that it reported from this task.
+pub fn collect<F: Future>(change: F) -> impl Future<Output = (F::Output, Vec<ExactChange>)> {
+    let change = Box::pin(change);
+    REPORTED.scope(RefCell::default(), async { (change.await, REPORTED.with(RefCell::take)) })
+}
+
+/// The values that a request about several objects reported, for the audit entries of these objects.
+pub struct BySubject(BTreeMap<Subject, Revision>);
+
+impl BySubject {
+    /// Indexes the changes of the metadata.
+    pub fn new(changes: Vec<ExactChange>) -> Self {
+        let revisions = changes.into_iter().filter_map(|change| match change {
+            ExactChange::Metadata(revision) => Some((revision.subject.clone(), revision)),
+            _ => None,
+        });
+        Self(revisions.collect())
+    }
+
+    /// Takes the values of a subject. If the request names it twice, the second mention has changed nothing.
+    pub fn take(&mut self, subject: Subject) -> Option<ExactChange> {
+        let values = std::mem::take(&mut self.0.get_mut(&subject)?.values);
+        Some(ExactChange::Metadata(Revision { subject, values }))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use chronik_admin_types::v1::AuditEntry;
+
+    use super::*;
+    use crate::{Entry, Recorder, Values};
+
+    fn offsets(count: i32) -> ExactChange {
+        let partitions = (0..count).map(|p| (p, Some((1 << 30, String::new())), Some((7, String::new()))));
+        let topic =
+            TopicOffsets { topic: "t".into(), id: Uuid::from_u128(1), partitions: partitions.collect() };
+        ExactChange::Offsets(OffsetsRevision { group: "g".into(), topics: vec![topic] })
+    }
+
+    fn recorded(principal: &str, exact: ExactChange) -> Entry {
+        let recorder = Recorder::open(1, 7, None, |_| Values::default());
+        let change = AuditEntry { principal: principal.into(), result: "ok".into(), ..AuditEntry::default() };
+        recorder.note_exact(change, Some(exact));
+        recorder.waiting(1).remove(0)
+    }
+
+    fn exact_of(entry: Entry) -> ExactChange {
+        let Entry::Change(change) = entry else { panic!("{entry:?}") };
+        (*change.exact.unwrap()).clone()
+    }
+
+    #[test]
+    fn exact_values_do_not_keep_other_versions_from_reading_an_entry() {
+        /// An entry as the versions before feature level 12 declare it.
+        #[derive(Deserialize)]
+        #[serde(tag = "type", rename_all = "snake_case")]
+        enum Released {
+            Change(AuditEntry),
+        }
+        let entry = recorded("", offsets(2));
+        let json = serde_json::to_string(&entry).unwrap();
+        assert_eq!(serde_json::from_str::<Entry>(&json).unwrap(), entry);
+        let Released::Change(read) = serde_json::from_str(&json).unwrap();
+        assert_eq!(Some(read), entry.into_change());
+
+        let newer = serde_json::from_str(&json.replace("\"offsets\"", "\"share_offsets\"")).unwrap();
+        assert_eq!(exact_of(newer), ExactChange::Unknown);
+    }
+
+    #[test]
+    fn exact_values_are_recorded_completely_or_not_at_all() {
+        for (principal, fits, too_many) in [("", 25_000, 50_000), ("User:alice", 2_000, 4_000)] {
+            assert_eq!(exact_of(recorded(principal, offsets(fits))), offsets(fits));
+            assert_eq!(exact_of(recorded(principal, offsets(too_many))), ExactChange::TooLarge);
+        }
+    }
+}
