@@ -15,8 +15,9 @@ use chronik_history::{Entry, entry, timeline};
 use kafka_protocol::messages::join_group_request::JoinGroupRequestProtocol;
 use kafka_protocol::messages::sync_group_request::SyncGroupRequestAssignment;
 use kafka_protocol::messages::{
-    DescribeGroupsRequest, GroupId, HeartbeatRequest, JoinGroupRequest, LeaveGroupRequest, ListGroupsRequest,
-    OffsetFetchRequest, SyncGroupRequest,
+    ConsumerGroupDescribeRequest, ConsumerGroupHeartbeatRequest, DescribeGroupsRequest, GroupId,
+    HeartbeatRequest, JoinGroupRequest, LeaveGroupRequest, ListGroupsRequest, OffsetFetchRequest,
+    SyncGroupRequest,
 };
 use kafka_protocol::protocol::StrBytes;
 use serde_json::Value;
@@ -98,6 +99,18 @@ async fn ask(coordinator: &Coordinator<Offsets>, what: u8, number: u64, bytes: &
     let group = GroupId(StrBytes::from_static_str(GROUP));
     let generation = number as i32;
     match what % 8 {
+        7 if what >= 128 => {
+            let heartbeat = ConsumerGroupHeartbeatRequest::default()
+                .with_group_id(group.clone())
+                .with_member_id(StrBytes::from_string((number >> 32 & 3).to_string()))
+                .with_member_epoch(generation % 8)
+                .with_rebalance_timeout_ms(1_000)
+                .with_subscribed_topic_regex(Some(text()))
+                .with_topic_partitions(Some(Vec::new()));
+            let client = Client { id: "fuzz", host: "/127.0.0.1", api_version: 1 };
+            coordinator.consumer_heartbeat(client, heartbeat, Arc::new(|_| true)).await;
+            answered(coordinator, ConsumerGroupDescribeRequest::default().with_group_ids(vec![group])).await;
+        }
         0 | 1 => {
             let protocol = JoinGroupRequestProtocol::default()
                 .with_name(StrBytes::from_static_str("range"))

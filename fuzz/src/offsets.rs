@@ -1,6 +1,9 @@
 //! `__consumer_offsets` in memory, as the coordinator sees it: one partition, which this node leads.
 
-use chronik_coordinator::{KnownTopic, Logged, OffsetStore, StateLog, StateRecord, TransactionStep};
+use chronik_coordinator::{
+    Catalog, GroupSettings, KnownTopic, Logged, OffsetStore, StateLog, StateRecord, TransactionStep,
+};
+use kafka_protocol::protocol::StrBytes;
 use parking_lot::Mutex;
 use uuid::Uuid;
 
@@ -10,12 +13,30 @@ pub struct Offsets {
     pub records: Mutex<Vec<StateRecord>>,
 }
 
-impl OffsetStore for Offsets {
+impl Catalog for Offsets {
     /// Topics with a long name do not exist.
     fn topic(&self, name: &str) -> Option<KnownTopic> {
         (name.len() < 10).then_some(KnownTopic { id: Uuid::from_u128(1), partitions: 4 })
     }
 
+    fn topic_name(&self, id: Uuid) -> Option<StrBytes> {
+        (id == Uuid::from_u128(1)).then(|| StrBytes::from_static_str("topic"))
+    }
+
+    fn topic_names(&self) -> Vec<StrBytes> {
+        vec![StrBytes::from_static_str("topic")]
+    }
+
+    fn version(&self) -> u64 {
+        0
+    }
+
+    fn group_settings(&self, _: &str) -> GroupSettings {
+        GroupSettings::default()
+    }
+}
+
+impl OffsetStore for Offsets {
     async fn append_steps(
         &self,
         _: u32,

@@ -98,7 +98,7 @@ def test_one_page_says_what_would_work_and_what_not(old, tmp_path):
 @pytest.mark.slow
 def test_programs_get_a_verdict_for_each_topic_and_nothing_is_changed(old):
     done = assess(old.address, "-o", "json")
-    assert done.returncode == 10, done.stderr
+    assert done.returncode == 0, done.stderr
     told = json.loads(done.stdout)
     assert told["kind"] == "Assessment"
     assert {topic["name"]: topic["verdict"] for topic in told["topics"]} == VERDICTS

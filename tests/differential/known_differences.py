@@ -19,7 +19,9 @@ KNOWN: dict[str, list[str]] = {
     ],
     "offset-order": [r"^OffsetFetch v\d+ random\d+: .*\.committed_offset: "],
     "stable-offset": [r"^Fetch v\d+ random\d+: .*\.last_stable_offset: Kafka 0, Chronik 2$"],
-    "fetch-sessions": [r"^Fetch .*new session \.session_id: Kafka 'a session', Chronik 0$"],
+    "heartbeat-interval": [r"^ConsumerGroupHeartbeat .*\.heartbeat_interval_ms: Kafka 5000, Chronik 500$"],
+    "former-member": [r"^ConsumerGroupHeartbeat .*epoch of a classic group \.error_code: Kafka 69, Chronik 25$"],
+    "group-settings": [r"^IncrementalAlterConfigs .*short session .*\.error_code: Kafka 40, Chronik 0$"],
     "offsets-in-zookeeper": [r"^Offset(Commit|Fetch) v0 .*\.error_code: Kafka 35, "],
     "offsets-by-segment": [r"^ListOffsets v0 .*\.old_style_offsets: ", r"^ListOffsets v0 list_offsets: twice "],
     "topic-creation": [

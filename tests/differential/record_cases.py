@@ -146,6 +146,41 @@ def fetch(c: Client) -> None:
                 c.responses[f"Fetch v{version} {c.prefix}: {title}"]["session_id"] = "a session"
 
 
+def fetch_sessions(c: Client) -> None:
+    for version in c.versions("Fetch", 7):
+        topic = c.topic(2)
+
+        def partitions(offsets: dict[int, int], topic: str = topic) -> list[Message]:
+            wanted = [{"partition": index, "fetch_offset": at, "partition_max_bytes": 1 << 20} for index, at in offsets.items()]
+            return [c.named(topic) | {"partitions": wanted}] if wanted else []
+
+        session_id = c.succeed("Fetch", version, **fetch_fields(c, topic, 0, topics=partitions({0: 0, 1: 0}), session_epoch=0))[
+            "session_id"
+        ]
+        steps: list[tuple[str, int, dict[int, int], list[int]]] = [
+            ("nothing new", 1, {}, []),
+            ("wrong epoch", 1, {}, []),
+            ("records", 2, {}, []),
+            ("not moved on", 3, {}, []),
+            ("moved on", 4, {0: 3}, []),
+            ("forgets one", 5, {}, [1]),
+            ("adds it again", 6, {1: 0}, []),
+            ("out of range", 7, {1: 9}, []),
+            ("still out of range", 8, {}, []),
+            ("back in range", 9, {1: 0}, []),
+            ("forgets all", 10, {}, [0, 1]),
+            ("has ended", 11, {}, []),
+        ]
+        for title, epoch, offsets, forgotten in steps:
+            if title == "records":
+                c.succeed("Produce", **produce_fields(c, topic, batch(THREE)))
+            changes = {"topics": partitions(offsets), "forgotten_topics_data": [c.named(topic) | {"partitions": forgotten}]}
+            response = c.ask(
+                title, "Fetch", version, **fetch_fields(c, topic, 0, session_id=session_id, session_epoch=epoch, **changes)
+            )
+            c.responses[f"Fetch v{version} {c.prefix}: {title}"]["session_id"] = response["session_id"] == session_id
+
+
 def list_offsets(c: Client) -> None:
     topic, empty = filled_topic(c), c.topic()
     for version in c.versions("ListOffsets"):
@@ -183,4 +218,4 @@ def delete_records(c: Client) -> None:
             c.ask(f"{name}-{partition}", "DeleteRecords", version, **deletion_fields(name, 0, partition))
 
 
-CASES = [produce, old_formats, idempotence, fetch, list_offsets, delete_records]
+CASES = [produce, old_formats, idempotence, fetch, fetch_sessions, list_offsets, delete_records]

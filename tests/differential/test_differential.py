@@ -10,6 +10,7 @@ import re
 
 import admin_cases
 import cluster as clusters
+import consumer_cases
 import group_cases
 import pytest
 import random_cases
@@ -23,7 +24,7 @@ from transcript import Client, differences
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
 
-CASES = [*group_cases.CASES, *record_cases.CASES, *admin_cases.CASES, *random_cases.CASES]
+CASES = [*group_cases.CASES, *consumer_cases.CASES, *record_cases.CASES, *admin_cases.CASES, *random_cases.CASES]
 PAGE = TESTS.parent / "docs" / "compatibility.md"
 # The settings that the Kafka of the tests has.
 SETTINGS = {

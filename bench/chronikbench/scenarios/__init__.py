@@ -1,6 +1,6 @@
 """What is measured, in the order of the table. Each scenario is a list of cases; what loads a cluster finds it warm."""
 
-from chronikbench.scenarios import active, archive, catch_up, compaction, compression, failover, floor, idle, latency, moves, page, resting, rounds, silence, startup, tail, throughput, transactions
+from chronikbench.scenarios import active, archive, catch_up, compaction, compression, failover, floor, groups, idle, latency, moves, page, resting, rounds, silence, startup, tail, throughput, transactions
 
 SCENARIOS = {
     "floor": floor.CASES,
@@ -22,6 +22,7 @@ SCENARIOS = {
     "compaction": compaction.CASES,
     "archive": archive.CASES,
     "transactions": transactions.CASES,
+    "groups": groups.CASES,
     "page": page.CASES,
 }
 # What docs/performance.md says; the others are everything else, of which `page` is an extract.

@@ -25,6 +25,7 @@ mod audit;
 mod context;
 mod errors;
 mod failures;
+mod group_config;
 mod groups;
 mod history;
 pub mod last_lines;

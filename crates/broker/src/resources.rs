@@ -99,8 +99,8 @@ mod tests {
         let Limits { max_connections, request_budget, answer_budget, .. } = small.kafka_limits();
         assert_eq!(max_connections, 512);
         let state = small.group_members() + small.committed_offsets() + small.transactions();
-        // Decoded requests may take half of the request budget again.
-        let all = request_budget * 3 / 2 + answer_budget + state + small.waiting_batches();
+        // Decoded requests may take half of the request budget again, and fetch sessions a quarter.
+        let all = request_budget * 7 / 4 + answer_budget + state + small.waiting_batches();
         assert!(all < small.memory * 6 / 10, "{all}");
 
         let (large, usual) = (Resources::default().kafka_limits(), Limits::default());

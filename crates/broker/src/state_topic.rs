@@ -6,16 +6,20 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::future::join_all;
 use kafka_protocol::error::ResponseError;
+use kafka_protocol::protocol::StrBytes;
 use tracing::{error, warn};
 use uuid::Uuid;
 
 use crate::context::Context;
+use crate::group_config;
 use crate::partitions::Partitions;
 use chronik_cluster::{MetadataLog, now_ms};
 use chronik_coordinator::records::OffsetFormat;
-use chronik_coordinator::{KnownTopic, Logged, OffsetStore, StateLog, StateRecord, TransactionStep};
+use chronik_coordinator::{
+    Catalog, GroupSettings, KnownTopic, Logged, OffsetStore, StateLog, StateRecord, TransactionStep,
+};
 use chronik_log::{BatchBuilder, BatchHeader, BatchSummary, Marker, RecordSet, batches};
-use chronik_metadata::OFFSET_RECORD_LEVEL;
+use chronik_metadata::{CONSUMER_PROTOCOL_LEVEL, OFFSET_RECORD_LEVEL};
 use chronik_partition::{AppendError, Appending, DeleteError, LivePartition, NewBatch};
 
 /// One of the two topics.
@@ -24,6 +28,7 @@ pub struct StateTopic {
     name: &'static str,
     metadata: MetadataLog,
     partitions: Partitions,
+    group_defaults: GroupSettings,
 }
 
 /// How many bytes are read at a time when a partition is loaded.
@@ -33,7 +38,12 @@ const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(10);
 
 impl StateTopic {
     pub(crate) fn new(context: &Context, name: &'static str) -> Self {
-        Self { name, metadata: context.metadata.clone(), partitions: context.partitions.clone() }
+        Self {
+            name,
+            metadata: context.metadata.clone(),
+            partitions: context.partitions.clone(),
+            group_defaults: group_config::defaults(&context.config),
+        }
     }
 
     fn partition(&self, index: u32) -> Option<Arc<LivePartition>> {
@@ -72,11 +82,33 @@ async fn stored(appending: Appending) -> Result<i64, AppendError> {
     Ok(appending.await.unwrap_or(Err(AppendError::NotLeader))?.base_offset)
 }
 
-impl OffsetStore for StateTopic {
+impl Catalog for StateTopic {
     fn topic(&self, name: &str) -> Option<KnownTopic> {
         let image = self.metadata.image();
         let topic = image.topic(name)?;
         Some(KnownTopic { id: topic.id, partitions: topic.partitions.len() as i32 })
+    }
+
+    fn topic_name(&self, id: Uuid) -> Option<StrBytes> {
+        self.metadata.image().topic_by_id(&id).map(|topic| StrBytes::from_string(topic.name.clone()))
+    }
+
+    fn topic_names(&self) -> Vec<StrBytes> {
+        self.metadata.image().topics().map(|topic| StrBytes::from_string(topic.name.clone())).collect()
+    }
+
+    fn version(&self) -> u64 {
+        self.metadata.generation()
+    }
+
+    fn group_settings(&self, group: &str) -> GroupSettings {
+        group_config::effective(self.group_defaults, &self.metadata.image(), group)
+    }
+}
+
+impl OffsetStore for StateTopic {
+    fn has_consumer_protocol(&self) -> bool {
+        self.metadata.image().level() >= CONSUMER_PROTOCOL_LEVEL
     }
 
     fn can_return(&self, topic: Uuid) -> bool {

@@ -114,6 +114,14 @@ declare! {
     /// How long an empty group waits for more members before its first rebalance, in ms.
     GROUP_INITIAL_REBALANCE_DELAY: Duration = ("broker.group_initial_rebalance_delay_ms", "CHRONIK_GROUP_INITIAL_REBALANCE_DELAY_MS", integer(0, 600_000, 3_000));
 
+    /// How long a member that uses the consumer protocol may be silent before it is removed, in ms. A group can override
+    /// it with `consumer.session.timeout.ms`.
+    GROUP_CONSUMER_SESSION_TIMEOUT_MS: u64 = ("broker.group_consumer_session_timeout_ms", "CHRONIK_GROUP_CONSUMER_SESSION_TIMEOUT_MS", integer(1_000, 1_800_000, 45_000));
+
+    /// Interval between the heartbeats of such a member, in ms; at most half the session timeout is used. A group can
+    /// override it with `consumer.heartbeat.interval.ms`.
+    GROUP_CONSUMER_HEARTBEAT_INTERVAL_MS: u64 = ("broker.group_consumer_heartbeat_interval_ms", "CHRONIK_GROUP_CONSUMER_HEARTBEAT_INTERVAL_MS", integer(100, 600_000, 5_000));
+
     /// How long a Kafka client's session lasts before it must re-authenticate on its connection, in ms; 0: no
     /// limit. See security.md.
     CONNECTIONS_MAX_REAUTH: Option<Duration> = ("broker.connections_max_reauth_ms", "CHRONIK_CONNECTIONS_MAX_REAUTH_MS", integer(0, 365 * DAY_MS, 0));

@@ -1,9 +1,9 @@
-//! The consumer-group coordinator: group membership (the classic protocol) and committed offsets, kept in
+//! The consumer-group coordinator: group membership and committed offsets, kept in
 //! `__consumer_offsets` in Kafka's own record formats.
 //!
 //! There are three layers, the lowest one first; none of them knows those above it:
 //!
-//! - [`group`] is one group as a pure state machine;
+//! - [`group`] is one group of the classic protocol as a pure state machine, and [`consumer`] one of the consumer protocol;
 //! - `shard` is one partition of `__consumer_offsets`: a task that owns its groups, drives their timers and appends
 //!   their records;
 //! - [`Coordinator`] routes each request to the shard of its group, and speaks Kafka's request and response structs.
@@ -17,6 +17,7 @@
 //! respond for a partition that this node does not lead, and must never do any work while there is no request
 //! and no timer is due.
 
+pub mod consumer;
 pub mod group;
 mod memory_budget;
 pub mod offsets;
@@ -29,8 +30,11 @@ mod wire;
 
 use std::time::Duration;
 
-pub use service::{Client, Coordinator, GroupReport, GroupRequest, MemberReport, partition_for};
-pub use store::{KnownTopic, Logged, OffsetStore, StateLog, StateRecord, TransactionStep};
+pub use service::{Client, Coordinator, GroupReport, GroupRequest, MayDescribe, MemberReport, partition_for};
+pub use shard::{LiveOffset, SteeringError};
+pub use store::{
+    Catalog, GroupSettings, KnownTopic, Logged, OffsetStore, StateLog, StateRecord, TransactionStep,
+};
 
 /// The coordinator's settings.
 #[derive(Debug, Clone)]

@@ -1,6 +1,7 @@
 //! The records of `__consumer_offsets`, in Kafka's own formats: `OffsetCommitKey` 0–1 with `OffsetCommitValue` 0–4,
 //! `GroupMetadataKey` 2 with `GroupMetadataValue` 0–4. This broker writes key 1 with the value that [`OffsetFormat`]
 //! names (value 1 if the client set a retention time), and key 2 with value 3. A record without a value is a tombstone.
+//! The records of the consumer protocol are in [`crate::consumer::records`].
 //!
 //! Must never panic on what it reads, and must never take a record that it does not understand for one that it does.
 
@@ -8,6 +9,7 @@ use bytes::Bytes;
 use kafka_protocol::protocol::StrBytes;
 use uuid::Uuid;
 
+use super::consumer::records::ConsumerKey;
 use super::wire::{Reader, WireError, Writer};
 
 /// Why a record cannot be read or written.
@@ -40,6 +42,13 @@ pub enum Key {
     Group {
         /// The group.
         group: StrBytes,
+    },
+    /// A part of a group of the consumer protocol.
+    Consumer {
+        /// The group.
+        group: StrBytes,
+        /// The part.
+        key: ConsumerKey,
     },
 }
 
@@ -130,6 +139,7 @@ impl Key {
                 writer.i16(2);
                 writer.string(group, "group")?;
             }
+            Self::Consumer { group, key } => key.write(group, &mut writer)?,
         }
         Ok(writer.finish())
     }
@@ -147,7 +157,9 @@ impl Key {
                 partition: reader.i32("partition")?,
             }),
             2 => Ok(Self::Group { group: reader.string("group")? }),
-            version => Err(RecordError::UnknownKey(version)),
+            version => {
+                ConsumerKey::read(version, &mut reader).map(|(group, key)| Self::Consumer { group, key })
+            }
         }
     }
 }

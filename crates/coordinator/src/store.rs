@@ -3,6 +3,7 @@
 
 use bytes::Bytes;
 use chronik_log::{NewMarker, Outcome, ProducerEpoch};
+use kafka_protocol::protocol::StrBytes;
 use uuid::Uuid;
 
 use crate::records::OffsetFormat;
@@ -17,6 +18,42 @@ pub struct KnownTopic {
     pub id: Uuid,
     /// The number of partitions.
     pub partitions: i32,
+}
+
+/// The timing of one group of the consumer protocol, in milliseconds. The defaults are Kafka's.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct GroupSettings {
+    /// `consumer.session.timeout.ms`: how long a member may be silent.
+    pub session_timeout_ms: u64,
+    /// `consumer.heartbeat.interval.ms`.
+    pub heartbeat_interval_ms: u64,
+    /// `consumer.assignment.interval.ms`: the least time between two target assignments.
+    pub assignment_interval_ms: u64,
+}
+
+impl Default for GroupSettings {
+    fn default() -> Self {
+        Self { session_timeout_ms: 45_000, heartbeat_interval_ms: 5_000, assignment_interval_ms: 1_000 }
+    }
+}
+
+/// The cluster metadata that groups depend on, as far as this node knows it.
+pub trait Catalog: Send + Sync + 'static {
+    /// Returns the topic that has the name now.
+    fn topic(&self, name: &str) -> Option<KnownTopic>;
+
+    /// Returns the name of the topic with this id.
+    fn topic_name(&self, id: Uuid) -> Option<StrBytes>;
+
+    /// Returns the names of all topics.
+    fn topic_names(&self) -> Vec<StrBytes>;
+
+    /// Returns a number that changes when a topic is created, deleted or extended, and maybe at other times. Called at
+    /// every heartbeat, so it must be cheap.
+    fn version(&self) -> u64;
+
+    /// Returns the settings of a group. Called at every heartbeat too.
+    fn group_settings(&self, group: &str) -> GroupSettings;
 }
 
 /// What a transaction writes to `__consumer_offsets`.
@@ -98,9 +135,11 @@ pub trait StateLog: Send + Sync + 'static {
 
 /// What the coordinator of groups needs beside the log of `__consumer_offsets`: its part in transactions, and the topics that
 /// offsets are committed for.
-pub trait OffsetStore: StateLog {
-    /// Returns the topic that has the name now, as far as this node knows.
-    fn topic(&self, name: &str) -> Option<KnownTopic>;
+pub trait OffsetStore: StateLog + Catalog {
+    /// Whether every node can read the records of the consumer protocol.
+    fn has_consumer_protocol(&self) -> bool {
+        true
+    }
 
     /// Whether the topic was deleted and can be brought back. Offsets that were committed for it are kept.
     fn can_return(&self, _topic: Uuid) -> bool {

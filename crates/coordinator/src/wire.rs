@@ -5,6 +5,7 @@
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use kafka_protocol::protocol::StrBytes;
+use uuid::Uuid;
 
 /// Why a field cannot be read or written.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
@@ -27,6 +28,7 @@ pub enum WireError {
 }
 
 /// Reads fields one after another. Every method takes the name of the field, for its error.
+#[derive(Clone)]
 pub struct Reader {
     bytes: Bytes,
     compact: bool,
@@ -121,6 +123,30 @@ impl Reader {
     pub fn bytes(&mut self, field: &'static str) -> Result<Bytes, WireError> {
         let length = self.array_length(field)?.ok_or(WireError::NegativeLength(field))?;
         self.take(length, field)
+    }
+
+    /// A byte array that may be null.
+    pub fn nullable_bytes(&mut self, field: &'static str) -> Result<Option<Bytes>, WireError> {
+        self.array_length(field)?.map(|length| self.take(length, field)).transpose()
+    }
+
+    /// A UUID.
+    pub fn uuid(&mut self, field: &'static str) -> Result<Uuid, WireError> {
+        self.need(16, field)?;
+        Ok(Uuid::from_u128(self.bytes.get_u128()))
+    }
+
+    /// An array whose elements `element` reads.
+    pub fn array<T>(
+        &mut self,
+        field: &'static str,
+        mut element: impl FnMut(&mut Self) -> Result<T, WireError>,
+    ) -> Result<Vec<T>, WireError> {
+        let mut elements = Vec::new();
+        for _ in 0..self.count(field)? {
+            elements.push(element(self)?);
+        }
+        Ok(elements)
     }
 
     /// The number of elements that follow. The caller reads them one by one and allocates as they
@@ -230,12 +256,27 @@ impl Writer {
 
     /// A string that may be null.
     pub fn nullable_string(&mut self, value: Option<&str>, field: &'static str) -> Result<(), WireError> {
-        if let Some(value) = value {
-            self.string(value, field)
-        } else {
-            self.bytes.put_i16(-1);
-            Ok(())
+        match value {
+            Some(value) => return self.string(value, field),
+            None if self.compact => self.varint(0),
+            None => self.bytes.put_i16(-1),
         }
+        Ok(())
+    }
+
+    /// An array of strings.
+    pub fn strings(&mut self, values: &[StrBytes], field: &'static str) -> Result<(), WireError> {
+        self.count(values.len(), field)?;
+        values.iter().try_for_each(|value| self.string(value, field))
+    }
+
+    /// An array of 32-bit integers.
+    pub fn i32s(&mut self, values: &[i32], field: &'static str) -> Result<(), WireError> {
+        self.count(values.len(), field)?;
+        for value in values {
+            self.i32(*value);
+        }
+        Ok(())
     }
 
     /// A byte array.

@@ -14,6 +14,7 @@ use tokio::{sync::oneshot, time::Instant};
 use tokio_util::sync::CancellationToken;
 
 use super::{
+    api::FetchSession,
     backend::{Backend, Client, Identity},
     budget::Account,
     clients::{RecordedTopics, UsageRecorder},
@@ -42,6 +43,7 @@ pub(crate) struct Session<B: Backend> {
     pub(crate) throttle: Arc<Throttle>,
     /// The client's principal and host, which stay the same until the connection ends.
     pub(crate) identity: Identity,
+    pub(crate) fetches: Arc<FetchSession<B::Watch>>,
     last_turn: Mutex<Option<oneshot::Receiver<()>>>,
     /// The client's leader or coordinator look-ups since this node became isolated.
     asked_while_cut_off: AtomicU32,
@@ -92,6 +94,7 @@ impl<B: Backend> Session<B> {
             shutdown,
             throttle,
             identity,
+            fetches: Arc::default(),
             last_turn,
             asked_while_cut_off,
         }

@@ -126,6 +126,8 @@ pub(crate) const SERVED: &[Served] = &[
     serve(ApiKey::UnregisterBroker, 0, 0, &cluster::UNREGISTER_BROKER, Cluster(Alter)),
     serve(ApiKey::DescribeTransactions, 0, 0, &transactions::DESCRIBE_TRANSACTIONS, ByHandler),
     serve(ApiKey::ListTransactions, 0, 2, &transactions::LIST_TRANSACTIONS, ByHandler),
+    serve(ApiKey::ConsumerGroupHeartbeat, 0, 1, &groups::CONSUMER_GROUP_HEARTBEAT, ByHandler),
+    serve(ApiKey::ConsumerGroupDescribe, 0, 1, &groups::CONSUMER_GROUP_DESCRIBE, ByHandler),
     serve(ApiKey::ListConfigResources, 0, 1, &cluster::LIST_CONFIG_RESOURCES, Cluster(DescribeConfigs)),
     serve(ApiKey::DescribeTopicPartitions, 0, 0, &admin::DESCRIBE_TOPIC_PARTITIONS, ByHandler),
 ];

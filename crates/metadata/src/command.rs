@@ -324,6 +324,13 @@ pub enum Command {
         /// Values by Kafka's name for the setting of brokers; `None` takes a value away.
         changes: BTreeMap<String, Option<String>>,
     },
+    /// Sets and removes settings of a consumer group.
+    AlterGroupConfig {
+        /// The group id.
+        group: String,
+        /// Values by the setting's name; `None` removes a value.
+        changes: BTreeMap<String, Option<String>>,
+    },
     /// Sets and removes run-time values of node settings.
     AlterNodeSettings {
         /// The node; `None`: all nodes.
@@ -501,6 +508,11 @@ pub enum Outcome {
     /// The settings of a broker, or of all, were changed.
     BrokerConfigAltered {
         /// What is set there now.
+        values: BTreeMap<String, String>,
+    },
+    /// The settings of a consumer group were changed.
+    GroupConfigAltered {
+        /// All its values after the change.
         values: BTreeMap<String, String>,
     },
     /// The run-time values of a node's settings, or those for all nodes, were changed.

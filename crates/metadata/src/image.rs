@@ -14,6 +14,7 @@ use uuid::Uuid;
 use super::broker::{Broker, BrokerId, Endpoints, FIRST_INCARNATION};
 use super::change_log::ChangeLog;
 use super::deleted::DeletedTopic;
+use super::group_config::GroupConfigs;
 use super::key::AccessKey;
 use super::level::{FIRST_LEVEL, Level};
 use super::node_settings::NodeSettings;
@@ -105,6 +106,7 @@ pub struct MetadataImage {
     pub(super) acls: Arc<AclEntries>,
     pub(super) quotas: Arc<Quotas>,
     pub(super) broker_settings: Arc<BrokerSettings>,
+    pub(super) group_configs: Arc<GroupConfigs>,
     pub(super) node_settings: Arc<NodeSettings>,
     pub(super) brokers: Arc<BTreeMap<BrokerId, Broker>>,
     pub(super) invited: Arc<BTreeMap<BrokerId, Endpoints>>,
@@ -503,6 +505,7 @@ impl PartialEq for MetadataImage {
             && self.acls == other.acls
             && self.quotas == other.quotas
             && self.broker_settings == other.broker_settings
+            && self.group_configs == other.group_configs
             && self.node_settings == other.node_settings
             && self.brokers == other.brokers
             && self.invited == other.invited

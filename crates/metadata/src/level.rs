@@ -43,7 +43,8 @@ pub const FIRST_LEVEL: Level = 1;
 /// rewritten prefix, and a compacted copy in the archive; producer ids differ from those of other clusters.
 /// 12: node settings can be changed at run time ([`Command::AlterNodeSettings`]); API keys can have rights to records,
 /// and leaders read records for the admin API; changes report the values that they replace ([`Command::Tracked`]), and
-/// can be undone ([`Command::Revert`]).
+/// can be undone ([`Command::Revert`]); `__consumer_offsets` can have groups of the consumer protocol, and groups can have
+/// settings ([`Command::AlterGroupConfig`]).
 pub const LEVELS: VersionRange = VersionRange { oldest: FIRST_LEVEL, newest: 12 };
 
 /// The level that introduced the rights of API keys, and the calls that read records for the admin API.
@@ -84,6 +85,8 @@ pub(super) const STANDBY_LEVEL: Level = 9;
 pub const VALIDATION_LEVEL: Level = 11;
 /// The level from which every coordinator finds the topic id in offset records of version 3.
 pub const OFFSET_RECORD_LEVEL: Level = 11;
+/// The level from which every coordinator can load groups of the consumer protocol.
+pub const CONSUMER_PROTOCOL_LEVEL: Level = 12;
 /// The level that introduced the compacted prefix of a log.
 pub const PREFIX_LEVEL: Level = 11;
 /// The level that introduced compacted copies in the archive.
@@ -145,6 +148,7 @@ pub fn level_of(command: &Command) -> Level {
             };
             if changes.iter().any(is_new) { WIDER_SETTINGS_LEVEL } else { SETTINGS_LEVEL }
         }
+        Command::AlterGroupConfig { group: _, changes: _ } => CONSUMER_PROTOCOL_LEVEL,
         Command::AlterNodeSettings { node: _, changes: _ } => NODE_SETTINGS_LEVEL,
         Command::NoteProgress { id: _, progress: _ } => PROGRESS_LEVEL,
         Command::SetTopicAside { id: _, now_ms: _ }

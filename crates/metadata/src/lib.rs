@@ -13,6 +13,7 @@ mod change_log;
 mod command;
 mod deleted;
 mod error;
+mod group_config;
 mod image;
 mod key;
 mod level;
@@ -37,9 +38,10 @@ pub use error::{MetadataError, listed};
 pub use image::{AclEntries, AdminKey, MetadataImage, PartitionRef, Topic};
 pub use key::{AccessKey, FIRST_KEY, MAX_KEYS};
 pub use level::{
-    ACCESS_LEVEL, COMPACTED_COPY_LEVEL, COMPACTION_LEVEL, FIRST_LEVEL, HISTORY_LEVEL, LEVELS, Level,
-    OFFSET_RECORD_LEVEL, PREFIX_LEVEL, PROGRESS_LEVEL, RECORD_ACCESS_LEVEL, RECOVER_FROM_ARCHIVE_LEVEL,
-    REVISION_LEVEL, TRANSACTION_LEVEL, UNDELETE_LEVEL, UNDELETE_RECORDS_LEVEL, VALIDATION_LEVEL, level_of,
+    ACCESS_LEVEL, COMPACTED_COPY_LEVEL, COMPACTION_LEVEL, CONSUMER_PROTOCOL_LEVEL, FIRST_LEVEL,
+    HISTORY_LEVEL, LEVELS, Level, OFFSET_RECORD_LEVEL, PREFIX_LEVEL, PROGRESS_LEVEL, RECORD_ACCESS_LEVEL,
+    RECOVER_FROM_ARCHIVE_LEVEL, REVISION_LEVEL, TRANSACTION_LEVEL, UNDELETE_LEVEL, UNDELETE_RECORDS_LEVEL,
+    VALIDATION_LEVEL, level_of,
 };
 pub use node_settings::NodeSettings;
 pub use operation::{Operation, OperationKind, OperationResult, OperationState, Progress};

@@ -14,6 +14,7 @@ use uuid::Uuid;
 
 use super::broker::{Broker, BrokerId, Endpoints, FIRST_INCARNATION};
 use super::deleted::DeletedTopic;
+use super::group_config::GroupConfigs;
 use super::image::{AdminKey, MetadataImage, Topic};
 use super::key::AccessKey;
 use super::level::{Level, first_level};
@@ -42,6 +43,8 @@ struct SerializeView<'a> {
     broker_settings: &'a BrokerSettings,
     #[serde(skip_serializing_if = "NodeSettings::is_empty")]
     node_settings: &'a NodeSettings,
+    #[serde(skip_serializing_if = "GroupConfigs::is_empty")]
+    group_configs: &'a GroupConfigs,
     next_group: GroupId,
     next_incarnation: u32,
     next_operation: u64,
@@ -81,6 +84,8 @@ struct Read {
     broker_settings: BrokerSettings,
     #[serde(default)]
     node_settings: NodeSettings,
+    #[serde(default)]
+    group_configs: GroupConfigs,
     next_group: GroupId,
     #[serde(default = "first_allocated_incarnation")]
     next_incarnation: u32,
@@ -138,6 +143,7 @@ impl Serialize for MetadataImage {
             quotas: &self.quotas,
             broker_settings: &self.broker_settings,
             node_settings: &self.node_settings,
+            group_configs: &self.group_configs,
             next_group: self.next_group,
             next_incarnation: self.next_incarnation,
             next_operation: self.next_operation,
@@ -176,6 +182,7 @@ impl TryFrom<Read> for MetadataImage {
         image.acls = Arc::new(read.acls.into_iter().collect());
         image.quotas = Arc::new(read.quotas);
         image.broker_settings = Arc::new(read.broker_settings);
+        image.group_configs = Arc::new(read.group_configs);
         image.node_settings = Arc::new(read.node_settings);
         image.next_group = read.next_group;
         image.next_incarnation = read.next_incarnation;

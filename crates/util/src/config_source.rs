@@ -14,4 +14,6 @@ pub enum ConfigSource {
     StaticBroker = 4,
     /// Built in.
     Default = 5,
+    /// Set on the group.
+    DynamicGroup = 8,
 }

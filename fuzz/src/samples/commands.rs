@@ -107,6 +107,7 @@ pub fn changes() -> Vec<Command> {
         Command::AlterTopicConfig { topic, changes: settings() },
         Command::AlterTopic { topic, total: 5, changes: settings(), unavailable: BTreeSet::new() },
         Command::AlterBrokerConfig { broker: None, changes: settings() },
+        Command::AlterGroupConfig { group: "group".into(), changes: settings() },
         Command::AlterNodeSettings { node: Some(1), changes: settings() },
         Command::AllocateProducerIds { count: 1000 },
         Command::SetAdminKey { key: AdminKey::new("secret") },

@@ -5,11 +5,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use chronik_acl::{Authorizer, Binding, Filter};
+use chronik_acl::{Authorizer, Binding, Filter, Operation, ResourceType, Who};
 use chronik_quota::{QuotaChange, Quotas};
 use kafka_protocol::error::ResponseError;
 use kafka_protocol::messages::{
-    DeleteGroupsRequest, DeleteGroupsResponse, OffsetDeleteRequest, OffsetDeleteResponse,
+    ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, DeleteGroupsRequest, DeleteGroupsResponse,
+    OffsetDeleteRequest, OffsetDeleteResponse,
 };
 use uuid::Uuid;
 
@@ -34,6 +35,14 @@ impl Backend for Node {
 
     fn cluster(&self, listener: &str) -> Arc<ClusterInfo> {
         Arc::new(self.topics.cluster_info(listener))
+    }
+
+    fn broker_id(&self) -> i32 {
+        self.context.id()
+    }
+
+    fn generation(&self) -> u64 {
+        self.context.metadata.generation() + self.context.liveness.generation()
     }
 
     fn is_registered(&self, broker: i32) -> bool {
@@ -282,6 +291,10 @@ impl Backend for Node {
         }
     }
 
+    fn configured_groups(&self) -> Vec<String> {
+        self.context.metadata.image().group_configs().keys().cloned().collect()
+    }
+
     fn alter_configs(
         &self,
         by: Identity,
@@ -302,6 +315,7 @@ impl Backend for Node {
                 let what = match change.resource {
                     ConfigResource::Topic(_) => ("topic.alter", object),
                     ConfigResource::Broker(_) => ("node.alter", object),
+                    ConfigResource::Group(_) => ("group.alter", object),
                 };
                 let altered = node.topics.alter_config(change, validate_only);
                 results.push(node.audit.audited_values(&by, what, sets, validate_only, altered).await);
@@ -382,6 +396,28 @@ impl<R: GroupRequest<StateTopic>> GroupApi<R> for Node {
     }
 }
 
+/// A subscription by regular expression matches only the topics that the member may describe.
+impl GroupApi<ConsumerGroupHeartbeatRequest> for Node {
+    fn ask_coordinator(
+        &self,
+        client: Client,
+        request: ConsumerGroupHeartbeatRequest,
+    ) -> impl Future<Output = ConsumerGroupHeartbeatResponse> + Send + 'static {
+        let (groups, authorizer) = (self.consumer_groups.clone(), self.authorizer());
+        async move {
+            let Client { id, host, identity, api_version } = client;
+            let may_describe = Arc::new(move |topic: &str| {
+                let who = Who { principal: &identity.principal, host: &identity.host };
+                authorizer
+                    .as_ref()
+                    .is_none_or(|acls| acls.may(&who, Operation::Describe, ResourceType::Topic, topic))
+            });
+            let client = chronik_coordinator::Client { id: &id, host: &host, api_version };
+            groups.coordinator.consumer_heartbeat(client, request, may_describe).await
+        }
+    }
+}
+
 /// Deleting groups is recorded in the audit log.
 impl GroupApi<DeleteGroupsRequest> for Node {
     fn ask_coordinator(
@@ -422,6 +458,7 @@ fn configured(resource: &ConfigResource) -> String {
     match resource {
         ConfigResource::Topic(name) => format!("topic {name}"),
         ConfigResource::Broker(Some(id)) => format!("node {id}"),
+        ConfigResource::Group(id) => format!("group {id}"),
         ConfigResource::Broker(None) => "all nodes".to_owned(),
     }
 }

@@ -107,12 +107,11 @@ mod tests {
             assignment: vec![(topic.into(), 0)],
         };
         let group = |name: &str, member| GroupReport {
-            since_ms: Vec::new(),
             group: name.into(),
             state: "Stable".into(),
             protocol: "range".into(),
             members: vec![member],
-            offsets: vec![],
+            ..GroupReport::default()
         };
         let groups = [
             group("billing", member("app", "/10.0.0.1", "orders")),

@@ -277,12 +277,10 @@ mod tests {
 
     fn group(name: &str, offsets: &[(&str, i32, i64)]) -> GroupReport {
         GroupReport {
-            since_ms: Vec::new(),
             group: name.into(),
             state: "Empty".into(),
-            protocol: String::new(),
-            members: vec![],
             offsets: offsets.iter().map(|(topic, p, offset)| ((*topic).to_owned(), *p, *offset)).collect(),
+            ..GroupReport::default()
         }
     }
 

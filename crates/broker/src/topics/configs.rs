@@ -1,4 +1,4 @@
-//! The settings of topics and of brokers, as Kafka's clients read and change them.
+//! The settings of topics, brokers and groups, as Kafka's clients read and change them.
 //!
 //! Must never: show a value that is not in force.
 
@@ -8,6 +8,7 @@ use tokio::time::Instant;
 use super::static_configs::static_configs;
 use super::{METADATA_TIMEOUT, Topics, another_outcome};
 use crate::errors::failure;
+use crate::group_config;
 use chronik_kafka::backend::{
     AlterConfig, ConfigChange, ConfigEntry, ConfigKind, ConfigResource, ConfigSource, Failure,
 };
@@ -17,6 +18,11 @@ impl Topics {
     pub(crate) fn describe_config(&self, resource: &ConfigResource) -> Result<Vec<ConfigEntry>, Failure> {
         match resource {
             ConfigResource::Topic(name) => Ok(self.topic_configs(&*self.known(name)?)),
+            ConfigResource::Group(id) => group_config::describe(
+                group_config::defaults(&self.context.config),
+                &self.context.metadata.image(),
+                id,
+            ),
             ConfigResource::Broker(None) => Ok(self.set_for_all_brokers()),
             ConfigResource::Broker(Some(id)) if *id == self.context.id() => Ok(self.broker_configs()),
             ConfigResource::Broker(Some(id)) => Err(Failure::new(
@@ -29,10 +35,11 @@ impl Topics {
         }
     }
 
-    /// Sets and resets settings of a topic, or of brokers.
+    /// Sets and resets settings of a topic, a group or brokers.
     pub(crate) async fn alter_config(&self, change: AlterConfig, validate_only: bool) -> Result<(), Failure> {
         let name = match change.resource {
             ConfigResource::Topic(name) => name,
+            ConfigResource::Group(id) => return self.alter_group(id, change.change, validate_only).await,
             ConfigResource::Broker(id) => return self.alter_brokers(id, change.change, validate_only).await,
         };
         let topic = self.known(&name)?;
@@ -43,6 +50,31 @@ impl Topics {
         }
         let command = Command::AlterTopicConfig { topic: topic.id, changes };
         self.change(command, validate_only, METADATA_TIMEOUT).await.map(drop).map_err(failure)
+    }
+
+    /// Changes the settings of a group, and waits until this node knows of it.
+    async fn alter_group(
+        &self,
+        group: String,
+        change: ConfigChange,
+        validate_only: bool,
+    ) -> Result<(), Failure> {
+        let (defaults, image) = (group_config::defaults(&self.context.config), self.context.metadata.image());
+        let changes = change
+            .settings(&group_config::describe(defaults, &image, &group)?, ConfigSource::DynamicGroup)?;
+        let changes = group_config::validated(defaults, &image, &group, changes)?;
+        let command = Command::AlterGroupConfig { group: group.clone(), changes };
+        let outcome = self.carry_out(command, validate_only, METADATA_TIMEOUT).await.map_err(failure)?;
+        let Outcome::GroupConfigAltered { values } = outcome else { return Err(failure(another_outcome())) };
+        if !validate_only {
+            let expected = Some(&values).filter(|values| !values.is_empty());
+            let deadline = Instant::now() + METADATA_TIMEOUT;
+            self.context
+                .metadata
+                .wait_for(deadline, |image| image.group_configs().get(&group) == expected)
+                .await;
+        }
+        Ok(())
     }
 
     /// Changes the settings of one broker, or of all, and waits until this node knows of it.

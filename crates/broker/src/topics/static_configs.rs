@@ -19,7 +19,7 @@ pub(super) fn static_configs(
         |name| image.topic(name).map_or(config.replication_factor, |topic| topic.replication_factor());
     // Rounded up, so that no tool reports that records are not kept at all.
     let hours = retention_ms.map_or(-1, |ms| i32::try_from(ms.div_ceil(3_600_000)).unwrap_or(i32::MAX));
-    let upkeep = &config.upkeep;
+    let (upkeep, groups) = (&config.upkeep, crate::group_config::defaults(config));
     let entries = [
         ("advertised.listeners", list(|listener| url(listener, &listener.advertise)), List),
         ("auto.create.topics.enable", config.auto_create_topics.to_string(), Boolean),
@@ -31,6 +31,8 @@ pub(super) fn static_configs(
             Long,
         ),
         ("default.replication.factor", config.replication_factor.to_string(), Int),
+        ("group.consumer.heartbeat.interval.ms", groups.heartbeat_interval_ms.to_string(), Int),
+        ("group.consumer.session.timeout.ms", groups.session_timeout_ms.to_string(), Int),
         (
             "listener.security.protocol.map",
             list(|listener| format!("{}:{}", listener.name.to_uppercase(), protocol(listener))),

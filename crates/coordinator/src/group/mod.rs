@@ -37,6 +37,13 @@ pub struct Now {
     pub unix_ms: i64,
 }
 
+impl Now {
+    /// Returns the time that is so many milliseconds later, on the monotonic clock.
+    pub fn after(self, milliseconds: u64) -> u64 {
+        self.monotonic_ms.saturating_add(milliseconds)
+    }
+}
+
 /// The limits that the operator sets for groups.
 #[derive(Debug, Clone, Copy)]
 pub struct GroupLimits {
@@ -296,6 +303,15 @@ impl Group {
         }
         let mut effects = Effects::default();
         if group.members.len() > limits.max_size {
+            group.prepare_rebalance(now, &mut effects);
+        }
+        (group, effects)
+    }
+
+    /// Continues a consumer group as a classic one. It rebalances, so that the members' own assignor takes over.
+    pub fn downgraded(id: StrBytes, limits: GroupLimits, stored: GroupMetadata, now: Now) -> (Self, Effects) {
+        let (mut group, mut effects) = Self::restore(id, limits, stored, now);
+        if group.state == State::Stable {
             group.prepare_rebalance(now, &mut effects);
         }
         (group, effects)

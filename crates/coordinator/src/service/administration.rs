@@ -14,19 +14,25 @@ use kafka_protocol::protocol::StrBytes;
 
 use super::{Client, Coordinator, GroupRequest, code, detached};
 use crate::OffsetStore;
+use crate::consumer::CONSUMER;
 use crate::group::{Group, Member, State};
+use crate::shard::Entry;
 
-/// The type of every group here; the new consumer protocol (KIP-848) would be `consumer`.
-const GROUP_TYPE: &str = "classic";
+/// The type of groups that use the classic protocol.
+const CLASSIC: &str = "classic";
 
 impl<S: OffsetStore> GroupRequest<S> for DescribeGroupsRequest {
-    /// The groups' `authorized_operations` are left unset.
+    /// The groups' `authorized_operations` are left unset. As in Kafka, groups of the consumer protocol are not found.
     async fn answered_by(self, coordinator: &Coordinator<S>, client: Client<'_>) -> DescribeGroupsResponse {
         let mut groups = Vec::with_capacity(self.groups.len());
         for id in self.groups {
             let described = coordinator
                 .in_group(&id, |shard, id| {
-                    shard.group(id).map(|entry| described(&entry.group)).ok_or(ResponseError::GroupIdNotFound)
+                    shard
+                        .group(id)
+                        .filter(|entry| entry.consumer.is_none())
+                        .map(|entry| described(&entry.group))
+                        .ok_or(ResponseError::GroupIdNotFound)
                 })
                 .await;
             groups.push(described.unwrap_or_else(|error| undescribed(client.api_version, id, error)));
@@ -38,7 +44,9 @@ impl<S: OffsetStore> GroupRequest<S> for DescribeGroupsRequest {
 impl<S: OffsetStore> GroupRequest<S> for ListGroupsRequest {
     /// The groups of every partition that this node leads.
     async fn answered_by(self, coordinator: &Coordinator<S>, _: Client<'_>) -> ListGroupsResponse {
-        if !passes(&self.types_filter, GROUP_TYPE) {
+        let types: Vec<_> =
+            [CLASSIC, CONSUMER].into_iter().filter(|name| passes(&self.types_filter, name)).collect();
+        if types.is_empty() {
             return ListGroupsResponse::default();
         }
         for partition in 0..coordinator.store.partitions() {
@@ -48,7 +56,7 @@ impl<S: OffsetStore> GroupRequest<S> for ListGroupsRequest {
         let mut groups = Vec::new();
         for partition in 0..coordinator.store.partitions() {
             let listed = coordinator.call_shard(partition, |shard, answer| {
-                let _ = answer.send(Ok(shard.groups().map(|entry| listed(&entry.group)).collect::<Vec<_>>()));
+                let _ = answer.send(Ok(shard.groups().map(listed).collect::<Vec<_>>()));
             });
             match listed.await {
                 Ok(listed) => groups.extend(listed),
@@ -58,8 +66,9 @@ impl<S: OffsetStore> GroupRequest<S> for ListGroupsRequest {
         }
         // The filter may be long, so it is read once for each state, not for each group.
         let mut wanted = HashMap::new();
-        groups.retain(|ListedGroup { group_state: state, .. }| {
-            *wanted.entry(state.clone()).or_insert_with(|| passes(&self.states_filter, state))
+        groups.retain(|ListedGroup { group_state: state, group_type, .. }| {
+            types.contains(&group_type.as_str())
+                && *wanted.entry(state.clone()).or_insert_with(|| passes(&self.states_filter, state))
         });
         ListGroupsResponse::default().with_groups(groups)
     }
@@ -96,12 +105,16 @@ fn passes(filter: &[StrBytes], value: &str) -> bool {
     filter.is_empty() || filter.iter().any(|wanted| wanted.eq_ignore_ascii_case(value))
 }
 
-fn listed(group: &Group) -> ListedGroup {
+fn listed(Entry { group, consumer, .. }: &Entry) -> ListedGroup {
+    let (protocol_type, state, group_type) = match consumer {
+        Some(consumer) => (StrBytes::from_static_str(CONSUMER), consumer.state().name(), CONSUMER),
+        None => (group.protocol_type().cloned().unwrap_or_default(), group.state().name(), CLASSIC),
+    };
     ListedGroup::default()
         .with_group_id(GroupId(group.id().clone()))
-        .with_protocol_type(group.protocol_type().cloned().unwrap_or_default())
-        .with_group_state(StrBytes::from_static_str(group.state().name()))
-        .with_group_type(StrBytes::from_static_str(GROUP_TYPE))
+        .with_protocol_type(protocol_type)
+        .with_group_state(StrBytes::from_static_str(state))
+        .with_group_type(StrBytes::from_static_str(group_type))
 }
 
 /// Describes a group. As in Kafka, what members offered for the protocol is shown only in a stable group.

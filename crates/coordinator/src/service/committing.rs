@@ -181,6 +181,9 @@ impl<S: OffsetStore> Coordinator<S> {
                 .map(|topics| distinct(topics.into_iter().map(|t| (t.name, t.partition_indexes))));
             let topics = self.topics();
             let fetch = move |shard: &mut Shard, id: &StrBytes| {
+                if let Some(consumer) = shard.group(id).and_then(|entry| entry.consumer.as_ref()) {
+                    consumer.validate_fetch(group.member_id.as_ref(), group.member_epoch)?;
+                }
                 Ok(shard.fetch(id, selection, request.require_stable, &topics))
             };
             let result = self.in_group(&group.group_id, fetch).await;

@@ -198,7 +198,7 @@ fn distinct(protocols: &[JoinGroupRequestProtocol]) -> Vec<Protocol> {
 }
 
 /// The longest beginning of `text` that has at most `length` bytes.
-fn within(text: &str, length: usize) -> &str {
+pub(super) fn within(text: &str, length: usize) -> &str {
     text.get(..text.floor_char_boundary(length)).unwrap_or_default()
 }
 

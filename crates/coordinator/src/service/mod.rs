@@ -3,6 +3,7 @@
 
 mod administration;
 mod committing;
+mod consumers;
 mod deletion;
 mod membership;
 mod pending;
@@ -21,6 +22,7 @@ use parking_lot::Mutex;
 use tokio::sync::{mpsc, oneshot};
 use uuid::Uuid;
 
+pub use self::consumers::MayDescribe;
 pub use self::reporting::{GroupReport, MemberReport};
 use super::group::Ticket;
 use super::memory_budget::GroupMemory;
@@ -48,6 +50,8 @@ pub struct Coordinator<S> {
     memory: Arc<GroupMemory>,
     shards: Mutex<HashMap<u32, Handle>>,
     tickets: AtomicU64,
+    /// Held while a regular expression is evaluated, so that subscriptions occupy one thread at most.
+    regex_turn: Arc<tokio::sync::Mutex<()>>,
 }
 
 /// The client that sent a request.
@@ -83,6 +87,7 @@ impl<S: OffsetStore> Coordinator<S> {
             config: Arc::new(config),
             shards: Mutex::new(HashMap::new()),
             tickets: AtomicU64::new(0),
+            regex_turn: Arc::default(),
         }
     }
 

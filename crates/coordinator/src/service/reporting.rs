@@ -6,14 +6,15 @@ use kafka_protocol::protocol::StrBytes;
 use serde::{Deserialize, Serialize};
 
 use super::Coordinator;
-use crate::OffsetStore;
-use crate::group::Member;
+use crate::consumer::{self, ConsumerGroup, Partition, Paused};
+use crate::group::{Group, Member};
 use crate::offsets::Topics;
 use crate::records::assigned_partitions;
 use crate::shard::Entry;
+use crate::{Catalog, OffsetStore};
 
 /// A group as its coordinator knows it.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct GroupReport {
     /// The group id.
     pub group: String,
@@ -29,6 +30,18 @@ pub struct GroupReport {
     /// older version responded.
     #[serde(default)]
     pub since_ms: Vec<i64>,
+    /// Whether the group uses the consumer protocol. `protocol` is then its assignor.
+    #[serde(default)]
+    pub is_consumer_group: bool,
+    /// Whether the whole group is paused.
+    #[serde(default)]
+    pub is_paused: bool,
+    /// The partitions that are paused individually: topic and partition.
+    #[serde(default)]
+    pub paused: Vec<(String, i32)>,
+    /// The partitions that members must give up and have not released yet.
+    #[serde(default)]
+    pub revoking: Vec<(String, i32)>,
 }
 
 /// A member of a group.
@@ -58,9 +71,9 @@ impl<S: OffsetStore> Coordinator<S> {
         }
         let mut groups = Vec::new();
         for partition in 0..self.store.partitions() {
-            let topics = self.topics();
+            let store = self.store.clone();
             let of_shard = self.call_shard(partition, move |shard, answer| {
-                let groups = shard.groups().map(|entry| reported(entry, &topics));
+                let groups = shard.groups().map(|entry| reported(entry, &*store));
                 let _ = answer.send(Ok(groups.collect::<Vec<_>>()));
             });
             match of_shard.await {
@@ -78,13 +91,14 @@ impl<S: OffsetStore> Coordinator<S> {
     /// `NOT_COORDINATOR`, or why the coordinator cannot know the group now.
     pub async fn report_one(&self, group: &str) -> Result<Option<GroupReport>, ResponseError> {
         let id = StrBytes::from_string(group.to_owned());
-        let topics = self.topics();
-        self.in_group(&id, move |shard, id| Ok(shard.group(id).map(|entry| reported(entry, &topics)))).await
+        let store = self.store.clone();
+        self.in_group(&id, move |shard, id| Ok(shard.group(id).map(|entry| reported(entry, &*store)))).await
     }
 }
 
-fn reported(entry: &Entry, topics: Topics<'_>) -> GroupReport {
-    let Entry { group, offsets, .. } = entry;
+fn reported(entry: &Entry, catalog: &dyn Catalog) -> GroupReport {
+    let Entry { group, consumer, offsets, .. } = entry;
+    let topics: Topics<'_> = &|name| catalog.topic(name).map(|topic| topic.id);
     let offsets = offsets.topics().flat_map(|topic| {
         let committed = offsets.of_topic(topic, topics);
         committed.map(move |(partition, at)| {
@@ -93,14 +107,49 @@ fn reported(entry: &Entry, topics: Topics<'_>) -> GroupReport {
         })
     });
     let (offsets, since_ms) = offsets.unzip();
+    let membership =
+        consumer.as_deref().map_or_else(|| classic_group(group), |group| consumer_group(group, catalog));
+    GroupReport { group: group.id().to_string(), offsets, since_ms, ..membership }
+}
+
+fn classic_group(group: &Group) -> GroupReport {
     GroupReport {
-        group: group.id().to_string(),
         state: group.state().name().to_owned(),
         protocol: group.protocol_name().map(ToString::to_string).unwrap_or_default(),
         members: group.members().iter().map(member).collect(),
-        offsets,
-        since_ms,
+        ..GroupReport::default()
     }
+}
+
+fn consumer_group(group: &ConsumerGroup, catalog: &dyn Catalog) -> GroupReport {
+    let member = |member: &consumer::Member| MemberReport {
+        member_id: member.id.to_string(),
+        instance_id: member.profile.instance_id.as_ref().map(ToString::to_string),
+        client_id: member.profile.client_id.to_string(),
+        host: member.profile.client_host.to_string(),
+        assignment: named(member.assigned.keys(), catalog),
+    };
+    GroupReport {
+        state: group.state().name().to_owned(),
+        protocol: group.assignor().name().to_owned(),
+        members: group.members().map(member).collect(),
+        is_consumer_group: true,
+        is_paused: *group.paused() == Paused::All,
+        paused: match group.paused() {
+            Paused::All => Vec::new(),
+            Paused::Partitions(partitions) => named(partitions.iter(), catalog),
+        },
+        revoking: named(group.members().flat_map(|member| member.revoking.keys()), catalog),
+        ..GroupReport::default()
+    }
+}
+
+/// Returns the partitions of existing topics by name, ordered.
+fn named<'a>(partitions: impl Iterator<Item = &'a Partition>, catalog: &dyn Catalog) -> Vec<(String, i32)> {
+    let named = |(topic, partition): &Partition| Some((catalog.topic_name(*topic)?.to_string(), *partition));
+    let mut all: Vec<_> = partitions.filter_map(named).collect();
+    all.sort_unstable();
+    all
 }
 
 fn member(member: &Member) -> MemberReport {

@@ -29,7 +29,7 @@ use kafka_protocol::protocol::Encodable;
 use tokio::sync::Semaphore;
 
 use super::*;
-use crate::{KnownTopic, Logged, StateLog, StateRecord, TransactionStep};
+use crate::{Catalog, GroupSettings, KnownTopic, Logged, StateLog, StateRecord, TransactionStep};
 
 mod deletion;
 mod expiry;
@@ -111,12 +111,30 @@ impl Node {
     }
 }
 
-impl OffsetStore for Node {
+impl Catalog for Node {
     fn topic(&self, name: &str) -> Option<KnownTopic> {
         let number = self.topics.lock().get(name).copied().unwrap_or(1);
         (number > 0).then(|| KnownTopic { id: Uuid::from_u128(number), partitions: TOPIC_PARTITIONS })
     }
 
+    fn topic_name(&self, id: Uuid) -> Option<StrBytes> {
+        self.topic_names().into_iter().find(|name| self.topic(name).is_some_and(|topic| topic.id == id))
+    }
+
+    fn topic_names(&self) -> Vec<StrBytes> {
+        self.topics.lock().keys().map(|name| text(name)).chain([text("t")]).collect()
+    }
+
+    fn version(&self) -> u64 {
+        self.topics.lock().values().map(|number| *number as u64 + 1).sum()
+    }
+
+    fn group_settings(&self, _: &str) -> GroupSettings {
+        GroupSettings { assignment_interval_ms: 0, ..GroupSettings::default() }
+    }
+}
+
+impl OffsetStore for Node {
     fn can_return(&self, topic: Uuid) -> bool {
         self.log.kept_topics.lock().contains(&topic)
     }

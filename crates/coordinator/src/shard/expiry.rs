@@ -8,7 +8,7 @@
 //!   are kept;
 //! - for consumers that only store offsets here, without a group, with the commit.
 //!
-//! Old clients may set how long an offset is kept. A group without members is deleted with its last offset.
+//! A paused group keeps all its offsets. Old clients may set how long an offset is kept. A group without members is deleted with its last offset.
 //!
 //! Must never: forget what is just being committed, or queue more at a time than clients may.
 
@@ -19,14 +19,24 @@ use tokio::sync::oneshot;
 
 use super::Shard;
 use super::offsets::subscriptions;
+use crate::consumer::ConsumerGroup;
 use crate::group::{Group, State};
 use crate::offsets::{Offsets, TopicPartition};
 
 /// Returns the partitions of a group whose offsets have expired by `now_ms` (milliseconds since 1970).
-fn expired(group: &Group, offsets: &Offsets, now_ms: i64, retention_ms: i64) -> Vec<TopicPartition> {
-    let (empty_since, subscribed) = match group.state() {
-        State::Empty => (group.state_since_ms().unwrap_or(i64::MIN), BTreeSet::new()),
-        State::Stable => match subscriptions(group) {
+fn expired(
+    group: &Group,
+    consumer: Option<&ConsumerGroup>,
+    offsets: &Offsets,
+    now_ms: i64,
+    retention_ms: i64,
+) -> Vec<TopicPartition> {
+    let (empty_since, subscribed) = match (group.state(), consumer) {
+        (State::Empty, Some(consumer)) => {
+            (consumer.empty_since_ms().unwrap_or(i64::MIN), consumer.subscribed_topics())
+        }
+        (State::Empty, None) => (group.state_since_ms().unwrap_or(i64::MIN), BTreeSet::new()),
+        (State::Stable, _) => match subscriptions(group) {
             Some(topics) => (i64::MIN, topics),
             None => return Vec::new(),
         },
@@ -55,9 +65,13 @@ impl Shard {
                 return;
             }
             let Some(entry) = self.groups.get_mut(&id) else { continue };
-            let expired = expired(&entry.group, &entry.offsets, now_ms, retention_ms);
+            let consumer = entry.consumer.as_deref();
+            if consumer.is_some_and(|consumer| !consumer.paused().is_empty()) {
+                continue;
+            }
+            let expired = expired(&entry.group, consumer, &entry.offsets, now_ms, retention_ms);
             let nobody = oneshot::channel().0;
-            if expired.len() == entry.offsets.len() && entry.group.has_no_members() {
+            if expired.len() == entry.offsets.len() && entry.group.has_no_members() && !entry.has_members() {
                 if entry.group.begin_delete().is_ok() {
                     tracing::info!(group = %id, offsets = expired.len(), "deleting an unused group");
                     self.store_deletion(&id, expired, nobody);
@@ -128,7 +142,7 @@ mod tests {
         offsets.set((text("u"), 0), Some(committed(5_000, None)));
         let mut seen = Vec::new();
         for now in (0..10_000).step_by(50) {
-            let gone = expired(group, &offsets, now, RETENTION);
+            let gone = expired(group, None, &offsets, now, RETENTION);
             let gone: Vec<String> = gone.iter().map(|(topic, _)| topic.to_string()).collect();
             if seen.last().map_or(&[][..], |(_, last): &(i64, Vec<String>)| last) != gone {
                 seen.push((now, gone));

@@ -2,7 +2,7 @@
 //!
 //! Must never stop at a record that it cannot read: the other records must not be lost.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -12,17 +12,20 @@ use kafka_protocol::protocol::StrBytes;
 use super::Shard;
 use super::pending::PendingOffsets;
 use super::rewriting::Rewriting;
+use crate::consumer::{ConsumerGroup, Environment, StoredRecords};
 use crate::group::Group;
 use crate::memory_budget::GroupMemory;
 use crate::offsets::{Offsets, TopicPartition, is_kept};
 use crate::records::{CommittedOffset, GroupMetadata, Key, RecordError};
-use crate::{CoordinatorConfig, Logged, OffsetStore};
+use crate::{Catalog, CoordinatorConfig, Logged, OffsetStore};
 
 /// The groups and offsets that the records add up to.
 #[derive(Default)]
 pub struct Loaded {
     /// The metadata of each group, decoded and as it is stored.
     pub groups: HashMap<StrBytes, (GroupMetadata, Bytes)>,
+    /// The records of each group of the consumer protocol.
+    pub consumers: HashMap<StrBytes, StoredRecords>,
     /// The offsets of each group.
     pub offsets: HashMap<StrBytes, Offsets>,
     pending: PendingOffsets,
@@ -79,6 +82,16 @@ impl Loaded {
                     None => self.set(&group, (topic, partition), offset),
                 }
             }
+            Key::Consumer { group, key } => {
+                let records = self.consumers.entry(group.clone()).or_default();
+                match value {
+                    Some(value) => records.insert(key, value),
+                    None => records.remove(&key),
+                };
+                if records.is_empty() {
+                    self.consumers.remove(&group);
+                }
+            }
             Key::Group { group } => match value {
                 Some(stored) => {
                     let metadata = GroupMetadata::decode(stored.clone())?;
@@ -93,14 +106,17 @@ impl Loaded {
     }
 
     /// Returns the shard in the state that these records describe.
-    pub fn shard(self, config: &CoordinatorConfig, memory: &Arc<GroupMemory>) -> Shard {
-        let live = self.groups.len() + self.offsets.values().map(Offsets::len).sum::<usize>();
-        let rewriting = if self.skipped > 0 {
-            Rewriting::never()
-        } else {
-            Rewriting::new(self.records, live as u64, config.superseded_records)
-        };
-        let mut shard = Shard::new(config, memory.clone(), rewriting);
+    pub fn shard(
+        self,
+        config: &CoordinatorConfig,
+        memory: &Arc<GroupMemory>,
+        catalog: Arc<dyn Catalog>,
+    ) -> Shard {
+        let live = self.groups.len()
+            + self.offsets.values().map(Offsets::len).sum::<usize>()
+            + self.consumers.values().map(StoredRecords::len).sum::<usize>();
+        let mut shard = Shard::new(config, memory.clone(), catalog.clone());
+        let mut has_read_all = self.skipped == 0;
         shard.pending_share.set(self.pending.bytes());
         shard.pending = self.pending;
         let now = shard.now();
@@ -112,6 +128,23 @@ impl Loaded {
             let entry = shard.entry(&id);
             (entry.group, entry.stored) = (group, Some(stored));
             shard.carry_out(&id, effects);
+        }
+        for (id, records) in self.consumers {
+            let env = Environment { now, catalog: &*catalog, settings: catalog.group_settings(&id) };
+            let restored = ConsumerGroup::restore(id.clone(), config.limits(), &records, &env);
+            let entry = shard.entry(&id);
+            entry.consumer_records = records;
+            match restored {
+                Ok(consumer) if entry.stored.is_none() => entry.consumer = Some(Box::new(consumer)),
+                Ok(_) => {}
+                Err(error) => {
+                    tracing::warn!(group = ?id, %error, "could not load a consumer group; its members must rejoin");
+                    has_read_all = false;
+                }
+            }
+        }
+        if has_read_all {
+            shard.rewriting = Rewriting::new(self.records, live as u64, config.superseded_records);
         }
         for id in shard.groups.keys().cloned().collect::<Vec<_>>() {
             shard.reschedule(&id);
@@ -125,7 +158,7 @@ impl Loaded {
 /// # Errors
 /// The error of the store, as a client of the coordinator must see it.
 pub async fn load<S: OffsetStore>(
-    store: &S,
+    store: &Arc<S>,
     partition: u32,
     config: &CoordinatorConfig,
     memory: &Arc<GroupMemory>,
@@ -146,14 +179,21 @@ pub async fn load<S: OffsetStore>(
     }
     let topics = |name: &str| store.topic(name).map(|topic| topic.id);
     loaded.offsets.values_mut().for_each(|offsets| offsets.adopt(&topics));
-    let is_kept = |name: &str, offset: &CommittedOffset| is_kept(store, name, offset);
+    let is_kept = |name: &str, offset: &CommittedOffset| is_kept(&**store, name, offset);
     let has_unknown = loaded.pending.places().any(|(_, (topic, _))| topics(topic).is_none());
     if has_unknown || loaded.offsets.values().any(|offsets| !offsets.orphans(&is_kept).is_empty()) {
         // Their topics were deleted, or this node has not heard of them yet.
         store.know_all_topics().await.map_err(super::task::coordinator_error)?;
     }
     let records = loaded.records;
-    let mut shard = loaded.shard(config, memory);
+    let mut shard = loaded.shard(config, memory, store.clone());
+    let consumers = shard.groups().filter_map(|entry| entry.consumer.as_deref());
+    let assigned: HashSet<_> =
+        consumers.flat_map(ConsumerGroup::members).flat_map(|m| &m.target).map(|p| p.0).collect();
+    if assigned.into_iter().any(|topic| store.topic_name(topic).is_none()) {
+        // A node that is behind would revoke these partitions. That is safe, so a failure does not stop the load.
+        let _ = store.know_all_topics().await;
+    }
     shard.forget_orphans(&is_kept);
     tracing::debug!(partition, groups = shard.groups.len(), records, "loaded consumer groups");
     Ok(shard)

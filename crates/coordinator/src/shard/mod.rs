@@ -4,8 +4,10 @@
 //! While no append is in flight, memory and log agree. If it is unknown how an append ended, the shard waits
 //! until it is known, however long that takes; the clients that wait for the append get an error meanwhile.
 //!
-//! Must never change offsets, or advance a group, before the corresponding records are stored.
+//! Must never change offsets, or give a member an assignment, before the corresponding records are stored.
 
+mod consumer_log;
+mod consumers;
 mod expiry;
 mod load;
 mod offsets;
@@ -13,9 +15,10 @@ mod orphans;
 mod pending;
 mod queue;
 mod rewriting;
+mod steering;
 mod task;
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -24,17 +27,21 @@ use kafka_protocol::ResponseError;
 use kafka_protocol::protocol::StrBytes;
 use tokio::sync::oneshot;
 
+use self::consumer_log::GroupWrite;
 use self::pending::PendingOffsets;
 use self::queue::{AppendQueue, OnStored};
 use self::rewriting::Rewriting;
+use super::consumer::{ConsumerGroup, StoredRecords};
 use super::group::{
     AfterAppend, Effects, Group, GroupLimits, Join, JoinReply, Leave, LeaveResults, Now, Sync, Synced, Ticket,
 };
 use super::memory_budget::{GroupMemory, Share};
 use super::offsets::Offsets;
 use super::records::{Key, OffsetFormat};
-use crate::{CoordinatorConfig, StateRecord};
+use crate::{Catalog, CoordinatorConfig, StateRecord};
+pub use consumers::HeartbeatOutcome;
 pub use offsets::{Commit, FetchedTopic};
+pub use steering::{LiveOffset, SteeringError};
 pub use task::{Operation, coordinator_error, run};
 
 /// Where a response goes. A dropped receiver (the client went away) is no error.
@@ -42,22 +49,39 @@ pub type Responder<T> = oneshot::Sender<Result<T, ResponseError>>;
 
 /// A group with its offsets.
 pub struct Entry {
-    /// The group.
+    /// The classic group. It is blank while `consumer` is set, except that it is dead during a deletion.
     pub group: Group,
+    /// The group, if it uses the consumer protocol.
+    pub consumer: Option<Box<ConsumerGroup>>,
+    /// The records of the consumer protocol that are in the log.
+    consumer_records: StoredRecords,
     /// The offsets that the group has committed.
     pub offsets: Offsets,
     /// The bytes that the group holds, without its offsets.
     share: Share,
     /// The bytes of its offsets.
     offsets_share: Share,
-    /// The group's metadata as it is in the log.
+    /// The classic group's metadata as it is in the log.
     stored: Option<Bytes>,
     /// The time under which the group is in `Shard::wakeups`.
     scheduled: Option<u64>,
 }
 
+impl Entry {
+    fn has_members(&self) -> bool {
+        !self.group.members().is_empty()
+            || self.consumer.as_ref().is_some_and(|consumer| !consumer.is_empty())
+    }
+
+    /// Whether the group holds nothing but offsets.
+    fn is_blank(&self) -> bool {
+        self.group.is_blank() && self.consumer.is_none() && self.consumer_records.is_empty()
+    }
+}
+
 /// The state of one partition.
 pub struct Shard {
+    catalog: Arc<dyn Catalog>,
     limits: GroupLimits,
     max_queued_bytes: usize,
     memory: Arc<GroupMemory>,
@@ -71,13 +95,17 @@ pub struct Shard {
     /// The bytes of `pending`.
     pending_share: Share,
     queue: AppendQueue,
+    /// The changes of consumer groups in the append in flight.
+    writes: BTreeMap<StrBytes, GroupWrite>,
     rewriting: Rewriting,
     offset_format: OffsetFormat,
 }
 
 impl Shard {
-    fn new(config: &CoordinatorConfig, memory: Arc<GroupMemory>, rewriting: Rewriting) -> Self {
+    fn new(config: &CoordinatorConfig, memory: Arc<GroupMemory>, catalog: Arc<dyn Catalog>) -> Self {
         Self {
+            catalog,
+            writes: BTreeMap::new(),
             limits: config.limits(),
             max_queued_bytes: config.max_queued_bytes,
             pending_share: memory.offsets.share(),
@@ -89,7 +117,7 @@ impl Shard {
             syncs: HashMap::new(),
             pending: PendingOffsets::default(),
             queue: AppendQueue::default(),
-            rewriting,
+            rewriting: Rewriting::never(),
             offset_format: OffsetFormat::Version4,
         }
     }
@@ -123,6 +151,8 @@ impl Shard {
         let (limits, memory) = (self.limits, &self.memory);
         self.groups.entry(id.clone()).or_insert_with(|| Entry {
             group: Group::new(id.clone(), limits),
+            consumer: None,
+            consumer_records: StoredRecords::new(),
             offsets: Offsets::default(),
             share: memory.members.share(),
             offsets_share: memory.offsets.share(),
@@ -133,6 +163,9 @@ impl Shard {
 
     /// Handles `JoinGroup`. Only a newcomer creates a group.
     pub fn join(&mut self, group: &StrBytes, join: Join, answer: Responder<JoinReply>) {
+        if self.joins_consumer_group(group, &join) {
+            return self.join_consumer_group(group, join, answer);
+        }
         if !join.member_id.is_empty() && !self.groups.contains_key(group) {
             let _ = answer.send(Err(ResponseError::UnknownMemberId));
             return;
@@ -155,6 +188,7 @@ impl Shard {
         self.joins.insert(join.ticket, answer);
         let effects = self.entry(group).group.join(join, now);
         self.carry_out(group, effects);
+        self.store_changes(group);
     }
 
     /// Handles `SyncGroup`.
@@ -164,6 +198,9 @@ impl Shard {
             let _ = answer.send(Err(ResponseError::UnknownMemberId));
             return;
         };
+        if entry.consumer.is_some() {
+            return self.sync_consumer_group(group, &sync, answer);
+        }
         if is_congested && entry.group.members().is_leader(&sync.member_id) {
             let _ = answer.send(Err(ResponseError::CoordinatorNotAvailable));
             return;
@@ -181,6 +218,13 @@ impl Shard {
         instance_id: Option<&StrBytes>,
         generation: i32,
     ) -> Result<(), ResponseError> {
+        let of_consumer_group = self.with_consumer(group, |consumer, env, _| {
+            consumer.classic_heartbeat(member_id, instance_id, generation, env)
+        });
+        if let Some(result) = of_consumer_group {
+            self.store_changes(group);
+            return result;
+        }
         let now = self.now();
         let entry = self.groups.get_mut(group).ok_or(ResponseError::UnknownMemberId)?;
         let result = entry.group.heartbeat(member_id, instance_id, generation, now);
@@ -190,6 +234,9 @@ impl Shard {
 
     /// Handles `LeaveGroup`.
     pub fn leave(&mut self, group: &StrBytes, leaving: &[Leave]) -> Result<LeaveResults, ResponseError> {
+        if let Some(results) = self.leave_consumer_group(group, leaving) {
+            return Ok(results);
+        }
         let now = self.now();
         let Some(entry) = self.groups.get_mut(group) else {
             return Ok(vec![Err(ResponseError::UnknownMemberId); leaving.len()]);
@@ -246,13 +293,17 @@ impl Shard {
     /// Keeps `wakeups` and the memory budget in step with the group, and removes a group that holds nothing.
     fn reschedule(&mut self, group: &StrBytes) {
         let Some(entry) = self.groups.get_mut(group) else { return };
-        let own = entry.group.bytes() + entry.stored.as_ref().map_or(0, Bytes::len);
+        let consumer = entry.consumer.as_deref();
+        let own = entry.group.bytes()
+            + entry.stored.as_ref().map_or(0, Bytes::len)
+            + consumer.map_or(0, ConsumerGroup::bytes);
         // A group that only stores offsets takes nothing from the members of others.
-        let (of_members, of_offsets) = if entry.group.is_blank() { (0, own) } else { (own, 0) };
+        let (of_members, of_offsets) = if entry.is_blank() { (0, own) } else { (own, 0) };
         entry.share.set(of_members);
         entry.offsets_share.set(of_offsets + entry.offsets.bytes(group));
-        let gone = entry.group.is_blank() && entry.offsets.is_empty();
-        let wake_at = if gone { None } else { entry.group.wake_at() };
+        let gone = entry.is_blank() && entry.offsets.is_empty();
+        let wake_at =
+            if gone { None } else { consumer.map_or(entry.group.wake_at(), ConsumerGroup::wake_at) };
         if entry.scheduled != wake_at {
             if let Some(at) = entry.scheduled {
                 self.wakeups.remove(&(at, group.clone()));
@@ -282,8 +333,13 @@ impl Shard {
             self.wakeups.pop_first();
             if let Some(entry) = self.groups.get_mut(&group) {
                 entry.scheduled = None;
-                let effects = entry.group.tick(now);
-                self.carry_out(&group, effects);
+                if let Some(consumer) = &mut entry.consumer {
+                    consumer.tick(now);
+                    self.store_changes(&group);
+                } else {
+                    let effects = entry.group.tick(now);
+                    self.carry_out(&group, effects);
+                }
             }
         }
     }
@@ -301,15 +357,22 @@ impl Shard {
             self.queue.begin(OnStored::Part);
             return Some(part);
         }
-        let records = self.queue.next_batch()?;
-        self.rewriting.stores(records.len());
-        Some(records)
+        loop {
+            let records = self.next_queued()?;
+            if !records.is_empty() {
+                self.rewriting.stores(records.len());
+                return Some(records);
+            }
+            // Responses waited for changes that an earlier append has stored.
+            self.append_ended(Ok(0));
+        }
     }
 
     /// Applies the result of the append in flight: the offset of its first record, or an error, which means
     /// that none of its records is stored.
     fn append_ended(&mut self, result: Result<i64, ResponseError>) {
         let result = result.map_err(as_coordinator_error);
+        self.writes_ended(result.is_ok());
         for then in self.queue.take_in_flight() {
             self.settle(then, result);
         }
@@ -321,6 +384,9 @@ impl Shard {
     /// to be deleted. The requests that wait behind the append fail permanently.
     fn append_is_late(&mut self) {
         let error = as_coordinator_error(ResponseError::RequestTimedOut);
+        for (group, member) in self.queue.heartbeats_in_flight() {
+            self.with_consumer(&group, |consumer, _, _| consumer.response_failed(&member));
+        }
         for (group, then) in self.queue.reject_in_flight(error) {
             self.appended(&group, then, Err(error));
         }
@@ -332,6 +398,13 @@ impl Shard {
     fn settle(&mut self, then: OnStored, stored: Result<i64, ResponseError>) {
         let result = stored.map(|_| ());
         match then {
+            OnStored::Consumer { waiter: None, .. } => {}
+            OnStored::Consumer { group, waiter: Some(waiter) } => {
+                if let (Err(_), Some(member)) = (result, &waiter.member) {
+                    self.with_consumer(&group, |consumer, _, _| consumer.response_failed(member));
+                }
+                (waiter.respond)(result);
+            }
             OnStored::Part => self.rewriting.part_ended(stored.ok().map(|at| self.pending.first_needed(at))),
             OnStored::Pending { group, producer_id, changes, reply } => {
                 if let Ok(at) = stored {

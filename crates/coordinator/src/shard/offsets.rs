@@ -9,6 +9,7 @@ use kafka_protocol::protocol::StrBytes;
 use super::queue::{OffsetChange, OnStored};
 use super::{Responder, Shard};
 use crate::StateRecord;
+use crate::consumer::{CONSUMER, Committer};
 use crate::group::{Group, State};
 use crate::offsets::{Offsets, TopicPartition, Topics};
 use crate::records::{CommittedOffset, Key, OffsetFormat, RecordError, subscribed_topics};
@@ -19,9 +20,9 @@ pub struct Commit {
     pub member_id: StrBytes,
     /// Its instance id, if it is static.
     pub instance_id: Option<StrBytes>,
-    /// Its generation; negative for a simple consumer.
+    /// Its generation or member epoch; negative for a simple consumer.
     pub generation: i32,
-    /// The client knows `GROUP_ID_NOT_FOUND` (version 9 on).
+    /// The client knows `GROUP_ID_NOT_FOUND` and member epochs (version 9 on).
     pub knows_group_id_not_found: bool,
     /// The offsets to commit. Their commit timestamps are set when the commit is handled.
     pub offsets: Vec<(TopicPartition, CommittedOffset)>,
@@ -57,7 +58,7 @@ impl Shard {
     pub(super) fn prepare_commit(
         &mut self,
         group: &StrBytes,
-        commit: Commit,
+        mut commit: Commit,
         in_transaction: bool,
     ) -> Result<Vec<OffsetChange>, ResponseError> {
         if !self.groups.contains_key(group) && commit.generation >= 0 {
@@ -74,15 +75,50 @@ impl Shard {
         if commit.is_limited {
             self.check_size(group, &commit.offsets, in_transaction)?;
         }
-        let group = &mut self.entry(group).group;
-        let validate = if in_transaction { Group::validate_pending_commit } else { Group::validate_commit };
-        validate(group, &commit.member_id, commit.instance_id.as_ref(), commit.generation)?;
-        group.committed(&commit.member_id, now);
+        let entry = self.entry(group);
+        if entry.consumer.is_some() && entry.group.state() != State::Dead {
+            self.validate_consumer_commit(group, &mut commit, in_transaction)?;
+        } else {
+            let validate =
+                if in_transaction { Group::validate_pending_commit } else { Group::validate_commit };
+            validate(&entry.group, &commit.member_id, commit.instance_id.as_ref(), commit.generation)?;
+            entry.group.committed(&commit.member_id, now);
+        }
         let expire_timestamp_ms =
             (commit.retention_ms >= 0).then(|| now.unix_ms.saturating_add(commit.retention_ms));
         let stamped =
             |offset| CommittedOffset { commit_timestamp_ms: now.unix_ms, expire_timestamp_ms, ..offset };
         Ok(commit.offsets.into_iter().map(|(partition, offset)| (partition, Some(stamped(offset)))).collect())
+    }
+
+    /// Validates a commit to a consumer group, and drops the offsets that an operator's have superseded. These succeed
+    /// without effect, as if they had come just before the operator's: an error would end many consumers.
+    fn validate_consumer_commit(
+        &self,
+        group: &StrBytes,
+        commit: &mut Commit,
+        in_transaction: bool,
+    ) -> Result<(), ResponseError> {
+        let Some(consumer) = self.groups.get(group).and_then(|entry| entry.consumer.as_ref()) else {
+            return Ok(());
+        };
+        let by = Committer {
+            member_id: &commit.member_id,
+            epoch: commit.generation,
+            in_transaction,
+            knows_epochs: commit.knows_group_id_not_found,
+        };
+        let with_id =
+            |((_, partition), offset): &(TopicPartition, CommittedOffset)| (offset.topic_id, *partition);
+        consumer.validate_commit(by, commit.offsets.iter().map(with_id))?;
+        let superseded = commit.offsets.extract_if(.., |offset| consumer.is_repositioned(&with_id(offset)));
+        let superseded: BTreeSet<TopicPartition> = superseded.map(|(partition, _)| partition).collect();
+        if !superseded.is_empty() && self.queue.partitions_of(group).iter().any(|at| superseded.contains(at))
+        {
+            // The operator's offset is not stored yet. Clients retry after this error.
+            return Err(ResponseError::CoordinatorLoadInProgress);
+        }
+        Ok(())
     }
 
     /// Rejects a commit that makes the group, or the offsets of all groups, too large. A commit that only moves
@@ -100,7 +136,7 @@ impl Shard {
         if new > 0 && long_part * (offsets.len() + new) > MAX_REPEATED_ID_BYTES {
             return Err(ResponseError::InvalidCommitOffsetSize);
         }
-        let has_members = entry.is_some_and(|entry| !entry.group.members().is_empty());
+        let has_members = entry.is_some_and(super::Entry::has_members);
         let may_use_reserve = has_members || bytes == 0;
         if in_transaction {
             // Pending offsets exist beside those that they replace.
@@ -174,7 +210,9 @@ impl Shard {
             let _ = answer.send(Err(ResponseError::GroupIdNotFound));
             return;
         };
-        if let Err(error) = entry.group.begin_delete() {
+        let begun =
+            if entry.has_members() { Err(ResponseError::NonEmptyGroup) } else { entry.group.begin_delete() };
+        if let Err(error) = begun {
             let _ = answer.send(Err(error));
             return;
         }
@@ -223,7 +261,9 @@ impl Shard {
         let entry = self.groups.get(group).ok_or(ResponseError::GroupIdNotFound)?;
         let subscribed: BTreeSet<StrBytes> = match entry.group.state() {
             State::Dead => return Err(ResponseError::GroupIdNotFound),
-            State::Empty => BTreeSet::new(),
+            State::Empty => {
+                entry.consumer.as_ref().map(|consumer| consumer.subscribed_topics()).unwrap_or_default()
+            }
             _ if !is_of_consumers(&entry.group) => return Err(ResponseError::NonEmptyGroup),
             // If a subscription cannot be read, the members may be subscribed to anything.
             _ => subscriptions(&entry.group)
@@ -258,7 +298,7 @@ pub(super) fn records_of(
 }
 
 fn is_of_consumers(group: &Group) -> bool {
-    group.protocol_type().is_some_and(|protocol| protocol == "consumer")
+    group.protocol_type().is_some_and(|protocol| protocol == CONSUMER)
 }
 
 /// Returns the topics to which the members are subscribed; `None` if a subscription cannot be read.

@@ -22,8 +22,23 @@ pub type OffsetChange = (TopicPartition, Option<CommittedOffset>);
 /// Receives whether the records were stored.
 pub type Reply = oneshot::Sender<Result<(), ResponseError>>;
 
+/// A response that waits until a consumer group is stored.
+pub struct Waiter {
+    /// The member of the consumer protocol that it is for.
+    pub member: Option<StrBytes>,
+    /// Sends the response, or the error in its place.
+    pub respond: Box<dyn FnOnce(Result<(), ResponseError>) + Send>,
+}
+
 /// What takes effect once its records are stored.
 pub enum OnStored {
+    /// The changes of a consumer group are stored (see `consumer_log`).
+    Consumer {
+        /// The group.
+        group: StrBytes,
+        /// The response that waits for them.
+        waiter: Option<Waiter>,
+    },
     /// A step of the group's state machine.
     Group {
         /// The group.
@@ -72,10 +87,26 @@ pub enum OnStored {
 }
 
 impl OnStored {
+    fn group(&self) -> Option<&StrBytes> {
+        match self {
+            Self::Consumer { group, .. }
+            | Self::Group { group, .. }
+            | Self::Offsets { group, .. }
+            | Self::DeleteGroup { group, .. }
+            | Self::Pending { group, .. } => Some(group),
+            Self::Part | Self::Marker { .. } => None,
+        }
+    }
+
     /// Sends an error to the waiting client, if any. The rest may still take effect.
     pub fn reject(&mut self, error: ResponseError) {
         match self {
             Self::Part | Self::Group { .. } => {}
+            Self::Consumer { waiter, .. } => {
+                if let Some(waiter) = waiter.take() {
+                    (waiter.respond)(Err(error));
+                }
+            }
             Self::Offsets { reply, .. }
             | Self::DeleteGroup { reply, .. }
             | Self::Pending { reply, .. }
@@ -127,6 +158,22 @@ impl AppendQueue {
         self.waiting.push_back(Waiting { records, step: None, bytes, then });
     }
 
+    /// Queues something that has no records of its own, and holds about `bytes` of memory.
+    pub fn push_waiting(&mut self, bytes: usize, then: OnStored) {
+        let bytes = bytes + size_of::<Waiting>();
+        self.waiting_bytes += bytes;
+        self.waiting.push_back(Waiting { records: Vec::new(), step: None, bytes, then });
+    }
+
+    /// Drops the waiting generations of a classic group that has become a consumer group.
+    pub fn discard_generations(&mut self, of: &StrBytes) {
+        self.waiting.retain(|waiting| {
+            let is_obsolete = matches!(&waiting.then, OnStored::Group { group, .. } if group == of);
+            self.waiting_bytes -= if is_obsolete { waiting.bytes } else { 0 };
+            !is_obsolete
+        });
+    }
+
     /// Queues a step of a transaction.
     pub fn push_step(&mut self, step: TransactionStep, then: OnStored) {
         let bytes = match &step {
@@ -151,23 +198,32 @@ impl AppendQueue {
         (!steps.is_empty()).then_some(steps)
     }
 
-    /// Returns the records of the next append; `None` while an append is in flight or no records are next.
-    pub fn next_batch(&mut self) -> Option<Vec<StateRecord>> {
+    /// Returns the records of the next append; `None` while an append is in flight or no records are next. `changes`
+    /// returns further records of each group that the append concerns. If it fails, so does the request.
+    pub fn next_batch(
+        &mut self,
+        mut changes: impl FnMut(&StrBytes) -> Result<Vec<StateRecord>, ResponseError>,
+    ) -> Option<Vec<StateRecord>> {
         if self.is_busy() {
             return None;
         }
-        let first = self.waiting.pop_front_if(|first| first.step.is_none())?;
-        let (mut records, mut bytes) = (first.records, first.bytes);
-        self.in_flight.push(first.then);
-        while let Some(next) =
-            self.waiting.pop_front_if(|next| next.step.is_none() && bytes + next.bytes <= BATCH_BYTES)
-        {
+        let (mut records, mut bytes) = (Vec::new(), 0);
+        while let Some(mut next) = self.waiting.pop_front_if(|next| {
+            next.step.is_none() && (self.in_flight.is_empty() || bytes + next.bytes <= BATCH_BYTES)
+        }) {
+            self.waiting_bytes -= next.bytes;
+            match next.then.group().map_or(Ok(Vec::new()), &mut changes) {
+                Ok(changed) => {
+                    bytes += bytes_of(&changed);
+                    records.extend(changed);
+                }
+                Err(error) => next.then.reject(error),
+            }
             bytes += next.bytes;
             records.extend(next.records);
             self.in_flight.push(next.then);
         }
-        self.waiting_bytes -= bytes;
-        Some(records)
+        self.is_busy().then_some(records)
     }
 
     /// Notes that an append of records that did not wait here has begun.
@@ -189,6 +245,15 @@ impl AppendQueue {
             }
         }
         steps
+    }
+
+    /// Returns the group and member of each heartbeat that waits for the append in flight.
+    pub fn heartbeats_in_flight(&self) -> Vec<(StrBytes, StrBytes)> {
+        let heartbeat = |then: &OnStored| match then {
+            OnStored::Consumer { group, waiter } => Some((group.clone(), waiter.as_ref()?.member.clone()?)),
+            _ => None,
+        };
+        self.in_flight.iter().filter_map(heartbeat).collect()
     }
 
     /// Returns what takes effect, or fails, because the append in flight has ended.
@@ -219,13 +284,7 @@ impl AppendQueue {
 
     /// Returns the groups of everything that is in flight or in the queue. A group may occur several times.
     pub fn groups(&self) -> impl Iterator<Item = &StrBytes> {
-        self.all().filter_map(|then| match then {
-            OnStored::Group { group, .. }
-            | OnStored::Offsets { group, .. }
-            | OnStored::DeleteGroup { group, .. }
-            | OnStored::Pending { group, .. } => Some(group),
-            OnStored::Part | OnStored::Marker { .. } => None,
-        })
+        self.all().filter_map(OnStored::group)
     }
 
     /// Returns the partitions of `group` whose offsets will be changed by an append in flight or in the
@@ -265,8 +324,8 @@ mod tests {
             queue.push(vec![record(bytes)], nothing());
         }
         let mut batches = Vec::new();
-        while let Some(batch) = queue.next_batch() {
-            assert!(queue.next_batch().is_none(), "one append at a time");
+        while let Some(batch) = queue.next_batch(|_| Ok(Vec::new())) {
+            assert!(queue.next_batch(|_| Ok(Vec::new())).is_none(), "one append at a time");
             batches.push(batch.iter().map(|(key, _)| key.len()).collect::<Vec<_>>());
             assert_eq!(queue.take_in_flight().len(), batch.len());
         }

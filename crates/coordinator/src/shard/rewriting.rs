@@ -149,6 +149,12 @@ impl Shard {
         while let Some(id) = pass.groups.last().cloned() {
             if let Some(entry) = self.groups.get(&id) {
                 let after = pass.after.take();
+                // The records of a consumer group are consistent only together, so they go into one part.
+                for (key, value) in entry.consumer_records.iter().filter(|_| after.is_none()) {
+                    let key = Key::Consumer { group: id.clone(), key: key.clone() }.encode()?;
+                    bytes += key.len() + value.len();
+                    records.push((key, Some(value.clone())));
+                }
                 for (place, record) in live(&id, entry, after.as_ref(), self.offset_format) {
                     let (key, value) = record?;
                     bytes += key.len() + value.len();
@@ -161,6 +167,9 @@ impl Shard {
             }
             pass.groups.pop();
             pass.after = None;
+            if bytes >= BATCH_BYTES {
+                return Ok(records);
+            }
         }
         if records.is_empty() {
             // The log has to begin with some record: a tombstone for the metadata of a group without a name,

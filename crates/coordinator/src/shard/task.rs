@@ -41,7 +41,7 @@ pub async fn run<S: OffsetStore>(
     mut operations: mpsc::Receiver<Operation>,
 ) {
     let leads = || store.leads(partition) == Some(term);
-    let mut shard = match load_while_rejecting(&*store, partition, &config, &memory, &mut operations).await {
+    let mut shard = match load_while_rejecting(&store, partition, &config, &memory, &mut operations).await {
         Ok(shard) => shard,
         Err(error) => {
             tracing::warn!(partition, %error, "could not load consumer groups; the next request tries again");
@@ -112,7 +112,7 @@ pub async fn run<S: OffsetStore>(
 
 /// Loads the partition. Requests that would have to wait too long fail with `COORDINATOR_LOAD_IN_PROGRESS`.
 async fn load_while_rejecting<S: OffsetStore>(
-    store: &S,
+    store: &Arc<S>,
     partition: u32,
     config: &CoordinatorConfig,
     memory: &Arc<GroupMemory>,

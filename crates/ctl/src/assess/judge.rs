@@ -136,17 +136,9 @@ fn groups(facts: &Facts) -> Vec<Finding> {
         is_missing.then(|| Finding::new(verdict, message).about("groups", groups))
     };
     let classic = "set group.protocol=classic in these clients";
-    let consumer = ApiKey::ConsumerGroupHeartbeat as i16;
     let share = ApiKey::ShareGroupHeartbeat as i16;
     [
         missing(Protocol::Share, share, Verdict::NotYet, "share groups (KIP-932) are not supported yet"),
-        missing(
-            Protocol::Consumer,
-            consumer,
-            Verdict::Change,
-            "the consumer protocol (KIP-848) is not supported yet",
-        )
-        .map(|finding| finding.instead(classic)),
         missing(
             Protocol::Streams,
             STREAMS_GROUP_HEARTBEAT,

@@ -3,7 +3,7 @@
 //! The feature `metadata.version` is listed because user interfaces infer from it which requests are
 //! available: without it they replace whole configurations instead of changing one setting. Its level is that
 //! of Kafka 4.0, whose requests are served. `transaction.version` 2 lets producers speak the protocol of
-//! KIP-890.
+//! KIP-890, and `group.version` 1 stands for the consumer protocol of KIP-848.
 //!
 //! Must never: send a finalized epoch of -1. librdkafka before 2.2 misreads the rest of the response after it.
 
@@ -24,7 +24,8 @@ use super::super::{
 };
 
 /// The features and their levels. 25 is what Kafka 4.0 calls 4.0-IV3.
-pub(super) const FEATURES: [(&str, i16); 2] = [("metadata.version", 25), ("transaction.version", 2)];
+pub(super) const FEATURES: [(&str, i16); 3] =
+    [("group.version", 1), ("metadata.version", 25), ("transaction.version", 2)];
 /// The features never change.
 const FEATURES_EPOCH: i64 = 0;
 

@@ -10,21 +10,23 @@ use super::super::{
 
 pub(super) const TOPIC: i8 = 2;
 pub(super) const BROKER: i8 = 4;
+pub(super) const GROUP: i8 = 32;
 
 /// Converts a resource from its type (a code of `ConfigResource.Type`) and its name on the wire.
 ///
 /// # Errors
-/// For anything but topics and brokers.
+/// For anything but topics, brokers and groups.
 pub(super) fn config_resource(kind: i8, name: &str) -> Result<ConfigResource, Failure> {
     match kind {
         TOPIC => Ok(ConfigResource::Topic(name.to_owned())),
+        GROUP => Ok(ConfigResource::Group(name.to_owned())),
         BROKER if name.is_empty() => Ok(ConfigResource::Broker(None)),
         BROKER => name.parse().map(|id| ConfigResource::Broker(Some(id))).map_err(|_| {
             Failure::new(ResponseError::InvalidRequest, format!("broker id must be a number, not '{name}'"))
         }),
         other => Err(Failure::new(
             ResponseError::InvalidRequest,
-            format!("unsupported resource type {other}: use topic (2) or broker (4)"),
+            format!("unsupported resource type {other}: use topic (2), broker (4) or group (32)"),
         )),
     }
 }
@@ -34,6 +36,7 @@ pub(super) fn config_resource(kind: i8, name: &str) -> Result<ConfigResource, Fa
 pub(super) fn judge(rights: &Rights, operation: Operation, resource: &ConfigResource) -> Result<(), Failure> {
     let (may, kind) = match resource {
         ConfigResource::Topic(name) => (rights.may_topic(operation, name), ResourceType::Topic),
+        ConfigResource::Group(id) => (rights.may_group(operation, id), ResourceType::Group),
         ConfigResource::Broker(_) => (rights.may_cluster(operation), ResourceType::Cluster),
     };
     if may { Ok(()) } else { Err(rejection(kind)) }

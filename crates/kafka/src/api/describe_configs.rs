@@ -1,4 +1,4 @@
-//! `DescribeConfigs` of topics and brokers.
+//! `DescribeConfigs` of topics, brokers and groups.
 
 use std::collections::HashSet;
 

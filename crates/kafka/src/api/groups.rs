@@ -24,7 +24,8 @@ use super::{
     },
     Pending,
     budgeted::before_encoding,
-    group_administration as administration, group_offsets as offsets, later, not_served, now, query,
+    consumer_groups, group_administration as administration, group_offsets as offsets, later, not_served,
+    now, query,
 };
 
 const DENIED: i16 = ResponseError::GroupAuthorizationFailed.code();
@@ -67,6 +68,15 @@ pub(super) fn start<B: Backend>(
                 return Ok(reject(envelope, &LeaveGroupResponse::default().with_error_code(DENIED)));
             }
             later(envelope, node.ask_coordinator(client, asked))
+        }
+        ApiKey::ConsumerGroupHeartbeat => {
+            consumer_groups::heartbeat(session, &rights, client, envelope, request.decode()?)
+        }
+        ApiKey::ConsumerGroupDescribe => {
+            let asked = request.decode()?;
+            query::run(session, move |session| {
+                consumer_groups::describe(session, rights, client, envelope, asked)
+            })
         }
         ApiKey::OffsetCommit => offsets::commit(session, &rights, client, envelope, request.decode()?),
         ApiKey::OffsetFetch => {

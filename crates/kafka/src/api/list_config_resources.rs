@@ -1,6 +1,6 @@
-//! `ListConfigResources` (KIP-1142): the topics and brokers that have a configuration.
+//! `ListConfigResources` (KIP-1142): the topics, brokers and groups that have a configuration.
 //!
-//! Version 0 lists subscriptions to client metrics (KIP-1000). There are none here, nor configurations of groups or loggers.
+//! Version 0 lists subscriptions to client metrics (KIP-1000). There are none here, nor configurations of loggers.
 
 use kafka_protocol::{
     error::ResponseError,
@@ -12,12 +12,12 @@ use kafka_protocol::{
 
 use super::{
     super::{backend::Backend, request::Envelope, response::Response, session::Session},
-    config_resource::{BROKER, TOPIC},
+    config_resource::{BROKER, GROUP, TOPIC},
     text,
 };
 
 /// The codes of all resource types: topic, broker, broker logger, client metrics and group.
-const TYPES: [i8; 5] = [TOPIC, BROKER, 8, 16, 32];
+const TYPES: [i8; 5] = [TOPIC, BROKER, 8, 16, GROUP];
 
 pub(super) fn answer<B: Backend>(
     session: &Session<B>,
@@ -43,6 +43,9 @@ pub(super) fn answer<B: Backend>(
     }
     if is_wanted(TOPIC) {
         resources.extend(session.node.topics().iter().map(|topic| resource(TOPIC, topic.name.clone())));
+    }
+    if is_wanted(GROUP) {
+        resources.extend(session.node.configured_groups().into_iter().map(|group| resource(GROUP, group)));
     }
     Response::encode(envelope, &response.with_config_resources(resources))
 }

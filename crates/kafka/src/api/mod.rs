@@ -10,6 +10,7 @@ mod api_versions;
 mod budgeted;
 mod client_quotas;
 mod config_resource;
+mod consumer_groups;
 mod create_acls;
 mod create_partitions;
 mod create_topics;
@@ -76,6 +77,7 @@ use super::{
     session::Session,
     versions::Access,
 };
+pub(crate) use fetch::FetchSession;
 use mutations::Mutations;
 
 /// From this [weight](Request::weight) on, the response to any request may be too large to stay outside the

@@ -1,4 +1,4 @@
-//! Reading and altering the configurations of topics and brokers.
+//! Reading and altering the configurations of topics, brokers and groups.
 
 pub use chronik_util::ConfigSource;
 use std::collections::BTreeMap;
@@ -14,6 +14,8 @@ pub enum ConfigResource {
     Topic(String),
     /// A broker. `None`: the defaults of all brokers.
     Broker(Option<i32>),
+    /// A consumer group.
+    Group(String),
 }
 
 /// A change of one configuration.

@@ -31,8 +31,9 @@ use chronik_quota::{QuotaChange, Quotas};
 use kafka_protocol::{
     error::ResponseError,
     messages::{
-        DeleteGroupsRequest, DescribeGroupsRequest, HeartbeatRequest, JoinGroupRequest, LeaveGroupRequest,
-        ListGroupsRequest, OffsetCommitRequest, OffsetDeleteRequest, OffsetFetchRequest, SyncGroupRequest,
+        ConsumerGroupDescribeRequest, ConsumerGroupHeartbeatRequest, DeleteGroupsRequest,
+        DescribeGroupsRequest, HeartbeatRequest, JoinGroupRequest, LeaveGroupRequest, ListGroupsRequest,
+        OffsetCommitRequest, OffsetDeleteRequest, OffsetFetchRequest, SyncGroupRequest,
         TxnOffsetCommitRequest,
     },
 };
@@ -86,6 +87,8 @@ pub trait Backend:
     + GroupApi<SyncGroupRequest>
     + GroupApi<HeartbeatRequest>
     + GroupApi<LeaveGroupRequest>
+    + GroupApi<ConsumerGroupHeartbeatRequest>
+    + GroupApi<ConsumerGroupDescribeRequest>
     + GroupApi<OffsetCommitRequest>
     + GroupApi<OffsetFetchRequest>
     + GroupApi<OffsetDeleteRequest>
@@ -152,6 +155,12 @@ pub trait Backend:
         records: Bytes,
         options: ProduceOptions,
     ) -> impl Future<Output = ProduceOutcome> + Send + 'static;
+
+    /// The id of this broker.
+    fn broker_id(&self) -> i32;
+
+    /// Returns a number that changes whenever topics, leaders, in-sync replicas, live brokers or ACLs do.
+    fn generation(&self) -> u64;
 
     /// Reads what one partition has now; never waits for new records.
     fn read(
@@ -249,6 +258,9 @@ pub trait Backend:
         &self,
         resources: Vec<ConfigResource>,
     ) -> impl Future<Output = Vec<Result<Vec<ConfigEntry>, Failure>>> + Send + 'static;
+
+    /// Returns the ids of the groups that have settings.
+    fn configured_groups(&self) -> Vec<String>;
 
     /// Alters configurations, each completely or not at all. The results are in the order of `changes`, in
     /// which no resource occurs twice. See [`ConfigChange::settings`].

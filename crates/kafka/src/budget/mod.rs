@@ -1,7 +1,7 @@
 //! Bounds the memory and work that all clients of a node together may demand.
 //!
 //! There is a pool for each of these: request frames that are being read or served (in lanes by size), what
-//! decoding them allocates on top, look-ups, queries, and large responses that are not yet written. Most
+//! decoding them allocates on top, look-ups, queries, fetch sessions, and large responses that are not yet written. Most
 //! pools have a reserve that no single address can take ([`pool`]). A request that waits for a pool holds
 //! only shares of pools that come earlier in [`Budget`], so that waiting always ends; for waiting within a
 //! lane, see [`Reservation::grow`].
@@ -48,6 +48,8 @@ pub struct Budget {
     /// Threads that serve large requests.
     large_request_threads: BudgetPool,
     responses: BudgetPool,
+    /// Memory of fetch sessions. No request waits for it.
+    sessions: BudgetPool,
     /// What the requests of one connection may hold together.
     connection_bytes: usize,
     /// Connections that one address may have.
@@ -63,6 +65,7 @@ struct Address {
     searches: Allowance,
     queries: Allowance,
     responses: Allowance,
+    sessions: Allowance,
     connections: Arc<Semaphore>,
 }
 
@@ -81,6 +84,7 @@ impl Budget {
             threads: BudgetPool::without_reserve(half_the_cores.max(2)),
             large_request_threads: BudgetPool::without_reserve(half_the_cores),
             responses: BudgetPool::new(responses),
+            sessions: BudgetPool::new(requests / 4),
             connection_bytes: requests / 8,
             address_connections: (connections - connections / 4).min(Semaphore::MAX_PERMITS),
             addresses: Mutex::default(),
@@ -113,6 +117,7 @@ impl Budget {
             searches: self.searches.allowance(),
             queries: self.queries.allowance(),
             responses: self.responses.allowance(),
+            sessions: self.sessions.allowance(),
             connections: Arc::new(Semaphore::new(self.address_connections)),
         });
         known.insert(address, Arc::downgrade(&new));
@@ -216,6 +221,11 @@ impl Account {
     /// Waits for budget for a response of this many bytes.
     pub(crate) async fn answer(&self, bytes: usize) -> Share {
         self.budget.responses.take(bytes, &self.address.responses).await
+    }
+
+    /// Takes up to `wanted` bytes for a fetch session without waiting, possibly none.
+    pub(crate) fn session_memory(&self, wanted: usize) -> Share {
+        self.budget.sessions.take_some(wanted, &self.address.sessions)
     }
 
     /// Takes up to `wanted` bytes for a response without waiting, possibly none.

@@ -3,7 +3,7 @@
 //! Transcribed from Kafka 4.3.1's message definitions (`common/message/*.json` in kafka-clients).
 
 use super::{
-    BOOL, BYTES, EMPTY_STRING, INT8, INT32, INT64, NEVER_FLEXIBLE, NO_INT32, NO_INT64, PARTITION, STRING, Schema, array,
+    BOOL, BYTES, EMPTY_STRING, INT8, INT32, INT64, NEVER_FLEXIBLE, NO_INT32, NO_INT64, PARTITION, STRING, Schema, UUID, array,
     between, field, schema, since, structs,
 };
 
@@ -126,4 +126,27 @@ pub(crate) const OFFSET_DELETE: Schema = schema(NEVER_FLEXIBLE, &[
             field("partition_index", INT32),
         ])),
     ])),
+]);
+
+/// `ConsumerGroupHeartbeatRequest.json`, versions 0 to 1.
+pub(crate) const CONSUMER_GROUP_HEARTBEAT: Schema = schema(0, &[
+    field("group_id", STRING),
+    field("member_id", STRING),
+    field("member_epoch", INT32),
+    field("instance_id", STRING),
+    field("rack_id", STRING),
+    field("rebalance_timeout_ms", INT32),
+    field("subscribed_topic_names", array(&STRING)),
+    since(1, "subscribed_topic_regex", STRING),
+    field("server_assignor", STRING),
+    field("topic_partitions", structs(&[
+        field("topic_id", UUID),
+        field("partitions", array(&PARTITION)),
+    ])),
+]);
+
+/// `ConsumerGroupDescribeRequest.json`, versions 0 to 1.
+pub(crate) const CONSUMER_GROUP_DESCRIBE: Schema = schema(0, &[
+    field("group_ids", array(&STRING)),
+    field("include_authorized_operations", BOOL),
 ]);

@@ -147,6 +147,18 @@ async fn each_api_is_answered_by_what_the_client_may_do() {
     spec.answers(3, find_coordinator(3), old_client).await;
     spec.answers(9, join_group(9), &[("DESCRIBE GROUP group", &[GROUP]), ("READ GROUP group", &[])]).await;
     spec.answers(5, sync_group(5), &[("", &[GROUP]), ("READ GROUP group", &[])]).await;
+    let member: &[(&str, &[i16])] = &[
+        ("DESCRIBE TOPIC topic", &[GROUP]),
+        ("READ GROUP group", &[TOPIC]),
+        ("READ GROUP group, DESCRIBE TOPIC topic", &[]),
+    ];
+    spec.answers(1, consumer_group_heartbeat(1), member).await;
+    let observer: &[(&str, &[i16])] = &[
+        ("", &[GROUP, GROUP]),
+        ("DESCRIBE GROUP group", &[GROUP, TOPIC]),
+        ("DESCRIBE GROUP group, DESCRIBE TOPIC topic", &[GROUP]),
+    ];
+    spec.answers(1, consumer_group_describe(1), observer).await;
     spec.answers(4, heartbeat(4), &[("", &[GROUP]), ("READ GROUP group", &[REBALANCE_IN_PROGRESS])]).await;
     spec.answers(5, leave_group(5), &[("", &[GROUP]), ("READ GROUP group", &[UNKNOWN_MEMBER])]).await;
     let commits: &[(&str, &[i16])] = &[

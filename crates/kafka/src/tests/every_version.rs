@@ -61,6 +61,8 @@ async fn ask_everything(running: &Running) {
     in_every_version(&mut c, sync_group, &mut asked).await;
     in_every_version(&mut c, describe_groups, &mut asked).await;
     in_every_version(&mut c, list_groups, &mut asked).await;
+    in_every_version(&mut c, consumer_group_heartbeat, &mut asked).await;
+    in_every_version(&mut c, consumer_group_describe, &mut asked).await;
     in_every_version(&mut c, api_versions, &mut asked).await;
     in_every_version(&mut c, create_topics, &mut asked).await;
     in_every_version(&mut c, delete_topics, &mut asked).await;

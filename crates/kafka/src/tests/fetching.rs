@@ -104,19 +104,6 @@ async fn leader_hints_are_given_from_version_16_on() {
 }
 
 #[tokio::test]
-async fn sessions_are_rejected() {
-    let (_running, mut connection) = with_batches(&[10]).await;
-    for version in 7..=18 {
-        for (id, epoch, expected) in [(0, 0, 0), (0, -1, 0), (9, 0, 0), (9, -1, 0), (9, 1, 70), (0, 3, 70)] {
-            let request = fetch(version).with_session_id(id).with_session_epoch(epoch);
-            let response = connection.call(version, &request).await;
-            assert_eq!((response.error_code, response.session_id), (expected, 0), "v{version} {id} {epoch}");
-            assert_eq!(response.responses.is_empty(), expected != 0);
-        }
-    }
-}
-
-#[tokio::test]
 async fn the_byte_limits_hold_but_one_batch_always_comes() {
     let (_running, mut connection) = with_batches(&[100, 100, 100]).await;
     let one = SIZE as i32 + 100;
@@ -241,5 +228,5 @@ async fn a_fetch_of_nothing_is_answered_at_once() {
     let (_running, mut connection) = with_batches(&[]).await;
     let request = fetch_of(16, &[]).with_max_wait_ms(i32::MAX);
     let response = connection.call(16, &request).await;
-    assert!(response.responses[0].partitions.is_empty());
+    assert!(response.responses.is_empty());
 }

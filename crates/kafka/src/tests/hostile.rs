@@ -281,7 +281,7 @@ async fn api_versions_above_the_maximum_is_answered_in_version_0_with_the_table(
 }
 
 #[tokio::test]
-async fn api_versions_names_the_table_in_every_version_and_one_feature() {
+async fn api_versions_names_the_table_in_every_version_and_the_features() {
     let running = Running::new().await;
     let mut connection = running.connect().await;
     for version in 0..=4 {
@@ -298,7 +298,7 @@ async fn api_versions_names_the_table_in_every_version_and_one_feature() {
         } else {
             assert_eq!(
                 (features, response.finalized_features_epoch),
-                (vec!["metadata.version", "transaction.version"], 0)
+                (vec!["group.version", "metadata.version", "transaction.version"], 0)
             );
         }
         assert!(response.unknown_tagged_fields.is_empty());

@@ -8,6 +8,7 @@ mod client;
 mod clients;
 mod connection_stats;
 mod every_version;
+mod fetch_sessions;
 mod fetching;
 mod hostile;
 mod large;

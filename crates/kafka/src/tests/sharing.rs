@@ -39,8 +39,8 @@ async fn a_waiting_fetch_holds_only_what_it_needs_to_look_again() {
         greedy.send(11, &bloated(11)).await;
     }
     until(|| running.node.waiting() == 1).await;
-    // A topic and a partition each.
-    until(|| left(&running) == (whole.0, whole.1 - 4 * 2 * 320)).await;
+    // A topic and a partition each, which take the memory of four decoded elements.
+    until(|| left(&running) == (whole.0, whole.1 - 4 * 4 * 320)).await;
     running.connect().await.call(12, &metadata(12)).await;
     drop(greedy);
     until(|| running.node.waiting() == 0 && left(&running) == whole).await;

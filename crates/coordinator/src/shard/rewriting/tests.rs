@@ -92,6 +92,10 @@ fn said(log: &[Line]) -> Said {
     )
 }
 
+fn topics() -> Arc<crate::consumer::tests::Topics> {
+    Arc::default()
+}
+
 fn replayed(log: &[Line]) -> Loaded {
     let mut loaded = Loaded::default();
     for record in log {
@@ -103,7 +107,7 @@ fn replayed(log: &[Line]) -> Loaded {
 
 impl Logged {
     fn new() -> Self {
-        let shard = replayed(&[]).shard(&config(), &memory());
+        let shard = replayed(&[]).shard(&config(), &memory(), topics());
         Self { shard, log: Vec::new(), start: 0, tickets: 0 }
     }
 
@@ -169,7 +173,9 @@ impl Logged {
                     self.shard.append_ended(Err(ResponseError::NotEnoughReplicas));
                 }
             }
-            Action::TakeOver => self.shard = replayed(&self.log[self.start..]).shard(&config(), &memory()),
+            Action::TakeOver => {
+                self.shard = replayed(&self.log[self.start..]).shard(&config(), &memory(), topics());
+            }
         }
     }
 
@@ -317,7 +323,7 @@ fn what_cannot_be_read_is_never_let_go_of() {
     logged.store();
     let mut loaded = replayed(&logged.log);
     loaded.record(Line::Record((Bytes::from_static(b"\0\x63newer"), None)));
-    logged.shard = loaded.shard(&config(), &memory());
+    logged.shard = loaded.shard(&config(), &memory(), topics());
     for offset in 0..100 {
         logged.act(&Action::Commit { group: 0, partition: 0, offset });
         logged.store();

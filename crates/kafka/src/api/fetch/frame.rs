@@ -4,7 +4,7 @@
 //! written here. Small record sets are copied into the frame, because a separate piece would cost more than
 //! the copy.
 
-use std::ops::Range;
+use std::{ops::Range, sync::Arc};
 
 use bytes::{BufMut, Bytes, BytesMut};
 use kafka_protocol::error::ResponseError;
@@ -18,7 +18,8 @@ use super::{
         },
         code,
     },
-    TOPIC_IDS, Topic,
+    TOPIC_IDS,
+    selection::{Partition, Selection},
 };
 
 /// Record sets up to this size are copied into the frame.
@@ -60,42 +61,49 @@ impl Framed {
     }
 }
 
-/// Returns a response without topics: for a request that relies on a session, or for a client that has to
+/// Returns a response without topics: for a request whose session is not valid, or for a client that has to
 /// wait.
-pub(super) fn nothing(envelope: Envelope, error: Option<ResponseError>, throttle_time_ms: i32) -> Response {
+pub(super) fn nothing(
+    envelope: Envelope,
+    error: Option<ResponseError>,
+    session_id: i32,
+    throttle_time_ms: i32,
+) -> Response {
     let mut frame = Writer::new(envelope);
-    frame.head(error);
+    frame.head(error, session_id);
     frame.array(0);
     frame.tags(0);
     frame.finish().into_response(throttle_time_ms, Hold::default(), true)
 }
 
-/// Encodes the response. `outcomes` has the results of all `partitions`, in the same order.
+/// Encodes the response, with the partitions that have anything new. Without a session, all have.
 pub(super) fn frame(
     envelope: Envelope,
-    cluster: &ClusterInfo,
-    topics: &[Topic],
-    partitions: &[super::Partition],
-    outcomes: &[ReadOutcome],
+    session_id: i32,
+    cluster: impl FnOnce() -> Arc<ClusterInfo>,
+    selection: &Selection,
     read_committed: bool,
 ) -> Framed {
+    let partitions: Vec<&Partition> =
+        selection.due_partitions().filter(|partition| partition.has_news()).collect();
+    let by_topic = || partitions.chunk_by(|one, next| one.topic == next.topic);
     let mut frame = Writer::new(envelope);
-    frame.head(None);
-    frame.array(topics.len());
-    let mut rest = partitions.iter().zip(outcomes);
-    for topic in topics {
+    frame.head(None, session_id);
+    frame.array(by_topic().count());
+    for partitions in by_topic() {
+        let topic = &selection.topics[partitions[0].topic];
         if envelope.version >= TOPIC_IDS {
             frame.current.put_slice(topic.id.as_bytes());
         } else {
             frame.string(Some(topic.name()));
         }
-        frame.array(topic.partitions);
-        for (partition, outcome) in rest.by_ref().take(topic.partitions) {
-            frame.partition(partition.read.partition, outcome, read_committed);
+        frame.array(partitions.len());
+        for partition in partitions {
+            frame.partition(partition, read_committed);
         }
         frame.tags(0);
     }
-    frame.node_endpoints(cluster, outcomes);
+    frame.node_endpoints(cluster, &partitions);
     frame.finish()
 }
 
@@ -142,20 +150,19 @@ impl Writer {
         }
     }
 
-    fn head(&mut self, error: Option<ResponseError>) {
+    fn head(&mut self, error: Option<ResponseError>, session_id: i32) {
         let start = self.current.len();
         self.throttle_time = start..start + size_of::<i32>();
         self.current.put_i32(0);
         if self.envelope.version >= SESSIONS {
             self.current.put_i16(code(error));
-            // Session id: none.
-            self.current.put_i32(0);
+            self.current.put_i32(session_id);
         }
     }
 
-    fn partition(&mut self, index: i32, outcome: &ReadOutcome, read_committed: bool) {
-        let version = self.envelope.version;
-        self.current.put_i32(index);
+    fn partition(&mut self, partition: &Partition, read_committed: bool) {
+        let (version, outcome) = (self.envelope.version, &partition.outcome);
+        self.current.put_i32(partition.read.partition);
         self.current.put_i16(code(outcome.error));
         self.current.put_i64(outcome.high_watermark);
         self.current.put_i64(outcome.last_stable_offset);
@@ -173,7 +180,7 @@ impl Writer {
             self.null_array();
         }
         if version >= PREFERRED_READ_REPLICA {
-            self.current.put_i32(-1);
+            self.current.put_i32(partition.preferred_replica.unwrap_or(-1));
         }
         self.records(outcome);
         self.partition_tags(outcome);
@@ -220,12 +227,17 @@ impl Writer {
     }
 
     /// Writes the tagged field of the response itself: the addresses of the leaders in the leader hints.
-    fn node_endpoints(&mut self, cluster: &ClusterInfo, outcomes: &[ReadOutcome]) {
-        let mut leaders: Vec<i32> = outcomes
+    fn node_endpoints(&mut self, cluster: impl FnOnce() -> Arc<ClusterInfo>, partitions: &[&Partition]) {
+        let mut leaders: Vec<i32> = partitions
             .iter()
+            .map(|partition| &partition.outcome)
             .filter(|outcome| self.envelope.version >= LEADER_HINTS && outcome.error.is_some())
             .filter_map(|outcome| Some(outcome.leader?.leader))
             .collect();
+        if leaders.is_empty() {
+            return self.tags(0);
+        }
+        let cluster = cluster();
         leaders.sort_unstable();
         leaders.dedup();
         let endpoints: Vec<_> = leaders.into_iter().filter_map(|id| cluster.broker(id)).collect();

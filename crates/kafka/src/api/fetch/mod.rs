@@ -1,8 +1,7 @@
 //! Fetch: reads record batches of many partitions into one response, and waits if there are too few.
 //!
-//! Fetch sessions (KIP-227) are declined as Kafka declines them when its session cache is full. A full
-//! request is served without a session. A request that relies on a session gets an error, and the client then
-//! sends a full one. A follower serves what it has; the node decides which replicas may be read.
+//! Every replica serves what it has committed; `nearest` decides where a consumer with a rack reads. `sessions` keeps a
+//! client's partitions between its requests.
 //!
 //! A client that has used up its quota gets an empty response, which says how long it has to wait (KIP-219).
 //!
@@ -10,30 +9,32 @@
 //! records, only what it needs to read again.
 
 mod frame;
+mod nearest;
+mod selection;
+mod sessions;
 
-use std::{collections::HashSet, sync::Arc, time::Duration};
+use std::{sync::Arc, time::Duration};
 
 use chronik_acl::Operation;
 use futures::FutureExt;
-use kafka_protocol::{
-    error::ResponseError,
-    messages::{
-        FetchRequest, TopicName,
-        fetch_request::{FetchPartition, FetchTopic},
-    },
-};
+use kafka_protocol::{error::ResponseError, messages::FetchRequest, protocol::StrBytes};
 use tokio::{
     task::coop::consume_budget,
     time::{Instant, sleep_until},
 };
 use tokio_util::sync::CancellationToken;
-use uuid::Uuid;
 
-use self::frame::Framed;
+pub(crate) use self::sessions::FetchSession;
+use self::{
+    frame::Framed,
+    nearest::Route,
+    selection::Partition,
+    sessions::{Conditions, FetchState},
+};
 use super::{
     super::{
-        backend::{Backend, ReadOutcome, ReadRequest, TopicInfo, Watch, WatchPoint},
-        budget::{Account, Held, Share},
+        backend::{Backend, ClusterInfo, ReadOutcome, ReadRequest, Watch},
+        budget::{Account, ELEMENT_BYTES, Held, Share},
         clients::{UsageRecorder, Use},
         request::Envelope,
         response::Hold,
@@ -41,7 +42,7 @@ use super::{
         session::Session,
         throttle::Quota,
     },
-    Pending, epoch, millis, now,
+    Pending, millis, now,
     topic_lookup::{Named, usable_topic},
 };
 
@@ -61,181 +62,208 @@ pub(super) fn start<B: Backend>(
     envelope: Envelope,
     quota: Quota,
     mut noting: UsageRecorder<'_>,
-    request: FetchRequest,
+    mut request: FetchRequest,
     held: &mut Held,
 ) -> Pending {
-    // Session epochs 0 and -1 are full requests: 0 requests a session, -1 does not.
-    if request.session_epoch > 0 || request.session_epoch < -1 {
-        return now(frame::nothing(envelope, Some(ResponseError::FetchSessionIdNotFound), 0));
+    let sessions = Arc::clone(&session.fetches);
+    let mut state =
+        match sessions.take(request.session_id, request.session_epoch, envelope.version >= TOPIC_IDS) {
+            Ok(state) => state,
+            Err(error) => return now(frame::nothing(envelope, Some(error), 0, 0)),
+        };
+    let is_incremental = request.session_epoch > 0;
+    let has_added = state.selection.update(std::mem::take(&mut request.topics));
+    let has_removed =
+        is_incremental && state.selection.forget(std::mem::take(&mut request.forgotten_topics_data));
+    if has_added || has_removed {
+        state.watch = None;
+    }
+    if state.id != 0
+        && (state.selection.partitions.is_empty() || !state.fits(&session.account, &request.rack_id))
+    {
+        if is_incremental && !state.selection.partitions.is_empty() {
+            return now(frame::nothing(envelope, Some(ResponseError::FetchSessionIdNotFound), 0, 0));
+        }
+        state.id = 0;
     }
     if quota.is_used_up() {
+        // A session cannot begin with an empty response.
+        let id = if is_incremental { state.id } else { 0 };
+        if is_incremental {
+            sessions.put_back(state);
+        }
         // Without a throttle time, clients take a response without their partitions for an error.
-        return now(frame::nothing(envelope, None, quota.throttle_time_ms().max(1)));
+        return now(frame::nothing(envelope, None, id, quota.throttle_time_ms().max(1)));
     }
     let (before, turn) = session.turn();
-    let to_consumer = replica(&request) < 0;
-    let fetch = Fetch::new(session, rights, envelope, quota, request);
-    for topic in fetch.topics.iter().filter_map(|topic| topic.found.as_ref().ok()) {
-        noting.note(topic.id, Use::Read);
+    let mut fetch = Fetch::new(session, envelope, quota, &request, state);
+    if fetch.state.begin_full_read(&fetch.conditions) {
+        fetch.find_topics(rights, &mut noting);
     }
-    if fetch.topics.iter().all(|topic| topic.found.is_ok()) {
-        // No topic's name is a slice of the frame, so the frame can be freed.
-        held.keep_elements(fetch.topics.len() + fetch.partitions.len());
-    }
+    // Nothing refers to the frame any more. A session's memory is counted with the sessions.
+    let bytes = if fetch.state.id == 0 { fetch.state.selection.bytes() + request.rack_id.len() } else { 0 };
+    held.keep_elements(bytes.div_ceil(ELEMENT_BYTES));
     async move {
         before.over().await;
-        let (framed, share, quota) = fetch.run().await;
+        let (framed, share) = fetch.run().await;
+        let Fetch { quota, state, conditions, .. } = fetch;
+        sessions.put_back(state);
         quota.charge(framed.bytes());
-        framed.into_response(quota.throttle_time_ms(), Hold::new(share, turn), to_consumer)
+        framed.into_response(quota.throttle_time_ms(), Hold::new(share, turn), !conditions.is_follower)
     }
     .boxed()
 }
 
-/// One topic of the request, in its order.
-struct Topic {
-    /// The name as a slice of the frame; empty if the topic was found.
-    asked: TopicName,
-    id: Uuid,
-    found: Result<Arc<TopicInfo>, ResponseError>,
-    /// How many partitions of the request belong to this topic.
-    partitions: usize,
-}
-
-impl Topic {
-    fn name(&self) -> &str {
-        self.found.as_ref().map_or(&*self.asked, |found| &found.name)
-    }
-}
-
-/// One partition of the request, in its order.
-struct Partition {
-    /// Index of its topic in the request.
-    topic: usize,
-    read: ReadRequest,
-}
-
-struct Fetch<B> {
+struct Fetch<B: Backend> {
     node: Arc<B>,
     listener: Arc<str>,
     account: Arc<Account>,
     shutdown: CancellationToken,
     envelope: Envelope,
     quota: Quota,
-    topics: Vec<Topic>,
-    partitions: Vec<Partition>,
+    state: FetchState<B::Watch>,
+    conditions: Conditions,
+    /// The brokers and their racks, if the client is a consumer with a rack.
+    racks: Option<Arc<ClusterInfo>>,
     max_bytes: usize,
     min_bytes: usize,
     max_wait: Duration,
-    read_committed: bool,
+    remote_deadline: Instant,
 }
 
 impl<B: Backend> Fetch<B> {
     fn new(
         session: &Session<B>,
-        rights: &Rights,
         envelope: Envelope,
         quota: Quota,
-        request: FetchRequest,
+        request: &FetchRequest,
+        state: FetchState<B::Watch>,
     ) -> Self {
         let node = Arc::clone(&session.node);
-        let read_committed = request.isolation_level == 1;
         let max_bytes = bytes(request.max_bytes).min(node.settings().fetch_max_bytes).min(quota.most());
+        let max_wait = millis(request.max_wait_ms).min(MAX_WAIT);
+        let conditions = Conditions {
+            generation: node.generation(),
+            read_committed: request.isolation_level == 1,
+            is_follower: replica(request) >= 0,
+            rack: StrBytes::from_string(request.rack_id.as_str().to_owned()),
+        };
+        Self {
+            account: Arc::clone(&session.account),
+            shutdown: session.shutdown.clone(),
+            listener: Arc::clone(&session.listener),
+            racks: (!conditions.rack.is_empty() && !conditions.is_follower)
+                .then(|| node.cluster(&session.listener)),
+            node,
+            envelope,
+            quota,
+            state,
+            conditions,
+            max_bytes,
+            min_bytes: bytes(request.min_bytes).min(max_bytes),
+            max_wait,
+            remote_deadline: Instant::now() + max_wait.max(REMOTE_FETCH_WAIT),
+        }
+    }
+
+    /// Looks up the topics, and checks that the client may read them.
+    fn find_topics(&mut self, rights: &Rights, noting: &mut UsageRecorder<'_>) {
         // A client that claims to be a follower needs the rights of one, which are checked once for all
         // topics.
-        let as_follower = (replica(&request) >= 0).then(|| rights.may_cluster(Operation::ClusterAction));
+        let as_follower = self.conditions.is_follower.then(|| rights.may_cluster(Operation::ClusterAction));
         // The history of changes can be read only with a permission that names it.
         let may_read = |name: &str| match as_follower {
             Some(may) if !rights.is_guarded(name) => may,
             _ => rights.may_topic(Operation::Read, name),
         };
-        let max_wait = millis(request.max_wait_ms).min(MAX_WAIT);
-        let older_until = Instant::now() + max_wait.max(REMOTE_FETCH_WAIT);
-        let mut topics = Vec::with_capacity(request.topics.len());
-        let mut partitions = Vec::new();
-        let mut seen = HashSet::new();
-        for FetchTopic { topic: name, topic_id: id, partitions: asked, .. } in request.topics {
-            let named = if envelope.version >= TOPIC_IDS { Named::Id(id) } else { Named::Name(&name) };
-            let found = match as_follower {
-                Some(false) => Err(ResponseError::TopicAuthorizationFailed),
-                _ => usable_topic(&*node, named, may_read),
+        for topic in &mut self.state.selection.topics {
+            let named = if self.envelope.version >= TOPIC_IDS {
+                Named::Id(topic.id)
+            } else {
+                Named::Name(&topic.asked)
             };
-            let (topic, before) = (topics.len(), partitions.len());
-            // A partition named twice is read once, as in Kafka.
-            let key = found.as_ref().ok().map(|found| found.id);
-            let asked = asked.iter().filter(|asked| key.is_none_or(|id| seen.insert((id, asked.partition))));
-            partitions.extend(
-                asked
-                    .map(|asked| Partition { topic, read: read_request(asked, read_committed, older_until) }),
-            );
-            let asked = if found.is_ok() { TopicName::default() } else { name };
-            topics.push(Topic { asked, id, found, partitions: partitions.len() - before });
-        }
-        Self {
-            account: Arc::clone(&session.account),
-            shutdown: session.shutdown.clone(),
-            listener: Arc::clone(&session.listener),
-            node,
-            envelope,
-            quota,
-            topics,
-            partitions,
-            max_bytes,
-            min_bytes: bytes(request.min_bytes).min(max_bytes),
-            max_wait,
-            read_committed,
-        }
-    }
-
-    async fn run(self) -> (Framed, Share, Quota) {
-        let deadline = Instant::now() + self.max_wait;
-        let mut outcomes = vec![ReadOutcome::default(); self.partitions.len()];
-        let mut share = self.read(0..self.partitions.len(), &mut outcomes).await;
-        if !self.max_wait.is_zero() && !self.is_enough(&outcomes) {
-            let mut watch = self.node.watch(self.watch_points(&outcomes));
-            let mut waits = true;
-            while waits && !self.is_enough(&outcomes) {
-                let mut again = let_go(&mut outcomes);
-                drop(share);
-                tokio::select! {
-                    changed = watch.changed() => again.extend(changed),
-                    () = sleep_until(deadline) => waits = false,
-                    () = self.shutdown.cancelled() => waits = false,
-                }
-                again.sort_unstable();
-                again.dedup();
-                share = self.read(again.into_iter(), &mut outcomes).await;
+            topic.found = match as_follower {
+                Some(false) => Err(ResponseError::TopicAuthorizationFailed),
+                _ => usable_topic(&*self.node, named, may_read),
+            };
+            if let Ok(found) = &topic.found {
+                noting.note(found.id, Use::Read);
             }
         }
-        let framed = frame::frame(
-            self.envelope,
-            &self.node.cluster(&self.listener),
-            &self.topics,
-            &self.partitions,
-            &outcomes,
-            self.read_committed,
-        );
-        (framed, share, self.quota)
     }
 
-    /// Reads these partitions (again) in their order, up to the size limit of the response and the node's
-    /// budget. The response gets one batch even beyond those limits, so that every consumer makes progress.
-    async fn read(&self, which: impl Iterator<Item = usize>, outcomes: &mut [ReadOutcome]) -> Share {
+    async fn run(&mut self) -> (Framed, Share) {
+        let (deadline, read_committed) = (Instant::now() + self.max_wait, self.conditions.read_committed);
+        let changed = self.state.watch.as_mut().and_then(|watch| watch.changed().now_or_never());
+        changed.into_iter().flatten().for_each(|index| self.state.selection.make_due(index));
+        self.state.selection.sort_due();
+        let mut share = self.read(self.state.selection.due.clone()).await;
+        let mut waits = !self.max_wait.is_zero();
+        while waits && !self.is_enough() {
+            let mut again = self.let_go();
+            drop(share);
+            let (node, selection) = (&self.node, &self.state.selection);
+            let watch =
+                self.state.watch.get_or_insert_with(|| node.watch(selection.watch_points(read_committed)));
+            tokio::select! {
+                changed = watch.changed() => again.extend(changed),
+                () = sleep_until(deadline) => waits = false,
+                () = self.shutdown.cancelled() => waits = false,
+            }
+            again.sort_unstable();
+            again.dedup();
+            share = self.read(again).await;
+        }
+        let FetchState { id, selection, watch, .. } = &mut self.state;
+        let framed =
+            frame::frame(self.envelope, *id, || self.node.cluster(&self.listener), selection, read_committed);
+        if *id != 0 {
+            // A partition with an error may have no replica here to register with.
+            if selection.due_partitions().any(|partition| partition.outcome.error.is_some()) {
+                *watch = None;
+            } else if watch.is_none() {
+                *watch = Some(self.node.watch(selection.watch_points(read_committed)));
+            }
+            selection.responded(read_committed);
+        }
+        (framed, share)
+    }
+
+    /// Reads these partitions, none of which holds records, in their order, up to the size limit of the response and the
+    /// node's budget. The response gets one batch even beyond those limits, so that every consumer makes progress.
+    async fn read(&mut self, indexes: Vec<usize>) -> Share {
         let mut share = self.account.partial_response(self.max_bytes);
-        let granted = share.amount();
-        let mut total: usize = outcomes.iter().map(ReadOutcome::size).sum();
-        for index in which {
-            let (Some(partition), Some(outcome)) = (self.partitions.get(index), outcomes.get_mut(index))
-            else {
-                continue;
-            };
-            total -= outcome.size();
+        let (granted, mut total) = (share.amount(), 0);
+        let selection = &mut self.state.selection;
+        for index in indexes {
+            selection.make_due(index);
+            let Some(partition) = selection.partitions.get_mut(index) else { continue };
+            let found = &selection.topics[partition.topic].found;
+            let route = self.racks.as_ref().and_then(|cluster| {
+                let known = found.as_ref().ok()?.partition(partition.read.partition)?;
+                Some(nearest::route(cluster, self.node.broker_id(), &self.conditions.rack, known))
+            });
+            let follower = if let Some(Route::Follower(id)) = route { Some(id) } else { None };
+            // A client that is sent elsewhere gets no records, but still the errors of its offset and epoch.
+            let space = if follower.is_some() { 0 } else { granted.saturating_sub(total) };
             let request = ReadRequest {
-                max_bytes: partition.read.max_bytes.min(granted.saturating_sub(total)),
-                at_least_one_batch: total == 0,
+                max_bytes: partition.read.max_bytes.min(space),
+                at_least_one_batch: total == 0 && follower.is_none(),
+                read_committed: self.conditions.read_committed,
+                older_until: self.remote_deadline,
                 ..partition.read
             };
-            *outcome = self.read_one(partition.topic, request).await;
-            total += outcome.size();
+            partition.outcome = match (found, route) {
+                (Err(error), _) => ReadOutcome::failed(*error),
+                (_, Some(Route::Leader(leader))) => ReadOutcome {
+                    leader: Some(leader),
+                    ..ReadOutcome::failed(ResponseError::NotLeaderOrFollower)
+                },
+                (Ok(found), _) => self.node.read(Arc::clone(found), request).await,
+            };
+            let ReadOutcome { error, diverging, .. } = partition.outcome;
+            partition.preferred_replica = follower.filter(|_| error.is_none() && diverging.is_none());
+            total += partition.outcome.size();
             // There may be many partitions, and this thread serves other clients too.
             consume_budget().await;
         }
@@ -243,77 +271,36 @@ impl<B: Backend> Fetch<B> {
         share
     }
 
-    async fn read_one(&self, topic: usize, request: ReadRequest) -> ReadOutcome {
-        match self.topics.get(topic).map(|topic| &topic.found) {
-            Some(Ok(found)) => self.node.read(Arc::clone(found), request).await,
-            Some(Err(error)) => ReadOutcome::failed(*error),
-            None => ReadOutcome::failed(ResponseError::UnknownServerError),
-        }
-    }
-
     /// Whether the response need not wait: it has enough bytes, or something that the client must know now.
     ///
     /// As in Kafka, a partition with more records than fit counts with its whole limit. Only whole batches are sent, so its
     /// bytes stay below that limit however long the request waits.
-    fn is_enough(&self, outcomes: &[ReadOutcome]) -> bool {
-        let available = |(partition, outcome): (&Partition, &ReadOutcome)| {
-            if outcome.has_more { outcome.size().max(partition.read.max_bytes) } else { outcome.size() }
+    fn is_enough(&self) -> bool {
+        let available = |Partition { read, outcome, .. }: &Partition| {
+            if outcome.has_more { outcome.size().max(read.max_bytes) } else { outcome.size() }
         };
-        let total = self.partitions.iter().zip(outcomes).map(available).fold(0, usize::saturating_add);
-        outcomes.is_empty()
-            || total >= self.min_bytes
-            || outcomes.iter().any(|outcome| outcome.error.is_some() || outcome.diverging.is_some())
+        let selection = &self.state.selection;
+        selection.partitions.is_empty()
+            || selection.due_partitions().map(available).fold(0, usize::saturating_add) >= self.min_bytes
+            || selection.due_partitions().any(Partition::needs_action)
     }
 
-    /// Returns a watch point for each partition, in the same order.
-    fn watch_points(&self, outcomes: &[ReadOutcome]) -> Vec<WatchPoint> {
-        let seen = |outcome: &ReadOutcome| {
-            if self.read_committed { outcome.last_stable_offset } else { outcome.high_watermark }
+    /// Frees the records that were read, because they are too few for a response. Returns the indexes of their
+    /// partitions, which have to be read again.
+    fn let_go(&mut self) -> Vec<usize> {
+        let selection = &mut self.state.selection;
+        let has_records = |index: &usize| {
+            let outcome = &mut selection.partitions[*index].outcome;
+            outcome.aborted = Vec::new();
+            !std::mem::take(&mut outcome.records).is_empty()
         };
-        let topic_id = |partition: &Partition| {
-            let topic = self.topics.get(partition.topic)?.found.as_ref().ok()?;
-            Some(topic.id)
-        };
-        self.partitions
-            .iter()
-            .zip(outcomes)
-            .map(|(partition, outcome)| WatchPoint {
-                // Every topic was found here: an unknown one is an error, which is returned at once.
-                topic_id: topic_id(partition).unwrap_or_default(),
-                partition: partition.read.partition,
-                seen: seen(outcome),
-            })
-            .collect()
+        selection.due.iter().copied().filter(has_records).collect()
     }
 }
 
 /// Returns the broker id that a follower gives; it is negative for a consumer.
 fn replica(request: &FetchRequest) -> i32 {
     request.replica_id.max(request.replica_state.replica_id).0
-}
-
-/// Frees the records that were read, because they are too few for a response. Returns the indexes of their
-/// partitions, which have to be read again.
-fn let_go(outcomes: &mut [ReadOutcome]) -> Vec<usize> {
-    let held = outcomes.iter_mut().enumerate().filter(|(_, outcome)| !outcome.records.is_empty());
-    held.map(|(index, outcome)| {
-        (outcome.records, outcome.aborted) = (Vec::new(), Vec::new());
-        index
-    })
-    .collect()
-}
-
-fn read_request(asked: &FetchPartition, read_committed: bool, older_until: Instant) -> ReadRequest {
-    ReadRequest {
-        partition: asked.partition,
-        offset: asked.fetch_offset,
-        max_bytes: bytes(asked.partition_max_bytes),
-        at_least_one_batch: false,
-        current_leader_epoch: epoch(asked.current_leader_epoch),
-        last_fetched_epoch: epoch(asked.last_fetched_epoch),
-        read_committed,
-        older_until,
-    }
 }
 
 /// Converts a size from the wire. A negative one becomes 0.

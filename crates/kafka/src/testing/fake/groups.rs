@@ -5,11 +5,13 @@ use futures::future::ready;
 use kafka_protocol::{
     error::ResponseError,
     messages::{
-        DeleteGroupsRequest, DeleteGroupsResponse, DescribeGroupsRequest, DescribeGroupsResponse, GroupId,
-        HeartbeatRequest, HeartbeatResponse, JoinGroupRequest, JoinGroupResponse, LeaveGroupRequest,
-        LeaveGroupResponse, ListGroupsRequest, ListGroupsResponse, OffsetCommitRequest, OffsetCommitResponse,
-        OffsetDeleteRequest, OffsetDeleteResponse, OffsetFetchRequest, OffsetFetchResponse, SyncGroupRequest,
-        SyncGroupResponse, TopicName, TxnOffsetCommitRequest, TxnOffsetCommitResponse,
+        ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse, ConsumerGroupHeartbeatRequest,
+        ConsumerGroupHeartbeatResponse, DeleteGroupsRequest, DeleteGroupsResponse, DescribeGroupsRequest,
+        DescribeGroupsResponse, GroupId, HeartbeatRequest, HeartbeatResponse, JoinGroupRequest,
+        JoinGroupResponse, LeaveGroupRequest, LeaveGroupResponse, ListGroupsRequest, ListGroupsResponse,
+        OffsetCommitRequest, OffsetCommitResponse, OffsetDeleteRequest, OffsetDeleteResponse,
+        OffsetFetchRequest, OffsetFetchResponse, SyncGroupRequest, SyncGroupResponse, TopicName,
+        TxnOffsetCommitRequest, TxnOffsetCommitResponse, consumer_group_describe_response as consumer,
         delete_groups_response::DeletableGroupResult,
         describe_groups_response::DescribedGroup,
         list_groups_response::ListedGroup,
@@ -157,6 +159,33 @@ impl Answered for DescribeGroupsRequest {
     fn answer(self, _: i16) -> DescribeGroupsResponse {
         let described = |group| DescribedGroup::default().with_group_id(group).with_group_state(s("Stable"));
         DescribeGroupsResponse::default().with_groups(self.groups.into_iter().map(described).collect())
+    }
+}
+
+impl Answered for ConsumerGroupHeartbeatRequest {
+    const NAME: &str = "consumer heartbeat";
+
+    fn answer(self, _: i16) -> ConsumerGroupHeartbeatResponse {
+        ConsumerGroupHeartbeatResponse::default()
+            .with_member_id(Some(self.member_id))
+            .with_member_epoch(self.member_epoch)
+    }
+}
+
+impl Answered for ConsumerGroupDescribeRequest {
+    const NAME: &str = "consumer describe";
+
+    fn answer(self, _: i16) -> ConsumerGroupDescribeResponse {
+        let topic = consumer::TopicPartitions::default()
+            .with_topic_name(topic_name("topic"))
+            .with_partitions(vec![0]);
+        let member = consumer::Member::default()
+            .with_assignment(consumer::Assignment::default().with_topic_partitions(vec![topic]));
+        let described = |group| {
+            consumer::DescribedGroup::default().with_group_id(group).with_members(vec![member.clone()])
+        };
+        ConsumerGroupDescribeResponse::default()
+            .with_groups(self.group_ids.into_iter().map(described).collect())
     }
 }
 

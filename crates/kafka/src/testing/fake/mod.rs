@@ -7,7 +7,10 @@ mod node;
 mod transactions;
 mod users;
 
-use std::sync::{Arc, atomic::AtomicBool};
+use std::sync::{
+    Arc,
+    atomic::{AtomicBool, AtomicU64},
+};
 
 use bytes::{Bytes, BytesMut};
 use chronik_quota::Quotas;
@@ -40,6 +43,10 @@ pub(crate) struct Fake {
     quotas: Mutex<Arc<Quotas>>,
     /// Whether the node says that it is cut off from the others.
     pub(crate) is_cut_off: AtomicBool,
+    /// What [`Backend::generation`] returns.
+    pub(crate) generation: AtomicU64,
+    /// How many partitions were read.
+    pub(crate) reads: AtomicU64,
 }
 
 struct State {
@@ -95,6 +102,8 @@ impl Fake {
         };
         Arc::new(Self {
             is_cut_off: AtomicBool::new(false),
+            generation: AtomicU64::new(0),
+            reads: AtomicU64::new(0),
             state: Mutex::new(state),
             appends: watch::Sender::new(0),
             settings,

@@ -187,11 +187,20 @@ impl Backend for Node {
         })
     }
 
+    fn broker_id(&self) -> i32 {
+        1
+    }
+
+    fn generation(&self) -> u64 {
+        self.0.generation.load(Ordering::Relaxed)
+    }
+
     fn read(
         &self,
         topic: Arc<TopicInfo>,
         request: ReadRequest,
     ) -> impl Future<Output = ReadOutcome> + Send + 'static {
+        self.0.reads.fetch_add(1, Ordering::Relaxed);
         ready(self.0.read_now(&topic, &request))
     }
 
@@ -315,6 +324,10 @@ impl Backend for Node {
     ) -> impl Future<Output = Vec<Result<Vec<ConfigEntry>, Failure>>> + Send + 'static {
         let entries = |_| Ok(vec![entry("retention.ms", false), entry("secret", true)]);
         ready(resources.into_iter().map(entries).collect())
+    }
+
+    fn configured_groups(&self) -> Vec<String> {
+        Vec::new()
     }
 
     fn alter_configs(

@@ -11,11 +11,12 @@ use std::sync::LazyLock;
 use bytes::{BufMut, Bytes, BytesMut};
 use kafka_protocol::{
     messages::{
-        ApiVersionsRequest, BrokerId, DeleteGroupsRequest, DescribeGroupsRequest, FetchRequest,
-        FindCoordinatorRequest, GroupId, HeartbeatRequest, InitProducerIdRequest, JoinGroupRequest,
-        LeaveGroupRequest, ListGroupsRequest, ListOffsetsRequest, MetadataRequest, OffsetCommitRequest,
-        OffsetDeleteRequest, OffsetFetchRequest, OffsetForLeaderEpochRequest, ProduceRequest, ProducerId,
-        SyncGroupRequest, TopicName, fetch_request, join_group_request, leave_group_request,
+        ApiVersionsRequest, BrokerId, ConsumerGroupDescribeRequest, ConsumerGroupHeartbeatRequest,
+        DeleteGroupsRequest, DescribeGroupsRequest, FetchRequest, FindCoordinatorRequest, GroupId,
+        HeartbeatRequest, InitProducerIdRequest, JoinGroupRequest, LeaveGroupRequest, ListGroupsRequest,
+        ListOffsetsRequest, MetadataRequest, OffsetCommitRequest, OffsetDeleteRequest, OffsetFetchRequest,
+        OffsetForLeaderEpochRequest, ProduceRequest, ProducerId, SyncGroupRequest, TopicName,
+        consumer_group_heartbeat_request, fetch_request, join_group_request, leave_group_request,
         list_offsets_request, metadata_request, offset_commit_request, offset_delete_request,
         offset_fetch_request, offset_for_leader_epoch_request, produce_request, sync_group_request,
     },
@@ -88,6 +89,8 @@ pub(crate) static SAMPLES: LazyLock<Vec<Sample>> = LazyLock::new(|| {
     add(&mut all, sync_group);
     add(&mut all, describe_groups);
     add(&mut all, list_groups);
+    add(&mut all, consumer_group_heartbeat);
+    add(&mut all, consumer_group_describe);
     add(&mut all, api_versions);
     add(&mut all, create_topics);
     add(&mut all, delete_topics);
@@ -205,10 +208,10 @@ pub(crate) fn fetch_of(version: i16, partitions: &[(i32, i64)]) -> FetchRequest 
         .with_max_bytes(50 << 20)
         .with_isolation_level(0)
         .with_session_id(0)
-        .with_session_epoch(if version >= 7 { 0 } else { -1 })
+        .with_session_epoch(-1)
         .with_topics(vec![topic])
         .with_forgotten_topics_data(when(version >= 7, vec![forgotten]))
-        .with_rack_id(when(version >= 11, s("rack")));
+        .with_rack_id(when(version >= 11, s("another rack")));
     if version >= 12 {
         request.cluster_id = Some(s("cluster"));
     }
@@ -342,6 +345,26 @@ pub(crate) fn describe_groups(version: i16) -> DescribeGroupsRequest {
     DescribeGroupsRequest::default()
         .with_groups(vec![group(), GroupId(s("other"))])
         .with_include_authorized_operations(version >= 3)
+}
+
+pub(crate) fn consumer_group_heartbeat(version: i16) -> ConsumerGroupHeartbeatRequest {
+    let owned = consumer_group_heartbeat_request::TopicPartitions::default().with_partitions(vec![0, 1]);
+    ConsumerGroupHeartbeatRequest::default()
+        .with_group_id(group())
+        .with_member_id(s("member"))
+        .with_member_epoch(2)
+        .with_instance_id(Some(s("instance")))
+        .with_rack_id(Some(s("rack")))
+        .with_subscribed_topic_names(Some(vec![topic_name("topic")]))
+        .with_subscribed_topic_regex((version >= 1).then(|| s("t.*")))
+        .with_server_assignor(Some(s("range")))
+        .with_topic_partitions(Some(vec![owned]))
+}
+
+pub(crate) fn consumer_group_describe(_: i16) -> ConsumerGroupDescribeRequest {
+    ConsumerGroupDescribeRequest::default()
+        .with_group_ids(vec![group(), GroupId(s("other"))])
+        .with_include_authorized_operations(true)
 }
 
 pub(crate) fn list_groups(version: i16) -> ListGroupsRequest {

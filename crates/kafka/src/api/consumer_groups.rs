@@ -1,0 +1,89 @@
+//! `ConsumerGroupHeartbeat` and `ConsumerGroupDescribe` (KIP-848). Both also need the right to describe the topics that
+//! they name.
+
+use chronik_acl::{Operation, ResourceType};
+use futures::FutureExt;
+use kafka_protocol::{
+    error::ResponseError,
+    messages::{
+        ConsumerGroupDescribeRequest, ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse,
+        consumer_group_describe_response::DescribedGroup,
+    },
+};
+
+use super::{
+    super::{
+        backend::{Backend, Client},
+        request::Envelope,
+        response::Response,
+        rights::Rights,
+        session::Session,
+    },
+    Pending,
+    budgeted::before_encoding,
+    each_once, later, now,
+    operations::on_group,
+    text,
+};
+
+pub(super) fn heartbeat<B: Backend>(
+    session: &Session<B>,
+    rights: &Rights,
+    client: Client,
+    envelope: Envelope,
+    asked: ConsumerGroupHeartbeatRequest,
+) -> Pending {
+    let mut topics = asked.subscribed_topic_names.iter().flatten();
+    let denial = if !rights.may_group(Operation::Read, &asked.group_id) {
+        ResponseError::GroupAuthorizationFailed
+    } else if topics.any(|topic| !rights.may_topic(Operation::Describe, topic)) {
+        ResponseError::TopicAuthorizationFailed
+    } else {
+        return before_encoding(session, envelope, session.node.ask_coordinator(client, asked));
+    };
+    now(Response::encode(envelope, &ConsumerGroupHeartbeatResponse::default().with_error_code(denial.code())))
+}
+
+/// Groups that the client may not see come first in the response, with an error.
+pub(super) fn describe<B: Backend>(
+    session: &Session<B>,
+    rights: Rights,
+    client: Client,
+    envelope: Envelope,
+    mut asked: ConsumerGroupDescribeRequest,
+) -> Pending {
+    let wants_operations = asked.include_authorized_operations;
+    let groups = each_once(asked.group_ids, Clone::clone);
+    let (groups, rejected) =
+        rights.divide(Operation::Describe, ResourceType::Group, groups, |group| group.as_str());
+    asked.group_ids = groups;
+    let described = session.node.ask_coordinator(client, asked);
+    let failed = |group, error: ResponseError| {
+        DescribedGroup::default().with_group_id(group).with_error_code(error.code())
+    };
+    later(
+        envelope,
+        described.map(move |mut response| {
+            for group in response.groups.iter_mut().filter(|group| group.error_code == 0) {
+                if has_hidden_topic(&rights, group) {
+                    *group = failed(group.group_id.clone(), ResponseError::TopicAuthorizationFailed)
+                        .with_error_message(Some(text(
+                            "The group reads topics that the client may not describe.",
+                        )));
+                } else {
+                    group.authorized_operations = on_group(&rights, wants_operations, &group.group_id);
+                }
+            }
+            let denied =
+                rejected.into_iter().map(|group| failed(group, ResponseError::GroupAuthorizationFailed));
+            response.groups.splice(..0, denied);
+            response
+        }),
+    )
+}
+
+fn has_hidden_topic(rights: &Rights, group: &DescribedGroup) -> bool {
+    let assignments = group.members.iter().flat_map(|member| [&member.assignment, &member.target_assignment]);
+    let mut topics = assignments.flat_map(|assignment| &assignment.topic_partitions);
+    rights.are_limited() && topics.any(|topic| !rights.may_topic(Operation::Describe, &topic.topic_name))
+}
