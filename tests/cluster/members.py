@@ -100,7 +100,7 @@ class JavaMember(Running):
 
     def work(self) -> None:
         for line in self.process.stdout or []:
-            event = json.loads(line) if line.startswith("{") else {"name": "log"}
+            event: Any = json.loads(line) if line.startswith("{") else {"name": "log"}
             partitions = event.get("partitions", [])
             if event["name"] == "partitions_assigned":
                 self.holds = self.holds | {(each["topic"], each["partition"]) for each in partitions}

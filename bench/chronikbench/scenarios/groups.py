@@ -7,13 +7,12 @@ import statistics
 import struct
 import time
 
+import wire
 from chronikbench import calls
 from chronikbench.load.members import Members
 from chronikbench.results import Case, Goal, Metric
 from chronikbench.runner import Run
 from chronikbench.scenarios import topics
-
-import wire
 from primitives import string
 from waiting import Failed
 

@@ -65,7 +65,7 @@ pub use quotas::QuotaStore;
 pub use records::RecordStore;
 pub use settings::SettingsStore;
 pub use users::UserStore;
-pub use v1::{Act, Observe};
+pub use v1::{Act, Observe, Steering};
 
 /// A response that takes time, because the node may have to call a leader first. The [`Problem`] is returned to the
 /// caller, with its HTTP status and code.
@@ -79,6 +79,7 @@ pub type Answer<T> = BoxFuture<'static, Result<T, Problem>>;
 pub trait AdminBackend:
     Act
     + Observe
+    + Steering
     + RecordStore
     + KeyStore
     + UserStore

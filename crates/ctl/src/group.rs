@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::units::{count, duration, seconds_between};
 use chronik_common::admin::v1::{
-    DeleteGroupRequest, GroupDetail, GroupPartition, Groups, OffsetChange, OffsetsAnswer,
+    DeleteGroupRequest, GroupDetail, GroupPartition, Groups, OffsetChange, OffsetsAnswer, PARTLY_PAUSED,
     ResetOffsetsRequest, ResetTo,
 };
 use chronik_common::now_ms;
@@ -17,6 +17,7 @@ use crate::call::{Call, answer, help_end};
 use crate::complete;
 use crate::copy_offsets::CopyArgs;
 use crate::guard::{ChangeArgs, Risk};
+use crate::steering::{self, PauseArgs, SkipArgs};
 use crate::table::{Column, facts, known, missing, number, prose, quantity, render, text};
 use crate::time;
 use crate::undo;
@@ -28,10 +29,16 @@ pub enum GroupCommand {
     List(ListArgs),
     /// Show one group: members, and the lag of every partition
     Describe(DescribeArgs),
-    /// Set the committed offsets of a group that has no members, or create a group
+    /// Set the committed offsets of a group, or create a group
     ResetOffsets(ResetArgs),
     /// Copy the committed offsets of one group to another
     CopyOffsets(CopyArgs),
+    /// Take partitions away from a running group until it is resumed; needs the consumer protocol
+    Pause(PauseArgs),
+    /// Give paused partitions back to their group
+    Resume(PauseArgs),
+    /// Move a group past a record that its consumers cannot process
+    Skip(SkipArgs),
     /// Delete a group that has no members, and its offsets
     Delete(DeleteArgs),
 }
@@ -64,6 +71,7 @@ pub struct DescribeArgs {
     "group reset-offsets billing --to-earliest --dry-run",
     "group reset-offsets billing --topic orders --partitions 0,3 --to-offset 1200",
     "group reset-offsets billing --to-time 2h --yes",
+    "group reset-offsets billing --to-time 10m --live",
     "group reset-offsets new-service --topic orders --to-latest",
 ]))]
 pub struct ResetArgs {
@@ -78,6 +86,10 @@ pub struct ResetArgs {
     /// Only these partitions of a single topic, separated by commas
     #[arg(long, value_name = "NUMBERS", value_delimiter = ',', requires = "topics")]
     pub partitions: Vec<i32>,
+
+    /// Also while the group has members, which continue at the new offsets; needs the consumer protocol
+    #[arg(long)]
+    pub live: bool,
 
     /// Where to.
     #[command(flatten)]
@@ -155,6 +167,9 @@ impl GroupCommand {
             Self::Describe(args) => args.run(call).await,
             Self::ResetOffsets(args) => args.run(call).await,
             Self::CopyOffsets(args) => args.run(call).await,
+            Self::Pause(args) => args.run(call, true).await,
+            Self::Resume(args) => args.run(call, false).await,
+            Self::Skip(args) => args.run(call).await,
             Self::Delete(args) => args.run(call).await,
         }
     }
@@ -183,7 +198,12 @@ impl DescribeArgs {
         let client = call.client(&self.common)?;
         let group = client.group(&self.group).await?;
         call.warn_if_stale(&client);
-        let table = |width| describe(&group, now_ms(), width);
+        let paused = if group.summary.state == PARTLY_PAUSED && self.common.output.is_for_people() {
+            format!("\n{}", steering::describe(&client.group_pause(&self.group).await?, false))
+        } else {
+            String::new()
+        };
+        let table = |width| describe(&group, now_ms(), width) + &paused;
         answer(&self.common, "Group", &group, table, || vec![self.group.clone()])
     }
 }
@@ -204,13 +224,20 @@ impl ResetArgs {
             dry_run: true,
             reason: self.change.intent.reason.clone(),
         };
+        let send = async |request: &ResetOffsetsRequest| {
+            if self.live {
+                client.reset_live_offsets(&self.group, request).await
+            } else {
+                client.set_offsets(&self.group, request).await
+            }
+        };
         if call.decides(&self.change) {
-            let plan = client.set_offsets(&self.group, &request).await?;
+            let plan = send(&request).await?;
             call.session.console.note(&new_offsets(&plan, true, width()));
         }
         call.pass(&self.change, &format!("set the offsets of group {}", self.group), Risk::Destructive)?;
         request.dry_run = self.change.dry_run;
-        let reset = client.set_offsets(&self.group, &request).await?;
+        let reset = send(&request).await?;
         let report = offsets_report(&self.common, "OffsetsReset", &reset, request.dry_run)?;
         Ok(undo::with_hint(report, call, &client, &self.common))
     }

@@ -185,7 +185,7 @@ pub struct MoveArgs {
 
 /// Reads a topic and a partition's number. The last dash separates them, because the name of a topic may contain
 /// dashes.
-fn topic_partition(text: &str) -> Result<(String, i32), String> {
+pub(crate) fn topic_partition(text: &str) -> Result<(String, i32), String> {
     let parsed = text.rsplit_once('-').and_then(|(topic, number)| Some((topic, number.parse().ok()?)));
     match parsed {
         Some((topic, partition)) if !topic.is_empty() => Ok((topic.to_owned(), partition)),

@@ -149,6 +149,8 @@ fn nobody_is_there_to_confirm_exits_with_2_before_anything_is_sent() {
         &["topic", "delete", "orders"][..],
         &["topic", "trim", "orders", "--before-offset", "1"],
         &["group", "copy-offsets", "billing", "shipping"],
+        &["group", "pause", "billing"],
+        &["group", "skip", "billing"],
         &["group", "delete", "billing"],
         &["group", "reset-offsets", "billing", "--to-earliest"],
         &["transaction", "abort", "checkout-1"],

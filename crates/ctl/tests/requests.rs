@@ -104,6 +104,10 @@ group describe my/group
 group reset-offsets g --to-earliest --yes
 group reset-offsets g --to-latest --topic orders --dry-run
 group copy-offsets g my/group --topic orders --yes
+group reset-offsets g --to-earliest --live --yes
+group pause g --topic orders --partitions 0,3 --yes
+group resume g
+group skip g orders-3 --through 7 --yes
 group delete g --yes
 client list
 client list --node 2 --listener outside --host ::1 --principal alice --client-id a&b --software java --sort IDLE --limit 5

@@ -182,7 +182,10 @@ pub fn sentence(change: &AuditEntry) -> String {
         "node.drain" => "drained",
         "node.undrain" => "undrained",
         "user.password" => "password changed",
-        "group.reset_offsets" => "offsets changed",
+        "group.reset_offsets" | "group.reset_live_offsets" => "offsets changed",
+        "group.pause" => "paused",
+        "group.resume" => "resumed",
+        "group.skip" => "records skipped",
         "group.copy_offsets" => "offsets copied",
         "group.delete_offsets" => "some offsets deleted",
         // Kafka's clients name a partition, and not the transaction.

@@ -43,6 +43,9 @@ pub fn values_of(image: &MetadataImage, defaults: &TopicDefaults, object: &str) 
     let (kind, name) = object.split_once(' ').unwrap_or((object, ""));
     let values = match kind {
         "topic" => image.topic(name).map(|topic| values_of_topic(topic, defaults)),
+        "group" => {
+            image.group_configs().get(name).map(|set| Values { set: set.clone(), ..Values::default() })
+        }
         "partition" => partition(image, name),
         "node" => node(image, name),
         "all" if name == "nodes" => Some(all_nodes(image, defaults)),

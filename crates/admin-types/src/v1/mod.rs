@@ -26,6 +26,7 @@ mod recovery;
 mod right;
 mod scrub;
 mod settings;
+mod steering;
 mod stopping;
 mod topic;
 mod transaction;
@@ -71,6 +72,7 @@ pub use recovery::{LogCondition, PartitionRecovery, RecoveryAnswer, RecoveryRequ
 pub use right::{CreateKeyWithRightsRequest, KeyWithRights, KeysWithRights, NewKeyWithRights, Right};
 pub use scrub::{Difference, Scrubbed};
 pub use settings::{AlterSettingsRequest, AlteredSettings, LiveSetting, LiveSettings, settings_scope};
+pub use steering::{GroupPause, PARTLY_PAUSED, PAUSED, PauseGroupRequest, SkipRequest};
 pub use stopping::CanStop;
 pub use topic::{
     AlterTopicRequest, CreateTopicRequest, DeleteTopicRequest, DeletedTopicView, DeletedTopics, TopicAnswer,

@@ -9,6 +9,7 @@ mod observe;
 mod questions;
 mod records;
 mod settings;
+mod steering;
 mod tls;
 
 use std::net::SocketAddr;

@@ -89,7 +89,7 @@ async fn copy_offsets(
 }
 
 /// The offsets before and after the change.
-fn offsets(answer: &OffsetsAnswer) -> Vec<ChangedValue> {
+pub(super) fn offsets(answer: &OffsetsAnswer) -> Vec<ChangedValue> {
     let changed = answer.changes.iter().map(|change| ChangedValue {
         name: format!("{}-{}", change.topic, change.partition),
         old: change.from.map(|offset| offset.to_string()),

@@ -9,6 +9,7 @@ mod observe;
 mod partition;
 mod recovery;
 mod restore;
+mod steering;
 mod topic;
 mod transaction;
 mod trim;
@@ -19,6 +20,7 @@ use axum::http::StatusCode;
 pub use act::Act;
 pub use observe::Observe;
 pub(super) use observe::{Dashboards, Endless};
+pub use steering::Steering;
 
 use super::api_error::ApiError;
 use super::route::Route;
@@ -33,6 +35,7 @@ pub(super) fn routes() -> Vec<Route> {
         restore::routes,
         drain::routes,
         consumer::routes,
+        steering::routes,
         undo::routes,
         transaction::routes,
     ];

@@ -12,4 +12,5 @@ pub(crate) mod peers;
 mod problem;
 mod records;
 mod settings;
+mod steering;
 mod transactions;

@@ -25,6 +25,7 @@ use super::ConsumerGroups;
 use super::lags::Unread;
 use super::offsets::{Bounds, Destination, destination, lags, stuck_on, unread};
 use super::revisions::{OffsetsCall, OffsetsReply};
+use super::steering::{self, SteeringCall};
 use crate::context::LEADERSHIP_POLL;
 use crate::errors::{
     ServiceError, conflict, invalid, partition_named, shortened, topic_named, unavailable, unknown,
@@ -32,7 +33,7 @@ use crate::errors::{
 use crate::records::Pipeline;
 use chronik_cluster::calls::{JsonCall, Method};
 use chronik_cluster::now_ms;
-use chronik_coordinator::{GroupReport, MemberReport};
+use chronik_coordinator::{GroupReport, MemberReport, SteeringError};
 use chronik_kafka::backend::{OffsetQuery, OffsetSpec};
 use chronik_metadata::{BrokerId, CONSUMER_OFFSETS, MetadataImage};
 use chronik_raft::GroupId;
@@ -56,6 +57,8 @@ pub(crate) enum GroupQuery {
     RestoreOffsets(String, Vec<(String, i32, i64, String)>),
     /// Read or change the offsets of a group. Nodes below feature level 12 do not understand this request.
     Offsets(String, OffsetsCall),
+    /// Change a group that uses the consumer protocol, which only nodes of feature level 12 can have.
+    Steer(String, SteeringCall),
     /// Delete a group.
     Delete(String),
     /// The log start offset and the high watermark of these partitions, as far as the node leads them.
@@ -70,6 +73,7 @@ pub(crate) enum GroupQuery {
 pub(crate) enum GroupReply {
     Groups(Vec<GroupReport>),
     Changed,
+    Steered(Result<(), SteeringError>),
     Offsets(OffsetsReply),
     Bounds(Vec<(GroupId, i64, i64)>),
     Unread(Vec<Unread>),
@@ -132,7 +136,11 @@ impl ConsumerGroups {
         let partitions = partitions(&image, &report, &states);
         Ok(GroupDetail {
             summary: summary(&report, coordinator, &partitions),
-            protocol: report.protocol,
+            protocol: if report.is_consumer_group {
+                format!("consumer:{}", report.protocol)
+            } else {
+                report.protocol
+            },
             members_detail: report.members.into_iter().map(member).collect(),
             partitions,
         })
@@ -153,16 +161,26 @@ impl ConsumerGroups {
         group: String,
         request: ResetOffsetsRequest,
     ) -> Result<OffsetsAnswer, ServiceError> {
-        let ResetOffsetsRequest { topics, partitions, to, dry_run, .. } = request;
-        let image = self.context.metadata.image();
-        let existing = self.offsets_to_replace(&group, topics.is_some()).await?;
-        let selected = selection(
-            &image,
-            existing.as_deref().unwrap_or_default(),
-            topics.as_deref(),
-            partitions.as_deref(),
-            to,
-        )?;
+        let existing = self.offsets_to_replace(&group, request.topics.is_some()).await?;
+        let changes = self.plan_reset(&group, existing.as_deref().unwrap_or_default(), &request).await?;
+        if !request.dry_run && !changes.is_empty() {
+            let offsets =
+                changes.iter().map(|c| (c.topic.clone(), c.partition, c.to, String::new())).collect();
+            self.store_offsets(&group, offsets).await?;
+        }
+        Ok(OffsetsAnswer { creates_group: existing.is_none() && !changes.is_empty(), group, changes })
+    }
+
+    /// Returns where a reset takes the offsets of a group that has committed these.
+    pub(super) async fn plan_reset(
+        &self,
+        group: &str,
+        committed: &[(String, i32, i64)],
+        request: &ResetOffsetsRequest,
+    ) -> Result<Vec<OffsetChange>, ServiceError> {
+        let (image, to) = (self.context.metadata.image(), request.to);
+        let selected =
+            selection(&image, committed, request.topics.as_deref(), request.partitions.as_deref(), to)?;
         let raft_groups: Vec<GroupId> = selected.iter().map(|s| s.group).collect();
         let bounds = self.gather_bounds(&raft_groups).await;
         let mut changes = Vec::with_capacity(selected.len());
@@ -195,12 +213,7 @@ impl ConsumerGroups {
                 out_of_range,
             });
         }
-        if !dry_run && !changes.is_empty() {
-            let offsets =
-                changes.iter().map(|c| (c.topic.clone(), c.partition, c.to, String::new())).collect();
-            self.store_offsets(&group, offsets).await?;
-        }
-        Ok(OffsetsAnswer { creates_group: existing.is_none() && !changes.is_empty(), group, changes })
+        Ok(changes)
     }
 
     /// Sets offsets of a group, which need not exist: topic, partition, offset, metadata. Those that it has committed already stay, unless they are
@@ -430,6 +443,7 @@ impl ConsumerGroups {
                 coordinator.set_offsets(group, offsets).await.map(|()| GroupReply::Changed)
             }
             GroupQuery::Offsets(group, call) => self.offsets_here(group, call).await.map(GroupReply::Offsets),
+            GroupQuery::Steer(group, call) => Ok(GroupReply::Steered(self.steer_here(group, call).await)),
             GroupQuery::Delete(group) => {
                 coordinator.delete_group_named(group).await.map(|()| GroupReply::Changed)
             }
@@ -457,16 +471,16 @@ fn is_retriable(code: i16) -> bool {
 }
 
 /// A partition whose offset is reset.
-struct Selected {
-    topic: String,
-    partition: i32,
+pub(super) struct Selected {
+    pub(super) topic: String,
+    pub(super) partition: i32,
     group: GroupId,
     committed: Option<i64>,
 }
 
 /// The partitions that a reset is about: those that are named, all of the named topics, or by default those with a committed
 /// offset.
-fn selection(
+pub(super) fn selection(
     image: &MetadataImage,
     offsets: &[(String, i32, i64)],
     topics: Option<&[String]>,
@@ -543,14 +557,17 @@ fn summary(report: &GroupReport, coordinator: BrokerId, partitions: &[GroupParti
     let topics: BTreeSet<&String> = partitions.iter().map(|p| &p.topic).collect();
     GroupSummary {
         group: report.group.clone(),
-        state: report.state.clone(),
+        state: steering::state(report),
         coordinator,
         members: report.members.len() as u64,
         topics: topics.into_iter().cloned().collect(),
         lag,
         max_lag,
         first_unread_ms: partitions.iter().filter_map(|p| p.first_unread_ms).min(),
-        stuck_on: stuck_on(partitions, now_ms()),
+        stuck_on: stuck_on(
+            partitions.iter().filter(|p| !steering::is_paused(report, &p.topic, p.partition)),
+            now_ms(),
+        ),
     }
 }
 
@@ -570,7 +587,7 @@ pub(super) fn not_empty(group: &str) -> ServiceError {
     conflict(
         "group_not_empty",
         detail,
-        "stop its consumers, wait until their sessions have expired, and try again",
+        "stop its consumers and wait until their sessions have expired; with group.protocol=consumer, reset-offsets --live works while they run",
     )
 }
 

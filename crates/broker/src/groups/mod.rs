@@ -9,6 +9,7 @@ mod lags;
 mod offset_changes;
 mod offsets;
 mod revisions;
+mod steering;
 
 use std::sync::Arc;
 

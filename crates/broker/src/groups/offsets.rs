@@ -63,12 +63,15 @@ pub(crate) fn lags(partitions: &[GroupPartition]) -> (Option<i64>, Option<i64>) 
 
 /// The partition that a group is stuck on: it has records to read, and the committed offset does not move. Of several such
 /// partitions, the one with the oldest unread records.
-pub(crate) fn stuck_on(partitions: &[GroupPartition], now_ms: i64) -> Option<String> {
+pub(crate) fn stuck_on<'a>(
+    partitions: impl IntoIterator<Item = &'a GroupPartition>,
+    now_ms: i64,
+) -> Option<String> {
     let is_stuck = |p: &&GroupPartition| {
         let both = p.first_unread_ms.zip(p.committed_since_ms);
         both.is_some_and(|(written, since)| now_ms.saturating_sub(written.max(since)) >= STUCK_MS)
     };
-    let culprit = partitions.iter().filter(is_stuck).min_by_key(|p| p.first_unread_ms);
+    let culprit = partitions.into_iter().filter(is_stuck).min_by_key(|p| p.first_unread_ms);
     culprit.map(|p| format!("{}-{}", p.topic, p.partition))
 }
 

@@ -4,9 +4,7 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use chronik_broker::Node;
 use chronik_checker::history::{Action, Name, Outcome};
-use chronik_kafka::backend::GroupApi;
 use kafka_protocol::error::ResponseError;
 use kafka_protocol::messages::join_group_request::JoinGroupRequestProtocol;
 use kafka_protocol::messages::sync_group_request::SyncGroupRequestAssignment;
@@ -16,7 +14,7 @@ use kafka_protocol::messages::{
 use kafka_protocol::protocol::StrBytes;
 use rand::RngExt;
 
-use super::offsets::{client, commit_request, coordinator, text};
+use super::offsets::{ask_coordinator, commit_request, text};
 use super::operator::PARTITIONS;
 use super::session::{Session, name_of};
 
@@ -71,7 +69,7 @@ async fn join(session: &mut Session, standing: &mut Standing, topic: &Name) -> O
         .with_member_id(standing.id.clone())
         .with_protocol_type(text("consumer"))
         .with_protocols(vec![protocol]);
-    let joined = ask(session, JOIN, request).await?;
+    let joined = ask_coordinator(session, GROUP, JOIN, request).await?;
     match ResponseError::try_from_code(joined.error_code) {
         None => standing.id = joined.member_id.clone(),
         Some(ResponseError::MemberIdRequired) => {
@@ -90,7 +88,8 @@ async fn join(session: &mut Session, standing: &mut Standing, topic: &Name) -> O
         .with_member_id(joined.member_id.clone())
         .with_assignments(assign(&joined));
     let began = session.now();
-    let synced = ask(session, SYNC, request).await.filter(|synced| synced.error_code == 0)?;
+    let synced =
+        ask_coordinator(session, GROUP, SYNC, request).await.filter(|synced| synced.error_code == 0)?;
     standing.owned = synced.assignment.iter().map(|partition| i32::from(*partition)).collect();
     let partitions = standing.owned.iter().map(|partition| (topic.clone(), *partition as u32)).collect();
     let (group, generation) = (GROUP.into(), standing.generation as u64);
@@ -116,14 +115,14 @@ async fn heartbeat(session: &mut Session, standing: &Standing) -> bool {
         .with_group_id(GroupId(text(GROUP)))
         .with_generation_id(standing.generation)
         .with_member_id(standing.id.clone());
-    ask(session, HEARTBEAT, request).await.is_some_and(|answer| answer.error_code == 0)
+    ask_coordinator(session, GROUP, HEARTBEAT, request).await.is_some_and(|answer| answer.error_code == 0)
 }
 
 async fn leave(session: &mut Session, standing: &mut Standing) {
     let request = LeaveGroupRequest::default()
         .with_group_id(GroupId(text(GROUP)))
         .with_member_id(std::mem::take(&mut standing.id));
-    ask(session, LEAVE, request).await;
+    ask_coordinator(session, GROUP, LEAVE, request).await;
 }
 
 async fn commit(session: &mut Session, standing: &Standing, topic: &Name, offset: i64) {
@@ -138,23 +137,7 @@ async fn commit(session: &mut Session, standing: &Standing, topic: &Name, offset
         partition: partition as u32,
         offset: offset as u64,
     });
-    let answer = ask(session, COMMIT, request).await;
+    let answer = ask_coordinator(session, GROUP, COMMIT, request).await;
     let is_done = answer.is_some_and(|answer| answer.topics[0].partitions[0].error_code == 0);
     session.end(begun, if is_done { Outcome::Done } else { Outcome::Unknown }, |_| {});
-}
-
-/// Asks the coordinator of the group.
-async fn ask<R: kafka_protocol::protocol::Request + Send + 'static>(
-    session: &mut Session,
-    version: i16,
-    request: R,
-) -> Option<R::Response>
-where
-    Node: GroupApi<R>,
-    R::Response: Send + 'static,
-{
-    let node = coordinator(session, GROUP).await?;
-    let (_, endpoint, _) = session.connect(Some(node))?;
-    let client = client(session, version);
-    session.ask(&endpoint, async move |node| node.ask_coordinator(client, request).await).await
 }

@@ -7,6 +7,7 @@ pub mod archive;
 mod consumer;
 mod finale;
 mod member;
+mod mixed_group;
 mod offsets;
 mod operator;
 mod patient;
@@ -42,6 +43,7 @@ pub struct Clients {
     pub history: History,
     tasks: Mutex<Vec<JoinHandle<()>>>,
     table: table::Table,
+    mixed_group: mixed_group::SharedNotes,
     pub transactions: transactions::SharedNotes,
 }
 
@@ -67,8 +69,8 @@ impl Clients {
         let runtime = Builder::new_current_thread().enable_time().start_paused(true).build();
         let runtime = runtime.expect("a runtime without I/O needs nothing of the system");
         let began = runtime.block_on(async { Instant::now() });
-        let (history, tasks, table, transactions) = Default::default();
-        Self { runtime, began, ran_until: began, history, tasks, table, transactions }
+        let (history, tasks, table, mixed_group, transactions) = Default::default();
+        Self { runtime, began, ran_until: began, history, tasks, table, mixed_group, transactions }
     }
 
     /// Starts the clients.
@@ -98,6 +100,15 @@ impl Clients {
         }
         tasks
             .push(self.runtime.spawn(transactions::reader::run(session("accountant".into()), notes.clone())));
+        for n in 0..mixed_group::MEMBERS {
+            tasks.push(
+                self.runtime.spawn(mixed_group::run(session(format!("mixed-{n}")), self.mixed_group.clone())),
+            );
+        }
+        tasks.push(
+            self.runtime
+                .spawn(mixed_group::steer(session("group-operator".into()), self.mixed_group.clone())),
+        );
         self.tasks.lock().extend(tasks);
     }
 
@@ -118,7 +129,8 @@ impl Clients {
         self.runtime.spawn(finale::run(session, load.topics, patience))
     }
 
-    /// Starts the client that reads the compacted topic, and that of the transactions, as a whole. It returns what is wrong there.
+    /// Starts the client that reads the compacted topic and that of the transactions as a whole, and checks the mixed group.
+    /// It returns what is wrong there.
     pub fn audit(
         &self,
         load: Load,
@@ -129,7 +141,10 @@ impl Clients {
         let session = || self.session("auditor".into(), load, endpoints, trace, 0);
         let table = table::audit(session(), self.table.clone(), patience);
         let transactions = transactions::reader::audit(session(), self.transactions.clone(), patience);
-        self.runtime.spawn(async { [table.await, transactions.await].concat() })
+        let member = |n: usize| self.session(format!("last-member-{n}"), load, endpoints, trace, n as u64);
+        let members = (0..mixed_group::MEMBERS).map(member).collect();
+        let group = mixed_group::audit(session(), members, self.mixed_group.clone(), patience);
+        self.runtime.spawn(async { [table.await, transactions.await, group.await].concat() })
     }
 
     /// Starts the client that waits until the cluster is healthy. It returns what is still wrong when its patience is over.

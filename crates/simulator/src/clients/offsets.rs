@@ -51,6 +51,23 @@ pub async fn coordinator_of(session: &mut Session, kind: Coordinated, key: &str)
     session.ask(&endpoint, found).await?.into_iter().next()?.ok().map(|broker| broker.id)
 }
 
+/// Sends a request to the coordinator of a group. `None`: there was no response.
+pub async fn ask_coordinator<R>(
+    session: &mut Session,
+    group: &str,
+    version: i16,
+    request: R,
+) -> Option<R::Response>
+where
+    R: kafka_protocol::protocol::Request<Response: Send + 'static> + Send + 'static,
+    chronik_broker::Node: GroupApi<R>,
+{
+    let node = coordinator(session, group).await?;
+    let (_, endpoint, _) = session.connect(Some(node))?;
+    let client = client(session, version);
+    session.ask(&endpoint, async move |node| node.ask_coordinator(client, request).await).await
+}
+
 /// The client of a coordinator.
 pub fn client(session: &Session, api_version: i16) -> Client {
     Client {

@@ -87,6 +87,12 @@ fn alternative(change: &Change) -> Option<&'static str> {
         | "group.copy_offsets"
         | "group.delete"
         | "group.delete_offsets" => return None,
+        "group.pause" => "use chronikctl group resume",
+        "group.resume" => "use chronikctl group pause",
+        "group.skip" | "group.reset_live_offsets" => {
+            "use chronikctl group reset-offsets --live with the earlier offsets"
+        }
+        "group.alter" => "use kafka-configs --entity-type groups",
         "topic.delete" => "use chronikctl topic undelete",
         "records.delete" => "use chronikctl topic undelete --records",
         "topic.create" => "use chronikctl topic delete",

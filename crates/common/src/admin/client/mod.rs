@@ -13,6 +13,7 @@ mod exchange;
 mod records;
 mod settings;
 mod sse;
+mod steering;
 mod stream;
 mod tls;
 mod undo;

@@ -1,0 +1,67 @@
+//! Changes to a running consumer group.
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use crate::decimal;
+
+/// The state of a group that an operator has paused as a whole.
+pub const PAUSED: &str = "Paused";
+/// The state of a group of which an operator has paused some partitions.
+pub const PARTLY_PAUSED: &str = "PartlyPaused";
+
+/// `POST /admin/v1/groups/{group}/pause` and `/resume`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct PauseGroupRequest {
+    /// Only the partitions that these topics have now; absent: the whole group.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub topics: Option<Vec<String>>,
+    /// Only these partitions; `topics` must name exactly one topic.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub partitions: Option<Vec<i32>>,
+    /// Only report what would be done.
+    #[serde(default)]
+    pub dry_run: bool,
+    /// Reason to record in the audit log.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reason: Option<String>,
+}
+
+/// What is paused of a group: the response to `GET /admin/v1/groups/{group}/pause`, and to a [`PauseGroupRequest`].
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct GroupPause {
+    /// The group.
+    pub group: String,
+    /// Whether the whole group is paused.
+    pub all: bool,
+    /// The partitions that are paused individually, such as `orders-3`.
+    pub partitions: Vec<String>,
+    /// The paused partitions that a member has not given up yet.
+    pub still_held: Vec<String>,
+}
+
+/// `POST /admin/v1/groups/{group}/skip`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct SkipRequest {
+    /// The topic; absent, together with `partition`: the partition that the group is stuck on.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub topic: Option<String>,
+    /// The partition of the topic.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub partition: Option<i32>,
+    /// The offset of the last record to skip; absent: the first record that the group has not committed.
+    #[serde(
+        default,
+        skip_serializing_if = "Option::is_none",
+        deserialize_with = "decimal::option::deserialize"
+    )]
+    pub through: Option<i64>,
+    /// Only report what would be done.
+    #[serde(default)]
+    pub dry_run: bool,
+    /// Reason to record in the audit log.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reason: Option<String>,
+}

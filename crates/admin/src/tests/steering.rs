@@ -1,0 +1,27 @@
+//! A backend without groups that can be steered. `tests/cluster/test_steering.py` tests the routes.
+
+use chronik_admin_types::v1::{
+    GroupPause, OffsetsAnswer, PauseGroupRequest, ResetOffsetsRequest, SkipRequest,
+};
+use futures::future::ready;
+
+use super::FakeNode;
+use crate::{Answer, Steering};
+
+impl Steering for FakeNode {
+    fn group_pause(&self, group: String) -> Answer<GroupPause> {
+        Box::pin(ready(Ok(GroupPause { group, ..GroupPause::default() })))
+    }
+
+    fn pause_group(&self, group: String, _: PauseGroupRequest, all: bool) -> Answer<GroupPause> {
+        Box::pin(ready(Ok(GroupPause { group, all, ..GroupPause::default() })))
+    }
+
+    fn skip_records(&self, group: String, _: SkipRequest) -> Answer<OffsetsAnswer> {
+        Box::pin(ready(Ok(OffsetsAnswer { group, ..OffsetsAnswer::default() })))
+    }
+
+    fn reset_live_offsets(&self, group: String, _: ResetOffsetsRequest) -> Answer<OffsetsAnswer> {
+        Box::pin(ready(Ok(OffsetsAnswer { group, ..OffsetsAnswer::default() })))
+    }
+}

@@ -1,0 +1,121 @@
+//! Changes to a running consumer group: pausing it, skipping records and setting its offsets.
+
+use axum::Json;
+use axum::body::Body;
+use axum::extract::State;
+use chronik_admin_types::v1::{
+    ChangedValue, GroupPause, OffsetsAnswer, PauseGroupRequest, ResetOffsetsRequest, SkipRequest,
+};
+
+use super::consumer::offsets;
+use crate::Answer;
+use crate::api_error::ApiError;
+use crate::audit::{Audit, MAX_VALUES};
+use crate::body::{RequestBody, read};
+use crate::name::Name;
+use crate::route::{Backend, NAME, Route};
+
+/// Changes groups that have members. Problems of every change: `unknown_group` (404), `classic_group` (409),
+/// `coordinator_unavailable` (503).
+pub trait Steering: Send + Sync + 'static {
+    /// Returns what is paused of a group.
+    fn group_pause(&self, group: String) -> Answer<GroupPause>;
+    /// Pauses or resumes a group. Problem: `group_paused` (409).
+    fn pause_group(&self, group: String, request: PauseGroupRequest, pauses: bool) -> Answer<GroupPause>;
+    /// Moves the group past a record. Problems: `not_stuck`, `nothing_to_skip`, `offset_moved` (409), `unstable_offsets` (503).
+    fn skip_records(&self, group: String, request: SkipRequest) -> Answer<OffsetsAnswer>;
+    /// Sets offsets of a group that may have members. Problems: as for a reset, `offset_moved` (409), `unstable_offsets` (503).
+    fn reset_live_offsets(&self, group: String, request: ResetOffsetsRequest) -> Answer<OffsetsAnswer>;
+}
+
+impl RequestBody for PauseGroupRequest {
+    const EXAMPLE: &str = r#"{"topics": ["orders"], "partitions": [3], "reason": "the database is down"}"#;
+}
+
+impl RequestBody for SkipRequest {
+    const EXAMPLE: &str = r#"{"topic": "orders", "partition": 3, "through": 1200, "dry_run": true}"#;
+}
+
+pub(super) fn routes() -> Vec<Route> {
+    const TAG: &str = "consumer groups";
+    vec![
+        Route::json::<GroupPause>(TAG, "get", "/admin/v1/groups/{group}/pause")
+            .summary("Show which partitions of a consumer group are paused.")
+            .query(&[NAME])
+            .handler(paused),
+        Route::json::<GroupPause>(TAG, "post", "/admin/v1/groups/{group}/pause")
+            .summary("Take partitions away from the members of a group that uses the consumer protocol.")
+            .query(&[NAME])
+            .body::<PauseGroupRequest>()
+            .handler(|backend, name, body| pause(backend, name, body, true)),
+        Route::json::<GroupPause>(TAG, "post", "/admin/v1/groups/{group}/resume")
+            .summary("Assign paused partitions to the members of their group again.")
+            .query(&[NAME])
+            .body::<PauseGroupRequest>()
+            .handler(|backend, name, body| pause(backend, name, body, false)),
+        Route::json::<OffsetsAnswer>(TAG, "post", "/admin/v1/groups/{group}/skip")
+            .summary("Move a group past a record. It may have members if it uses the consumer protocol.")
+            .query(&[NAME])
+            .body::<SkipRequest>()
+            .handler(skip),
+        Route::json::<OffsetsAnswer>(TAG, "post", "/admin/v1/groups/{group}/reset-live-offsets")
+            .summary(
+                "Set the committed offsets of a group. It may have members if it uses the consumer protocol.",
+            )
+            .query(&[NAME])
+            .body::<ResetOffsetsRequest>()
+            .handler(reset),
+    ]
+}
+
+async fn paused(State(backend): Backend, Name(group): Name) -> Result<Json<GroupPause>, ApiError> {
+    Ok(Json(backend.group_pause(group).await?))
+}
+
+async fn pause(
+    State(backend): Backend,
+    Name(group): Name,
+    body: Body,
+    pauses: bool,
+) -> Result<Json<GroupPause>, ApiError> {
+    let request: PauseGroupRequest = read(body).await?;
+    let action = if pauses { "group.pause" } else { "group.resume" };
+    let audit = Audit::new(action, format!("group {group}"), request.dry_run, request.reason.as_ref());
+    let paused = |now: &GroupPause| {
+        let listed = || now.partitions[..now.partitions.len().min(MAX_VALUES)].join(" ");
+        let value = if now.all {
+            "all".to_owned()
+        } else if now.partitions.is_empty() {
+            "none".to_owned()
+        } else {
+            listed()
+        };
+        vec![ChangedValue { name: "paused".into(), old: None, new: Some(value) }]
+    };
+    audit.record_values(backend.pause_group(group, request, pauses), paused).await.map(Json)
+}
+
+async fn skip(
+    State(backend): Backend,
+    Name(group): Name,
+    body: Body,
+) -> Result<Json<OffsetsAnswer>, ApiError> {
+    let request: SkipRequest = read(body).await?;
+    let audit = Audit::new("group.skip", format!("group {group}"), request.dry_run, request.reason.as_ref());
+    audit.record_values(backend.skip_records(group, request), offsets).await.map(Json)
+}
+
+async fn reset(
+    State(backend): Backend,
+    Name(group): Name,
+    body: Body,
+) -> Result<Json<OffsetsAnswer>, ApiError> {
+    let request: ResetOffsetsRequest = read(body).await?;
+    let audit = Audit::new(
+        "group.reset_live_offsets",
+        format!("group {group}"),
+        request.dry_run,
+        request.reason.as_ref(),
+    );
+    audit.record_values(backend.reset_live_offsets(group, request), offsets).await.map(Json)
+}

@@ -1,0 +1,31 @@
+//! The admin API's changes to running groups.
+
+use chronik_admin::{Answer, Steering};
+use chronik_common::admin::v1::{
+    GroupPause, OffsetsAnswer, PauseGroupRequest, ResetOffsetsRequest, SkipRequest,
+};
+
+use super::problem::problem;
+use crate::Node;
+
+impl Steering for Node {
+    fn group_pause(&self, group: String) -> Answer<GroupPause> {
+        let groups = self.consumer_groups.clone();
+        Box::pin(async move { groups.paused(&group).await.map_err(problem) })
+    }
+
+    fn pause_group(&self, group: String, request: PauseGroupRequest, pauses: bool) -> Answer<GroupPause> {
+        let groups = self.consumer_groups.clone();
+        Box::pin(async move { groups.pause(&group, request, pauses).await.map_err(problem) })
+    }
+
+    fn skip_records(&self, group: String, request: SkipRequest) -> Answer<OffsetsAnswer> {
+        let (groups, records) = (self.consumer_groups.clone(), self.record_access.clone());
+        Box::pin(async move { groups.skip(&records, group, request).await.map_err(problem) })
+    }
+
+    fn reset_live_offsets(&self, group: String, request: ResetOffsetsRequest) -> Answer<OffsetsAnswer> {
+        let groups = self.consumer_groups.clone();
+        Box::pin(async move { groups.reset_live_offsets(group, request).await.map_err(problem) })
+    }
+}
