@@ -9,6 +9,7 @@ use clap::{Args, Subcommand};
 use crate::call::{Call, help_end};
 use crate::complete;
 use crate::contexts::{Colour, Context, Contexts, File, unknown};
+use crate::schema_registry::RegistrySettings;
 use crate::table::{Column, facts, known, prose, render, text, word};
 
 /// Which context a command uses.
@@ -28,7 +29,7 @@ pub enum ContextCommand {
     /// Make a context the current one
     Use(NameArgs),
     /// Add a context, or replace the one of that name
-    Add(AddArgs),
+    Add(Box<AddArgs>),
     /// Remove a context
     Remove(NameArgs),
 }
@@ -69,6 +70,7 @@ pub struct NameArgs {
 #[command(after_help = help_end(&[
     "context add dev --url http://localhost:10001",
     "context add prod --url http://n1:10001,http://n2:10002 --key ~/.chronik/prod.key --protected --colour red",
+    "context add dev --url http://localhost:10001 --schema-registry http://localhost:8081",
 ]))]
 pub struct AddArgs {
     /// Name of the context
@@ -105,6 +107,10 @@ pub struct AddArgs {
     /// Colour that identifies the context in the header of `top`
     #[arg(long, value_enum, ignore_case = true)]
     pub colour: Option<Colour>,
+
+    /// The schema registry.
+    #[command(flatten)]
+    pub schema_registry: RegistrySettings,
 }
 
 impl ContextCommand {
@@ -122,7 +128,7 @@ impl ContextCommand {
             Self::Use(args) => change(&file, contexts, |contexts| make_current(contexts, args.name)),
             Self::Add(mut args) => {
                 args.make_paths_absolute(call.session.environment.get("HOME"))?;
-                change(&file, contexts, |contexts| add(contexts, args))
+                change(&file, contexts, |contexts| add(contexts, *args))
             }
             Self::Remove(args) => change(&file, contexts, |contexts| remove(contexts, &args.name)),
         }
@@ -133,7 +139,8 @@ impl AddArgs {
     /// A context must work in every directory. Shells leave the tilde in `--key=~/key` as it is.
     fn make_paths_absolute(&mut self, home: Option<&str>) -> Result<(), CommandError> {
         let files = [&mut self.api_key_file, &mut self.ca_file, &mut self.cert_file, &mut self.key_file];
-        for path in files.into_iter().flatten() {
+        let registry = [&mut self.schema_registry.password_file, &mut self.schema_registry.ca_file];
+        for path in files.into_iter().chain(registry).flatten() {
             if let (Ok(below), Some(home)) = (path.strip_prefix("~"), home) {
                 *path = Path::new(home).join(below);
             }
@@ -169,13 +176,33 @@ fn make_current(contexts: &mut Contexts, name: String) -> Result<String, Command
 
 /// Adds a context. The first one becomes the current context, because no other could be meant.
 fn add(contexts: &mut Contexts, args: AddArgs) -> Result<String, CommandError> {
-    let AddArgs { name, url, api_key_file, ca_file, cert_file, key_file, protected, read_only, colour } =
-        args;
+    let AddArgs {
+        name,
+        url,
+        api_key_file,
+        ca_file,
+        cert_file,
+        key_file,
+        protected,
+        read_only,
+        colour,
+        schema_registry,
+    } = args;
     for url in &url {
         url.parse::<AdminUrl>().map_err(CommandError::Usage)?;
     }
-    let context =
-        Context { admin: url, api_key_file, ca_file, cert_file, key_file, protected, read_only, colour };
+    schema_registry.check().map_err(CommandError::Usage)?;
+    let context = Context {
+        admin: url,
+        api_key_file,
+        ca_file,
+        cert_file,
+        key_file,
+        protected,
+        read_only,
+        colour,
+        schema_registry,
+    };
     let replaced = contexts.contexts.insert(name.clone(), context).is_some();
     let first = contexts.contexts.len() == 1;
     if first {
@@ -255,7 +282,7 @@ fn show(contexts: &Contexts, args: ShowArgs) -> Result<Report, CommandError> {
     };
     let file = |file: &Option<PathBuf>| known(file.as_ref(), |file| file.display().to_string());
     let table = |_| {
-        facts(&[
+        let mut rows = vec![
             ("Context", name.clone()),
             ("Admin", context.admin.join(", ")),
             ("Key file", file(&context.api_key_file)),
@@ -264,7 +291,17 @@ fn show(contexts: &Contexts, args: ShowArgs) -> Result<Report, CommandError> {
             ("Client key", file(&context.key_file)),
             ("Guard", guard(context)),
             ("Colour", known(context.colour, word)),
-        ])
+        ];
+        let registry = &context.schema_registry;
+        if let Some(url) = &registry.url {
+            rows.extend([
+                ("Schema registry", url.clone()),
+                ("Registry user", known(registry.user.as_ref(), Clone::clone)),
+                ("Registry password file", file(&registry.password_file)),
+                ("Registry CA file", file(&registry.ca_file)),
+            ]);
+        }
+        facts(&rows)
     };
     let text = present(args.output, "Context", context, table, || vec![name.clone()])?;
     Ok(Report { text, exit_code: 0 })
@@ -285,6 +322,7 @@ mod tests {
             protected: true,
             read_only: false,
             colour: Some(Colour::Red),
+            schema_registry: RegistrySettings::default(),
         }
     }
 

@@ -14,6 +14,8 @@ use chronik_util::text_file;
 use clap::ValueEnum;
 use serde::{Deserialize, Serialize};
 
+use crate::schema_registry::RegistrySettings;
+
 /// The contents of the contexts file.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -53,6 +55,9 @@ pub struct Context {
     /// A colour to recognise the cluster by, in the header of `top`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub colour: Option<Colour>,
+    /// The registry that has the schemas of the cluster's records.
+    #[serde(default, skip_serializing_if = "RegistrySettings::is_empty")]
+    pub schema_registry: RegistrySettings,
 }
 
 /// A colour that every terminal has.

@@ -40,6 +40,7 @@ mod recover;
 mod restart_plan;
 mod restore;
 mod scale_down;
+mod schema_registry;
 mod steering;
 mod table;
 mod time;

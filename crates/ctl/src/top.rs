@@ -4,6 +4,7 @@
 //! Must never arm the dashboard where the context forbids changes or nobody could confirm them.
 
 use std::path::PathBuf;
+use std::sync::Arc;
 
 use chronik_common::admin::AdminClient;
 use chronik_common::admin::command::{CHRONIKCTL, CommandError, CommonArgs, Output, Report};
@@ -15,6 +16,7 @@ use clap::builder::{PossibleValuesParser, TypedValueParser};
 use crate::call::{Call, help_end};
 use crate::contexts::{Colour, InUse};
 use crate::guard::{self, Risk};
+use crate::schema_registry::RegistrySettings;
 
 /// The arguments of `top`.
 #[derive(Debug, Clone, Args)]
@@ -59,6 +61,10 @@ pub struct TopArgs {
     /// Connection options.
     #[command(flatten)]
     pub common: CommonArgs,
+
+    /// The schema registry for the records view.
+    #[command(flatten)]
+    pub registry: Box<RegistrySettings>,
 }
 
 fn manual() -> String {
@@ -98,6 +104,11 @@ impl TopArgs {
     }
 
     fn options(self, call: &Call<'_>) -> TopOptions {
+        // The dashboard is needed in an outage, so it starts even if the registry's settings are wrong.
+        let decoder = self.registry.decoder(call).unwrap_or_else(|error| {
+            call.session.console.note(&format!("Records are not decoded: {error}"));
+            None
+        });
         TopOptions {
             view: self.view,
             armed: self.rw,
@@ -108,6 +119,7 @@ impl TopArgs {
             mouse: self.mouse,
             theme: theme(call.session.environment, self.ascii),
             context: call.in_use.map(shown),
+            decoder: decoder.map(Arc::new),
         }
     }
 }

@@ -38,7 +38,8 @@ pub enum TopicCommand {
     /// Find records by key, text, header or JSON field; needs the right records:read
     ///
     /// A record must meet all conditions. The partitions' leaders search their logs and send only the matches.
-    /// Progress, and a summary of what was and was not read, go to standard error.
+    /// Progress, and a summary of what was and was not read, go to standard error. The conditions apply to
+    /// the raw bytes, even if a schema registry decodes the matches.
     Search(SearchArgs),
     /// Write one record for each line of the input; needs the right records:write
     Produce(ProduceArgs),

@@ -4,9 +4,11 @@
 //!   and [`summary`] reports what was not read.
 //! - [`produce`] splits its input into [`lines`], turns each into a record ([`parse`]), and passes them to the
 //!   [`writer`].
+//! - [`decode`] turns keys and values that have a schema into JSON.
 //! - [`partitioner`] maps keys to partitions as Kafka's clients do.
 
 mod consume;
+mod decode;
 mod lines;
 mod parse;
 mod partitioner;

@@ -53,6 +53,10 @@ struct JsonLine {
     _topic: IgnoredAny,
     #[serde(default, rename = "offset")]
     _offset: IgnoredAny,
+    #[serde(default, rename = "key_decoded")]
+    _key_decoded: IgnoredAny,
+    #[serde(default, rename = "value_decoded")]
+    _value_decoded: IgnoredAny,
     partition: Option<i32>,
     timestamp_ms: Option<i64>,
     key: Option<RecordBytes>,

@@ -13,6 +13,9 @@ use clap::Args;
 use jiff::Timestamp;
 use serde::Serialize;
 
+use super::decode::{Part, Parts};
+use crate::schema_registry::RegistrySettings;
+
 /// How records are printed.
 #[derive(Debug, Clone, Default, Args)]
 pub struct PrintArgs {
@@ -30,6 +33,14 @@ pub struct PrintArgs {
     /// Do not escape control characters and invalid UTF-8; standard output must not be a terminal
     #[arg(long)]
     pub raw: bool,
+
+    /// Do not decode keys and values with the schema registry; --raw and hex never do
+    #[arg(long)]
+    pub no_decode: bool,
+
+    /// The schema registry.
+    #[command(flatten)]
+    pub registry: Box<RegistrySettings>,
 }
 
 /// The value of `--format`.
@@ -98,6 +109,8 @@ struct JsonLine<'a> {
     topic: &'a str,
     #[serde(flatten)]
     record: &'a RecordView,
+    #[serde(flatten)]
+    decoded: &'a Parts,
 }
 
 /// Renders the records of one topic.
@@ -132,12 +145,27 @@ impl Printer {
         Ok(Self { topic: topic.to_owned(), format, raw: args.raw })
     }
 
+    /// Whether this format shows decoded keys and values.
+    pub(super) fn decodes(&self) -> bool {
+        !self.raw && self.format != Format::Hex
+    }
+
+    /// Whether this format says why a key or value is not decoded.
+    pub(super) fn shows_reasons(&self) -> bool {
+        matches!(self.format, Format::Text | Format::Json)
+    }
+
     /// Appends a record to `out`.
-    pub(super) fn print(&self, record: &RecordView, out: &mut Vec<u8>) -> Result<(), CommandError> {
+    pub(super) fn print(
+        &self,
+        record: &RecordView,
+        decoded: &Parts,
+        out: &mut Vec<u8>,
+    ) -> Result<(), CommandError> {
         match &self.format {
-            Format::Text | Format::Hex => self.line(record, out),
+            Format::Text | Format::Hex => self.line(record, decoded, out),
             Format::Json => {
-                let json = serde_json::to_string(&JsonLine { topic: &self.topic, record });
+                let json = serde_json::to_string(&JsonLine { topic: &self.topic, record, decoded });
                 let json = json.map_err(|error| CommandError::Internal(error.to_string()))?;
                 // JSON escapes some of the characters that a terminal obeys, but not all.
                 out.extend(visible(&json).as_bytes());
@@ -145,23 +173,26 @@ impl Printer {
             }
             Format::Template(pieces) => {
                 for piece in pieces {
-                    self.piece(*piece, record, out);
+                    self.piece(*piece, record, decoded, out);
                 }
             }
         }
         Ok(())
     }
 
-    fn line(&self, record: &RecordView, out: &mut Vec<u8>) {
+    fn line(&self, record: &RecordView, decoded: &Parts, out: &mut Vec<u8>) {
         out.extend(
             format!("{}:{}  {}", record.partition, record.offset, time(record.timestamp_ms)).as_bytes(),
         );
-        for part in [&record.key, &record.value] {
+        for (part, decoded) in [(&record.key, &decoded.key), (&record.value, &decoded.value)] {
             out.extend(b"  ");
             match part {
                 None => out.extend(b"(null)"),
-                Some(bytes) if bytes.is_empty() => out.extend(b"(empty)"),
-                Some(bytes) => self.bytes(bytes, out),
+                Some(bytes) if bytes.is_empty() && decoded.is_none() => out.extend(b"(empty)"),
+                Some(_) => self.part(part.as_ref(), decoded.as_ref(), out),
+            }
+            if let Some(Part::Undecoded(undecoded)) = decoded {
+                out.extend(format!(" (not decoded: {})", undecoded.error).as_bytes());
             }
         }
         if !record.headers.is_empty() {
@@ -172,12 +203,12 @@ impl Printer {
         out.push(b'\n');
     }
 
-    fn piece(&self, piece: Piece, record: &RecordView, out: &mut Vec<u8>) {
+    fn piece(&self, piece: Piece, record: &RecordView, decoded: &Parts, out: &mut Vec<u8>) {
         let length = |part: Option<&RecordBytes>| part.map_or("-1".into(), |bytes| bytes.len().to_string());
         let text = match piece {
             Piece::Literal(letter) => return out.extend(letter.encode_utf8(&mut [0; 4]).as_bytes()),
-            Piece::Placeholder('k') => return self.bytes(record.key.as_deref().unwrap_or_default(), out),
-            Piece::Placeholder('s') => return self.bytes(record.value.as_deref().unwrap_or_default(), out),
+            Piece::Placeholder('k') => return self.part(record.key.as_ref(), decoded.key.as_ref(), out),
+            Piece::Placeholder('s') => return self.part(record.value.as_ref(), decoded.value.as_ref(), out),
             Piece::Placeholder('h') => return self.headers(record, out),
             Piece::Placeholder('K') => length(record.key.as_ref()),
             Piece::Placeholder('S') => length(record.value.as_ref()),
@@ -188,6 +219,14 @@ impl Printer {
             Piece::Placeholder(_) => self.topic.clone(),
         };
         out.extend(text.as_bytes());
+    }
+
+    fn part(&self, bytes: Option<&RecordBytes>, decoded: Option<&Part>, out: &mut Vec<u8>) {
+        match (bytes, decoded) {
+            (_, Some(Part::Decoded(decoded))) => out.extend(decoded.data.get().as_bytes()),
+            (Some(bytes), _) => self.bytes(bytes, out),
+            (None, _) => {}
+        }
     }
 
     fn headers(&self, record: &RecordView, out: &mut Vec<u8>) {
@@ -235,9 +274,12 @@ mod tests {
             value: Some(RecordBytes(b"a\x1b\xff".to_vec())),
             headers: vec![header("h=\u{9b}"), header("h")],
         };
-        let args = PrintArgs { format: Some(Format::parse(format).unwrap()), raw };
+        let args = PrintArgs { format: Some(Format::parse(format).unwrap()), raw, ..PrintArgs::default() };
         let mut out = Vec::new();
-        Printer::new(&args, Output::Table, "orders", false).unwrap().print(&record, &mut out).unwrap();
+        Printer::new(&args, Output::Table, "orders", false)
+            .unwrap()
+            .print(&record, &Parts::default(), &mut out)
+            .unwrap();
         out
     }
 
@@ -260,7 +302,10 @@ mod tests {
     #[test]
     fn raw_bytes_are_not_for_a_terminal() {
         assert_eq!(printed("%s", true), b"a\x1b\xff");
-        assert!(Printer::new(&PrintArgs { format: None, raw: true }, Output::Table, "orders", true).is_err());
+        assert!(
+            Printer::new(&PrintArgs { raw: true, ..PrintArgs::default() }, Output::Table, "orders", true)
+                .is_err()
+        );
     }
 
     #[test]

@@ -13,6 +13,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chronik_common::admin::{AdminClient, AdminError};
+use chronik_schema::Decoder;
 use tokio::sync::mpsc;
 
 use crate::act::Acts;
@@ -54,6 +55,8 @@ pub struct TopOptions {
     pub mouse: bool,
     /// The context that names the cluster. It is not used for a recording, which may be of another cluster.
     pub context: Option<Context>,
+    /// Decodes the records that name a schema.
+    pub decoder: Option<Arc<Decoder>>,
 }
 
 /// Why the dashboard ended early.
@@ -122,7 +125,8 @@ async fn interactive(
     mut receiver: mpsc::Receiver<Event>,
 ) -> Result<(), TopError> {
     let acts = client.clone().map(|client| Arc::new(client) as Arc<dyn Acts>);
-    let mut reader = client.map(|client| records::Reader::new(client, sender.clone()));
+    let mut reader =
+        client.map(|client| records::Reader::new(client, options.decoder.clone(), sender.clone()));
     let mut recorder = Recorder::open(options.record.as_deref(), options.record_limit)?;
     let mut terminal = terminal::Screen::open(options.mouse).map_err(TopError::Terminal)?;
     let keys = terminal::start(sender.clone(), if acts.is_some() { SECOND } else { FRAME });

@@ -1,13 +1,16 @@
 //! Reads the record that the records view asks for, and prepares it for the screen.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use chronik_common::admin::AdminClient;
+use chronik_common::admin::v1::{RecordBytes, RecordView};
+use chronik_schema::{Decoder, KEY_HEADER, VALUE_HEADER};
 use tokio::sync::mpsc::Sender;
 use tokio::task::JoinSet;
 
 use crate::event::Event;
-use crate::records::content::Content;
+use crate::records::content::{Content, Decoded};
 use crate::records::seek::seek;
 use crate::records::{Found, Seek};
 
@@ -17,32 +20,55 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 /// Reads one record at a time. A new request cancels the one in flight.
 pub(super) struct Reader {
     client: AdminClient,
+    decoder: Option<Arc<Decoder>>,
     sender: Sender<Event>,
     /// Aborts its task when it is replaced or dropped.
     reading: JoinSet<()>,
 }
 
 impl Reader {
-    pub(super) fn new(client: AdminClient, sender: Sender<Event>) -> Self {
-        Self { client, sender, reading: JoinSet::new() }
+    pub(super) fn new(client: AdminClient, decoder: Option<Arc<Decoder>>, sender: Sender<Event>) -> Self {
+        Self { client, decoder, sender, reading: JoinSet::new() }
     }
 
     /// Starts a request. Its result comes back as an event.
     pub(super) fn start(&mut self, request: u64, wanted: Seek) {
-        let (client, sender) = (self.client.clone(), self.sender.clone());
+        let (client, decoder, sender) = (self.client.clone(), self.decoder.clone(), self.sender.clone());
         self.reading = JoinSet::new();
         self.reading.spawn(async move {
-            let result = read(&client, wanted).await;
+            let result = read(&client, decoder.as_deref(), wanted).await;
             // This fails only if the dashboard has ended.
             let _ = sender.send(Event::Record(request, Box::new(result))).await;
         });
     }
 }
 
-async fn read(client: &AdminClient, wanted: Seek) -> Result<Found, String> {
+async fn read(client: &AdminClient, decoder: Option<&Decoder>, wanted: Seek) -> Result<Found, String> {
     let found = tokio::time::timeout(TIMEOUT, seek(client, wanted)).await;
     let Found { partition, offsets, record, notes } = found
         .map_err(|_| format!("no result within {} s; try chronikctl topic consume", TIMEOUT.as_secs()))??;
-    let record = record.map(|record| Content::of(&record, None, None));
+    let record = match record {
+        Some(record) => {
+            let key = decode(decoder, &record, record.key.as_ref(), KEY_HEADER).await;
+            let value = decode(decoder, &record, record.value.as_ref(), VALUE_HEADER).await;
+            Some(Content::of(&record, key, value))
+        }
+        None => None,
+    };
     Ok(Found { partition, offsets, record, notes })
+}
+
+async fn decode(
+    decoder: Option<&Decoder>,
+    record: &RecordView,
+    bytes: Option<&RecordBytes>,
+    header: &str,
+) -> Option<Decoded> {
+    let header = record.headers.iter().rfind(|one| *one.key == *header.as_bytes());
+    Some(match decoder?.decode(bytes?, header.and_then(|header| header.value.as_deref())).await? {
+        Ok(found) => {
+            Ok((format!("{} schema {}", found.format, found.schema_id), found.data.get().to_owned()))
+        }
+        Err(undecoded) => Err(format!("not decoded: {}", undecoded.error)),
+    })
 }

@@ -14,11 +14,12 @@ use std::time::{Duration, Instant};
 use chronik_common::admin::Envelope;
 use chronik_common::admin::command::{CommandError, CommonArgs, Console, Output, Report};
 use chronik_common::admin::units::{bytes, count};
-use chronik_common::admin::v1::{PartitionOffsets, RecordOffsets, RecordPage, SearchFilter};
+use chronik_common::admin::v1::{PartitionOffsets, RecordOffsets, RecordPage, RecordView, SearchFilter};
 use futures::future::join_all;
 use tokio::time::sleep;
 
 use self::source::{Failure, Source};
+use super::decode::{Parts, RecordDecoder};
 use super::print::{PrintArgs, Printer};
 use super::range::RangeArgs;
 use super::summary::{self, NotRead, Summary, not_read_lines};
@@ -31,6 +32,8 @@ const INCOMPLETE: u8 = 10;
 const REPORT_AFTER: Duration = Duration::from_secs(3);
 /// The time between lines of progress, where they are not rewritten.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(5);
+/// How much output is collected before it is written, in bytes. Decoding can make a page many times larger.
+const OUTPUT_BUFFER: usize = 1 << 20;
 
 /// Chooses the partitions to read, given their number.
 pub(super) type Choose<'a> = &'a dyn Fn(i32) -> BTreeSet<i32>;
@@ -97,6 +100,7 @@ pub(super) struct Scan<'a> {
     range: &'a RangeArgs,
     filter: Option<SearchFilter>,
     printer: Printer,
+    decoder: Option<RecordDecoder>,
     /// Whether standard error is for programs.
     is_structured: bool,
     partition_count: i32,
@@ -117,6 +121,8 @@ impl<'a> Scan<'a> {
     ) -> Result<Self, CommandError> {
         range.check().map_err(CommandError::Usage)?;
         let printer = Printer::new(print, common.output, topic, std::io::stdout().is_terminal())?;
+        let decoder =
+            if printer.decodes() && !print.no_decode { print.registry.decoder(call)? } else { None };
         let (client, isolation) = (call.client(common)?, range.isolation.into());
         Ok(Self {
             source: Source { client, topic: topic.to_owned(), topic_id: None, isolation },
@@ -124,6 +130,7 @@ impl<'a> Scan<'a> {
             range,
             filter,
             printer,
+            decoder: decoder.map(RecordDecoder::new),
             is_structured: matches!(common.output, Output::Json | Output::Yaml),
             partition_count: 0,
             cursors: BTreeMap::new(),
@@ -299,7 +306,7 @@ impl<'a> Scan<'a> {
                 match page {
                     Ok(page) => {
                         let rest = page.next_offset..offsets.end;
-                        self.print(partition, page)?;
+                        self.print(partition, page).await?;
                         queue.extend((!rest.is_empty()).then_some((partition, rest)));
                         has_read = true;
                     }
@@ -318,23 +325,13 @@ impl<'a> Scan<'a> {
         self.range.limit.map(|limit| limit - self.summary.records)
     }
 
-    fn print(&mut self, partition: i32, mut page: RecordPage) -> Result<(), Stop> {
+    async fn print(&mut self, partition: i32, mut page: RecordPage) -> Result<(), Stop> {
         let remaining = self.remaining().map_or(usize::MAX, |remaining| remaining as usize);
         if let Some(first_unprinted) = page.records.get(remaining) {
             page.next_offset = first_unprinted.offset;
             page.records.truncate(remaining);
         }
-        let mut out = Vec::new();
-        for record in &page.records {
-            self.printer.print(record, &mut out)?;
-        }
-        if !out.is_empty() {
-            self.clear_progress();
-            if !stdout::write(&out)? {
-                return Err(Stop::PipeClosed);
-            }
-        }
-        self.summary.records += page.records.len() as u64;
+        self.write_records(partition, &page.records).await?;
         self.summary.scanned_records += page.scanned_records;
         self.summary.scanned_bytes += page.scanned_bytes;
         for skipped in page.skipped.iter().filter(|skipped| skipped.offset < page.next_offset) {
@@ -346,6 +343,40 @@ impl<'a> Scan<'a> {
         }
         self.recover(partition);
         if self.remaining() == Some(0) { Err(Stop::Limit) } else { Ok(()) }
+    }
+
+    /// Decoding waits, and may be interrupted, so the cursor moves with each write.
+    async fn write_records(&mut self, partition: i32, records: &[RecordView]) -> Result<(), Stop> {
+        let (mut out, mut unwritten) = (Vec::new(), 0);
+        for (index, record) in records.iter().enumerate() {
+            let decoded = self.decode(record).await;
+            self.printer.print(record, &decoded, &mut out)?;
+            unwritten += 1;
+            if out.len() < OUTPUT_BUFFER && index + 1 < records.len() {
+                continue;
+            }
+            self.clear_progress();
+            if !stdout::write(&out)? {
+                return Err(Stop::PipeClosed);
+            }
+            out.clear();
+            self.summary.records += std::mem::take(&mut unwritten);
+            if let Some(cursor) = self.cursors.get_mut(&partition) {
+                cursor.next = record.offset + 1;
+            }
+        }
+        Ok(())
+    }
+
+    async fn decode(&mut self, record: &RecordView) -> Parts {
+        let Some(decoder) = &mut self.decoder else { return Parts::default() };
+        let parts = decoder.decode(record).await;
+        if !self.printer.shows_reasons() {
+            for message in decoder.new_failures(record, &parts) {
+                self.notify(&message);
+            }
+        }
+        parts
     }
 
     /// Moves the ends of the cursors to the ends of the partitions, and adds new partitions.
@@ -483,6 +514,9 @@ impl<'a> Scan<'a> {
         }
         if is_search {
             self.console.note(&self.summary.search_line());
+            if self.decoder.is_some() {
+                self.console.note("The search compared the raw bytes, not the decoded JSON.");
+            }
         } else if self.summary.records == 0 && self.console.rewrites() && !self.range.follow {
             self.console.note("There are no records in this range.");
         }

@@ -1,0 +1,68 @@
+//! Decodes the key and the value of a record with the schema registry, if one is configured.
+
+use std::collections::BTreeSet;
+
+use chronik_common::admin::v1::{RecordBytes, RecordView};
+use chronik_schema::{Decoded, Decoder, KEY_HEADER, Undecoded, VALUE_HEADER};
+use serde::Serialize;
+
+/// How many different reasons are reported on standard error.
+const MAX_REPORTED: usize = 10;
+
+/// The outcome for a key or value that names a schema.
+#[derive(Serialize)]
+#[serde(untagged)]
+pub(super) enum Part {
+    Decoded(Decoded),
+    Undecoded(Undecoded),
+}
+
+/// The fields that decoding adds to a line of JSON.
+#[derive(Default, Serialize)]
+pub(super) struct Parts {
+    #[serde(rename = "key_decoded", skip_serializing_if = "Option::is_none")]
+    pub key: Option<Part>,
+    #[serde(rename = "value_decoded", skip_serializing_if = "Option::is_none")]
+    pub value: Option<Part>,
+}
+
+pub(super) struct RecordDecoder {
+    decoder: Decoder,
+    reported: BTreeSet<String>,
+}
+
+impl RecordDecoder {
+    pub(super) fn new(decoder: Decoder) -> Self {
+        Self { decoder, reported: BTreeSet::new() }
+    }
+
+    pub(super) async fn decode(&self, record: &RecordView) -> Parts {
+        Parts {
+            key: self.part(record, record.key.as_ref(), KEY_HEADER).await,
+            value: self.part(record, record.value.as_ref(), VALUE_HEADER).await,
+        }
+    }
+
+    /// Returns a message for each reason that has not been reported yet, for formats that have no place for reasons.
+    pub(super) fn new_failures(&mut self, record: &RecordView, parts: &Parts) -> Vec<String> {
+        let mut messages = Vec::new();
+        for (name, part) in [("key", &parts.key), ("value", &parts.value)] {
+            if let Some(Part::Undecoded(Undecoded { error, .. })) = part
+                && self.reported.len() < MAX_REPORTED
+                && self.reported.insert(error.clone())
+            {
+                messages.push(format!(
+                    "The {name} at {}:{} is not decoded: {error}.",
+                    record.partition, record.offset
+                ));
+            }
+        }
+        messages
+    }
+
+    async fn part(&self, record: &RecordView, bytes: Option<&RecordBytes>, header: &str) -> Option<Part> {
+        let header = record.headers.iter().rfind(|one| *one.key == *header.as_bytes());
+        let outcome = self.decoder.decode(bytes?, header.and_then(|header| header.value.as_deref())).await?;
+        Some(outcome.map_or_else(Part::Undecoded, Part::Decoded))
+    }
+}

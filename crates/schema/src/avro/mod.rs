@@ -1,0 +1,98 @@
+//! Avro, read by `apache-avro` with the writer's schema.
+
+mod render;
+mod simplify;
+
+use apache_avro::Schema;
+use apache_avro::error::Details;
+use apache_avro::reader::datum::GenericDatumReader;
+use apache_avro::schema::ResolvedSchema;
+use ouroboros::self_referencing;
+use serde_json::{Value, json};
+
+use self::render::Renderer;
+use self::simplify::Simplifier;
+use crate::json::{Json, MAX_DEPTH, Outcome};
+use crate::schema::Source;
+
+/// How much memory the library may use for one payload, in bytes.
+const MAX_ALLOCATION: usize = 64 << 20;
+/// The library's recursion limit. A record, a union and a reference to a named type each count as a level.
+const MAX_RECURSION: usize = 3 * MAX_DEPTH;
+
+pub(crate) struct Avro {
+    compiled: Compiled,
+    pub bytes: usize,
+}
+
+#[self_referencing]
+struct Compiled {
+    /// A record with one field for each source. `Schema::parse_list` would do the same, but panics on some input.
+    sources: Schema,
+    #[borrows(sources)]
+    #[covariant]
+    reader: Reader<'this>,
+}
+
+struct Reader<'s> {
+    root: &'s Schema,
+    resolved: ResolvedSchema<'s>,
+    datum: GenericDatumReader<'s>,
+}
+
+impl Avro {
+    pub fn compile(sources: &[Source]) -> Result<Self, String> {
+        // Both are process-wide, and fixed by their first use.
+        apache_avro::util::max_allocation_bytes(MAX_ALLOCATION);
+        apache_avro::util::max_decode_recursion_depth(MAX_RECURSION);
+
+        let (mut simplifier, mut fields) = (Simplifier::default(), Vec::new());
+        for (index, source) in sources.iter().enumerate() {
+            let mut schema: Value = serde_json::from_str(&source.text).map_err(|error| error.to_string())?;
+            simplifier.simplify(&mut schema, 1)?;
+            fields.push(json!({"name": format!("source{index}"), "type": schema}));
+        }
+        let sources = Schema::parse(json!({"type": "record", "name": "__sources", "fields": fields}));
+        let compiled = Compiled::try_new(sources.map_err(describe)?, |sources| Reader::new(sources))?;
+        Ok(Self { compiled, bytes: simplifier.bytes() })
+    }
+
+    pub fn decode(&self, mut payload: &[u8], json: &mut Json) -> Outcome {
+        let Reader { root, resolved, datum } = self.compiled.borrow_reader();
+        let value = datum.read_value(&mut payload).map_err(describe)?;
+        if !payload.is_empty() {
+            return Err("it is longer than its schema says".into());
+        }
+        Renderer { names: resolved.get_names() }.value(value, root, None, json)
+    }
+}
+
+impl<'s> Reader<'s> {
+    fn new(sources: &'s Schema) -> Result<Self, String> {
+        let root = match sources {
+            Schema::Record(record) => record.fields.last().map(|field| &field.schema),
+            _ => None,
+        };
+        let root = root.ok_or("it is empty")?;
+        let resolve = || ResolvedSchema::new(sources).map_err(describe);
+        let datum = GenericDatumReader::builder(root).resolved_writer_schemata(resolve()?).build();
+        Ok(Self { root, resolved: resolve()?, datum: datum.map_err(describe)? })
+    }
+}
+
+/// The library's own text for its limits recommends calling its functions.
+fn describe(error: apache_avro::Error) -> String {
+    match error.details() {
+        Details::MemoryAllocation { .. } => format!("it needs more than {} MiB", MAX_ALLOCATION >> 20),
+        Details::DecodeRecursionLimit { .. } => format!("it is nested more than {MAX_DEPTH} levels deep"),
+        Details::ReadBoolean(_)
+        | Details::ReadBytes(_)
+        | Details::ReadString(_)
+        | Details::ReadDouble(_)
+        | Details::ReadFloat(_)
+        | Details::ReadDuration(_)
+        | Details::ReadFixed(..)
+        | Details::ReadVariableIntegerBytes(_) => "it is shorter than its schema says".into(),
+        _ => error.to_string(),
+    }
+}

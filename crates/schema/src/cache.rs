@@ -1,0 +1,48 @@
+//! Compiled schemas and failed look-ups, limited in bytes. The oldest entry is evicted first. Pure.
+
+use std::collections::{HashMap, VecDeque};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use crate::SchemaId;
+use crate::schema::Schema;
+
+const MAX_BYTES: usize = 64 << 20;
+/// The size of an entry without its schema.
+const ENTRY_BYTES: usize = 4 << 10;
+/// How long a failure is remembered. A schema never changes, so it does not expire.
+const FAILURE_LIFETIME: Duration = Duration::from_secs(30);
+
+type Lookup = Result<Arc<Schema>, String>;
+
+#[derive(Default)]
+pub(crate) struct Cache {
+    entries: HashMap<SchemaId, (Lookup, Instant)>,
+    order: VecDeque<SchemaId>,
+    bytes: usize,
+}
+
+impl Cache {
+    pub fn get(&self, id: SchemaId, now: Instant) -> Option<Lookup> {
+        let (lookup, inserted) = self.entries.get(&id)?;
+        (lookup.is_ok() || now < *inserted + FAILURE_LIFETIME).then(|| lookup.clone())
+    }
+
+    /// The newest entry stays even if it exceeds the limit alone.
+    pub fn insert(&mut self, id: SchemaId, lookup: Lookup, now: Instant) {
+        self.bytes += size(&lookup);
+        match self.entries.insert(id, (lookup, now)) {
+            Some((replaced, _)) => self.bytes -= size(&replaced),
+            None => self.order.push_back(id),
+        }
+        while self.bytes > MAX_BYTES && self.order.len() > 1 {
+            if let Some((evicted, _)) = self.order.pop_front().and_then(|id| self.entries.remove(&id)) {
+                self.bytes -= size(&evicted);
+            }
+        }
+    }
+}
+
+fn size(lookup: &Lookup) -> usize {
+    ENTRY_BYTES + lookup.as_ref().map_or(0, |schema| schema.bytes())
+}

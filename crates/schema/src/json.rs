@@ -1,0 +1,116 @@
+//! Writes one line of JSON, limited in size and depth. Fields keep their order, which `serde_json::Value` would not.
+
+use base64::prelude::{BASE64_STANDARD, Engine};
+use chronik_util::screen::visible;
+use serde::Serialize;
+use serde::de::IgnoredAny;
+use serde_json::value::RawValue;
+
+/// The longest output, in bytes. A few bytes of payload can repeat the schema's names millions of times.
+const MAX_BYTES: usize = 32 << 20;
+/// How deeply arrays and objects may nest. This also limits the recursion of the callers.
+pub(crate) const MAX_DEPTH: usize = 64;
+
+pub(crate) type Outcome = Result<(), String>;
+
+#[derive(Default)]
+pub(crate) struct Json {
+    text: String,
+    depth: usize,
+}
+
+impl Json {
+    /// Writes a string, a number, a boolean or null.
+    pub fn scalar(&mut self, value: impl Serialize) -> Outcome {
+        self.append(&serde_json::to_string(&value).map_err(|error| error.to_string())?)
+    }
+
+    /// JSON has no numbers for NaN and the infinities.
+    pub fn float(&mut self, value: impl Serialize + Into<f64> + Copy) -> Outcome {
+        match value.into() {
+            f64::INFINITY => self.scalar("Infinity"),
+            f64::NEG_INFINITY => self.scalar("-Infinity"),
+            number if number.is_nan() => self.scalar("NaN"),
+            _ => self.scalar(value),
+        }
+    }
+
+    pub fn bytes(&mut self, bytes: &[u8]) -> Outcome {
+        self.scalar(BASE64_STANDARD.encode(bytes))
+    }
+
+    pub fn array(&mut self, items: impl FnOnce(&mut Self) -> Outcome) -> Outcome {
+        self.open("[")?;
+        items(self)?;
+        self.close(']');
+        Ok(())
+    }
+
+    pub fn object(&mut self, fields: impl FnOnce(&mut Self) -> Outcome) -> Outcome {
+        self.open("{")?;
+        fields(self)?;
+        self.close('}');
+        Ok(())
+    }
+
+    /// Begins a field of an object.
+    pub fn key(&mut self, name: &str) -> Result<&mut Self, String> {
+        self.scalar(name)?;
+        self.text.push(':');
+        Ok(self)
+    }
+
+    /// Copies a JSON document without its white space. Numbers keep all their digits.
+    pub fn document(&mut self, payload: &[u8]) -> Outcome {
+        let text = str::from_utf8(payload).map_err(|error| error.to_string())?;
+        serde_json::from_str::<IgnoredAny>(text).map_err(|error| error.to_string())?;
+        let (mut in_string, mut is_escaped) = (false, false);
+        for letter in text.chars() {
+            match letter {
+                _ if is_escaped => is_escaped = false,
+                '\\' => is_escaped = true,
+                '"' => in_string = !in_string,
+                _ if in_string => {}
+                '[' | '{' => self.descend()?,
+                ']' | '}' => self.depth -= 1,
+                _ if letter.is_ascii_whitespace() => continue,
+                _ => {}
+            }
+            self.text.push(letter);
+        }
+        Ok(())
+    }
+
+    pub fn finish(self) -> Result<Box<RawValue>, String> {
+        RawValue::from_string(visible(&self.text).into_owned()).map_err(|error| error.to_string())
+    }
+
+    fn open(&mut self, bracket: &str) -> Outcome {
+        self.descend()?;
+        self.append(bracket)
+    }
+
+    fn close(&mut self, bracket: char) {
+        self.depth -= 1;
+        self.text.push(bracket);
+    }
+
+    fn descend(&mut self) -> Outcome {
+        self.depth += 1;
+        if self.depth > MAX_DEPTH {
+            return Err(format!("it is nested more than {MAX_DEPTH} levels deep"));
+        }
+        Ok(())
+    }
+
+    fn append(&mut self, token: &str) -> Outcome {
+        if self.text.len() + token.len() > MAX_BYTES {
+            return Err(format!("as JSON it is larger than {} MiB", MAX_BYTES >> 20));
+        }
+        if !self.text.is_empty() && !self.text.ends_with(['[', '{', ':']) {
+            self.text.push(',');
+        }
+        self.text.push_str(token);
+        Ok(())
+    }
+}

@@ -1,0 +1,114 @@
+//! Protobuf: `protox-parse` parses the schemas, and `prost-reflect` links them and reads the messages.
+
+mod render;
+mod simplify;
+
+use std::sync::LazyLock;
+
+use base64::prelude::{BASE64_STANDARD, Engine};
+use bytes::Bytes;
+use prost::Message;
+use prost_reflect::prost_types::{DescriptorProto, FileDescriptorProto, MessageOptions};
+use prost_reflect::{DescriptorPool, DynamicMessage, FileDescriptor, MessageDescriptor};
+
+use self::simplify::Simplifier;
+use crate::json::{Json, Outcome};
+use crate::schema::Source;
+use crate::wire::Framed;
+
+/// The estimated memory of a copy of [`BUILT_IN`], in bytes.
+const BUILT_IN_BYTES: usize = 512 << 10;
+/// The most message indexes in a record. The parser allows less nesting than this.
+const MAX_INDEXES: usize = 100;
+
+/// The types that schemas use without a reference, because Confluent's registry has them built in.
+static BUILT_IN: LazyLock<Result<DescriptorPool, String>> = LazyLock::new(|| {
+    let mut pool = DescriptorPool::global();
+    let files = [
+        ("google/type", include_str!("google_type.proto")),
+        ("confluent/type", include_str!("confluent_type.proto")),
+    ];
+    for (name, text) in files {
+        let file = protox_parse::parse(name, text).map_err(|error| error.to_string())?;
+        pool.add_file_descriptor_proto(file).map_err(|error| error.to_string())?;
+    }
+    Ok(pool)
+});
+
+pub(crate) fn is_built_in(file: &str) -> bool {
+    ["google/protobuf/", "google/type/", "confluent/"].iter().any(|prefix| file.starts_with(prefix))
+}
+
+pub(crate) struct Protobuf {
+    file: FileDescriptor,
+    pub bytes: usize,
+}
+
+impl Protobuf {
+    pub fn compile(sources: &[Source]) -> Result<Self, String> {
+        let (mut pool, mut simplifier) = (BUILT_IN.clone()?, Simplifier::default());
+        for (index, source) in sources.iter().enumerate() {
+            let in_file = |error: String| match source.name.as_str() {
+                "" => error,
+                name => format!("{name}: {error}"),
+            };
+            let mut file = parse(&source.text).map_err(in_file)?;
+            simplifier.file(&mut file).map_err(in_file)?;
+            // Each file sees all earlier ones. An import that only options need may then be missing.
+            file.name = Some(format!("source{index}"));
+            file.dependency = pool.files().map(|file| file.name().to_owned()).collect();
+            pool.add_file_descriptor_proto(file).map_err(|error| in_file(error.to_string()))?;
+        }
+        let file = pool.files().last().ok_or("it is empty")?;
+        Ok(Self { file, bytes: BUILT_IN_BYTES + simplifier.bytes() })
+    }
+
+    pub fn decode(&self, mut framed: Framed, json: &mut Json) -> Outcome {
+        let indexes = message_indexes(framed.header_rest.as_mut().unwrap_or(&mut framed.payload));
+        let indexes = indexes.ok_or("its message indexes are not valid")?;
+        let descriptor = self
+            .message(&indexes)
+            .ok_or_else(|| format!("the schema has no message at index {indexes:?}"))?;
+        // With `Bytes`, a message inside `Any` is not copied at each level.
+        let message = DynamicMessage::decode(descriptor, framed.payload);
+        render::message(&message.map_err(|error| error.to_string())?, json)
+    }
+
+    fn message(&self, indexes: &[usize]) -> Option<MessageDescriptor> {
+        let (first, nested) = indexes.split_first()?;
+        let outermost = self.file.messages().nth(*first)?;
+        let found = nested.iter().try_fold(outermost, |parent, index| parent.child_messages().nth(*index));
+        found.filter(|message| !message.is_map_entry())
+    }
+}
+
+/// Parses `.proto` text, or the base64 descriptor that some clients register and some registries return as it is.
+fn parse(text: &str) -> Result<FileDescriptorProto, String> {
+    if let Ok(bytes) = BASE64_STANDARD.decode(text) {
+        return FileDescriptorProto::decode(bytes.as_slice()).map_err(|error| error.to_string());
+    }
+    let mut file = protox_parse::parse("schema", text).map_err(|error| error.to_string())?;
+    move_map_entries_last(&mut file.message_type);
+    Ok(file)
+}
+
+/// Message indexes count the messages that the text declares, not those that the parser generates for maps.
+fn move_map_entries_last(messages: &mut [DescriptorProto]) {
+    messages.sort_by_key(|message| message.options.as_ref().is_some_and(MessageOptions::map_entry));
+    for message in messages {
+        move_map_entries_last(&mut message.nested_type);
+    }
+}
+
+/// Reads the path from the file to the message's type: a count and the indexes, as zigzag varints.
+fn message_indexes(bytes: &mut Bytes) -> Option<Vec<usize>> {
+    let mut next = || {
+        let zigzag = prost::encoding::decode_varint(bytes).ok().filter(|zigzag| zigzag % 2 == 0)?;
+        usize::try_from(zigzag / 2).ok()
+    };
+    match next()? {
+        0 => Some(vec![0]),
+        count @ ..=MAX_INDEXES => (0..count).map(|_| next()).collect(),
+        _ => None,
+    }
+}

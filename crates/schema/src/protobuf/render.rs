@@ -1,0 +1,155 @@
+//! Writes a message in Protobuf's JSON mapping, with the schema's field names and with default values.
+//!
+//! The library's own mapping fails on an `Any` of an unknown type, hides unknown fields, and recurses without limit into `Any`.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use num_bigint::BigInt;
+use prost_reflect::{DynamicMessage, Kind, MapKey, ReflectMessage, UnknownField, Value};
+
+use crate::json::{Json, Outcome};
+use crate::scalars::{self, SECOND};
+
+pub(super) fn message(message: &DynamicMessage, json: &mut Json) -> Outcome {
+    match special(message.descriptor().full_name()) {
+        Some(write) => write(message, json),
+        None => plain(message, json),
+    }
+}
+
+/// Returns the writer of a well-known type that is not written as its fields. A schema cannot redefine these names.
+fn special(name: &str) -> Option<fn(&DynamicMessage, &mut Json) -> Outcome> {
+    if name == "confluent.type.Decimal" {
+        return Some(decimal);
+    }
+    Some(match name.strip_prefix("google.protobuf.")? {
+        "Any" => any,
+        "Timestamp" => timestamp,
+        "Duration" => duration,
+        "FieldMask" => field_mask,
+        "Value" => struct_value,
+        "Struct" | "ListValue" | "DoubleValue" | "FloatValue" | "Int64Value" | "UInt64Value"
+        | "Int32Value" | "UInt32Value" | "BoolValue" | "StringValue" | "BytesValue" => wrapper,
+        _ => return None,
+    })
+}
+
+fn plain(message: &DynamicMessage, json: &mut Json) -> Outcome {
+    json.object(|json| fields(message, json))
+}
+
+fn fields(message: &DynamicMessage, json: &mut Json) -> Outcome {
+    for field in message.descriptor().fields() {
+        if !field.supports_presence() || message.has_field(&field) {
+            value(&message.get_field(&field), &field.kind(), json.key(field.name())?)?;
+        }
+    }
+    for (extension, found) in message.extensions() {
+        value(found, &extension.kind(), json.key(&format!("[{}]", extension.full_name()))?)?;
+    }
+    let unknown: BTreeSet<_> = message.unknown_fields().map(UnknownField::number).collect();
+    if unknown.is_empty() {
+        return Ok(());
+    }
+    json.key("@unknown_fields")?.array(|json| unknown.iter().try_for_each(|number| json.scalar(number)))
+}
+
+fn value(found: &Value, kind: &Kind, json: &mut Json) -> Outcome {
+    match found {
+        Value::Bool(found) => json.scalar(found),
+        Value::I32(number) => json.scalar(number),
+        Value::U32(number) => json.scalar(number),
+        Value::I64(number) => json.scalar(number.to_string()),
+        Value::U64(number) => json.scalar(number.to_string()),
+        Value::F32(number) => json.float(*number),
+        Value::F64(number) => json.float(*number),
+        Value::String(text) => json.scalar(text),
+        Value::Bytes(bytes) => json.bytes(bytes),
+        Value::EnumNumber(number) => match kind.as_enum().and_then(|all| all.get_value(*number)) {
+            Some(named) if named.parent_enum().full_name() == "google.protobuf.NullValue" => json.scalar(()),
+            Some(named) => json.scalar(named.name()),
+            None => json.scalar(number),
+        },
+        Value::Message(nested) => message(nested, json),
+        Value::List(items) => json.array(|json| items.iter().try_for_each(|item| value(item, kind, json))),
+        Value::Map(entries) => json.object(|json| {
+            let kind = kind.as_message().ok_or("a map has no entry type")?.map_entry_value_field().kind();
+            let sorted: BTreeMap<_, _> = entries.iter().collect();
+            sorted.into_iter().try_for_each(|(key, found)| value(found, &kind, json.key(&map_key(key))?))
+        }),
+    }
+}
+
+fn map_key(key: &MapKey) -> String {
+    match key {
+        MapKey::Bool(key) => key.to_string(),
+        MapKey::I32(key) => key.to_string(),
+        MapKey::I64(key) => key.to_string(),
+        MapKey::U32(key) => key.to_string(),
+        MapKey::U64(key) => key.to_string(),
+        MapKey::String(key) => key.clone(),
+    }
+}
+
+/// Reads a field of a well-known type.
+fn get<T>(message: &DynamicMessage, name: &str, read: impl FnOnce(&Value) -> Option<T>) -> Result<T, String> {
+    message.get_field_by_name(name).and_then(|found| read(&found)).ok_or_else(|| format!("{name} is missing"))
+}
+
+fn wrapper(message: &DynamicMessage, json: &mut Json) -> Outcome {
+    let field = message.descriptor().get_field(1).ok_or("a wrapper has no field")?;
+    value(&message.get_field(&field), &field.kind(), json)
+}
+
+fn struct_value(message: &DynamicMessage, json: &mut Json) -> Outcome {
+    match message.fields().next() {
+        Some((field, found)) => value(found, &field.kind(), json),
+        None => json.scalar(()),
+    }
+}
+
+fn nanoseconds(message: &DynamicMessage) -> Result<i128, String> {
+    let (seconds, nanos) = (get(message, "seconds", Value::as_i64)?, get(message, "nanos", Value::as_i32)?);
+    Ok(i128::from(seconds) * SECOND + i128::from(nanos))
+}
+
+fn timestamp(message: &DynamicMessage, json: &mut Json) -> Outcome {
+    match scalars::timestamp(nanoseconds(message)?) {
+        Some(text) => json.scalar(text),
+        None => plain(message, json),
+    }
+}
+
+fn duration(message: &DynamicMessage, json: &mut Json) -> Outcome {
+    let seconds = scalars::decimal(&nanoseconds(message)?.into(), 9)?;
+    json.scalar(format!("{}s", seconds.trim_end_matches('0').trim_end_matches('.')))
+}
+
+fn field_mask(message: &DynamicMessage, json: &mut Json) -> Outcome {
+    let joined =
+        |paths: &Value| Some(paths.as_list()?.iter().filter_map(Value::as_str).collect::<Vec<_>>().join(","));
+    json.scalar(get(message, "paths", joined)?)
+}
+
+fn decimal(message: &DynamicMessage, json: &mut Json) -> Outcome {
+    let unscaled =
+        get(message, "value", |bytes| bytes.as_bytes().map(|bytes| BigInt::from_signed_bytes_be(bytes)))?;
+    json.scalar(scalars::decimal(&unscaled, get(message, "scale", Value::as_i32)?.into())?)
+}
+
+/// A message that the schema cannot decode stays in base64.
+fn any(any: &DynamicMessage, json: &mut Json) -> Outcome {
+    let url = get(any, "type_url", |url| url.as_str().map(str::to_owned))?;
+    let bytes = get(any, "value", |bytes| bytes.as_bytes().cloned())?;
+    let descriptor =
+        url.rsplit('/').next().and_then(|name| any.descriptor().parent_pool().get_message_by_name(name));
+    let packed = descriptor.and_then(|descriptor| DynamicMessage::decode(descriptor, bytes.clone()).ok());
+    json.object(|json| {
+        json.key("@type")?.scalar(&url)?;
+        let Some(packed) = &packed else { return json.key("value")?.bytes(&bytes) };
+        match special(packed.descriptor().full_name()) {
+            Some(write) => write(packed, json.key("value")?),
+            None => fields(packed, json),
+        }
+    })
+}

@@ -1,0 +1,127 @@
+//! Reduces a file descriptor to what reading needs, and limits its size.
+//!
+//! Options go, because the library parses their values with unlimited recursion, and because their definitions are often
+//! not in the registry. Map entries are checked, because the library panics on a malformed one.
+
+use prost_reflect::prost_types::field_descriptor_proto::{Label, Type};
+use prost_reflect::prost_types::{
+    DescriptorProto, EnumDescriptorProto, EnumOptions, FieldDescriptorProto, FileDescriptorProto,
+    MessageOptions,
+};
+
+use crate::schema::check_name;
+
+/// The most messages, fields and enum values in a schema and its references.
+const MAX_NODES: usize = 50_000;
+/// The longest qualified name of a message, in bytes. The library copies it for each field.
+const MAX_QUALIFIED_NAME: usize = 1024;
+/// The estimated memory of a linked message, field or enum value, in bytes.
+const NODE_BYTES: usize = 1024;
+
+#[derive(Default)]
+pub(super) struct Simplifier {
+    nodes: usize,
+}
+
+impl Simplifier {
+    pub fn file(&mut self, file: &mut FileDescriptorProto) -> Result<(), String> {
+        match file.syntax() {
+            "" => file.syntax = None,
+            "proto2" | "proto3" => {}
+            _ => return Err("only proto2 and proto3 are supported, not editions".into()),
+        }
+        self.count(file.package())?;
+        (file.options, file.source_code_info) = (None, None);
+        file.service.clear();
+        file.public_dependency.clear();
+        file.weak_dependency.clear();
+        let scope = file.package().len();
+        self.extensions(&mut file.extension)?;
+        file.enum_type.iter_mut().try_for_each(|enumeration| self.enumeration(enumeration))?;
+        file.message_type.iter_mut().try_for_each(|message| self.message(message, scope))
+    }
+
+    pub fn bytes(&self) -> usize {
+        self.nodes * NODE_BYTES
+    }
+
+    /// `scope` is the length of the enclosing names. Both parsers have limited the recursion.
+    fn message(&mut self, message: &mut DescriptorProto, scope: usize) -> Result<(), String> {
+        self.count(message.name())?;
+        let scope = scope + 1 + message.name().len();
+        if scope > MAX_QUALIFIED_NAME {
+            return Err(format!("a qualified name is longer than {MAX_QUALIFIED_NAME} bytes"));
+        }
+        if message.options.take().is_some_and(|options| is_map_entry(&options)) {
+            check_map_entry(message)?;
+            message.options = Some(MessageOptions { map_entry: Some(true), ..MessageOptions::default() });
+        }
+        message.reserved_range.clear();
+        message.reserved_name.clear();
+        for range in &mut message.extension_range {
+            self.count("")?;
+            range.options = None;
+        }
+        for oneof in &mut message.oneof_decl {
+            self.count(oneof.name())?;
+            oneof.options = None;
+        }
+        self.extensions(&mut message.extension)?;
+        message.field.iter_mut().try_for_each(|field| self.field(field))?;
+        message.enum_type.iter_mut().try_for_each(|enumeration| self.enumeration(enumeration))?;
+        message.nested_type.iter_mut().try_for_each(|nested| self.message(nested, scope))
+    }
+
+    fn extensions(&mut self, extensions: &mut Vec<FieldDescriptorProto>) -> Result<(), String> {
+        extensions.retain(|field| !field.extendee().trim_start_matches('.').starts_with("google.protobuf."));
+        extensions.iter_mut().try_for_each(|field| self.field(field))
+    }
+
+    fn field(&mut self, field: &mut FieldDescriptorProto) -> Result<(), String> {
+        // A reader accepts repeated fields packed or not, and a field with a default is shown only if it is present.
+        (field.options, field.default_value, field.json_name) = (None, None, None);
+        self.count(field.name())
+    }
+
+    fn enumeration(&mut self, enumeration: &mut EnumDescriptorProto) -> Result<(), String> {
+        enumeration.options = Some(EnumOptions { allow_alias: Some(true), ..EnumOptions::default() });
+        enumeration.reserved_range.clear();
+        enumeration.reserved_name.clear();
+        for value in &mut enumeration.value {
+            self.count(value.name())?;
+            value.options = None;
+        }
+        self.count(enumeration.name())
+    }
+
+    fn count(&mut self, name: &str) -> Result<(), String> {
+        self.nodes += 1;
+        if self.nodes > MAX_NODES {
+            return Err("it has too many types and fields".into());
+        }
+        check_name(name)
+    }
+}
+
+/// A registry that prints a descriptor as text may declare the entry type with `option map_entry = true`.
+fn is_map_entry(options: &MessageOptions) -> bool {
+    options.map_entry()
+        || options.uninterpreted_option.iter().any(|option| {
+            matches!(&*option.name, [name] if name.name_part == "map_entry")
+                && option.identifier_value() == "true"
+        })
+}
+
+fn check_map_entry(entry: &DescriptorProto) -> Result<(), String> {
+    let is_single =
+        |field: &FieldDescriptorProto, number| field.number() == number && field.label() != Label::Repeated;
+    let is_key = |field: &FieldDescriptorProto| {
+        use Type::{Bytes, Double, Enum, Float, Group, Message};
+        field.type_name().is_empty()
+            && !matches!(field.r#type(), Double | Float | Bytes | Enum | Group | Message)
+    };
+    match &*entry.field {
+        [key, value] if is_single(key, 1) && is_key(key) && is_single(value, 2) => Ok(()),
+        _ => Err(format!("{} is not a valid map entry", entry.name())),
+    }
+}

@@ -1,0 +1,267 @@
+//! The client of a Confluent-compatible schema registry. It only reads.
+//!
+//! Must never: follow a redirect, which would carry the credentials elsewhere; quote a response, which may echo them.
+
+use std::collections::HashSet;
+use std::error::Error;
+use std::path::PathBuf;
+use std::time::{Duration, Instant};
+
+use parking_lot::Mutex;
+use reqwest::header::ACCEPT;
+use reqwest::{Certificate, Client, StatusCode, Url, redirect};
+use serde::Deserialize;
+
+use crate::schema::{Format, Source};
+use crate::{SchemaId, protobuf};
+
+/// The largest response, and the largest schema including its references, in bytes.
+const MAX_BYTES: usize = 4 << 20;
+/// How many other schemas one may refer to, directly or indirectly.
+const MAX_REFERENCES: usize = 256;
+/// How long no request is sent after all addresses have failed. Otherwise each schema id would wait for its own timeout.
+const PAUSE: Duration = Duration::from_secs(30);
+
+/// How to reach a registry.
+#[derive(Clone)]
+pub struct RegistryConfig {
+    /// The addresses of its instances, separated by commas and tried in order.
+    pub urls: String,
+    /// For HTTP basic authentication.
+    pub credentials: Option<Credentials>,
+    /// The CAs that sign its certificate; no other is trusted. `None`: the system's CAs.
+    pub ca_file: Option<PathBuf>,
+    /// How long one request may take.
+    pub timeout: Duration,
+}
+
+/// A user name and a password, or an API key and its secret.
+#[derive(Clone)]
+pub struct Credentials {
+    /// The user name.
+    pub user: String,
+    /// The password.
+    pub password: String,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct Response {
+    schema: String,
+    schema_type: Option<String>,
+    references: Option<Vec<Reference>>,
+}
+
+#[derive(Deserialize)]
+struct Reference {
+    name: String,
+    subject: String,
+    version: i32,
+}
+
+pub(crate) struct Registry {
+    http: Client,
+    urls: Vec<Url>,
+    credentials: Option<Credentials>,
+    /// The last failure of all addresses, and its time.
+    outage: Mutex<Option<(String, Instant)>>,
+}
+
+/// Checks the value of [`RegistryConfig::urls`]. The error does not quote it, because it may contain a password.
+pub fn check_url(urls: &str) -> Result<(), String> {
+    parse_urls(urls).map(drop)
+}
+
+fn parse_urls(urls: &str) -> Result<Vec<Url>, String> {
+    if urls.contains('@') {
+        return Err(
+            "the schema registry URL contains credentials; remove them, and use --schema-registry-user and \
+                    --schema-registry-password-file"
+                .into(),
+        );
+    }
+    let is_usable = |url: &Url| matches!(url.scheme(), "http" | "https") && url.query().is_none();
+    let parsed = urls.split(',').map(|url| Url::parse(url.trim()).ok().filter(is_usable));
+    parsed
+        .collect::<Option<_>>()
+        .ok_or_else(|| "the schema registry URL is not valid; write it like https://registry:8081".into())
+}
+
+impl Registry {
+    pub fn new(config: RegistryConfig) -> Result<Self, String> {
+        let urls = parse_urls(&config.urls)?;
+        // reqwest is built without a crypto provider. One that the process has installed already stays.
+        let _ = rustls::crypto::ring::default_provider().install_default();
+        let mut builder = Client::builder()
+            .timeout(config.timeout)
+            .redirect(redirect::Policy::none())
+            .user_agent(concat!("chronik/", env!("CARGO_PKG_VERSION")));
+        if let Some(path) = &config.ca_file {
+            let found = chronik_tls::pem::certificates(path).map_err(|error| error.to_string())?;
+            let roots: Result<Vec<_>, _> = found.iter().map(|der| Certificate::from_der(der)).collect();
+            builder = builder
+                .tls_certs_only(roots.map_err(|error| format!("{}: {}", path.display(), cause(&error)))?);
+        } else if urls.iter().all(|url| url.scheme() == "http") {
+            // A machine without CAs can still use plain HTTP.
+            builder = builder.tls_certs_only([]);
+        }
+        let http = builder.build().map_err(|error| {
+            format!("cannot set up TLS: {}; check --schema-registry-ca-file", cause(&error))
+        })?;
+        Ok(Self { http, urls, credentials: config.credentials, outage: Mutex::default() })
+    }
+
+    /// Fetches a schema and those that it refers to. Each source follows its references, so the schema itself is the last.
+    pub async fn fetch(&self, id: SchemaId) -> Result<(Format, Vec<Source>), String> {
+        let collection = if matches!(id, SchemaId::Number(_)) { "ids" } else { "guids" };
+        let root = self.get(&["schemas", collection, &id.to_string()], None).await?;
+        let root = root.ok_or_else(|| format!("the schema registry has no schema {id}"))?;
+        let format = match root.schema_type.as_deref() {
+            None | Some("AVRO") => Format::Avro,
+            Some("PROTOBUF") => Format::Protobuf,
+            Some("JSON") => return Ok((Format::Json, Vec::new())),
+            Some(_) => return Err("the schema is not Avro, Protobuf or JSON Schema".into()),
+        };
+
+        let (mut sources, mut seen, mut bytes) = (Vec::new(), HashSet::new(), root.size());
+        let mut pending = vec![root.into_pending(String::new())];
+        while let Some((_, references)) = pending.last_mut() {
+            let Some(Reference { name, subject, version }) = references.next() else {
+                sources.extend(pending.pop().map(|(source, _)| source));
+                continue;
+            };
+            if (format == Format::Protobuf && protobuf::is_built_in(&name)) || !seen.insert(name.clone()) {
+                continue;
+            }
+            if seen.len() > MAX_REFERENCES {
+                return Err(format!("the schema has more than {MAX_REFERENCES} references"));
+            }
+            let version = if version == -1 { "latest".to_owned() } else { version.to_string() };
+            // Records outlive the soft deletion of their schemas.
+            let found = self.get(&["subjects", &subject, "versions", &version], Some("deleted=true")).await?;
+            let found = found.ok_or_else(|| {
+                format!("the schema refers to version {version} of subject {subject}, which the registry does not have")
+            })?;
+            bytes += found.size();
+            if bytes > MAX_BYTES {
+                return Err(format!("the schema and its references exceed {} MiB", MAX_BYTES >> 20));
+            }
+            pending.push(found.into_pending(name));
+        }
+        Ok((format, sources))
+    }
+
+    /// Returns `None` for status 404.
+    async fn get(&self, path: &[&str], query: Option<&str>) -> Result<Option<Response>, String> {
+        if let Some((error, since)) = &*self.outage.lock()
+            && since.elapsed() < PAUSE
+        {
+            return Err(error.clone());
+        }
+        let mut error = String::new();
+        for base in &self.urls {
+            let mut url = base.clone();
+            if let Ok(mut segments) = url.path_segments_mut() {
+                segments.pop_if_empty().extend(path);
+            }
+            url.set_query(query);
+            let failure = |why: &str| format!("the schema registry at {base} {why}");
+            match self.request(url).await {
+                Ok(response) => return Ok(response),
+                Err(Failure::Schema(why)) => return Err(failure(&why)),
+                Err(Failure::Registry(why)) => error = failure(&why),
+            }
+        }
+        *self.outage.lock() = Some((error.clone(), Instant::now()));
+        Err(error)
+    }
+
+    async fn request(&self, url: Url) -> Result<Option<Response>, Failure> {
+        let mut request =
+            self.http.get(url).header(ACCEPT, "application/vnd.schemaregistry.v1+json, application/json");
+        if let Some(Credentials { user, password }) = &self.credentials {
+            request = request.basic_auth(user, Some(password));
+        }
+        let mut response = request.send().await?;
+        match response.status() {
+            StatusCode::OK => {}
+            StatusCode::NOT_FOUND => return Ok(None),
+            StatusCode::UNAUTHORIZED => {
+                let problem = if self.credentials.is_some() {
+                    "rejected the credentials; check"
+                } else {
+                    "needs credentials; set"
+                };
+                return Err(Failure::Registry(format!(
+                    "{problem} --schema-registry-user and --schema-registry-password-file"
+                )));
+            }
+            StatusCode::FORBIDDEN => {
+                return Err(Failure::Schema("denied access to the schema; check the user's rights".into()));
+            }
+            status if status.is_redirection() => {
+                return Err(Failure::Registry(
+                    "redirects the request; use the URL that it redirects to".into(),
+                ));
+            }
+            status => {
+                let why = format!("returned HTTP status {status}");
+                return Err(if status.is_server_error() {
+                    Failure::Registry(why)
+                } else {
+                    Failure::Schema(why)
+                });
+            }
+        }
+        let mut body = Vec::new();
+        while let Some(chunk) = response.chunk().await? {
+            if body.len() + chunk.len() > MAX_BYTES {
+                return Err(Failure::Schema(format!("sent more than {} MiB", MAX_BYTES >> 20)));
+            }
+            body.extend_from_slice(&chunk);
+        }
+        serde_json::from_slice(&body)
+            .map(Some)
+            .map_err(|_| Failure::Schema("sent something other than a schema; check the URL".into()))
+    }
+}
+
+impl Response {
+    fn size(&self) -> usize {
+        let references = self.references.iter().flatten();
+        self.schema.len()
+            + references.map(|one| size_of::<Reference>() + one.name.len() + one.subject.len()).sum::<usize>()
+    }
+
+    fn into_pending(self, name: String) -> (Source, std::vec::IntoIter<Reference>) {
+        (Source { name, text: self.schema }, self.references.unwrap_or_default().into_iter())
+    }
+}
+
+/// Why a request failed, as the end of a sentence about the registry.
+enum Failure {
+    /// Other schemas may still be available.
+    Schema(String),
+    /// Any request to this address would fail.
+    Registry(String),
+}
+
+impl From<reqwest::Error> for Failure {
+    fn from(error: reqwest::Error) -> Self {
+        let cause = cause(&error);
+        Self::Registry(if error.is_timeout() {
+            "did not respond in time; check the URL or --schema-registry-timeout".into()
+        } else if cause.contains("certificate") {
+            format!("is not trusted: {cause}; check --schema-registry-ca-file")
+        } else {
+            format!("cannot be reached: {cause}; check the URL")
+        })
+    }
+}
+
+fn cause(mut error: &dyn Error) -> String {
+    while let Some(source) = error.source() {
+        error = source;
+    }
+    error.to_string()
+}

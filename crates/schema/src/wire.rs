@@ -1,0 +1,59 @@
+//! Confluent's wire format: a version byte and a schema id, either before the payload or in a header.
+
+use std::fmt;
+
+use bytes::Bytes;
+use serde::Serialize;
+use uuid::Uuid;
+
+/// The header that may name the schema of the key.
+pub const KEY_HEADER: &str = "__key_schema_id";
+/// The header that may name the schema of the value.
+pub const VALUE_HEADER: &str = "__value_schema_id";
+
+/// Identifies a schema in a registry.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize)]
+#[serde(untagged)]
+pub enum SchemaId {
+    /// Version 0 of the wire format.
+    Number(i32),
+    /// Version 1 of the wire format.
+    Guid(Uuid),
+}
+
+impl fmt::Display for SchemaId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Number(number) => number.fmt(f),
+            Self::Guid(guid) => guid.fmt(f),
+        }
+    }
+}
+
+/// A key or value without its schema id.
+pub(crate) struct Framed {
+    pub id: SchemaId,
+    /// What follows the id in the header, if the id is in a header.
+    pub header_rest: Option<Bytes>,
+    pub payload: Bytes,
+}
+
+pub(crate) fn unframe(bytes: &[u8], header: Option<&[u8]>) -> Option<Framed> {
+    let copy = Bytes::copy_from_slice;
+    if let Some((id, rest)) = header.and_then(split_id) {
+        return Some(Framed { id, header_rest: Some(copy(rest)), payload: copy(bytes) });
+    }
+    split_id(bytes).map(|(id, payload)| Framed { id, header_rest: None, payload: copy(payload) })
+}
+
+fn split_id(bytes: &[u8]) -> Option<(SchemaId, &[u8])> {
+    match bytes.split_first()? {
+        (0, rest) => {
+            let (id, rest) = rest.split_first_chunk()?;
+            // Ids start at 1. Small 64-bit integers, which are common as keys, start with five zeros.
+            Some(i32::from_be_bytes(*id)).filter(|id| *id > 0).map(|id| (SchemaId::Number(id), rest))
+        }
+        (1, rest) => rest.split_first_chunk().map(|(id, rest)| (SchemaId::Guid(Uuid::from_bytes(*id)), rest)),
+        _ => None,
+    }
+}

@@ -1,0 +1,36 @@
+//! The thread that runs the libraries. They recurse, with frames of tens of kilobytes in an unoptimised build, so they need a
+//! larger stack than a caller may have. The caller's runtime also stays responsive during a slow record.
+
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::mpsc;
+use std::{io, thread};
+
+use tokio::sync::oneshot;
+
+const STACK_BYTES: usize = 64 << 20;
+
+/// Dropping it ends the thread.
+pub(crate) struct Worker(mpsc::Sender<Box<dyn FnOnce() + Send>>);
+
+impl Worker {
+    pub fn start() -> io::Result<Self> {
+        let (jobs, queue) = mpsc::channel::<Box<dyn FnOnce() + Send>>();
+        thread::Builder::new().name("decoder".into()).stack_size(STACK_BYTES).spawn(move || {
+            for job in queue {
+                // Schemas are checked before a library sees them, so this is for faults that are not known yet.
+                let _ = catch_unwind(AssertUnwindSafe(job));
+            }
+        })?;
+        Ok(Self(jobs))
+    }
+
+    pub async fn run<T: Send + 'static>(
+        &self,
+        job: impl FnOnce() -> Result<T, String> + Send + 'static,
+    ) -> Result<T, String> {
+        let (sender, outcome) = oneshot::channel();
+        // A job that is not run, or that panics, drops its sender.
+        let _ = self.0.send(Box::new(move || drop(sender.send(job()))));
+        outcome.await.map_err(|_| "the decoder failed; report this as a bug")?
+    }
+}
