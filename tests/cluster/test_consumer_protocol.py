@@ -8,6 +8,7 @@ import checker
 import clients
 import cluster as clusters
 import pytest
+import s3
 import security
 from cluster import until
 from confluent_kafka import Consumer, ConsumerGroupState, ConsumerGroupType, KafkaError, KafkaException, Producer, TopicPartition
@@ -27,6 +28,7 @@ from confluent_kafka.admin import (
     UserScramCredentialUpsertion,
 )
 from members import QUICK, Feed, JavaMember, Member
+from upgrading import Level11Node
 
 SECONDS = 60
 
@@ -225,3 +227,28 @@ def test_members_keep_their_partitions_when_the_coordinator_dies(topic):
         assert all(member.holds <= held for member, held in zip(members, before, strict=False))
         wait_all_read(feed, members)
         assert [error for member in members for error in member.errors if error.startswith("lost")] == []
+
+
+@pytest.mark.kills
+def test_the_protocol_waits_for_the_upgrade_and_a_standby_continues_at_the_groups_offsets(topic):
+    with s3.Store() as store:
+        settings = clusters.merged(clusters.UNHURRIED, store.settings, {"broker": QUICK, "feature_level_after_ms": 0})
+        with clusters.Cluster(1, Level11Node, settings) as primary, clusters.Cluster(1, settings=settings) as standby:
+            (node,), (other,) = primary.nodes, standby.nodes
+            checker.create(primary, topic, replication=1)
+            with Member(primary.bootstrap, topic, [topic]) as early:
+                until(lambda: "not supported" in " ".join(early.errors), "the member is rejected", SECONDS)
+            node.stop()
+            node.is_upgraded = True
+            primary.start()
+            until(lambda: node.admin("/admin/status")["feature_level"] >= 12, "the level rises")
+            with Feed(primary.bootstrap, topic, 1) as feed, Member(primary.bootstrap, topic, [topic]) as member:
+                until(lambda: member.read, "the member reads", SECONDS)
+                wait_all_read(feed, [member])
+                until(lambda: other.ctl("restore", "--all", "--follow", "--yes").returncode == 0, "the standby follows", SECONDS)
+
+                def copied():
+                    group = json.loads(other.ctl("group", "describe", topic, "-o", "json").stdout or "{}")
+                    return [int(partition["committed"]) for partition in group.get("partitions", [])]
+
+                until(lambda: copied() == [len(feed.written)], lambda: f"the standby has the offset: {copied()}", SECONDS)

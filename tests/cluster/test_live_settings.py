@@ -9,8 +9,8 @@ import pytest
 import wire
 from cluster import until
 from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewTopic
-from node import Node
 from sessions import ask, keep, literals, prompt, session
+from upgrading import Level11Node
 
 pytestmark = pytest.mark.timeout(180)
 MIB = 1 << 20
@@ -165,11 +165,7 @@ def test_scrubbing_can_be_switched_on(live, topic):
 
 
 def test_a_cluster_below_the_feature_level_rejects_the_change():
-    class Older(Node):
-        def environment(self):
-            return super().environment() | {"CHRONIK_NEWEST_FEATURE_LEVEL": "11"}
-
-    with clusters.Cluster(1, node_class=Older) as cluster:
+    with clusters.Cluster(1, node_class=Level11Node) as cluster:
         done = cluster.nodes[0].ctl("config", "set", "log_level=debug")
         assert done.returncode == 1 and "needs feature level 12" in done.stderr, done.stderr
 

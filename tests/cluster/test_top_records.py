@@ -64,8 +64,8 @@ def test_records_are_shown_safely_and_never_recorded(cluster, tmp_path):
         terminal.press("q")
         assert terminal.status() == 0
     assert not any(text in recording.read_text() for text in ("confidential", "parcel-7", "Köln"))
-    with top(cluster, "--replay", recording, "--view", "topics") as terminal:
-        terminal.wait("top-parcels")
+    with top(cluster, "--replay", recording) as terminal:
+        select(terminal, "4", "top-parcels")
         terminal.press("r")
         terminal.wait("a recording has no records")
 

@@ -23,8 +23,9 @@ from confluent_kafka.admin import (
     NewTopic,
     OffsetSpec,
 )
-from node import ADMIN_KEY, Node
+from node import ADMIN_KEY
 from sessions import keep, literals, prompt, session
+from upgrading import Level11Node
 
 pytestmark = pytest.mark.timeout(180)
 SECONDS = 60
@@ -404,18 +405,9 @@ def test_changes_show_their_effect_and_how_to_undo_them(three, admin, tmp_path):
         keep("undo", [altered, declined, confirmed(again), terminal.run(again)], known)
 
 
-class Upgradable(Node):
-    """Knows only feature level 11 until it is upgraded."""
-
-    is_upgraded = False
-
-    def environment(self):
-        return super().environment() | ({} if self.is_upgraded else {"CHRONIK_NEWEST_FEATURE_LEVEL": "11"})
-
-
 @pytest.mark.kills
 def test_only_changes_after_the_upgrade_can_be_undone_also_after_a_crash():
-    with clusters.Cluster(1, Upgradable, clusters.UNHURRIED | {"feature_level_after_ms": 0}) as single:
+    with clusters.Cluster(1, Level11Node, clusters.UNHURRIED | {"feature_level_after_ms": 0}) as single:
         (node,) = single.nodes
         ctl(node, "topic create orders --partitions 1")
         ctl(node, "topic alter orders --set retention.ms=1h")

@@ -174,7 +174,10 @@ def fetch_sessions(c: Client) -> None:
         for title, epoch, offsets, forgotten in steps:
             if title == "records":
                 c.succeed("Produce", **produce_fields(c, topic, batch(THREE)))
-            changes: Message = {"topics": partitions(offsets), "forgotten_topics_data": [c.named(topic) | {"partitions": forgotten}]}
+            changes: Message = {
+                "topics": partitions(offsets),
+                "forgotten_topics_data": [c.named(topic) | {"partitions": forgotten}],
+            }
             response = c.ask(
                 title, "Fetch", version, **fetch_fields(c, topic, 0, session_id=session_id, session_epoch=epoch, **changes)
             )

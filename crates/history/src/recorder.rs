@@ -39,6 +39,20 @@ const MAX_EXACT_OF_CLIENTS: usize = 64 << 10;
 /// The most bytes of exact values in unrecorded entries.
 const MAX_EXACT_WAITING: usize = 64 << 20;
 
+/// Counts the bytes that are written to it.
+struct ByteCounter(usize);
+
+impl std::io::Write for ByteCounter {
+    fn write(&mut self, bytes: &[u8]) -> std::io::Result<usize> {
+        self.0 += bytes.len();
+        Ok(bytes.len())
+    }
+
+    fn flush(&mut self) -> std::io::Result<()> {
+        Ok(())
+    }
+}
+
 /// Creates ids that are unique in the cluster.
 #[derive(Debug)]
 pub struct Ids {
@@ -136,7 +150,8 @@ impl Recorder {
 
     /// Drops exact values that are too large. A part of them would undo only a part of the change.
     fn bounded(&self, exact: ExactChange, limit: usize) -> ExactChange {
-        let bytes = serde_json::to_vec(&exact).map_or(usize::MAX, |json| json.len());
+        let mut counter = ByteCounter(0);
+        let bytes = serde_json::to_writer(&mut counter, &exact).map_or(usize::MAX, |()| counter.0);
         let mut kept = self.kept.lock();
         if kept.waiting.is_empty() {
             kept.exact_bytes = 0;

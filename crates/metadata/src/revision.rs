@@ -1,6 +1,6 @@
 //! Revisions: the exact values that a command replaced, and the command that restores them.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use chronik_acl::Binding;
 use chronik_admin_types::v1::ChangedValue;
@@ -95,9 +95,9 @@ impl Revision {
 }
 
 impl Command {
-    /// The names of the values that this command sets, by subject; `None` if its changes cannot be tracked.
-    pub fn subjects(&self) -> Option<BTreeMap<Subject, BTreeSet<String>>> {
-        let mut subjects: BTreeMap<Subject, BTreeSet<String>> = BTreeMap::new();
+    /// The sorted names of the values that this command sets, by subject; `None` if its changes cannot be tracked.
+    pub fn subjects(&self) -> Option<BTreeMap<Subject, Vec<String>>> {
+        let mut subjects: BTreeMap<Subject, Vec<String>> = BTreeMap::new();
         match self {
             Self::AlterTopicConfig { topic, changes } | Self::AlterTopic { topic, changes, .. } => {
                 subjects.insert(Subject::Topic { id: *topic }, changes.keys().cloned().collect());
@@ -111,7 +111,9 @@ impl Command {
             Self::AlterQuotas { changes } => {
                 for QuotaChange { entity, key, .. } in changes {
                     let names = subjects.entry(Subject::Quota { entity: entity.clone() }).or_default();
-                    names.insert(key.name().to_owned());
+                    if let Err(at) = names.binary_search_by(|name| name.as_str().cmp(key.name())) {
+                        names.insert(at, key.name().to_owned());
+                    }
                 }
             }
             Self::CreateAcls { bindings } | Self::DeleteAcls { bindings } => {

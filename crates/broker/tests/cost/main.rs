@@ -178,6 +178,13 @@ impl Run {
                     // Waking a quiesced partition allocates its Raft group, which is not a cost of the request's size.
                     self.subject.cost_of_kafka_request(&inflation.frame(self.count, &fixture)).await;
                 }
+                if inflation.api() == ApiKey::ConsumerGroupHeartbeat {
+                    let epoch = self.subject.consumer_member().await;
+                    fixture.values.extend([
+                        ("group_id", "consumers".into()),
+                        ("member_epoch", epoch.to_be_bytes().into()),
+                    ]);
+                }
                 self.send(inflation, &fixture, "").await;
             }
         }

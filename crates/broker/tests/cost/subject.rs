@@ -14,7 +14,8 @@ use kafka_protocol::messages::offset_commit_request::{
     OffsetCommitRequestPartition, OffsetCommitRequestTopic,
 };
 use kafka_protocol::messages::{
-    CreateTopicsRequest, FindCoordinatorRequest, InitProducerIdRequest, OffsetCommitRequest,
+    ConsumerGroupHeartbeatRequest, CreateTopicsRequest, FindCoordinatorRequest, InitProducerIdRequest,
+    OffsetCommitRequest,
 };
 use kafka_protocol::protocol::{Decodable, HeaderVersion, Request, StrBytes};
 use serde_json::{Value, json};
@@ -134,6 +135,21 @@ impl Subject {
         let response =
             self.ask(&request.with_topics(vec![topic.with_partitions(partitions.collect())]), 2).await;
         assert_eq!(response.topics[0].partitions[0].error_code, 0);
+    }
+
+    /// Lets the member of the samples join the group `consumers`, or join it again. Returns its epoch.
+    pub async fn consumer_member(&self) -> i32 {
+        let request = ConsumerGroupHeartbeatRequest::default()
+            .with_group_id(text("consumers").into())
+            .with_member_id(text("member"))
+            .with_instance_id(Some(text("instance")))
+            .with_rebalance_timeout_ms(60_000)
+            .with_subscribed_topic_names(Some(vec![text("topic").into()]))
+            .with_subscribed_topic_regex(Some(text("")))
+            .with_topic_partitions(Some(Vec::new()));
+        let response = self.ask(&request, 1).await;
+        assert_eq!(response.error_code, 0, "{response:?}");
+        response.member_epoch
     }
 
     /// Starts a new epoch of the transactional id `tx`, and returns the producer id and the epoch.

@@ -106,9 +106,9 @@ fn only_what_would_change_something_for_programs_is_in_the_way() {
     assert!(!assess(&rich()).is_clear());
     let noted = Facts { defaults: settings(&[("retention.ms", "1000")]), ..plain() };
     assert!(assess(&noted).is_clear());
-    let grouped =
-        Facts { groups: Ok(vec![Group { id: "g".into(), protocol: Protocol::Consumer }]), ..plain() };
-    assert!(!assess(&grouped).is_clear());
+    let grouped = |protocol| Facts { groups: Ok(vec![Group { id: "g".into(), protocol }]), ..plain() };
+    assert!(assess(&grouped(Protocol::Consumer)).is_clear());
+    assert!(!assess(&grouped(Protocol::Streams)).is_clear());
 }
 
 #[test]

@@ -148,6 +148,16 @@ fn load(log: &[StateRecord], topics: &Arc<Topics>) -> Shard {
     loaded.shard(&config, &GroupMemory::new(&config), topics.clone())
 }
 
+/// Describes the consumer group, if all its changes have been taken for an append.
+fn stored_state(shard: &Shard) -> Option<String> {
+    let group = shard.group(&text("g"))?.consumer.as_ref().filter(|group| !group.has_changes())?;
+    let members: Vec<_> = group
+        .members()
+        .map(|m| (&m.id, &m.profile, m.epoch, m.state, &m.assigned, &m.revoking, &m.target))
+        .collect();
+    Some(format!("{} {} {:?} {members:?}", group.epoch(), group.assignment_epoch(), group.paused()))
+}
+
 impl Run {
     fn new(kinds: Vec<Kind>) -> Self {
         let topics = Arc::new(Topics(Mutex::new(vec![4])));
@@ -172,6 +182,7 @@ impl Run {
 
     fn act(&mut self, action: Action) {
         let group = text("g");
+        let may_have_stored = matches!(action, Action::Store) && self.in_flight.is_some();
         self.counter += 1;
         match action {
             Action::Step(client) => self.step(client, false),
@@ -208,6 +219,9 @@ impl Run {
             }
         }
         if self.in_flight.is_none() {
+            if let Some(stored) = stored_state(&self.shard).filter(|_| may_have_stored) {
+                assert_eq!(stored_state(&load(&self.log, &self.topics)), Some(stored));
+            }
             self.in_flight = self.shard.next_batch();
         }
         let mut read = BTreeSet::new();
@@ -399,6 +413,29 @@ impl Run {
             }
         }
     }
+}
+
+#[test]
+fn a_partition_that_a_cooperative_member_has_yet_to_give_up_stays_held_across_the_conversion() {
+    let mut run = Run::new(vec![Kind::Cooperative, Kind::Cooperative, Kind::Consumer]);
+    let steps = |run: &mut Run, clients: &[usize]| {
+        for &client in clients {
+            for action in [Action::Step(client), Action::Wait, Action::Store] {
+                run.act(action);
+            }
+        }
+    };
+    steps(&mut run, &[0; 8]);
+    assert_eq!(run.clients[0].reading.len(), 4);
+    steps(&mut run, &[1; 3]);
+    // The leader withdraws two partitions from itself, and has not seen the response.
+    while !matches!(run.clients[0].next, Next::AwaitSync(_)) {
+        steps(&mut run, &[0]);
+    }
+    steps(&mut run, &[2; 6]);
+    assert_eq!((run.clients[0].reading.len(), run.clients[2].reading.len()), (4, 0));
+    run.settle();
+    assert_eq!(run.clients[2].reading.len(), 1);
 }
 
 proptest! {
