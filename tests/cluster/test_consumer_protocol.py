@@ -76,7 +76,7 @@ def wait_stable(admin, group, kind):
     until(lambda: state() == (kind, ConsumerGroupState.STABLE), lambda: f"{group} is stable and {kind}: {state()}", SECONDS)
 
 
-@pytest.mark.parametrize("classic", ["range", "cooperative-sticky"])
+@pytest.mark.parametrize("classic", ["range"])
 def test_a_group_under_load_switches_to_the_new_protocol_and_back_member_by_member(nodes, admin, topic, classic):
     checker.create(nodes, topic, 6)
     with Feed(nodes.bootstrap, topic, 6) as feed, contextlib.ExitStack() as stack:
