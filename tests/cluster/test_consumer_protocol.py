@@ -251,4 +251,15 @@ def test_the_protocol_waits_for_the_upgrade_and_a_standby_continues_at_the_group
                     group = json.loads(other.ctl("group", "describe", topic, "-o", "json").stdout or "{}")
                     return [int(partition["committed"]) for partition in group.get("partitions", [])]
 
-                until(lambda: copied() == [len(feed.written)], lambda: f"the standby has the offset: {copied()}", SECONDS)
+                def archived_groups():
+                    plan = node.ctl("restore", topic, "--as", "other", "--dry-run", "-o", "json")
+                    return json.loads(plan.stdout or "{}").get("groups")
+
+                # Promotion copies the offsets that are in the archive, which may lack the last commits.
+                until(lambda: archived_groups() == 1, "the group's offset is archived", SECONDS)
+                member.stopping.set()
+                member.thread.join()
+                node.kill()
+                until(lambda: other.ctl("promote", "--yes").returncode == 0, "the standby is promoted", SECONDS)
+                (offset,) = until(copied, "the standby has the offset", SECONDS)
+                assert 0 < offset <= len(feed.written)
