@@ -76,7 +76,7 @@ def wait_stable(admin, group, kind):
     until(lambda: state() == (kind, ConsumerGroupState.STABLE), lambda: f"{group} is stable and {kind}: {state()}", SECONDS)
 
 
-@pytest.mark.parametrize("classic", ["range"])
+@pytest.mark.parametrize("classic", ["range", "cooperative-sticky"])
 def test_a_group_under_load_switches_to_the_new_protocol_and_back_member_by_member(nodes, admin, topic, classic):
     checker.create(nodes, topic, 6)
     with Feed(nodes.bootstrap, topic, 6) as feed, contextlib.ExitStack() as stack:
@@ -242,24 +242,27 @@ def test_the_protocol_waits_for_the_upgrade_and_a_standby_continues_at_the_group
             node.is_upgraded = True
             primary.start()
             until(lambda: node.admin("/admin/status")["feature_level"] >= 12, "the level rises")
-            with Feed(primary.bootstrap, topic, 1) as feed, Member(primary.bootstrap, topic, [topic]) as member:
-                until(lambda: member.read, "the member reads", SECONDS)
-                wait_all_read(feed, [member])
-                until(lambda: other.ctl("restore", "--all", "--follow", "--yes").returncode == 0, "the standby follows", SECONDS)
+            with Feed(primary.bootstrap, topic, 1) as feed:
+                until(lambda: feed.written, "records are written", SECONDS)
+            member = Consumer({"bootstrap.servers": primary.bootstrap, "group.id": topic, "group.protocol": "consumer"})
+            with contextlib.closing(member):
+                member.subscribe([topic])
+                until(lambda: member.poll(0.05) or member.assignment(), "the member has the partition", SECONDS)
+                member.commit(offsets=[TopicPartition(topic, 0, len(feed.written))], asynchronous=False)
+
+                def archived():
+                    plan = json.loads(node.ctl("restore", topic, "--as", "other", "--dry-run", "-o", "json").stdout or "{}")
+                    return [(each["records"], plan["groups"]) for each in plan.get("topics", [])]
 
                 def copied():
                     group = json.loads(other.ctl("group", "describe", topic, "-o", "json").stdout or "{}")
                     return [int(partition["committed"]) for partition in group.get("partitions", [])]
 
-                def archived_groups():
-                    plan = node.ctl("restore", topic, "--as", "other", "--dry-run", "-o", "json")
-                    return json.loads(plan.stdout or "{}").get("groups")
-
-                # Promotion copies the offsets that are in the archive, which may lack the last commits.
-                until(lambda: archived_groups() == 1, "the group's offset is archived", SECONDS)
-                member.stopping.set()
-                member.thread.join()
+                # A standby copies offsets when it starts to follow, and then only every five minutes.
+                until(lambda: archived() == [(len(feed.written), 1)], lambda: f"all is archived: {archived()}", SECONDS)
+                assert other.ctl("restore", "--all", "--follow", "--yes").returncode == 0
+                until(lambda: copied() == [len(feed.written)], lambda: f"the standby has the offset: {copied()}", SECONDS)
                 node.kill()
                 until(lambda: other.ctl("promote", "--yes").returncode == 0, "the standby is promoted", SECONDS)
-                (offset,) = until(copied, "the standby has the offset", SECONDS)
-                assert 0 < offset <= len(feed.written)
+                assert copied() == [len(feed.written)]
+                primary.start()

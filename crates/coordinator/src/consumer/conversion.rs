@@ -13,6 +13,9 @@ use super::{
 use crate::group::{self, Group, GroupLimits};
 use crate::records::{GroupMetadata, MemberMetadata};
 
+/// librdkafka copies a member's subscription data into its assignment. This assignor never reads the copy.
+const COOPERATIVE_STICKY: &str = "cooperative-sticky";
+
 impl ConsumerGroup {
     /// Returns the consumer group that continues a classic one. Its epoch is the generation.
     ///
@@ -82,7 +85,7 @@ fn upgraded_member(
     let protocol = selected.or(member.protocols.first()).ok_or_else(malformed)?;
     let subscription = decode_subscription(&protocol.metadata).map_err(|_| malformed())?;
     let (assigned, has_user_data) = decode_assignment(&member.assignment).map_err(|_| malformed())?;
-    if has_user_data {
+    if has_user_data && protocol.name.as_str() != COOPERATIVE_STICKY {
         return Err(not_convertible("a custom assignor is in use; switch to a built-in assignor first"));
     }
     let (epoch, target) = (classic.generation(), with_ids(&assigned, env.catalog));

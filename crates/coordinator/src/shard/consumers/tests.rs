@@ -110,7 +110,8 @@ fn embedded(subscribes: bool, partitions: impl ExactSizeIterator<Item = i32>) ->
     bytes.put_slice(b"\0\0\0\x01\0\x01a");
     bytes.put_i32(partitions.len() as i32);
     partitions.for_each(|partition| bytes.put_i32(partition));
-    bytes.put_i32(-1);
+    // The assignments of librdkafka's cooperative-sticky assignor have user data.
+    bytes.put_slice(if subscribes { b"\xff\xff\xff\xff" } else { b"\0\0\0\x01x" });
     bytes.into()
 }
 
@@ -388,7 +389,7 @@ impl Run {
                     session_timeout_ms: 45_000,
                     protocol_type: text("consumer"),
                     protocols: vec![Protocol {
-                        name: text("p"),
+                        name: text("cooperative-sticky"),
                         metadata: embedded(true, client.reading.keys().copied()),
                     }],
                     requires_known_id: true,
