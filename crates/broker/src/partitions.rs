@@ -17,7 +17,7 @@ use crate::failures::Failures;
 use chronik_cluster::view::raft_id;
 use chronik_metadata::{BrokerId, MetadataImage, Replica, Topic, brokers_of};
 use chronik_partition::{LivePartition, NodeWide, PartitionMachine, RemoteLogReader};
-use chronik_raft::{Group, GroupId, GroupSpec, Groups};
+use chronik_raft::{Group, GroupId, GroupSpec, Groups, RaftNodeId};
 
 /// How many replicas are started or removed at the same time. Each waits for the disk. A topic may have thousands of partitions, which then
 /// share their flushes.
@@ -253,6 +253,7 @@ impl Partitions {
         } else if present.is_some_and(is_another) {
             self.remove(partition.group, "another replica replaces it on this node").await;
         } else if let Some(group) = running {
+            group.set_read_replicas(read_replicas(partition));
             return group.prefer(preference);
         }
         if self.failures.read().may_start(partition.group, Instant::now()) {
@@ -275,6 +276,7 @@ impl Partitions {
         let app = Arc::new(PartitionMachine(partition.clone()));
         match self.groups.start(GroupSpec { id: group, me, founders, predecessor, preference, app }).await {
             Ok(raft) => {
+                raft.set_read_replicas(read_replicas(assigned));
                 partition.attach(raft);
                 self.failures.write().runs(group);
                 self.running.write().insert(group, partition);
@@ -303,6 +305,10 @@ impl Partitions {
             Err(e) => error!(group, "cannot remove a replica ({why}): {e}"),
         }
     }
+}
+
+fn read_replicas(partition: &chronik_metadata::Partition) -> Vec<RaftNodeId> {
+    partition.read_replicas.iter().copied().map(raft_id).collect()
 }
 
 fn pace(usual: Duration, partitions: usize) -> Duration {

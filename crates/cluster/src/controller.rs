@@ -20,6 +20,7 @@ mod balance_schedule;
 mod feature_level;
 mod joined_brokers;
 mod move_slots;
+mod read_replicas;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -81,6 +82,8 @@ pub struct Controller {
     reports: Option<(Instant, Reports)>,
     /// The metadata generation and the live brokers for which there was nothing to repair.
     sound: Option<(u64, BTreeSet<BrokerId>)>,
+    /// The metadata generation and the available brokers for which all read replicas were in place.
+    read_replicas_placed: Option<(u64, BTreeSet<BrokerId>)>,
     /// Since when the running operation has had nothing left to move.
     settled: Option<Instant>,
     /// The moves of the current rebalance plan that have not started yet, and the number of plans so far.
@@ -117,6 +120,7 @@ impl Controller {
             started: Instant::now(),
             reports: None,
             sound: None,
+            read_replicas_placed: None,
             settled: None,
             pending_moves: Vec::new(),
             plans: 0,
@@ -164,6 +168,7 @@ impl Controller {
         self.upgrade_feature_level(&image).await?;
         self.cancel_stalled_moves(&image).await?;
         self.repair(&image, generation).await?;
+        self.place_read_replicas(&image, generation).await?;
         self.purge_deleted_topics(&image).await?;
         if let Some(operation) = image.running_operation() {
             return self.advance_operation(&image, operation).await;

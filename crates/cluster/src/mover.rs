@@ -6,7 +6,7 @@
 //!
 //! A replica counts as caught up if it is alive and has the log up to where it ended at the previous check. A
 //! move is done when the target replicas are the only voters, and those of the new ones that are alive are in
-//! the ISR.
+//! the ISR. Read replicas stay learners, and no move waits for them.
 //!
 //! Must never: decide where replicas go (that is in the metadata), or wait for one group with the others.
 
@@ -183,10 +183,14 @@ impl Mover {
         let min_in_sync = min_insync_replicas(topic, &self.defaults.at(image, None)).unsigned_abs() as usize;
         Some(Destination {
             voters: target.iter().copied().map(raft_id).collect(),
-            learners: BTreeSet::new(),
+            learners: partition.read_replicas.iter().copied().map(raft_id).collect(),
             min_in_sync: min_in_sync.min(partition.replicas.len()),
             newcomers: newcomers(partition).map(|r| r.broker).collect(),
-            finish: Some(Command::FinishMove { group, target }),
+            finish: Some(Command::FinishMove {
+                group,
+                target,
+                read_replicas: partition.read_replicas.clone(),
+            }),
         })
     }
 

@@ -104,6 +104,7 @@ pub fn view(
             bytes: reports.bytes.get(&p.group).copied().unwrap_or(0),
             load: reports.load(p.group),
             replicas: p.target().iter().map(|r| planner_replica(image, *r)).collect(),
+            avoided: image.read_rack_brokers(topic),
             fixed: is_move_in_progress(image, p) || !selection.includes(topic, p),
             wanted: selection.factor(topic, p, targets),
             allow_shrink: topic.internal,

@@ -362,6 +362,10 @@ fn describe(p: &PartitionView, width: Option<u16>) -> String {
         ("Replicas", ids(&p.replicas)),
         ("In sync", format!("{} (at least {} for acks=all)", ids(&p.isr), p.min_isr)),
     ];
+    let read_replicas: Vec<i32> = p.read_replicas().map(|replica| replica.node_id).collect();
+    if !read_replicas.is_empty() {
+        lines.push(("Read replicas", ids(&read_replicas)));
+    }
     if !p.adding.is_empty() || !p.removing.is_empty() {
         lines.push(("Moving", format!("adding {}, removing {}", ids(&p.adding), ids(&p.removing))));
     }

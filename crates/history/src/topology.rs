@@ -86,7 +86,7 @@ pub fn differences(before: &TopologySnapshot, after: &TopologySnapshot, lost: &m
             };
             leadership(before, after, partition.group, lost, &mut seen);
             let was = old.and_then(|old| old.partitions.get(index as usize));
-            match was.map(|was| (was.moving.is_some(), partition.moving.is_some())) {
+            match was.map(|was| (was.is_reassigning(), partition.is_reassigning())) {
                 Some((false, true)) => {
                     seen((EventKind::MoveStarted, vec![], vec![], brokers_of(partition.target())));
                 }
@@ -209,7 +209,7 @@ mod tests {
     use super::*;
 
     fn led(leader: i32, term: u64, isr: &[i32]) -> TopologySnapshot {
-        let leadership = Leadership { leader, term, isr: isr.to_vec() };
+        let leadership = Leadership { leader, term, isr: isr.to_vec(), read_isr: Vec::new() };
         TopologySnapshot { leaderships: HashMap::from([(7, leadership)]), ..TopologySnapshot::default() }
     }
 

@@ -15,6 +15,7 @@ use super::key::AccessKey;
 use super::level::{Level, first_level, first_level_only};
 use super::operation::{Operation, OperationKind, OperationResult, Progress};
 use super::partition::{GroupId, Partition, Replica, Restoring};
+use super::read_replicas::ReadReplicaRequest;
 use super::revision::Revision;
 use super::user::HidingKey;
 
@@ -105,8 +106,16 @@ pub enum Command {
     FinishMove {
         /// The partition.
         group: GroupId,
-        /// The replicas that are the group's members.
+        /// The replicas that are the group's voters.
         target: Vec<Replica>,
+        /// The replicas that are its learners.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        read_replicas: Vec<Replica>,
+    },
+    /// Changes the read replicas of partitions. Each change is a move, which [`Command::FinishMove`] ends.
+    SetReadReplicas {
+        /// The changes; those of partitions that have changed since they were planned are skipped.
+        changes: Vec<ReadReplicaRequest>,
     },
     /// Sends moving partitions back to their earlier replicas. The way back is a move too, and
     /// [`Command::FinishMove`] ends it.

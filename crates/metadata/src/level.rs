@@ -12,8 +12,8 @@ use chronik_util::VersionRange;
 use super::command::Command;
 use super::topic_config::{
     CLEANUP_POLICY, COMPRESSION_TYPE, CREATE_TIME, LOCAL_RETENTION_BYTES, LOCAL_RETENTION_MS,
-    MAX_MESSAGE_BYTES, MAX_MESSAGE_BYTES_LIMIT, MAX_TIMESTAMP_AHEAD, PRODUCER, REMOTE_STORAGE_ENABLE,
-    RETENTION_BYTES, THROTTLES, TIMESTAMP_TYPE, is_compacted,
+    MAX_MESSAGE_BYTES, MAX_MESSAGE_BYTES_LIMIT, MAX_TIMESTAMP_AHEAD, PRODUCER, READ_REPLICA_RACKS,
+    REMOTE_STORAGE_ENABLE, RETENTION_BYTES, THROTTLES, TIMESTAMP_TYPE, is_compacted,
 };
 use super::topic_name::CLUSTER_HISTORY;
 
@@ -45,7 +45,11 @@ pub const FIRST_LEVEL: Level = 1;
 /// and leaders read records for the admin API; changes report the values that they replace ([`Command::Tracked`]), and
 /// can be undone ([`Command::Revert`]); `__consumer_offsets` can have groups of the consumer protocol, and groups can have
 /// settings ([`Command::AlterGroupConfig`]).
-pub const LEVELS: VersionRange = VersionRange { oldest: FIRST_LEVEL, newest: 12 };
+/// 13: topics can have read replicas ([`Command::SetReadReplicas`]).
+pub const LEVELS: VersionRange = VersionRange { oldest: FIRST_LEVEL, newest: 13 };
+
+/// The level that introduced read replicas.
+const READ_REPLICA_LEVEL: Level = 13;
 
 /// The level that introduced the rights of API keys, and the calls that read records for the admin API.
 pub const RECORD_ACCESS_LEVEL: Level = 12;
@@ -173,6 +177,8 @@ pub fn level_of(command: &Command) -> Level {
                 },
             )
         }
+        Command::FinishMove { read_replicas, .. } if !read_replicas.is_empty() => READ_REPLICA_LEVEL,
+        Command::SetReadReplicas { changes: _ } => READ_REPLICA_LEVEL,
         Command::Follow { cluster: _ } => STANDBY_LEVEL,
         Command::FinishRestore { group: _ } => RESTORE_LEVEL,
         Command::SetClusterId { cluster_id: _, level: _ }
@@ -191,7 +197,7 @@ pub fn level_of(command: &Command) -> Level {
         | Command::RemoveBroker { id: _ }
         | Command::SetDrained { id: _, drained: _ }
         | Command::MoveReplicas { moves: _ }
-        | Command::FinishMove { group: _, target: _ }
+        | Command::FinishMove { group: _, target: _, read_replicas: _ }
         | Command::CancelMoves { groups: _, asked: _ }
         | Command::StartOperation { kind: _, now_ms: _, partitions: _, asked: _ }
         | Command::FinishOperation { id: _, result: _, now_ms: _ }
@@ -245,6 +251,7 @@ fn level_of_settings<'a>(settings: impl Iterator<Item = (&'a String, &'a str)>) 
         RETENTION_BYTES if value.parse::<i64>().is_ok_and(|bytes| bytes < -1) => SETTINGS_LEVEL,
         MAX_MESSAGE_BYTES if is_above_limit(value) => WIDER_SETTINGS_LEVEL,
         MAX_TIMESTAMP_AHEAD => 2,
+        READ_REPLICA_RACKS => READ_REPLICA_LEVEL,
         REMOTE_STORAGE_ENABLE | LOCAL_RETENTION_MS | LOCAL_RETENTION_BYTES => TIERING_LEVEL,
         name if NEW_SETTINGS.contains(&name) => SETTINGS_LEVEL,
         _ => FIRST_LEVEL,

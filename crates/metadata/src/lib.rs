@@ -21,6 +21,7 @@ mod node_settings;
 mod operation;
 mod partition;
 mod placement;
+mod read_replicas;
 mod revision;
 mod snapshot;
 mod topic_config;
@@ -49,14 +50,15 @@ pub use partition::{
     FIRST_PARTITION_GROUP, GroupId, METADATA_GROUP, Move, Partition, Recovery, Replica, Restoring, brokers_of,
 };
 pub use placement::{Candidate, Load, place};
+pub use read_replicas::ReadReplicaRequest;
 pub use revision::{Revision, Subject};
 pub use snapshot::level_of_snapshot;
 pub use topic_config::{
     BrokerSettings, Compaction, ConfigEntry, ConfigError, ConfigSource, ConfigType, DynamicDefaults, Effect,
-    Incoming, MAX_MESSAGE_BYTES_LIMIT, REMOTE_STORAGE_ENABLE, Synonym, THROTTLES, TopicDefaults, built_in,
-    check_compaction_lags, compaction, deletes_records, describe, describe_defaults, effect, incoming,
-    is_tiered, local_retention_bytes, local_retention_ms, max_message_bytes, min_insync_replicas,
-    retention_bytes, retention_ms, tidy, validate_config,
+    Incoming, MAX_MESSAGE_BYTES_LIMIT, READ_REPLICA_RACKS, REMOTE_STORAGE_ENABLE, Synonym, THROTTLES,
+    TopicDefaults, built_in, check_compaction_lags, compaction, deletes_records, describe, describe_defaults,
+    effect, incoming, is_tiered, local_retention_bytes, local_retention_ms, max_message_bytes,
+    min_insync_replicas, read_racks, retention_bytes, retention_ms, tidy, validate_config,
 };
 pub use topic_name::{CLUSTER_HISTORY, CONSUMER_OFFSETS, TRANSACTION_STATE, is_internal};
 pub use user::{HidingKey, MAX_USERS};

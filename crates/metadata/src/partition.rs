@@ -27,7 +27,7 @@ pub struct Replica {
 
 /// A partition and the Raft group behind it.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
-#[serde(from = "Read")]
+#[serde(from = "DeserializeView")]
 pub struct Partition {
     /// Its Raft group.
     pub group: GroupId,
@@ -36,6 +36,8 @@ pub struct Partition {
     /// The replicas that initialised the Raft group. A replica that joins later must not initialise it. The
     /// list only changes if the group is re-bootstrapped.
     pub founders: Vec<Replica>,
+    /// The replicas that receive the log without voting. None is on the broker of a voter, present or planned.
+    pub read_replicas: Vec<Replica>,
     /// The change of replicas that is in progress.
     pub moving: Option<Move>,
     /// An operator has chosen the replicas, and has not asked for a rebalance since. A rebalance that the cluster
@@ -104,6 +106,9 @@ pub struct Move {
     /// neither the partition's `replicas` nor `target` names them.
     #[serde(default)]
     pub leaving: Vec<Replica>,
+    /// Whether only read replicas are added or removed.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub keeps_voters: bool,
 }
 
 /// The brokers that these replicas are on, in the same order.
@@ -118,6 +123,7 @@ impl Partition {
             group,
             founders: replicas.clone(),
             replicas,
+            read_replicas: Vec::new(),
             moving: None,
             pinned: false,
             recovery: None,
@@ -131,10 +137,10 @@ impl Partition {
         self.moving.as_ref().map_or(&self.replicas, |m| &m.target)
     }
 
-    /// Every replica that may be a member of the Raft group, each once: the present ones, the added ones and the
-    /// leaving ones. A node runs the group if and only if one of them is its own.
+    /// Every replica that may be a member of the Raft group, each once: the present ones, the added ones, the
+    /// leaving ones and the read replicas. A node runs the group if and only if one of them is its own.
     pub fn members(&self) -> impl Iterator<Item = Replica> + '_ {
-        let lists = [self.replicas.as_slice(), self.added(), self.leaving()];
+        let lists = [self.replicas.as_slice(), self.added(), self.leaving(), &self.read_replicas];
         let earlier = move |list: usize, r: &Replica| lists[..list].iter().any(|l| l.contains(r));
         (0..lists.len()).flat_map(move |list| lists[list].iter().copied().filter(move |r| !earlier(list, r)))
     }
@@ -156,6 +162,11 @@ impl Partition {
         self.recovery.as_ref().is_some_and(|recovery| !recovery.is_over)
     }
 
+    /// Whether the partition's voters are changing.
+    pub fn is_reassigning(&self) -> bool {
+        self.moving.as_ref().is_some_and(|m| !m.keeps_voters)
+    }
+
     /// Whether the partition has, gets or gives up a replica on the broker.
     pub fn involves(&self, broker: BrokerId) -> bool {
         self.members().any(|r| r.broker == broker)
@@ -169,11 +180,25 @@ impl Partition {
         self.moving.as_ref().map_or(&[], |m| &m.leaving)
     }
 
-    /// Gives the partition another target. Replicas that only the old move wanted are leaving.
+    /// Gives the partition another target. Replicas that only the old move wanted are leaving, and a read replica
+    /// gives way to a voter on its broker.
     pub(super) fn redirect(&mut self, target: Vec<Replica>) {
-        let stays = |r: &Replica| self.replicas.contains(r) || target.contains(r);
+        let mut read_replicas = self.read_replicas.clone();
+        read_replicas.retain(|r| target.iter().all(|voter| voter.broker != r.broker));
+        self.start_move(target, read_replicas, false);
+    }
+
+    /// Gives a partition that does not move other read replicas.
+    pub(super) fn replace_read_replicas(&mut self, read_replicas: Vec<Replica>) {
+        self.start_move(self.replicas.clone(), read_replicas, true);
+    }
+
+    fn start_move(&mut self, target: Vec<Replica>, read_replicas: Vec<Replica>, keeps_voters: bool) {
+        let stays =
+            |r: &Replica| self.replicas.contains(r) || target.contains(r) || read_replicas.contains(r);
         let leaving = self.members().filter(|r| !stays(r)).collect();
-        self.moving = Some(Move { target, leaving });
+        self.moving = Some(Move { target, leaving, keeps_voters });
+        self.read_replicas = read_replicas;
     }
 }
 
@@ -185,6 +210,8 @@ struct SerializeView<'a> {
     replicas: &'a [Replica],
     #[serde(skip_serializing_if = "Option::is_none")]
     founders: Option<&'a [Replica]>,
+    #[serde(skip_serializing_if = "<[_]>::is_empty")]
+    read_replicas: &'a [Replica],
     #[serde(skip_serializing_if = "Option::is_none")]
     moving: Option<&'a Move>,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
@@ -197,11 +224,13 @@ struct SerializeView<'a> {
 
 /// A partition as it is read.
 #[derive(Deserialize)]
-struct Read {
+struct DeserializeView {
     group: GroupId,
     replicas: Vec<Replica>,
     #[serde(default)]
     founders: Vec<Replica>,
+    #[serde(default)]
+    read_replicas: Vec<Replica>,
     #[serde(default)]
     moving: Option<Move>,
     #[serde(default)]
@@ -218,6 +247,7 @@ impl Serialize for Partition {
             group: self.group,
             replicas: &self.replicas,
             founders: (self.founders != self.replicas).then_some(&self.founders),
+            read_replicas: &self.read_replicas,
             moving: self.moving.as_ref(),
             pinned: self.pinned,
             recovery: self.recovery.as_ref(),
@@ -227,10 +257,11 @@ impl Serialize for Partition {
     }
 }
 
-impl From<Read> for Partition {
-    fn from(read: Read) -> Self {
-        let Read { group, replicas, founders, moving, pinned, recovery, restoring } = read;
+impl From<DeserializeView> for Partition {
+    fn from(read: DeserializeView) -> Self {
+        let DeserializeView { group, replicas, founders, read_replicas, moving, pinned, recovery, restoring } =
+            read;
         let founders = if founders.is_empty() { replicas.clone() } else { founders };
-        Self { group, replicas, founders, moving, pinned, recovery, restoring }
+        Self { group, replicas, founders, read_replicas, moving, pinned, recovery, restoring }
     }
 }

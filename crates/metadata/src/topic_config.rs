@@ -28,16 +28,16 @@ pub use self::brokers::THROTTLES;
 pub use self::brokers::{BrokerSettings, DynamicDefaults};
 pub(super) use self::compaction::is_compacted;
 pub use self::compaction::{Compaction, check_compaction_lags, compaction};
-pub use self::definitions::REMOTE_STORAGE_ENABLE;
 pub(super) use self::definitions::{
     CLEANUP_POLICY, COMPRESSION_TYPE, CREATE_TIME, LOCAL_RETENTION_BYTES, LOCAL_RETENTION_MS,
     MAX_MESSAGE_BYTES, MAX_TIMESTAMP_AHEAD, PRODUCER, RETENTION_BYTES, TIMESTAMP_TYPE,
 };
-use self::definitions::{DEFINITIONS, definition};
+use self::definitions::{DEFINITIONS, EXTENSIONS, definition};
+pub use self::definitions::{READ_REPLICA_RACKS, REMOTE_STORAGE_ENABLE};
 pub use self::describe::{ConfigEntry, ConfigSource, Synonym, describe, describe_defaults};
 pub use self::in_force::{
     deletes_records, is_tiered, local_retention_bytes, local_retention_ms, max_message_bytes,
-    min_insync_replicas, retention_bytes, retention_ms,
+    min_insync_replicas, read_racks, retention_bytes, retention_ms,
 };
 pub use self::incoming::{Incoming, incoming};
 pub use self::kinds::{ConfigType, Effect};
@@ -150,7 +150,7 @@ fn unknown(name: &str) -> ConfigError {
     if OUTDATED.contains(&name) {
         return ConfigError::NoEffect { name: readable(name) };
     }
-    let known: Vec<_> = DEFINITIONS.iter().map(|definition| definition.name).collect();
+    let known: Vec<_> = DEFINITIONS.iter().chain(&EXTENSIONS).map(|definition| definition.name).collect();
     ConfigError::Unknown { name: readable(name), known: known.join(", ") }
 }
 

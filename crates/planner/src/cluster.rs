@@ -160,17 +160,19 @@ impl<'a> Cluster<'a> {
         !given.fixed && lost.is_empty() && self.check_quorum(p).is_ok()
     }
 
-    /// How many of `replicas` are in the rack of `node`.
-    pub fn rack_use(&self, replicas: &[usize], node: usize) -> usize {
-        replicas.iter().filter(|r| self.nodes[**r].rack == self.nodes[node].rack).count()
+    /// How many of `replicas` are in the rack of `node`. A rack that the partition avoids counts as more used than any other.
+    pub fn rack_use(&self, p: usize, replicas: &[usize], node: usize) -> usize {
+        let is_avoided = self.partitions[p].given.avoided.contains(&self.nodes[node].id);
+        let used = replicas.iter().filter(|r| self.nodes[**r].rack == self.nodes[node].rack).count();
+        used + usize::from(is_avoided) * (self.nodes.len() + 1)
     }
 
     /// Returns the best broker for one more replica beside `others`: in the rack that they use least, then the one
     /// that carries least.
-    pub fn best_beside(&self, others: &[usize]) -> Option<usize> {
+    pub fn best_beside(&self, p: usize, others: &[usize]) -> Option<usize> {
         (0..self.nodes.len())
             .filter(|n| self.nodes[*n].may_get_replicas() && !others.contains(n))
-            .min_by_key(|n| (self.rack_use(others, *n), self.nodes[*n].load()))
+            .min_by_key(|n| (self.rack_use(p, others, *n), self.nodes[*n].load()))
     }
 
     /// Returns the replica that a partition can best do without: one that is lost or whose broker is down or leaving,
@@ -179,7 +181,12 @@ impl<'a> Cluster<'a> {
         let lost = &self.partitions[p].lost;
         replicas.iter().copied().min_by_key(|n| {
             let Node { alive, staying, .. } = self.nodes[*n];
-            (!lost.contains(n), alive, staying, Reverse((self.rack_use(replicas, *n), self.nodes[*n].load())))
+            (
+                !lost.contains(n),
+                alive,
+                staying,
+                Reverse((self.rack_use(p, replicas, *n), self.nodes[*n].load())),
+            )
         })
     }
 

@@ -72,6 +72,8 @@ pub struct Partition {
     /// The replicas, the preferred leader first. While the partition is being moved, these are the replicas that it
     /// moves to.
     pub replicas: Vec<Replica>,
+    /// The brokers in the racks of the partition's read replicas. They get its replicas only if no other broker can.
+    pub avoided: Vec<i32>,
     /// Whether the partition stays as it is and is only counted: it is being moved already, or the operator did not
     /// ask to rebalance it.
     pub fixed: bool,

@@ -52,7 +52,7 @@ fn repaired_replicas(cluster: &Cluster, p: usize, leaving: Option<usize>) -> Res
     for &old in &partition.replicas {
         if keeps(old) {
             replicas.push(old);
-        } else if let Some(new) = cluster.best_beside(&kept) {
+        } else if let Some(new) = cluster.best_beside(p, &kept) {
             kept.push(new);
             replicas.push(new);
         } else if !is_recovered && (!partition.given.allow_shrink || could_take_it(&kept)) {

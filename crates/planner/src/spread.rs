@@ -74,9 +74,9 @@ impl<'c, 'v> Spread<'c, 'v> {
     fn rack_move(&self, p: usize) -> Option<(usize, usize)> {
         let (cluster, replicas) = (&*self.cluster, &self.cluster.partitions[p].replicas);
         let open = replicas.iter().copied().filter(|n| cluster.nodes[*n].open());
-        let from = open.max_by_key(|n| (cluster.rack_use(replicas, *n), cluster.nodes[*n].load()))?;
-        let to = cluster.best_beside(replicas)?;
-        (cluster.rack_use(replicas, to) + 1 < cluster.rack_use(replicas, from)).then_some((from, to))
+        let from = open.max_by_key(|n| (cluster.rack_use(p, replicas, *n), cluster.nodes[*n].load()))?;
+        let to = cluster.best_beside(p, replicas)?;
+        (cluster.rack_use(p, replicas, to) + 1 < cluster.rack_use(p, replicas, from)).then_some((from, to))
     }
 
     /// Moves replicas from brokers with many replicas to brokers with few, until the counts differ by at most one or
@@ -194,7 +194,7 @@ impl<'c, 'v> Spread<'c, 'v> {
     fn fits(&self, p: usize, from: usize, to: usize) -> bool {
         let replicas = &self.cluster.partitions[p].replicas;
         let (rack_from, rack_to) = (self.cluster.nodes[from].rack, self.cluster.nodes[to].rack);
-        let racks_fit = || self.cluster.rack_use(replicas, to) < self.cluster.rack_use(replicas, from);
+        let racks_fit = || self.cluster.rack_use(p, replicas, to) < self.cluster.rack_use(p, replicas, from);
         let takes_it = self.cluster.nodes[to].may_get_replicas() && !replicas.contains(&to);
         takes_it && (rack_from == rack_to || racks_fit())
     }

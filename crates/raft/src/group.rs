@@ -71,6 +71,8 @@ pub struct Group {
     me: RaftNodeId,
     /// The brokers that should lead, the most preferred first.
     preference: ArcSwap<Vec<i32>>,
+    /// The learners that stay learners and serve reads.
+    read_replicas: Mutex<Vec<RaftNodeId>>,
     pub(super) groups: WeakGroups,
     pub(super) quiesce_state: Mutex<QuiesceState>,
     /// Held while an instance is started or stopped.
@@ -116,6 +118,7 @@ impl Group {
             id,
             me,
             preference: ArcSwap::from_pointee(preference),
+            read_replicas: Mutex::default(),
             groups,
             quiesce_state: Mutex::new(QuiesceState::new(machine.membership())),
             transition: tokio::sync::Mutex::default(),
@@ -164,6 +167,21 @@ impl Group {
         if **self.preference.load() != brokers {
             self.preference.store(Arc::new(brokers));
         }
+    }
+
+    /// Sets which learners are read replicas. The leader reports whether they are in sync.
+    pub fn set_read_replicas(&self, replicas: Vec<RaftNodeId>) {
+        let has_changed = {
+            let mut known = self.read_replicas.lock();
+            std::mem::replace(&mut *known, replicas) != *known
+        };
+        if has_changed && let Some(groups) = self.groups.upgrade() {
+            groups.common().liveness.voters_changed(self.id());
+        }
+    }
+
+    pub(super) fn read_replicas(&self) -> Vec<RaftNodeId> {
+        self.read_replicas.lock().clone()
     }
 
     /// The members by the newest membership entry in this node's log.

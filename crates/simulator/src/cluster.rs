@@ -195,6 +195,7 @@ fn configuration(id: MachineId, formation: Formation, initial_voters: Option<Mac
     });
     let mut config = load(&Flags::default(), &environment).expect("the settings are consistent");
     config.node_id = id;
+    config.rack = Some(format!("rack-{id}"));
     config.data_dir = PathBuf::from("/data");
     config.wal_dir = PathBuf::from("/data/wal");
     config.wal_file_size = 1 << 20;

@@ -153,7 +153,7 @@ pub fn cluster_snapshot() -> ClusterSnapshot {
 }
 
 fn leadership(leader: BrokerId) -> Leadership {
-    Leadership { leader, term: 3, isr: NODES.to_vec() }
+    Leadership { leader, term: 3, isr: NODES.to_vec(), read_isr: Vec::new() }
 }
 
 /// Node 3 has died: what it led has no leader, and it is in sync nowhere.

@@ -89,6 +89,7 @@ pub fn changes() -> Vec<Command> {
         Command::SetDrained { id: 2, drained: true },
         Command::MoveReplicas { moves: vec![MoveRequest::asked(1, vec![1, 2, 4])] },
         Command::FinishMove {
+            read_replicas: Vec::new(),
             group: 1,
             target: vec![replica(1), replica(2), Replica { broker: 4, incarnation: 3 }],
         },

@@ -69,9 +69,11 @@ fn messages() -> Vec<Body> {
 }
 
 fn gossip(sent_at: u64, hears: Vec<u32>) -> Vec<u8> {
-    let leaderships = vec![Leadership { group: 7, term: 5, isr: vec![1, 2] }];
-    let hearsay =
-        vec![Hearsay { broker: 3, leaderships: vec![Leadership { group: 8, term: 2, isr: vec![3] }] }];
+    let leaderships = vec![Leadership { read_isr: vec![4], group: 7, term: 5, isr: vec![1, 2] }];
+    let hearsay = vec![Hearsay {
+        broker: 3,
+        leaderships: vec![Leadership { read_isr: vec![4], group: 8, term: 2, isr: vec![3] }],
+    }];
     frame(vec![Body::Gossip(Gossip { leaderships, hears, sent_at, answers: sent_at, hearsay, room: 1 })])
 }
 

@@ -168,6 +168,15 @@ pub struct RaftGroups {
     pub missing_nodes: Vec<i32>,
 }
 
+impl PartitionView {
+    /// The read replicas, as the leader sees them; none while it does not respond.
+    pub fn read_replicas(&self) -> impl Iterator<Item = &Follower> {
+        let votes_soon = |id: &i32| self.replicas.contains(id) || self.adding.contains(id);
+        let followers = self.raft.iter().flat_map(|group| &group.followers);
+        followers.filter(move |follower| !follower.votes && !votes_soon(&follower.node_id))
+    }
+}
+
 /// A Raft group as its leader sees it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct RaftView {

@@ -33,7 +33,9 @@ use super::Maintenance;
 use super::verification::VerifyRequest;
 use chronik_cluster::leaders::transfer_targets;
 use chronik_cluster::view::raft_id;
-use chronik_metadata::{BrokerId, Command, MetadataImage, MoveRequest, brokers_of};
+use chronik_metadata::{
+    BrokerId, Command, MetadataImage, MoveRequest, Partition, ReadReplicaRequest, brokers_of,
+};
 use chronik_raft::{Group, GroupId};
 
 /// How often the node checks whether it leads groups that it cannot serve.
@@ -95,7 +97,8 @@ impl Maintenance {
     /// be replaced. `None` while the group cannot do without the corrupt replica.
     fn renewal(&self, image: &MetadataImage, group: GroupId) -> Option<(BrokerId, VerifyRequest)> {
         let (_, _, partition) = image.partition(group)?;
-        let corrupt = partition.target().iter().find(|replica| replica.broker == self.context.id())?;
+        let mut replicas = partition.target().iter().chain(&partition.read_replicas);
+        let corrupt = replicas.find(|replica| replica.broker == self.context.id())?;
         let leadership = self.context.leadership(group).filter(|l| l.leader != self.context.id())?;
         let replicas: Vec<BrokerId> = brokers_of(partition.target());
         let can_go =
@@ -110,14 +113,23 @@ impl Maintenance {
         let image = self.context.metadata.image();
         let still = self.renewal(&image, group).is_some_and(|(now, _)| now == leader);
         let Some((_, _, partition)) = image.partition(group).filter(|_| still) else { return };
-        let replicas = brokers_of(partition.target());
-        let request =
-            MoveRequest { renew: vec![self.context.id()], ..MoveRequest::planned(partition, replicas) };
-        match self.context.metadata.propose(Command::MoveReplicas { moves: vec![request] }, TIMEOUT).await {
+        match self.context.metadata.propose(replacement(partition, self.context.id()), TIMEOUT).await {
             Ok(_) => info!(group, "a new replica takes the place of the damaged one on this node"),
             Err(e) => warn!(group, "cannot replace the corrupt replica on this node yet: {e}"),
         }
     }
+}
+
+/// Returns the command that gives up the broker's replica. A read replica is only removed; the controller adds another.
+fn replacement(partition: &Partition, broker: BrokerId) -> Command {
+    let voters = brokers_of(partition.target());
+    if voters.contains(&broker) {
+        let request = MoveRequest { renew: vec![broker], ..MoveRequest::planned(partition, voters) };
+        return Command::MoveReplicas { moves: vec![request] };
+    }
+    let from = partition.read_replicas.clone();
+    let brokers = from.iter().map(|replica| replica.broker).filter(|id| *id != broker).collect();
+    Command::SetReadReplicas { changes: vec![ReadReplicaRequest { group: partition.group, from, brokers }] }
 }
 
 /// Whether the replicas in sync are a majority without that of `broker`.

@@ -97,7 +97,8 @@ impl Placement {
 
     pub(crate) fn list_reassignments(&self) -> Vec<Reassignment> {
         let image = self.context.metadata.image();
-        let moving = image.moves().filter_map(|group| image.partition(group));
+        let moving =
+            image.moves().filter_map(|group| image.partition(group)).filter(|(_, _, p)| p.is_reassigning());
         let mut all: Vec<Reassignment> =
             moving.map(|(topic, index, p)| reassignment(topic.name.clone(), index, p)).collect();
         all.sort_by(|a, b| (&a.topic, a.partition).cmp(&(&b.topic, b.partition)));

@@ -162,8 +162,9 @@ impl Placement {
                 Ok(log) => {
                     let (copy, end_offset, damaged) = (log.replica, log.view.end_offset, damaged(group));
                     let mut replicas = homes.get(&group).cloned().unwrap_or_default();
-                    // Replicas that are left stay, whatever is planned.
-                    let missing = left.iter().map(|r| r.broker).filter(|id| !replicas.contains(id));
+                    // Voters that are left stay, whatever is planned. A read replica becomes a voter if its log is used.
+                    let staying = left.iter().filter(|r| **r == copy || !partition.read_replicas.contains(r));
+                    let missing = staying.map(|r| r.broker).filter(|id| !replicas.contains(id));
                     replicas.extend(missing.collect::<Vec<_>>());
                     (recovery.from, recovery.to) = (Some(copy.broker), replicas.clone());
                     let restoring = None;

@@ -10,7 +10,7 @@ use chronik_raft::liveness::Leadership;
 
 #[expect(clippy::unnecessary_wraps, reason = "as it is looked up")]
 fn led(leader: i32, isr: &[i32]) -> Option<Leadership> {
-    Some(Leadership { leader, term: 5, isr: isr.to_vec() })
+    Some(Leadership { leader, term: 5, isr: isr.to_vec(), read_isr: Vec::new() })
 }
 
 #[test]

@@ -61,10 +61,17 @@ impl Topics {
     }
 
     fn partition_info(&self, index: i32, partition: &Partition) -> PartitionInfo {
-        let replicas = match &partition.moving {
-            None => brokers_of(&partition.replicas),
-            Some(_) => reassignment(String::new(), index, partition).replicas,
+        let mut replicas = if partition.is_reassigning() {
+            reassignment(String::new(), index, partition).replicas
+        } else {
+            brokers_of(&partition.replicas)
         };
+        // Java consumers read only from a broker that is listed as a replica.
+        for replica in &partition.read_replicas {
+            if !replicas.contains(&replica.broker) {
+                replicas.push(replica.broker);
+            }
+        }
         let offline = replicas.iter().copied().filter(|b| !self.context.liveness.is_alive(*b)).collect();
         // Clients wait until a partition has all its records from the archive: before that, offsets that they have committed would
         // seem to be out of range. In a standby they may read what is there.
@@ -73,7 +80,11 @@ impl Topics {
         match self.context.leadership(partition.group).filter(|_| is_served) {
             Some(l) => {
                 // In the order of assignment, as Kafka shows it.
-                let isr = replicas.iter().copied().filter(|b| l.isr.contains(b)).collect();
+                let isr = replicas
+                    .iter()
+                    .copied()
+                    .filter(|b| l.isr.contains(b) || l.read_isr.contains(b))
+                    .collect();
                 let leader_epoch = leader_epoch(l.term);
                 PartitionInfo { index, leader: Some(l.leader), leader_epoch, replicas, isr, offline }
             }

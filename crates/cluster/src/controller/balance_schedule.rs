@@ -98,6 +98,7 @@ mod tests {
             replicas: (0..3).map(|n| Replica { broker: (first + n) % 3, lost: false }).collect(),
             fixed: false,
             wanted: None,
+            avoided: Vec::new(),
             allow_shrink: false,
             is_recovered: false,
         };

@@ -84,7 +84,10 @@ impl MetadataImage {
                 self.alter_topic(topic, total, changes, &unavailable)
             }
             Command::MoveReplicas { moves } => self.move_replicas(&moves),
-            Command::FinishMove { group, target } => self.finish_move(group, &target),
+            Command::FinishMove { group, target, read_replicas } => {
+                self.finish_move(group, &target, &read_replicas)
+            }
+            Command::SetReadReplicas { changes } => self.set_read_replicas(&changes),
             Command::CancelMoves { groups, asked } => Ok(self.cancel_moves(&groups, asked)),
             Command::Recover { lost, partitions, metadata_from, now_ms } => {
                 self.recover(&lost, &partitions, metadata_from, now_ms)

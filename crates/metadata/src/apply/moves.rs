@@ -7,7 +7,7 @@
 //! A request that was planned from an older state of the partition is rejected. If several moves are
 //! requested, the newest one holds.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::Applied;
 use super::brokers::incarnations_exhausted;
@@ -16,6 +16,7 @@ use crate::command::{MoveRequest, Outcome};
 use crate::error::MetadataError;
 use crate::image::{MetadataImage, Topic};
 use crate::partition::{GroupId, Partition, Replica};
+use crate::read_replicas::ReadReplicaRequest;
 
 impl MetadataImage {
     pub(super) fn move_replicas(&mut self, moves: &[MoveRequest]) -> Applied {
@@ -41,9 +42,42 @@ impl MetadataImage {
         Ok(Outcome::MovesStarted { groups: self.moving_among(seen) })
     }
 
-    pub(super) fn finish_move(&mut self, group: GroupId, target: &[Replica]) -> Applied {
+    pub(super) fn set_read_replicas(&mut self, requests: &[ReadReplicaRequest]) -> Applied {
+        let mut next_incarnation = self.next_incarnation;
+        let mut changed = BTreeMap::new();
+        for ReadReplicaRequest { group, from, brokers } in requests {
+            let Some((_, _, partition)) = self.partition(*group) else { continue };
+            if partition.moving.is_some() || partition.read_replicas != *from {
+                continue;
+            }
+            let mut replicas: Vec<Replica> = Vec::new();
+            for &broker in brokers {
+                let is_taken = partition.replicas.iter().chain(&replicas).any(|r| r.broker == broker);
+                if !is_taken && self.broker(broker).is_some_and(|b| !b.draining) {
+                    let kept = from.iter().copied().find(|r| r.broker == broker && !self.is_lost(r));
+                    replicas.push(kept.map_or_else(|| new_replica(broker, &mut next_incarnation), Ok)?);
+                }
+            }
+            if replicas != *from {
+                changed.entry(*group).or_insert_with(|| partition.clone()).replace_read_replicas(replicas);
+            }
+        }
+        self.next_incarnation = next_incarnation;
+        let groups = changed.keys().copied().collect();
+        self.put_partitions(changed.into_values());
+        Ok(Outcome::MovesStarted { groups })
+    }
+
+    pub(super) fn finish_move(
+        &mut self,
+        group: GroupId,
+        target: &[Replica],
+        read_replicas: &[Replica],
+    ) -> Applied {
         let (_, _, partition) = self.partition(group).ok_or_else(|| self.stale_move(group))?;
-        if partition.moving.as_ref().is_some_and(|m| m.target == target) {
+        if partition.moving.as_ref().is_some_and(|m| m.target == target)
+            && partition.read_replicas == read_replicas
+        {
             let mut finished = Partition { replicas: target.to_vec(), moving: None, ..partition.clone() };
             if let Some(recovery) = &mut finished.recovery {
                 recovery.is_over = true;
@@ -132,11 +166,7 @@ impl MetadataImage {
             let renewed = partition.target().contains(&replica) && !partition.replicas.contains(&replica);
             (renewed || !request.renew.contains(&broker)).then_some(replica)
         };
-        let mut added = |broker| {
-            let incarnation = *next_incarnation;
-            *next_incarnation = incarnation.checked_add(1).ok_or_else(incarnations_exhausted)?;
-            Ok(Replica { broker, incarnation })
-        };
+        let mut added = |broker| new_replica(broker, next_incarnation);
         request.replicas.iter().map(|&broker| kept(broker).map_or_else(|| added(broker), Ok)).collect()
     }
 
@@ -148,6 +178,12 @@ impl MetadataImage {
         let partition = self.name_of(group);
         MetadataError::InvalidReplicaAssignment { reason: format!("partition {partition} {reason}") }
     }
+}
+
+fn new_replica(broker: BrokerId, next_incarnation: &mut u32) -> Result<Replica, MetadataError> {
+    let incarnation = *next_incarnation;
+    *next_incarnation = incarnation.checked_add(1).ok_or_else(incarnations_exhausted)?;
+    Ok(Replica { broker, incarnation })
 }
 
 /// Returns the partition with `target`, or `None` if nothing changes. A new order of the same replicas needs no move.

@@ -100,6 +100,8 @@ impl MetadataImage {
         let recovery = Some(Recovery { copy, end_offset, at_ms: now_ms, is_over: founders == target });
         let mut updated =
             Partition { replicas: founders.clone(), founders, moving: None, recovery, ..partition };
+        // The new group does not know them. The controller adds new ones.
+        updated.read_replicas.clear();
         updated.restoring = restoring.clone().or(updated.restoring);
         if updated.replicas != target {
             updated.redirect(target);

@@ -12,8 +12,8 @@ use crate::deleted::DeletedTopic;
 use crate::error::MetadataError;
 use crate::image::{MetadataImage, Topic};
 use crate::partition::{GroupId, Partition, Replica, Restoring};
-use crate::placement::place;
-use crate::topic_config::{BrokerSettings, readable, validate_config};
+use crate::placement::{Candidate, place};
+use crate::topic_config::{BrokerSettings, read_racks, readable, validate_config};
 use crate::topic_name::is_internal;
 
 /// Most partitions of one topic.
@@ -48,7 +48,7 @@ impl MetadataImage {
             Assignment::Automatic { partitions, replication_factor } => {
                 let count = positive(partitions)?;
                 self.check_partition_count(0, count)?;
-                self.place_new(count, replication_factor, unavailable)?
+                self.place_new(count, replication_factor, &config, unavailable)?
             }
             Assignment::Explicit(replicas) => {
                 self.check_partition_count(0, positive(replicas.len() as i32)?)?;
@@ -210,7 +210,7 @@ impl MetadataImage {
         let wanted = total - have;
         self.check_partition_count(have, wanted)?;
         match replicas {
-            None => self.place_new(wanted, topic.replication_factor(), unavailable),
+            None => self.place_new(wanted, topic.replication_factor(), &topic.config, unavailable),
             Some(replicas) if replicas.len() == wanted => {
                 self.check_explicit(&replicas, topic.replication_factor() as usize)?;
                 Ok(replicas)
@@ -262,6 +262,7 @@ impl MetadataImage {
         &self,
         partitions: usize,
         replication_factor: i16,
+        config: &BTreeMap<String, String>,
         unavailable: &BTreeSet<BrokerId>,
     ) -> Result<Vec<Vec<BrokerId>>, MetadataError> {
         let invalid = |reason| MetadataError::InvalidReplicationFactor { reason };
@@ -269,7 +270,16 @@ impl MetadataImage {
             .ok()
             .filter(|rf| *rf > 0)
             .ok_or_else(|| invalid(format!("replication factor {replication_factor} is not at least 1")))?;
-        place(self.candidates(unavailable), partitions, wanted).ok_or_else(|| {
+        let racks = read_racks(config);
+        let is_in_read_rack = |broker: &Candidate| broker.rack.is_some_and(|rack| racks.contains(rack));
+        let mut candidates = self.candidates(unavailable);
+        if candidates.iter().filter(|broker| !is_in_read_rack(broker)).count() >= wanted {
+            candidates.retain(|broker| !is_in_read_rack(broker));
+        }
+        for broker in &mut candidates {
+            broker.unavailable |= is_in_read_rack(broker);
+        }
+        place(candidates, partitions, wanted).ok_or_else(|| {
             let draining = self.brokers().values().filter(|b| b.draining).count();
             let registered = self.brokers().len();
             invalid(if draining == 0 {

@@ -19,6 +19,7 @@ mod moves;
 mod node_settings;
 mod operations;
 mod quotas;
+mod read_replicas;
 mod recovery;
 mod restoring;
 mod revisions;
@@ -86,7 +87,12 @@ fn moves(moves: &[MoveRequest]) -> Command {
 
 /// The end of the move that the partition is on.
 fn finish(image: &MetadataImage, group: GroupId) -> Command {
-    Command::FinishMove { group, target: partition(image, group).target().to_vec() }
+    let partition = partition(image, group);
+    Command::FinishMove {
+        group,
+        target: partition.target().to_vec(),
+        read_replicas: partition.read_replicas.clone(),
+    }
 }
 
 fn start(kind: OperationKind) -> Command {

@@ -63,7 +63,10 @@ fn a_move_that_is_no_longer_wanted_cannot_end_the_one_that_is() {
         text(&mut image, old),
         "partition a-0 has been reassigned or deleted in the meantime; retry with the latest metadata"
     );
-    assert_eq!(refusal(&mut image, Command::FinishMove { group: 9, target: vec![] }), "stale_move");
+    assert_eq!(
+        refusal(&mut image, Command::FinishMove { read_replicas: Vec::new(), group: 9, target: vec![] }),
+        "stale_move"
+    );
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! The table of settings: names, types, values, defaults, documentation. They are those of Kafka 4.4.
+//! The table of settings: names, types, values, defaults, documentation. They are those of Kafka 4.4, and one of Chronik's own.
 //!
 //! Must never: be out of name order, or reject a value that an older build accepted, because topics may have
 //! it.
@@ -18,6 +18,8 @@ pub(super) const RETENTION_MS: &str = "retention.ms";
 pub(crate) const RETENTION_BYTES: &str = "retention.bytes";
 /// Whether old records of a topic are in the object store alone (KIP-405).
 pub const REMOTE_STORAGE_ENABLE: &str = "remote.storage.enable";
+/// The racks in which the partitions of a topic have read replicas.
+pub const READ_REPLICA_RACKS: &str = "read.replica.racks";
 pub(super) const REMOTE_COPY_DISABLE: &str = "remote.log.copy.disable";
 pub(crate) const LOCAL_RETENTION_MS: &str = "local.retention.ms";
 pub(crate) const LOCAL_RETENTION_BYTES: &str = "local.retention.bytes";
@@ -51,7 +53,7 @@ pub(super) const ON_THROTTLING: &str =
     "Accepted and without effect: each node's replica_move_rate throttles replicas that catch up.";
 const ON_COPYING: &str = "Accepted and without effect: records are copied to the object store within seconds, regardless of volume.";
 
-/// Every setting of a topic, in the order of their names.
+/// The topic settings of Kafka, in the order of their names.
 pub(super) const DEFINITIONS: [Definition; 37] = [
     Definition::list(CLEANUP_POLICY, Accepts::Policies, DELETE)
         .of_brokers("log.cleanup.policy")
@@ -170,8 +172,12 @@ pub(super) const DEFINITIONS: [Definition; 37] = [
         .doc("Whether a replica that lacks acknowledged records may lead: never."),
 ];
 
+/// The settings that Kafka lacks. They are described only where they are set, because tools copy settings to Kafka.
+pub(super) const EXTENSIONS: [Definition; 1] = [Definition::list(READ_REPLICA_RACKS, Accepts::Racks, "")
+    .doc("The racks in which each partition gets a read replica, which serves consumers there and neither votes nor leads.")];
+
 /// Returns the definition of a setting; `None` if there is no such setting.
 pub(super) fn definition(name: &str) -> Option<&'static Definition> {
     let found = DEFINITIONS.binary_search_by_key(&name, |definition| definition.name);
-    DEFINITIONS.get(found.ok()?)
+    found.map_or_else(|_| EXTENSIONS.iter().find(|own| own.name == name), |index| DEFINITIONS.get(index))
 }

@@ -3,7 +3,7 @@
 use super::TopicDefaults;
 use super::brokers::changeable;
 use super::definitions::{
-    DEFINITIONS, MAX_MESSAGE_BYTES, MIN_INSYNC_REPLICAS, RETENTION_BYTES, RETENTION_MS,
+    DEFINITIONS, EXTENSIONS, MAX_MESSAGE_BYTES, MIN_INSYNC_REPLICAS, RETENTION_BYTES, RETENTION_MS,
 };
 use super::in_force::is_compacted_topic;
 use super::kinds::{ConfigType, Definition, Effect};
@@ -41,7 +41,11 @@ impl ConfigEntry {
 
 /// Returns all settings of a topic, in the order of their names.
 pub fn describe(topic: &Topic, defaults: &TopicDefaults) -> Vec<ConfigEntry> {
-    DEFINITIONS.iter().map(|definition| entry(definition, topic, defaults)).collect()
+    let extensions = EXTENSIONS.iter().filter(|definition| topic.config.contains_key(definition.name));
+    let mut entries: Vec<_> =
+        DEFINITIONS.iter().chain(extensions).map(|definition| entry(definition, topic, defaults)).collect();
+    entries.sort_by_key(|entry| entry.name);
+    entries
 }
 
 /// Returns the settings of brokers that can be changed at run time, as far as they have a value.

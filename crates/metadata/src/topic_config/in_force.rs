@@ -1,12 +1,13 @@
 //! The effective values of a topic's settings.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::str::FromStr;
 
 use super::compaction::is_compacted;
 use super::definitions::{
     CLEANUP_POLICY, DELETE, LOCAL_RETENTION_BYTES, LOCAL_RETENTION_MS, MAX_MESSAGE_BYTES,
-    MIN_INSYNC_REPLICAS, REMOTE_COPY_DISABLE, REMOTE_STORAGE_ENABLE, RETENTION_BYTES, RETENTION_MS,
-    definition,
+    MIN_INSYNC_REPLICAS, READ_REPLICA_RACKS, REMOTE_COPY_DISABLE, REMOTE_STORAGE_ENABLE, RETENTION_BYTES,
+    RETENTION_MS, definition,
 };
 use super::{MAX_MESSAGE_BYTES_LIMIT, TopicDefaults};
 use crate::image::Topic;
@@ -25,6 +26,12 @@ pub fn retention_ms(topic: &Topic, defaults: &TopicDefaults) -> Option<u64> {
 /// topics, only the cluster's history has one.
 pub fn retention_bytes(topic: &Topic, defaults: &TopicDefaults) -> Option<u64> {
     limit(topic, defaults, RETENTION_BYTES, defaults.retention_bytes)
+}
+
+/// The racks in which a topic with these settings has read replicas.
+pub fn read_racks(config: &BTreeMap<String, String>) -> BTreeSet<&str> {
+    let racks = config.get(READ_REPLICA_RACKS).into_iter().flat_map(|racks| racks.split(','));
+    racks.map(str::trim).filter(|rack| !rack.is_empty()).collect()
 }
 
 /// Whether old records of the topic are in the object store alone (KIP-405).

@@ -1,5 +1,8 @@
 //! What a setting can be: its type, its valid values, and on which topics it acts.
 
+/// The most racks with read replicas of one topic. A leader sends every record to each of them.
+const MAX_RACKS: usize = 8;
+
 /// The type of a setting, numbered as in `DescribeConfigs` (KIP-569).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[repr(i8)]
@@ -48,6 +51,8 @@ pub(super) enum Accepts {
     Policies,
     /// Partitions with their brokers (`0:1,0:2`), or `*` for all of them.
     Replicas,
+    /// The names of racks, or nothing.
+    Racks,
     /// Only false, because every topic behaves like that.
     OnlyFalse { otherwise: &'static str },
 }
@@ -82,6 +87,11 @@ impl Accepts {
                 let is_all = value.is_empty() || value == "*";
                 let remedy = "use '*', or partitions with their brokers, such as '0:1,0:2'";
                 (is_all || value.split(',').all(is_replica), remedy.into())
+            }
+            Self::Racks => {
+                let are_racks = || value.split(',').all(|rack| !rack.trim().is_empty());
+                let remedy = format!("use up to {MAX_RACKS} values of broker.rack, separated by commas");
+                (value.is_empty() || (are_racks() && value.split(',').count() <= MAX_RACKS), remedy)
             }
             Self::OnlyFalse { otherwise } => (value == "false", otherwise.into()),
         };

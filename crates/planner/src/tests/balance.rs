@@ -217,3 +217,15 @@ fn a_drained_broker_neither_gains_nor_loses_preferred_leaders() {
     assert_eq!(leaders.iter().filter(|id| **id == 3).count(), 1, "{leaders:?}");
     assert_eq!(plan.moves.len(), 1);
 }
+
+#[test]
+fn voters_leave_the_rack_of_their_read_replicas_and_enter_it_only_as_a_last_resort() {
+    let avoiding = |p: Partition| Partition { avoided: vec![4, 5], ..p };
+    let partitions = partitions(&[&[1, 2, 3], &[2, 3, 4], &[3, 1, 2]]).into_iter().map(avoiding).collect();
+    let view = View { brokers: in_racks(&["a", "a", "a", "far", "far"]), partitions };
+    let view = carried_out(&view, &plan(&view, Goal::Rebalance { leaders_only: false }));
+    assert!(view.partitions.iter().flat_map(ids).all(|id| id <= 3), "{view:?}");
+    assert_eq!(plan(&view, Goal::Rebalance { leaders_only: false }), Plan::default());
+    let removal = plan(&view, Goal::RemoveNode(3));
+    assert_eq!((removal.moves.len(), removal.blockers.len()), (3, 0));
+}

@@ -39,6 +39,7 @@ fn partition(group: u64, replicas: &[i32]) -> Partition {
         replicas,
         fixed: false,
         wanted: None,
+        avoided: Vec::new(),
         allow_shrink: false,
         is_recovered: false,
     }

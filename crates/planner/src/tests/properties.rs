@@ -43,6 +43,7 @@ fn any_partition(ids: Vec<i32>, sizes: Vec<u64>, sound: bool) -> impl Strategy<V
                 replicas: replicas.into_iter().zip(lost).map(replica).collect(),
                 fixed: fixed && !sound,
                 wanted: wanted.filter(|_| !sound),
+                avoided: Vec::new(),
                 allow_shrink,
                 is_recovered: false,
             }

@@ -22,6 +22,8 @@ pub struct Leadership {
     pub term: u64,
     /// Broker ids of the in-sync replicas, the leader among them, in ascending order.
     pub isr: Vec<i32>,
+    /// Broker ids of the read replicas that are in sync. They are not in `isr`.
+    pub read_isr: Vec<i32>,
 }
 
 /// A claim to lead, this node's own or a peer's.
@@ -34,8 +36,9 @@ struct Claim {
 
 impl Claim {
     fn to_wire(&self, group: GroupId) -> wire::Leadership {
-        let Leadership { term, isr, .. } = &self.leadership;
-        wire::Leadership { group, term: *term, isr: isr.iter().map(|b| *b as u32).collect() }
+        let Leadership { term, isr, read_isr, .. } = &self.leadership;
+        let ids = |brokers: &[i32]| brokers.iter().map(|b| *b as u32).collect();
+        wire::Leadership { group, term: *term, isr: ids(isr), read_isr: ids(read_isr) }
     }
 }
 
@@ -73,8 +76,8 @@ impl Claims {
     }
 
     /// Claims the group for this node, with the given ISR. Returns whether the claim is new or has changed.
-    pub(super) fn claim(&mut self, group: GroupId, term: u64, isr: Vec<i32>) -> bool {
-        let leadership = Leadership { leader: self.me, term, isr };
+    pub(super) fn claim(&mut self, group: GroupId, term: u64, isr: Vec<i32>, read_isr: Vec<i32>) -> bool {
+        let leadership = Leadership { leader: self.me, term, isr, read_isr };
         let stands = |c: &Claim| c.leadership.term > term || c.leadership == leadership;
         if self.of.get(&group).is_some_and(stands) {
             return false;
@@ -101,7 +104,7 @@ impl Claims {
     pub(super) fn renounce(&mut self, group: GroupId, term: u64) -> bool {
         let ours = |l: &&Leadership| l.leader == self.me && l.term <= term;
         let Some(claimed) = self.of.get(&group).map(|c| &c.leadership).filter(ours) else { return false };
-        self.set(group, Leadership { isr: Vec::new(), ..*claimed });
+        self.set(group, Leadership { isr: Vec::new(), read_isr: Vec::new(), ..*claimed });
         true
     }
 
@@ -143,7 +146,7 @@ impl Claims {
         if first_of_session {
             self.of.retain(|_, c| c.leadership.leader != peer);
         }
-        for wire::Leadership { group, term, isr } in leaderships {
+        for wire::Leadership { group, term, isr, read_isr } in leaderships {
             let known = self.of.get(&group).map(|c| &c.leadership);
             if isr.is_empty() {
                 if known.is_some_and(|l| l.leader == peer && l.term <= term) {
@@ -151,8 +154,8 @@ impl Claims {
                 }
             } else if known.is_none_or(|l| l.term <= term) {
                 lost.extend(known.filter(|l| l.leader == self.me && l.term < term).map(|l| (group, l.term)));
-                let isr = isr.into_iter().map(|b| b as i32).collect();
-                self.set(group, Leadership { leader: peer, term, isr });
+                let ids = |brokers: Vec<u32>| brokers.into_iter().map(|b| b as i32).collect();
+                self.set(group, Leadership { leader: peer, term, isr: ids(isr), read_isr: ids(read_isr) });
             }
         }
         lost

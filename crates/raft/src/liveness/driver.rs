@@ -105,6 +105,9 @@ impl Liveness {
                 if beats && beat.is_multiple_of(2) {
                     let due = schedule.next(self.reachable(&peers));
                     let changed = std::mem::take(&mut *self.inner.changed_voters.lock());
+                    for group in &changed {
+                        quiesced.add(*group);
+                    }
                     self.update_isrs(
                         |group| due.includes(group) || changed.contains(&group),
                         &mut quiesced,
@@ -258,9 +261,17 @@ impl Liveness {
             return IsrCheck { has_stepped_down: is_news, needs_heartbeat, may_change: false };
         }
         let reachable_since = |b| self.inner.contacts.lock().reachable_since(b, now);
-        let isr = self.inner.isrs.lock().look(group.id(), term, &replication, now, reachable_since);
-        let may_change = !is_heard || in_reach().any(|f| f.votes && !isr.contains(&f.node.broker()));
-        self.claim(group.id(), term, isr);
+        let (id, read_replicas, mut isrs) = (group.id(), group.read_replicas(), self.inner.isrs.lock());
+        let read_isr =
+            isrs.look_at_read_replicas((id, term), &read_replicas, &replication, now, reachable_since);
+        let isr = isrs.look(id, term, &replication, now, reachable_since);
+        drop(isrs);
+        let may_catch_up = |f: &Progress| {
+            let listed = if f.votes { &isr } else { &read_isr };
+            (f.votes || read_replicas.contains(&f.node)) && !listed.contains(&f.node.broker())
+        };
+        let may_change = !is_heard || in_reach().any(may_catch_up);
+        self.claim(id, term, isr, read_isr);
         if group.elected() != Some(term) {
             // This node has lost the group in the meantime, and renounced it before the claim above.
             self.withdraw_claim(group.id(), term);

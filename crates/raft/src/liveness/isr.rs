@@ -3,7 +3,8 @@
 //! A follower is in sync while it is alive and has caught up with the leader's log within
 //! `replica.lag.time.max.ms`. It has caught up when it has everything that the log had at the previous check.
 //! A follower that keeps up with a busy log therefore counts as caught up, although it is always a few
-//! records behind. Only voters count, because no record waits for a learner's acknowledgement.
+//! records behind. Only voters count, because no record waits for a learner's acknowledgement. Read replicas are
+//! listed separately.
 //!
 //! After a follower's node was away, the follower's earlier progress proves nothing: the node may be back
 //! with an empty disk, and the log may have grown. The follower is in sync again once it has responded to a
@@ -17,7 +18,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use crate::replication::Replication;
-use crate::types::GroupId;
+use crate::types::{GroupId, RaftNodeId};
 
 /// When the followers were last caught up, for every group that this node leads.
 pub(super) struct IsrRecords {
@@ -38,6 +39,8 @@ struct Record {
     /// may be the lost leader itself, with an empty disk.
     led_before: Instant,
     caught_up: HashMap<i32, Instant>,
+    /// When each read replica last caught up with this leader.
+    read_replicas: Vec<(RaftNodeId, Instant)>,
     /// The last index of the log at the previous check. A follower that has this index by now had caught up
     /// then.
     last: Option<u64>,
@@ -45,7 +48,22 @@ struct Record {
 
 impl Record {
     fn new(term: u64, led_before: Instant, now: Instant) -> Self {
-        Self { term, since: now, led_before, caught_up: HashMap::new(), last: None }
+        Self {
+            term,
+            since: now,
+            led_before,
+            caught_up: HashMap::new(),
+            read_replicas: Vec::new(),
+            last: None,
+        }
+    }
+
+    fn of(records: &mut HashMap<GroupId, Self>, group: GroupId, term: u64, now: Instant) -> &mut Self {
+        let record = records.entry(group).or_insert_with(|| Self::new(term, now, now));
+        if record.term != term {
+            *record = Self::new(term, now, now);
+        }
+        record
     }
 }
 
@@ -72,10 +90,7 @@ impl IsrRecords {
         now: Instant,
         reachable_since: impl Fn(i32) -> Option<Instant>,
     ) -> Vec<i32> {
-        let record = self.of.entry(group).or_insert_with(|| Record::new(term, now, now));
-        if record.term != term {
-            *record = Record::new(term, now, now);
-        }
+        let record = Record::of(&mut self.of, group, term, now);
         let led_for = now.duration_since(record.since);
         let mut isr = vec![self.me];
         for follower in replication.followers.iter().filter(|f| f.votes) {
@@ -101,6 +116,36 @@ impl IsrRecords {
         isr
     }
 
+    /// Returns the brokers of those `read_replicas` that are in sync. Call it before [`Self::look`]. A read replica
+    /// begins with an empty log, so a new leader gives it only the grace period to show that it has caught up.
+    pub(super) fn look_at_read_replicas(
+        &mut self,
+        (group, term): (GroupId, u64),
+        read_replicas: &[RaftNodeId],
+        replication: &Replication,
+        now: Instant,
+        reachable_since: impl Fn(i32) -> Option<Instant>,
+    ) -> Vec<i32> {
+        let record = Record::of(&mut self.of, group, term, now);
+        let before = std::mem::take(&mut record.read_replicas);
+        let is_new_leader = now.duration_since(record.since) <= self.grace;
+        let mut in_sync = Vec::new();
+        for follower in replication.followers.iter().filter(|f| !f.votes && read_replicas.contains(&f.node)) {
+            let Some(back) = reachable_since(follower.node.broker()) else { continue };
+            let has_caught_up =
+                follower.acked >= Some(back) && follower.matched >= record.last.or(replication.last);
+            let earlier = before.iter().find(|(node, _)| *node == follower.node).map(|(_, at)| *at);
+            let caught_up = if has_caught_up { Some(now) } else { earlier.filter(|at| *at >= back) };
+            record.read_replicas.extend(caught_up.map(|at| (follower.node, at)));
+            let has_grace = is_new_leader && back <= record.led_before;
+            if caught_up.map_or(has_grace, |at| now.duration_since(at) <= self.lag_max) {
+                in_sync.push(follower.node.broker());
+            }
+        }
+        in_sync.sort_unstable();
+        in_sync
+    }
+
     /// When the follower of a group that this node leads last had the whole log. If it has not caught up since this
     /// node leads, this is the time at which the previous leader was lost.
     pub(super) fn caught_up(&self, group: GroupId, broker: i32) -> Option<Instant> {
@@ -117,7 +162,6 @@ impl IsrRecords {
 mod tests {
     use super::*;
     use crate::replication::Progress;
-    use crate::types::RaftNodeId;
 
     const GROUP: GroupId = 7;
     const ME: i32 = 2;
@@ -258,6 +302,27 @@ mod tests {
         );
         leader.reachable = Some(GRACE);
         assert_eq!(leader.look(100, [0, 0], start), [1, 2, 3]);
+    }
+
+    #[test]
+    fn a_read_replica_is_listed_apart_and_only_while_it_keeps_up() {
+        let (mut records, start) = (IsrRecords::new(ME, LAG_MAX, GRACE), Instant::now());
+        let (read_replica, newcomer) = (RaftNodeId::new(4, 9), RaftNodeId::new(5, 10));
+        let mut look = |last, matched, now| {
+            let learner = |node| Progress { node, matched: Some(matched), acked: Some(now), votes: false };
+            let followers = vec![learner(read_replica), learner(newcomer)];
+            let replication = Replication { last: Some(last), followers, ..Replication::default() };
+            let since = |_| Some(start);
+            let listed = records.look_at_read_replicas((GROUP, 1), &[read_replica], &replication, now, since);
+            assert_eq!(records.look(GROUP, 1, &replication, now, since), [ME]);
+            listed
+        };
+        assert_eq!(look(100, 0, start), [4], "the grace period of a new leader");
+        let later = start + GRACE + MOMENT;
+        assert_eq!(look(100, 99, later), [0; 0]);
+        assert_eq!(look(200, 100, later), [4]);
+        assert_eq!(look(300, 100, later + LAG_MAX), [4]);
+        assert_eq!(look(300, 100, later + LAG_MAX + MOMENT), [0; 0]);
     }
 
     #[test]

@@ -53,7 +53,7 @@ use super::timing::Timing;
 use super::transport::link::LinkState;
 use super::transport::wire::{self, Gossip, Hearsay};
 use super::transport::{Class, PeerEvents};
-use super::types::GroupId;
+use super::types::{GroupId, RaftNodeId};
 use chronik_wal::DiskSpaceLevel;
 
 /// How many claims are copied while the gossip has to wait for their lock.
@@ -137,6 +137,11 @@ impl Liveness {
         found.filter(|l| self.is_alive(l.leader))
     }
 
+    /// Whether the broker has a read replica of the group that is in sync.
+    pub(crate) fn is_read_replica_in_sync(&self, group: GroupId, broker: i32) -> bool {
+        self.inner.claims.read().leadership(group).is_some_and(|l| l.read_isr.contains(&broker))
+    }
+
     /// The leadership of every group that has a live leader. With very many groups, these are not all of the same moment.
     pub fn leaderships(&self) -> HashMap<GroupId, Leadership> {
         let (alive, groups) = (self.alive(), self.inner.claims.read().groups());
@@ -163,7 +168,7 @@ impl Liveness {
         self.inner.isrs.lock().caught_up(group, broker)
     }
 
-    /// Reports that the voters of a group have changed. If this node leads the group, it computes the ISR at the next
+    /// Reports that the voters or read replicas of a group have changed. If this node leads the group, it computes the ISR at the next
     /// heartbeat, ahead of the schedule.
     pub fn voters_changed(&self, group: GroupId) {
         self.inner.changed_voters.lock().insert(group);
@@ -235,7 +240,11 @@ impl Liveness {
         let now = Instant::now();
         let led_before = self.inner.elections.lock().leaderless_since(group).unwrap_or(now);
         self.inner.isrs.lock().begin(group, term, led_before, now);
-        self.claim(group, term, self.members_since(group, led_before, now));
+        let members = self.groups().and_then(|groups| groups.get(group));
+        let (voters, read_replicas) = members.map(|g| (g.voters(), g.read_replicas())).unwrap_or_default();
+        let mut isr = self.reachable_since(&voters, led_before, now);
+        isr.insert(isr.partition_point(|broker| *broker < self.inner.me), self.inner.me);
+        self.claim(group, term, isr, self.reachable_since(&read_replicas, led_before, now));
         self.check_leader(group);
         self.inner.elections_won.fetch_add(1, Ordering::Relaxed);
         debug!(group, term, "leads");
@@ -292,8 +301,8 @@ impl Liveness {
         self.inner.claims.write().forget(group);
     }
 
-    fn claim(&self, group: GroupId, term: u64, isr: Vec<i32>) {
-        let is_news = self.inner.claims.write().claim(group, term, isr);
+    fn claim(&self, group: GroupId, term: u64, isr: Vec<i32>, read_isr: Vec<i32>) {
+        let is_news = self.inner.claims.write().claim(group, term, isr, read_isr);
         if is_news {
             self.check_leader(group);
             self.wake();
@@ -310,17 +319,14 @@ impl Liveness {
         self.inner.changed.notify_waiters();
     }
 
-    /// The brokers of the group's voters that have been reachable since `since` without a break, and this broker, in
-    /// ascending order.
-    fn members_since(&self, group: GroupId, since: Instant, now: Instant) -> Vec<i32> {
-        let group = self.groups().and_then(|groups| groups.get(group));
-        let voters = group.map_or_else(Vec::new, |group| group.voters());
+    /// The other brokers with these replicas that have been reachable since `since` without a break, in ascending order.
+    fn reachable_since(&self, replicas: &[RaftNodeId], since: Instant, now: Instant) -> Vec<i32> {
         let contacts = self.inner.contacts.lock();
         let stayed = |broker: &i32| contacts.reachable_since(*broker, now).is_some_and(|back| back <= since);
-        let others = voters.iter().map(|v| v.broker()).filter(|b| *b != self.inner.me).filter(stayed);
-        let mut isr: Vec<i32> = others.chain([self.inner.me]).collect();
-        isr.sort_unstable();
-        isr
+        let others = replicas.iter().map(|v| v.broker()).filter(|b| *b != self.inner.me);
+        let mut brokers: Vec<i32> = others.filter(stayed).collect();
+        brokers.sort_unstable();
+        brokers
     }
 }
 

@@ -40,7 +40,7 @@ const PIPELINE: usize = 64;
 pub(crate) struct Factory {
     pub(crate) group: GroupId,
     pub(crate) peers: Peers,
-    /// The group's learners: replication to them is throttled.
+    /// The group's learners: replication to them is throttled, except to read replicas that are in sync.
     pub(crate) learners: Learners,
     pub(crate) throttle: Arc<Throttle>,
     /// Knows whose disk is full.
@@ -312,7 +312,8 @@ fn send(
         let last = rpc.entries.last().map(|e| e.log_id).or(prev);
         let message = append_to_wire(rpc);
         let size = message.encoded_len();
-        if learners.read().contains(&to) {
+        let is_learner = learners.read().contains(&to);
+        if is_learner && !liveness.is_read_replica_in_sync(*group, peer) {
             throttle.admit(size).await;
         }
         let budget = link.reserve(size).await;

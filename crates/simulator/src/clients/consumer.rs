@@ -62,8 +62,10 @@ async fn list_offsets(session: &mut Session, topic: Arc<TopicInfo>, partition: i
 
 /// Reads once, and returns the next position.
 async fn fetch(session: &mut Session, topic: Arc<TopicInfo>, partition: i32, offset: i64) -> Option<i64> {
-    let leader = topic.partitions[partition as usize].leader;
-    let (id, endpoint, _) = session.connect(leader)?;
+    let known = &topic.partitions[partition as usize];
+    // Read replicas are listed last.
+    let replica = if session.random.random_bool(0.3) { known.isr.last().copied() } else { known.leader };
+    let (id, endpoint, _) = session.connect(replica)?;
     let request = read_request(partition, offset, 64 << 10);
     let (began, name) = (session.now(), name_of(&topic));
     let Some(read) = session.ask(&endpoint, async move |node| node.read(topic, request).await).await else {

@@ -1,14 +1,19 @@
 //! After the faults: every partition takes another record, and all of it is read once more.
 
+use std::ops::Range;
+use std::sync::Arc;
 use std::time::Duration;
 
 use chronik_checker::history::{Action, Outcome, Which};
 use chronik_kafka::Backend;
-use chronik_kafka::backend::{OffsetQuery, OffsetSpec};
+use chronik_kafka::backend::{OffsetQuery, OffsetSpec, TopicInfo};
 
 use super::consumer::{read_request, values};
 use super::producer::prove_writable;
 use super::session::{Session, name_of};
+
+/// How long a follower may take to learn that the last record is committed.
+const REPLICATION_TIME: Duration = Duration::from_secs(1);
 
 /// Writes to every partition and reads all logs whole. Returns, in whole sentences, where that has not succeeded yet when the time is
 /// over.
@@ -55,16 +60,13 @@ async fn read_whole(session: &mut Session, topic: &str, partition: i32) -> Optio
         *end = found.await?.ok()?.offset;
     }
     let [from, to] = ends;
-    let (mut next, mut records) = (from, Vec::new());
-    while next < to {
-        let request = read_request(partition, next, 1 << 20);
-        let topic = topic.clone();
-        let read = session.ask(&endpoint, async move |node| node.read(topic, request).await).await?;
-        let found = values(&read.records, next);
-        next = found.last()?.0 as i64 + 1;
-        records.extend(found);
+    let records = read_at(session, leader, &topic, partition, from..to).await?;
+    // The last replica is a read replica, if the partition has one.
+    tokio::time::sleep(REPLICATION_TIME).await;
+    let last = *topic.partitions[partition as usize].replicas.last()?;
+    if read_at(session, last, &topic, partition, from..to).await? != records {
+        return None;
     }
-    records.retain(|(offset, _)| *offset < to as u64);
     let (name, partition, from, to) = (name_of(&topic), partition as u32, from as u64, to as u64);
     let which = Which::Latest;
     session.note(
@@ -74,4 +76,25 @@ async fn read_whole(session: &mut Session, topic: &str, partition: i32) -> Optio
     );
     session.note(began, Outcome::Done, Action::ReadLog { topic: name, partition, from, to, records });
     Some(())
+}
+
+/// Reads these offsets from the replica on one node.
+async fn read_at(
+    session: &mut Session,
+    node: i32,
+    topic: &Arc<TopicInfo>,
+    partition: i32,
+    offsets: Range<i64>,
+) -> Option<Vec<(u64, u64)>> {
+    let (_, endpoint, _) = session.connect(Some(node)).filter(|(id, ..)| *id == node)?;
+    let (mut next, mut records) = (offsets.start, Vec::new());
+    while next < offsets.end {
+        let (topic, request) = (topic.clone(), read_request(partition, next, 1 << 20));
+        let read = session.ask(&endpoint, async move |node| node.read(topic, request).await).await?;
+        let found = values(&read.records, next);
+        next = found.last()?.0 as i64 + 1;
+        records.extend(found);
+    }
+    records.retain(|(offset, _)| *offset < offsets.end as u64);
+    Some(records)
 }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use chronik_admin::{Act, AdminBackend};
-use chronik_admin_types::v1::{DrainRequest, TransferLeaderRequest, UndeleteTopicRequest};
+use chronik_admin_types::v1::{AlterTopicRequest, DrainRequest, TransferLeaderRequest, UndeleteTopicRequest};
 use chronik_admin_types::{RebalanceRequest, RemoveNodeRequest};
 use chronik_broker::Node;
 use chronik_checker::history::{Action, Name, Outcome};
@@ -35,13 +35,14 @@ pub async fn run(mut session: Session, topics: usize) {
         let pause = Duration::from_millis(session.random.random_range(1_000..30_000));
         tokio::time::sleep(pause).await;
         let topic = format!("topic-{}", session.random.random_range(0..topics));
-        match session.random.random_range(0..9) {
+        match session.random.random_range(0..11) {
             0..=2 => move_replicas(&mut session, &topic).await,
             3 => transfer_leader(&mut session, &topic).await,
             4 => drain(&mut session).await,
             5 => delete_records(&mut session, &topic).await,
             6 => rebalance(&mut session).await,
             7 => remove_node(&mut session).await,
+            8 | 9 => choose_read_racks(&mut session, topic).await,
             _ if session.random.random() => create(&mut session, PASSING, false).await,
             _ if session.random.random_ratio(1, 3) => undelete(&mut session).await,
             _ => delete(&mut session).await,
@@ -143,6 +144,17 @@ pub async fn move_replicas(session: &mut Session, name: &str) {
     session
         .ask(&endpoint, async move |node| node.alter_reassignments(by, vec![change], true, TIMEOUT).await)
         .await;
+}
+
+/// Asks for read replicas in the racks of some nodes, or in none. Each node has a rack of its own.
+async fn choose_read_racks(session: &mut Session, name: String) {
+    let count = session.random.random_range(0..5);
+    let racks: Vec<String> = session.some_nodes(count).iter().map(|id| format!("rack-{id}")).collect();
+    session.tell(format_args!("gives {name} read replicas in {racks:?}"));
+    let config = [("read.replica.racks".to_owned(), Some(racks.join(",")))].into();
+    let request = AlterTopicRequest { config, ..AlterTopicRequest::default() };
+    let Some((_, endpoint, _)) = session.connect(None) else { return };
+    session.ask(&endpoint, async move |node| node.alter_topic(name, request).await).await;
 }
 
 async fn transfer_leader(session: &mut Session, name: &str) {

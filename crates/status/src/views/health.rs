@@ -15,6 +15,7 @@ use super::clients::about_clients;
 use super::differences::about_differences;
 use super::partitions::name;
 use super::raft::METADATA_NAME;
+use super::read_replicas::about_read_replicas;
 use super::transactions::about_transactions;
 use crate::{ClusterSnapshot, ExpiringReport};
 
@@ -47,6 +48,7 @@ pub fn health(
     }
     about_partitions(&mut findings, partitions);
     about_differences(&mut findings, snapshot, partitions);
+    about_read_replicas(&mut findings, snapshot);
     about_losses(&mut findings, snapshot, partitions);
     about_nodes(&mut findings, snapshot, nodes);
     about_groups(&mut findings, snapshot);

@@ -7,6 +7,7 @@ mod health;
 mod nodes;
 mod partitions;
 mod raft;
+mod read_replicas;
 mod stopping;
 #[cfg(test)]
 mod tests;

@@ -41,7 +41,7 @@ pub fn view(snapshot: &ClusterSnapshot, topic: &Topic, index: i32, partition: &P
         None => PartitionState::Leaderless,
         Some(_) if (isr.len() as i32) < min_isr => PartitionState::UnderMinIsr,
         Some(_) if lacks_some => PartitionState::UnderReplicated,
-        Some(_) if partition.moving.is_some() => PartitionState::Moving,
+        Some(_) if partition.is_reassigning() => PartitionState::Moving,
         Some(_) => PartitionState::Healthy,
     };
     let flow = led.and_then(|_| snapshot.rates.flows.get(&partition.group));

@@ -40,7 +40,7 @@ fn get(look: Look<'_>, index: usize) -> Option<&PartitionView> {
 
 pub(super) fn bands(look: Look<'_>, index: usize, width: u16) -> Vec<Band<Part>> {
     let Some(view) = get(look, index) else { return Vec::new() };
-    let replicas = 1 + view.replicas.len() as u16;
+    let replicas = 1 + (view.replicas.len() + view.read_replicas().count()) as u16;
     let mut bands = vec![whole(Part::Replicas, replicas.min(4), replicas)];
     let behind = Want { panel: Part::Behind, least: 5, best: 9 };
     let rows = 2 + look.data.nodes().len() as u16;
@@ -87,8 +87,10 @@ fn replicas(data: Data<'_>, view: &PartitionView, buffer: &mut Buffer, area: Rec
         view.scrubbed_at_ms.map(ago).unwrap_or_default()
     );
     rule(buffer, area, &visible(&title(view)), &note, false);
-    let worst = view.replicas.iter().map(|id| lacks(view, *id)).max().unwrap_or(0).max(1) as f64;
-    for (y, id) in (area.y + 1..area.bottom()).zip(by_role(view)) {
+    let mut ids = by_role(view);
+    ids.extend(view.read_replicas().map(|replica| replica.node_id));
+    let worst = ids.iter().map(|id| lacks(view, *id)).max().unwrap_or(0).max(1) as f64;
+    for (y, id) in (area.y + 1..area.bottom()).zip(ids) {
         write(buffer, area.x + 1, y, 8, &format!("node {id}"), BOLD);
         let (role, style) = role(data, view, id);
         write(buffer, area.x + 9, y, 9, role, style);
@@ -113,6 +115,7 @@ fn role(data: Data<'_>, view: &PartitionView, id: i32) -> (&'static str, Style) 
         () if view.leader == Some(id) => ("leader", GOOD),
         () if !is_up => ("DOWN", BAD_CHIP),
         () if view.isr.contains(&id) => ("in sync", INK),
+        () if !view.replicas.contains(&id) => ("read-only", INK),
         () => ("! lagging", WARNING),
     }
 }

@@ -26,6 +26,8 @@ pub fn sign(mark: Mark) -> (char, Style) {
 pub enum Replica {
     /// There is no replica on the node.
     None,
+    /// A read replica that keeps up.
+    ReadOnly,
     /// A follower that is in sync.
     InSync,
     /// The leader, with the shade of [`Mark::Load`].
@@ -45,6 +47,7 @@ impl Replica {
     pub fn sign(self) -> (char, Style) {
         match self {
             Self::None => (' ', DIM),
+            Self::ReadOnly => ('r', DIM),
             Self::InSync => ('·', DIM),
             Self::Leader(shade) => sign(Mark::Load(shade)),
             Self::Adding => sign(Mark::Moving),

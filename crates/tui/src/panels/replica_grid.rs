@@ -167,11 +167,13 @@ fn replica(view: &PartitionView, node: i32, is_up: bool) -> Replica {
     if view.state == PartitionState::Leaderless && view.replicas.first() == Some(&node) {
         return Replica::Leaderless;
     }
-    if !view.replicas.contains(&node) {
+    let is_read_replica = view.read_replicas().any(|replica| replica.node_id == node);
+    if !view.replicas.contains(&node) && !is_read_replica {
         return if view.adding.contains(&node) { Replica::Adding } else { Replica::None };
     }
     match behind(lacks(view, node)) {
         _ if !is_up => Replica::Offline,
+        0 if is_read_replica => Replica::ReadOnly,
         0 if view.isr.contains(&node) => Replica::InSync,
         steps => Replica::Behind(steps.max(1)),
     }

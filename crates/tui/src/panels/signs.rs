@@ -42,6 +42,7 @@ pub(super) const GRID: Signs = &[
     ("x", WARNING, "offline"),
     ("X", BAD_CHIP, "no leader"),
     (">", ACCENT, "moving"),
+    ("r", DIM, "read replica"),
 ];
 
 /// Draws what the signs mean or, while the cursor is in the map, what is known about the partition under it.

@@ -46,7 +46,7 @@ pub(crate) fn by_role(view: &PartitionView) -> Vec<i32> {
     ids
 }
 
-/// Renders the replicas in a cell, such as `2 6 x5`. A replica that is being added is shown as `>4`.
+/// Renders the replicas in a cell, such as `2 6 x5`. A replica that is being added is shown as `>4`, and a read replica as `r4`.
 fn replicas(view: &PartitionView) -> Line<'static> {
     let mut spans = Vec::new();
     for id in by_role(view) {
@@ -55,6 +55,7 @@ fn replicas(view: &PartitionView) -> Line<'static> {
         spans.push(if is_in_sync { Span::raw(text) } else { Span::styled(text, WARNING) });
     }
     spans.extend(view.adding.iter().map(|id| Span::styled(format!(">{id} "), ACCENT)));
+    spans.extend(view.read_replicas().map(|replica| Span::raw(format!("r{} ", replica.node_id))));
     spans.into()
 }
 

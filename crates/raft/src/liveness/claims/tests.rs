@@ -9,7 +9,7 @@ const GROUP: GroupId = 7;
 
 /// A gossip with a claim to [`GROUP`] only.
 fn says(term: u64, isr: &[u32]) -> Vec<wire::Leadership> {
-    vec![wire::Leadership { group: GROUP, term, isr: isr.to_vec() }]
+    vec![wire::Leadership { group: GROUP, term, isr: isr.to_vec(), read_isr: Vec::new() }]
 }
 
 fn nothing() -> Vec<wire::Leadership> {
@@ -33,7 +33,10 @@ fn leader(claims: &Claims) -> Option<(i32, u64)> {
 #[test]
 fn a_peer_leads_what_it_claims() {
     let claims = after([(A, true, says(4, &[1, 2]))]);
-    assert_eq!(claims.leadership(GROUP), Some(&Leadership { leader: A, term: 4, isr: vec![1, 2] }));
+    assert_eq!(
+        claims.leadership(GROUP),
+        Some(&Leadership { leader: A, term: 4, isr: vec![1, 2], read_isr: Vec::new() })
+    );
     assert_eq!(claims.leadership(GROUP + 1), None);
 }
 
@@ -56,7 +59,7 @@ fn the_first_gossip_of_a_session_replaces_all_that_the_peer_claimed_before() {
 #[test]
 fn a_claim_of_a_later_term_ends_a_leadership_of_this_node() {
     let mut claims = Claims::new(ME);
-    claims.claim(GROUP, 4, vec![ME]);
+    claims.claim(GROUP, 4, vec![ME], Vec::new());
     assert_eq!(claims.merge(A, true, says(3, &[2])), []);
     assert_eq!(claims.merge(A, false, says(5, &[2])), [(GROUP, 4)]);
     assert_eq!(claims.merge(B, true, says(6, &[3])), [], "it was over already");
@@ -82,31 +85,34 @@ fn an_empty_isr_renounces_the_peers_own_claim_of_that_term_or_an_earlier_one() {
 #[test]
 fn a_peer_of_a_higher_term_takes_this_nodes_place_and_one_of_a_lower_term_does_not() {
     let mut claims = Claims::new(ME);
-    assert!(claims.claim(GROUP, 4, vec![ME]));
+    assert!(claims.claim(GROUP, 4, vec![ME], Vec::new()));
     claims.merge(A, true, says(3, &[2]));
     assert_eq!(leader(&claims), Some((ME, 4)));
     claims.merge(A, false, says(5, &[2]));
     assert_eq!(leader(&claims), Some((A, 5)));
-    assert!(!claims.claim(GROUP, 4, vec![ME]), "this node has been succeeded and does not know it yet");
+    assert!(
+        !claims.claim(GROUP, 4, vec![ME], Vec::new()),
+        "this node has been succeeded and does not know it yet"
+    );
     assert_eq!(leader(&claims), Some((A, 5)));
 }
 
 #[test]
 fn only_what_changed_is_news() {
     let mut claims = Claims::new(ME);
-    assert!(claims.claim(GROUP, 4, vec![1, 2]));
+    assert!(claims.claim(GROUP, 4, vec![1, 2], Vec::new()));
     let before = claims.version();
-    assert!(!claims.claim(GROUP, 4, vec![1, 2]));
+    assert!(!claims.claim(GROUP, 4, vec![1, 2], Vec::new()));
     assert_eq!(claims.version(), before);
     assert_eq!(claims.news_since(before), nothing());
-    assert!(claims.claim(GROUP, 4, vec![1]));
+    assert!(claims.claim(GROUP, 4, vec![1], Vec::new()));
     assert_eq!(claims.news_since(before), says(4, &[1]));
 }
 
 #[test]
 fn a_renounced_claim_is_news_but_leads_nothing() {
     let mut claims = Claims::new(ME);
-    claims.claim(GROUP, 4, vec![1, 2]);
+    claims.claim(GROUP, 4, vec![1, 2], Vec::new());
     let before = claims.version();
     assert!(!claims.renounce(GROUP, 3), "it leads in a later term");
     assert!(claims.renounce(GROUP, 4));
@@ -139,7 +145,7 @@ fn what_a_peer_leads_can_be_passed_on() {
 #[test]
 fn nothing_is_told_of_a_group_that_has_left() {
     let mut claims = Claims::new(ME);
-    claims.claim(GROUP, 4, vec![1, 2]);
+    claims.claim(GROUP, 4, vec![1, 2], Vec::new());
     claims.forget(GROUP);
     assert_eq!(leader(&claims), None);
     assert_eq!(claims.news_since(0), nothing());
@@ -162,6 +168,7 @@ fn session_of(peer: i32, history: &[(i32, bool, Vec<wire::Leadership>)]) -> Vec<
             session.clear();
         }
         session.extend(told.iter().map(|told| Leadership {
+            read_isr: Vec::new(),
             leader: peer,
             term: told.term,
             isr: told.isr.iter().map(|b| *b as i32).collect(),
@@ -208,7 +215,7 @@ proptest! {
             if renounce {
                 ours.renounce(group, term);
             } else {
-                ours.claim(group, term, if alone { vec![ME] } else { vec![ME, A] });
+                ours.claim(group, term, if alone { vec![ME] } else { vec![ME, A] }, Vec::new());
             }
             if tell {
                 theirs.merge(ME, false, ours.news_since(told));
