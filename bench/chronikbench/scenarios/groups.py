@@ -20,6 +20,8 @@ TOPIC, FETCH = "load", 1
 # Kafka's default heartbeat interval, over which the members' first heartbeats are spread.
 INTERVAL_SECONDS = 5
 LIMIT, WARM_SECONDS, SECONDS, JOINS = 300, 20, 15, 3
+# A thread waits for each response. With one thread, sessions would expire while a broker stores the changes of other groups.
+THREADS = 20
 THIRD = (Goal("kafka", 1 / 3, at_least=False),)
 CPU, MEMORY = Metric("CPU of all nodes", "% of a core", goals=THIRD), Metric("memory of all nodes", "MB", goals=THIRD)
 STABLE = Metric("until the group is stable", "s", goals=(Goal("kafka", 1, at_least=False),))
@@ -27,15 +29,27 @@ WITH_SESSIONS, WITHOUT_SESSIONS = Metric("CPU with fetch sessions", "% of a core
 
 
 def many_groups(run: Run) -> dict[str, float]:
-    with run.fresh_cluster() as cluster, contextlib.ExitStack() as stack:
+    with (
+        run.fresh_cluster() as cluster,
+        contextlib.ExitStack() as stack,
+        concurrent.futures.ThreadPoolExecutor(THREADS) as threads,
+    ):
         topics.make(run, cluster, TOPIC, 10)
-        members = Members(cluster.nodes[0].address, TOPIC, stack)
+        shares = [Members(cluster.nodes[0].address, TOPIC, stack) for _ in range(THREADS)]
         for number in range(10_000):
-            members.add(f"group-{number % 1000}", number / 500)
-        members.run(LIMIT, lambda: members.is_stable(10), check_seconds=1)
-        members.run(WARM_SECONDS)
+            shares[number % THREADS].add(f"group-{number % 1000}", number / 500)
+
+        def run_all(seconds: float) -> None:
+            list(threads.map(lambda members: members.run(seconds), shares))
+
+        deadline = time.monotonic() + LIMIT
+        while not all(members.is_stable(10) for members in shares):
+            if time.monotonic() > deadline:
+                raise Failed(f"the groups are not stable after {LIMIT} s")
+            run_all(2)
+        run_all(WARM_SECONDS)
         before = cluster.usage()
-        members.run(SECONDS)
+        run_all(SECONDS)
         used = cluster.usage().since(before)
     return {CPU.name: 100 * used.cpu_seconds / SECONDS, MEMORY.name: used.resident_bytes / 1e6}
 
