@@ -47,11 +47,11 @@ const REJECTION_DELAY: Duration = Duration::from_secs(1);
 const HASHING: usize = 2;
 
 /// A socket on which clients connect.
-pub struct Listener {
+pub struct Listener<S = TcpListener> {
     /// Its name. Clients get the addresses that brokers have for listeners of this name.
     pub name: Arc<str>,
     /// The listening socket.
-    pub socket: TcpListener,
+    pub socket: S,
     /// The TLS configuration; `None` for connections without TLS.
     pub tls: Option<Arc<Tls>>,
     /// Turns the subject of a client's certificate into a user name. A client that authenticates by SASL has
@@ -178,6 +178,19 @@ impl<B: Backend> Server<B> {
         while open.join_next().await.is_some() {}
     }
 
+    /// Serves a simulated connection of the listener `name` until it ends, without TLS and authentication.
+    pub async fn serve_stream(&self, name: &str, stream: impl AsyncRead + AsyncWrite, peer: SocketAddr) {
+        let Some(account) = self.budget.open(peer.ip()) else { return };
+        let (principal_mapping, sasl) = Default::default();
+        let listener = Listener { name: name.into(), socket: (), tls: None, principal_mapping, sasl };
+        let stats = self.traffic.open.insert(ConnectionStats::new(Arc::clone(&listener.name), peer));
+        let shutdown = CancellationToken::new();
+        let accepted = UnauthenticatedClient { peer, account, certificate: None, shutdown };
+        let ((reading, mut writing), socket) = (split(stream), Socket::simulated(Arc::clone(&stats)));
+        let Err(closed) = self.converse(&listener, reading, &mut writing, &socket, accepted).await;
+        tracing::debug!(%peer, reason = %closed, "connection closed");
+    }
+
     async fn accept(
         &self,
         listener: &TcpListener,
@@ -292,7 +305,7 @@ impl<B: Backend> Server<B> {
     /// Lets the client log in if the listener demands it, and serves it until the connection ends.
     async fn converse<R: AsyncRead + Unpin, W: AsyncWrite + Unpin>(
         &self,
-        listener: &Listener,
+        listener: &Listener<impl Sync>,
         reading: R,
         writing: &mut W,
         socket: &Socket,
@@ -340,7 +353,7 @@ impl<B: Backend> Server<B> {
     /// Lets a client log in, with small frames and a time limit. `again`: see [`login::log_in`].
     async fn log_in<R: AsyncRead + Unpin, W: AsyncWrite + Unpin>(
         &self,
-        listener: &Listener,
+        listener: &Listener<impl Sync>,
         reader: &mut FrameReader<R>,
         writing: &mut W,
         socket: &Socket,

@@ -21,19 +21,29 @@ use super::connection_stats::ConnectionStats;
 /// socket closes when the last clone is dropped.
 #[derive(Debug, Clone)]
 pub(crate) struct Socket {
-    stream: Arc<TcpStream>,
+    /// `None` for a simulated connection, whose bytes do not go through this type.
+    stream: Option<Arc<TcpStream>>,
     pub(crate) stats: Arc<ConnectionStats>,
 }
 
 impl Socket {
     pub(crate) fn new(stream: TcpStream, stats: Arc<ConnectionStats>) -> Self {
-        Self { stream: Arc::new(stream), stats }
+        Self { stream: Some(Arc::new(stream)), stats }
+    }
+
+    pub(crate) fn simulated(stats: Arc<ConnectionStats>) -> Self {
+        Self { stream: None, stats }
+    }
+
+    fn stream(&self) -> io::Result<&TcpStream> {
+        self.stream.as_deref().ok_or_else(|| io::ErrorKind::NotConnected.into())
     }
 
     /// Waits until the client closes its side, even if there are bytes that have not been read.
     pub(crate) async fn hung_up(&self) -> io::Result<()> {
+        let Some(stream) = &self.stream else { return std::future::pending().await };
         // The socket is not registered for priority data, so only the end of the stream makes this ready.
-        self.stream.ready(Interest::PRIORITY).await.map(drop)
+        stream.ready(Interest::PRIORITY).await.map(drop)
     }
 }
 
@@ -44,8 +54,8 @@ impl AsyncRead for Socket {
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
         loop {
-            ready!(self.stream.poll_read_ready(context))?;
-            match self.stream.try_read_buf(buffer) {
+            ready!(self.stream()?.poll_read_ready(context))?;
+            match self.stream()?.try_read_buf(buffer) {
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}
                 read => return Poll::Ready(read.map(|bytes| self.stats.count_received(bytes))),
             }
@@ -64,8 +74,8 @@ impl AsyncWrite for Socket {
         slices: &[IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
         loop {
-            ready!(self.stream.poll_write_ready(context))?;
-            match self.stream.try_write_vectored(slices) {
+            ready!(self.stream()?.poll_write_ready(context))?;
+            match self.stream()?.try_write_vectored(slices) {
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}
                 written => return Poll::Ready(written.inspect(|bytes| self.stats.count_sent(*bytes))),
             }
@@ -81,6 +91,6 @@ impl AsyncWrite for Socket {
     }
 
     fn poll_shutdown(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Poll::Ready(socket2::SockRef::from(&*self.stream).shutdown(std::net::Shutdown::Write))
+        Poll::Ready(socket2::SockRef::from(self.stream()?).shutdown(std::net::Shutdown::Write))
     }
 }

@@ -4,7 +4,9 @@
 //! topic, so no such request names one.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
+use chronik_client::{Broker, Caller, Failure, Security, checked};
 use chronik_common::HostPort;
 use futures::{StreamExt, stream};
 use kafka_protocol::error::ResponseError;
@@ -18,11 +20,15 @@ use kafka_protocol::messages::{
 };
 use kafka_protocol::protocol::StrBytes;
 
-use super::broker::Broker;
 use super::facts::{Fact, Facts, Group, Protocol, Settings, Topic};
 use super::listeners;
-use crate::kafka::security::Security;
-use crate::kafka::{Failure, checked};
+
+const CALLER: Caller = Caller {
+    client_id: "chronikctl assess",
+    patience: Duration::from_secs(15),
+    // The metadata of a hundred thousand partitions takes a quarter of this.
+    longest_answer: 64 << 20,
+};
 
 /// How many topics are described in one request.
 const BATCH: usize = 200;
@@ -39,7 +45,7 @@ const TRANSACTION_LOG: &str = "__transaction_state";
 
 /// Collects everything that a Kafka cluster reports about itself. `address` is that of any of its brokers.
 pub async fn collect(address: &str, security: &Security) -> Result<Facts, Failure> {
-    let mut first = Broker::greet(address, security).await?;
+    let mut first = Broker::greet(address, security, CALLER).await?;
     let everything = MetadataRequest::default().with_topics(None).with_allow_auto_topic_creation(false);
     let metadata = first.ask(&everything).await.map_err(|failure| match failure {
         // A broker that requires authentication serves `ApiVersions` to any client, and disconnects at the next
@@ -166,7 +172,7 @@ struct Share {
 }
 
 async fn one_broker(address: &str, id: i32, topics: &[Topic], security: &Security) -> Result<Share, Failure> {
-    let mut broker = Broker::greet(address, security).await?;
+    let mut broker = Broker::greet(address, security, CALLER).await?;
     Ok(Share {
         bytes: sizes(&mut broker, topics).await,
         groups: groups(&mut broker).await,

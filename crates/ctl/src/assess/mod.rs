@@ -1,11 +1,10 @@
 //! `assess`: reads a running Kafka cluster, and reports what of it would work on Chronik.
 //!
-//! [`collect`] collects the facts over [`broker`]; [`judge`] and [`topics`] are pure and judge them;
+//! [`collect`] collects the facts; [`judge`] and [`topics`] are pure and judge them;
 //! [`render`] writes the page.
 //!
 //! Must never: change anything on that Kafka.
 
-mod broker;
 mod collect;
 mod facts;
 mod judge;
@@ -21,13 +20,13 @@ use std::fs::File;
 use std::io::BufReader;
 use std::path::PathBuf;
 
+use chronik_client::{Failure, Security};
 use chronik_common::admin::command::{CommandError, Output, Report, present};
 use clap::Args;
 
 use crate::call::Call;
-use crate::kafka::Failure;
 use crate::kafka::bootstrap::Bootstrap;
-use crate::kafka::security::{PASSWORD, Security, SecurityArgs};
+use crate::kafka::security::{PASSWORD, SecurityArgs};
 use facts::Facts;
 use request_log::LoggedRequests;
 

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use bytes::Bytes;
+use chronik_client::{Caller, checked};
 use kafka_protocol::error::ResponseError;
 use kafka_protocol::messages::create_topics_request::CreatableTopic;
 use kafka_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
@@ -13,8 +14,6 @@ use kafka_protocol::messages::{
     ProducerId, TopicName,
 };
 use kafka_protocol::protocol::StrBytes;
-
-use crate::kafka::{self, Caller, checked};
 
 /// The topic of the demonstration.
 const TOPIC: &str = "demo";
@@ -37,11 +36,11 @@ fn topic() -> TopicName {
 }
 
 /// A connection to a node.
-pub struct Connection(kafka::Connection);
+pub struct Connection(chronik_client::Connection);
 
 impl Connection {
     pub async fn open(address: &str) -> Result<Self, Failure> {
-        let opened = kafka::Connection::open(address, CALLER).await;
+        let opened = chronik_client::Connection::open(address, CALLER).await;
         Ok(Self(opened.map_err(|failure| format!("{address}: {failure}"))?))
     }
 

@@ -13,6 +13,8 @@
 #[rustfmt::skip]
 pub(crate) mod admin;
 #[rustfmt::skip]
+mod client;
+#[rustfmt::skip]
 pub(crate) mod cluster;
 #[rustfmt::skip]
 pub(crate) mod data;
@@ -36,6 +38,7 @@ mod tests;
 
 use bytes::{Bytes, BytesMut};
 
+pub use client::check_response;
 pub(crate) use reader::Reader;
 
 use crate::Unsupported;

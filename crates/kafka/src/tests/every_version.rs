@@ -1,6 +1,7 @@
 //! Every API responds in every version that is served, and a client can read the response.
 
-use kafka_protocol::protocol::Request;
+use bytes::BytesMut;
+use kafka_protocol::protocol::{Encodable, Request};
 
 use super::{
     client::{Connection, Running},
@@ -8,6 +9,7 @@ use super::{
 };
 use crate::{
     response::Response,
+    schema::check_response,
     testing::{Conversation, fake::Fake},
     versions::served,
 };
@@ -15,9 +17,19 @@ use crate::{
 async fn in_every_version<R: Request>(connection: &mut Connection, make: fn(i16) -> R, asked: &mut usize) {
     let served = served(R::KEY).unwrap();
     for version in served.min_native..=served.max {
-        connection.call(version, &make(version)).await;
+        let mut body = BytesMut::new();
+        connection.call(version, &make(version)).await.encode(&mut body, version).unwrap();
+        let body = body.freeze();
+        assert_eq!(check_response(R::KEY, version, body.clone()), Ok(body), "API {} v{version}", R::KEY);
     }
     *asked += 1;
+}
+
+#[test]
+fn a_response_that_announces_more_than_it_has_is_not_decoded() {
+    let billions_of_brokers = [0x7f, 0xff, 0xff, 0xff];
+    let metadata = kafka_protocol::messages::ApiKey::Metadata as i16;
+    assert!(check_response(metadata, 1, billions_of_brokers.to_vec().into()).is_err());
 }
 
 #[tokio::test]

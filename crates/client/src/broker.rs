@@ -1,22 +1,14 @@
 //! A connection to a broker of any version, which is asked only what it offers.
 
 use std::collections::HashMap;
-use std::time::Duration;
 
 use bytes::Buf;
 use kafka_protocol::error::ResponseError;
-use kafka_protocol::messages::{ApiKey, ApiVersionsRequest, ApiVersionsResponse};
-use kafka_protocol::protocol::{Decodable, Request, StrBytes, VersionRange};
+use kafka_protocol::messages::{ApiKey, ApiVersionsRequest};
+use kafka_protocol::protocol::{Request, StrBytes, VersionRange};
 
-use crate::kafka::security::Security;
-use crate::kafka::{Caller, Connection, Failure, checked};
-
-const CALLER: Caller = Caller {
-    client_id: "chronikctl assess",
-    patience: Duration::from_secs(15),
-    // The metadata of a hundred thousand partitions takes a quarter of this.
-    longest_answer: 64 << 20,
-};
+use crate::connection::decode;
+use crate::{Caller, Connection, Failure, Security, checked};
 
 /// A connection to a broker, with the versions of the APIs that the broker offers.
 pub struct Broker {
@@ -27,19 +19,19 @@ pub struct Broker {
 impl Broker {
     /// Connects, and asks which APIs the broker offers. Brokers before Kafka 2.4 know only older versions of that
     /// request.
-    pub async fn greet(address: &str, security: &Security) -> Result<Self, Failure> {
-        let mut connection = security.open(address, CALLER).await?;
+    pub async fn greet(address: &str, security: &Security, caller: Caller) -> Result<Self, Failure> {
+        let mut connection = security.open(address, caller).await?;
+        let software = caller.client_id.split(' ').next().unwrap_or_default();
         let request = ApiVersionsRequest::default()
-            .with_client_software_name(StrBytes::from_static_str("chronikctl"))
+            .with_client_software_name(StrBytes::from_static_str(software))
             .with_client_software_version(StrBytes::from_static_str(env!("CARGO_PKG_VERSION")));
-        let mut answer = connection.ask(3, &request).await?;
+        let answer = connection.ask(3, &request).await?;
         let unsupported =
             answer.get(..2).map(|mut code| code.get_i16()) == Some(ResponseError::UnsupportedVersion.code());
         let answer = if unsupported {
             connection.call(0, &ApiVersionsRequest::default()).await?
         } else {
-            ApiVersionsResponse::decode(&mut answer, 3)
-                .map_err(|error| Failure::Strange(error.to_string()))?
+            decode::<ApiVersionsRequest>(3, answer)?
         };
         checked(answer.error_code)?;
         let offer = |api: &kafka_protocol::messages::api_versions_response::ApiVersion| {
@@ -53,13 +45,22 @@ impl Broker {
         self.offers.get(&(api as i16)).map_or(0, |offered| offered.min)
     }
 
+    /// Returns the newest version of an API that both sides know.
+    pub fn version<R: Request>(&self) -> Result<i16, Failure> {
+        let common = self.offers.get(&R::KEY).map(|offered| offered.intersect(&R::VERSIONS));
+        common.filter(|common| !common.is_empty()).map(|common| common.max).ok_or_else(|| {
+            let api = ApiKey::try_from(R::KEY).map_or_else(|()| R::KEY.to_string(), |api| format!("{api:?}"));
+            Failure::Refused(format!("the broker does not support {api}"))
+        })
+    }
+
     /// Sends a request in the newest version that both sides know.
     pub async fn ask<R: Request>(&mut self, request: &R) -> Result<R::Response, Failure> {
-        let common = self.offers.get(&R::KEY).map(|offered| offered.intersect(&R::VERSIONS));
-        let Some(common) = common.filter(|common| !common.is_empty()) else {
-            let api = ApiKey::try_from(R::KEY).map_or_else(|()| R::KEY.to_string(), |api| format!("{api:?}"));
-            return Err(Failure::Refused(format!("the broker does not support {api}")));
-        };
-        self.connection.call(common.max, request).await
+        self.call(self.version::<R>()?, request).await
+    }
+
+    /// Sends a request in this version.
+    pub async fn call<R: Request>(&mut self, version: i16, request: &R) -> Result<R::Response, Failure> {
+        self.connection.call(version, request).await
     }
 }

@@ -1,0 +1,193 @@
+//! A connection to a Kafka broker, Chronik's or another: one request at a time, each with a time limit.
+//!
+//! Must never: repeat a request. Only the caller knows whether that is safe.
+
+use std::io::{self, ErrorKind};
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::{Buf, BufMut, Bytes, BytesMut};
+use chronik_kafka::schema::check_response;
+use futures::future::BoxFuture;
+use kafka_protocol::error::ResponseError;
+use kafka_protocol::messages::{RequestHeader, ResponseHeader};
+use kafka_protocol::protocol::{Decodable, Encodable, HeaderVersion, Request, StrBytes};
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
+use tokio::net::TcpStream;
+use tokio::time::timeout;
+
+/// The first bytes with which a TLS port answers a client that does not use TLS: an alert, of version 3.
+const TLS_ALERT: [u8; 2] = [21, 3];
+
+/// Who sends the requests, and the limits for their responses.
+#[derive(Debug, Clone, Copy)]
+pub struct Caller {
+    /// The name of the client in the broker's logs and metrics.
+    pub client_id: &'static str,
+    /// How long a broker may take to accept a connection, and to answer.
+    pub patience: Duration,
+    /// The longest response that is read, in bytes.
+    pub longest_answer: usize,
+}
+
+/// Why a request was not answered.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum Failure {
+    /// The connection could not be established.
+    #[error("{0}")]
+    Unreachable(String),
+    /// The connection ended before the response.
+    #[error("the broker closed the connection")]
+    Closed,
+    /// There was no response in time.
+    #[error("the broker did not respond within {} s", .0.as_secs())]
+    Late(Duration),
+    /// The broker uses TLS, and the client does not.
+    #[error("the broker requires TLS")]
+    Tls,
+    /// No TLS connection with the broker could be established.
+    #[error("the TLS handshake failed ({0})")]
+    Untrusted(String),
+    /// The broker answers only clients that have logged in.
+    #[error("the broker requires authentication")]
+    Login,
+    /// The broker did not accept the authentication.
+    #[error("authentication failed ({0})")]
+    AuthenticationFailed(String),
+    /// The response is not one of the Kafka protocol.
+    #[error("the response is invalid ({0})")]
+    Strange(String),
+    /// The broker rejected the request, with one of Kafka's errors.
+    #[error("{0}")]
+    Refused(String),
+}
+
+impl From<Failure> for String {
+    fn from(failure: Failure) -> Self {
+        failure.to_string()
+    }
+}
+
+/// Turns an error code into Kafka's name for the error. Returns `Ok` if the code is 0.
+pub fn checked(code: i16) -> Result<(), Failure> {
+    match ResponseError::try_from_code(code) {
+        None if code == 0 => Ok(()),
+        None => Err(Failure::Refused(format!("error {code}"))),
+        Some(error) => Err(Failure::Refused(format!("{error:?}"))),
+    }
+}
+
+fn invalid_response(error: impl std::fmt::Display) -> Failure {
+    Failure::Strange(error.to_string())
+}
+
+/// Bytes in both directions, encrypted or not.
+pub trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
+impl<S: AsyncRead + AsyncWrite + Send + Unpin> Stream for S {}
+
+/// Opens a stream to an address in place of TCP. A simulation has one.
+pub type Dialer = Arc<dyn Fn(&str) -> BoxFuture<'static, io::Result<Box<dyn Stream>>> + Send + Sync>;
+
+pub(crate) async fn connect(
+    address: &str,
+    dialer: Option<&Dialer>,
+    caller: Caller,
+) -> Result<Box<dyn Stream>, Failure> {
+    let open = async {
+        if let Some(dial) = dialer {
+            return dial(address).await;
+        }
+        let stream = TcpStream::connect(address).await?;
+        stream.set_nodelay(true)?;
+        Ok(Box::new(stream) as Box<dyn Stream>)
+    };
+    let opened = timeout(caller.patience, open).await.map_err(|_| Failure::Late(caller.patience))?;
+    opened.map_err(|error| Failure::Unreachable(error.to_string()))
+}
+
+/// Decodes the body of a response to `R`, after its lengths have been checked.
+pub(crate) fn decode<R: Request>(version: i16, body: Bytes) -> Result<R::Response, Failure> {
+    let mut body = check_response(R::KEY, version, body).map_err(invalid_response)?;
+    R::Response::decode(&mut body, version).map_err(invalid_response)
+}
+
+/// A connection to a broker.
+pub struct Connection {
+    stream: Box<dyn Stream>,
+    caller: Caller,
+    correlation: i32,
+}
+
+impl Connection {
+    /// Opens a connection to a port that is not secured.
+    pub async fn open(address: &str, caller: Caller) -> Result<Self, Failure> {
+        Ok(Self::over(connect(address, None, caller).await?, caller))
+    }
+
+    pub(crate) fn over(stream: Box<dyn Stream>, caller: Caller) -> Self {
+        Self { stream, caller, correlation: 0 }
+    }
+
+    /// Sends a request in this version, and returns the decoded response.
+    pub async fn call<R: Request>(&mut self, version: i16, request: &R) -> Result<R::Response, Failure> {
+        decode::<R>(version, self.ask(version, request).await?)
+    }
+
+    /// Sends a request, and returns the response without its header and not decoded.
+    pub async fn ask<R: Request>(&mut self, version: i16, request: &R) -> Result<Bytes, Failure> {
+        self.correlation = self.correlation.wrapping_add(1);
+        let frame = self.encode(version, request).map_err(invalid_response)?;
+        let answered = timeout(self.caller.patience, self.exchange(&frame)).await;
+        let mut answer = answered.map_err(|_| Failure::Late(self.caller.patience))??;
+        let header = ResponseHeader::decode(&mut answer, R::Response::header_version(version));
+        if header.map_err(invalid_response)?.correlation_id != self.correlation {
+            return Err(invalid_response("wrong correlation id"));
+        }
+        Ok(answer)
+    }
+
+    async fn exchange(&mut self, frame: &[u8]) -> Result<Bytes, Failure> {
+        let lost = |error: io::Error| match error.kind() {
+            ErrorKind::UnexpectedEof | ErrorKind::ConnectionReset | ErrorKind::BrokenPipe => Failure::Closed,
+            _ => Failure::Unreachable(error.to_string()),
+        };
+        self.stream.write_all(frame).await.map_err(lost)?;
+        self.stream.flush().await.map_err(lost)?;
+        let mut begin = [0; 4];
+        self.stream.read_exact(&mut begin).await.map_err(lost)?;
+        if begin.starts_with(&TLS_ALERT) {
+            return Err(Failure::Tls);
+        }
+        let length = u32::from_be_bytes(begin) as usize;
+        if length > self.caller.longest_answer {
+            return Err(invalid_response(format_args!("implausible size of {length} bytes")));
+        }
+        let mut answer = BytesMut::with_capacity(length).limit(length);
+        while answer.has_remaining_mut() {
+            if self.stream.read_buf(&mut answer).await.map_err(lost)? == 0 {
+                return Err(Failure::Closed);
+            }
+        }
+        Ok(answer.into_inner().freeze())
+    }
+
+    /// Encodes a request as a frame: its length, its header and its body.
+    fn encode<R: Request>(
+        &self,
+        version: i16,
+        request: &R,
+    ) -> Result<Vec<u8>, Box<dyn std::error::Error + Send + Sync>> {
+        let header = RequestHeader::default()
+            .with_request_api_key(R::KEY)
+            .with_request_api_version(version)
+            .with_correlation_id(self.correlation)
+            .with_client_id(Some(StrBytes::from_static_str(self.caller.client_id)));
+        let mut body = BytesMut::new();
+        header.encode(&mut body, R::header_version(version))?;
+        request.encode(&mut body, version)?;
+        let mut frame = BytesMut::with_capacity(body.len() + 4);
+        frame.put_i32(i32::try_from(body.len())?);
+        frame.put(body.chunk());
+        Ok(frame.to_vec())
+    }
+}

@@ -1,0 +1,12 @@
+//! A small Kafka client, for `chronikctl` and for the cluster link. Its users define their own requests.
+//!
+//! A [`Connection`] sends one request at a time. [`Security`] opens connections with TLS and SASL, and a [`Broker`]
+//! negotiates the version of each API.
+
+mod broker;
+mod connection;
+mod security;
+
+pub use broker::Broker;
+pub use connection::{Caller, Connection, Dialer, Failure, Stream, checked};
+pub use security::{Login, Security, Tls};
