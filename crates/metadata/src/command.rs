@@ -13,6 +13,7 @@ use super::broker::{BrokerId, Endpoints, Standing};
 use super::image::{AdminKey, Topic};
 use super::key::AccessKey;
 use super::level::{Level, first_level, first_level_only};
+use super::link::LinkChange;
 use super::operation::{Operation, OperationKind, OperationResult, Progress};
 use super::partition::{GroupId, Partition, Replica, Restoring};
 use super::read_replicas::ReadReplicaRequest;
@@ -271,6 +272,11 @@ pub enum Command {
         /// The id of the other cluster, from whose archive this one gets everything; `None`: it is promoted.
         cluster: Option<String>,
     },
+    /// Changes a cluster link, or one of its topics.
+    Link {
+        /// The change.
+        change: Box<LinkChange>,
+    },
     /// Reserves a range of producer ids for one broker to assign.
     AllocateProducerIds {
         /// How many.
@@ -475,6 +481,8 @@ pub enum Outcome {
     PartitionRestored,
     /// The standby's source cluster has changed.
     FollowingChanged,
+    /// The link or its topic is as described.
+    LinkChanged,
     /// The topic is back; its groups are to be started.
     TopicUndeleted(Topic),
     /// The topic has this many partitions now.

@@ -17,6 +17,7 @@ use super::deleted::DeletedTopic;
 use super::group_config::GroupConfigs;
 use super::key::AccessKey;
 use super::level::{FIRST_LEVEL, Level};
+use super::link::Links;
 use super::node_settings::NodeSettings;
 use super::operation::Operation;
 use super::partition::{FIRST_PARTITION_GROUP, GroupId, Partition, Replica};
@@ -118,6 +119,7 @@ pub struct MetadataImage {
     pub(super) next_producer_id: i64,
     pub(super) recovered_from: Option<(BrokerId, i64)>,
     pub(super) following: Option<String>,
+    pub(super) links: Arc<Links>,
     pub(super) deleted: Arc<BTreeMap<Uuid, Arc<DeletedTopic>>>,
     pub(super) kept_groups: Arc<BTreeSet<GroupId>>,
     topics: RedBlackTreeMapSync<Uuid, Arc<Topic>>,
@@ -518,6 +520,7 @@ impl PartialEq for MetadataImage {
             && self.next_group == other.next_group
             && self.next_producer_id == other.next_producer_id
             && self.recovered_from == other.recovered_from
+            && self.links == other.links
             && self.deleted == other.deleted
             && self.loads_in_use() == other.loads_in_use()
             && self.topics().eq(other.topics())

@@ -45,12 +45,14 @@ pub const FIRST_LEVEL: Level = 1;
 /// and leaders read records for the admin API; changes report the values that they replace ([`Command::Tracked`]), and
 /// can be undone ([`Command::Revert`]); `__consumer_offsets` can have groups of the consumer protocol, and groups can have
 /// settings ([`Command::AlterGroupConfig`]).
-/// 13: topics can have read replicas ([`Command::SetReadReplicas`]).
+/// 13: topics can have read replicas ([`Command::SetReadReplicas`]), and can be copied from another cluster over a link
+/// ([`Command::Link`]).
 pub const LEVELS: VersionRange = VersionRange { oldest: FIRST_LEVEL, newest: 13 };
 
 /// The level that introduced read replicas.
 const READ_REPLICA_LEVEL: Level = 13;
-
+/// The level that introduced cluster links.
+pub const LINK_LEVEL: Level = 13;
 /// The level that introduced the rights of API keys, and the calls that read records for the admin API.
 pub const RECORD_ACCESS_LEVEL: Level = 12;
 /// The level that introduced [`Command::Recover`].
@@ -179,6 +181,7 @@ pub fn level_of(command: &Command) -> Level {
         }
         Command::FinishMove { read_replicas, .. } if !read_replicas.is_empty() => READ_REPLICA_LEVEL,
         Command::SetReadReplicas { changes: _ } => READ_REPLICA_LEVEL,
+        Command::Link { change: _ } => LINK_LEVEL,
         Command::Follow { cluster: _ } => STANDBY_LEVEL,
         Command::FinishRestore { group: _ } => RESTORE_LEVEL,
         Command::SetClusterId { cluster_id: _, level: _ }

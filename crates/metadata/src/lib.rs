@@ -17,6 +17,7 @@ mod group_config;
 mod image;
 mod key;
 mod level;
+pub mod link;
 mod node_settings;
 mod operation;
 mod partition;
@@ -40,9 +41,9 @@ pub use image::{AclEntries, AdminKey, MetadataImage, PartitionRef, Topic};
 pub use key::{AccessKey, FIRST_KEY, MAX_KEYS};
 pub use level::{
     ACCESS_LEVEL, COMPACTED_COPY_LEVEL, COMPACTION_LEVEL, CONSUMER_PROTOCOL_LEVEL, FIRST_LEVEL,
-    HISTORY_LEVEL, LEVELS, Level, OFFSET_RECORD_LEVEL, PREFIX_LEVEL, PROGRESS_LEVEL, RECORD_ACCESS_LEVEL,
-    RECOVER_FROM_ARCHIVE_LEVEL, REVISION_LEVEL, TRANSACTION_LEVEL, UNDELETE_LEVEL, UNDELETE_RECORDS_LEVEL,
-    VALIDATION_LEVEL, level_of,
+    HISTORY_LEVEL, LEVELS, LINK_LEVEL, Level, OFFSET_RECORD_LEVEL, PREFIX_LEVEL, PROGRESS_LEVEL,
+    RECORD_ACCESS_LEVEL, RECOVER_FROM_ARCHIVE_LEVEL, REVISION_LEVEL, TRANSACTION_LEVEL, UNDELETE_LEVEL,
+    UNDELETE_RECORDS_LEVEL, VALIDATION_LEVEL, level_of,
 };
 pub use node_settings::NodeSettings;
 pub use operation::{Operation, OperationKind, OperationResult, OperationState, Progress};

@@ -18,6 +18,7 @@ use super::group_config::GroupConfigs;
 use super::image::{AdminKey, MetadataImage, Topic};
 use super::key::AccessKey;
 use super::level::{Level, first_level};
+use super::link::Links;
 use super::node_settings::NodeSettings;
 use super::operation::Operation;
 use super::partition::GroupId;
@@ -57,6 +58,8 @@ struct SerializeView<'a> {
     recovered_from: Option<(BrokerId, i64)>,
     #[serde(skip_serializing_if = "Option::is_none")]
     following: Option<&'a str>,
+    #[serde(skip_serializing_if = "Links::is_empty")]
+    links: &'a Links,
     topics: Vec<&'a Topic>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     deleted: Vec<&'a DeletedTopic>,
@@ -103,6 +106,8 @@ struct Read {
     recovered_from: Option<(BrokerId, i64)>,
     #[serde(default)]
     following: Option<String>,
+    #[serde(default)]
+    links: Links,
     topics: Vec<Topic>,
     #[serde(default)]
     deleted: Vec<DeletedTopic>,
@@ -154,6 +159,7 @@ impl Serialize for MetadataImage {
             operations: self.operations().collect(),
             recovered_from: self.recovered_from,
             following: self.following(),
+            links: &self.links,
             topics: self.topics().map(AsRef::as_ref).collect(),
             deleted: self.deleted.values().map(AsRef::as_ref).collect(),
         }
@@ -190,6 +196,7 @@ impl TryFrom<Read> for MetadataImage {
         image.next_producer_id = read.next_producer_id;
         image.recovered_from = read.recovered_from;
         image.following = read.following;
+        image.links = Arc::new(read.links);
         image.brokers = Arc::new(read.brokers.into_iter().map(|b| (b.id, b)).collect());
         image.invited = Arc::new(read.invited);
         image.retired = Arc::new(read.retired);

@@ -6,6 +6,7 @@ mod acls;
 mod brokers;
 mod keys;
 mod levels;
+mod links;
 mod moves;
 mod operations;
 mod quotas;
@@ -38,6 +39,7 @@ impl MetadataImage {
     /// The command is rejected and the image unchanged.
     pub fn apply(&mut self, command: Command) -> Applied {
         self.check_level(&command)?;
+        self.check_linked(&command)?;
         match command {
             Command::SetClusterId { cluster_id, level } => self.set_cluster_id(cluster_id, level),
             Command::RaiseLevel { level } => self.raise_level(level),
@@ -64,13 +66,18 @@ impl MetadataImage {
             Command::CreateTopic { name, id, assignment, config, unavailable } => {
                 self.create_topic(name, id, assignment, config, &unavailable)
             }
-            Command::DeleteTopic { id } => self.delete_topic(id),
-            Command::SetTopicAside { id, now_ms } => self.set_topic_aside(id, now_ms),
-            Command::ForgetTopics { topics } => Ok(self.forget_topics(&topics)),
+            Command::DeleteTopic { id } => self.delete_topic(id).inspect(|_| self.unlink_deleted()),
+            Command::SetTopicAside { id, now_ms } => {
+                self.set_topic_aside(id, now_ms).inspect(|_| self.unlink_deleted())
+            }
+            Command::ForgetTopics { topics } => {
+                Ok(self.forget_topics(&topics)).inspect(|_| self.unlink_deleted())
+            }
             Command::UndeleteTopic { id, name } => self.undelete_topic(id, name),
             Command::RestoreTopic { name, id, replication_factor, config, partitions, unavailable } => {
                 self.restore_topic(name, id, replication_factor, config, partitions, &unavailable)
             }
+            Command::Link { change } => self.change_link(*change).map(|()| Outcome::LinkChanged),
             Command::FinishRestore { group } => Ok(self.finish_restore(group)),
             Command::Follow { cluster } => {
                 self.following = cluster;

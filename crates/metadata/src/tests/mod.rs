@@ -15,6 +15,7 @@ mod deleted;
 mod histories;
 mod keys;
 mod levels;
+mod links;
 mod moves;
 mod node_settings;
 mod operations;

@@ -1,0 +1,121 @@
+//! Links create read-only topics, and a promotion opens them.
+
+use super::*;
+use crate::link::{Connection, Fault, FaultKind, Link, LinkChange, LinkedTopic};
+
+const LINK: Uuid = Uuid::from_u128(100);
+const TOPIC: Uuid = Uuid::from_u128(1);
+
+fn link() -> Link {
+    let login = Some(("PLAIN".into(), "reader".into(), "hunter2".into()));
+    let connection = Connection { login, ..Connection::default() };
+    Link { id: LINK, name: "old".into(), connection, ..Link::default() }
+}
+
+fn settings(pairs: &[(&str, &str)]) -> BTreeMap<String, String> {
+    pairs.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect()
+}
+
+fn add(name: &str, id: u128) -> Command {
+    let linked =
+        LinkedTopic { link: LINK, settings: settings(&[("retention.ms", "5")]), ..Default::default() };
+    let (name, id, unavailable) = (name.to_owned(), Uuid::from_u128(id), BTreeSet::new());
+    LinkChange::AddTopic { name, id, partitions: 2, replication_factor: 1, linked, unavailable }.into()
+}
+
+/// Applies a change as it comes out of the log.
+fn change(image: &mut MetadataImage, change: impl Into<Command>) {
+    let json = serde_json::to_vec(&change.into()).unwrap();
+    image.apply(serde_json::from_slice(&json).unwrap()).unwrap();
+}
+
+fn linked() -> MetadataImage {
+    let mut image = cluster(3);
+    change(&mut image, Command::RaiseLevel { level: LINK_LEVEL });
+    change(&mut image, LinkChange::Create(link()));
+    change(&mut image, add("orders", 1));
+    image
+}
+
+#[test]
+fn a_link_needs_its_level_survives_a_snapshot_and_hides_its_credentials() {
+    assert_eq!(level_of(&LinkChange::Create(link()).into()), 13);
+    let image = linked();
+    assert_eq!(serde_json::from_slice::<MetadataImage>(&serde_json::to_vec(&image).unwrap()).unwrap(), image);
+    assert!(!format!("{image:?}").contains("hunter2"));
+}
+
+#[test]
+fn a_link_takes_over_no_topic_and_only_the_source_adds_partitions() {
+    let mut image = linked();
+    change(&mut image, create("own", 2, 1, 1));
+    assert_eq!(refusal(&mut image, add("own", 3)), "topic_exists");
+    assert!(image.linked(&Uuid::from_u128(2)).is_none());
+    assert!(text(&mut image, grow(1, 3)).contains("add partitions at the source"));
+}
+
+#[test]
+fn a_local_setting_stays_until_the_source_changes_it() {
+    let mut image = linked();
+    change(&mut image, set(1, "retention.ms", Some("7")));
+    let update = |pairs| LinkChange::UpdateTopic {
+        id: TOPIC,
+        partitions: 3,
+        settings: settings(pairs),
+        unavailable: [].into(),
+    };
+    change(&mut image, update(&[("retention.ms", "5"), ("segment.ms", "9")]));
+    let topic = image.topic("orders").unwrap();
+    assert_eq!(
+        (topic.partitions.len(), &topic.config),
+        (3, &settings(&[("retention.ms", "7"), ("segment.ms", "9")]))
+    );
+    change(&mut image, update(&[("retention.ms", "6")]));
+    assert_eq!(image.topic("orders").unwrap().config, settings(&[("retention.ms", "6")]));
+}
+
+#[test]
+fn a_topic_is_writable_once_all_partitions_are_sealed_and_is_never_copied_again() {
+    let mut image = linked();
+    change(&mut image, LinkChange::Sealed(vec![1, 2]));
+    assert_eq!(refusal(&mut image, LinkChange::Promote(vec![(TOPIC, vec![4])]).into()), "invalid_request");
+    change(&mut image, LinkChange::Promote(vec![(TOPIC, vec![4, 5])]));
+    change(&mut image, LinkChange::Sealed(vec![1]));
+    change(&mut image, LinkChange::Promote(vec![(TOPIC, vec![9, 9])]));
+    assert!(image.is_linked(1) && image.copied_by(LINK).count() == 0);
+    change(&mut image, LinkChange::Sealed(vec![2]));
+    change(&mut image, add("orders", 1));
+    assert!(!image.is_linked(1));
+    assert_eq!(image.link(&LINK).unwrap().promoted["orders"].ends, [4, 5]);
+    change(&mut image, Command::DeleteTopic { id: TOPIC });
+    assert_eq!(refusal(&mut image, add("orders", 2)), "invalid_request");
+}
+
+#[test]
+fn topics_stay_read_only_without_their_link() {
+    let mut image = linked();
+    change(&mut image, Command::SetTopicAside { id: TOPIC, now_ms: 1 });
+    change(&mut image, add("orders", 2));
+    change(&mut image, Command::UndeleteTopic { id: TOPIC, name: "earlier".into() });
+    assert_eq!((image.linked_topics().count(), image.copied_by(LINK).count()), (2, 1));
+    change(&mut image, LinkChange::Delete(LINK));
+    assert_eq!((image.linked_topics().count(), image.links().count()), (2, 0));
+    change(&mut image, Command::DeleteTopic { id: TOPIC });
+    assert!(image.linked(&TOPIC).is_none());
+}
+
+#[test]
+fn resuming_clears_all_faults_but_the_one_that_takes_a_verification() {
+    let mut image = linked();
+    let fault = |kind| (TOPIC, Fault { partition: 0, kind, offset: 10 });
+    change(
+        &mut image,
+        LinkChange::AddFaults(vec![fault(FaultKind::Truncated), fault(FaultKind::Unverified)]),
+    );
+    assert!(image.linked(&TOPIC).unwrap().is_stopped(0));
+    change(&mut image, LinkChange::Resume(LINK));
+    change(&mut image, LinkChange::Verified(1, 9));
+    assert_eq!(image.linked(&TOPIC).unwrap().faults, [fault(FaultKind::Unverified).1]);
+    change(&mut image, LinkChange::Verified(1, 10));
+    assert_eq!(image.linked(&TOPIC).unwrap().faults, []);
+}
