@@ -21,6 +21,7 @@ const UNDELETE: u8 = 5;
 const FORGET_DELETED: u8 = 6;
 const CLEAN: u8 = 7;
 const VALIDATED: u8 = 8;
+const FORGET_COPIED: u8 = 10;
 
 /// The content of a control entry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -57,6 +58,9 @@ pub enum Control {
     Validated,
     /// A part of the [compacted prefix](super::prefix). Its batches follow this header in the entry.
     Chunk(Chunk),
+    /// Like [`Control::ForgetProducers`], and also forgets the open transactions whose records are all deleted. It has no
+    /// effect unless the log ends at this offset, so a late one cannot forget a producer of this cluster.
+    ForgetCopied(i64),
 }
 
 /// Why a body is not a control entry that this version understands.
@@ -88,6 +92,10 @@ impl Control {
                 out.put_u8(LOCAL_LOG_START);
                 out.put_i64(offset);
             }
+            Self::ForgetCopied(end) => {
+                out.put_u8(FORGET_COPIED);
+                out.put_i64(end);
+            }
             Self::SetAside { below, at_ms } => {
                 out.put_u8(SET_ASIDE);
                 out.put_i64(below);
@@ -115,9 +123,13 @@ impl Control {
     pub fn decode(body: &[u8]) -> Result<Self, ControlError> {
         let length = body.len();
         match body.split_first() {
-            Some((&kind @ (LOG_START | LOCAL_LOG_START), mut rest)) => {
+            Some((&kind @ (LOG_START | LOCAL_LOG_START | FORGET_COPIED), mut rest)) => {
                 let offset = (rest.len() == 8).then(|| rest.get_i64()).filter(|offset| *offset >= 0);
-                let control = if kind == LOG_START { Self::LogStart } else { Self::LocalLogStart };
+                let control = match kind {
+                    LOG_START => Self::LogStart,
+                    LOCAL_LOG_START => Self::LocalLogStart,
+                    _ => Self::ForgetCopied,
+                };
                 offset.map(control).ok_or(ControlError::Malformed { kind, length })
             }
             Some((&kind @ SET_ASIDE, mut rest)) => {
@@ -160,6 +172,7 @@ mod tests {
         let others = [
             Control::ForgetProducers,
             Control::LocalLogStart(7),
+            Control::ForgetCopied(7),
             Control::SetAside { below: 7, at_ms: -1 },
             Control::Undelete,
             Control::ForgetDeleted,

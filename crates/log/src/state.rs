@@ -276,18 +276,17 @@ impl PartitionState {
                 self.deleted = Some(Deleted { from, until, at_ms });
                 self.advance_log_start(until);
             }
-            Control::SetAside { .. } => {}
             Control::Undelete => {
                 self.log_start = self.first_kept();
                 self.deleted = None;
             }
             Control::ForgetDeleted => self.forget_deleted(),
-            Control::ForgetProducers => {
-                self.producers = Producers::default();
-                self.transactions.forget_participants(self.end);
-                // The restored batches were appended without validation.
-                self.validated_from = None;
+            Control::ForgetProducers => self.forget_producers(),
+            Control::ForgetCopied(end) if end == self.end => {
+                self.transactions.forget_open(self.first_kept());
+                self.forget_producers();
             }
+            Control::SetAside { .. } | Control::ForgetCopied(_) => {}
             Control::Validated => self.validated_from = self.validated_from.or(Some(self.end)),
             Control::Clean { below, tombstones, at_ms } => {
                 let before = self.cleaning.unwrap_or_default();
@@ -298,6 +297,13 @@ impl PartitionState {
             }
         }
         Ok(())
+    }
+
+    fn forget_producers(&mut self) {
+        self.producers = Producers::default();
+        self.transactions.forget_participants(self.end);
+        // The batches of the other log were appended without validation.
+        self.validated_from = None;
     }
 
     /// Applies a chunk. Its `position` is its Raft index plus one.

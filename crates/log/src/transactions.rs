@@ -160,6 +160,12 @@ impl Transactions {
         self.aborted.drain(..self.aborted.partition_point(|aborted| aborted.marker < below));
     }
 
+    /// Forgets the open transactions whose last batch is before this offset.
+    pub(super) fn forget_open(&mut self, below: i64) {
+        self.participants.retain(|_, known| known.open_since.is_none() || known.last_batch >= below);
+        self.open.retain(|_, producer_id| self.participants.contains_key(producer_id));
+    }
+
     /// Forgets the producers without an open transaction whose last marker is before this offset.
     pub(super) fn forget_participants(&mut self, below: i64) {
         self.participants.retain(|_, known| known.open_since.is_some() || known.last_batch >= below);

@@ -19,6 +19,7 @@
 
 mod accumulator;
 mod cleaning;
+mod copying;
 mod deletion;
 mod machine;
 mod offsets;
@@ -86,6 +87,8 @@ pub struct LivePartition {
     cleaned: Mutex<CleanedLog>,
     /// See [`LivePartition::try_lock_log`].
     log_lock: tokio::sync::Mutex<()>,
+    /// Held while batches of a linked cluster are appended. Whether that has ended permanently.
+    is_sealed: tokio::sync::Mutex<bool>,
     /// The offset up to which a rewrite of the prefix was last found not to be worthwhile.
     prefix_considered: AtomicI64,
     /// The end of the prefix for which the log was last purged.
@@ -155,6 +158,7 @@ impl LivePartition {
             archived_below: AtomicI64::new(-1),
             cleaned: Mutex::default(),
             log_lock: tokio::sync::Mutex::default(),
+            is_sealed: tokio::sync::Mutex::default(),
             prefix_considered: AtomicI64::new(0),
             prefix_purged: AtomicI64::new(0),
             node,

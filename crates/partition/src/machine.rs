@@ -8,6 +8,7 @@ use bytes::Bytes;
 use tracing::error;
 
 use super::LivePartition;
+use super::copying::is_copied;
 use chronik_log::{AppliedEntry, PartitionState, Position};
 use chronik_raft::{Applied, Payload, Reply, StateMachine};
 
@@ -34,6 +35,7 @@ impl PartitionMachine {
         };
         match state.apply(&applied) {
             Ok(0) => {}
+            Ok(_) if is_copied(command.body.chunks()) => {}
             Ok(batches) => error!(
                 group = self.0.id,
                 index = entry.index,

@@ -72,7 +72,7 @@ impl LivePartition {
         self.propose(term, Control::ForgetProducers).await
     }
 
-    async fn propose_as_is(
+    pub(super) async fn propose_as_is(
         self: &Arc<Self>,
         term: u64,
         first: i64,

@@ -27,7 +27,7 @@ use tokio::sync::oneshot;
 use super::{Client, Coordinator, GroupRequest, code, detached, detached_option};
 use crate::offsets::TopicPartition;
 use crate::records::CommittedOffset;
-use crate::shard::{Commit, FetchedTopic, Shard};
+use crate::shard::{Commit, FetchedTopic, Shard, visible_epoch};
 use crate::{KnownTopic, OffsetStore};
 
 /// The first version of `OffsetFetch` that requests several groups.
@@ -279,7 +279,7 @@ pub(super) fn commit_response(
 /// is committed.
 fn offset_or_none(offset: Result<Option<CommittedOffset>, ResponseError>) -> (i64, i32, StrBytes, i16) {
     match offset {
-        Ok(Some(o)) => (o.offset, o.leader_epoch, o.metadata, 0),
+        Ok(Some(o)) => (o.offset, visible_epoch(&o), o.metadata, 0),
         none => (-1, -1, StrBytes::new(), code(none.map(drop))),
     }
 }

@@ -4,6 +4,7 @@
 mod administration;
 mod committing;
 mod consumers;
+mod copied;
 mod deletion;
 mod membership;
 mod pending;

@@ -8,6 +8,7 @@
 
 mod consumer_log;
 mod consumers;
+mod copied;
 mod expiry;
 mod load;
 mod offsets;
@@ -40,6 +41,7 @@ use super::offsets::Offsets;
 use super::records::{Key, OffsetFormat};
 use crate::{Catalog, CoordinatorConfig, StateRecord};
 pub use consumers::HeartbeatOutcome;
+pub use copied::{COPIED_AT_PROMOTION, COPIED_EARLIER, visible_epoch};
 pub use offsets::{Commit, FetchedTopic};
 pub use steering::{LiveOffset, SteeringError};
 pub use task::{Operation, coordinator_error, run};

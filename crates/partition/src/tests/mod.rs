@@ -5,6 +5,7 @@
 
 mod appending;
 mod cleaning;
+mod copying;
 mod corruption;
 mod deleting;
 mod idempotence;

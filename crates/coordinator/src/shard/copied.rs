@@ -1,0 +1,83 @@
+//! Offsets that a cluster link copies from another cluster.
+//!
+//! The source's leader epochs mean nothing here, and Java ignores metadata with a lower epoch than the committed one. So
+//! clients get −1. In the log, that field marks an offset as a copy, which tells a group that has begun here from one
+//! that has not, on every coordinator.
+//!
+//! Must never: change the offsets of a group that has members, or that has an offset that is not a copy.
+
+use kafka_protocol::ResponseError;
+use kafka_protocol::protocol::StrBytes;
+
+use super::{Commit, Responder, Shard};
+use crate::offsets::{TopicPartition, Topics};
+use crate::records::CommittedOffset;
+
+/// The stored leader epoch of a periodic copy.
+pub const COPIED_EARLIER: i32 = i32::MIN;
+/// The stored leader epoch of the last copy. A periodic one that was read before it may arrive after it.
+pub const COPIED_AT_PROMOTION: i32 = i32::MIN + 1;
+
+fn is_copy(offset: &CommittedOffset) -> bool {
+    offset.leader_epoch <= COPIED_AT_PROMOTION
+}
+
+/// The leader epoch that clients get.
+pub fn visible_epoch(offset: &CommittedOffset) -> i32 {
+    if is_copy(offset) { -1 } else { offset.leader_epoch }
+}
+
+fn replaces(new: &CommittedOffset, old: &CommittedOffset) -> bool {
+    if new.topic_id != old.topic_id {
+        true
+    } else if (new.leader_epoch, old.leader_epoch) == (COPIED_EARLIER, COPIED_AT_PROMOTION) {
+        new.offset > old.offset
+    } else {
+        (new.offset, new.leader_epoch, &new.metadata) != (old.offset, old.leader_epoch, &old.metadata)
+    }
+}
+
+impl Shard {
+    /// Stores the copies that differ from the group's offsets. Responds with `NON_EMPTY_GROUP` if the group has begun here.
+    pub fn copy_offsets(
+        &mut self,
+        group: &StrBytes,
+        mut offsets: Vec<(TopicPartition, CommittedOffset)>,
+        topics: Topics<'_>,
+        answer: Responder<()>,
+    ) {
+        if let Err(error) = self.check_not_begun(group, topics) {
+            let _ = answer.send(Err(error));
+            return;
+        }
+        if let Some(entry) = self.groups.get(group) {
+            let old = |(topic, partition): &TopicPartition| entry.offsets.get(topic, *partition);
+            offsets.retain(|(at, new)| old(at).is_none_or(|old| replaces(new, old)));
+        }
+        let commit = Commit {
+            member_id: StrBytes::new(),
+            instance_id: None,
+            generation: -1,
+            knows_group_id_not_found: true,
+            offsets,
+            retention_ms: -1,
+            is_limited: true,
+        };
+        self.commit(group, commit, answer);
+    }
+
+    fn check_not_begun(&self, group: &StrBytes, topics: Topics<'_>) -> Result<(), ResponseError> {
+        let has_begun = self.groups.get(group).is_some_and(|entry| {
+            let mut offsets = entry.offsets.topics().flat_map(|topic| entry.offsets.of_topic(topic, topics));
+            entry.has_members() || offsets.any(|(_, offset)| !is_copy(offset))
+        });
+        if has_begun || !self.unstable(group).is_empty() {
+            Err(ResponseError::NonEmptyGroup)
+        } else if self.queue.partitions_of(group).is_empty() {
+            Ok(())
+        } else {
+            // A commit is in flight, and may be the group's first.
+            Err(ResponseError::CoordinatorLoadInProgress)
+        }
+    }
+}

@@ -1,0 +1,101 @@
+//! Appends the batches of a linked cluster at the offsets that they have there, and ends that at the promotion.
+//!
+//! Each entry is on the disks of a quorum before the next one is proposed. Unlike in a [restore](super::restoring), a gap
+//! aborts no transaction: the source has compacted these offsets, and the marker follows. The batches keep the source's
+//! leader epoch on disk; consumers get this cluster's.
+//!
+//! Must never: change the offset of a record, or append a copied batch after [`LivePartition::seal`].
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use bytes::Bytes;
+use futures::future::join_all;
+
+use super::{AppendError, LivePartition, ReadError};
+use chronik_log::{BatchHeader, Control, batches};
+use chronik_wal::Body;
+
+/// Whether these batches come from another log, where compaction may have left gaps in their sequence numbers.
+/// Producers send the base offset 0.
+pub(super) fn is_copied(chunks: &[Bytes]) -> bool {
+    chunks.iter().flat_map(|chunk| batches(chunk)).flatten().any(|(header, _)| header.base_offset > 0)
+}
+
+impl LivePartition {
+    /// Appends entries, each with its number of offsets and its batches. Returns once a quorum has them all.
+    ///
+    /// Nothing is appended unless this node leads in `term`, the log ends at `first`, and it is not sealed.
+    pub async fn copy(
+        self: &Arc<Self>,
+        term: u64,
+        mut first: i64,
+        entries: Vec<(u32, Vec<Bytes>)>,
+    ) -> Result<(), AppendError> {
+        let partition = self.clone();
+        // A task of its own holds the lock until the outcome is known, even if the caller stops waiting.
+        let append = tokio::spawn(async move {
+            let is_sealed = partition.is_sealed.lock().await;
+            for (count, batches) in entries {
+                if *is_sealed || partition.ready().await?.1 != term || partition.bounds().1 != first {
+                    return Err(AppendError::NotLeader);
+                }
+                let body = Body::Many(batches.into());
+                let bytes = body.len();
+                first = partition.propose_as_is(term, first, count, body).await?;
+                partition.node.appended.fetch_add(bytes as u64, Ordering::Relaxed);
+                partition.count_traffic(bytes);
+            }
+            Ok(())
+        });
+        append.await.unwrap_or(Err(AppendError::Unavailable))
+    }
+
+    /// Returns the end of the log once no copy is in flight, and the header of the last batch as the source has it. There is
+    /// no header if that batch is no longer on the disk.
+    pub async fn last_copied(&self) -> Result<(i64, Option<BatchHeader>), ReadError> {
+        let _no_copy = self.is_sealed.lock().await;
+        let (start, end) = self.bounds();
+        if start.max(self.local_log_start_offset()) >= end {
+            return Ok((end, None));
+        }
+        let last = self.pieces(end - 1..end, 1).await?.into_iter().find(|piece| piece.end == end);
+        let last = last.and_then(|piece| Some(batches(piece.body.chunks().last()?).flatten().last()?.0));
+        Ok((end, last))
+    }
+
+    /// Deletes all records, and forgets their open transactions. The source has deleted what follows, and perhaps the markers.
+    pub async fn discard_copied(&self, term: u64) -> Result<(), AppendError> {
+        let is_sealed = self.is_sealed.lock().await;
+        if *is_sealed {
+            return Err(AppendError::NotLeader);
+        }
+        let end = self.bounds().1;
+        self.propose(term, Control::LogStart(end)).await?;
+        self.propose(term, Control::ForgetCopied(end)).await
+    }
+
+    /// Ends the copying: aborts the open transactions, and forgets the source's producers. On return a quorum has that.
+    ///
+    /// `is_read_only` says whether this node still rejects producers. If it does not, an earlier leader has done the work.
+    pub async fn seal(
+        self: &Arc<Self>,
+        term: u64,
+        is_read_only: impl Fn() -> bool,
+    ) -> Result<(), AppendError> {
+        *self.is_sealed.lock().await = true;
+        if self.ready().await?.1 != term {
+            return Err(AppendError::NotLeader);
+        }
+        // Each look at the log comes before the question, so that it sees nothing that a producer has written.
+        let open = self.open_transactions();
+        if is_read_only() {
+            let aborts = open.iter().map(|open| self.append_marker(open.abandon(), Some(term)));
+            for aborted in join_all(aborts).await {
+                aborted.unwrap_or(Err(AppendError::NotLeader))?;
+            }
+        }
+        let end = self.bounds().1;
+        if is_read_only() { self.propose(term, Control::ForgetCopied(end)).await } else { Ok(()) }
+    }
+}
