@@ -199,3 +199,21 @@ groups:
         annotations:
           summary: "the standby node {{ $labels.instance }} is not keeping up with the source cluster"
           next: "chronikctl backup status"
+
+      - alert: ChronikLinkBehind
+        expr: chronik_link_lag_seconds > 300 or chronik_link_failing_partitions > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "link {{ $labels.link }} is not keeping up with its source on {{ $labels.instance }}"
+          next: "chronikctl link list"
+
+      - alert: ChronikLinkSourceWritten
+        expr: chronik_link_source_written_partitions > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "promoted topics of link {{ $labels.link }} are still written to at the source"
+          next: "chronikctl link list"

@@ -57,15 +57,15 @@ pub use caller::Requester;
 pub use forward::Neighbours;
 pub use keys::{FirstKey, KeyStore, StoredKey, key_with_secret};
 pub use metrics::{
-    ArchiveMetrics, FAMILIES, Family, FollowerLag, FsyncTimes, GroupLag, GroupMetrics, Kind, MetricsSnapshot,
-    PartitionCounts, PartitionMetrics, PeerRpc, ProcessMetrics, WalMetrics, render_metrics,
+    ArchiveMetrics, FAMILIES, Family, FollowerLag, FsyncTimes, GroupLag, GroupMetrics, Kind, LinkMetrics,
+    MetricsSnapshot, PartitionCounts, PartitionMetrics, PeerRpc, ProcessMetrics, WalMetrics, render_metrics,
 };
 pub use probes::{Probe, READY, Readiness};
 pub use quotas::QuotaStore;
 pub use records::RecordStore;
 pub use settings::SettingsStore;
 pub use users::UserStore;
-pub use v1::{Act, Observe, Steering};
+pub use v1::{Act, Linking, Observe, Steering};
 
 /// A response that takes time, because the node may have to call a leader first. The [`Problem`] is returned to the
 /// caller, with its HTTP status and code.
@@ -80,6 +80,7 @@ pub trait AdminBackend:
     Act
     + Observe
     + Steering
+    + Linking
     + RecordStore
     + KeyStore
     + UserStore

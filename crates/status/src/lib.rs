@@ -32,7 +32,7 @@ pub use hour::{Hour, Latencies, Percentiles, Reading};
 pub use known::{Known, NodeReports};
 pub use ledger::{Ledger, Seen};
 pub use messages::{
-    ArchiveReport, CopyReport, DifferenceReport, ExpiringReport, FollowerReport, NodeReport,
+    ArchiveReport, CopyReport, DifferenceReport, ExpiringReport, FollowerReport, LinkReport, NodeReport,
     NodeReportRequest, RaftGroupReport,
 };
 pub use rates::Rates;

@@ -107,6 +107,9 @@ pub struct NodeReport {
     /// Whether the node has rejected an offset commit for lack of memory within that time.
     #[prost(bool, tag = "34")]
     pub rejects_offsets: bool,
+    /// The cluster links, as far as the node leads their partitions.
+    #[prost(message, repeated, tag = "40")]
+    pub links: Vec<LinkReport>,
     /// The Raft groups that the node leads: all of them, or those that changed after version `since`.
     #[prost(message, repeated, tag = "12")]
     pub groups: Vec<RaftGroupReport>,
@@ -122,6 +125,32 @@ pub struct NodeReport {
     /// The groups that the node ceased to lead after version `since`.
     #[prost(uint64, repeated, tag = "17")]
     pub gone: Vec<u64>,
+}
+
+/// A cluster link as a node sees it.
+#[derive(Clone, PartialEq, Eq, Message)]
+pub struct LinkReport {
+    /// The link's name.
+    #[prost(string, tag = "1")]
+    pub name: String,
+    /// How many of its partitions the node leads.
+    #[prost(uint64, tag = "2")]
+    pub partitions: u64,
+    /// The sum of their lags in records, if all are known.
+    #[prost(int64, optional, tag = "3")]
+    pub lag_records: Option<i64>,
+    /// The greatest of their time lags, if all are known.
+    #[prost(int64, optional, tag = "4")]
+    pub lag_ms: Option<i64>,
+    /// The groups of those that have had an error for some seconds.
+    #[prost(uint64, repeated, tag = "5")]
+    pub failing: Vec<u64>,
+    /// One of these errors or, from the metadata leader, one of the link itself; empty if there is none.
+    #[prost(string, tag = "6")]
+    pub error: String,
+    /// From the metadata leader: the names of the promoted partitions that have grown at the source.
+    #[prost(string, repeated, tag = "7")]
+    pub written: Vec<String>,
 }
 
 /// The archive as a node sees it.

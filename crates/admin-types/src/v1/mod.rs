@@ -15,6 +15,7 @@ mod debug;
 mod effect;
 mod event;
 mod health;
+mod link;
 mod node;
 mod offsets;
 mod partition;
@@ -54,6 +55,11 @@ pub use event::{
     Event, EventKind, Events, Moment, PartitionChange, Timeline, numbers, partition_named, ranges,
 };
 pub use health::{Finding, HealthReport, Severity, Verdict};
+pub use link::{
+    AlterLinkRequest, ChangeLinkRequest, CreateLinkRequest, DifferingRange, LinkAnswer, LinkConnection,
+    LinkDetail, LinkPromotion, LinkSasl, LinkTls, LinkVerification, LinkView, LinkedPartition,
+    LinkedTopicState, LinkedTopicView, Links, NotCopied, PromoteLinkedRequest, VerifyLinkRequest,
+};
 pub use node::{ConfigEntry, ConfigView, DrainAnswer, DrainRequest, NodeView, Nodes};
 pub use offsets::{CopyOffsetsRequest, OffsetsAnswer};
 pub use partition::{

@@ -119,6 +119,15 @@ families! {
     STANDBY_LAG: Gauge "chronik_standby_lag_seconds" [],
         "On a standby, time since the partitions led by this node were last caught up with the source cluster's archive";
     STANDBY_FAILING: Gauge "chronik_standby_failing" [], "On a standby, 1 if a topic or partition cannot be replicated from the source cluster";
+    LINK_LAG: Gauge "chronik_link_lag_records" ["link"],
+        "Link lag in records, summed over the partitions led by this node; absent while one of them is unknown";
+    LINK_LAG_SECONDS: Gauge "chronik_link_lag_seconds" ["link"],
+        "Link time lag: the partitions led by this node have everything that the source had this many seconds ago";
+    LINK_FAILING: Gauge "chronik_link_failing_partitions" ["link"],
+        "Linked partitions led by this node that are stopped, or have had an error for 5 seconds";
+    LINK_WRITTEN: Gauge "chronik_link_source_written_partitions" ["link"],
+        "Promoted partitions that have more records at the source than were copied, reported by the metadata leader";
+    LINK_FETCHED: Counter "chronik_link_fetched_bytes_total" ["link"], "Bytes of record batches that this node fetched from the source";
     WAL_FLUSHES: Counter "chronik_wal_flushes_total" [], "Flushes of the WAL to disk";
     WAL_FRAMES: Counter "chronik_wal_frames_total" [], "Frames written to the WAL";
     WAL_WRITTEN: Counter "chronik_wal_written_bytes_total" [], "Bytes written to the WAL";

@@ -16,6 +16,6 @@ mod snapshot;
 pub use definitions::{FAMILIES, Family, Kind};
 pub use rendering::{metrics_text, render_metrics};
 pub use snapshot::{
-    ArchiveMetrics, FollowerLag, FsyncTimes, GroupLag, GroupMetrics, MetricsSnapshot, PartitionCounts,
-    PartitionMetrics, PeerRpc, ProcessMetrics, WalMetrics,
+    ArchiveMetrics, FollowerLag, FsyncTimes, GroupLag, GroupMetrics, LinkMetrics, MetricsSnapshot,
+    PartitionCounts, PartitionMetrics, PeerRpc, ProcessMetrics, WalMetrics,
 };

@@ -10,7 +10,7 @@ use prometheus_client::registry::Registry;
 
 use super::definitions::{self as table, Family};
 use super::sheet::{Histogram, Number, Sheet};
-use super::snapshot::{FollowerLag, FsyncTimes, GroupLag, MetricsSnapshot, PartitionMetrics};
+use super::snapshot::{FollowerLag, FsyncTimes, GroupLag, LinkMetrics, MetricsSnapshot, PartitionMetrics};
 
 /// Renders a snapshot as `OpenMetrics` text on a blocking thread, because thousands of partitions take milliseconds.
 ///
@@ -38,6 +38,7 @@ impl Collector for MetricsSnapshot {
         self.raft(&mut sheet)?;
         self.cluster(&mut sheet)?;
         self.archive(&mut sheet)?;
+        self.links(&mut sheet)?;
         self.wal(&mut sheet)?;
         self.machine(&mut sheet)?;
         self.rpc(&mut sheet)?;
@@ -84,6 +85,17 @@ impl MetricsSnapshot {
         sheet.one(&table::STORE_UPLOADED, Some(archive.uploaded_bytes))?;
         sheet.one(&table::STANDBY_LAG, archive.standby_lag_seconds)?;
         sheet.one(&table::STANDBY_FAILING, archive.is_standby_failing.map(u64::from))
+    }
+
+    fn links(&self, sheet: &mut Sheet<'_>) -> fmt::Result {
+        let mut write = |family, value: fn(&LinkMetrics) -> Option<u64>| {
+            sheet.each(family, self.links.iter().filter_map(|link| Some(([link.link.clone()], value(link)?))))
+        };
+        write(&table::LINK_LAG, |link| link.lag_records)?;
+        write(&table::LINK_LAG_SECONDS, |link| link.lag_seconds)?;
+        write(&table::LINK_FAILING, |link| Some(link.failing_partitions))?;
+        write(&table::LINK_WRITTEN, |link| Some(link.written_partitions))?;
+        write(&table::LINK_FETCHED, |link| Some(link.fetched_bytes))
     }
 
     fn wal(&self, sheet: &mut Sheet<'_>) -> fmt::Result {

@@ -50,6 +50,8 @@ pub struct MetricsSnapshot {
     pub held_back: Option<u64>,
     /// The archive, if the node has an object store.
     pub archive: Option<ArchiveMetrics>,
+    /// The cluster links.
+    pub links: Vec<LinkMetrics>,
     /// Bytes that are free for this node on the file system of the WAL.
     pub disk_free_bytes: Option<u64>,
     /// Whether this node takes no records because its disk is nearly full.
@@ -213,4 +215,21 @@ pub struct ArchiveMetrics {
     pub standby_lag_seconds: Option<u64>,
     /// Of a standby: whether something keeps it from following.
     pub is_standby_failing: Option<bool>,
+}
+
+/// A cluster link, as far as this node leads its partitions.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct LinkMetrics {
+    /// The link's name.
+    pub link: String,
+    /// Offsets that the source has and the copies lack.
+    pub lag_records: Option<u64>,
+    /// The greatest time lag.
+    pub lag_seconds: Option<u64>,
+    /// Partitions that are stopped, or have had an error for some seconds.
+    pub failing_partitions: u64,
+    /// Promoted partitions that have grown at the source; known to the metadata leader.
+    pub written_partitions: u64,
+    /// Bytes of batches that were fetched.
+    pub fetched_bytes: u64,
 }

@@ -44,6 +44,7 @@ fn filled(path: &str) -> String {
         ("{group}", thing),
         ("{name}", "__metadata"),
         ("{user}", "alice"),
+        ("{link}", "old"),
         ("{id}", if path.contains("/keys/") { "k1" } else { "2" }),
     ];
     known.into_iter().fold(path.to_owned(), |path, (parameter, value)| path.replace(parameter, value))

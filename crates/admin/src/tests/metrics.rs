@@ -21,6 +21,12 @@ fn everything() -> MetricsSnapshot {
             is_standby_failing: Some(false),
             ..crate::ArchiveMetrics::default()
         }),
+        links: vec![crate::LinkMetrics {
+            link: "old".into(),
+            lag_records: Some(5),
+            lag_seconds: Some(1),
+            ..crate::LinkMetrics::default()
+        }],
         cluster_nodes: Some(3),
         leader_count: Some(1),
         follower_count: Some(2),

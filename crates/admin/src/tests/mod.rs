@@ -4,6 +4,7 @@ mod access;
 mod acts;
 mod changes;
 mod documented;
+mod links;
 mod metrics;
 mod observe;
 mod questions;

@@ -5,6 +5,7 @@
 mod act;
 mod consumer;
 mod drain;
+mod link;
 mod observe;
 mod partition;
 mod recovery;
@@ -18,6 +19,7 @@ mod undo;
 use axum::http::StatusCode;
 
 pub use act::Act;
+pub use link::Linking;
 pub use observe::Observe;
 pub(super) use observe::{Dashboards, Endless};
 pub use steering::Steering;
@@ -33,6 +35,7 @@ pub(super) fn routes() -> Vec<Route> {
         partition::routes,
         recovery::routes,
         restore::routes,
+        link::routes,
         drain::routes,
         consumer::routes,
         steering::routes,

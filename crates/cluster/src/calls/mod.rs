@@ -69,6 +69,8 @@ pub enum Method {
     Unfinished = 26,
     /// Abort a transaction for an operator, at its coordinator.
     AbortTransaction = 27,
+    /// Report on the linked partitions that the node leads, or compare one with its source.
+    Link = 40,
     /// Look up the readable offsets of partitions for an operator, at their leader.
     RecordOffsets = 50,
     /// Read or search records for an operator, at the partition's leader.
@@ -97,6 +99,7 @@ impl Method {
             | Self::Scrub
             | Self::Scrubbed
             | Self::Cleaned
+            | Self::Link
             | Self::Register
             | Self::WriteMarkers
             | Self::Unfinished

@@ -13,6 +13,7 @@ use chronik_util::CommandLine;
 use super::backup::about_the_archive;
 use super::clients::about_clients;
 use super::differences::about_differences;
+use super::links::about_links;
 use super::partitions::name;
 use super::raft::METADATA_NAME;
 use super::read_replicas::about_read_replicas;
@@ -54,6 +55,7 @@ pub fn health(
     about_groups(&mut findings, snapshot);
     about_transactions(&mut findings, snapshot);
     about_clients(&mut findings, snapshot);
+    about_links(&mut findings, snapshot);
     if let Some(operation) = running.filter(|op| !op.blocked_on.is_empty()) {
         let objects = operation.blocked_on.iter().map(|b| b.object.clone()).collect();
         let next =
@@ -100,6 +102,8 @@ pub(crate) fn is_reported_by_nodes(code: &str) -> bool {
         "operation_blocked",
         "unread_records_expire",
         "replicas_differ",
+        "link_failing",
+        "link_source_written",
         "long_transactions",
         "unsupported_requests",
     ]

@@ -4,6 +4,7 @@ mod backup;
 mod clients;
 mod differences;
 mod health;
+mod links;
 mod nodes;
 mod partitions;
 mod raft;

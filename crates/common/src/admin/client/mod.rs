@@ -10,6 +10,7 @@
 mod connections;
 mod error;
 mod exchange;
+mod link;
 mod records;
 mod settings;
 mod sse;

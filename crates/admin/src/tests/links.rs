@@ -1,0 +1,48 @@
+//! A backend without links. `tests/cluster/test_link.py` tests the routes.
+
+use chronik_admin_types::v1::{
+    AlterLinkRequest, ChangeLinkRequest, CreateLinkRequest, LinkAnswer, LinkDetail, LinkPromotion,
+    LinkVerification, Links, PromoteLinkedRequest, VerifyLinkRequest,
+};
+use futures::future::ready;
+
+use super::FakeNode;
+use crate::{Answer, Linking};
+
+fn empty<T: Default + Send + 'static>() -> Answer<T> {
+    Box::pin(ready(Ok(T::default())))
+}
+
+impl Linking for FakeNode {
+    fn links(&self) -> Answer<Links> {
+        empty()
+    }
+
+    fn link(&self, _: String) -> Answer<LinkDetail> {
+        empty()
+    }
+
+    fn create_link(&self, _: CreateLinkRequest) -> Answer<LinkAnswer> {
+        empty()
+    }
+
+    fn alter_link(&self, _: String, _: AlterLinkRequest) -> Answer<LinkAnswer> {
+        empty()
+    }
+
+    fn pause_link(&self, _: String, _: ChangeLinkRequest, _: bool) -> Answer<LinkAnswer> {
+        empty()
+    }
+
+    fn delete_link(&self, _: String, _: ChangeLinkRequest) -> Answer<LinkAnswer> {
+        empty()
+    }
+
+    fn promote_linked(&self, _: PromoteLinkedRequest) -> Answer<LinkPromotion> {
+        empty()
+    }
+
+    fn verify_link(&self, _: String, _: VerifyLinkRequest) -> Answer<LinkVerification> {
+        empty()
+    }
+}

@@ -1,0 +1,205 @@
+//! Cluster links. Only an admin may set where a link connects, because the nodes then send credentials there, and copy ACLs
+//! from there.
+
+use axum::body::Body;
+use axum::extract::{Path, State};
+use axum::{Extension, Json};
+use chronik_admin_types::v1::{
+    AlterLinkRequest, ChangeLinkRequest, CreateLinkRequest, LinkAnswer, LinkDetail, LinkPromotion,
+    LinkVerification, Links, PromoteLinkedRequest, Role, VerifyLinkRequest,
+};
+
+use crate::Answer;
+use crate::api_error::ApiError;
+use crate::audit::Audit;
+use crate::auth::allow;
+use crate::body::{RequestBody, read};
+use crate::caller::Principal;
+use crate::route::{Backend, Route};
+
+/// The most topics that an audit entry names.
+const MAX_NAMED: usize = 20;
+
+/// Manages cluster links. Problems of every request that names a link: `unknown_link` (404).
+pub trait Linking: Send + Sync + 'static {
+    /// Lists the links.
+    fn links(&self) -> Answer<Links>;
+    /// Describes a link.
+    fn link(&self, name: String) -> Answer<LinkDetail>;
+    /// Creates a link. Problems: `link_exists`, `feature_level_too_low` (409), `source_unavailable` (422).
+    fn create_link(&self, request: CreateLinkRequest) -> Answer<LinkAnswer>;
+    /// Changes a link. Problem: `source_unavailable` (422).
+    fn alter_link(&self, name: String, request: AlterLinkRequest) -> Answer<LinkAnswer>;
+    /// Pauses or resumes a link.
+    fn pause_link(&self, name: String, request: ChangeLinkRequest, pauses: bool) -> Answer<LinkAnswer>;
+    /// Deletes a link, and keeps its topics.
+    fn delete_link(&self, name: String, request: ChangeLinkRequest) -> Answer<LinkAnswer>;
+    /// Promotes linked topics, or reports the blockers. Problems: `unknown_topic` (404), `not_linked` (409).
+    fn promote_linked(&self, request: PromoteLinkedRequest) -> Answer<LinkPromotion>;
+    /// Compares a partition with its source for a few seconds. Problems: `not_linked` (409), `verification_failed` (503).
+    fn verify_link(&self, topic: String, request: VerifyLinkRequest) -> Answer<LinkVerification>;
+}
+
+impl RequestBody for CreateLinkRequest {
+    const EXAMPLE: &str =
+        r#"{"name": "old", "connection": {"bootstrap": ["old-kafka:9092"]}, "topics": ["orders*"]}"#;
+}
+
+impl RequestBody for AlterLinkRequest {
+    const EXAMPLE: &str = r#"{"rate": 52428800}"#;
+}
+
+impl RequestBody for ChangeLinkRequest {
+    const EXAMPLE: &str = r#"{"reason": "maintenance at the source"}"#;
+}
+
+impl RequestBody for PromoteLinkedRequest {
+    const EXAMPLE: &str = r#"{"topics": ["orders"], "dry_run": true}"#;
+}
+
+impl RequestBody for VerifyLinkRequest {
+    const EXAMPLE: &str = r#"{"partition": 0}"#;
+}
+
+pub(super) fn routes() -> Vec<Route> {
+    const TAG: &str = "links";
+    vec![
+        Route::json::<Links>(TAG, "get", "/admin/v1/links").summary("List cluster links with their lag.").handler(list),
+        Route::json::<LinkAnswer>(TAG, "post", "/admin/v1/links")
+            .summary("Create a link that copies topics from another cluster. Requires the role admin.")
+            .body::<CreateLinkRequest>()
+            .handler(create),
+        Route::json::<LinkDetail>(TAG, "get", "/admin/v1/links/{link}")
+            .summary("Describe a link: its topics, their lag, and what is not copied. Only the role admin sees ACLs and users.")
+            .handler(describe),
+        Route::json::<LinkAnswer>(TAG, "patch", "/admin/v1/links/{link}")
+            .summary("Change a link's connection, patterns or rate. Requires the role admin.")
+            .body::<AlterLinkRequest>()
+            .handler(alter),
+        Route::json::<LinkAnswer>(TAG, "delete", "/admin/v1/links/{link}")
+            .summary("Delete a link. Its topics stay read-only until they are promoted or deleted.")
+            .body::<ChangeLinkRequest>()
+            .handler(delete),
+        Route::json::<LinkAnswer>(TAG, "post", "/admin/v1/links/{link}/pause")
+            .summary("Stop reading from a link's source.")
+            .body::<ChangeLinkRequest>()
+            .handler(|backend, name, body| pause(backend, name, body, true)),
+        Route::json::<LinkAnswer>(TAG, "post", "/admin/v1/links/{link}/resume")
+            .summary("Resume a link, and try its stopped partitions again.")
+            .body::<ChangeLinkRequest>()
+            .handler(|backend, name, body| pause(backend, name, body, false)),
+        Route::json::<LinkPromotion>(TAG, "post", "/admin/v1/link-promotions")
+            .summary("Open linked topics for writes. Check promoted and blockers in the response.")
+            .body::<PromoteLinkedRequest>()
+            .handler(promote),
+        Route::json::<LinkVerification>(TAG, "post", "/admin/v1/topics/{topic}/verify-link")
+            .summary("Compare a partition of a linked or promoted topic with its source.")
+            .body::<VerifyLinkRequest>()
+            .handler(verify),
+    ]
+}
+
+/// Whether an entry is about an ACL or a user, which only admins may list.
+fn is_about_access(text: &str) -> bool {
+    text.starts_with("ACL ") || text.starts_with("user ")
+}
+
+async fn list(State(backend): Backend) -> Result<Json<Links>, ApiError> {
+    Ok(Json(backend.links().await?))
+}
+
+async fn describe(
+    State(backend): Backend,
+    Extension(key): Extension<Principal>,
+    Path(name): Path<String>,
+) -> Result<Json<LinkDetail>, ApiError> {
+    let mut detail = backend.link(name).await?;
+    detail.not_copied.retain(|entry| key.role == Role::Admin || !is_about_access(&entry.object));
+    Ok(Json(detail))
+}
+
+/// Lets an admin's change pass, and audits anybody else's attempt.
+fn for_admins(key: &Principal, audit: Audit) -> Result<Audit, ApiError> {
+    match allow(key, Role::Admin) {
+        Ok(()) => Ok(audit),
+        Err(refusal) => {
+            audit.end(refusal.code());
+            Err(refusal)
+        }
+    }
+}
+
+async fn create(
+    State(backend): Backend,
+    Extension(key): Extension<Principal>,
+    body: Body,
+) -> Result<Json<LinkAnswer>, ApiError> {
+    let request: CreateLinkRequest = read(body).await?;
+    let audit =
+        Audit::new("link.create", format!("link {}", request.name), request.dry_run, request.reason.as_ref());
+    for_admins(&key, audit)?.record(backend.create_link(request)).await.map(Json)
+}
+
+async fn alter(
+    State(backend): Backend,
+    Extension(key): Extension<Principal>,
+    Path(name): Path<String>,
+    body: Body,
+) -> Result<Json<LinkAnswer>, ApiError> {
+    let request: AlterLinkRequest = read(body).await?;
+    let audit = Audit::new("link.alter", format!("link {name}"), request.dry_run, request.reason.as_ref());
+    for_admins(&key, audit)?.record(backend.alter_link(name, request)).await.map(Json)
+}
+
+async fn delete(
+    State(backend): Backend,
+    Path(name): Path<String>,
+    body: Body,
+) -> Result<Json<LinkAnswer>, ApiError> {
+    let request: ChangeLinkRequest = read(body).await?;
+    let audit = Audit::new("link.delete", format!("link {name}"), request.dry_run, request.reason.as_ref());
+    audit.record(backend.delete_link(name, request)).await.map(Json)
+}
+
+async fn pause(
+    State(backend): Backend,
+    Path(name): Path<String>,
+    body: Body,
+    pauses: bool,
+) -> Result<Json<LinkAnswer>, ApiError> {
+    let request: ChangeLinkRequest = read(body).await?;
+    let action = if pauses { "link.pause" } else { "link.resume" };
+    let audit = Audit::new(action, format!("link {name}"), request.dry_run, request.reason.as_ref());
+    audit.record(backend.pause_link(name, request, pauses)).await.map(Json)
+}
+
+async fn promote(
+    State(backend): Backend,
+    Extension(key): Extension<Principal>,
+    body: Body,
+) -> Result<Json<LinkPromotion>, ApiError> {
+    let request: PromoteLinkedRequest = read(body).await?;
+    let topics = request.topics.iter().take(MAX_NAMED).map(|topic| format!("topic {topic}"));
+    let mut objects: Vec<_> = request.link.iter().map(|link| format!("link {link}")).chain(topics).collect();
+    objects.extend((request.topics.len() > MAX_NAMED).then(|| "further topics".to_owned()));
+    let object = objects.join(", ") + if request.force { " by force" } else { "" };
+    let (dry_run, audit) =
+        (request.dry_run, Audit::new("link.promote", object, request.dry_run, request.reason.as_ref()));
+    let answer = backend.promote_linked(request).await.map_err(ApiError::from);
+    audit.end(match &answer {
+        Ok(promotion) if promotion.promoted || dry_run => "ok",
+        Ok(_) => "blocked",
+        Err(error) => error.code(),
+    });
+    let mut promotion = answer?;
+    promotion.warnings.retain(|warning| key.role == Role::Admin || !is_about_access(warning));
+    Ok(Json(promotion))
+}
+
+async fn verify(
+    State(backend): Backend,
+    Path(topic): Path<String>,
+    body: Body,
+) -> Result<Json<LinkVerification>, ApiError> {
+    Ok(Json(backend.verify_link(topic, read(body).await?).await?))
+}
