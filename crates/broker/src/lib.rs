@@ -8,7 +8,7 @@
 //!
 //! - [`startup`]: starts and stops a node. No service imports it.
 //! - [`api`]: the adapters for Kafka clients, the admin API and other nodes. [`node`]: connects the services.
-//! - The services: [`status`], [`maintenance`], [`placement`], [`archive`], [`transactions`],
+//! - The services: [`status`], [`maintenance`], [`placement`], [`link`], [`archive`], [`transactions`],
 //!   [`undo`], [`topic_changes`], [`record_access`], [`groups`], [`topics`], [`history`], [`records`],
 //!   [`node_settings`] and [`access`]. Each owns a few fields and is given the services that it needs.
 //! - What services share: [`errors`] (their error type), [`audit`], [`tracking`] (the values that a change replaces),
@@ -29,6 +29,7 @@ mod group_config;
 mod groups;
 mod history;
 pub mod last_lines;
+mod link;
 mod machine;
 mod maintenance;
 mod node;

@@ -13,6 +13,7 @@ use crate::context::{Context, topic_defaults};
 use crate::groups::ConsumerGroups;
 use crate::history::History;
 use crate::last_lines::LastLines;
+use crate::link::Links;
 use crate::maintenance::{Maintenance, ScrubStates};
 use crate::placement::Placement;
 use crate::ports::Ports;
@@ -42,6 +43,7 @@ pub struct Node {
     pub(crate) audit: Audit,
     pub(crate) status: Arc<StatusService>,
     pub(crate) archive: Arc<Archive>,
+    pub(crate) links: Arc<Links>,
     pub(crate) maintenance: Arc<Maintenance>,
     pub(crate) ports: Arc<Ports>,
     /// Which Kafka clients lately used which topic.
@@ -58,6 +60,7 @@ impl Node {
         last_lines: LastLines,
         keeps_state_files: bool,
         store: Option<chronik_archive::Store>,
+        dialer: Option<chronik_client::Dialer>,
     ) -> Self {
         let (context, ports, clients, loads) =
             (Arc::new(context), Arc::new(ports), Arc::new(Clients::default()), Loads::default());
@@ -86,6 +89,13 @@ impl Node {
             store,
             kept_in.clone(),
         ));
+        let links = Arc::new(Links::new(
+            context.clone(),
+            audit.clone(),
+            consumer_groups.clone(),
+            archive.clone(),
+            dialer,
+        ));
         let placement =
             Arc::new(Placement::new(context.clone(), audit.clone(), loads.clone(), archive.clone()));
         let (groups, moves) = (consumer_groups.clone(), placement.clone());
@@ -109,6 +119,7 @@ impl Node {
                 ports.clone(),
                 scrub_states.clone(),
                 archive.clone(),
+                links.clone(),
                 life,
             )),
             maintenance: Arc::new(Maintenance::new(
@@ -120,6 +131,7 @@ impl Node {
                 kept_in.as_deref(),
             )),
             archive,
+            links,
             context,
             records,
             topics,

@@ -8,6 +8,7 @@
 mod access;
 mod admin;
 mod kafka;
+mod link;
 pub(crate) mod peers;
 mod problem;
 mod records;

@@ -7,6 +7,7 @@ use super::admin::AdminRequest;
 use crate::Node;
 use crate::groups::ConsumerGroups;
 use crate::history::History;
+use crate::link::Links;
 use crate::maintenance::Maintenance;
 use crate::placement::Placement;
 use crate::record_access::RecordAccess;
@@ -35,6 +36,7 @@ pub(crate) fn serve(node: &Node, handlers: &Handlers) {
     handlers.serve(&node.topic_changes, TopicChanges::handle_topic_query);
     handlers.serve(&node.status, StatusService::report_status);
     handlers.serve(&node.status, StatusService::report_health_history);
+    handlers.serve(&node.links, Links::answer_peer);
     handlers.serve(&node.history, History::read_for_peer);
     handlers.serve(&node.maintenance, Maintenance::verify_replica);
     handlers.serve(&node.maintenance, Maintenance::report_cleaned);

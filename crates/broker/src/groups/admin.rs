@@ -59,6 +59,9 @@ pub(crate) enum GroupQuery {
     Offsets(String, OffsetsCall),
     /// Change a group that uses the consumer protocol, which only nodes of feature level 12 can have.
     Steer(String, SteeringCall),
+    /// Store the offsets that a link has read, and whether it has read them for a promotion. Nodes below feature level 13
+    /// do not understand this request.
+    CopyOffsets(String, Vec<(String, i32, i64, String)>, bool),
     /// Delete a group.
     Delete(String),
     /// The log start offset and the high watermark of these partitions, as far as the node leads them.
@@ -442,6 +445,9 @@ impl ConsumerGroups {
             GroupQuery::RestoreOffsets(group, offsets) => {
                 coordinator.set_offsets(group, offsets).await.map(|()| GroupReply::Changed)
             }
+            GroupQuery::CopyOffsets(group, offsets, is_last) => {
+                coordinator.copy_offsets(group, offsets, is_last).await.map(|()| GroupReply::Changed)
+            }
             GroupQuery::Offsets(group, call) => self.offsets_here(group, call).await.map(GroupReply::Offsets),
             GroupQuery::Steer(group, call) => Ok(GroupReply::Steered(self.steer_here(group, call).await)),
             GroupQuery::Delete(group) => {
@@ -466,7 +472,7 @@ impl ConsumerGroups {
 }
 
 /// Whether a coordinator may soon accept what it has rejected.
-fn is_retriable(code: i16) -> bool {
+pub(super) fn is_retriable(code: i16) -> bool {
     ResponseError::try_from_code(code).is_some_and(|error| error.is_retriable())
 }
 

@@ -6,6 +6,7 @@
 
 mod admin;
 mod lags;
+mod linked;
 mod offset_changes;
 mod offsets;
 mod revisions;

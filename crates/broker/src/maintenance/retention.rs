@@ -141,7 +141,8 @@ impl Maintenance {
         let image = self.context.metadata.image();
         let Some(topic) = image.topic_by_id(&partition.topic()) else { return };
         let (group, retention) = (partition.id(), self.context.retention(topic));
-        if partition.ready_term().is_none() || self.archive.follows_log_start(group) {
+        if partition.ready_term().is_none() || self.archive.follows_log_start(group) || image.is_linked(group)
+        {
             // Its leader, or the cluster that this one follows, deletes what has expired.
             self.retentions.lock().insert(group, Applied::all(retention));
             return;

@@ -29,7 +29,8 @@ impl Maintenance {
             image.partition(partition.id()).is_none_or(|(.., found)| found.restoring.is_some());
         let is_active =
             partition.bounds().1 > 0 && partition.group().is_some_and(|group| !group.is_quiesced());
-        if image.level() >= VALIDATION_LEVEL && is_active && !is_restoring {
+        if image.level() >= VALIDATION_LEVEL && is_active && !is_restoring && !image.is_linked(partition.id())
+        {
             // After a failure, the next round tries again.
             drop(timeout(MARK_TIMEOUT, partition.propose_validation_mark()).await);
         }

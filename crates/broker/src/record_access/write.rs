@@ -82,7 +82,16 @@ impl RecordAccess {
             let message = format!("{name} is an internal topic: only the brokers write to it");
             return Err(conflict("internal_topic", message, "choose another topic"));
         }
-        same_topic(image, name, id)
+        let topic = same_topic(image, name, id)?;
+        if image.linked(&topic.id).is_some() {
+            let message = format!("topic '{name}' is read-only because it is a linked copy");
+            return Err(conflict(
+                "topic_read_only",
+                message,
+                "write to the source, or see chronikctl link promote --help",
+            ));
+        }
+        Ok(topic)
     }
 }
 

@@ -73,6 +73,11 @@ impl Records {
             let what = format!("{} is compacted: its records cannot be deleted", topic.name);
             return Err(Failure::new(ResponseError::PolicyViolation, what));
         }
+        if image.linked(&topic.id).is_some() {
+            let what =
+                format!("{} is a linked copy: delete its records at the source, or promote it", topic.name);
+            return Err(Failure::new(ResponseError::PolicyViolation, what));
+        }
         // The archive determines the log start offset of such a partition.
         match image.partition(group).and_then(|(_, _, partition)| partition.restoring.as_ref()) {
             Some(from) if from.follows && image.following().is_some() => {

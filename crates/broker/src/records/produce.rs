@@ -268,6 +268,19 @@ impl Records {
         let found = image.partition_of_group(group).and_then(|p| image.topic_by_id(&p.topic));
         let topic =
             found.ok_or_else(|| failed(ResponseError::UnknownTopicOrPartition, "the topic was deleted"))?;
+        if let Some(linked) = image.linked(&topic.id) {
+            return Err(if linked.unsealed.is_some() {
+                failed(
+                    ResponseError::KafkaStorageError,
+                    "the topic is being promoted, and accepts records afterwards",
+                )
+            } else {
+                failed(
+                    ResponseError::PolicyViolation,
+                    "the topic is a linked copy: it accepts records once it is promoted",
+                )
+            });
+        }
         let restoring = image.partition(group).and_then(|(_, _, partition)| partition.restoring.as_ref());
         if let Some(followed) = image.following().filter(|_| restoring.is_some_and(|from| from.follows)) {
             let what =

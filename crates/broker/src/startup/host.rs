@@ -50,6 +50,8 @@ pub struct Host {
     pub keeps_state_files: bool,
     /// The object store, in place of the configured one.
     pub store: Option<Store>,
+    /// Opens the connections of cluster links; `None` for TCP.
+    pub dialer: Option<chronik_client::Dialer>,
     /// The memory and file descriptors that the node may use.
     pub resources: Resources,
 }
@@ -72,6 +74,7 @@ impl Host {
             resources,
             resolver: system_resolver(),
             store: None,
+            dialer: None,
         })
     }
 
@@ -105,6 +108,7 @@ impl Host {
             resources: Resources::default(),
             resolver: system_resolver(),
             store: None,
+            dialer: None,
         }
     }
 }

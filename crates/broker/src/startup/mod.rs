@@ -166,11 +166,11 @@ async fn bring_up(mut config: NodeConfig, host: Host, last_lines: LastLines) -> 
         Ports { tls: tls.shown(), node_tls: tls.nodes, readiness: readiness.clone(), ..Ports::default() };
     let Member { identity, liveness, peers, groups, handlers, .. } = member;
     let (partitions, caller) = (Partitions::new(config.node_id, groups.clone()), Caller::new(peers));
-    let Host { runtimes, new_id, keeps_state_files, store, resources, .. } = host;
+    let Host { runtimes, new_id, keeps_state_files, store, dialer, resources, .. } = host;
     let live_config = LiveConfig::new(config.clone(), metadata.clone(), groups.clone());
     let context =
         Context { config, live_config, metadata, groups, liveness, partitions, caller, new_id, resources };
-    let node = Node::new(context, ports, last_lines, keeps_state_files, store);
+    let node = Node::new(context, ports, last_lines, keeps_state_files, store, dialer);
     peers::serve(&node, &handlers);
     node.context.partitions.reconcile(&node.context.metadata.image()).await;
     begin(&node, runtimes.serving(), &stop, &tasks);
@@ -250,6 +250,7 @@ fn begin(node: &Node, serving: &Handle, stop: &CancellationToken, tasks: &TaskTr
     tasks.spawn(status::judge(node.status.clone(), stop.clone()));
     tasks.spawn(crate::transactions::watch(node.transactions.clone(), stop.clone()));
     node.archive.begin(stop, tasks);
+    node.links.begin(stop, tasks);
     node.maintenance.begin(stop, tasks);
 }
 

@@ -76,6 +76,7 @@ impl StatusService {
             damaged: Some(self.context.partitions.unsound().len() as u64),
             differing: Some(self.scrub_states.differing(led.clone()).len() as u64),
             archive: self.archive.metrics(),
+            links: self.links.metrics(),
             held_back: Some(self.transactions.held_back().len() as u64),
             scrub_read_bytes: Some(self.scrub_states.read_bytes()),
             uncompacted_bytes: Some(led.iter().filter_map(|id| self.uncompacted_bytes(*id)).sum()),

@@ -29,6 +29,7 @@ use tokio::time::Instant;
 use crate::archive::Archive;
 use crate::context::Context;
 use crate::groups::{ConsumerGroups, TopicLags, USABLE, expiring};
+use crate::link::Links;
 use crate::machine;
 use crate::maintenance::ScrubStates;
 use crate::placement::Placement;
@@ -104,6 +105,7 @@ pub(crate) struct StatusService {
     ports: Arc<Ports>,
     scrub_states: ScrubStates,
     archive: Arc<Archive>,
+    links: Arc<Links>,
     last_look: LastLook,
     past: health_history::Memory,
 }
@@ -119,6 +121,7 @@ impl StatusService {
         ports: Arc<Ports>,
         scrub_states: ScrubStates,
         archive: Arc<Archive>,
+        links: Arc<Links>,
         life: u64,
     ) -> Self {
         let (last_look, past) = (LastLook::new(life), health_history::Memory::default());
@@ -130,6 +133,7 @@ impl StatusService {
             ports,
             scrub_states,
             archive,
+            links,
             last_look,
             past,
         }
@@ -292,6 +296,7 @@ impl StatusService {
             refuses_records: !self.context.has_room(),
             is_starting: !self.ports.is_serving.load(Ordering::Acquire),
             archive: self.archive.report(),
+            links: self.links.node_report(),
             open_ports: self.context.config.open_ports().iter().map(ToString::to_string).collect(),
             certificate_expires_ms: self.ports.certificate_expires_ms(),
             expiring: lags.map(|lags| expiring(&lags)).unwrap_or_default(),

@@ -95,11 +95,12 @@ impl Transactions {
         groups.into_iter().filter(is_held).collect()
     }
 
-    /// The open transactions of a partition, if this node leads it. Those that come from an archive have their coordinators elsewhere.
+    /// The open transactions of a partition, if this node leads it. Those that come from an archive or a link have their coordinators elsewhere.
     fn open_in(&self, group: GroupId) -> Option<Vec<Open>> {
         let image = self.context.metadata.image();
-        let (topic, index, _) =
-            image.partition(group).filter(|(_, _, assigned)| assigned.restoring.is_none())?;
+        let (topic, index, _) = image
+            .partition(group)
+            .filter(|(_, _, assigned)| assigned.restoring.is_none() && !image.is_linked(group))?;
         let partition =
             self.context.partitions.get(group).filter(|partition| partition.ready_term().is_some())?;
         let open = |transaction| Open { group, partition: (topic.name.clone(), index), transaction };

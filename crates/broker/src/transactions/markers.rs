@@ -98,8 +98,16 @@ impl Markers {
         let image = self.context.metadata.image();
         let append = async {
             let (topic, index, assigned) = image.partition(group)?;
+            // A linked topic has rejected the transaction's records, and its offsets are the source's.
+            if image.linked(&topic.id).is_some_and(|linked| linked.unsealed.is_none()) {
+                return Some(());
+            }
             // What comes from an archive has to keep its offsets.
-            let partition = self.context.partitions.get(group).filter(|_| assigned.restoring.is_none())?;
+            let partition = self
+                .context
+                .partitions
+                .get(group)
+                .filter(|_| assigned.restoring.is_none() && !image.is_linked(group))?;
             if topic.name == CONSUMER_OFFSETS {
                 return self.groups.coordinator.append_marker(index as u32, marker).await.ok();
             }

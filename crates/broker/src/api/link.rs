@@ -1,0 +1,52 @@
+//! The admin API's requests about cluster links.
+
+use chronik_admin::{Answer, Linking};
+use chronik_common::admin::v1::{
+    AlterLinkRequest, ChangeLinkRequest, CreateLinkRequest, LinkAnswer, LinkDetail, LinkPromotion,
+    LinkVerification, Links, PromoteLinkedRequest, VerifyLinkRequest,
+};
+
+use super::problem::problem;
+use crate::Node;
+
+impl Linking for Node {
+    fn links(&self) -> Answer<Links> {
+        let links = self.links.clone();
+        Box::pin(async move { Ok(links.list().await) })
+    }
+
+    fn link(&self, name: String) -> Answer<LinkDetail> {
+        let links = self.links.clone();
+        Box::pin(async move { links.describe(&name).await.map_err(problem) })
+    }
+
+    fn create_link(&self, request: CreateLinkRequest) -> Answer<LinkAnswer> {
+        let links = self.links.clone();
+        Box::pin(async move { links.create(request).await.map_err(problem) })
+    }
+
+    fn alter_link(&self, name: String, request: AlterLinkRequest) -> Answer<LinkAnswer> {
+        let links = self.links.clone();
+        Box::pin(async move { links.alter(&name, request).await.map_err(problem) })
+    }
+
+    fn pause_link(&self, name: String, request: ChangeLinkRequest, pauses: bool) -> Answer<LinkAnswer> {
+        let links = self.links.clone();
+        Box::pin(async move { links.pause(&name, pauses, request.dry_run).await.map_err(problem) })
+    }
+
+    fn delete_link(&self, name: String, request: ChangeLinkRequest) -> Answer<LinkAnswer> {
+        let links = self.links.clone();
+        Box::pin(async move { links.delete(&name, request.dry_run).await.map_err(problem) })
+    }
+
+    fn promote_linked(&self, request: PromoteLinkedRequest) -> Answer<LinkPromotion> {
+        let links = self.links.clone();
+        Box::pin(async move { links.promote(request).await.map_err(problem) })
+    }
+
+    fn verify_link(&self, topic: String, request: VerifyLinkRequest) -> Answer<LinkVerification> {
+        let links = self.links.clone();
+        Box::pin(async move { links.verify(&topic, request).await.map_err(problem) })
+    }
+}

@@ -1,0 +1,140 @@
+//! Cluster links: topics of another Kafka-compatible cluster are copied here at the same offsets, read-only until an operator
+//! promotes them. The logic that needs no node, and the design, are in [`chronik_link`].
+//!
+//! - [`copier`], [`fetcher`], [`append`]: the leader of each partition copies its batches;
+//! - [`follow`], [`offsets`]: the metadata leader copies topics, settings, ACLs, quotas and group offsets;
+//! - [`manage`], [`promote`], [`seal`], [`verify`]: the operator's requests; [`status`]: lag, health and metrics.
+//!
+//! Must never: write to a source, or log its credentials.
+
+mod append;
+mod copier;
+mod fetcher;
+mod follow;
+mod manage;
+mod offsets;
+mod promote;
+mod seal;
+mod status;
+mod verify;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
+
+use chronik_client::Dialer;
+use chronik_link::progress::Progress;
+use chronik_link::source::Source;
+use chronik_link::throttle::Throttle;
+use chronik_link::views::Round;
+use chronik_metadata::link::{Connection, Link, LinkChange};
+use chronik_raft::GroupId;
+use parking_lot::Mutex;
+use tokio_util::sync::CancellationToken;
+use tokio_util::task::{AbortOnDropHandle, TaskTracker};
+use uuid::Uuid;
+
+use crate::archive::Archive;
+use crate::audit::Audit;
+use crate::context::Context;
+use crate::errors::{ServiceError, TIMEOUT};
+use crate::groups::ConsumerGroups;
+
+/// The service for cluster links.
+pub(crate) struct Links {
+    context: Arc<Context>,
+    audit: Audit,
+    consumer_groups: Arc<ConsumerGroups>,
+    archive: Arc<Archive>,
+    dialer: Option<Dialer>,
+    remotes: Mutex<BTreeMap<Uuid, Arc<Remote>>>,
+    /// The linked partitions that this node leads or has led, each with the term.
+    progress: Mutex<BTreeMap<GroupId, (u64, Progress)>>,
+    /// On the metadata leader: the last round of each link, and whether the one before it had errors too.
+    rounds: Mutex<BTreeMap<Uuid, (Round, bool)>>,
+    verifications: verify::Verifications,
+}
+
+/// This node's connections to the source of a link.
+struct Remote {
+    connection: Connection,
+    source: Source,
+    throttle: Mutex<Throttle>,
+    fetched_bytes: AtomicU64,
+}
+
+impl Links {
+    pub(crate) fn new(
+        context: Arc<Context>,
+        audit: Audit,
+        consumer_groups: Arc<ConsumerGroups>,
+        archive: Arc<Archive>,
+        dialer: Option<Dialer>,
+    ) -> Self {
+        let (remotes, progress, rounds, verifications) = Default::default();
+        Self { context, audit, consumer_groups, archive, dialer, remotes, progress, rounds, verifications }
+    }
+
+    /// Starts the background tasks, which run until `stop`. Without links they only wait for changes of the metadata.
+    pub(crate) fn begin(self: &Arc<Self>, stop: &CancellationToken, tasks: &TaskTracker) {
+        tasks.spawn(stop.clone().run_until_cancelled_owned(self.clone().supervise()));
+        tasks.spawn(stop.clone().run_until_cancelled_owned(seal::run(self.clone())));
+    }
+
+    /// Runs the tasks of each link that is not paused, and restarts them when the link is altered.
+    async fn supervise(self: Arc<Self>) {
+        let mut running: BTreeMap<Uuid, (Arc<Link>, [AbortOnDropHandle<()>; 2])> = BTreeMap::new();
+        let mut changes = self.context.metadata.changes();
+        loop {
+            let image = self.context.metadata.image();
+            running.retain(|id, (known, _)| {
+                image.link(id).is_some_and(|link| {
+                    !link.is_paused
+                        && (&link.connection, &link.options) == (&known.connection, &known.options)
+                })
+            });
+            for link in image.links().filter(|link| !link.is_paused) {
+                running.entry(link.id).or_insert_with(|| {
+                    let copier = tokio::spawn(copier::run(self.clone(), link.clone()));
+                    let follower = tokio::spawn(follow::run(self.clone(), link.id));
+                    (link.clone(), [copier, follower].map(AbortOnDropHandle::new))
+                });
+            }
+            self.remotes.lock().retain(|id, _| image.link(id).is_some());
+            self.rounds.lock().retain(|id, _| image.link(id).is_some());
+            self.progress.lock().retain(|group, _| image.is_linked(*group));
+            drop(image);
+            if changes.changed().await.is_err() {
+                return;
+            }
+        }
+    }
+
+    /// The connections to a link's source. The error says what is wrong with its certificates.
+    fn remote(&self, link: &Link) -> Result<Arc<Remote>, String> {
+        if let Some(known) = self.remotes.lock().get(&link.id).filter(|it| it.connection == link.connection) {
+            return Ok(known.clone());
+        }
+        let source = Source::new(&link.connection, link.cluster.clone(), self.dialer.clone())?;
+        let (throttle, fetched_bytes) = Default::default();
+        let remote =
+            Arc::new(Remote { connection: link.connection.clone(), source, throttle, fetched_bytes });
+        self.remotes.lock().insert(link.id, remote.clone());
+        Ok(remote)
+    }
+
+    /// Changes what is known of a partition that this node leads in `term`.
+    fn track<T>(&self, group: GroupId, term: u64, change: impl FnOnce(&mut Progress) -> T) -> T {
+        let mut all = self.progress.lock();
+        let (known_term, progress) = all.entry(group).or_default();
+        if *known_term < term {
+            (*known_term, *progress) = (term, Progress::default());
+        }
+        if *known_term == term { change(progress) } else { change(&mut Progress::default()) }
+    }
+
+    async fn propose(&self, change: LinkChange) -> Result<(), ServiceError> {
+        self.context.metadata.propose(change.into(), TIMEOUT).await?;
+        Ok(())
+    }
+}

@@ -1,0 +1,295 @@
+//! Compares a partition with its source, at the partition's leader. A request reads for a few seconds, and the next one
+//! continues its run. A new leader begins again.
+//!
+//! Must never: report offsets as compared that were not read on both sides.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use chronik_cluster::now_ms;
+use chronik_common::admin::v1::{LinkVerification, VerifyLinkRequest};
+use chronik_common::blocking;
+use chronik_link::checksums::{Page, page};
+use chronik_link::comparison::{Comparison, Side};
+use chronik_link::source::{FetchOptions, Place, Position, Source, Which};
+use chronik_log::batch::PREFIX_LEN;
+use chronik_log::{BatchError, BatchHeader, batches};
+use chronik_metadata::link::{FaultKind, Link, LinkChange};
+use chronik_metadata::{MetadataImage, Topic, compaction};
+use chronik_partition::{Isolation, LivePartition, ReadError};
+use chronik_raft::GroupId;
+use parking_lot::Mutex;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use tokio::time::{Instant, sleep, sleep_until, timeout};
+use uuid::Uuid;
+
+use super::status::{LinkCall, LinkReply};
+use super::{Links, Remote};
+use crate::errors::{ServiceError, conflict, partition_named, topic_named, unavailable};
+
+/// How long one request reads, and how long it may take in all.
+const WORKS_FOR: Duration = Duration::from_secs(3);
+const TIMEOUT: Duration = Duration::from_secs(25);
+/// The most runs on a node, and how long one waits for its next request.
+const MAX_RUNS: usize = 4;
+const KEPT_FOR: Duration = Duration::from_secs(30);
+const PAGE_BYTES: usize = 1 << 20;
+/// How long the source may take to find records, which may be in its remote storage.
+const WAIT: Duration = Duration::from_secs(1);
+/// How often a read is tried, and the pause between the attempts.
+const ATTEMPTS: u32 = 4;
+const RETRY_AFTER: Duration = Duration::from_millis(500);
+
+/// The runs that wait for their next request, by id.
+pub(super) struct Verifications {
+    waiting: Mutex<BTreeMap<String, (Instant, Run)>>,
+    permits: Arc<Semaphore>,
+}
+
+impl Default for Verifications {
+    fn default() -> Self {
+        Self { waiting: Mutex::default(), permits: Arc::new(Semaphore::new(MAX_RUNS)) }
+    }
+}
+
+/// The comparison of one partition.
+struct Run {
+    partition: Arc<LivePartition>,
+    remote: Arc<Remote>,
+    place: Place,
+    comparison: Comparison,
+    /// The end of the compared offsets, and the source's high watermark at the beginning.
+    end: i64,
+    source_end: i64,
+    /// For each side: how far it is searched for later records of a key, once that has begun.
+    limits: [Option<i64>; 2],
+    /// When the link's rate allows the next fetch.
+    not_before: Instant,
+    _permit: OwnedSemaphorePermit,
+}
+
+/// The link of a topic, the topic's id at the source and, if it is promoted, the offsets up to which it was copied.
+fn origin<'i>(image: &'i MetadataImage, topic: &Topic) -> Option<(&'i Link, Uuid, Option<&'i [i64]>)> {
+    let promoted = image.links().find_map(|link| {
+        let promoted = link.promoted.get(&topic.name).filter(|promoted| promoted.id == topic.id)?;
+        Some((&**link, promoted.source_id, Some(&promoted.ends[..])))
+    });
+    promoted.or_else(|| {
+        let linked = image.linked(&topic.id)?;
+        Some((&**image.link(&linked.link)?, linked.source_id, None))
+    })
+}
+
+async fn locate(source: &Source, topic: &str, id: Uuid, partition: i32) -> Result<Place, String> {
+    let topology = source.topology(Some(&[topic])).await.map_err(|error| error.message)?;
+    topology.place(topic, id, partition).map_err(|unplaced| unplaced.to_string())
+}
+
+async fn look_up(source: &Source, place: &Place, which: Which) -> Result<i64, String> {
+    let found = source.offsets(std::slice::from_ref(place), which).await.pop();
+    found.ok_or_else(String::new)?.map_err(|error| error.message)
+}
+
+async fn hashed(
+    side: &str,
+    work: impl FnOnce() -> Result<Page, BatchError> + Send + 'static,
+) -> Result<Page, String> {
+    let page = blocking::run(work).await.ok_or("the node is stopping")?;
+    page.map_err(|error| format!("a batch {side} cannot be read: {error}"))
+}
+
+impl Links {
+    pub(crate) async fn verify(
+        &self,
+        topic: &str,
+        request: VerifyLinkRequest,
+    ) -> Result<LinkVerification, ServiceError> {
+        let (image, VerifyLinkRequest { partition, run }) = (self.context.metadata.image(), request);
+        let group = partition_named(&image, topic, partition)?.group;
+        if origin(&image, topic_named(&image, topic)?).is_none() {
+            let message = format!("topic '{topic}' has no link, so there is no source to compare it with");
+            return Err(conflict("not_linked", message, "see chronikctl link list"));
+        }
+        let verified = match self.context.leadership(group).map(|led| led.leader) {
+            Some(leader) if leader == self.context.id() => self.verify_here(group, run).await,
+            Some(leader) => {
+                match self.context.caller.call_within(TIMEOUT, leader, LinkCall::Verify(group, run)).await {
+                    Some(LinkReply::Verified(verified)) => verified,
+                    _ => Err(format!("its leader, node {leader}, did not respond")),
+                }
+            }
+            None => Err("it has no leader".to_owned()),
+        };
+        verified.map_err(|why| {
+            let message = format!("{topic}-{partition} cannot be compared: {why}");
+            unavailable("verification_failed", message, "see chronikctl health, and try again")
+        })
+    }
+
+    pub(super) async fn verify_here(
+        &self,
+        group: GroupId,
+        id: Option<String>,
+    ) -> Result<LinkVerification, String> {
+        let work = timeout(TIMEOUT, self.continue_run(group, id)).await;
+        work.unwrap_or_else(|_| Err("the source did not respond in time".to_owned()))
+    }
+
+    async fn continue_run(&self, group: GroupId, id: Option<String>) -> Result<LinkVerification, String> {
+        let deadline = Instant::now() + WORKS_FOR;
+        let known = {
+            let mut waiting = self.verifications.waiting.lock();
+            waiting.retain(|_, (since, _)| since.elapsed() < KEPT_FOR);
+            id.and_then(|id| waiting.remove(&id)).filter(|(_, run)| run.partition.id() == group)
+        };
+        let mut run = match known {
+            Some((_, run)) => run,
+            None => self.begin_run(group).await?,
+        };
+        let mut failures = 0;
+        while let Some((side, offset)) = run.comparison.next_read() {
+            if failures == 0 && Instant::now().max(run.not_before) >= deadline {
+                sleep_until(deadline).await;
+                break;
+            }
+            match run.read(side, offset, failures + 1 == ATTEMPTS).await {
+                Ok(()) => failures = 0,
+                Err(error) if failures + 1 == ATTEMPTS => return Err(error),
+                Err(_) => {
+                    failures += 1;
+                    run.recover(offset).await;
+                }
+            }
+        }
+        let result = LinkVerification {
+            topic: run.place.topic.to_string(),
+            partition: run.place.partition,
+            run: (self.context.new_id)().simple().to_string(),
+            not_yet_copied: (run.source_end - run.end).max(0),
+            ..run.comparison.result()
+        };
+        if !result.done {
+            self.verifications.waiting.lock().insert(result.run.clone(), (Instant::now(), run));
+        } else if result.differing_records + result.unchecked_records == 0 {
+            let linked = self.context.metadata.image().linked(&run.partition.topic()).cloned();
+            if linked
+                .is_some_and(|it| it.faults_of(result.partition).any(|it| it.kind == FaultKind::Unverified))
+            {
+                self.propose(LinkChange::Verified(group, run.end)).await.map_err(|error| error.message)?;
+            }
+        }
+        Ok(result)
+    }
+
+    async fn begin_run(&self, group: GroupId) -> Result<Run, String> {
+        let permit = self.verifications.permits.clone().try_acquire_owned();
+        let permit = permit.map_err(|_| format!("its leader is comparing {MAX_RUNS} other partitions"))?;
+        let image = self.context.metadata.image();
+        let partition =
+            self.context.partitions.get(group).filter(|partition| partition.ready_term().is_some());
+        let ((topic, index, _), partition) =
+            image.partition(group).zip(partition).ok_or("its leader has changed")?;
+        let (link, source_id, ends) = origin(&image, topic).ok_or("its link was deleted")?;
+        let remote = self.remote(link)?;
+        let copied = ends.map_or(i64::MAX, |ends| ends.get(index as usize).copied().unwrap_or(0));
+        let copied = copied.min(partition.last_stable_offset());
+        let place = locate(&remote.source, &topic.name, source_id, index).await?;
+        let start = look_up(&remote.source, &place, Which::Start).await?.max(partition.bounds().0);
+        let stable = look_up(&remote.source, &place, Which::Stable).await?;
+        let source_end = look_up(&remote.source, &place, Which::End).await?;
+        // What the copy has beyond the source's end is a difference.
+        let end = if source_end < copied { copied } else { copied.min(stable) }.max(start);
+        let compaction = compaction(topic, &self.context.topic_defaults());
+        let expired_ms = compaction.map(|compaction| now_ms().saturating_sub(compaction.tombstones_ms));
+        let (comparison, not_before) = (Comparison::new(start..end, expired_ms), Instant::now());
+        Ok(Run {
+            partition,
+            remote,
+            place,
+            comparison,
+            end,
+            source_end,
+            limits: [None; 2],
+            not_before,
+            _permit: permit,
+        })
+    }
+}
+
+impl Run {
+    async fn read(&mut self, side: Side, offset: i64, is_last_attempt: bool) -> Result<(), String> {
+        let is_beyond = offset >= self.end || (side == Side::Source && offset >= self.source_end);
+        if is_beyond && self.limits[side as usize].is_none() {
+            self.limits[side as usize] = Some(match side {
+                Side::Here => self.partition.last_stable_offset(),
+                Side::Source => look_up(&self.remote.source, &self.place, Which::Stable).await?,
+            });
+        }
+        if self.limits[side as usize].is_some_and(|limit| offset >= limit) {
+            self.comparison.exhaust(side);
+            return Ok(());
+        }
+        let page = match side {
+            Side::Here => self.read_here(offset).await?,
+            Side::Source => self.read_source(offset, is_last_attempt).await?,
+        };
+        if page.end <= offset {
+            return Err(format!("no records are returned at offset {offset}"));
+        }
+        self.comparison.add(side, page);
+        Ok(())
+    }
+
+    async fn read_here(&self, offset: i64) -> Result<Page, String> {
+        let read = self.partition.read_records(offset, PAGE_BYTES, true, Isolation::ReadCommitted).await;
+        let slice = read.map_err(|error: ReadError| error.to_string())?;
+        let work = move || {
+            let batches = slice.pieces.chunks_exact(2);
+            let batches =
+                batches.map(|batch| Ok((BatchHeader::parse_split(&batch[0], &batch[1])?, &batch[1][..])));
+            let aborted = slice.aborted.iter().map(|aborted| (aborted.first, aborted.producer_id)).collect();
+            page(offset, batches.collect::<Result<Vec<_>, BatchError>>()?.into_iter(), aborted)
+        };
+        hashed("here", work).await
+    }
+
+    async fn read_source(&mut self, offset: i64, is_last_attempt: bool) -> Result<Page, String> {
+        sleep_until(self.not_before).await;
+        let (sent, max_bytes) = (Instant::now(), self.remote.throttle.lock().limit(PAGE_BYTES));
+        let asked = [(self.place.clone(), Position { offset, last_epoch: -1, max_bytes })];
+        let options = FetchOptions { max_bytes, wait: WAIT, read_committed: true };
+        let response = self.remote.source.fetch(self.place.leader.broker, &asked, options).await;
+        let fetched =
+            response.and_then(|mut all| all.pop().flatten().transpose()).map_err(|error| error.message)?;
+        let fetched = fetched.ok_or("a quota of the source throttles the link")?;
+        self.not_before = self.remote.throttle.lock().count(fetched.records.len(), sent);
+        if fetched.records.is_empty() && is_last_attempt {
+            // Compaction has removed the last batches of the log.
+            return Ok(Page { end: fetched.last_stable_offset, ..Page::default() });
+        }
+        let work = move || {
+            let records = &fetched.records;
+            let batches = batches(records)
+                .flatten()
+                .map(|(header, at)| (header, &records[at.start + PREFIX_LEN..at.end]));
+            page(offset, batches, fetched.aborted)
+        };
+        hashed("of the source", work).await
+    }
+
+    /// After a failed read: retention may have passed the offset on either side, or the source has another leader.
+    async fn recover(&mut self, offset: i64) {
+        let (source, Place { topic, id, partition, .. }) = (&self.remote.source, self.place.clone());
+        if let Ok(place) = locate(source, &topic, id, partition).await {
+            self.place = place;
+        }
+        let start =
+            look_up(source, &self.place, Which::Start).await.unwrap_or(0).max(self.partition.bounds().0);
+        if start > offset {
+            self.comparison.skip_to(start);
+        } else {
+            sleep(RETRY_AFTER).await;
+        }
+    }
+}

@@ -1,0 +1,47 @@
+//! The cluster link: what is read from a source cluster, and what is made of it. `broker/link` runs it on a node, and
+//! the README has the design.
+//!
+//! | module | subject |
+//! |---|---|
+//! | [`source`] | the requests to the source; the only module that does I/O |
+//! | [`cursor`], [`entries`] | where a partition is fetched, and the log entries that a response becomes |
+//! | [`progress`], [`throttle`] | lag, errors and suspected faults; the rate limit |
+//! | [`selection`], [`settings`], [`acls`], [`quotas`] | what is copied besides records |
+//! | [`checksums`], [`comparison`] | verification |
+//! | [`promotion`] | what prevents a promotion |
+//! | [`views`] | the responses of the admin API |
+
+pub mod acls;
+pub mod checksums;
+pub mod comparison;
+pub mod cursor;
+pub mod entries;
+pub mod progress;
+pub mod promotion;
+pub mod quotas;
+#[cfg(test)]
+mod samples;
+pub mod selection;
+pub mod settings;
+pub mod source;
+pub mod throttle;
+pub mod views;
+
+use std::fmt::Display;
+
+use chronik_admin_types::v1::NotCopied;
+use chronik_util::screen::visible;
+
+/// The most bytes of a text from the source that are kept.
+const MAX_TEXT: usize = 400;
+
+/// Makes a text that comes in part from the source safe to log and to show.
+pub fn shown(text: impl Display) -> String {
+    let text = text.to_string();
+    visible(&text[..text.floor_char_boundary(MAX_TEXT)]).into_owned()
+}
+
+/// Creates an entry of the list of what is not copied.
+pub fn not_copied(object: impl Display, reason: impl Display) -> NotCopied {
+    NotCopied { object: shown(object), reason: shown(reason) }
+}

@@ -1,0 +1,204 @@
+//! The requests to a source cluster, over a pool of connections.
+//!
+//! - [`topology`]: its brokers, topics and leaders; [`records`]: fetches and offsets;
+//! - [`configuration`]: topic settings, ACLs, quotas and users; [`groups`]: committed offsets.
+//!
+//! Must never: change anything there. Even a read can: a metadata request may create the topics that it names, and a
+//! search for a coordinator creates the offsets topic.
+
+mod configuration;
+mod groups;
+mod records;
+mod topology;
+
+use std::collections::BTreeMap;
+use std::fmt::Display;
+use std::time::Duration;
+
+use chronik_client::{Broker, Caller, Dialer, Failure, Login, Security, Tls};
+use chronik_metadata::link::Connection;
+use kafka_protocol::error::ResponseError;
+use kafka_protocol::messages::TopicName;
+use kafka_protocol::protocol::{Request, StrBytes};
+use parking_lot::Mutex;
+
+pub use configuration::Setting;
+pub use groups::{Offset, SourceGroup};
+pub use records::{FetchOptions, Fetched, Position, Which};
+pub use topology::{Leader, Place, SourceTopic, Topology, Unplaced};
+
+use crate::shown;
+
+const CALLER: Caller =
+    Caller { client_id: "chronik-link", patience: Duration::from_secs(10), longest_answer: 100 << 20 };
+/// The most idle connections to one broker.
+const MAX_IDLE: usize = 4;
+
+/// Why the source did not answer. The message is safe to show.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("{message}")]
+pub struct SourceError {
+    /// What happened.
+    pub message: String,
+    /// What to do about it.
+    pub remedy: &'static str,
+    /// Whether the source lacks the API, or denies it to the link's user.
+    pub is_refusal: bool,
+}
+
+impl SourceError {
+    fn new(message: impl Display) -> Self {
+        Self { message: shown(message), remedy: "see the source's log", is_refusal: false }
+    }
+
+    fn failed(address: &str, failure: &Failure) -> Self {
+        let remedy = match failure {
+            Failure::Unreachable(_) | Failure::Late(_) => {
+                "check that every node can reach the source's brokers"
+            }
+            Failure::Tls => "give --tls",
+            Failure::Untrusted(_) => {
+                "check the port, and that --source-ca-file has the CA of the brokers' certificates"
+            }
+            Failure::Login | Failure::AuthenticationFailed(_) => "check --user, --sasl and the password",
+            Failure::Closed | Failure::Strange(_) => {
+                "check that this is a Kafka client port, and whether it requires --tls or --user"
+            }
+            Failure::Refused(_) => "the source must speak the protocol of Kafka 0.11 or later",
+        };
+        let is_refusal = matches!(failure, Failure::Refused(_));
+        Self { message: shown(format_args!("{address}: {failure}")), remedy, is_refusal }
+    }
+
+    /// Turns the error code of a response into an error; `Ok` if it is 0.
+    fn check(code: i16) -> Result<(), Self> {
+        use ResponseError::{
+            ClusterAuthorizationFailed, GroupAuthorizationFailed, TopicAuthorizationFailed,
+            UnsupportedVersion,
+        };
+        let Some(error) = ResponseError::try_from_code(code) else { return Ok(()) };
+        let is_refusal = matches!(
+            error,
+            ClusterAuthorizationFailed
+                | GroupAuthorizationFailed
+                | TopicAuthorizationFailed
+                | UnsupportedVersion
+        );
+        Err(Self { is_refusal, ..Self::new(format_args!("the source responds with {error:?}")) })
+    }
+}
+
+/// A source cluster.
+pub struct Source {
+    security: Security,
+    bootstrap: Vec<String>,
+    /// The id that the cluster must have.
+    cluster: Option<String>,
+    state: Mutex<State>,
+}
+
+#[derive(Default)]
+struct State {
+    /// The addresses of the brokers, as the latest metadata has them.
+    brokers: BTreeMap<i32, String>,
+    idle: BTreeMap<String, Vec<Broker>>,
+    /// Which of all known addresses is asked first.
+    first: usize,
+}
+
+impl Source {
+    /// Prepares connections without opening any.
+    ///
+    /// # Errors
+    /// What is wrong with the certificates or the SASL mechanism.
+    pub fn new(
+        connection: &Connection,
+        cluster: Option<String>,
+        dialer: Option<Dialer>,
+    ) -> Result<Self, String> {
+        let identity =
+            connection.identity.as_ref().map(|(certificate, key)| (certificate.as_str(), key.as_str()));
+        let tls = connection.tls.then(|| Tls::from_pem(connection.ca.as_deref(), identity)).transpose()?;
+        let login = connection
+            .login
+            .clone()
+            .map(|(mechanism, user, password)| Login::new(&mechanism, user, password));
+        let security = Security { tls, login: login.transpose()?, dialer };
+        let bootstrap = connection.bootstrap.iter().map(ToString::to_string).collect();
+        Ok(Self { security, bootstrap, cluster, state: Mutex::default() })
+    }
+
+    /// Sends a request to a broker. `build` gets the newest version that both sides know, and may choose an older one.
+    async fn ask<R: Request>(
+        &self,
+        broker: i32,
+        build: impl Fn(i16) -> (i16, R),
+    ) -> Result<R::Response, SourceError> {
+        let address = self.state.lock().brokers.get(&broker).cloned();
+        let address =
+            address.ok_or_else(|| SourceError::new(format_args!("the source's broker {broker} is down")))?;
+        self.ask_at(&address, &build).await.map_err(|failure| SourceError::failed(&address, &failure))
+    }
+
+    /// Like [`Source::ask`], for the first broker that responds.
+    async fn ask_any<R: Request>(&self, build: impl Fn(i16) -> (i16, R)) -> Result<R::Response, SourceError> {
+        let (mut addresses, first) = (self.bootstrap.clone(), self.state.lock().first);
+        addresses
+            .extend(self.state.lock().brokers.values().filter(|it| !self.bootstrap.contains(it)).cloned());
+        let mut error = None;
+        for at in (0..addresses.len()).map(|attempt| (first + attempt) % addresses.len()) {
+            // If the caller gives up on a silent broker, the next call begins with another.
+            self.state.lock().first = at + 1;
+            match self.ask_at(&addresses[at], &build).await {
+                Err(failure) if !matches!(failure, Failure::Refused(_)) => {
+                    error.get_or_insert_with(|| SourceError::failed(&addresses[at], &failure));
+                }
+                answer => {
+                    self.state.lock().first = at;
+                    return answer.map_err(|failure| SourceError::failed(&addresses[at], &failure));
+                }
+            }
+        }
+        Err(error.unwrap_or_else(|| SourceError::new("the link has no address")))
+    }
+
+    async fn ask_at<R: Request>(
+        &self,
+        address: &str,
+        build: &impl Fn(i16) -> (i16, R),
+    ) -> Result<R::Response, Failure> {
+        let mut idle = self.state.lock().idle.get_mut(address).and_then(Vec::pop);
+        loop {
+            let was_idle = idle.is_some();
+            let mut broker = match idle.take() {
+                Some(broker) => broker,
+                None => Broker::greet(address, &self.security, CALLER).await?,
+            };
+            let answer = match broker.version::<R>().map(build) {
+                Ok((version, request)) => broker.call(version, &request).await,
+                Err(failure) => Err(failure),
+            };
+            match answer {
+                // Brokers close connections that are idle, or whose SASL session has expired.
+                Err(Failure::Closed) if was_idle => continue,
+                Ok(_) | Err(Failure::Refused(_)) => {
+                    let mut state = self.state.lock();
+                    let idle = state.idle.entry(address.to_owned()).or_default();
+                    if idle.len() < MAX_IDLE {
+                        idle.push(broker);
+                    }
+                }
+                Err(_) => drop(self.state.lock().idle.remove(address)),
+            }
+            return answer;
+        }
+    }
+}
+
+fn text(text: &str) -> StrBytes {
+    StrBytes::from_string(text.to_owned())
+}
+
+fn topic_name(name: &str) -> TopicName {
+    TopicName(text(name))
+}

@@ -1,0 +1,205 @@
+//! Fetches batches and looks up offsets at the source's leaders, as a consumer without a group.
+
+use std::collections::{BTreeMap, HashMap};
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures::future::join_all;
+use kafka_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
+use kafka_protocol::messages::fetch_response::PartitionData;
+use kafka_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
+use kafka_protocol::messages::{BrokerId, FetchRequest, ListOffsetsRequest};
+
+use super::{Place, Source, SourceError, topic_name};
+
+/// The versions of `Fetch` that introduced the current leader epoch, the last fetched epoch, and topic ids.
+const WITH_LEADER_EPOCH: i16 = 9;
+const WITH_LAST_EPOCH: i16 = 12;
+const WITH_TOPIC_IDS: i16 = 13;
+/// The longest pause that a quota of the source causes.
+const MAX_THROTTLE_MS: i32 = 30_000;
+
+/// What is fetched of a partition.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Position {
+    /// The first offset.
+    pub offset: i64,
+    /// The leader epoch of the record before it; −1 if it is unknown.
+    pub last_epoch: i32,
+    /// The most bytes.
+    pub max_bytes: usize,
+}
+
+/// What applies to a whole fetch.
+#[derive(Debug, Clone, Copy)]
+pub struct FetchOptions {
+    /// The most bytes.
+    pub max_bytes: usize,
+    /// How long the source waits for records.
+    pub wait: Duration,
+    /// Whether the fetch ends at the last stable offset, and lists the aborted transactions.
+    pub read_committed: bool,
+}
+
+/// The response for one partition.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Fetched {
+    /// −1 if the source does not report it.
+    pub log_start_offset: i64,
+    /// The high watermark.
+    pub high_watermark: i64,
+    /// −1 if the source does not report it.
+    pub last_stable_offset: i64,
+    /// Whether the source's log lacks the record before the position, by its leader epoch.
+    pub diverges: bool,
+    /// The first offset and the producer id of each aborted transaction.
+    pub aborted: Vec<(i64, i64)>,
+    /// Batches, of which the last may be incomplete.
+    pub records: Bytes,
+}
+
+/// Which offset of a partition is looked up.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Which {
+    /// The log start offset.
+    Start,
+    /// The high watermark.
+    End,
+    /// The last stable offset.
+    Stable,
+}
+
+impl Source {
+    /// Fetches partitions that one broker leads. Returns a result for each; `None` if the response leaves it out, as it does
+    /// when a quota is exceeded.
+    pub async fn fetch(
+        &self,
+        broker: i32,
+        partitions: &[(Place, Position)],
+        options: FetchOptions,
+    ) -> Result<Vec<Option<Result<Fetched, SourceError>>>, SourceError> {
+        let has_ids = partitions.iter().all(|(place, _)| !place.id.is_nil());
+        let request = |newest: i16| {
+            let version = if has_ids { newest } else { newest.min(WITH_TOPIC_IDS - 1) };
+            (version, fetch_request(version, partitions, options))
+        };
+        let response = self.ask(broker, request).await?;
+        SourceError::check(response.error_code)?;
+        if response.throttle_time_ms > 0 {
+            tokio::time::sleep(Duration::from_millis(response.throttle_time_ms.min(MAX_THROTTLE_MS) as u64))
+                .await;
+        }
+        let (mut by_id, mut by_name) = (HashMap::new(), HashMap::new());
+        for topic in &response.responses {
+            for data in &topic.partitions {
+                if topic.topic_id.is_nil() {
+                    by_name.insert((topic.topic.as_str(), data.partition_index), data);
+                } else {
+                    by_id.insert((topic.topic_id, data.partition_index), data);
+                }
+            }
+        }
+        let result = |(place, _): &(Place, Position)| {
+            let data = by_id.get(&(place.id, place.partition));
+            data.or_else(|| by_name.get(&(&*place.topic, place.partition))).map(|data| fetched(data))
+        };
+        Ok(partitions.iter().map(result).collect())
+    }
+
+    /// Looks up an offset of each partition at its leader.
+    pub async fn offsets(&self, places: &[Place], which: Which) -> Vec<Result<i64, SourceError>> {
+        let mut by_broker: BTreeMap<i32, Vec<&Place>> = BTreeMap::new();
+        for place in places {
+            by_broker.entry(place.leader.broker).or_default().push(place);
+        }
+        let asked = by_broker.iter().map(|(broker, places)| self.offsets_at(*broker, places, which));
+        let answers: BTreeMap<_, _> = by_broker.keys().zip(join_all(asked).await).collect();
+        let result = |place: &Place| {
+            let answer =
+                answers.get(&place.leader.broker).map(Result::as_ref).transpose().map_err(Clone::clone)?;
+            let found = answer.and_then(|answer| answer.get(&*place.topic)?.get(&place.partition));
+            let &(code, offset) =
+                found.ok_or_else(|| SourceError::new("the source left out the partition"))?;
+            SourceError::check(code)?;
+            if offset < 0 { Err(SourceError::new("the source reports no offset")) } else { Ok(offset) }
+        };
+        places.iter().map(result).collect()
+    }
+
+    /// Returns the error code and the offset, by topic and partition.
+    async fn offsets_at(
+        &self,
+        broker: i32,
+        places: &[&Place],
+        which: Which,
+    ) -> Result<HashMap<String, HashMap<i32, (i16, i64)>>, SourceError> {
+        let request = |version: i16| {
+            let mut topics: BTreeMap<&str, Vec<ListOffsetsPartition>> = BTreeMap::new();
+            for place in places {
+                topics.entry(&place.topic).or_default().push(
+                    ListOffsetsPartition::default()
+                        .with_partition_index(place.partition)
+                        .with_current_leader_epoch(if version >= 4 { place.leader.epoch } else { -1 })
+                        .with_timestamp(if which == Which::Start { -2 } else { -1 }),
+                );
+            }
+            let topic = |(name, partitions)| {
+                ListOffsetsTopic::default().with_name(topic_name(name)).with_partitions(partitions)
+            };
+            let request = ListOffsetsRequest::default()
+                .with_replica_id(BrokerId(-1))
+                .with_isolation_level((which == Which::Stable && version >= 2).into())
+                .with_topics(topics.into_iter().map(topic).collect());
+            (version, request)
+        };
+        let mut found: HashMap<String, HashMap<_, _>> = HashMap::new();
+        for topic in self.ask(broker, request).await?.topics {
+            let partitions =
+                topic.partitions.iter().map(|it| (it.partition_index, (it.error_code, it.offset)));
+            found.entry(topic.name.as_str().to_owned()).or_default().extend(partitions);
+        }
+        Ok(found)
+    }
+}
+
+/// The partitions keep their order, in which the source fills the response.
+fn fetch_request(version: i16, partitions: &[(Place, Position)], options: FetchOptions) -> FetchRequest {
+    let bytes = |bytes: usize| i32::try_from(bytes).unwrap_or(i32::MAX);
+    let partition = |(place, position): &(Place, Position)| {
+        let has_epochs = version >= WITH_LAST_EPOCH && place.leader.epoch >= 0;
+        FetchPartition::default()
+            .with_partition(place.partition)
+            .with_current_leader_epoch(if version >= WITH_LEADER_EPOCH { place.leader.epoch } else { -1 })
+            .with_fetch_offset(position.offset)
+            .with_last_fetched_epoch(if has_epochs { position.last_epoch } else { -1 })
+            .with_partition_max_bytes(bytes(position.max_bytes))
+    };
+    let topics = partitions.chunk_by(|one, next| one.0.topic == next.0.topic).filter_map(|run| {
+        let (place, _) = run.first()?;
+        let topic = FetchTopic::default().with_partitions(run.iter().map(partition).collect());
+        Some(if version >= WITH_TOPIC_IDS {
+            topic.with_topic_id(place.id)
+        } else {
+            topic.with_topic(topic_name(&place.topic))
+        })
+    });
+    FetchRequest::default()
+        .with_max_wait_ms(options.wait.as_millis() as i32)
+        .with_min_bytes(1)
+        .with_max_bytes(bytes(options.max_bytes))
+        .with_isolation_level(options.read_committed.into())
+        .with_topics(topics.collect())
+}
+
+fn fetched(data: &PartitionData) -> Result<Fetched, SourceError> {
+    SourceError::check(data.error_code)?;
+    let aborted = data.aborted_transactions.iter().flatten();
+    Ok(Fetched {
+        log_start_offset: data.log_start_offset,
+        high_watermark: data.high_watermark,
+        last_stable_offset: data.last_stable_offset,
+        diverges: data.diverging_epoch.end_offset >= 0,
+        aborted: aborted.map(|it| (it.first_offset, it.producer_id.0)).collect(),
+        records: data.records.clone().unwrap_or_default(),
+    })
+}
