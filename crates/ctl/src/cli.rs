@@ -32,6 +32,7 @@ use crate::guard::{self, Risk};
 use crate::health::HealthArgs;
 use crate::input;
 use crate::key::KeyCommand;
+use crate::link::LinkCommand;
 use crate::node::NodeCommand;
 use crate::partition::PartitionCommand;
 use crate::quota::QuotaCommand;
@@ -103,6 +104,9 @@ pub enum Command {
     Restore(RestoreArgs),
     /// Promote a standby cluster so that it accepts writes
     Promote(PromoteArgs),
+    /// Copy topics from another Kafka-compatible cluster with their offsets; verify and promote them
+    #[command(subcommand)]
+    Link(LinkCommand),
     /// Show cluster events
     Events(EventsArgs),
     /// Show the audit log: who requested each change, and the result
@@ -260,6 +264,7 @@ impl Command {
             Self::Backup(command) => command.run(call).await,
             Self::Restore(args) => args.run(call).await,
             Self::Promote(args) => args.run(call).await,
+            Self::Link(command) => command.run(call).await,
             Self::Events(args) => args.run(call).await,
             Self::Audit(args) => args.run(call).await,
             Self::Undo(args) => args.run(call).await,

@@ -150,6 +150,13 @@ pub(crate) fn groups() -> ArgValueCandidates {
     })
 }
 
+/// Names of cluster links.
+pub(crate) fn links() -> ArgValueCandidates {
+    ArgValueCandidates::new(|| {
+        live(async |client| Ok(client.links().await?.links.into_iter().map(|link| link.name).collect()))
+    })
+}
+
 /// Ids of the newest successful changes in the audit log.
 pub(crate) fn audit_ids() -> ArgValueCandidates {
     ArgValueCandidates::new(|| {

@@ -30,6 +30,7 @@ mod health;
 mod input;
 mod kafka;
 mod key;
+mod link;
 mod node;
 mod node_settings;
 mod partition;

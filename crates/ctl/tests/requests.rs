@@ -115,6 +115,15 @@ transaction list --topic orders
 transaction abort ../a?b --yes --reason gone
 transaction abort t --dry-run
 recover --lost 2,3
+link create old --bootstrap a:1,b:2 --topics orders*,sales --rate 1MiB --no-acls
+link alter old --groups billing
+link list
+link describe old
+link pause old
+link resume old
+link promote orders sales --idle 2s --yes
+link promote --link old --force --dry-run
+link delete old --yes
 raft list
 raft describe __metadata
 events --object orders-3 --limit 5

@@ -1,0 +1,162 @@
+//! `link create` and `link alter`.
+
+use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::units::count;
+use chronik_common::admin::v1::{AlterLinkRequest, CreateLinkRequest};
+use chronik_util::{CommandLine, input};
+use clap::Args;
+
+use super::report;
+use super::source::SourceArgs;
+use crate::call::{Call, help_end};
+use crate::complete;
+use crate::guard::{ChangeArgs, Risk};
+use crate::kafka::bootstrap::Bootstrap;
+
+/// What a link copies, and how fast.
+#[derive(Debug, Clone, Args)]
+pub struct ScopeArgs {
+    /// Topics to copy, separated by commas; * stands for any text [a new link's default: all]
+    #[arg(long, value_name = "PATTERNS", value_delimiter = ',')]
+    pub topics: Option<Vec<String>>,
+
+    /// Topics to leave out; '' for none
+    #[arg(long, value_name = "PATTERNS", value_delimiter = ',')]
+    pub exclude: Option<Vec<String>>,
+
+    /// Consumer groups whose offsets are copied; '' for none [a new link's default: all]
+    #[arg(long, value_name = "PATTERNS", value_delimiter = ',')]
+    pub groups: Option<Vec<String>>,
+
+    /// The most bytes per second that the cluster reads from the source, such as 50MiB; 0 for no limit
+    #[arg(long, value_name = "SIZE", value_parser = input::size)]
+    pub rate: Option<u64>,
+}
+
+fn patterns(given: Option<Vec<String>>) -> Option<Vec<String>> {
+    let trimmed = |pattern: String| Some(pattern.trim().to_owned()).filter(|pattern| !pattern.is_empty());
+    given.map(|given| given.into_iter().filter_map(trimmed).collect())
+}
+
+/// The arguments of `link create`.
+#[derive(Debug, Clone, Args)]
+#[command(after_help = help_end(&[
+    "link create old --bootstrap old-kafka:9092 --dry-run",
+    "link create old --bootstrap old-kafka:9092 --topics 'orders*,payments' --rate 50MiB",
+    "link create old --bootstrap old-kafka:9093 --source-ca-file ca.pem --user reader --password-file reader.password",
+]))]
+pub struct CreateArgs {
+    /// Name of the link
+    pub name: String,
+
+    /// Brokers of the source, separated by commas; every node must reach all its brokers
+    #[arg(long, value_name = "HOST:PORT")]
+    pub bootstrap: Bootstrap,
+
+    /// How the source is secured.
+    #[command(flatten)]
+    pub source: SourceArgs,
+
+    /// What is copied.
+    #[command(flatten)]
+    pub scope: ScopeArgs,
+
+    /// Copy no ACLs
+    #[arg(long)]
+    pub no_acls: bool,
+
+    /// Copy no quotas
+    #[arg(long)]
+    pub no_quotas: bool,
+
+    /// Replicas of each partition [default: the cluster's]
+    #[arg(long, value_name = "N")]
+    pub replication_factor: Option<i16>,
+
+    /// Dry-run and confirmation options.
+    #[command(flatten)]
+    pub change: ChangeArgs,
+
+    /// Connection and output options.
+    #[command(flatten)]
+    pub common: CommonArgs,
+}
+
+/// The arguments of `link alter`.
+#[derive(Debug, Clone, Args)]
+#[command(after_help = help_end(&[
+    "link alter old --rate 200MiB",
+    "link alter old --bootstrap old-kafka:9093 --tls --user reader --password-file new.password",
+]))]
+pub struct AlterArgs {
+    /// Name of the link
+    #[arg(add = complete::links())]
+    pub name: String,
+
+    /// Brokers of the source; replaces the TLS settings and the credentials too, so give them again
+    #[arg(long, value_name = "HOST:PORT", required_unless_present_any = ["topics", "exclude", "groups", "rate"])]
+    pub bootstrap: Option<Bootstrap>,
+
+    /// How the source is secured.
+    #[command(flatten)]
+    pub source: SourceArgs,
+
+    /// What is copied.
+    #[command(flatten)]
+    pub scope: ScopeArgs,
+
+    /// Dry-run and confirmation options.
+    #[command(flatten)]
+    pub change: ChangeArgs,
+
+    /// Connection and output options.
+    #[command(flatten)]
+    pub common: CommonArgs,
+}
+
+impl CreateArgs {
+    pub(super) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        let (client, connection) = (call.client(&self.common)?, self.source.read(&self.bootstrap, call)?);
+        call.pass(&self.change, &format!("create link {}", self.name), Risk::Harmless)?;
+        let request = CreateLinkRequest {
+            name: self.name,
+            connection,
+            topics: patterns(self.scope.topics),
+            exclude: patterns(self.scope.exclude).unwrap_or_default(),
+            groups: patterns(self.scope.groups),
+            without_acls: self.no_acls,
+            without_quotas: self.no_quotas,
+            replication_factor: self.replication_factor,
+            rate: self.scope.rate,
+            dry_run: self.change.dry_run,
+            reason: self.change.intent.reason,
+        };
+        let created = client.create_link(&request).await?;
+        let topics = count(created.topics.len() as u64, "topic");
+        let rest = if created.dry_run {
+            format!("It would copy {topics}; -o name lists them.\n")
+        } else {
+            let describe = CommandLine::new("link describe").operand(&request.name).to_string();
+            format!("It copies {topics}. {}", call.next("To see the progress", &describe, &self.common))
+        };
+        report(&self.common, &created, "created", &rest)
+    }
+}
+
+impl AlterArgs {
+    pub(super) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        let client = call.client(&self.common)?;
+        let connection = self.bootstrap.map(|bootstrap| self.source.read(&bootstrap, call)).transpose()?;
+        call.pass(&self.change, &format!("alter link {}", self.name), Risk::Harmless)?;
+        let request = AlterLinkRequest {
+            connection,
+            topics: patterns(self.scope.topics),
+            exclude: patterns(self.scope.exclude),
+            groups: patterns(self.scope.groups),
+            rate: self.scope.rate,
+            dry_run: self.change.dry_run,
+            reason: self.change.intent.reason,
+        };
+        report(&self.common, &client.alter_link(&self.name, &request).await?, "altered", "")
+    }
+}
