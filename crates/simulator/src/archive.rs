@@ -2,6 +2,8 @@
 //!
 //! From time to time the first cluster is lost. The standby is then promoted, and a new cluster becomes its standby. The
 //! [workload](crate::clients::archive) checks what restores, standbys and promoted clusters have.
+//!
+//! With a link, the second cluster copies the first over the Kafka protocol, and is promoted before the first is lost.
 
 use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
@@ -10,6 +12,7 @@ use crate::clients::Clients;
 use crate::clients::archive::Workload;
 use crate::cluster::{Cluster, STEP};
 use crate::judge::Replicas;
+use crate::link::Cuts;
 use crate::nemesis::{Fault, Nemesis};
 use crate::run::{Plan, processor_time};
 use crate::store::SharedStore;
@@ -39,7 +42,7 @@ impl Region {
 }
 
 /// Runs the clusters. Returns a summary in one line, and what was wrong, in whole sentences.
-pub fn run(plan: Plan, trace: &Trace) -> (String, Vec<String>) {
+pub fn run(plan: Plan, trace: &Trace, has_link: bool) -> (String, Vec<String>) {
     let (began, mut random) = (processor_time(), StdRng::seed_from_u64(plan.seed));
     let store = SharedStore::new(random.next_u64());
     // A restore to a time goes by the clocks of the nodes. So runs in which dates jump restore only the latest state.
@@ -58,12 +61,26 @@ pub fn run(plan: Plan, trace: &Trace) -> (String, Vec<String>) {
     let (mut primary, mut standby) = (found(std::time::Duration::ZERO), found(std::time::Duration::ZERO));
     let mut workload = Workload::new(plan.seed, store.objects.clone(), has_true_clocks, plan.time);
     let (mut findings, mut faults) = (Vec::new(), 0);
+    let mut cuts = Cuts::new(StdRng::seed_from_u64(plan.seed));
     loop {
-        let task = clients.archive(workload, [&primary.cluster.endpoints, &standby.cluster.endpoints], trace);
+        if has_link {
+            primary.cluster.uplink.connect_to(&primary.cluster.network);
+            standby.cluster.uplink.connect_to(&primary.cluster.network);
+        }
+        let source = has_link.then(|| primary.cluster.network.dns());
+        let task = clients.archive(
+            workload,
+            [&primary.cluster.endpoints, &standby.cluster.endpoints],
+            source,
+            trace,
+        );
         while !task.is_finished() {
             clients.run(STEP);
             if let Some(conditions) = plan.faults_every.and_then(|_| store.act(primary.cluster.now)) {
                 trace.line(primary.cluster.now, format_args!("{conditions}"));
+            }
+            if has_link && plan.faults_every.is_some() {
+                cuts.act(&primary.cluster, &standby.cluster);
             }
             primary.step();
             standby.step();
@@ -88,13 +105,17 @@ pub fn run(plan: Plan, trace: &Trace) -> (String, Vec<String>) {
     findings.append(&mut standby.cluster.findings);
     let (virtually, really) =
         (primary.cluster.now.as_secs_f64(), processor_time().saturating_sub(began).as_secs_f64());
+    let checks = if has_link {
+        format!("{} comparisons, {} topics copied again", workload.comparisons, workload.copied_again)
+    } else {
+        format!("{} restores", workload.restores)
+    };
     let line = format!(
-        "seed {}: {}, {} restores, {} promotions and {} faults in {:.0} virtual minutes, {:.0} times as fast as the clock, trace {:08x}",
+        "seed {}: {}, {checks}, {} promotions and {} faults in {:.0} virtual minutes, {:.0} times as fast as the clock, trace {:08x}",
         plan.seed,
         if findings.is_empty() { "good" } else { "BAD" },
-        workload.restores,
         workload.promotions,
-        faults + standby.faults() + store.faults() + workload.lost_objects,
+        faults + standby.faults() + store.faults() + workload.lost_objects + cuts.caused,
         virtually / 60.0,
         virtually / really,
         trace.checksum()

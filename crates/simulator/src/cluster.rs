@@ -17,6 +17,7 @@ use rand::seq::SliceRandom;
 use rand::{Rng, RngExt, SeedableRng};
 
 use crate::dns::RAFT_PORT;
+use crate::link::Uplink;
 use crate::machine::{Ending, Endpoint, Machine, STARTED_AGAIN_AFTER};
 use crate::network::{MachineId, Network};
 use crate::store::{KEEP_DELETED, SharedStore};
@@ -38,6 +39,7 @@ pub struct Cluster {
     pub trace: Trace,
     /// What should not have happened, in whole sentences.
     pub findings: Vec<String>,
+    pub uplink: Uplink,
     store: Option<SharedStore>,
     /// The number of initial voters, if the nodes find each other by DNS.
     discovery: Option<MachineId>,
@@ -61,6 +63,7 @@ impl Cluster {
             endpoints: Endpoints::default(),
             trace,
             findings: Vec::new(),
+            uplink: Uplink::default(),
             store,
             discovery: (seed % 2 == 1).then_some(size),
             random,
@@ -113,6 +116,7 @@ impl Cluster {
         }
         let mut machine = Machine::new(id, config, self.network.clone(), self.random.next_u64());
         machine.store.clone_from(&self.store);
+        machine.uplink = self.uplink.clone();
         machine.update_addresses();
         machine.start();
         self.network.dns().list(id);

@@ -21,6 +21,7 @@ use tokio::sync::Notify;
 use tokio::time::Instant;
 
 use crate::dns::RAFT_PORT;
+use crate::link::{self, Uplink};
 use crate::network::{MachineId, Network};
 use crate::store::SharedStore;
 use crate::system;
@@ -57,6 +58,8 @@ pub struct Machine {
     pub is_retired: bool,
     /// The object store, if the node has one.
     pub store: Option<SharedStore>,
+    /// Where its links connect.
+    pub uplink: Uplink,
 }
 
 /// The process of a node.
@@ -147,6 +150,7 @@ impl Machine {
             disk_rests: Arc::new(AtomicU64::new(QUICK_DISK)),
             is_retired: false,
             store: None,
+            uplink: Uplink::default(),
         }
     }
 
@@ -220,6 +224,7 @@ impl Machine {
             (NodeConfig { sleep_after, ..self.config.clone() }, life.clone(), self.disk_rests.clone());
         let store = self.store.as_ref().map(SharedStore::for_node);
         let resolver = self.network.dns().resolver(self.id);
+        let (uplink, dialer) = (self.uplink.clone(), self.uplink.dialer(self.id, self.life));
         let ran_until = runtime.block_on(async move {
             let mut host = Host::simulated(disk, seed);
             let dying = about.clone();
@@ -228,8 +233,9 @@ impl Machine {
                 *dying.ending.lock() = Some(Ending::Failed(why.to_owned()));
             });
             (host.network, host.store, host.resolver) = (Some(network), store, resolver);
+            host.dialer = Some(dialer);
             host.rest = Arc::new(move || Duration::from_millis(rests.load(Ordering::Relaxed)));
-            tokio::spawn(run(config, host, about));
+            tokio::spawn(run(config, host, about, uplink));
             Instant::now()
         });
         self.process = Some(Process { runtime, ran_until, life });
@@ -364,7 +370,8 @@ fn discard(disk: &MemoryDisk) {
 }
 
 /// What `chronik-server` does, from its start to its end.
-async fn run(config: NodeConfig, host: Host, life: Arc<Life>) {
+async fn run(config: NodeConfig, host: Host, life: Arc<Life>, uplink: Uplink) {
+    let (network, address) = (host.network.clone(), config.advertise.kafka.clone());
     let ending = match start(config, host, LastLines::default()).await {
         Err(StartError::Retired(why)) => Ending::Retired(why),
         Err(error @ (StartError::MetadataDamaged { .. } | StartError::Identity(_))) => {
@@ -373,6 +380,9 @@ async fn run(config: NodeConfig, host: Host, life: Arc<Life>) {
         Err(error) => Ending::Failed(format!("it cannot start: {error}")),
         Ok(running) => {
             *life.node.lock() = Some(running.node.clone());
+            if let Some(network) = network.filter(|_| uplink.is_connected()) {
+                tokio::spawn(link::serve(running.node.clone(), network, address));
+            }
             let ending = tokio::select! {
                 () = life.stop.notified() => Ending::Stopped,
                 why = running.retirement() => Ending::Retired(why),

@@ -8,7 +8,8 @@
 //! - [`run`]: a run from its beginning to its judgement.
 //! - [`clients`]: what clients do, and the history that they write. [`nemesis`]: what breaks. [`judge`]: what must hold.
 //! - [`ambush`]: faults in the middle of each step of a transaction.
-//! - [`archive`]: a run of a cluster and its standby; [`store`]: their object store.
+//! - [`archive`]: a run of a cluster and its standby; [`store`]: their object store; [`link`]: a cluster link in
+//!   place of the standby.
 //! - [`system`]: the clock and the random numbers of everything else in this process.
 
 #![allow(clippy::expect_used, clippy::panic, reason = "whoever simulates wants to know at once")]
@@ -19,6 +20,7 @@ mod clients;
 mod cluster;
 mod dns;
 mod judge;
+mod link;
 mod machine;
 mod nemesis;
 mod network;
@@ -74,6 +76,9 @@ struct Args {
     /// Run a cluster and its standby with an object store, and check restores and promotions
     #[arg(long, conflicts_with_all = ["beyond", "ambush"])]
     archive: bool,
+    /// Run a cluster and another that copies it over a link, and check the copies and their promotion
+    #[arg(long, conflicts_with_all = ["beyond", "ambush", "archive"])]
+    link: bool,
     /// The number of transactional producers
     #[arg(long, default_value_t = 2, value_parser = clap::value_parser!(u16).range(2..))]
     transactional: u16,
@@ -118,8 +123,8 @@ fn simulate(args: &Args) -> ExitCode {
         transactional: args.transactional.into(),
     };
     let trace = Trace::new(file);
-    let (line, details, is_good) = if args.archive {
-        let (line, findings) = archive::run(plan, &trace);
+    let (line, details, is_good) = if args.archive || args.link {
+        let (line, findings) = archive::run(plan, &trace, args.link);
         (line, findings.join("\n"), findings.is_empty())
     } else {
         let outcome = run(plan, &trace);

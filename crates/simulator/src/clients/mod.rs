@@ -29,6 +29,7 @@ use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
 use crate::cluster::Endpoints;
+use crate::dns::Dns;
 use crate::trace::Trace;
 use session::Session;
 
@@ -160,10 +161,12 @@ impl Clients {
     }
 
     /// Starts the workload of the archive on a cluster and its standby. It ends when the cluster is to be lost, or the run is over.
+    /// With the host names of the `source`, the second cluster has a link to the first instead.
     pub fn archive(
         &self,
         mut workload: archive::Workload,
         [primary, standby]: [&Endpoints; 2],
+        source: Option<Dns>,
         trace: &Trace,
     ) -> JoinHandle<(archive::Workload, Result<(), String>)> {
         let load = Load { topics: 0, clients: 1, transactional: 1, rest: Duration::from_millis(300) };
@@ -171,7 +174,10 @@ impl Clients {
             |name: &str, endpoints| self.session(name.to_owned(), load, endpoints, trace, workload.seed());
         let (mut primary, mut standby) = (session("primary", primary), session("standby", standby));
         self.runtime.spawn(async move {
-            let result = workload.run(&mut primary, &mut standby).await;
+            let result = match source {
+                Some(dns) => workload.run_with_link(&mut primary, &mut standby, &dns).await,
+                None => workload.run(&mut primary, &mut standby).await,
+            };
             (workload, result)
         })
     }

@@ -5,6 +5,7 @@
 //! and a promoted cluster must have ([`checks`]).
 
 mod checks;
+mod link;
 mod model;
 mod requests;
 
@@ -75,6 +76,8 @@ pub struct Workload {
     pub restores: u64,
     pub promotions: u64,
     pub lost_objects: u64,
+    pub comparisons: u64,
+    pub copied_again: u64,
 }
 
 impl Workload {
@@ -93,6 +96,8 @@ impl Workload {
             restores: 0,
             promotions: 0,
             lost_objects: 0,
+            comparisons: 0,
+            copied_again: 0,
         }
     }
 

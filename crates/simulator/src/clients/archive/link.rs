@@ -1,0 +1,247 @@
+//! The workload on the source of a link, and the rules for its copies.
+//!
+//! 1. A copy that has caught up has the source's committed records at their offsets, unless the link reports a problem with it.
+//! 2. `link verify` finds every copy that breaks rule 1, and objects to no copy of a topic that was never compacted.
+//! 3. No partition is stopped as truncated unless its topic has been compacted: Raft never truncates.
+//! 4. A promoted topic ends where its source does, has its group's offset, and accepts the source's producers.
+
+use std::time::Duration;
+
+use chronik_admin::{Act, Linking};
+use chronik_admin_types::v1::{
+    AlterLinkRequest, ChangeLinkRequest, CreateLinkRequest, DeleteTopicRequest, LinkConnection, LinkDetail,
+    LinkVerification, LinkedTopicState, PromoteLinkedRequest, ResetOffsetsRequest, ResetTo,
+    VerifyLinkRequest,
+};
+use chronik_broker::Node;
+use kafka_protocol::error::ResponseError;
+use rand::RngExt;
+use tokio::time::sleep;
+
+use super::super::session::Session;
+use super::requests::{batch, until};
+use super::{TABLE, Workload};
+use crate::dns::Dns;
+
+const LINK: &str = "old";
+const GROUP: &str = "readers";
+
+/// Both clusters, and the host names of the source.
+struct Clusters<'c> {
+    source: &'c mut Session,
+    target: &'c mut Session,
+    dns: &'c Dns,
+}
+
+impl Clusters<'_> {
+    fn connection(&self) -> LinkConnection {
+        let address = |id: &i32| self.dns.address(*id, 9092).to_string();
+        LinkConnection {
+            bootstrap: self.source.endpoints.lock().keys().map(address).collect(),
+            tls: None,
+            sasl: None,
+        }
+    }
+
+    /// Describes the link. If it does not reach the source, whose addresses may all have changed, it gets the current ones.
+    async fn describe(&mut self) -> Option<LinkDetail> {
+        let detail = self.target.ask_any(async |node: Node| node.link(LINK.into()).await).await?.ok()?;
+        let connection = self.connection();
+        if !detail.errors.is_empty()
+            && connection.bootstrap.iter().any(|it| !detail.link.bootstrap.contains(it))
+        {
+            let request = AlterLinkRequest { connection: Some(connection), ..AlterLinkRequest::default() };
+            self.target.ask_any(async move |node: Node| node.alter_link(LINK.into(), request).await).await;
+        }
+        Some(detail)
+    }
+
+    async fn pause(&mut self, pauses: bool) -> Result<(), String> {
+        let pause = move |node: Node| node.pause_link(LINK.into(), ChangeLinkRequest::default(), pauses);
+        until!(format!("the link is paused: {pauses}"), self.target.ask_any(pause).await?.ok());
+        self.target.tell(format_args!("has paused the link: {pauses}"));
+        Ok(())
+    }
+
+    async fn verify(&mut self, name: &'static str) -> Option<LinkVerification> {
+        let mut run = None;
+        loop {
+            let request = VerifyLinkRequest { partition: 0, run };
+            let so_far =
+                self.target.ask_any(move |node: Node| node.verify_link(name.into(), request)).await?.ok()?;
+            if so_far.done {
+                return Some(so_far);
+            }
+            run = Some(so_far.run);
+        }
+    }
+
+    /// Deletes a copy, so that the link makes it again.
+    async fn delete_copy(&mut self, name: &'static str, why: &str) -> Option<()> {
+        self.target.tell(format_args!("deletes {name}: {why}"));
+        let request = DeleteTopicRequest { for_good: true, ..DeleteTopicRequest::default() };
+        let deleted =
+            self.target.ask_any(move |node: Node| node.delete_topic(name.to_owned(), request)).await;
+        // Nodes that have not heard of the deletion would report the same problem again.
+        sleep(Duration::from_secs(10)).await;
+        deleted?.ok().map(drop)
+    }
+}
+
+impl Workload {
+    /// Works on the source for a while, then promotes the copies. The workload continues with them.
+    pub async fn run_with_link(
+        &mut self,
+        source: &mut Session,
+        target: &mut Session,
+        dns: &Dns,
+    ) -> Result<(), String> {
+        let mut both = Clusters { source, target, dns };
+        // A link does not follow an undeletion of records, which needs true clocks.
+        let has_true_clocks = std::mem::replace(&mut self.has_true_clocks, false);
+        self.add_producer(both.source).await?;
+        self.create_topics(both.source).await?;
+        until!("the link is created", {
+            let request =
+                CreateLinkRequest { name: LINK.into(), connection: both.connection(), ..Default::default() };
+            let created = both.target.ask_any(move |node: Node| node.create_link(request)).await?;
+            created.err().is_none_or(|problem| problem.code == "link_exists").then_some(())
+        });
+        loop {
+            let pauses = self.random.random_ratio(1, 4);
+            if pauses {
+                both.pause(true).await?;
+            }
+            for _ in 0..self.random.random_range(5..60) {
+                self.step(both.source).await?;
+                both.source.rest().await;
+            }
+            if pauses {
+                both.pause(false).await?;
+            }
+            self.check_copies(&mut both, has_true_clocks).await?;
+            if both.source.now() >= self.ends_at || self.random.random_ratio(1, 6) {
+                break;
+            }
+        }
+        self.promote_copies(&mut both, has_true_clocks).await?;
+        self.has_true_clocks = has_true_clocks;
+        Ok(())
+    }
+
+    /// Waits until each copy has caught up, and checks it. As an operator would, it deletes those that the link has given up.
+    async fn check_copies(&mut self, both: &mut Clusters<'_>, has_true_clocks: bool) -> Result<(), String> {
+        for (&name, topic) in &self.topics {
+            let mut seen = None;
+            until!(format!("the copy of {name} catches up: {seen:?}"), {
+                let detail = both.describe().await?;
+                let copy = detail.topics.iter().find(|copy| copy.topic == name).cloned();
+                seen = Some((copy.clone(), detail.errors));
+                let copy = copy?;
+                let problem = copy.partitions.first()?.problem.clone().unwrap_or_default();
+                if copy.state == LinkedTopicState::Stopped {
+                    if problem.contains("truncated") && !topic.was_compacted {
+                        return Some(Err(format!("The link has stopped {name}: {problem}.")));
+                    }
+                    self.copied_again += u64::from(both.delete_copy(name, &problem).await.is_some());
+                    return None;
+                }
+                let (_, theirs) = both.source.offsets(name, Some(topic.id)).await?;
+                let (id, own) = both.target.offsets(name, None).await?;
+                (own.end == theirs.end).then_some(())?;
+                // This comes after the offsets, because the link reports a fault before it appends.
+                let is_doubted = both.describe().await?.topics.iter().any(|copy| {
+                    copy.topic == name
+                        && copy
+                            .partitions
+                            .iter()
+                            .filter_map(|it| it.problem.as_ref())
+                            .any(|it| it.contains("compacted"))
+                });
+                // It fails for the copy of an earlier topic of that name.
+                let verified = both.verify(name).await?;
+                let (offsets, found) = both.target.read_all(name, id).await?;
+                (offsets.start >= verified.from_offset).then_some(())?;
+                self.comparisons += 1;
+                let is_equal = verified.differing_records == 0;
+                match topic.check(offsets.clone(), &found) {
+                    Ok(()) if is_equal => return Some(Ok(())),
+                    Ok(()) if !topic.was_compacted => {
+                        return Some(Err(format!("{name} is intact, but {verified:?}.")));
+                    }
+                    Err(wrong) if is_equal || (has_true_clocks && !is_doubted) => {
+                        return Some(Err(format!(
+                            "In the copy of {name}, {wrong}; doubted: {is_doubted}; {verified:?}."
+                        )));
+                    }
+                    _ => {}
+                }
+                self.copied_again += u64::from(both.delete_copy(name, "it differs").await.is_some());
+                None
+            })?;
+        }
+        Ok(())
+    }
+
+    async fn promote_copies(&mut self, both: &mut Clusters<'_>, has_true_clocks: bool) -> Result<(), String> {
+        let (record, producer) = (self.record(), self.producers[0].identity);
+        let id = until!("the target has the table", both.target.agreed_id(TABLE).await?);
+        let early = until!(
+            "a copy rejects a producer",
+            both.target.append(TABLE, id, batch(&[record], producer, 0, false), None).await
+        );
+        if early != Err(ResponseError::PolicyViolation) {
+            return Err(format!("A producer got {early:?} from a copy."));
+        }
+        let committed = until!("the group commits", {
+            let (topics, to) = (Some(vec![TABLE.to_owned()]), ResetTo::Latest);
+            let request = ResetOffsetsRequest { topics, partitions: None, to, dry_run: false, reason: None };
+            let reset =
+                both.source.ask_any(move |node: Node| node.reset_offsets(GROUP.into(), request)).await?;
+            Some(reset.ok()?.changes.first()?.to)
+        });
+        let mut seen = None;
+        until!(format!("the copies are promoted: {seen:?}"), {
+            let request = PromoteLinkedRequest { link: Some(LINK.into()), ..PromoteLinkedRequest::default() };
+            let promotion =
+                both.target.ask_any(move |node: Node| node.promote_linked(request)).await?.ok()?;
+            seen = Some(promotion.clone());
+            let is_promoting = both.describe().await?.link.promoted_topics > 0;
+            if !is_promoting && let Err(wrong) = self.check_copies(both, has_true_clocks).await {
+                return Some(Err(wrong));
+            }
+            (promotion.promoted && promotion.waiting.is_empty()).then_some(Ok(()))
+        })?;
+        both.target.tell(format_args!("is promoted"));
+        let copied = until!("the group is described", {
+            let group = both.target.ask_any(|node: Node| node.describe_group(GROUP.into())).await?.ok()?;
+            Some(group.partitions.iter().find(|it| it.topic == TABLE).map(|it| it.committed))
+        });
+        if copied != Some(committed) {
+            return Err(format!(
+                "The group had committed {committed}, and has {copied:?} after the promotion."
+            ));
+        }
+        for (name, topic) in &mut self.topics {
+            let (_, theirs) =
+                until!(format!("{name} has offsets"), both.source.offsets(name, Some(topic.id)).await);
+            let id = until!(format!("the target has {name}"), both.target.agreed_id(name).await?);
+            let (offsets, found) = until!(format!("{name} is read"), both.target.read_all(name, id).await);
+            if offsets.end != theirs.end {
+                return Err(format!("The promoted {name} has {offsets:?}, and its source {theirs:?}."));
+            }
+            topic.check(offsets, &found).map_err(|wrong| format!("In the promoted {name}, {wrong}."))?;
+            // The producers begin again at the sequence number 0, which is a duplicate unless they were forgotten.
+            topic.id = id;
+        }
+        until!("the link is deleted", {
+            let deleted = both
+                .target
+                .ask_any(|node: Node| node.delete_link(LINK.into(), ChangeLinkRequest::default()))
+                .await?;
+            deleted.err().is_none_or(|problem| problem.status == 404).then_some(())
+        });
+        (self.transactional, self.promotions) = (None, self.promotions + 1);
+        self.write(both.target, TABLE, 1).await
+    }
+}
