@@ -141,7 +141,7 @@ def test_every_finding_has_its_entry():
     described = json.loads((DOCS / "openapi.json").read_text())["components"]["schemas"]["Finding"]["properties"]["code"]
     promised = set(re.findall(r"`(\w+)`", described["description"]))
     views = REPOSITORY / "crates/status/src/views"
-    files = ("health.rs", "differences.rs", "backup.rs", "transactions.rs", "clients.rs", "read_replicas.rs")
+    files = ("health.rs", "differences.rs", "backup.rs", "transactions.rs", "clients.rs", "read_replicas.rs", "links.rs")
     source = "".join((views / page).read_text() for page in files)
     made = set(re.findall(r'findings\.add(?:_listed)?\(\s*"(\w+)"', source))
     explained = re.findall(r"^\| `(\w+)` \| (?:critical|warning|info) \|", (DOCS / "troubleshooting.md").read_text(), re.M)
