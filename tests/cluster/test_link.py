@@ -463,6 +463,7 @@ def test_only_an_admin_creates_a_link_and_wrong_requests_say_why(cluster, source
         ({"name": "a b"}, "not a valid name"),
         ({"topics": ["orders.+"]}, "not a pattern"),
         ({"replication_factor": 4}, "between 1 and"),
+        ({"connection": {"bootstrap": [source.bootstrap] * 65}}, "at most 64"),
         ({"connection": {"bootstrap": [node.address]}}, "is this cluster"),
         ({"connection": {"bootstrap": [node.at("admin")]}}, "cannot read the source"),
         ({"connection": {"bootstrap": [source.bootstrap], "tls": {"ca": "text"}}}, "certificate"),

@@ -20,6 +20,7 @@ use crate::errors::{ServiceError, TIMEOUT, conflict, invalid, shortened, unknown
 /// How long the source may take to answer before a change.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(15);
 const MAX_NAME: usize = 64;
+const MAX_BOOTSTRAP: usize = 64;
 /// The lowest rate, in bytes per second. Below it, a single batch would take minutes.
 const MIN_RATE: u64 = 10_000;
 
@@ -52,6 +53,9 @@ fn check_name(name: &str) -> Result<(), ServiceError> {
 }
 
 fn connection(LinkConnection { bootstrap, tls, sasl }: LinkConnection) -> Result<Connection, ServiceError> {
+    if bootstrap.len() > MAX_BOOTSTRAP {
+        return Err(bad(format!("bootstrap may name at most {MAX_BOOTSTRAP} brokers; the link finds the others")));
+    }
     let bootstrap: Result<Vec<HostPort>, _> = bootstrap.iter().map(|address| address.parse()).collect();
     let bootstrap = bootstrap.map_err(|error| bad(shown(format_args!("bootstrap: {error}"))))?;
     if bootstrap.is_empty() {

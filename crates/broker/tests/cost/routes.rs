@@ -45,11 +45,14 @@ pub fn inflations(document: &Value) -> Vec<(String, String)> {
 fn example(example: &Value, schema: &Value) -> Value {
     let mut example: Value =
         serde_json::from_str(&example.to_string().replace("\"orders\"", "\"topic\"")).unwrap();
-    // The node connects to an invited node, so that one gets closed ports at this test's own address.
+    // The node connects to an invited node and to a link's source, so these get closed ports at this test's own address.
     for (port, name) in (1..).zip(["kafka_addr", "wal_addr", "raft_addr"]) {
         if let Some(address) = example.get_mut(name) {
             *address = json!(format!("{}:{port}", loopback_address()));
         }
+    }
+    if let Some(address) = example.pointer_mut("/connection/bootstrap/0") {
+        *address = json!(format!("{}:1", loopback_address()));
     }
     for (name, property) in schema["properties"].as_object().into_iter().flatten() {
         let is = |kind: &str| property["type"] == kind || property["type"][0] == kind;
