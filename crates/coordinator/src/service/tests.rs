@@ -31,6 +31,7 @@ use tokio::sync::Semaphore;
 use super::*;
 use crate::{Catalog, GroupSettings, KnownTopic, Logged, StateLog, StateRecord, TransactionStep};
 
+mod copied;
 mod deletion;
 mod expiry;
 mod membership;
