@@ -17,6 +17,7 @@ import test_live_settings  # noqa: F401
 import test_records  # noqa: F401
 import test_recover  # noqa: F401
 import test_steering  # noqa: F401
+import test_terminal_link  # noqa: F401
 import test_terminal_shape  # noqa: F401
 import test_terminal_transactions  # noqa: F401
 import test_undo  # noqa: F401

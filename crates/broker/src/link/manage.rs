@@ -54,7 +54,9 @@ fn check_name(name: &str) -> Result<(), ServiceError> {
 
 fn connection(LinkConnection { bootstrap, tls, sasl }: LinkConnection) -> Result<Connection, ServiceError> {
     if bootstrap.len() > MAX_BOOTSTRAP {
-        return Err(bad(format!("bootstrap may name at most {MAX_BOOTSTRAP} brokers; the link finds the others")));
+        return Err(bad(format!(
+            "bootstrap may name at most {MAX_BOOTSTRAP} brokers; the link finds the others"
+        )));
     }
     let bootstrap: Result<Vec<HostPort>, _> = bootstrap.iter().map(|address| address.parse()).collect();
     let bootstrap = bootstrap.map_err(|error| bad(shown(format_args!("bootstrap: {error}"))))?;
