@@ -49,7 +49,7 @@ class Member(Running):
         self.holds: set[tuple[str, int]] = set()
         self.read: list[tuple[int, int]] = []  # partition and offset
         self.errors: list[str] = []
-        self.revocations = 0
+        self.protocol, self.revocations = protocol, 0
         classic = {"partition.assignment.strategy": protocol, "heartbeat.interval.ms": 200}
         common = {"bootstrap.servers": bootstrap, "group.id": group, "auto.offset.reset": "earliest", "enable.auto.commit": False}
         quiet = {"log_level": 2, "fetch.wait.max.ms": 50}
@@ -67,7 +67,7 @@ class Member(Running):
         self.holds = self.holds - {(each.topic, each.partition) for each in partitions}
 
     def _lost(self, _: Consumer, partitions: Iterable[TopicPartition]) -> None:
-        self.errors.append(f"lost {partitions}")
+        self.errors.append(f"a {self.protocol} member lost {partitions}")
         self.holds = set()
 
     def _commit(self) -> None:

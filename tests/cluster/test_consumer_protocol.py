@@ -226,7 +226,7 @@ def test_members_keep_their_partitions_when_the_coordinator_dies(topic):
         wait_divided(members, topic, 6)
         assert all(member.holds <= held for member, held in zip(members, before, strict=False))
         wait_all_read(feed, members)
-        assert [error for member in members for error in member.errors if error.startswith("lost")] == []
+        assert [error for member in members for error in member.errors if "member lost" in error] == []
 
 
 @pytest.mark.kills

@@ -105,11 +105,16 @@ impl Shard {
         let entry = self.entry(group);
         let classic = std::mem::replace(&mut entry.group, Group::new(group.clone(), limits));
         entry.consumer = Some(Box::new(consumer));
-        let (error, mut effects) = (ResponseError::RebalanceInProgress, Effects::default());
+        let mut effects = Effects::default();
+        // Kafka responds to both requests with `REBALANCE_IN_PROGRESS`. For a join, librdkafka reports that to the
+        // application. Every client repeats a join silently after `NOT_COORDINATOR`.
+        let error = ResponseError::NotCoordinator;
         for member in classic.members().iter() {
             let rejected = || Err(JoinRejected { error, member_id: member.id.clone() });
             effects.joins.extend(member.awaiting_join.map(|ticket| (ticket, rejected())));
-            effects.syncs.extend(member.awaiting_sync.map(|ticket| (ticket, Err(error))));
+            effects
+                .syncs
+                .extend(member.awaiting_sync.map(|ticket| (ticket, Err(ResponseError::RebalanceInProgress))));
         }
         if !classic.members().is_empty() {
             tracing::info!(

@@ -69,6 +69,16 @@ fn actions() -> impl Strategy<Value = Action> {
     ]
 }
 
+fn orderly_actions() -> impl Strategy<Value = Action> {
+    prop_oneof![
+        120 => (0..CLIENTS).prop_map(Action::Step),
+        50 => Just(Action::Store),
+        15 => (0..CLIENTS).prop_map(Action::Commit),
+        8 => (0..CLIENTS, kinds()).prop_map(|(client, kind)| Action::Restart(client, kind)),
+        10 => Just(Action::Wait),
+    ]
+}
+
 type Response<T> = Receiver<Result<T, ResponseError>>;
 
 enum Next {
@@ -130,6 +140,8 @@ struct Run {
     counter: u64,
     /// The operator's last offset of each partition, and its result.
     set: BTreeMap<i32, (i64, Response<()>)>,
+    /// The errors that an application would notice: it loses partitions, or its client reports a failed join.
+    noticed: Vec<ResponseError>,
 }
 
 fn load(log: &[StateRecord], topics: &Arc<Topics>) -> Shard {
@@ -171,6 +183,7 @@ impl Run {
             clients,
             counter: 10,
             set: BTreeMap::new(),
+            noticed: Vec::new(),
         }
     }
 
@@ -302,7 +315,10 @@ impl Run {
                     (client.id, client.next) = (member_id, Next::Join);
                     Ok(())
                 }
-                Some(Ok(Err(JoinRejected { error, .. })) | Err(error)) => Err(error),
+                Some(Ok(Err(JoinRejected { error, .. })) | Err(error)) => {
+                    self.noticed.extend((error == ResponseError::RebalanceInProgress).then_some(error));
+                    Err(error)
+                }
                 None => Ok(()),
             },
             Next::AwaitSync(response) => received(response, loses).transpose().map(|synced| {
@@ -321,6 +337,7 @@ impl Run {
             | ResponseError::GroupIdNotFound
             | ResponseError::FencedMemberEpoch
             | ResponseError::IllegalGeneration => {
+                self.noticed.extend((!client.reading.is_empty()).then_some(error));
                 client.reading.clear();
                 client.epoch = 0;
                 if client.kind != Kind::Consumer && error == ResponseError::UnknownMemberId {
@@ -440,6 +457,18 @@ fn a_partition_that_a_cooperative_member_has_yet_to_give_up_stays_held_across_th
 }
 
 proptest! {
+    #[test]
+    fn without_faults_members_come_and_go_unnoticed_by_the_others(
+        kinds in proptest::collection::vec(kinds(), CLIENTS),
+        history in proptest::collection::vec(orderly_actions(), 0..400),
+    ) {
+        let mut run = Run::new(kinds);
+        for action in history {
+            run.act(action);
+        }
+        prop_assert_eq!(run.noticed, []);
+    }
+
     #[test]
     fn partitions_have_one_reader_and_the_group_converges(
         kinds in proptest::collection::vec(kinds(), CLIENTS),
