@@ -5,7 +5,9 @@
 use std::collections::BTreeMap;
 
 use chronik_admin_types::v1::NotCopied;
-use chronik_metadata::{Topic, TopicDefaults, built_in, compaction, describe, tidy, validate_config};
+use chronik_metadata::{
+    READ_REPLICA_RACKS, Topic, TopicDefaults, built_in, compaction, describe, tidy, validate_config,
+};
 
 use crate::not_copied;
 use crate::source::Setting;
@@ -80,6 +82,9 @@ pub fn copied(
             Ok(()) if is_tiering => {
                 left_out.push(not_copied(object, "set up tiered storage here after the promotion"));
             }
+            Ok(()) if one.contains_key(READ_REPLICA_RACKS) => {
+                left_out.push(not_copied(object, "it names racks of the source; set it here"));
+            }
             Ok(()) => settings.extend(one),
         }
     }
@@ -100,6 +105,7 @@ mod tests {
             ("leader.replication.throttled.replicas", "0:1", true),
             ("unclean.leader.election.enable", "true", true),
             ("remote.storage.enable", "true", true),
+            ("read.replica.racks", "west", true),
         ];
         let source = source.map(|(name, value, is_override)| Setting {
             name: name.into(),
@@ -111,7 +117,11 @@ mod tests {
         assert_eq!(settings.keys().collect::<Vec<_>>(), ["retention.ms", "segment.bytes"]);
         assert_eq!(
             left_out.iter().map(|it| &it.object).collect::<Vec<_>>(),
-            ["setting unclean.leader.election.enable of topic t", "setting remote.storage.enable of topic t"]
+            [
+                "setting unclean.leader.election.enable of topic t",
+                "setting remote.storage.enable of topic t",
+                "setting read.replica.racks of topic t"
+            ]
         );
     }
 }
