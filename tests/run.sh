@@ -11,8 +11,8 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 
 case "$*" in
-"") all= profile=checked ;;
---all) all=yes profile=release ;;
+"") all= profile=checked seeds=(--quick) ;;
+--all) all=yes profile=release seeds=() ;;
 *)
     echo "usage: tests/run.sh [--all]" >&2
     exit 2
@@ -84,14 +84,14 @@ if [ "$all" ]; then
     step "release build" cargo build --release --locked --bin chronik-server --bin chronikctl --bin chronik-check --bin chronik-simulator
 else
     step "build and clippy" checked build --all-targets
-    skipped+=("the slow tests, the instruction counts of requests and the clients' own suites; tests/run.sh --all runs them")
+    skipped+=("the slow tests, further simulator seeds, the instruction counts of requests and the clients' own suites; tests/run.sh --all runs them")
 fi
 installed=0
 step "wait for the installation" join install || installed=$?
 [ "$installed" = 0 ] || [ "$installed" = 77 ] || exit "$installed"
 
 # The simulator runs in virtual time, so it can take the CPU time that the other tests leave.
-start simulator 19 tests/simulate.sh
+start simulator 19 tests/simulate.sh "${seeds[@]}"
 if [ "$all" ]; then
     step "Rust tests" cargo test --workspace --locked
 else
@@ -108,7 +108,7 @@ else
     if [ "$all" ]; then
         # Alone, since it builds the last release first.
         step "rolling upgrade" pytest tests/compat/test_rolling_upgrade.py
-        step "cluster tests" pytest "${parallel[@]}" tests/{cluster,compat,differential} \
+        step "cluster tests" pytest "${parallel[@]}" -m "not alone" tests/{cluster,compat,differential} \
             --ignore tests/compat/test_rolling_upgrade.py --ignore tests/cluster/test_cost.py
         CHRONIK_THREADS=2 step "faults with two threads" pytest "${parallel[@]}" tests/cluster/test_{kill,cuts,handover,restart}.py
         # One at a time, since they limit the latency of writes.
@@ -116,9 +116,10 @@ else
         # Not librdkafka's: to build them takes minutes.
         step "franz-go's suite" pytest tests/suites --quick -k franz_go
     else
-        step "cluster tests" pytest "${parallel[@]}" -m "not slow" tests/cluster tests/compat
+        step "cluster tests" pytest "${parallel[@]}" -m "not slow and not alone" tests/cluster tests/compat
     fi
 fi
 step "wait for the simulator" join simulator
+if [ "$installed" = 0 ]; then step "cluster tests that run alone" pytest -m alone tests/cluster; fi
 # Last, since it measures latency and CPU time.
 if [ "$all" ] && [ "$installed" = 0 ]; then step "cost of requests" tests/cost.sh; fi

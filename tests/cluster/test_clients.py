@@ -7,10 +7,16 @@ import clients
 import pytest
 from cluster import until
 
+
+def case(client, *more):
+    """Java's cases are slow, because each of their steps starts a JVM."""
+    return pytest.param(client, *more, marks=[pytest.mark.slow] if client is clients.JAVA else [])
+
+
 each_client = pytest.mark.parametrize("client", clients.ALL, ids=str)
 each_codec = pytest.mark.parametrize(
     ("client", "codec"),
-    [(client, codec) for client in clients.ALL for codec in client.codecs if codec != "none"],
+    [case(client, codec) for client in clients.ALL for codec in client.codecs if codec != "none"],
     ids=str,
 )
 KEYED = [(f"key-{number % 4}", f"keyed {number}") for number in range(20)]
@@ -104,7 +110,7 @@ def test_a_group_reads_all_of_a_topic_that_was_deleted_and_created_again(cluster
     assert pairs(client.consume(cluster, topic, 200, group)) == new
 
 
-@each_client
+@pytest.mark.parametrize("client", [case(client) for client in clients.ALL], ids=str)
 def test_offsets_are_listed_by_place_and_by_time(cluster, make_topic, client):
     topic = make_topic(1)
     client.produce(cluster, topic, UNKEYED[:5])

@@ -287,6 +287,7 @@ def test_a_replicated_topic_is_served_while_one_service_is_stopped(shells):
     wait_for_output(shell, f"kafka-topics {first} --describe", rf"Topic: ledger\s.*Isr: {nodes}")
 
 
+@pytest.mark.slow
 def test_kafkas_performance_tools_write_and_read_100_000_records(shells):
     load = "--num-records 100000 --record-size 1024 --throughput -1"
     produce = f"kafka-producer-perf-test --topic load {load} --producer-props bootstrap.servers={BOOTSTRAP} acks=all"

@@ -91,6 +91,7 @@ def test_a_producer_outlives_its_topic(cluster, topic, client):
     assert values == list(range(30, 50))
 
 
+@pytest.mark.alone
 @pytest.mark.kills
 @pytest.mark.timeout(400)
 def test_a_producer_ends_after_all_nodes_stood_still(fresh_cluster, topic):

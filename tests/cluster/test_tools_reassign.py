@@ -103,6 +103,7 @@ def test_a_partition_is_moved_verified_and_brought_back(four, topic, reassign):
     checker.verify(written)
 
 
+@pytest.mark.slow
 def test_the_tool_proposes_an_assignment_that_works(four, topic, tmp_path, reassign):
     checker.create(four, topic, partitions=4)
     path = tmp_path / "topics.json"
@@ -122,6 +123,7 @@ def test_another_order_is_no_reassignment(four, topic, reassign):
     assert f"{topic}-0 is completed" in reassign(four, "--verify", on(topic, 3, 1, 2))
 
 
+@pytest.mark.slow
 def test_a_move_is_listed_and_cancelled(topic, reassign):
     with clusters.Cluster(4, settings=SLOW) as slow:
         written = checker.filled(slow, on_123(slow, topic), 1, FILLED)
@@ -141,6 +143,7 @@ def test_a_move_is_listed_and_cancelled(topic, reassign):
         checker.verify(written)
 
 
+@pytest.mark.slow
 def test_what_cannot_be_is_refused_and_moves_nothing(four, topic, reassign):
     on_123(four, topic)
     assert "Unknown broker id 9" in reassign(four, "--execute", on(topic, 1, 2, 9), expect=refused)
@@ -150,6 +153,7 @@ def test_what_cannot_be_is_refused_and_moves_nothing(four, topic, reassign):
     assert four.partitions(topic)[0].replicas == [1, 2, 3]
 
 
+@pytest.mark.slow
 def test_a_throttle_is_accepted_and_removed(four, topic, reassign):
     def rates():
         return tool(four, "kafka-configs", "--describe", "--entity-type", "brokers", "--entity-name", 4)
@@ -206,6 +210,7 @@ def test_leadership_goes_back_to_the_preferred_leader(four, topic):
     elect(four, "preferred", "--all-topic-partitions")
 
 
+@pytest.mark.slow
 def test_no_unclean_leader_is_elected_where_there_is_a_leader(four, topic):
     on_123(four, topic)
     asked = elect(four, "unclean", "--topic", topic, "--partition", 0)
@@ -237,6 +242,7 @@ def test_elections_without_the_replicas_that_they_need_are_refused(fresh_cluster
 # Records
 
 
+@pytest.mark.slow
 def test_records_are_deleted_up_to_an_offset(four, topic, tmp_path):
     checker.create(four, topic)
     clients.CONFLUENT.produce(four, topic, [(None, str(number)) for number in range(20)])
@@ -265,6 +271,7 @@ def described(cluster, topic):
     return dict(re.findall(r"^  (\S+)=(\S*) sensitive=", printed, re.M))
 
 
+@pytest.mark.slow
 def test_settings_of_a_topic_are_altered_and_reset(four, topic):
     checker.create(four, topic)
     done = alter(four, "--topic", topic, "--add-config", "retention.ms=3600000,retention.bytes=1000000")
