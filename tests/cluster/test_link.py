@@ -33,6 +33,8 @@ from confluent_kafka.admin import (
     UserScramCredentialUpsertion,
 )
 from linking import DIFFERS, SECONDS, Link, append, begin_transaction, commit, ctl, done, producer_of, records, send, values
+from members import QUICK, Member
+from test_read_replicas import RACKS, TwoRackNode
 from waiting import until
 
 POLICY_VIOLATION = 44
@@ -601,3 +603,29 @@ def test_200_topics_move_under_load_while_nodes_are_killed_and_four_clients_cont
         send(producer_of(cluster), plain[0], ["new"] * 3, key="key")
         for client, group in groups.items():
             assert [record["offset"] for record in client.consume(cluster, plain[0], end - 9, group)] == list(range(12, end + 3))
+
+
+@slow
+def test_a_linked_topic_gets_a_read_replica_and_a_group_of_the_consumer_protocol_continues_there(source, topic):
+    source.create([topic])
+    send(producer_of(source), topic, range(10))
+    # Kafka 3.9 has the consumer protocol only as a preview.
+    with Member(source.bootstrap, topic, [topic], "range") as member:
+        until(lambda: len(member.read) == 10, "the group reads at the source", SECONDS)
+    send(producer_of(source), topic, range(10, 20))
+    with (
+        clusters.Cluster(4, node_class=TwoRackNode, settings=clusters.UNHURRIED | {"broker": QUICK}) as cluster,
+        Link(cluster, source, topic, "--replication-factor", 1) as link,
+    ):
+        link.wait_copied(topic)
+        (leader,) = cluster.replicas(topic, 0)
+        rack = "far" if leader.id <= 3 else "near"
+        assert leader.ctl("topic", "alter", topic, "--set", f"{RACKS}={rack}", "--yes").returncode == 0
+        until(lambda: len(cluster.wait_in_sync(topic)[0].isr) == 2, "the read replica is in sync", SECONDS)
+        assert link.promote()["promoted"]
+        send(producer_of(cluster), topic, range(20, 30))
+        with Member(cluster.bootstrap, topic, [topic], settings={"client.rack": rack}) as member:
+            until(lambda: len(member.read) >= 20, "the group reads the rest here", SECONDS)
+        assert (member.read, member.errors) == ([(0, offset) for offset in range(10, 30)], [])
+        original, copy = (batches(node.address, topic, 30) for node in cluster.replicas(topic, 0))
+        assert original == copy
