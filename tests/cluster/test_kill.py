@@ -36,6 +36,21 @@ def test_a_killed_leader_loses_nothing(fresh_cluster, topic):
     print(f"{checker.verify(load)} records, each where it was acknowledged, on every node")
 
 
+def test_the_leaderships_of_a_dead_node_go_to_both_survivors(fresh_cluster, topic):
+    checker.create(fresh_cluster, topic, 60)
+    victim = fresh_cluster.node(1)
+    orphans = [index for index, partition in fresh_cluster.partitions(topic).items() if partition.replicas[0] == victim.id]
+    victim.kill()
+
+    def successors():
+        partitions = fresh_cluster.partitions(topic)
+        leaders = [partitions[index].leader for index in orphans]
+        return set(leaders) <= {2, 3} and leaders
+
+    leaders = until(successors, "the survivors lead every partition")
+    assert min(leaders.count(2), leaders.count(3)) >= len(orphans) // 4 > 0, leaders
+
+
 @pytest.mark.timeout(300)
 def test_all_nodes_killed_at_once_lose_nothing(fresh_cluster, topic):
     with checker.Load(fresh_cluster, topic_on(fresh_cluster, topic), PARTITIONS) as load:

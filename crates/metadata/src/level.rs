@@ -46,11 +46,13 @@ pub const FIRST_LEVEL: Level = 1;
 /// can be undone ([`Command::Revert`]); `__consumer_offsets` can have groups of the consumer protocol, and groups can have
 /// settings ([`Command::AlterGroupConfig`]).
 /// 13: topics can have read replicas ([`Command::SetReadReplicas`]), and can be copied from another cluster over a link
-/// ([`Command::Link`]).
+/// ([`Command::Link`]); the second replica varies among the new partitions of a leader.
 pub const LEVELS: VersionRange = VersionRange { oldest: FIRST_LEVEL, newest: 13 };
 
 /// The level that introduced read replicas.
 const READ_REPLICA_LEVEL: Level = 13;
+/// The level from which on the second replica varies among the new partitions of a leader.
+pub(crate) const SUCCESSOR_LEVEL: Level = 13;
 /// The level that introduced cluster links.
 pub const LINK_LEVEL: Level = 13;
 /// The level that introduced the rights of API keys, and the calls that read records for the admin API.

@@ -5,6 +5,11 @@
 //! used, and there to the broker with the fewest replicas. Ties fall to the
 //! next broker in id order after the leader, so that three brokers get
 //! `[1, 2, 3]`, `[2, 3, 1]`, `[3, 1, 2]`.
+//!
+//! The second replica takes over when the leader fails. [`vary_successors`]
+//! reorders the followers, so that this is not always the same broker.
+
+use std::collections::BTreeMap;
 
 use super::broker::BrokerId;
 
@@ -43,6 +48,23 @@ pub fn place(
         return None;
     }
     (0..partitions).map(|_| place_one(&mut brokers, replication_factor)).collect()
+}
+
+/// Rotates the followers of each placed partition by the number of partitions that its leader had before it. The
+/// leaderships of a failed broker then go to all its followers in equal shares. Unavailable brokers stay last.
+pub fn vary_successors(brokers: &[Candidate<'_>], placed: &mut [Vec<BrokerId>]) {
+    let mut led: BTreeMap<_, _> = brokers.iter().map(|broker| (broker.id, broker.load.leaders)).collect();
+    let is_available = |id: &&BrokerId| brokers.iter().any(|broker| broker.id == **id && !broker.unavailable);
+    for (leader, followers) in placed.iter_mut().filter_map(|replicas| replicas.split_first_mut()) {
+        let (led, available) =
+            (led.entry(*leader).or_default(), followers.iter().take_while(is_available).count());
+        if available > 1 {
+            // The order of `place` depends on the loads, and might undo the rotation.
+            followers[..available].sort_by_key(|id| (id < leader, *id));
+            followers[..available].rotate_left((*led % available as u64) as usize);
+        }
+        *led += 1;
+    }
 }
 
 /// Chooses the replicas of one partition and adds them to the loads.
@@ -91,6 +113,44 @@ mod tests {
     fn three_brokers_take_turns_as_in_the_manual() {
         let placed = place(brokers(&[None; 3]), 3, 3).unwrap();
         assert_eq!(placed, [[1, 2, 3], [2, 3, 1], [3, 1, 2]]);
+    }
+
+    /// How many partitions each broker takes over from broker 1, with one call for every `at_once` partitions.
+    fn successors(count: usize, partitions: usize, at_once: usize) -> Vec<usize> {
+        let (mut candidates, mut taken) = (brokers(&vec![None; count]), vec![0; count]);
+        for _ in 0..partitions / at_once {
+            let mut placed = place(candidates.clone(), at_once, 3).unwrap();
+            vary_successors(&candidates, &mut placed);
+            for replicas in placed {
+                candidates[replicas[0] as usize - 1].load.leaders += 1;
+                for id in &replicas {
+                    candidates[*id as usize - 1].load.replicas += 1;
+                }
+                taken[replicas[1] as usize - 1] += usize::from(replicas[0] == 1);
+            }
+        }
+        taken
+    }
+
+    #[test]
+    fn the_leaderships_of_a_failed_broker_go_to_several_others() {
+        for at_once in [1, 3, 120] {
+            assert_eq!(successors(3, 120, at_once), [0, 20, 20]);
+            for count in 4..=10 {
+                let taken = successors(count, 120, at_once);
+                let (most, all) = (taken.iter().max().unwrap(), taken.iter().sum::<usize>());
+                assert!(*most <= all.div_ceil(2), "{taken:?}");
+            }
+        }
+    }
+
+    #[test]
+    fn a_broker_that_is_down_is_no_successor() {
+        let mut candidates = brokers(&[None; 4]);
+        candidates[1].unavailable = true;
+        let mut placed = place(candidates.clone(), 12, 4).unwrap();
+        vary_successors(&candidates, &mut placed);
+        assert!(placed.iter().all(|replicas| replicas.last() == Some(&2)), "{placed:?}");
     }
 
     #[test]

@@ -11,8 +11,9 @@ use crate::command::{Assignment, Outcome};
 use crate::deleted::DeletedTopic;
 use crate::error::MetadataError;
 use crate::image::{MetadataImage, Topic};
+use crate::level::SUCCESSOR_LEVEL;
 use crate::partition::{GroupId, Partition, Replica, Restoring};
-use crate::placement::{Candidate, place};
+use crate::placement::{Candidate, place, vary_successors};
 use crate::topic_config::{BrokerSettings, read_racks, readable, validate_config};
 use crate::topic_name::is_internal;
 
@@ -279,7 +280,11 @@ impl MetadataImage {
         for broker in &mut candidates {
             broker.unavailable |= is_in_read_rack(broker);
         }
-        place(candidates, partitions, wanted).ok_or_else(|| {
+        let mut placed = place(candidates.clone(), partitions, wanted);
+        if let Some(placed) = placed.as_mut().filter(|_| self.level() >= SUCCESSOR_LEVEL) {
+            vary_successors(&candidates, placed);
+        }
+        placed.ok_or_else(|| {
             let draining = self.brokers().values().filter(|b| b.draining).count();
             let registered = self.brokers().len();
             invalid(if draining == 0 {
