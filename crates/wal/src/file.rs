@@ -221,6 +221,18 @@ impl WalFile {
         self.with(|file| file.read_exact_at(buf, offset))
     }
 
+    /// Fills `buf` from `offset` with entries of one group. What follows them belongs to other groups, so the kernel's
+    /// read-ahead is avoided. Small reads keep it, because the disk would get too many requests otherwise.
+    pub fn read_entries(&self, buf: &mut [u8], offset: u64) -> io::Result<()> {
+        const SMALL: usize = 12 << 10;
+        self.with(|file| {
+            if buf.len() > SMALL {
+                file.prefetch(offset, buf.len() as u64);
+            }
+            file.read_exact_at(buf, offset)
+        })
+    }
+
     /// Fills `buf` from `offset` with bytes that no other reader needs soon: see [`DiskFile::read_once_at`].
     pub fn read_once(&self, buf: &mut [u8], offset: u64) -> io::Result<()> {
         self.with(|file| file.read_once_at(buf, offset))

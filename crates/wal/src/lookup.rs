@@ -35,7 +35,7 @@ impl GroupLog {
     /// hot](Self::is_hot).
     pub fn read(&self, mut range: Range<u64>, max_bytes: usize) -> Result<Vec<Entry>, WalError> {
         loop {
-            let read = || fetch(self.group.id, self.plan(range.clone(), max_bytes)?, WalFile::read_exact);
+            let read = || fetch(self.group.id, self.plan(range.clone(), max_bytes)?, WalFile::read_entries);
             match self.retry_if_outdated(read) {
                 Err(error @ WalError::Corrupt { index, .. }) => {
                     self.shared.note_corruption(&error);

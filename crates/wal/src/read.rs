@@ -11,8 +11,9 @@ use super::file::WalFile;
 use super::frame::{FrameType, HEADER_LEN, Header};
 use super::{Entry, EntryHeader, GroupId, LogId, WalError};
 
-/// Two entries of a group are read at once if at most this many bytes lie between them.
-const MAX_GAP: u64 = 64 << 10;
+/// Two entries of a group are read at once if at most this many bytes lie between them. Copying more costs more than
+/// another system call, and the bytes between them stay in memory as long as the entries do.
+const MAX_GAP: u64 = 8 << 10;
 /// The maximum number of bytes that are read at once, unless a single entry is longer.
 const MAX_SPAN: u64 = 1 << 20;
 
@@ -85,7 +86,7 @@ impl From<WalError> for Failed {
     }
 }
 
-/// How bytes are read: [`WalFile::read_exact`] or [`WalFile::read_once`].
+/// How bytes are read: [`WalFile::read_entries`] or [`WalFile::read_once`].
 pub type Reading = fn(&WalFile, &mut [u8], u64) -> io::Result<()>;
 
 /// Returns the planned entries in order, and reads those that are on disk.

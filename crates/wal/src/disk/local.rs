@@ -142,6 +142,13 @@ impl DiskFile for LocalFile {
         Ok(rustix::fs::fadvise(&self.0, offset, Some(length), Advice::DontNeed)?)
     }
 
+    fn prefetch(&self, offset: u64, len: u64) {
+        if let Some(len) = NonZeroU64::new(len) {
+            // It is only advice. The read that follows reports what is wrong.
+            let _ = rustix::fs::fadvise(&self.0, offset, Some(len), Advice::WillNeed);
+        }
+    }
+
     fn drop_cache(&self) -> io::Result<()> {
         Ok(rustix::fs::fadvise(&self.0, 0, None, Advice::DontNeed)?)
     }
@@ -210,6 +217,32 @@ mod tests {
         assert_eq!((read(), read()), (expected.to_vec(), expected.to_vec()));
         let beyond = file.read_once_at(&mut [0; 2], 10 * PAGE - 1).unwrap_err();
         assert_eq!(beyond.kind(), io::ErrorKind::UnexpectedEof);
+    }
+
+    #[test]
+    fn a_read_of_prefetched_bytes_takes_no_others_from_the_disk() {
+        let from_disk = || -> u64 {
+            let counters = fs::read_to_string("/proc/thread-self/io").unwrap();
+            counters.lines().find_map(|line| line.strip_prefix("read_bytes: ")).unwrap().parse().unwrap()
+        };
+        let dir = tempfile::tempdir().unwrap();
+        let file = LocalDisk.open(&dir.path().join("file"), Access::Create).unwrap();
+        file.write_all_at(&mut [IoSlice::new(&vec![7; 1000 * PAGE as usize])], 0).unwrap();
+        file.sync_all().unwrap();
+        let mut part = vec![0; 16 * PAGE as usize];
+        let mut read = |parts: u64| {
+            file.drop_cache().unwrap();
+            let before = from_disk();
+            for offset in (0..parts).map(|number| number * 16 * PAGE) {
+                file.prefetch(offset, 16 * PAGE);
+                file.read_exact_at(&mut part, offset).unwrap();
+            }
+            from_disk() - before
+        };
+        // The first time, this test's own code may have to be read too.
+        read(1);
+        assert!(read(4) <= 64 * PAGE);
+        assert!(part.iter().all(|byte| *byte == 7));
     }
 
     #[test]

@@ -136,6 +136,9 @@ pub trait DiskFile: fmt::Debug + Send + Sync {
         self.read_exact_at(buf, offset)
     }
 
+    /// Begins to load exactly these bytes into the cache. Reading them then causes no read-ahead.
+    fn prefetch(&self, _offset: u64, _len: u64) {}
+
     /// Writes all of the slices from `offset` on. Returns the offset after them.
     fn write_all_at(&self, mut slices: &mut [IoSlice<'_>], mut offset: u64) -> io::Result<u64> {
         // Skip empty slices at the beginning: `write_at` returns 0 for them, which would be taken for an error.
