@@ -150,6 +150,7 @@ debian_packages "$@"
 once .venv clients/requirements.txt -- python_environment
 once clients/js/node_modules clients/js/package.json clients/js/package-lock.json -- kafkajs
 once .deps/franz-go clients/go/main.go clients/go/go.mod clients/go/go.sum -- go_build clients/go franz-go .
+once .deps/load clients/go/load/main.go clients/go/go.mod clients/go/go.sum -- go_build clients/go load ./load
 java_packages clients/java/pom.xml .deps/kafka
 once .deps/kafka.jsa clients/java/pom.xml clients/java/run -- class_archive
 if [ "${1:-}" = --all ]; then

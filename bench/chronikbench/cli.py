@@ -21,6 +21,7 @@ from node import server_binary
 from waiting import Failed
 
 WARM = "warm: under load until throughput stood still, {:g} s at most, in the processes that were then measured"
+WARM_FOR_PAGE = "warm: every kind of load, on Kafka for {:g} s, in the processes that were then measured"
 COLD = "COLD: every case on a cluster that had just started, so Kafka's JIT compiler was still at work"
 
 
@@ -34,7 +35,7 @@ def parse(arguments):
     length = parser.add_mutually_exclusive_group()
     length.add_argument("--short", action="store_true", help="seconds of everything (default)")
     length.add_argument("--full", action="store_true", help="three rounds of longer runs: hours")
-    length.add_argument("--page", action="store_true", help="what the table of docs/performance.md says: 25 minutes at most")
+    length.add_argument("--page", action="store_true", help="what the table of docs/performance.md says: about 40 minutes")
     parser.add_argument(
         "--cold",
         action="store_true",
@@ -105,6 +106,9 @@ def measure(options):
     data_directory.mkdir(parents=True, exist_ok=True)
     options.server = the_server(options.server, data_directory / f"chronik-server-{stamp}")
 
+    busy_cores = machine.busy_cores()
+    if options.page and busy_cores > published.MOST_BUSY_CORES:
+        say(f"{busy_cores:.1f} cores are busy, so --publish will refuse these results")
     bench = Bench(chosen, options, output, data_directory, say)
     bench.results.write(
         "header",
@@ -113,7 +117,8 @@ def measure(options):
         settings=dataclasses.asdict(chosen),
         systems={name: SYSTEMS[name].told for name in systems},
         is_cold=options.cold,
-        load_before=COLD if options.cold else WARM.format(chosen.warm_seconds),
+        busy_cores=busy_cores,
+        load_before=COLD if options.cold else (WARM_FOR_PAGE if scenarios[-1] == "page" else WARM).format(chosen.warm_seconds),
     )
     ended = 0
     try:

@@ -8,6 +8,7 @@ import platform
 import re
 import shutil
 import subprocess
+import time
 
 from chronikbench.paths import KAFKA_JARS, REPOSITORY
 
@@ -26,6 +27,18 @@ def describe(server, data_directory):
         "java": printed("java", "-version").splitlines()[0],
         "librdkafka": librdkafka(),
     }
+
+
+def busy_cores(seconds=2):
+    """How many cores are in use now. The load average would still include a build that has just ended."""
+
+    def used():
+        user, nice, system, _idle, _waiting, *interrupts = pathlib.Path("/proc/stat").read_text().split()[1:8]
+        return sum(map(int, (user, nice, system, *interrupts))) / os.sysconf("SC_CLK_TCK")
+
+    before = used()
+    time.sleep(seconds)
+    return (used() - before) / seconds
 
 
 def processor():

@@ -16,54 +16,72 @@ PAGE = REPOSITORY / "docs" / "performance.md"
 ROUNDS = REPOSITORY / "docs" / "performance" / "measured.md"
 BEGIN, END = "<!-- Written by bench/run --publish, -->\n", "<!-- until here. -->\n"
 
-(FLOOD, PACED), (START,), (KILL,) = page.CASES, startup.CASES, failover.CASES
+MOST_BUSY_CORES = 0.2
+# How much faster Kafka may be in the last round than in the first, over all unthrottled loads.
+MOST_GAIN = 1.1
+
+(START,), (KILL,) = startup.CASES, failover.CASES
+PACED, READING, KEYED = page.AT_RATE.name, page.READING.name, page.PRODUCING[-1].name
+CPU = "CPU s/GB"
 # (case, metric): what the page calls it
 ROWS = {
-    (FLOOD.name, "throughput"): "Throughput, MB/s",
-    (FLOOD.name, "CPU per GB produced"): "Processor time of the brokers for a GB, s",
-    (PACED.name, "produce p50"): f"Produce latency at {page.RATE:,} records a second: p50, ms",
-    (PACED.name, "produce p99"): "Produce latency: p99, ms",
-    (PACED.name, "end to end p50"): "Latency from the producer to a consumer: p50, ms",
-    (PACED.name, "end to end p99"): "Latency from the producer to a consumer: p99, ms",
-    (FLOOD.name, "memory of all nodes"): "Memory of all three nodes, after the load, MB",
-    (START.name, "memory of all nodes"): "Memory of all three nodes, just started, MB",
-    (FLOOD.name, "disk bytes per byte and replica"): "Written to disk for a byte of records, by each replica",
-    (KILL.name, "worst partition"): "From `kill -9` of a node until all that it led takes records again, s",
-    (START.name, "until acks=all is accepted"): "From the start of three empty nodes to the first record, s",
+    **{
+        (case.name, metric.name): what
+        for case in page.PRODUCING
+        for metric, what in ((page.THROUGHPUT, f"**{case.name}**, MB/s"), (page.CPU, CPU))
+    },
+    (KEYED, page.MEMORY.name): "Memory of all nodes, MB",
+    (KEYED, "disk bytes per byte and replica"): "Bytes written per byte and replica",
+    (PACED, page.P99.name): f"**{PACED}**, p99 in ms",
+    (PACED, page.P50.name): "p50 in ms",
+    (PACED, page.CPU.name): CPU,
+    (READING, page.CACHED.name): f"**{READING}**, from the page cache, MB/s",
+    (READING, "CPU per GB consumed"): CPU,
+    (READING, page.UNCACHED.name): "From the disk, MB/s",
+    (READING, page.READ_PER_BYTE.name): "Bytes read from the disk per byte",
+    (KILL.name, "worst partition"): "**Failover** of all partitions after `kill -9`, s",
+    (START.name, "until acks=all is accepted"): "**Start** of three empty nodes, until the first record, s",
+    (START.name, "memory of all nodes"): "Memory of all nodes, MB",
 }
 
 
 def block(header, values):
     """The part of the page that has the numbers."""
     rows = {(rounds[0]["case"], rounds[0]["metric"].name): rounds for rounds in table.in_rows(values)}
-    missing = [f"{case}: {metric}" for case, metric in ROWS if (case, metric) not in rows]
+    check(header, rows)
+    systems = list(header["systems"])
+    layouts = [name for name in systems if name.startswith(table.SUBJECT)]
+    columns = [*systems, *(f"{name} ÷ kafka" for name in layouts)]
+    lines = [table.row(["", *columns, f"Goal for {table.SUBJECT}"]), table.row(["---", *["---:"] * len(columns), "---"])]
+    lines += [row(what, rows[key], systems, layouts) for key, what in ROWS.items()]
+    return "\n".join([*lines, "", source(header, values)]) + "\n"
+
+
+def check(header, rows):
+    """Failed if the results would mislead."""
     if header.get("is_cold", True):
         raise Failed("they were measured with --cold, beside a Kafka whose JIT compiler was still at work")
-    if missing:
+    if missing := [f"{case}: {metric}" for case, metric in ROWS if (case, metric) not in rows]:
         raise Failed(f"these are not the results of bench/run --page; they lack {'; '.join(missing)}")
-    systems = list(header["systems"])
-    ratios = [f"÷ {name}" for name in systems if name != table.SUBJECT]
-    lines = [table.row(["", *systems, *ratios, "Goal"]), table.row(["---", *["---:"] * (len(systems) + len(ratios)), "---"])]
-    lines += [row(what, rows[key], systems) for key, what in ROWS.items()]
-    return "\n".join([*verdict(rows), *lines, "", source(header, values)]) + "\n"
+    if header["busy_cores"] > MOST_BUSY_CORES:
+        raise Failed(f"{header['busy_cores']:.1f} cores were busy at the start; measure again on an idle machine")
+    gains = []
+    for case in page.PRODUCING:
+        values = rows[case.name, page.THROUGHPUT.name]
+        rates = [value["value"] for value in values if value["system"] == "kafka" and value["value"]]
+        gains += [rates[-1] / rates[0]] if len(rates) > 1 else []
+    if not gains:
+        raise Failed("it takes two rounds of Kafka to tell whether it was warm; measure again with three")
+    if (gain := statistics.geometric_mean(gains)) > MOST_GAIN:
+        raise Failed(f"Kafka was still getting faster, by {gain - 1:.0%} from the first round to the last; measure again")
 
 
-def verdict(rows):
-    """The answer in a sentence, if both systems gave one."""
-    faster, cost = (table.ratios(rows[FLOOD.name, name], "kafka") for name in ("throughput", "CPU per GB produced"))
-    if not faster or not cost:
-        return []
-    faster, cost = (table.figure(statistics.median(ratios)) for ratios in (faster, cost))
-    words = f"Chronik takes {faster} times as many records as Kafka as it ships, with {cost} of the processor time for each."
-    return [f"**{words}**\n"]
-
-
-def row(what, rounds, systems):
-    others = [name for name in systems if name != table.SUBJECT]
-    ratios = {other: table.ratios(rounds, other) for other in others}
-    medians = [table.figure(statistics.median(ratios[other])) if ratios[other] else "" for other in others]
+def row(what, rounds, systems, layouts):
+    ratios = [table.ratios(rounds, "kafka", layout) for layout in layouts]
+    medians = [table.figure(statistics.median(found)) if found else "" for found in ratios]
     cells = [cell([value for value in rounds if value["system"] == name]) for name in systems]
-    return table.row([what, *cells, *medians, table.verdicts(rounds[0]["metric"], rounds, ratios)])
+    verdicts = table.verdicts(rounds[0]["metric"], rounds, {"kafka": table.ratios(rounds, "kafka")})
+    return table.row([what, *cells, *medians, verdicts])
 
 
 def cell(values):
@@ -77,9 +95,8 @@ def source(header, values):
     """What the numbers are of."""
     machine = header["machine"]
     rounds = max(value["round"] for value in values)
-    measured = f"Medians of {rounds} rounds" if rounds > 1 else "One round"
     return (
-        f"{measured}, {machine['date']}: {machine['processor']}, {machine['memory']}, Kafka {machine['kafka']}.\n"
+        f"Medians of {rounds} rounds, {machine['date']}: {machine['processor']}, {machine['memory']}, Kafka {machine['kafka']}.\n"
         f"Every round, and all versions: [performance/{ROUNDS.name}](performance/{ROUNDS.name})."
     )
 

@@ -47,11 +47,11 @@ class Run:
             cluster.wait_ready()
             yield cluster
 
-    def cluster(self, system=None):
-        """A cluster that is ready, and warm unless the benchmark is a cold one."""
+    def cluster(self, system=None, warm=None):
+        """A cluster that is ready, and warm unless the benchmark is a cold one. `warm` replaces the usual warm-up."""
         if self.bench.warm is None:
             return self.fresh_cluster(system)
-        return self.bench.warm.lend(self, system or self.system)
+        return self.bench.warm.lend(self, system or self.system, warm)
 
     def once(self, name, make):
         """What make() returned when it was first asked for in this benchmark; what it failed of, again."""

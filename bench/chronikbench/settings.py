@@ -113,8 +113,8 @@ PAGE = dataclasses.replace(
     SHORT,
     name="page",
     rounds=3,
-    systems=("chronik", "kafka", "kafka-fsync"),
-    throughput_seconds=10,
-    throughput_most_bytes=1024 * MIB,
-    latency_seconds=10,
+    systems=("chronik", "chronik-threads", "kafka"),
+    warm_seconds=420,
+    flood_warmup_seconds=3,
+    flood_seconds=8,
 )

@@ -81,10 +81,10 @@ def note(value, failures):
     return failures.index(reason) + 1
 
 
-def ratios(rounds, other):
+def ratios(rounds, other, subject=SUBJECT):
     """Chronik's value by the other's, of each round that has both; empty if the other's is zero."""
     good = {(value["round"], value["system"]): value["value"] for value in rounds if value["error"] is None}
-    pairs = [(good.get((number, SUBJECT)), good.get((number, other))) for number in sorted({at for at, _ in good})]
+    pairs = [(good.get((number, subject)), good.get((number, other))) for number in sorted({at for at, _ in good})]
     return [mine / theirs for mine, theirs in pairs if mine is not None and theirs]
 
 

@@ -1,7 +1,7 @@
 """Clusters that have worked: under load before anything counts, then the same processes for all cases of a scenario.
 
 Kafka takes minutes until its JIT compiler has done its work. While it is another system's turn, the processes are stopped: an
-idle Kafka takes a quarter of a core. Must never: treat one system otherwise than another.
+idle Kafka takes a quarter of a core. Must never: warm Kafka up less than Chronik.
 """
 
 import contextlib
@@ -41,7 +41,7 @@ class WarmClusters:
         self.kept = {}
 
     @contextlib.contextmanager
-    def lend(self, run, system):
+    def lend(self, run, system, warm=None):
         """The system's cluster, ready. One in which a case failed is not used again: the next case gets a new one."""
         is_new = system not in self.kept
         if is_new:
@@ -52,7 +52,7 @@ class WarmClusters:
                 cluster.prepare()
                 cluster.start()
                 cluster.wait_ready()
-                run.remark(f"{run.label}: {system} was {warm_up(cluster, run.settings)}")
+                run.remark(f"{run.label}: {system} was {(warm or warm_up)(cluster, run.settings)}")
             else:
                 cluster.resume()
             yield cluster

@@ -10,16 +10,16 @@ from chronikbench.scenarios import OF_THE_PAGE, SCENARIOS
 from waiting import Failed
 
 MACHINE = {"date": "2026-12-17", "processor": "2 × a processor", "memory": "24 GiB", "kafka": "4.4.0"}
-HEADER = {"machine": MACHINE, "systems": {"chronik": "told", "kafka": "told"}, "is_cold": False}
+HEADER = {"machine": MACHINE, "systems": dict.fromkeys(("chronik", "chronik-threads", "kafka")), "is_cold": False, "busy_cores": 0}
 
 
-def lines(rounds=3, failing=()):
-    """Results in which Chronik did 1, 2, 3 and Kafka 4, 8, 12, but for what failed."""
+def lines(kafka=(8, 9, 7), failing=()):
+    """Results in which the two layouts of Chronik did 1, 2, 3 and 4, 4, 4, but for what failed."""
     for case in (case for name in OF_THE_PAGE if name != "floor" for case in SCENARIOS[name]):
         for metric in case.metrics:
-            for number in range(1, rounds + 1):
-                for system, factor in (("chronik", 1), ("kafka", 4)):
-                    known = {"error": "no"} if (number, system) in failing else {"value": float(factor * number)}
+            for number, theirs in enumerate(kafka, 1):
+                for system, value in (("chronik", number), ("chronik-threads", 4), ("kafka", theirs)):
+                    known = {"error": "no"} if (number, system) in failing else {"value": float(value)}
                     yield results.value_line(number, case, metric, system, **known) | {"metric": metric}
 
 
@@ -30,17 +30,25 @@ def row(block, name):
 
 def test_the_page_has_medians_and_says_which_goal_is_missed():
     block = published.block(HEADER, list(lines()))
-    assert row(block, "Throughput") == ["2.00", "8.00", "0.25", "≥ 4 × kafka: MISSED"]
-    assert block.startswith("**Chronik takes 0.25 times as many records as Kafka as it ships, with 0.25 of the processor time")
+    assert row(block, "**1 MB") == ["2.00", "4.00", "8.00", "0.222", "0.5", "≥ 3 × kafka: MISSED"]
     assert len(re.findall("^[|]", block, re.M)) == len(published.ROWS) + 2
     assert "Medians of 3 rounds, 2026-12-17" in block
-    assert "One round, 2026-12-17" in published.block(HEADER, list(lines(rounds=1)))
 
 
 def test_a_failure_is_in_the_page_too():
-    block = published.block(HEADER, list(lines(failing=[(1, "kafka"), (2, "kafka"), (3, "kafka"), (3, "chronik")])))
-    assert block.startswith("|  | chronik |")
-    assert row(block, "Throughput") == ["1.50 failed 1 of 3", "failed 3 of 3", "", "≥ 4 × kafka: not measured"]
+    block = published.block(HEADER, list(lines((9, 8, 7), failing=[(3, "kafka"), (1, "chronik"), (2, "chronik"), (3, "chronik")])))
+    assert row(block, "**1 MB") == ["failed 3 of 3", "4.00", "8.50 failed 1 of 3", "", "0.472", "≥ 3 × kafka: not measured"]
+
+
+def test_figures_of_a_busy_machine_are_refused():
+    with pytest.raises(Failed, match="0.9 cores were busy"):
+        published.block(HEADER | {"busy_cores": 0.9}, list(lines()))
+
+
+@pytest.mark.parametrize(("kafka", "cause"), [((8, 9, 10), "getting faster, by 25%"), ((8,), "takes two rounds")])
+def test_figures_beside_a_kafka_that_may_get_faster_are_refused(kafka, cause):
+    with pytest.raises(Failed, match=cause):
+        published.block(HEADER, list(lines(kafka)))
 
 
 def test_results_of_something_else_are_refused():

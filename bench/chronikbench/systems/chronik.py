@@ -11,12 +11,14 @@ class Chronik(Cluster):
     """Chronik; it always fsyncs before it acknowledges."""
 
     name = "chronik"
-    told = "defaults; every acknowledgement after the fsync of a quorum"
+    told = "defaults, except that deleted topics are not kept; every acknowledgement after the fsync of a quorum"
     node_class = Node
 
     def make_node(self, node_id):
         node = super().make_node(node_id)
         node.program = self.options.server
+        # Every case deletes the topic of the one before it, and the disk could not keep them all.
+        node.settings = node.settings | {"undelete_within_ms": 0}
         return node
 
 

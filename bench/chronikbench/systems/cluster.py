@@ -22,6 +22,7 @@ class Cluster(server.Cluster):
     """
 
     name = told = ""
+    has_jit = False
 
     def __init__(self, data_directory, options):
         data_directory.mkdir(parents=True, exist_ok=True)

@@ -73,6 +73,7 @@ class Kafka(Cluster):
     name = "kafka"
     told = "as it ships, -Xmx1G -Xms1G; acknowledges from the page cache"
     node_class = KafkaNode
+    has_jit = True
 
     def prepare(self):
         """Kafka wants its directories formatted before the first start; no time that is measured."""
