@@ -13,7 +13,7 @@ def case(client, *more):
     return pytest.param(client, *more, marks=[pytest.mark.slow] if client is clients.JAVA else [])
 
 
-each_client = pytest.mark.parametrize("client", clients.ALL, ids=str)
+each_client = pytest.mark.parametrize("client", [case(client) for client in clients.ALL], ids=str)
 each_codec = pytest.mark.parametrize(
     ("client", "codec"),
     [case(client, codec) for client in clients.ALL for codec in client.codecs if codec != "none"],
@@ -86,7 +86,7 @@ def test_a_codec_passes_through_untouched(cluster, make_topic, client, codec):
     assert pairs(clients.CONFLUENT.consume(cluster, topic, 50)) == records
 
 
-@each_client
+@pytest.mark.parametrize("client", clients.ALL, ids=str)
 def test_a_group_commits_and_resumes_where_it_stopped(cluster, make_topic, client):
     topic = make_topic(1)
     group = f"group-of-{topic}"
@@ -96,7 +96,7 @@ def test_a_group_commits_and_resumes_where_it_stopped(cluster, make_topic, clien
     assert pairs(client.consume(cluster, topic, 6, group)) == records[4:]
 
 
-@pytest.mark.parametrize("client", [clients.CONFLUENT, clients.JAVA], ids=str)
+@pytest.mark.parametrize("client", [clients.CONFLUENT, case(clients.JAVA)], ids=str)
 def test_a_group_reads_all_of_a_topic_that_was_deleted_and_created_again(cluster, make_topic, client):
     topic = make_topic(1)
     group = f"group-of-{topic}"
@@ -110,7 +110,7 @@ def test_a_group_reads_all_of_a_topic_that_was_deleted_and_created_again(cluster
     assert pairs(client.consume(cluster, topic, 200, group)) == new
 
 
-@pytest.mark.parametrize("client", [case(client) for client in clients.ALL], ids=str)
+@each_client
 def test_offsets_are_listed_by_place_and_by_time(cluster, make_topic, client):
     topic = make_topic(1)
     client.produce(cluster, topic, UNKEYED[:5])

@@ -266,6 +266,7 @@ def test_a_node_is_added_and_removed_by_command_and_by_http(shells):
     until(lambda: admin("remove-node", removal) and node_ids() == [1, 2, 3], "three nodes are left", 60)
 
 
+@pytest.mark.slow
 def test_a_replicated_topic_is_served_while_one_service_is_stopped(shells):
     shell, first = shells[1], f"--bootstrap-server {HOSTS[1]}:9092"
     shell.type(f"kafka-topics --bootstrap-server {BOOTSTRAP} --create --topic ledger --partitions 3 --replication-factor 3")

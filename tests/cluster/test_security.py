@@ -93,7 +93,7 @@ def by_java(cluster, topic, mechanism):
 
 
 @pytest.mark.parametrize("mechanism", MECHANISMS)
-@pytest.mark.parametrize("client", [by_librdkafka, by_kafka_python, by_aiokafka, by_java])
+@pytest.mark.parametrize("client", [by_librdkafka, by_kafka_python, by_aiokafka, pytest.param(by_java, marks=pytest.mark.slow)])
 def test_clients_log_in_over_tls(guarded, topic, client, mechanism):
     assert client(guarded, topic, mechanism) == b"hello"
 
@@ -371,6 +371,7 @@ def test_a_token_says_who_a_client_is(strict, topic):
     assert told.stdout.strip() == "hello"
 
 
+@pytest.mark.slow
 def test_users_are_described_and_deleted_by_kafkas_own_tool(guarded):
     security.set_password(guarded, "carol", "secret", "SCRAM-SHA-256")
     assert "SCRAM-SHA-256=iterations=4096" in security.configs(guarded, "--describe", "--entity-name", "carol")

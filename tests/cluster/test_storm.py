@@ -12,7 +12,7 @@ from cluster import until
 # So many that three nodes on two cores did not come to rest again when elections were not held some at a time.
 PARTITIONS = 5000
 
-pytestmark = [pytest.mark.kills, pytest.mark.timeout(400)]
+pytestmark = [pytest.mark.slow, pytest.mark.kills, pytest.mark.timeout(400)]
 
 
 def test_many_partitions_come_to_rest_again_after_a_node_was_silent(fresh_cluster, topic):

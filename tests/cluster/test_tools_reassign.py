@@ -116,6 +116,7 @@ def test_the_tool_proposes_an_assignment_that_works(four, topic, tmp_path, reass
         four.wait_moved(topic, partition["partition"], partition["replicas"])
 
 
+@pytest.mark.slow
 def test_another_order_is_no_reassignment(four, topic, reassign):
     on_123(four, topic)
     reassign(four, "--execute", on(topic, 3, 1, 2))
@@ -166,6 +167,7 @@ def test_a_throttle_is_accepted_and_removed(four, topic, reassign):
     assert "throttled.rate" not in rates()
 
 
+@pytest.mark.slow
 def test_the_replication_factor_is_changed(four, topic, reassign):
     on_123(four, topic)
     for target in ([1, 2, 3, 4], [4, 1]):
@@ -219,6 +221,7 @@ def test_no_unclean_leader_is_elected_where_there_is_a_leader(four, topic):
 
 
 @pytest.mark.kills
+@pytest.mark.slow
 def test_elections_without_the_replicas_that_they_need_are_refused(fresh_cluster, topic):
     checker.create(fresh_cluster, topic)
     preferred, *others = fresh_cluster.replicas(topic, 0)
@@ -285,6 +288,7 @@ def test_settings_of_a_topic_are_altered_and_reset(four, topic):
 
 
 @pytest.mark.parametrize("bad", ["retention.ms=-2", "retention.minutes=1", "unclean.leader.election.enable=true"])
+@pytest.mark.slow
 def test_settings_that_make_no_sense_are_refused(four, topic, bad):
     checker.create(four, topic)
     assert "InvalidConfigurationException" in alter(four, "--topic", topic, "--add-config", bad, expect=refused)
