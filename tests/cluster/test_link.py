@@ -222,7 +222,7 @@ def test_a_truncated_source_stops_the_partition(cluster, source, topic, rewritte
 
 
 @slow
-def test_a_topic_that_is_created_again_stops_and_is_copied_anew_once_it_is_deleted_here(cluster, source, topic):
+def test_a_topic_that_is_created_again_stops_and_is_copied_again_once_it_is_deleted_here(cluster, source, topic):
     source.create([topic])
     send(producer_of(source), topic, ["first"])
     with Link(cluster, source, topic) as link:
@@ -629,3 +629,21 @@ def test_a_linked_topic_gets_a_read_replica_and_a_group_of_the_consumer_protocol
         assert (member.read, member.errors) == ([(0, offset) for offset in range(10, 30)], [])
         original, copy = (batches(node.address, topic, 30) for node in cluster.replicas(topic, 0))
         assert original == copy
+
+
+@slow
+def test_copying_continues_while_a_linked_partition_moves_to_other_nodes(four, source, topic):
+    source.create([topic])
+    with Link(four, source, topic, "--replication-factor", 2) as link:
+        with checker.Load(source, topic, 1, 200) as load:
+            load.wait_for_more(100)
+            until(lambda: any(partition.get("end_offset") for partition in link.partitions(topic)), "copying begins", SECONDS)
+            four.wait_in_sync(topic)
+            others = [node.id for node in four.nodes if node not in four.replicas(topic, 0)]
+            moved = four.nodes[0].ctl("partition", "move", f"{topic}-0", "--replicas", ",".join(map(str, others)), "--yes")
+            assert moved.returncode == 0, moved.stderr
+            until(lambda: four.partitions(topic)[0].replicas == others, "the partition has moved", SECONDS)
+            load.wait_for_more(100)
+        link.wait_copied(topic)
+        assert link("verify")["equal"] and link.promote()["promoted"]
+        assert records(four, [topic]) == records(source, [topic])

@@ -1,6 +1,6 @@
 //! Where the next fetch of a partition begins, and whether the source's log is still the one that was copied.
 //!
-//! A cursor is opened anew after every error and every change of leader on either side. Its first fetch reads the last copied
+//! A cursor is opened again after every error and every change of leader on either side. Its first fetch reads the last copied
 //! batch again, which detects another log on any broker. Later fetches carry the leader epoch of the last batch, so
 //! that the source reports a truncation itself (KIP-595).
 //!

@@ -106,7 +106,7 @@ impl Progress {
         self.error.replace((error, since)).is_none()
     }
 
-    /// Forgets errors and suspicions, because the copying begins anew.
+    /// Forgets errors and suspicions, because the copying begins again.
     pub fn restart(&mut self) {
         (self.is_checked, self.error, self.suspicion) = (false, None, None);
     }
