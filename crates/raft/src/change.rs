@@ -15,7 +15,8 @@ use tokio::time::Instant;
 
 use super::group::Group;
 use super::machine::StateMachine;
-use super::types::{GroupId, RaftNodeId};
+use super::storage::purge;
+use super::types::{GroupId, LogId, RaftNodeId};
 
 /// Why a change of a group has failed. The change may have begun, and another leader may still complete it.
 #[derive(Debug, Clone, thiserror::Error)]
@@ -118,24 +119,27 @@ impl Group {
         limit: u64,
     ) -> Result<Option<u64>, ChangeError> {
         let failed = |why: String| ChangeError { group: self.id(), why };
-        if let Some(index) =
-            self.machine.rebase(checkpoint, limit).await.map_err(|e| failed(e.to_string()))?
-        {
-            let instance = self.awake().await.map_err(failed)?;
-            instance.raft.trigger().snapshot().await.map_err(|e| failed(e.to_string()))?;
-            let wait = instance.raft.wait(Some(self.election_timeout * 10));
-            let reached = |m: &openraft::RaftMetrics<_>| m.snapshot.is_some_and(|id| id.index >= index);
-            wait.metrics(reached, "the new base is known").await.map_err(|e| failed(e.to_string()))?;
-        }
-        // After an earlier call had saved its base, a crash or an error may have prevented the purge. It is made up for here.
-        let Some(base) = self.machine.base() else { return Ok(None) };
-        if self.log().state().purged.is_some_and(|purged| purged.index >= base) {
-            return Ok(None);
-        }
-        let instance = self.awake().await.map_err(failed)?;
-        instance.purges_before.fetch_max(base + 1, Ordering::Relaxed);
-        instance.raft.trigger().purge_log(base).await.map_err(|e| failed(e.to_string()))?;
-        Ok(Some(base))
+        self.machine.rebase(checkpoint, limit).await.map_err(|e| failed(e.to_string()))?;
+        // The base may be an earlier call's, if a crash or an error has prevented its purge.
+        let is_unpurged = |base: &LogId| self.log().state().first_index() <= base.index;
+        let Some(base) = self.machine.base().filter(is_unpurged) else { return Ok(None) };
+        let transition = self.transition.lock().await;
+        let Some(instance) = self.instance() else {
+            if let Some(why) = self.why_ended.get() {
+                return Err(failed(why.clone()));
+            }
+            // An instance that starts later reads the base and the purge point from storage.
+            purge(self.log(), &self.machine, base).await.map_err(|e| failed(e.to_string()))?;
+            return Ok(Some(base.index));
+        };
+        drop(transition);
+        instance.raft.trigger().snapshot().await.map_err(|e| failed(e.to_string()))?;
+        let wait = instance.raft.wait(Some(self.election_timeout * 10));
+        let reached = |m: &openraft::RaftMetrics<_>| m.snapshot.is_some_and(|id| id.index >= base.index);
+        wait.metrics(reached, "the new base is known").await.map_err(|e| failed(e.to_string()))?;
+        instance.purges_before.fetch_max(base.index + 1, Ordering::Relaxed);
+        instance.raft.trigger().purge_log(base.index).await.map_err(|e| failed(e.to_string()))?;
+        Ok(Some(base.index))
     }
 
     /// Purges the log up to and including the applied entry at `index`, wherever in a file it is. This reads all entries up to

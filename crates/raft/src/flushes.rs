@@ -4,20 +4,46 @@
 //! flush of its own and the others would wait for a second one. So the writer is woken when the thread is
 //! otherwise idle. Likewise, the writer wakes the thread once per batch ([`FlushBatch`]), not once per group.
 //!
-//! Durability: on return, an append is in the WAL's queue and readable. It is reported to openraft as flushed
+//! Durability: on return, an append is in the WAL's queue and readable. It is reported as flushed
 //! after the `fdatasync` that covers the last append of its batch, which is never earlier than its own.
 //!
 //! Must never: report an append as flushed before the WAL has, or leave one in the queue without waking the writer.
 
 use std::io;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 
 use openraft::storage::IOFlushed;
 use parking_lot::Mutex;
 use tokio::runtime::Handle;
+use tokio::sync::oneshot;
 
+use super::steady::Steady;
 use super::types::TypeConfig;
 use chronik_wal::{Entry, GroupLog, WalError};
+
+/// The receiver of the result of a flush.
+pub(super) enum Flushed {
+    /// An instance of openraft.
+    Instance(IOFlushed<TypeConfig>),
+    /// A leader in the steady state, with the index of the appended entry.
+    Leader(Weak<Steady>, u64),
+    /// The response of a follower in the steady state.
+    Follower(oneshot::Sender<io::Result<()>>),
+}
+
+impl Flushed {
+    fn notify(self, result: io::Result<()>) {
+        match self {
+            Self::Instance(flushed) => flushed.io_completed(result),
+            Self::Leader(steady, index) => {
+                if let Some(steady) = steady.upgrade() {
+                    steady.on_flush(index, &result);
+                }
+            }
+            Self::Follower(sender) => drop(sender.send(result)),
+        }
+    }
+}
 
 /// The appends of the groups of one runtime.
 pub(super) struct Flushes {
@@ -29,7 +55,7 @@ pub(super) struct Flushes {
 /// Appends that go to the writer together. Each holds the batch until the writer has done with it.
 struct FlushBatch {
     runtime: Handle,
-    done: Mutex<Vec<(IOFlushed<TypeConfig>, io::Result<()>)>>,
+    done: Mutex<Vec<(Flushed, io::Result<()>)>>,
 }
 
 impl Flushes {
@@ -47,7 +73,7 @@ impl Flushes {
         self: &Arc<Self>,
         log: &GroupLog,
         entries: Vec<Entry>,
-        flushed: IOFlushed<TypeConfig>,
+        flushed: Flushed,
     ) -> Result<(), WalError> {
         // Held until the entries are queued, so that their batch is not closed before.
         let mut open = self.open.lock();
@@ -72,7 +98,7 @@ impl Drop for FlushBatch {
         let done = std::mem::take(self.done.get_mut());
         self.runtime.spawn(async move {
             for (flushed, result) in done {
-                flushed.io_completed(result);
+                flushed.notify(result);
             }
         });
     }

@@ -1,4 +1,4 @@
-//! One Raft group on this node, awake or [quiesced](super::quiesce).
+//! One Raft group on this node, awake, in the [steady state](super::steady) or [quiesced](super::quiesce).
 //!
 //! openraft ends a group's task, its *core*, permanently at the first error of its storage: when an entry
 //! that the state machine needs cannot be read or applied, when an append is rejected, or when the process
@@ -26,6 +26,7 @@ use tokio_util::sync::CancellationToken;
 use super::codec::vote_of;
 use super::flushes::Flushes;
 use super::groups::WeakGroups;
+use super::liveness::Liveness;
 use super::machine::Machine;
 use super::membership::Members;
 use super::quiesce::QuiesceState;
@@ -77,7 +78,8 @@ pub struct Group {
     pub(super) quiesce_state: Mutex<QuiesceState>,
     /// Held while an instance is started or stopped.
     pub(super) transition: tokio::sync::Mutex<()>,
-    /// Keeps the leader's messages in their order while they wait for the group to wake.
+    /// Keeps the leader's messages in their order while they wait for the group to wake. Proposals wait here too while
+    /// the group enters the steady state.
     pub(super) appends_in_order: tokio::sync::Mutex<()>,
     pub(super) machine: Machine,
     log: GroupLog,
@@ -320,6 +322,9 @@ impl Group {
 
     /// Resumes replication to a broker that can be reached again, without waiting for the end of openraft's backoff.
     pub(super) fn reachable(&self, broker: i32) {
+        if self.heartbeat_in_steady_state(|_, to| to == broker) {
+            return;
+        }
         let Some(instance) = self.instance() else { return };
         let members = self.members();
         let all = members.voters().into_iter().chain(members.learners);
@@ -329,7 +334,15 @@ impl Group {
 
     /// Sends one heartbeat to the followers, which tells them that this node leads, and what is committed.
     pub(super) fn heartbeat(self: &Arc<Self>) {
-        self.tell(|raft| async move { drop(raft.trigger().heartbeat().await) });
+        if !self.heartbeat_in_steady_state(Liveness::is_reachable) {
+            self.tell(|raft| async move { drop(raft.trigger().heartbeat().await) });
+        }
+    }
+
+    /// Sends a heartbeat to the followers on the selected brokers, and returns whether that was possible without openraft.
+    fn heartbeat_in_steady_state(&self, is_selected: impl Fn(&Liveness, i32) -> bool) -> bool {
+        let (Some(steady), Some(groups)) = (self.steady(), self.groups.upgrade()) else { return false };
+        steady.heartbeat(&groups, |broker| is_selected(&groups.common().liveness, broker))
     }
 
     /// Wakes the group and gives it a command, without waiting for either.
@@ -365,6 +378,10 @@ impl Group {
     pub(super) fn finish(&self, why: String) {
         drop(self.why_ended.set(why));
         self.end.cancel();
+        if let Some(steady) = self.steady() {
+            steady.end();
+        }
+        self.machine.fail_responses_after(None);
         if let Some(groups) = self.groups.upgrade() {
             groups.take_out_if_ended(self);
         }

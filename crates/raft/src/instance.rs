@@ -1,4 +1,5 @@
-//! An *instance* of openraft: the tasks and queues that a group has while it is awake.
+//! An *instance* of openraft: the tasks and queues that a group has while it is awake, for elections, membership changes
+//! and whatever else the [steady state](super::steady) does not cover.
 //!
 //! An instance keeps nothing that matters. Vote and log are in the WAL and the state is in the state machine, so a group can end one
 //! instance and start another, as often as it likes ([`quiesce`](super::quiesce)).
@@ -8,7 +9,7 @@
 
 use std::io;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU8, AtomicU64, Ordering};
 
 use openraft::async_runtime::WatchReceiver;
 use openraft::{Config, RaftMetrics};
@@ -19,6 +20,7 @@ use super::group::{Group, Voted, deposed};
 use super::liveness::Liveness;
 use super::placeholders::Placeholders;
 use super::reader::LogReader;
+use super::steady::Notifications;
 use super::storage::{LogStore, VoteHook};
 use super::throttle::Throttle;
 use super::timing::Timing;
@@ -37,6 +39,7 @@ pub(super) struct Common {
     /// One permit per in-flight heartbeat of a quiesced group.
     pub(super) heartbeats: Arc<Semaphore>,
     pub(super) throttle: Arc<Throttle>,
+    pub(super) notifications: Arc<Notifications>,
     /// For a replica that does not lead.
     following: Arc<Config>,
     /// For a replica that quiesced as the leader and resumes its term.
@@ -50,7 +53,8 @@ impl Common {
         let resuming = Arc::new(Config { enable_leader_restore: Some(true), ..following.clone() });
         let throttle = Arc::new(Throttle::new(timing.catch_up_rate));
         let heartbeats = Arc::new(Semaphore::new(MAX_QUIESCED_HEARTBEATS));
-        Ok(Self { peers, liveness, timing, heartbeats, throttle, following: Arc::new(following), resuming })
+        let (notifications, following) = (Arc::default(), Arc::new(following));
+        Ok(Self { peers, liveness, timing, heartbeats, throttle, notifications, following, resuming })
     }
 }
 
@@ -59,16 +63,28 @@ pub(super) struct Instance {
     pub(super) raft: Raft,
     /// Cancelled when its core ends, for whatever reason.
     pub(super) end: CancellationToken,
+    /// Cancelled when the task that applies its entries has ended, which may be after the core.
+    pub(super) applied_last: CancellationToken,
     /// The index before which it was instructed to purge the log. It puts that off while it sends these
     /// entries to a follower.
     pub(super) purges_before: AtomicU64,
-    is_used: AtomicBool,
+    /// The highest [`Use`] since the last check; 0 if there was none.
+    used: AtomicU8,
+}
+
+/// What an instance is used for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Use {
+    /// A proposal or an `Append`.
+    Replication = 1,
+    /// Anything that the steady state cannot do.
+    Control = 2,
 }
 
 impl Instance {
     /// Starts openraft on the current runtime. Everything in the group's log must be durable, because openraft assumes so.
     pub(super) async fn start(group: &Group, common: &Common) -> io::Result<Self> {
-        let end = CancellationToken::new();
+        let (end, applied_last) = (CancellationToken::new(), CancellationToken::new());
         let placeholders = Arc::new(Placeholders::up_to(group.machine.applied()));
         let store = LogStore::new(
             LogReader::new(group.log().clone(), placeholders.clone()),
@@ -88,7 +104,8 @@ impl Instance {
         // Only an election since the group was started counts here, not the vote in the log.
         let resumes = group.elected().is_some();
         let config = if resumes { &common.resuming } else { &common.following };
-        let raft = Raft::new(group.me().raw(), config.clone(), factory, store, group.machine.clone());
+        let machine = group.machine.with_guard(applied_last.clone().drop_guard());
+        let raft = Raft::new(group.me().raw(), config.clone(), factory, store, machine);
         let raft = raft.await.map_err(io::Error::other)?;
         if resumes {
             // Until then openraft says that it does not lead.
@@ -96,17 +113,24 @@ impl Instance {
                 |m: &RaftMetrics<TypeConfig>| m.last_log_index.is_some() || m.running_state.is_err();
             raft.wait(None).metrics(has_begun, "it has begun").await.map_err(io::Error::other)?;
         }
-        Ok(Self { raft, end, purges_before: AtomicU64::new(0), is_used: AtomicBool::new(true) })
+        let (purges_before, used) = (AtomicU64::new(0), AtomicU8::new(Use::Control as u8));
+        Ok(Self { raft, end, applied_last, purges_before, used })
     }
 
     /// Marks the instance as used.
-    pub(super) fn note_use(&self) {
-        self.is_used.store(true, Ordering::Relaxed);
+    pub(super) fn note_use(&self, purpose: Use) {
+        self.used.fetch_max(purpose as u8, Ordering::Relaxed);
     }
 
-    /// Whether the instance was used since the last call.
-    pub(super) fn take_use(&self) -> bool {
-        self.is_used.swap(false, Ordering::Relaxed)
+    /// The highest use of the instance since the last call.
+    pub(super) fn take_use(&self) -> Option<Use> {
+        let used = self.used.swap(0, Ordering::Relaxed);
+        [Use::Replication, Use::Control].into_iter().find(|purpose| *purpose as u8 == used)
+    }
+
+    /// Whether a caller waits for the instance. The group and the task that would stop the instance hold it too.
+    pub(super) fn is_held(self: &Arc<Self>) -> bool {
+        Arc::strong_count(self) > 2
     }
 
     /// Reads openraft's latest metrics.

@@ -2,7 +2,8 @@
 //!
 //! Each partition has its own Raft [`Group`], and so does the cluster metadata. All groups of a node write to
 //! one WAL and share the same streams to each peer. One [`liveness`] driver per node detects lost leaders, so
-//! groups need no timers. An idle group quiesces and has no tasks or queues until it is needed again.
+//! groups need no timers. An idle group quiesces and has no tasks or queues until it is needed again. A busy group
+//! whose leader and members do not change is in the *steady state*, in which it appends and commits without openraft.
 //!
 //! How a proposal becomes durable before it is answered:
 //! 1. The leader appends the entry to its WAL, which holds it in memory at first, and sends it to its followers at once.
@@ -31,8 +32,10 @@ mod proposals;
 mod quiesce;
 mod reader;
 mod replication;
+mod responders;
 mod rpc;
 mod runtimes;
+mod steady;
 mod storage;
 mod throttle;
 mod timing;

@@ -21,15 +21,18 @@ use openraft::storage::{EntryResponder, RaftStateMachine};
 use openraft::{OptionalSend, RaftLogReader, RaftSnapshotBuilder};
 use parking_lot::{Mutex, RwLock};
 use prost::Message;
+use tokio::sync::oneshot;
+use tokio_util::sync::DropGuard;
 
 use super::codec::{decode_checkpoint, decode_state, encode_state, id_from_wal, id_from_wire, invalid};
 use super::dirty::DirtyFlag;
 use super::reader::LogReader;
+use super::responders::Responders;
 use super::storage::{durable, to_io};
 use super::transport::wire;
 use super::types::{
-    Command, EntryPayload, LogId, RaftNodeId, Reply, Snapshot, SnapshotMeta, StoredMembership, TypeConfig,
-    term_of,
+    Command, Entry, EntryPayload, LogId, RaftNodeId, Reply, Snapshot, SnapshotMeta, StoredMembership,
+    TypeConfig, term_of,
 };
 use chronik_wal::GroupLog;
 
@@ -75,11 +78,13 @@ pub trait StateMachine: Send + Sync + 'static {
     fn restore(&self, state: &[u8]) -> io::Result<()>;
 }
 
+#[derive(Default)]
 struct Position {
     last: Option<LogId>,
     membership: StoredMembership,
     /// The state at the purge point, once there is one.
     base: Option<Box<wire::Snapshot>>,
+    responders: Responders,
 }
 
 /// The learners by the last applied membership entry. Replication to them is throttled.
@@ -94,6 +99,8 @@ pub(super) struct Machine {
     log: GroupLog,
     app: Arc<dyn StateMachine>,
     dirty: Arc<DirtyFlag>,
+    /// See [`Machine::with_guard`].
+    _guard: Option<Arc<DropGuard>>,
 }
 
 impl Machine {
@@ -113,9 +120,8 @@ impl Machine {
         checkpoint: Option<wire::Snapshot>,
         dirty: Arc<DirtyFlag>,
     ) -> io::Result<(Self, bool)> {
-        let position = Position { last: None, membership: StoredMembership::default(), base: None };
-        let (position, learners) = (Arc::new(Mutex::new(position)), Learners::default());
-        let machine = Self { me: me.raw(), position, learners, log, app, dirty };
+        let (position, learners) = (Arc::default(), Learners::default());
+        let machine = Self { me: me.raw(), position, learners, log, app, dirty, _guard: None };
         machine.app.reset();
         let Some(mut state) = checkpoint else { return Ok((machine, false)) };
         let base = state.base.take();
@@ -136,8 +142,32 @@ impl Machine {
         let mut position = self.position.lock();
         self.app.restore(&state)?;
         self.note_learners(&membership);
-        *position = Position { last, membership, base };
+        *position = Position { last, membership, base, responders: Responders::default() };
         Ok(())
+    }
+
+    /// Returns a handle for openraft. `guard` is dropped when openraft can no longer apply anything through it.
+    pub(super) fn with_guard(&self, guard: DropGuard) -> Self {
+        Self { _guard: Some(Arc::new(guard)), ..self.clone() }
+    }
+
+    /// Returns a receiver for the response to the last entry of the log, which must not have been applied.
+    pub(super) fn response_to(&self, entry: LogId) -> oneshot::Receiver<Reply> {
+        self.position.lock().responders.add(entry)
+    }
+
+    /// Closes the receivers for the entries after the index `last`, which will not be applied here.
+    pub(super) fn fail_responses_after(&self, last: Option<u64>) {
+        self.position.lock().responders.truncate_after(last);
+    }
+
+    /// Applies committed entries. They must follow the last applied one.
+    pub(super) fn apply_all(&self, entries: impl Iterator<Item = Entry>) {
+        for entry in entries {
+            self.apply_one(entry.log_id, &entry.payload);
+        }
+        self.dirty.raise();
+        self.app.settled();
     }
 
     fn note_learners(&self, membership: &StoredMembership) {
@@ -208,9 +238,8 @@ impl Machine {
         index: u64,
         scratch: Arc<dyn StateMachine>,
     ) -> io::Result<Bytes> {
-        let position = Position { last: None, membership: StoredMembership::default(), base: None };
-        let position = Arc::new(Mutex::new(position));
-        let copy = Self { position, learners: Learners::default(), app: scratch, ..self.clone() };
+        let copy =
+            Self { position: Arc::default(), learners: Learners::default(), app: scratch, ..self.clone() };
         let base = self.position.lock().base.clone();
         if let Some(base) = base {
             copy.become_state(*base, None)?;
@@ -228,9 +257,9 @@ impl Machine {
         Ok(copy.checkpoint())
     }
 
-    /// The index of the base, if there is one.
-    pub(super) fn base(&self) -> Option<u64> {
-        self.position.lock().base.as_deref().and_then(|b| b.last).map(|id| id.index)
+    /// The last entry of the base, if there is a base.
+    pub(super) fn base(&self) -> Option<LogId> {
+        id_from_wire(self.position.lock().base.as_deref()?.last)
     }
 
     /// The size of the encoded base in bytes, if there is a base.
@@ -258,7 +287,7 @@ impl Machine {
         let Some(index) = base.last.map(|id| id.index).filter(|index| *index <= limit) else {
             return Ok(None);
         };
-        if self.base().is_some_and(|present| present >= index) {
+        if self.base().is_some_and(|present| present.index >= index) {
             return Ok(None);
         }
         // If the terms differ, the state belongs to a history that ended when a majority was lost.
@@ -284,7 +313,9 @@ impl Machine {
             EntryPayload::Membership(_) => Payload::Membership,
         };
         let entry = Applied { index: log_id.index, term: term_of(&log_id), payload: carried };
-        let Some(reply) = self.app.apply(&entry) else { return Reply::None };
+        let reply = self.app.apply(&entry);
+        position.responders.respond(log_id, reply.as_ref().unwrap_or(&Reply::None));
+        let Some(reply) = reply else { return Reply::None };
         if let EntryPayload::Membership(m) = payload {
             position.membership = StoredMembership::new(Some(log_id), m.clone());
             self.note_learners(&position.membership);

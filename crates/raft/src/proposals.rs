@@ -11,6 +11,7 @@ use openraft::metrics::WaitError;
 use openraft::type_config::TypeConfigExt;
 
 use super::group::Group;
+use super::instance::{Instance, Use};
 use super::types::{Command, CommittedLeaderId, GroupId, RaftNodeId, Reply, TypeConfig};
 
 /// Why a proposal was not committed, as far as this node knows.
@@ -41,7 +42,33 @@ impl Group {
     /// the first is there before the second is made.
     pub async fn propose(self: &Arc<Self>, term: u64, command: Command) -> Result<Reply, ProposeError> {
         let stopped = |why: String| ProposeError::Stopped { group: self.id(), why };
-        let instance = self.awake().await.map_err(stopped)?;
+        let response = match self.propose_in_steady_state(term, &command) {
+            Some(response) => response,
+            None => {
+                let in_order = self.appends_in_order.lock().await;
+                self.finish_changing().await;
+                let Some(response) = self.propose_in_steady_state(term, &command) else {
+                    let instance = self.awake_for(Use::Replication).await.map_err(stopped)?;
+                    drop(in_order);
+                    // Boxed to keep the future of a proposal in the steady state small.
+                    return Box::pin(self.propose_to(&instance, term, command)).await;
+                };
+                response
+            }
+        };
+        response.await.map_err(|_| match self.why_ended.get() {
+            Some(why) => stopped(why.clone()),
+            None => ProposeError::NotLeader { group: self.id(), term },
+        })
+    }
+
+    async fn propose_to(
+        &self,
+        instance: &Instance,
+        term: u64,
+        command: Command,
+    ) -> Result<Reply, ProposeError> {
+        let stopped = |why: String| ProposeError::Stopped { group: self.id(), why };
         loop {
             let (responder, answer) = ProgressResponder::<TypeConfig, _>::complete_only();
             let write = instance
@@ -58,7 +85,7 @@ impl Group {
                 {
                     // If no quorum has responded in time, the proposal is tried again as long as this node
                     // leads.
-                    self.confirm_quorum().await.map_err(stopped)?;
+                    self.confirm_quorum(instance).await.map_err(stopped)?;
                 }
                 Ok(Err(_)) => return Err(ProposeError::NotLeader { group: self.id(), term }),
                 Err(_) => return Err(stopped("the proposal was dropped".into())),
@@ -71,8 +98,7 @@ impl Group {
     ///
     /// A busy node would not answer several heartbeats any sooner than one. The heartbeat is therefore only repeated by
     /// a further call, in case this one was lost.
-    async fn confirm_quorum(self: &Arc<Self>) -> Result<bool, String> {
-        let instance = self.awake().await?;
+    async fn confirm_quorum(&self, instance: &Instance) -> Result<bool, String> {
         let asked = TypeConfig::now();
         instance.raft.trigger().heartbeat().await.map_err(|e| e.to_string())?;
         let acked = |m: &openraft::RaftMetrics<TypeConfig>| {
@@ -91,7 +117,8 @@ impl Group {
     /// leads, and lack entries that a later leader has committed.
     pub async fn leads_a_majority(self: &Arc<Self>) -> Option<u64> {
         let term = self.leads()?;
-        (self.confirm_quorum().await == Ok(true) && self.leads() == Some(term)).then_some(term)
+        let instance = self.awake().await.ok()?;
+        (self.confirm_quorum(&instance).await == Ok(true) && self.leads() == Some(term)).then_some(term)
     }
 
     /// Whether the replica answers this leader's heartbeat within an election timeout. A node may be alive while its

@@ -27,7 +27,7 @@ use chronik_wal::{GroupLog, WalError};
 
 /// The most bytes of entries that are read for a follower at a time. More would take memory and delay the other groups
 /// on the stream.
-const REPLICATION_READ_BYTES: usize = 1024 * 1024;
+pub(super) const REPLICATION_READ_BYTES: usize = 1024 * 1024;
 /// The most bytes of entries that are read for the state machine at a time.
 const APPLY_READ_BYTES: usize = 4 * 1024 * 1024;
 /// The pause between two attempts to read entries for a follower.
@@ -59,6 +59,11 @@ impl LogReader {
         }
         let log = self.log.clone();
         blocking::run(move || log.read(range, max_bytes)).await.unwrap_or(Err(WalError::Closed))
+    }
+
+    /// Reads the first entries of the range, as many as one message to a follower takes.
+    pub(super) async fn for_follower(&self, range: Range<u64>) -> io::Result<Vec<Entry>> {
+        decoded(self.read(range, REPLICATION_READ_BYTES).await.map_err(to_io)?)
     }
 
     fn bounds(&self, range: &impl RangeBounds<u64>) -> Range<u64> {

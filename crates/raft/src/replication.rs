@@ -1,7 +1,7 @@
 //! The replication progress of a group's members, as the leader sees it.
 //!
-//! Must never: decide what is committed. It only shows what openraft knows, or knew before the group last
-//! quiesced.
+//! Must never: decide what is committed. It only shows what openraft or the steady state knows, or knew before it
+//! ended.
 
 use openraft::RaftMetrics;
 use openraft::alias::InstantOf;
@@ -67,6 +67,9 @@ impl SharedMoment {
 impl Group {
     /// Returns the progress of all other members; `None` if this node does not lead.
     pub fn replication(&self) -> Option<Replication> {
+        if let Some(steady) = self.steady() {
+            return steady.replication().filter(|_| !self.has_ended());
+        }
         let told =
             self.instance().and_then(|instance| instance.metrics(|metrics| self.replication_by(metrics)));
         let elected = self.elected();

@@ -3,7 +3,6 @@
 //! Must never: take a message that is meant for another replica (the caller has compared the ids).
 
 use std::io;
-use std::pin::pin;
 use std::sync::Arc;
 use std::task::Poll;
 
@@ -13,6 +12,7 @@ use prost::Message;
 use super::codec::{decode_state, entry_from_wire, id_from_wire, id_to_wire, vote_from_wire, vote_to_wire};
 use super::full_disk::hold_back_records;
 use super::group::Group;
+use super::instance::Use;
 use super::storage::durable;
 use super::transport::wire::{self, append_reply::Status, envelope::Body};
 use super::types::{Entry, LogId, Snapshot, SnapshotMeta, TypeConfig, Vote, term_of};
@@ -27,7 +27,7 @@ impl Group {
         if matches!(&message, Body::Append(append) if append.entries.is_empty()) {
             // A leader's last heartbeat arrives just as its followers quiesce too, and must not wake them
             // again.
-            self.finish_quiescing().await;
+            self.finish_changing().await;
         }
         match message {
             Body::Append(append) if self.accepts_while_quiesced(&append) => {
@@ -82,7 +82,7 @@ impl Group {
         Ok(Body::AppendReply(reply))
     }
 
-    /// Hands the message to openraft behind those that came before it. A message that overtook another would
+    /// Handles the message behind those that came before it. A message that overtook another would
     /// be rejected as a conflict, and the leader, which hears of both in its own order, would conclude that
     /// this replica has lost an entry.
     async fn append_in_order(
@@ -91,8 +91,14 @@ impl Group {
     ) -> Result<AppendEntriesResponse<TypeConfig>, String> {
         // tokio's mutex is fair.
         let in_order = self.appends_in_order.lock().await;
-        let instance = self.awake().await?;
-        let mut answer = pin!(instance.raft.append_entries(rpc));
+        self.finish_changing().await;
+        if let Some(accepted) = self.accept_in_steady_state(&rpc) {
+            drop((in_order, rpc));
+            return accepted.durable().await.map(|()| AppendEntriesResponse::Success).map_err(text);
+        }
+        let instance = self.awake_for(Use::Replication).await?;
+        // Boxed to keep the future of an `Append` in the steady state small.
+        let mut answer = Box::pin(instance.raft.append_entries(rpc));
         // The first poll takes the place in openraft's queue, which tokio's cooperative budget must not put off.
         let first = futures::poll!(tokio::task::unconstrained(&mut answer));
         drop(in_order);

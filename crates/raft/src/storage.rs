@@ -16,7 +16,7 @@ use tokio::sync::oneshot;
 use tokio_util::sync::DropGuard;
 
 use super::codec::{entry_to_wal, id_from_wal};
-use super::flushes::Flushes;
+use super::flushes::{Flushed, Flushes};
 use super::machine::Machine;
 use super::reader::LogReader;
 use super::types::{Entry, LogId, TypeConfig, Vote, term_of};
@@ -143,7 +143,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
                 entry_to_wal(e, leader)
             })
             .collect();
-        self.flushes.append(self.log(), entries, callback).map_err(to_io)?;
+        self.flushes.append(self.log(), entries, Flushed::Instance(callback)).map_err(to_io)?;
         self.machine.dirty().raise();
         Ok(())
     }
@@ -159,27 +159,33 @@ impl RaftLogStorage<TypeConfig> for LogStore {
             )));
         }
         durable_blocking(self.log(), move |log, done| log.truncate_after(last, done)).await?;
+        self.machine.fail_responses_after(last);
         self.machine.dirty().raise();
         Ok(())
     }
 
     async fn purge(&mut self, upto: LogId) -> io::Result<()> {
-        let state = self.log().state();
-        let behind = upto.index + 1..upto.index + 2;
-        let next = run_blocking(self.log(), |log| log.headers(behind, usize::MAX)).await?.first().copied();
-        let base_after = match next {
-            Some(next) => next.base,
-            None if state.last.is_some_and(|last| last.index == upto.index) => state.end,
-            // A snapshot was installed, and the log continues behind it.
-            None => self.machine.end_at(&upto).ok_or_else(|| {
-                io::Error::other(format!("cannot purge up to {upto}: no entry or snapshot at that position"))
-            })?,
-        };
-        let unknown = chronik_wal::LogId { term: term_of(&upto), leader: 0, index: upto.index };
-        let known = self.log().id_at(upto.index).map_err(to_io)?.filter(|id| id.term == unknown.term);
-        let upto = known.unwrap_or(unknown);
-        durable_blocking(self.log(), move |log, done| log.purge(upto, base_after, done)).await?;
-        self.machine.dirty().raise();
-        Ok(())
+        purge(self.log(), &self.machine, upto).await
     }
+}
+
+/// Purges the log up to and including `upto`. The machine's base must be durable, and must not be older. Durable on return.
+pub(super) async fn purge(log: &GroupLog, machine: &Machine, upto: LogId) -> io::Result<()> {
+    let state = log.state();
+    let behind = upto.index + 1..upto.index + 2;
+    let next = run_blocking(log, |log| log.headers(behind, usize::MAX)).await?.first().copied();
+    let base_after = match next {
+        Some(next) => next.base,
+        None if state.last.is_some_and(|last| last.index == upto.index) => state.end,
+        // A snapshot was installed, and the log continues behind it.
+        None => machine.end_at(&upto).ok_or_else(|| {
+            io::Error::other(format!("cannot purge up to {upto}: no entry or snapshot at that position"))
+        })?,
+    };
+    let unknown = chronik_wal::LogId { term: term_of(&upto), leader: 0, index: upto.index };
+    let known = log.id_at(upto.index).map_err(to_io)?.filter(|id| id.term == unknown.term);
+    let upto = known.unwrap_or(unknown);
+    durable_blocking(log, move |log, done| log.purge(upto, base_after, done)).await?;
+    machine.dirty().raise();
+    Ok(())
 }

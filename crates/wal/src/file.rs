@@ -221,21 +221,22 @@ impl WalFile {
         self.with(|file| file.read_exact_at(buf, offset))
     }
 
-    /// Fills `buf` from `offset` with entries of one group. What follows them belongs to other groups, so the kernel's
+    /// Reads `len` bytes from `offset` that hold entries of one group. What follows them belongs to other groups, so the kernel's
     /// read-ahead is avoided. Small reads keep it, because the disk would get too many requests otherwise.
-    pub fn read_entries(&self, buf: &mut [u8], offset: u64) -> io::Result<()> {
+    pub fn read_entries(&self, len: usize, offset: u64) -> io::Result<Vec<u8>> {
         const SMALL: usize = 12 << 10;
         self.with(|file| {
-            if buf.len() > SMALL {
-                file.prefetch(offset, buf.len() as u64);
+            if len > SMALL {
+                file.prefetch(offset, len as u64);
             }
-            file.read_exact_at(buf, offset)
+            file.read_vec_at(len, offset)
         })
     }
 
-    /// Fills `buf` from `offset` with bytes that no other reader needs soon: see [`DiskFile::read_once_at`].
-    pub fn read_once(&self, buf: &mut [u8], offset: u64) -> io::Result<()> {
-        self.with(|file| file.read_once_at(buf, offset))
+    /// Reads `len` bytes from `offset` that no other reader needs soon: see [`DiskFile::read_once_at`].
+    pub fn read_once(&self, len: usize, offset: u64) -> io::Result<Vec<u8>> {
+        let mut buf = vec![0; len];
+        self.with(|file| file.read_once_at(&mut buf, offset)).map(|()| buf)
     }
 
     /// Reads at most `buf.len()` bytes from `offset`, fewer only at the end of the file. What the disk cannot read is no

@@ -168,6 +168,11 @@ impl GroupLog {
         self.group.lock().state
     }
 
+    /// Whether the log is on this node's disk up to and including `index`.
+    pub fn is_durable(&self, index: u64) -> bool {
+        index < self.group.lock().durable_end()
+    }
+
     /// Returns the free-space level of the WAL's disk.
     pub fn room(&self) -> DiskSpaceLevel {
         self.shared.gauge.room()

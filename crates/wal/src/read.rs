@@ -87,7 +87,7 @@ impl From<WalError> for Failed {
 }
 
 /// How bytes are read: [`WalFile::read_entries`] or [`WalFile::read_once`].
-pub type Reading = fn(&WalFile, &mut [u8], u64) -> io::Result<()>;
+pub type Reading = fn(&WalFile, usize, u64) -> io::Result<Vec<u8>>;
 
 /// Returns the planned entries in order, and reads those that are on disk.
 pub fn fetch(group: GroupId, sources: Vec<Planned>, reading: Reading) -> Result<Vec<Entry>, Failed> {
@@ -147,16 +147,14 @@ fn read_run(
     if last.end() > file.len() {
         return Err(corrupt(last));
     }
-    let mut bytes = vec![0; (last.end() - first.offset) as usize];
-    match reading(file, &mut bytes, first.offset) {
-        Ok(()) => {}
+    let bytes = match reading(file, (last.end() - first.offset) as usize, first.offset) {
+        Ok(bytes) => Bytes::from(bytes),
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Err(Failed::NotFound(file.clone())),
         Err(error) if !is_lost(&error) => return Err(Failed::Error(WalError::io("read", &file.path)(error))),
         Err(_) if run.len() == 1 => return Err(corrupt(first)),
         // One of the entries cannot be read: read each by itself to find it.
         Err(_) => return run.chunks(1).try_for_each(|one| read_run(Some(file), group, one, reading, out)),
-    }
-    let bytes = Bytes::from(bytes);
+    };
     for located in run {
         let start = (located.offset - first.offset) as usize;
         let end = (located.end() - first.offset) as usize;

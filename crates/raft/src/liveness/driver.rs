@@ -56,8 +56,8 @@ impl PauseDetector {
 struct IsrCheck {
     /// This node has stepped down just now.
     has_stepped_down: bool,
-    /// A returned follower has not responded yet, a follower lags behind a quiesced leader, or this node must
-    /// confirm that it may lead again.
+    /// A returned follower has not responded yet, a follower lags behind a quiesced leader or is paused by a steady one,
+    /// or this node must confirm that it may lead again.
     needs_heartbeat: bool,
     /// The next check may give another result, even if the group is quiesced and no peer's reachability
     /// changes.
@@ -249,7 +249,8 @@ impl Liveness {
         // A quiesced leader sends nothing else that would let a follower catch up.
         let needs_heartbeat = must_ask
             || self.someone_came_back(&replication, now)
-            || (group.is_quiesced() && in_reach().any(|follower| follower.matched != replication.last));
+            || (group.is_quiesced() && in_reach().any(|follower| follower.matched != replication.last))
+            || group.steady().is_some_and(|s| s.paused().iter().any(|node| self.is_reachable(node.broker())));
         if must_ask {
             return IsrCheck { has_stepped_down: false, needs_heartbeat, may_change: true };
         }

@@ -49,7 +49,7 @@ impl Group {
 
     /// Asks the followers within reach whether they have the whole log of this quiesced leader. Any other
     /// response wakes the group.
-    pub(super) async fn heartbeat_while_quiesced(self: Arc<Self>, groups: Groups) {
+    pub(crate) async fn heartbeat_while_quiesced(self: Arc<Self>, groups: Groups) {
         let led = self.quiesce_state.lock().led.clone();
         let Some((term, replication)) = led.filter(|(term, _)| self.elected() == Some(*term)) else { return };
         let last = replication.last.and_then(|index| self.log().id_at(index).ok()?);

@@ -20,7 +20,7 @@ use tokio::time::{Instant, Sleep};
 use crate::types::TypeConfig;
 
 /// How long a notification may wait.
-const MAX_NOTIFICATION_DELAY: Duration = Duration::from_millis(50);
+pub(crate) const MAX_NOTIFICATION_DELAY: Duration = Duration::from_millis(50);
 
 /// The messages of `input`, without the notifications that later entries have made redundant. Nothing waits
 /// for the response to a notification that was left out, because openraft takes the response to a message as

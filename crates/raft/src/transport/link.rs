@@ -94,7 +94,23 @@ pub enum LinkState {
     Refused,
 }
 
-type Responder = oneshot::Sender<Result<Body, LinkError>>;
+type Response = Result<Body, LinkError>;
+
+/// The receiver of a response.
+enum Responder {
+    Channel(oneshot::Sender<Response>),
+    /// Called by the link's task, which holds no lock then.
+    Callback(Box<dyn FnOnce(Response) + Send>),
+}
+
+impl Responder {
+    fn send(self, response: Response) {
+        match self {
+            Self::Channel(sender) => drop(sender.send(response)),
+            Self::Callback(callback) => callback(response),
+        }
+    }
+}
 
 /// A request that is not answered yet.
 struct Pending {
@@ -186,6 +202,11 @@ impl Link {
         self.budget.clone().acquire_many_owned(permits).await.ok()
     }
 
+    /// Like [`Link::reserve`], but returns `None` instead of waiting.
+    pub(crate) fn try_reserve(&self, size: usize) -> Option<OwnedSemaphorePermit> {
+        self.budget.clone().try_acquire_many_owned(size.min(self.budget_bytes) as u32).ok()
+    }
+
     /// Sends a request; the receiver gets the response. Requests are sent in the order of the calls. `to` is
     /// the replica of the group that a Raft message is meant for, and 0 for all other messages.
     pub fn request(
@@ -196,22 +217,48 @@ impl Link {
         budget: Option<OwnedSemaphorePermit>,
     ) -> oneshot::Receiver<Result<Body, LinkError>> {
         let (tx, rx) = oneshot::channel();
+        if let Err(responder) = self.start_request(group, to, body, budget, Responder::Channel(tx)) {
+            responder.send(Err(LinkError::Down(self.peer)));
+        }
+        rx
+    }
+
+    /// Like [`Link::request`] for a Raft message, but the link's task passes the response to `callback`, which must not
+    /// block. Returns false, and never calls it, if the link is down.
+    pub(crate) fn request_with(
+        &self,
+        group: u64,
+        to: u64,
+        body: Body,
+        budget: Option<OwnedSemaphorePermit>,
+        callback: impl FnOnce(Response) + Send + 'static,
+    ) -> bool {
+        self.start_request(group, to, body, budget, Responder::Callback(Box::new(callback))).is_ok()
+    }
+
+    fn start_request(
+        &self,
+        group: u64,
+        to: u64,
+        body: Body,
+        budget: Option<OwnedSemaphorePermit>,
+        answer: Responder,
+    ) -> Result<(), Responder> {
         let is_raft = to != 0;
         let mut shared = self.shared.lock();
         if !shared.up || (shared.silent && !is_raft) {
             if is_raft {
                 self.meter.failed();
             }
-            drop(tx.send(Err(LinkError::Down(self.peer))));
-            return rx;
+            return Err(answer);
         }
         shared.next_id += 1;
         let id = shared.next_id;
         let measured_since = is_raft.then(Instant::now);
-        shared.pending.insert(id, Pending { answer: tx, measured_since });
+        shared.pending.insert(id, Pending { answer, measured_since });
         // Queued under the lock, so that a link that goes down finds every request either here or in `pending`.
         self.enqueue(Envelope { id, group, to, body: Some(body) }, budget);
-        rx
+        Ok(())
     }
 
     /// Sets whether the peer answers, by what is known apart from this stream. While it does not, calls of
@@ -224,7 +271,7 @@ impl Link {
             return;
         }
         for (_, call) in shared.pending.extract_if(|_, pending| pending.measured_since.is_none()) {
-            drop(call.answer.send(Err(LinkError::Silent(self.peer))));
+            call.answer.send(Err(LinkError::Silent(self.peer)));
         }
     }
 
@@ -374,7 +421,7 @@ impl Runner {
                 Some(_) => self.meter.failed(),
                 None => {}
             }
-            drop(pending.answer.send(result));
+            pending.answer.send(result);
         }
     }
 
@@ -392,7 +439,7 @@ impl Runner {
             if measured_since.is_some() {
                 self.meter.failed();
             }
-            drop(answer.send(Err(LinkError::Broken(self.target.peer))));
+            answer.send(Err(LinkError::Broken(self.target.peer)));
         }
     }
 }

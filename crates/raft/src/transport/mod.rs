@@ -39,6 +39,7 @@ pub mod wire {
 
 use chronik_util::VersionRange;
 
+pub(crate) use commit_notifications::MAX_NOTIFICATION_DELAY;
 pub use dial::Dialer;
 pub use link::{Link, LinkError};
 pub use meter::RpcMeter;

@@ -6,6 +6,7 @@ use std::num::NonZeroU64;
 use std::os::unix::fs::{DirBuilderExt, FileExt, OpenOptionsExt, PermissionsExt};
 use std::path::{self, Path};
 
+use rustix::buffer::spare_capacity;
 use rustix::fs::{Advice, FallocateFlags, FlockOperation, SeekFrom};
 use rustix::io::{Errno, ReadWriteFlags};
 
@@ -93,6 +94,21 @@ impl DiskFile for LocalFile {
 
     fn read_at(&self, buf: &mut [u8], offset: u64) -> io::Result<usize> {
         self.0.read_at(buf, offset)
+    }
+
+    /// The buffer is not cleared first.
+    fn read_vec_at(&self, len: usize, offset: u64) -> io::Result<Vec<u8>> {
+        let mut buf = Vec::with_capacity(len);
+        while buf.len() < len {
+            let at = offset + buf.len() as u64;
+            match rustix::io::pread(&self.0, spare_capacity(&mut buf), at) {
+                Ok(0) => return Err(io::ErrorKind::UnexpectedEof.into()),
+                Ok(_) | Err(Errno::INTR) => {}
+                Err(error) => return Err(error.into()),
+            }
+        }
+        buf.truncate(len);
+        Ok(buf)
     }
 
     fn write_at(&self, slices: &[IoSlice<'_>], offset: u64) -> io::Result<usize> {
@@ -217,6 +233,16 @@ mod tests {
         assert_eq!((read(), read()), (expected.to_vec(), expected.to_vec()));
         let beyond = file.read_once_at(&mut [0; 2], 10 * PAGE - 1).unwrap_err();
         assert_eq!(beyond.kind(), io::ErrorKind::UnexpectedEof);
+    }
+
+    #[test]
+    fn a_read_into_a_new_buffer_returns_all_requested_bytes_or_an_error() {
+        let dir = tempfile::tempdir().unwrap();
+        let file = LocalDisk.open(&dir.path().join("file"), Access::Create).unwrap();
+        file.write_all_at(&mut [IoSlice::new(b"abcdef")], 0).unwrap();
+        assert_eq!(file.read_vec_at(3, 2).unwrap(), b"cde");
+        assert_eq!(file.read_vec_at(0, 9).unwrap(), b"");
+        assert_eq!(file.read_vec_at(5, 2).unwrap_err().kind(), io::ErrorKind::UnexpectedEof);
     }
 
     #[test]

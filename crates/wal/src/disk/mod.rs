@@ -130,6 +130,12 @@ pub trait DiskFile: fmt::Debug + Send + Sync {
         Ok(())
     }
 
+    /// Like [`read_exact_at`](Self::read_exact_at), into a new buffer of `len` bytes.
+    fn read_vec_at(&self, len: usize, offset: u64) -> io::Result<Vec<u8>> {
+        let mut buf = vec![0; len];
+        self.read_exact_at(&mut buf, offset).map(|()| buf)
+    }
+
     /// Like [`read_exact_at`](Self::read_exact_at), for bytes that no other reader needs soon: they do not
     /// displace other pages from the cache.
     fn read_once_at(&self, buf: &mut [u8], offset: u64) -> io::Result<()> {
