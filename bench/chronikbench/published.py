@@ -111,7 +111,7 @@ def with_block(text, new):
 
 
 def write(header, values, remarks):
-    """Both pages anew."""
+    """Rewrites both pages."""
     changed = with_block(PAGE.read_text(encoding="utf-8"), block(header, values))
     ROUNDS.parent.mkdir(exist_ok=True)
     ROUNDS.write_text(f"# Every round\n\n{table.render(header, values, remarks)}", encoding="utf-8")

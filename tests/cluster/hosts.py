@@ -91,6 +91,18 @@ class Network:
             for _, receiver in ways:
                 run("ip", "netns", "exec", self.hosts[receiver.id], "nft", "flush chain ip cuts input")
 
+    @contextlib.contextmanager
+    def blocked(self, nodes, port):
+        """Packets to this port of the nodes are dropped. Their other ports work."""
+        for node in nodes:
+            number = node.at(port).rpartition(":")[2]
+            run("ip", "netns", "exec", self.hosts[node.id], "nft", f"add rule ip cuts input tcp dport {number} drop")
+        try:
+            yield
+        finally:
+            for node in nodes:
+                run("ip", "netns", "exec", self.hosts[node.id], "nft", "flush chain ip cuts input")
+
     @staticmethod
     def _refuse(sender, host, reset):
         # A reset that answers what was refused the other way must arrive.

@@ -75,6 +75,22 @@ def consumer(scattered, topic):
     consumer.close()
 
 
+def test_health_reports_a_leader_whose_batches_wait_although_all_nodes_are_alive(network, scattered, topic):
+    def overloaded():
+        findings = scattered.request("/admin/v1/health")["findings"]
+        return [name.split(":")[0] for found in findings if found["code"] == "node_overloaded" for name in found["objects"]]
+
+    checker.create(scattered, topic, 1)
+    leader = scattered.leader(topic)
+    with checker.Load(scattered, topic, 1, **DEFAULTS) as load:
+        load.wait_for_more(100)
+        with network.blocked(scattered.others(leader), "wal"):
+            until(lambda: f"node {leader.id}" in overloaded(), "health reports the leader")
+        until(lambda: not overloaded(), "the finding ends")
+        load.wait_for_more(100)
+    checker.verify(load)
+
+
 @pytest.mark.parametrize("reset", [False, True], ids=["silent", "reset"])
 @pytest.mark.parametrize("shape", SHAPES)
 def test_clients_go_on_while_nodes_cannot_talk(network, scattered, consumer, topic, shape, reset):

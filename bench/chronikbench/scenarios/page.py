@@ -1,6 +1,7 @@
 """The loads of the table in docs/performance.md. All come from franz-go, with records of 1 KB."""
 
 import functools
+import statistics
 import time
 
 from chronikbench import calls
@@ -19,7 +20,7 @@ UNTHROTTLED = {
 }
 PACED = Load(100, keyed=True, rate=5000)
 # The seconds of each load in one cycle of the warm-up.
-WARMING = ((Load(100, batch_bytes=LARGE_BATCH), 2), (Load(100), 5), (Load(100, producers=20, keyed=True), 10), (PACED, 5))
+WARMING_SECONDS = 6
 FILLING_SECONDS, READ_BYTES, CACHED_READS = 4, 400_000_000, 4
 
 
@@ -38,15 +39,22 @@ READ_PER_BYTE = Metric("disk bytes read per byte", "B/B", most=1.2)
 
 
 def warm_up(cluster, settings):
-    """Runs every kind of load: once for a compiled program, and for the whole warm-up time for a JVM."""
+    """Runs the measured loads, each on a new topic: once for a compiled program, and for the whole warm-up time for a JVM."""
     began, rates = time.monotonic(), []
     while not rates or (cluster.has_jit and time.monotonic() < began + settings.warm_seconds):
-        calls.create_topic(cluster, TOPIC, 100)
-        done = [franz.produce(cluster, TOPIC, load, seconds) for load, seconds in WARMING]
-        franz.consume(cluster, TOPIC, sum(one.records for one in done))
-        calls.delete_topic(cluster, TOPIC)
-        rates.append(f"{done[2].megabytes_per_second:.1f}")
-    return f"under load for {time.monotonic() - began:.0f} s before anything counted: {', '.join(rates)} MB/s with random keys"
+        cycle = [warm_up_with(cluster, load) for load in UNTHROTTLED.values()]
+        warm_up_with(cluster, PACED)
+        rates.append(f"{statistics.geometric_mean(cycle):.1f}")
+    return f"under load for {time.monotonic() - began:.0f} s before anything counted: {', '.join(rates)} MB/s (mean of four loads)"
+
+
+def warm_up_with(cluster, load):
+    """Writes and reads a topic. Returns the MB/s of writing."""
+    calls.create_topic(cluster, TOPIC, load.partitions, topics.CREATE_SECONDS)
+    done = franz.produce(cluster, TOPIC, load, WARMING_SECONDS)
+    franz.consume(cluster, TOPIC, done.records)
+    calls.delete_topic(cluster, TOPIC, topics.CREATE_SECONDS)
+    return done.bytes / WARMING_SECONDS / 1e6
 
 
 def produce(load, run):

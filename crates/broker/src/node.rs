@@ -113,6 +113,7 @@ impl Node {
             access: Arc::new(Access::new(context.clone(), audit.clone())),
             status: Arc::new(StatusService::new(
                 context.clone(),
+                records.clone(),
                 groups,
                 transactions.clone(),
                 moves,

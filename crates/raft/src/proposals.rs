@@ -42,19 +42,19 @@ impl Group {
     /// the first is there before the second is made.
     pub async fn propose(self: &Arc<Self>, term: u64, command: Command) -> Result<Reply, ProposeError> {
         let stopped = |why: String| ProposeError::Stopped { group: self.id(), why };
-        let response = match self.propose_in_steady_state(term, &command) {
-            Some(response) => response,
-            None => {
-                let in_order = self.appends_in_order.lock().await;
-                self.finish_changing().await;
-                let Some(response) = self.propose_in_steady_state(term, &command) else {
-                    let instance = self.awake_for(Use::Replication).await.map_err(stopped)?;
-                    drop(in_order);
-                    // Boxed to keep the future of a proposal in the steady state small.
-                    return Box::pin(self.propose_to(&instance, term, command)).await;
-                };
-                response
-            }
+        let response = if let Some(response) = self.propose_in_steady_state(term, &command) {
+            response
+        } else {
+            // The group may be on its way to the steady state.
+            let in_order = self.appends_in_order.lock().await;
+            self.finish_changing().await;
+            let Some(response) = self.propose_in_steady_state(term, &command) else {
+                let instance = self.awake_for(Use::Replication).await.map_err(stopped)?;
+                drop(in_order);
+                // Boxed to keep the future of a proposal in the steady state small.
+                return Box::pin(self.propose_to(&instance, term, command)).await;
+            };
+            response
         };
         response.await.map_err(|_| match self.why_ended.get() {
             Some(why) => stopped(why.clone()),

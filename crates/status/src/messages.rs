@@ -107,6 +107,9 @@ pub struct NodeReport {
     /// Whether the node has rejected an offset commit for lack of memory within that time.
     #[prost(bool, tag = "34")]
     pub rejects_offsets: bool,
+    /// Produced batches that have waited at the node for more than [`OVERDUE`](crate::views::OVERDUE).
+    #[prost(uint64, tag = "41")]
+    pub overdue_batches: u64,
     /// The cluster links, as far as the node leads their partitions.
     #[prost(message, repeated, tag = "40")]
     pub links: Vec<LinkReport>,

@@ -4,7 +4,8 @@
 //! - [`deletion`]: deleting; [`undeletion`]: taking that back;
 //! - [`preparing`]: batches that are compressed again, or looked into, before they are appended;
 //! - [`pipeline`]: the recent answers to the produce requests of a connection;
-//! - [`disk_pressure`]: rejecting records while disks are nearly full.
+//! - [`disk_pressure`]: rejecting records while disks are nearly full;
+//! - [`waiting`]: the batches that have waited too long for their quorum.
 
 mod deletion;
 mod disk_pressure;
@@ -14,8 +15,12 @@ pub(crate) mod pipeline;
 mod preparing;
 mod produce;
 mod undeletion;
+mod waiting;
 
 use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::time::Instant;
 
 use crate::context::Context;
 use crate::transaction_registrar::Registrar;
@@ -27,12 +32,14 @@ pub(crate) use fetch::FetchWatch;
 pub(crate) use pipeline::Pipeline;
 use preparing::Preparing;
 pub(crate) use undeletion::Undeletion;
+use waiting::WaitingBatches;
 
 /// The service that appends, reads and deletes records.
 pub(crate) struct Records {
     context: Arc<Context>,
     preparing: Arc<Preparing>,
     registrar: Arc<Registrar>,
+    waiting: WaitingBatches,
 }
 
 impl Records {
@@ -41,7 +48,12 @@ impl Records {
             context.config.thread_count().get(),
             context.resources.waiting_batches(),
         ));
-        Self { context, preparing, registrar }
+        Self { context, preparing, registrar, waiting: WaitingBatches::default() }
+    }
+
+    /// The number of produced batches that have waited here for more than `limit`.
+    pub(crate) fn batches_older_than(&self, limit: Duration) -> usize {
+        self.waiting.older_than(limit, Instant::now())
     }
 
     /// The group's leader, for a client that has asked the wrong node.

@@ -167,8 +167,11 @@ impl Records {
         };
         let stamp = arrival.rules.stamp;
         let appended = self.append_prepared(group, arrival);
+        let waiting = self.waiting.add(tokio::time::Instant::now());
         async move {
-            match tokio::time::timeout(timeout, appended).await {
+            let appended = tokio::time::timeout(timeout, appended).await;
+            drop(waiting);
+            match appended {
                 Ok(appended) => appended.map(|at| Appended {
                     base_offset: at.base_offset,
                     log_append_time: stamp.map_or(-1, |now| at.original_timestamp.unwrap_or(now)),

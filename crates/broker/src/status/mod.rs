@@ -34,6 +34,7 @@ use crate::machine;
 use crate::maintenance::ScrubStates;
 use crate::placement::Placement;
 use crate::ports::Ports;
+use crate::records::Records;
 use crate::transactions::Transactions;
 use chronik_cluster::now_ms;
 use chronik_common::blocking;
@@ -99,6 +100,7 @@ impl LastLook {
 /// The service that reports on this node and on the whole cluster.
 pub(crate) struct StatusService {
     context: Arc<Context>,
+    records: Arc<Records>,
     consumer_groups: Arc<ConsumerGroups>,
     transactions: Arc<Transactions>,
     placement: Arc<Placement>,
@@ -115,6 +117,7 @@ impl StatusService {
     #[allow(clippy::too_many_arguments, reason = "it reports on each of these services")]
     pub(crate) fn new(
         context: Arc<Context>,
+        records: Arc<Records>,
         consumer_groups: Arc<ConsumerGroups>,
         transactions: Arc<Transactions>,
         placement: Arc<Placement>,
@@ -127,6 +130,7 @@ impl StatusService {
         let (last_look, past) = (LastLook::new(life), health_history::Memory::default());
         Self {
             context,
+            records,
             consumer_groups,
             transactions,
             placement,
@@ -294,6 +298,7 @@ impl StatusService {
             memory_total: machine::memory_total(),
             damaged: self.context.partitions.unsound().len() as u64,
             refuses_records: !self.context.has_room(),
+            overdue_batches: self.records.batches_older_than(chronik_status::views::OVERDUE) as u64,
             is_starting: !self.ports.is_serving.load(Ordering::Acquire),
             archive: self.archive.report(),
             links: self.links.node_report(),

@@ -18,7 +18,7 @@ use uuid::Uuid;
 use crate::harness::{CLUSTER, TIMING, batch, open_partition, replica};
 
 /// Starts a WAL that writes only while it `works`. Its pauses are in virtual time.
-fn wal(works: Arc<AtomicBool>) -> Wal {
+pub(crate) fn wal(works: Arc<AtomicBool>) -> Wal {
     let options =
         Options { disk: Arc::new(MemoryDisk::default()), threads: Threads::None, ..Options::default() };
     let (wal, _) = Wal::open(Path::new("/wal"), options).unwrap();

@@ -18,3 +18,5 @@ mod harness;
 mod quiescence;
 mod recovery;
 mod replication;
+mod steady_follower;
+mod steady_state;

@@ -20,6 +20,7 @@
 pub mod announce;
 mod commit_notifications;
 mod dial;
+mod frame_codec;
 pub(crate) mod handshake;
 pub mod hello;
 pub mod link;

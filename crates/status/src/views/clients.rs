@@ -1,4 +1,5 @@
-//! Clients that fail because they send requests that the nodes do not serve, or exceed a limit.
+//! Clients that fail because they send requests that the nodes do not serve, or exceed a limit, and
+//! producers that wait for an overloaded node.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -6,11 +7,13 @@ use std::time::Duration;
 use chronik_admin_types::units::duration;
 use chronik_admin_types::v1::Severity;
 
-use super::health::Findings;
+use super::health::{Findings, describe};
 use crate::ClusterSnapshot;
 
 /// How long health reports an unsupported request after it last came.
 pub const UNSUPPORTED_REPORTED: Duration = Duration::from_mins(5);
+/// Health reports a node at which a produced batch has waited longer than this for its quorum.
+pub const OVERDUE: Duration = Duration::from_secs(2);
 
 pub(super) fn about_clients(findings: &mut Findings, snapshot: &ClusterSnapshot) {
     let requests: BTreeSet<_> =
@@ -34,5 +37,23 @@ pub(super) fn about_clients(findings: &mut Findings, snapshot: &ClusterSnapshot)
             )
         },
         "group list",
+    );
+    let overloaded = snapshot.reports.iter().filter(|(_, known)| known.node.overdue_batches > 0);
+    let overloaded: Vec<String> = overloaded
+        .map(|(node, known)| format!("node {node}: {} overdue", known.node.overdue_batches))
+        .collect();
+    let next = overloaded.first().map(|node| describe(node)).unwrap_or_default();
+    findings.add(
+        "node_overloaded",
+        Severity::Warning,
+        overloaded,
+        |n| {
+            format!(
+                "{n} with produced batches that have waited more than {} for a quorum: check the CPU, disks \
+                 and network of the replicas",
+                duration(OVERDUE.as_secs())
+            )
+        },
+        &next,
     );
 }

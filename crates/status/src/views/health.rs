@@ -98,6 +98,7 @@ pub(crate) fn is_reported_by_nodes(code: &str) -> bool {
         "clock_skew",
         "certificate_expired",
         "certificate_expiring",
+        "node_overloaded",
         "open_ports",
         "operation_blocked",
         "unread_records_expire",

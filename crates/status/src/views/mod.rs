@@ -16,7 +16,7 @@ mod topics;
 mod transactions;
 
 pub use backup::backup;
-pub use clients::UNSUPPORTED_REPORTED;
+pub use clients::{OVERDUE, UNSUPPORTED_REPORTED};
 pub use health::health;
 pub(super) use health::{is_reported_by_nodes, verdict};
 pub use nodes::nodes;

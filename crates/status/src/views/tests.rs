@@ -209,6 +209,7 @@ fn disks_clocks_corruption_and_the_metadata_are_checked() {
     assert_eq!(with(&|p| change_node_report(p, 2, |s| s.disk_free = Some(1 << 30))), ["disk_full"]);
     assert_eq!(with(&|p| change_node_report(p, 2, |s| s.damaged = 3)), ["damaged_replicas"]);
     assert_eq!(with(&|p| change_node_report(p, 2, |s| s.refuses_records = true)), ["records_refused"]);
+    assert_eq!(with(&|p| change_node_report(p, 2, |s| s.overdue_batches = 9)), ["node_overloaded"]);
     assert_eq!(
         with(&|p| change_node_report(p, 2, |s| s.open_ports = vec!["Kafka at 0.0.0.0:9092".into()])),
         ["open_ports"]

@@ -1,0 +1,151 @@
+//! Busy groups run without openraft, and clients do not notice the transitions.
+
+use std::time::Instant;
+
+use chronik_raft::transport::PeerAddress;
+use chronik_raft::{Command, ProposeError, Reply};
+use futures::future::join_all;
+
+use crate::harness::{
+    Cluster, GROUP, Node, PATIENCE, answer, batch, open_partition, replica, until, wait_for,
+};
+
+fn runs_openraft(node: &Node) -> bool {
+    // A replica can go from either of these states to the other between two readings.
+    let group = node.group();
+    (0..3).all(|_| !group.is_steady() && !group.is_quiesced())
+}
+
+/// Appends without a pause until the condition holds, and checks that the offsets are consecutive.
+async fn append_until(leader: &Node, what: &str, holds: impl Fn() -> bool) {
+    let deadline = Instant::now() + PATIENCE;
+    while !holds() {
+        assert!(Instant::now() < deadline, "not within {PATIENCE:?}: {what}");
+        let base = leader.high_watermark();
+        let queued: Vec<_> = (0..4).map(|_| answer(leader.queue(&batch("a"), None))).collect();
+        assert_eq!(join_all(queued).await, [0, 1, 2, 3].map(|number| Ok(base + number)));
+    }
+}
+
+async fn steady() -> (Cluster, (i32, i32, i32)) {
+    let cluster = Cluster::start_sleepy().await;
+    let all_steady = || cluster.nodes.iter().all(|node| node.group().is_steady());
+    append_until(cluster.leader().await, "all are steady", all_steady).await;
+    let roles = cluster.roles().await;
+    (cluster, roles)
+}
+
+/// A cluster whose leader has nothing in flight, so that its next proposal is appended in the steady state.
+async fn quiesced() -> (Cluster, (i32, i32, i32)) {
+    let (cluster, roles) = steady().await;
+    cluster.all_sleep().await;
+    (cluster, roles)
+}
+
+fn command(value: &str) -> Command {
+    Command { count: 1, base: 0, body: batch(value).into() }
+}
+
+fn connect(cluster: &Cluster, from: i32, to: i32) {
+    let address = cluster.addresses[&to].to_string();
+    cluster.node(from).peers.connect(to, &PeerAddress { raft: address.clone(), wal: address });
+}
+
+#[tokio::test]
+async fn a_busy_leader_moves_to_openraft_and_back_without_an_election_or_a_failed_append() {
+    let (cluster, (leader, ..)) = steady().await;
+    let leader = cluster.node(leader);
+    let term = leader.group().leads();
+    for _ in 0..3 {
+        let group = leader.group();
+        let confirming = tokio::spawn(async move { group.leads_a_majority().await });
+        append_until(leader, "openraft has confirmed the quorum", || confirming.is_finished()).await;
+        assert_eq!(confirming.await.unwrap(), term);
+        append_until(leader, "it is steady again", || leader.group().is_steady()).await;
+    }
+    cluster.settle(leader.high_watermark()).await;
+    cluster.assert_equal_logs().await;
+}
+
+#[tokio::test]
+async fn a_follower_that_returns_catches_up_while_the_leader_appends() {
+    let (mut cluster, (leader, follower, _)) = steady().await;
+    cluster.kill(follower).await;
+    // More than one message.
+    for _ in 0..5 {
+        cluster.node(leader).append(&batch(&"x".repeat(500_000))).await.unwrap();
+    }
+    assert!(!runs_openraft(cluster.node(leader)));
+    let (group, end) = (cluster.node(leader).group(), cluster.node(leader).high_watermark());
+    let term = group.leads().unwrap();
+    let producing = tokio::spawn(async move {
+        loop {
+            group.propose(term, command("b")).await.unwrap();
+        }
+    });
+    cluster.revive(follower).await;
+    until("it has caught up", || cluster.node(follower).high_watermark() > end).await;
+    until("it is in sync", || cluster.node(leader).isr() == [1, 2, 3]).await;
+    producing.abort();
+    assert!(producing.await.unwrap_err().is_cancelled());
+    cluster.settle(cluster.node(leader).log_end()).await;
+    cluster.assert_equal_logs().await;
+}
+
+#[tokio::test]
+async fn a_proposal_without_a_quorum_is_committed_by_openraft_when_one_follower_is_back() {
+    let (cluster, (leader, follower, third)) = quiesced().await;
+    let (node, end) = (cluster.node(leader), cluster.node(leader).high_watermark());
+    let (group, term) = (node.group(), node.group().leads().unwrap());
+    let mut proposal = Box::pin(group.propose(term, command("b")));
+    // With both followers stopped and their nodes alive, there is no election, and the leader does not step down.
+    for id in [follower, third] {
+        cluster.node(id).groups.stop(GROUP).await;
+    }
+    assert!(futures::poll!(&mut proposal).is_pending());
+    assert_eq!(node.log_end(), end + 1, "it was appended in the steady state");
+    until("openraft has taken over", || runs_openraft(node)).await;
+    assert!(futures::poll!(&mut proposal).is_pending());
+    assert_eq!(node.high_watermark(), end);
+
+    let _back = open_partition(&cluster.node(follower).groups, replica(follower)).await;
+    assert_eq!(proposal.await.unwrap(), Reply::BaseOffset(end as u64));
+}
+
+#[tokio::test]
+async fn a_proposal_that_the_next_leader_replaces_fails() {
+    let (cluster, (old, follower, third)) = quiesced().await;
+    let (node, end) = (cluster.node(old), cluster.node(old).high_watermark());
+    let (group, term) = (node.group(), node.group().leads().unwrap());
+    for id in [follower, third] {
+        node.peers.disconnect(id);
+        cluster.node(id).peers.disconnect(old);
+    }
+    let mut proposal = Box::pin(group.propose(term, command("lost")));
+    assert!(futures::poll!(&mut proposal).is_pending());
+
+    let leads =
+        || [follower, third].into_iter().find(|id| cluster.node(*id).partition.ready_term().is_some());
+    let new = wait_for("another node leads", leads).await;
+    assert_eq!(cluster.node(new).append(&batch("kept")).await, Ok(end));
+    for id in [follower, third] {
+        connect(&cluster, old, id);
+        connect(&cluster, id, old);
+    }
+    assert!(matches!(proposal.await, Err(ProposeError::NotLeader { .. })));
+    cluster.settle(end + 1).await;
+    cluster.assert_equal_logs().await;
+}
+
+#[tokio::test]
+async fn a_proposal_fails_when_its_group_is_stopped() {
+    let (cluster, (leader, follower, third)) = quiesced().await;
+    let (group, term) = (cluster.node(leader).group(), cluster.node(leader).group().leads().unwrap());
+    for id in [follower, third] {
+        cluster.node(id).groups.stop(GROUP).await;
+    }
+    let mut proposal = Box::pin(group.propose(term, command("b")));
+    assert!(futures::poll!(&mut proposal).is_pending());
+    group.shutdown().await;
+    assert!(matches!(proposal.await, Err(ProposeError::Stopped { .. })));
+}
