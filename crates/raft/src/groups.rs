@@ -71,7 +71,7 @@ struct Inner {
     /// One for each runtime of the groups.
     flushes: Vec<Arc<Flushes>>,
     groups: RwLock<HashMap<GroupId, Arc<Group>>>,
-    /// The groups that are awake, and those that have quiesced since the liveness driver last checked.
+    /// The groups that are awake or steady, and those that have quiesced since the liveness driver last checked.
     awake: Mutex<BTreeSet<GroupId>>,
     dirty: Arc<DirtySet>,
     /// Woken when the core of a group has ended by itself.
@@ -142,14 +142,14 @@ impl Groups {
         self.inner.groups.read().keys().copied().collect()
     }
 
-    /// The groups that are awake, and some that have just quiesced.
+    /// The groups that are awake or steady, and some that have just quiesced.
     pub(super) fn all_awake(&self) -> Vec<Arc<Group>> {
         let ids = self.inner.awake.lock().clone();
         let groups = self.inner.groups.read();
         ids.iter().filter_map(|id| groups.get(id).cloned()).collect()
     }
 
-    /// Notes that the group has woken.
+    /// Notes that the group is no longer quiesced.
     pub(super) fn note_awake(&self, id: GroupId) {
         self.inner.awake.lock().insert(id);
     }

@@ -85,7 +85,11 @@ impl Instance {
     /// Starts openraft on the current runtime. Everything in the group's log must be durable, because openraft assumes so.
     pub(super) async fn start(group: &Group, common: &Common) -> io::Result<Self> {
         let (end, applied_last) = (CancellationToken::new(), CancellationToken::new());
-        let placeholders = Arc::new(Placeholders::up_to(group.machine.applied()));
+        let followers = group.replication().unwrap_or_default().followers;
+        let in_reach =
+            followers.iter().filter(|follower| common.liveness.is_reachable(follower.node.broker()));
+        let matched = in_reach.map(|follower| follower.matched).min().flatten();
+        let placeholders = Arc::new(Placeholders::up_to(group.machine.applied(), matched));
         let store = LogStore::new(
             LogReader::new(group.log().clone(), placeholders.clone()),
             group.flushes.clone(),

@@ -75,8 +75,7 @@ impl QuiesceState {
 }
 
 impl Group {
-    /// Whether the group is quiesced. It then has no tasks and no queues, and the next proposal or message
-    /// wakes it.
+    /// Whether the group is quiesced. It then has no tasks and no queues, until the next proposal or message.
     pub fn is_quiesced(&self) -> bool {
         matches!(self.quiesce_state.lock().phase, Phase::Quiesced)
     }
@@ -150,7 +149,7 @@ impl Group {
         Ok(instance)
     }
 
-    /// Runs as long as the instance does. `records` is the number of records that the log had when the instance started.
+    /// Replaces the instance by the steady state when it only replicates, and quiesces the group when it is idle. `records` is the number of records that the log had when the instance started.
     async fn stop_when_unneeded(self: Arc<Self>, instance: Arc<Instance>, timing: Timing, records: u64) {
         let (mut idle, look) = (Duration::ZERO, timing.election.min(timing.sleep_after));
         loop {
@@ -170,7 +169,7 @@ impl Group {
                 return;
             }
             idle = if used.is_some() { Duration::ZERO } else { idle + look };
-            // More records may follow. A group that woke for an election or a purge quiesces again soon, so
+            // More records may follow. A group that woke for an election or a move quiesces again soon, so
             // that few are awake at a time when thousands have such work.
             let enough = if self.log().state().end == records { timing.election } else { timing.sleep_after };
             if idle >= enough && self.quiesce(&instance).await {

@@ -28,6 +28,8 @@ use chronik_wal::{GroupLog, WalError};
 /// The most bytes of entries that are read for a follower at a time. More would take memory and delay the other groups
 /// on the stream.
 pub(super) const REPLICATION_READ_BYTES: usize = 1024 * 1024;
+/// The most entries that are read for a follower at a time. Those of a compacted log may have almost no bytes.
+pub(super) const REPLICATION_READ_ENTRIES: u64 = 300;
 /// The most bytes of entries that are read for the state machine at a time.
 const APPLY_READ_BYTES: usize = 4 * 1024 * 1024;
 /// The pause between two attempts to read entries for a follower.
@@ -63,7 +65,12 @@ impl LogReader {
 
     /// Reads the first entries of the range, as many as one message to a follower takes.
     pub(super) async fn for_follower(&self, range: Range<u64>) -> io::Result<Vec<Entry>> {
-        decoded(self.read(range, REPLICATION_READ_BYTES).await.map_err(to_io)?)
+        decoded(self.read_for_follower(range).await.map_err(to_io)?)
+    }
+
+    async fn read_for_follower(&self, range: Range<u64>) -> Result<Vec<chronik_wal::Entry>, WalError> {
+        self.read(range.start..range.end.min(range.start + REPLICATION_READ_ENTRIES), REPLICATION_READ_BYTES)
+            .await
     }
 
     fn bounds(&self, range: &impl RangeBounds<u64>) -> Range<u64> {
@@ -142,7 +149,7 @@ impl RaftLogReader<TypeConfig> for LogReader {
         if let Some(placeholders) = self.placeholders.for_follower(&self.log, start..end) {
             return Ok(placeholders);
         }
-        let read = self.read(start..end, REPLICATION_READ_BYTES).await;
+        let read = self.read_for_follower(start..end).await;
         let failed = matches!(read, Err(WalError::Corrupt { .. } | WalError::Io { .. }));
         let failed_before = std::mem::replace(&mut self.fails, failed);
         match read {

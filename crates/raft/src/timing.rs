@@ -39,6 +39,8 @@ impl Timing {
             // openraft also uses this as the time limit of votes and heartbeats.
             heartbeat_interval: election.saturating_sub(1).max(1),
             enable_tick: false,
+            // The log reader limits the size of messages. A probe may span the whole log (`placeholders`).
+            max_payload_entries: 1 << 40,
             snapshot_policy: SnapshotPolicy::Never,
             max_in_snapshot_log_to_keep: u64::MAX,
             // In milliseconds, for sending and installing a whole snapshot.

@@ -65,7 +65,6 @@ impl Group {
         leading.unannounced_since = None;
         let mut streaming =
             leading.tracker.followers.iter_mut().filter(|f| f.flow == Flow::Replicate).peekable();
-        let mut has_paused = false;
         while let Some(follower) = streaming.next() {
             let node = follower.progress.node;
             let link = groups.peers().link(node.broker(), Class::Bulk);
@@ -77,10 +76,9 @@ impl Group {
                 self.runtime.spawn(steady.clone().send_backlog(node, prev.index));
             } else if !link.is_some_and(|link| steady.send(self, &link, node, message, budget)) {
                 follower.flow = Flow::Paused;
-                has_paused = true;
             }
         }
-        if has_paused && !leading.tracker.can_commit() {
+        if !leading.tracker.can_commit() {
             self.leave_steady_state();
         }
         Some(response)

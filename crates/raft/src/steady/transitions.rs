@@ -110,7 +110,7 @@ impl Group {
         };
         let _in_order = self.appends_in_order.lock().await;
         let is_drained = || self.elected().is_none() || self.has_applied_all();
-        let deadline = Instant::now() + self.election_timeout / 2;
+        let deadline = Instant::now() + self.election_timeout * 2;
         while instance.is_held() || !is_drained() {
             if Instant::now() >= deadline {
                 return false;

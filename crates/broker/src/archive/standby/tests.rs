@@ -27,8 +27,11 @@ fn copy(from: &Path, to: &Path, is_late: &dyn Fn(&Path) -> bool) {
             copy(&path, &copied, is_late);
         } else if !copied.exists() && !is_late(&path) {
             let half = copied.with_extension("half");
-            std::fs::copy(&path, &half).unwrap();
-            std::fs::rename(half, copied).unwrap();
+            match std::fs::copy(&path, &half) {
+                Ok(_) => std::fs::rename(half, copied).unwrap(),
+                // The running cluster has renamed or deleted it since the listing.
+                Err(error) => assert_eq!(error.kind(), std::io::ErrorKind::NotFound),
+            }
         }
     }
 }
