@@ -142,9 +142,10 @@ impl Groups {
         self.inner.groups.read().keys().copied().collect()
     }
 
-    /// The groups that are awake or steady, and some that have just quiesced.
-    pub(super) fn all_awake(&self) -> Vec<Arc<Group>> {
-        let ids = self.inner.awake.lock().clone();
+    /// The selected groups that are awake or steady, and some that have just quiesced.
+    pub(super) fn awake(&self, is_selected: impl Fn(GroupId) -> bool) -> Vec<Arc<Group>> {
+        let ids: Vec<GroupId> =
+            self.inner.awake.lock().iter().copied().filter(|id| is_selected(*id)).collect();
         let groups = self.inner.groups.read();
         ids.iter().filter_map(|id| groups.get(id).cloned()).collect()
     }
@@ -154,7 +155,7 @@ impl Groups {
         self.inner.awake.lock().insert(id);
     }
 
-    /// Removes the group from the [awake](Groups::all_awake) set if it is quiesced, and returns whether it
+    /// Removes the group from the [awake](Groups::awake) set if it is quiesced, and returns whether it
     /// is.
     pub(super) fn note_if_quiesced(&self, group: &Group) -> bool {
         // Locked first: a group that wakes meanwhile is noted after this.

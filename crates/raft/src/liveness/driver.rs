@@ -185,7 +185,7 @@ impl Liveness {
         let Some(groups) = self.groups() else { return };
         self.note_contacts(&groups, quiesced);
         let (mut unanswered, mut left) = (Vec::new(), 0);
-        for group in groups.all_awake().into_iter().filter(|group| is_due(group.id())) {
+        for group in groups.awake(is_due) {
             if groups.note_if_quiesced(&group) {
                 quiesced.add(group.id());
                 continue;

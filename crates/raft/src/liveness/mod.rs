@@ -335,7 +335,7 @@ impl PeerEvents for Liveness {
         if let Some(groups) = self.groups().filter(|_| state == LinkState::Up) {
             // This includes groups in which this node has stepped down: it leads them again once the other
             // voters answer.
-            groups.all_awake().iter().filter(|g| g.elected().is_some()).for_each(|g| g.reachable(peer));
+            groups.awake(|_| true).iter().filter(|g| g.elected().is_some()).for_each(|g| g.reachable(peer));
         }
         if class == Class::Control {
             self.inner.contacts.lock().link_changed(peer, state, Instant::now());
