@@ -221,16 +221,22 @@ impl WalFile {
         self.with(|file| file.read_exact_at(buf, offset))
     }
 
-    /// Reads `len` bytes from `offset` that hold entries of one group. What follows them belongs to other groups, so the kernel's
-    /// read-ahead is avoided. Small reads keep it, because the disk would get too many requests otherwise.
-    pub fn read_entries(&self, len: usize, offset: u64) -> io::Result<Vec<u8>> {
-        const SMALL: usize = 12 << 10;
-        self.with(|file| {
-            if len > SMALL {
-                file.prefetch(offset, len as u64);
-            }
-            file.read_vec_at(len, offset)
-        })
+    /// Reads `len` bytes from `offset`.
+    pub fn read_vec(&self, len: usize, offset: u64) -> io::Result<Vec<u8>> {
+        self.with(|file| file.read_vec_at(len, offset))
+    }
+
+    /// Begins to load `len` bytes from `offset` that hold entries of one group. What follows them belongs to other groups,
+    /// and this avoids the kernel's read-ahead. Small reads keep it, because the disk would get too many requests otherwise.
+    pub fn prefetch_entries(&self, offset: u64, len: u64) {
+        const SMALL: u64 = 12 << 10;
+        if len > SMALL {
+            // The read that follows reports what is wrong.
+            drop(self.with(|file| {
+                file.prefetch(offset, len);
+                Ok(())
+            }));
+        }
     }
 
     /// Reads `len` bytes from `offset` that no other reader needs soon: see [`DiskFile::read_once_at`].

@@ -12,7 +12,7 @@ use super::extent::{Extent, Located};
 use super::file::WalFile;
 use super::group::{Log, Lookup};
 use super::handle::GroupLog;
-use super::read::{Failed, Planned, fetch};
+use super::read::{Failed, Planned, Reading, fetch};
 use super::segment::is_sealed;
 use super::slots::SlotReader;
 use super::{Entry, EntryHeader, LogId, WalError};
@@ -35,7 +35,7 @@ impl GroupLog {
     /// hot](Self::is_hot).
     pub fn read(&self, mut range: Range<u64>, max_bytes: usize) -> Result<Vec<Entry>, WalError> {
         loop {
-            let read = || fetch(self.group.id, self.plan(range.clone(), max_bytes)?, WalFile::read_entries);
+            let read = || fetch(self.group.id, self.plan(range.clone(), max_bytes)?, Reading::Cached);
             match self.retry_if_outdated(read) {
                 Err(error @ WalError::Corrupt { index, .. }) => {
                     self.shared.note_corruption(&error);
@@ -56,7 +56,7 @@ impl GroupLog {
         let read = || {
             let on_disk = range.start..range.end.min(self.group.lock_usable()?.durable_end());
             let sources = self.sources(on_disk, max_bytes, false)?;
-            fetch(self.group.id, self.located(sources, max_bytes)?, WalFile::read_once)
+            fetch(self.group.id, self.located(sources, max_bytes)?, Reading::Once)
         };
         self.retry_if_outdated(read).inspect_err(|error| self.shared.note_corruption(error))
     }

@@ -86,31 +86,48 @@ impl From<WalError> for Failed {
     }
 }
 
-/// How bytes are read: [`WalFile::read_entries`] or [`WalFile::read_once`].
-pub type Reading = fn(&WalFile, usize, u64) -> io::Result<Vec<u8>>;
+/// How entries are read.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Reading {
+    /// Through the page cache. The disk gets all requests before the first is awaited.
+    Cached,
+    /// Without displacing other pages from the cache.
+    Once,
+}
+
+/// Entries that are fetched in one step.
+enum Part {
+    Hot(Entry),
+    /// Entries that lie close together in one file.
+    Run(Arc<WalFile>, Vec<Located>),
+}
 
 /// Returns the planned entries in order, and reads those that are on disk.
 pub fn fetch(group: GroupId, sources: Vec<Planned>, reading: Reading) -> Result<Vec<Entry>, Failed> {
-    let read_run = |file: Option<&Arc<WalFile>>, run: &[Located], out: &mut Vec<Entry>| {
-        read_run(file, group, run, reading, out)
-    };
     let mut entries = Vec::with_capacity(sources.len());
-    let mut run: Vec<Located> = Vec::new();
-    let mut of_run: Option<Arc<WalFile>> = None;
+    let mut parts = Vec::new();
     for source in sources {
-        match source {
-            Planned::Cold(_, located) if continues(&run, &located) => run.push(located),
-            Planned::Cold(file, located) => {
-                read_run(of_run.replace(file).as_ref(), &run, &mut entries)?;
-                run = vec![located];
+        match (source, parts.last_mut()) {
+            (Planned::Cold(_, located), Some(Part::Run(_, run))) if continues(run, &located) => {
+                run.push(located)
             }
-            Planned::Hot(entry) => {
-                read_run(of_run.take().as_ref(), &std::mem::take(&mut run), &mut entries)?;
-                entries.push(entry);
-            }
+            (Planned::Cold(file, located), _) => parts.push(Part::Run(file, vec![located])),
+            (Planned::Hot(entry), _) => parts.push(Part::Hot(entry)),
         }
     }
-    read_run(of_run.as_ref(), &run, &mut entries)?;
+    for part in parts.iter().filter(|_| reading == Reading::Cached) {
+        if let Part::Run(file, run) = part
+            && let (Some(first), Some(last)) = (run.first(), run.last())
+        {
+            file.prefetch_entries(first.offset, last.end() - first.offset);
+        }
+    }
+    for part in parts {
+        match part {
+            Part::Hot(entry) => entries.push(entry),
+            Part::Run(file, run) => read_run(&file, group, &run, reading, &mut entries)?,
+        }
+    }
     Ok(entries)
 }
 
@@ -133,13 +150,13 @@ pub fn is_lost(error: &io::Error) -> bool {
 
 /// Reads entries that lie close together in one file.
 fn read_run(
-    file: Option<&Arc<WalFile>>,
+    file: &Arc<WalFile>,
     group: GroupId,
     run: &[Located],
     reading: Reading,
     out: &mut Vec<Entry>,
 ) -> Result<(), Failed> {
-    let (Some(file), Some(first), Some(last)) = (file, run.first(), run.last()) else {
+    let (Some(first), Some(last)) = (run.first(), run.last()) else {
         return Ok(());
     };
     let corrupt = |at: &Located| Failed::Error(at.corrupt(group, file));
@@ -147,13 +164,18 @@ fn read_run(
     if last.end() > file.len() {
         return Err(corrupt(last));
     }
-    let bytes = match reading(file, (last.end() - first.offset) as usize, first.offset) {
+    let len = (last.end() - first.offset) as usize;
+    let read = match reading {
+        Reading::Cached => file.read_vec(len, first.offset),
+        Reading::Once => file.read_once(len, first.offset),
+    };
+    let bytes = match read {
         Ok(bytes) => Bytes::from(bytes),
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Err(Failed::NotFound(file.clone())),
         Err(error) if !is_lost(&error) => return Err(Failed::Error(WalError::io("read", &file.path)(error))),
         Err(_) if run.len() == 1 => return Err(corrupt(first)),
         // One of the entries cannot be read: read each by itself to find it.
-        Err(_) => return run.chunks(1).try_for_each(|one| read_run(Some(file), group, one, reading, out)),
+        Err(_) => return run.chunks(1).try_for_each(|one| read_run(file, group, one, reading, out)),
     };
     for located in run {
         let start = (located.offset - first.offset) as usize;
