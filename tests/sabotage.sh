@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Shows which faults the simulator finds: puts each patch of tests/sabotage into a copy of the sources, and runs clusters until one
 # breaks a promise. With names, only these: tests/sabotage.sh fsync-forgotten
+# A patch with a line "Test: NAME" is too rarely reached in a whole cluster. That test of crates/broker/tests/raft_integration must fail.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 readonly most_runs=40
@@ -16,6 +17,16 @@ for name in "${names[@]}"; do
     patch="$PWD/tests/sabotage/$name.patch"
     head -1 "$patch"
     git -C "$copy" checkout --quiet . && git -C "$copy" apply "$patch"
+    if test=$(grep -oP -m1 '^Test: \K.*' "$patch"); then
+        told=$(cd "$copy" && cargo test --profile quick --locked -p chronik-broker --test raft_integration "$test" 2>&1) || true
+        if [[ $told == *"$test ... FAILED"* ]]; then
+            printf '  found by %s\n' "$test"
+        else
+            printf '  NOT found by %s\n' "$test"
+            missed=1
+        fi
+        continue
+    fi
     (cd "$copy" && cargo build --quiet --profile quick --locked --bin chronik-simulator)
     began=$SECONDS found= options=(--minutes 15 --faults-every 5)
     if [[ $name == archive-* ]]; then options=(--archive --minutes 70); fi

@@ -55,6 +55,15 @@ def paced(partitions, run):
     return {f"produce {p}": done["latency"][p] for p in latency.PERCENTILES}
 
 
+def sparse(run):
+    """Each partition gets a record every ten seconds, which is also the time after which it quiesces."""
+    with run.cluster() as cluster:
+        topics.make(run, cluster, TOPIC, 10_000)
+        with costs.spending(cluster) as spent:
+            done = librdkafka.produce(cluster, TOPIC, producers=1, size=100, seconds=30, warmup=3, rate=1000, spread=10_000)
+    return {"produce p99": done["latency"]["p99"]} | costs.of_producing(spent, done["acknowledged"] * 100)
+
+
 def cases(partitions):
     goals = NO_WORSE_THAN_FSYNC if partitions == 1000 else ()
     latencies = tuple(Metric(f"produce {p}", "ms", goals=goals if p == "p99" else ()) for p in latency.PERCENTILES)
@@ -65,3 +74,4 @@ def cases(partitions):
 
 
 CASES = [case for partitions in (1, 10, 100, 1000, 5000, 10_000) for case in cases(partitions)]
+CASES.append(Case("active", "10,000 partitions, 1,000 records/s", (Metric("produce p99", "ms"), costs.MEMORY), sparse))

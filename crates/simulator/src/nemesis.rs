@@ -27,6 +27,8 @@ pub enum Fault {
     PowerCut,
     /// All machines lose their power at once.
     PowerCutEverywhere,
+    /// All disks stall, and all machines lose their power before the disks have caught up.
+    PowerCutAfterStall,
     /// A process is stopped and started again, as in an upgrade.
     Restart,
     /// A node that ran an older version is stopped and started again with the newest one.
@@ -76,11 +78,12 @@ impl Fault {
     }
 }
 
-const FAULTS: [(Fault, u32); 24] = [
+const FAULTS: [(Fault, u32); 25] = [
     (Fault::Kill, 10),
     (Fault::KillAll, 1),
     (Fault::PowerCut, 10),
     (Fault::PowerCutEverywhere, 6),
+    (Fault::PowerCutAfterStall, 4),
     (Fault::Restart, 5),
     (Fault::Upgrade, 5),
     (Fault::Freeze, 8),
@@ -133,6 +136,8 @@ enum End {
     RepairDns,
     SpeedUpNetwork,
     SpeedUpDisk(MachineId),
+    /// All machines lose their power, for this long.
+    CutPower(Duration),
 }
 
 impl Nemesis {
@@ -273,6 +278,11 @@ impl Nemesis {
                     machine.start_at(back);
                 });
             }
+            Fault::PowerCutAfterStall => {
+                let millis = self.random.random_range(100..1_000);
+                on(&ids, &mut |machine| machine.set_disk_rest(millis));
+                self.ends.push((now + Duration::from_millis(millis), End::CutPower(time)));
+            }
             Fault::Restart => on(&[one], &mut |machine| {
                 if machine.is_up() {
                     machine.stop();
@@ -386,6 +396,13 @@ fn repair(cluster: &mut Cluster, end: End) {
         End::SpeedUpDisk(id) => {
             if let Some(machine) = cluster.machines.get(&id) {
                 machine.set_disk_rest(QUICK_DISK);
+            }
+        }
+        End::CutPower(time) => {
+            for machine in cluster.machines.values_mut() {
+                machine.cut_power();
+                machine.set_disk_rest(QUICK_DISK);
+                machine.start_at(cluster.now + time);
             }
         }
         End::RepairDns => cluster.network.dns().repair(),
