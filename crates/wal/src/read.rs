@@ -109,7 +109,7 @@ pub fn fetch(group: GroupId, sources: Vec<Planned>, reading: Reading) -> Result<
     for source in sources {
         match (source, parts.last_mut()) {
             (Planned::Cold(_, located), Some(Part::Run(_, run))) if continues(run, &located) => {
-                run.push(located)
+                run.push(located);
             }
             (Planned::Cold(file, located), _) => parts.push(Part::Run(file, vec![located])),
             (Planned::Hot(entry), _) => parts.push(Part::Hot(entry)),
