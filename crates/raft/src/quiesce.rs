@@ -149,7 +149,8 @@ impl Group {
         Ok(instance)
     }
 
-    /// Replaces the instance by the steady state when it only replicates, and quiesces the group when it is idle. `records` is the number of records that the log had when the instance started.
+    /// Replaces the instance by the steady state when it only replicates, and quiesces the group when it is idle.
+    /// `records` is the number of records that the log had when the instance started.
     async fn stop_when_unneeded(self: Arc<Self>, instance: Arc<Instance>, timing: Timing, records: u64) {
         let (mut idle, look) = (Duration::ZERO, timing.election.min(timing.sleep_after));
         loop {

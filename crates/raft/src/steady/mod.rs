@@ -1,5 +1,5 @@
 //! The steady state: while a group's leader and members do not change, its replicas append, commit and apply
-//! entries without an [instance](super::instance) of openraft. No task or channel belongs to an entry: the leader
+//! entries without an [instance](super::instance) of openraft. The leader
 //! appends and sends in the proposer's call, and commits in the pass that handles a flush or a frame of responses.
 //!
 //! Each replica decides on its own. The messages are Raft's ordinary `Append` and its response, so a replica does not
