@@ -6,6 +6,11 @@ import os
 
 import cluster as clusters
 import pytest
+from server import ports_in_use
+from waiting import until
+
+# The Kafka, WAL, Raft and admin ports of nodes 1 to 5 in the guide. Those of node 1 are the defaults.
+DEFAULT_PORTS = [base + node for base in (9091, 9290, 5000, 10000) for node in range(1, 6)]
 
 counter = itertools.count(1)
 
@@ -39,10 +44,19 @@ def four():
 
 @pytest.fixture
 def default_ports():
-    """A lock for the tests whose nodes listen on this machine's default ports, such as 9092: one of them runs at a time."""
+    """A lock for the tests whose nodes listen on this machine's default ports, such as 9092: one of them runs at a time.
+
+    The ports are free before the test, and again before the lock is released, so a test that leaves a node running fails itself.
+    """
+
+    def wait_until_free(when):
+        until(lambda: not ports_in_use(DEFAULT_PORTS), lambda: f"ports {ports_in_use(DEFAULT_PORTS)} are free {when} the test")
+
     with open(__file__) as file:
         fcntl.flock(file, fcntl.LOCK_EX)
+        wait_until_free("before")
         yield
+        wait_until_free("after")
 
 
 @pytest.fixture

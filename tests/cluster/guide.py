@@ -4,6 +4,7 @@ Must never: change what is run. What a block needs, an earlier block has made.
 """
 
 import dataclasses
+import glob
 import os
 import pathlib
 import re
@@ -77,6 +78,20 @@ def environment(home):
     return inherited | {"PATH": ":".join(map(str, path)), "HOME": str(home), "CHRONIK_THREADS": str(THREADS)}
 
 
+def live_threads(group):
+    """The ids of the threads of a process group that have not exited. A process keeps its sockets until its last thread has."""
+    found = []
+    for path in glob.glob("/proc/[0-9]*/task/*/stat"):
+        try:
+            stat = pathlib.Path(path).read_bytes()
+        except OSError:
+            continue  # it has exited
+        state, _, its_group = stat.rpartition(b")")[2].split()[:3]
+        if int(its_group) == group and state not in (b"Z", b"X"):
+            found.append(int(stat.split()[0]))
+    return found
+
+
 class Shell:
     """A bash in an empty directory. Use as a context manager: the end kills all that was started."""
 
@@ -104,6 +119,7 @@ class Shell:
     def __exit__(self, *_):
         os.killpg(self.bash.pid, signal.SIGKILL)  # with all that it started, whose data is thrown away
         self.bash.wait()
+        until(lambda: not live_threads(self.bash.pid), lambda: f"the killed threads {live_threads(self.bash.pid)} exit")
         self.bash.stdin.close()
         self.place.cleanup()
 

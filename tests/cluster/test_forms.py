@@ -1,10 +1,10 @@
 """A node without any configuration, and the version. For the older [cluster] form see test_installations.py."""
 
-import socket
 import subprocess
 
 import clients
 import cluster as clusters
+from server import ports_in_use
 
 
 class StandaloneNode(clusters.Node):
@@ -21,9 +21,8 @@ class StandaloneNode(clusters.Node):
         return [clusters.server_binary(), "start"]
 
     def start(self):
-        for port in self.ports.values():
-            with socket.socket() as probe:
-                assert probe.connect_ex(("127.0.0.1", port)), f"something else listens on port {port} of this machine"
+        in_use = ports_in_use(self.ports.values())
+        assert not in_use, f"something else listens on the ports {in_use} of this machine"
         super().start()
 
 

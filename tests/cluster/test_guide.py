@@ -11,13 +11,13 @@ What a fence says is what is done with its block:
 
 import json
 import re
-import socket
 import subprocess
 
 import pytest
 from cluster import REPOSITORY
-from guide import DOCS, Shell, blocks, environment, pages, prose
+from guide import DOCS, Block, Shell, blocks, environment, pages, prose
 from node import ctl_binary
+from server import free_ports, ports_in_use
 from waiting import until
 
 pytestmark = pytest.mark.timeout(600)
@@ -38,7 +38,6 @@ NOT_RUN = {
 }
 # The help of every command, with its examples.
 GENERATED = "chronikctl.md"
-PORTS = [base + node for base in (9091, 9290, 5000, 10000) for node in range(1, 6)]
 
 
 def is_run(block):
@@ -52,19 +51,8 @@ def all_blocks(*kinds):
 PAGES = [page for page in pages() if any(map(is_run, blocks(page)))]
 
 
-def taken():
-    """The ports of the guide's nodes that something listens on."""
-    found = []
-    for port in PORTS:
-        with socket.socket() as probe:
-            if probe.connect_ex(("127.0.0.1", port)) == 0:
-                found.append(port)
-    return found
-
-
 @pytest.fixture
 def shell(default_ports):
-    until(lambda: not taken(), lambda: f"nothing else of this machine listens on {taken()}")
     with Shell() as running:
         yield running
 
@@ -81,6 +69,16 @@ def test_the_blocks_of_a_page_run(page, shell):
         elif block.kind == "console":
             missing = [line for line in block.text.splitlines() if line.split() not in printed]
             assert not missing, f"docs/{block} promises {missing}; the block before it printed {printed}"
+
+
+def test_no_process_of_a_shell_listens_after_its_end():
+    """The kernel frees the memory of a killed process before it closes the sockets, so this one listens long after bash has exited."""
+    (port,) = free_ports(1)
+    server = f"import signal, socket; memory = b'x' * 2**28; listener = socket.create_server(('127.0.0.1', {port})); signal.pause()"
+    with Shell() as running:
+        running.run(Block("none.md", 1, "bash", f'python3 -c "{server}" &'))
+        until(lambda: ports_in_use([port]), "the server listens")
+    assert not ports_in_use([port])
 
 
 def test_every_block_says_what_it_is():

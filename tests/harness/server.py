@@ -43,6 +43,16 @@ def free_ports(count):
     raise Failed(f"no {count} ports of {PORTS} are free")
 
 
+def ports_in_use(ports):
+    """The ports among these that accept a connection on the loopback address."""
+    found = []
+    for port in ports:
+        with socket.socket() as probe:
+            if probe.connect_ex(("127.0.0.1", port)) == 0:
+                found.append(port)
+    return found
+
+
 class Server:
     """One server process with its configuration, data and log."""
 
