@@ -120,6 +120,11 @@ pub(super) fn vote_to_wire(vote: &Vote) -> wire::RaftVote {
     wire::RaftVote { term: vote.leader_id.term, node: vote.leader_id.voted_for, committed: vote.committed }
 }
 
+/// The vote of the elected leader of a term.
+pub(super) fn leader_vote(term: u64, node: u64) -> wire::RaftVote {
+    wire::RaftVote { term, node, committed: true }
+}
+
 pub(super) fn vote_from_wire(vote: Option<wire::RaftVote>) -> io::Result<Vote> {
     let v = vote.ok_or_else(|| invalid("message without a vote"))?;
     Ok(vote_of(v.term, v.node, v.committed))

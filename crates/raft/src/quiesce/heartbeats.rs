@@ -12,7 +12,7 @@ use futures::FutureExt;
 use futures::future::join_all;
 use tokio::time::{Instant, timeout};
 
-use crate::codec::{id_from_wal, id_to_wire};
+use crate::codec::{id_from_wal, id_to_wire, leader_vote};
 use crate::group::Group;
 use crate::groups::Groups;
 use crate::transport::Class;
@@ -88,8 +88,4 @@ impl Group {
         drop(quiesce_state);
         self.machine.dirty().raise();
     }
-}
-
-fn leader_vote(term: u64, node: u64) -> wire::RaftVote {
-    wire::RaftVote { term, node, committed: true }
 }

@@ -13,9 +13,9 @@ use prost::Message;
 use tokio::sync::{OwnedSemaphorePermit, oneshot};
 use tokio::time::Instant;
 
-use super::tracker::{Flow, Tracker};
+use super::tracker::{Flow, Follower, Tracker};
 use super::{State, Steady, commit};
-use crate::codec::{entry_to_wire, id_from_wal, id_to_wire};
+use crate::codec::{entry_to_wire, id_from_wal, id_to_wire, leader_vote};
 use crate::flushes::Flushed;
 use crate::group::Group;
 use crate::groups::Groups;
@@ -74,21 +74,26 @@ impl Group {
             if link.is_some() && budget.is_none() {
                 follower.flow = Flow::Backlog(prev.index);
                 self.runtime.spawn(steady.clone().send_backlog(node, prev.index));
-            } else if !link.is_some_and(|link| steady.send(self, &link, node, message, budget)) {
-                follower.flow = Flow::Paused;
+            } else {
+                steady.send_or_pause(self, link, follower, message, budget);
             }
         }
-        if !leading.tracker.can_commit() {
+        self.leave_unless_quorum(&leading.tracker);
+        Some(response)
+    }
+
+    /// Starts openraft if so many voters are paused that the others cannot commit.
+    fn leave_unless_quorum(self: &Arc<Self>, tracker: &Tracker) {
+        if !tracker.can_commit() {
             self.leave_steady_state();
         }
-        Some(response)
     }
 }
 
 impl Steady {
     fn message(&self, state: &State, prev: wire::LogId, entries: Vec<wire::Entry>) -> wire::Append {
         wire::Append {
-            vote: Some(wire::RaftVote { term: self.term, node: self.leader.raw(), committed: true }),
+            vote: Some(leader_vote(self.term, self.leader.raw())),
             prev: Some(prev),
             commit: Some(wire::LogId { term: self.term, index: state.committed() }),
             entries,
@@ -113,6 +118,23 @@ impl Steady {
         })
     }
 
+    /// Pauses the follower unless its link takes the message. Returns whether the link has.
+    fn send_or_pause(
+        self: &Arc<Self>,
+        group: &Group,
+        link: Option<Link>,
+        follower: &mut Follower,
+        message: wire::Append,
+        budget: Option<OwnedSemaphorePermit>,
+    ) -> bool {
+        let is_sent =
+            link.is_some_and(|link| self.send(group, &link, follower.progress.node, message, budget));
+        if !is_sent {
+            follower.flow = Flow::Paused;
+        }
+        is_sent
+    }
+
     /// Handles the response to a message that was `sent` with the log up to `last`.
     fn on_response(
         self: &Arc<Self>,
@@ -135,9 +157,7 @@ impl Steady {
             Ok(_) => group.leave_steady_state(),
             Err(_) => {
                 follower.flow = Flow::Paused;
-                if !tracker.can_commit() {
-                    group.leave_steady_state();
-                }
+                group.leave_unless_quorum(tracker);
             }
         }
     }
@@ -177,15 +197,10 @@ impl Steady {
         let (Some(groups), Some(leading)) = (group.groups.upgrade(), &mut state.leading) else { return };
         leading.unannounced_since = None;
         for follower in leading.tracker.followers.iter_mut().filter(|f| f.flow == Flow::Replicate) {
-            let node = follower.progress.node;
-            let link = groups.peers().link(node.broker(), Class::Bulk);
-            if !link.is_some_and(|link| self.send(&group, &link, node, message.clone(), None)) {
-                follower.flow = Flow::Paused;
-            }
+            let link = groups.peers().link(follower.progress.node.broker(), Class::Bulk);
+            self.send_or_pause(&group, link, follower, message.clone(), None);
         }
-        if !leading.tracker.can_commit() {
-            group.leave_steady_state();
-        }
+        group.leave_unless_quorum(&leading.tracker);
     }
 
     /// Sends the follower everything after the last entry that it has acknowledged.
@@ -236,11 +251,8 @@ impl Steady {
         let is_expected = |node, flow| node == to && flow == Flow::Backlog(sent);
         let follower = tracker.followers.iter_mut().find(|f| is_expected(f.progress.node, f.flow))?;
         let budget = budget.as_mut().and_then(|all| all.split(message.encoded_len().min(all.num_permits())));
-        if !link.is_some_and(|link| self.send(&group, &link, to, message, budget)) {
-            follower.flow = Flow::Paused;
-            if !tracker.can_commit() {
-                group.leave_steady_state();
-            }
+        if !self.send_or_pause(&group, link, follower, message, budget) {
+            group.leave_unless_quorum(tracker);
             return None;
         }
         follower.flow = if further == last { Flow::Replicate } else { Flow::Backlog(further) };
