@@ -6,7 +6,7 @@ use std::time::Duration;
 use chronik_raft::RaftNodeId;
 use chronik_raft::membership::{Goal, Step, next_step};
 
-use crate::harness::{Cluster, GROUP, Node, batch, replica, until};
+use crate::harness::{Cluster, Node, batch, replica, until};
 
 /// Lets the leader take one step towards these voters. Returns true when there is nothing left to do.
 async fn advance(cluster: &Cluster, goal: &[RaftNodeId]) -> bool {
@@ -28,7 +28,7 @@ async fn advance(cluster: &Cluster, goal: &[RaftNodeId]) -> bool {
     false
 }
 
-async fn move_to(cluster: &Cluster, goal: &[RaftNodeId]) {
+pub(crate) async fn move_to(cluster: &Cluster, goal: &[RaftNodeId]) {
     while !advance(cluster, goal).await {}
 }
 
@@ -149,18 +149,9 @@ async fn fill_and_purge(cluster: &Cluster) -> i64 {
     }
     cluster.settle(end).await;
     for node in &cluster.nodes {
-        let last = node.group().log().state().last.unwrap().index;
-        let file = node.group().log().file_of(last).unwrap_or(node.wal.tail_file());
-        let states = node.wal.checkpointed_states(file, &HashSet::from([GROUP])).unwrap();
-        let purged = node.group().purge_up_to(&states[&GROUP], last).await.unwrap();
-        assert!(purged.is_some());
-        until("it is purged", || node.group().log().state().purged.map(|p| p.index) == purged).await;
+        node.purge_to_last_file().await;
     }
     end
-}
-
-fn first_offset(node: &Node) -> i64 {
-    node.group().log().state().purged_base as i64
 }
 
 #[tokio::test]
@@ -173,11 +164,10 @@ async fn a_newcomer_behind_the_purge_point_gets_the_state_there_and_then_the_log
     cluster.settle(end).await;
 
     let (old, new) = (cluster.node(leader), cluster.node(4));
-    assert!(first_offset(old) > 0);
-    assert_eq!(first_offset(new), first_offset(old), "it begins where its leader's log begins");
-    let from = first_offset(new);
-    let read = async |node: &Node| node.partition.read(from, usize::MAX, true).await.unwrap().pieces.concat();
-    assert_eq!(read(new).await, read(old).await);
+    assert!(old.first_offset() > 0);
+    assert_eq!(new.first_offset(), old.first_offset(), "it begins where its leader's log begins");
+    let from = new.first_offset();
+    assert_eq!(new.read_from(from).await, old.read_from(from).await);
     // The records are there before the last change of membership is, and the state says how far it has been applied.
     until("both have the same state", || new.partition.encoded_state() == old.partition.encoded_state())
         .await;
@@ -192,7 +182,7 @@ async fn a_follower_that_was_away_while_the_others_purged_catches_up_and_survive
     let end = fill_and_purge(&cluster).await;
     cluster.revive(away).await;
     cluster.settle(end).await;
-    assert!(first_offset(cluster.node(away)) > 0);
+    assert!(cluster.node(away).first_offset() > 0);
 
     cluster.kill(away).await;
     cluster.revive(away).await;

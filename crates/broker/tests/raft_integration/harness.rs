@@ -1,6 +1,6 @@
 //! Nodes with one Raft group between them, in one process.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::io;
 use std::net::{SocketAddr, TcpListener};
 use std::num::NonZeroUsize;
@@ -173,6 +173,12 @@ impl Node {
         self.partition.group().unwrap()
     }
 
+    pub(crate) fn runs_openraft(&self) -> bool {
+        // A replica can go from either of these states to the other between two readings.
+        let group = self.group();
+        (0..3).all(|_| !group.is_steady() && !group.is_quiesced())
+    }
+
     /// The end of the log, including batches above the high watermark.
     pub(crate) fn log_end(&self) -> i64 {
         self.group().log().state().end as i64
@@ -196,7 +202,27 @@ impl Node {
     }
 
     pub(crate) async fn read_all(&self) -> Vec<u8> {
-        self.partition.read(0, usize::MAX, true).await.unwrap().pieces.concat()
+        self.read_from(0).await
+    }
+
+    pub(crate) async fn read_from(&self, offset: i64) -> Vec<u8> {
+        self.partition.read(offset, usize::MAX, true).await.unwrap().pieces.concat()
+    }
+
+    /// The offset of the first record that has not been purged.
+    pub(crate) fn first_offset(&self) -> i64 {
+        self.group().log().state().purged_base as i64
+    }
+
+    /// Purges the log up to the WAL file that holds its last entry.
+    pub(crate) async fn purge_to_last_file(&self) {
+        let group = self.group();
+        let last = group.log().state().last.unwrap().index;
+        let file = group.log().file_of(last).unwrap_or(self.wal.tail_file());
+        let states = self.wal.checkpointed_states(file, &HashSet::from([GROUP])).unwrap();
+        let purged = group.purge_up_to(&states[&GROUP], last).await.unwrap();
+        assert!(purged.is_some());
+        until("it is purged", || group.log().state().purged.map(|p| p.index) == purged).await;
     }
 
     /// The broker ids in sync, as this node knows them.

@@ -5,8 +5,13 @@ use std::time::Duration;
 use chronik_raft::transport::wire::append_reply::Status;
 use chronik_raft::transport::wire::envelope::Body;
 use chronik_raft::transport::wire::{Append, Entry, LogId, RaftVote};
+use futures::FutureExt;
 
-use crate::harness::{Cluster, GROUP, answer, batch, replica, until};
+use crate::harness::{Cluster, GROUP, Node, answer, batch, replica, until};
+
+/// Kinds of entries.
+const BLANK: u32 = 0;
+const DATA: u32 = 1;
 
 /// A cluster that sleeps after one record, and the ids of its leader and followers.
 async fn sleeping() -> (Cluster, (i32, i32, i32)) {
@@ -19,7 +24,7 @@ async fn sleeping() -> (Cluster, (i32, i32, i32)) {
 }
 
 #[tokio::test]
-async fn a_record_wakes_the_group_without_an_election_and_without_a_change_of_the_isr() {
+async fn a_record_ends_quiescence_without_an_election_and_without_a_change_of_the_isr() {
     let (cluster, (leader, ..)) = sleeping().await;
     let leader = cluster.node(leader);
     let (before, generation) = (leader.liveness.leadership(GROUP), leader.liveness.generation());
@@ -33,31 +38,53 @@ async fn a_record_wakes_the_group_without_an_election_and_without_a_change_of_th
     assert!(cluster.nodes.iter().all(|node| node.group().is_quiesced()), "reading wakes nobody");
 }
 
-#[tokio::test]
-async fn batches_keep_their_order_while_the_first_waits_for_the_group_to_wake() {
+/// Queues batches at a quiesced leader and checks their offsets, several times. If `wakes`, the leader has just begun to start
+/// openraft when the first batch arrives.
+async fn assert_order_of_batches(wakes: bool) {
     let (cluster, (leader, ..)) = sleeping().await;
+    let (leader, group) = (cluster.node(leader), cluster.node(leader).group());
     for round in 0..10 {
+        if wakes {
+            let waking = group.clone();
+            let confirming = tokio::spawn(async move { waking.leads_a_majority().await });
+            while group.is_quiesced() && !confirming.is_finished() {
+                tokio::task::yield_now().await;
+            }
+            assert!(leader.runs_openraft());
+        }
         let mut queued = Vec::new();
         for _ in 0..8 {
-            queued.push(cluster.node(leader).queue(&batch("b"), None));
+            queued.push(leader.queue(&batch("b"), None));
             tokio::time::sleep(Duration::from_millis(1)).await;
         }
         for (offset, queued) in (1 + 8 * round..).zip(queued) {
             assert_eq!(answer(queued).await, Ok(offset));
         }
-        until("the leader sleeps", || cluster.node(leader).group().is_quiesced()).await;
+        until("the leader is quiesced", || group.is_quiesced()).await;
     }
 }
 
 #[tokio::test]
-async fn messages_keep_their_order_while_a_follower_wakes() {
+async fn batches_keep_their_order_while_the_group_enters_the_steady_state() {
+    assert_order_of_batches(false).await;
+}
+
+#[tokio::test]
+async fn batches_keep_their_order_while_the_first_waits_for_the_group_to_wake() {
+    assert_order_of_batches(true).await;
+}
+
+/// Sends a quiesced follower a message with an entry of this kind, and a second message once `has_changed` holds. The second is
+/// polled first from then on, and must not overtake.
+async fn assert_order_of_messages(kind: u32, has_changed: impl Fn(&Node) -> bool) {
     let (cluster, (leader, follower, _)) = sleeping().await;
     let group = cluster.node(follower).group();
     let last = group.log().state().last.unwrap();
     let (term, vote) =
         (last.term, Some(RaftVote { term: last.term, node: replica(leader).raw(), committed: true }));
-    let append = |index| {
-        let entries = vec![Entry { term, index: index + 1, kind: 1, count: 1, body: vec![batch("b")] }];
+    let append = |index, kind| {
+        let body = if kind == DATA { vec![batch("b")] } else { Vec::new() };
+        let entries = vec![Entry { term, index: index + 1, kind, count: body.len() as u32, body }];
         Box::pin(group.handle(Body::Append(Append {
             vote,
             prev: Some(LogId { term, index }),
@@ -65,13 +92,25 @@ async fn messages_keep_their_order_while_a_follower_wakes() {
             entries,
         })))
     };
-    let mut first = append(last.index);
-    assert!(futures::poll!(&mut first).is_pending());
-    until("it is awake", || !group.is_quiesced()).await;
-    let answers = tokio::join!(biased; append(last.index + 1), first);
+    // Shared, because it can complete in its first poll if this thread is preempted.
+    let first = append(last.index, kind).shared();
+    drop(futures::poll!(first.clone()));
+    until("it has changed its phase", || has_changed(cluster.node(follower))).await;
+    let answers = tokio::join!(biased; append(last.index + 1, DATA), first);
     for answer in <[_; 2]>::from(answers) {
         assert!(matches!(answer, Ok(Body::AppendReply(reply)) if reply.status() == Status::Success));
     }
+}
+
+#[tokio::test]
+async fn messages_keep_their_order_while_a_follower_enters_the_steady_state() {
+    assert_order_of_messages(DATA, |follower| follower.group().is_steady()).await;
+}
+
+#[tokio::test]
+async fn messages_keep_their_order_while_a_follower_wakes() {
+    // The steady state leaves blank entries to openraft.
+    assert_order_of_messages(BLANK, Node::runs_openraft).await;
 }
 
 #[tokio::test]

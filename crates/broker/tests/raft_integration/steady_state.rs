@@ -1,20 +1,17 @@
 //! Busy groups run without openraft, and clients do not notice the transitions.
 
+use std::cell::Cell;
 use std::time::Instant;
 
-use chronik_raft::transport::PeerAddress;
+use chronik_raft::transport::{Class, PeerAddress};
 use chronik_raft::{Command, ProposeError, Reply};
 use futures::future::join_all;
+use tokio::sync::OwnedSemaphorePermit;
 
+use crate::changes::move_to;
 use crate::harness::{
     Cluster, GROUP, Node, PATIENCE, answer, batch, open_partition, replica, until, wait_for,
 };
-
-fn runs_openraft(node: &Node) -> bool {
-    // A replica can go from either of these states to the other between two readings.
-    let group = node.group();
-    (0..3).all(|_| !group.is_steady() && !group.is_quiesced())
-}
 
 /// Appends without a pause until the condition holds, and checks that the offsets are consecutive.
 async fn append_until(leader: &Node, what: &str, holds: impl Fn() -> bool) {
@@ -51,6 +48,11 @@ fn connect(cluster: &Cluster, from: i32, to: i32) {
     cluster.node(from).peers.connect(to, &PeerAddress { raft: address.clone(), wal: address });
 }
 
+/// Takes the whole byte budget of the leader's stream to the follower, until the result is dropped.
+async fn congest(leader: &Node, follower: i32) -> OwnedSemaphorePermit {
+    leader.peers.link(follower, Class::Bulk).unwrap().reserve(usize::MAX).await.unwrap()
+}
+
 #[tokio::test]
 async fn a_busy_leader_moves_to_openraft_and_back_without_an_election_or_a_failed_append() {
     let (cluster, (leader, ..)) = steady().await;
@@ -75,7 +77,7 @@ async fn a_follower_that_returns_catches_up_while_the_leader_appends() {
     for _ in 0..5 {
         cluster.node(leader).append(&batch(&"x".repeat(500_000))).await.unwrap();
     }
-    assert!(!runs_openraft(cluster.node(leader)));
+    assert!(!cluster.node(leader).runs_openraft());
     let (group, end) = (cluster.node(leader).group(), cluster.node(leader).high_watermark());
     let term = group.leads().unwrap();
     let producing = tokio::spawn(async move {
@@ -84,11 +86,94 @@ async fn a_follower_that_returns_catches_up_while_the_leader_appends() {
         }
     });
     cluster.revive(follower).await;
-    until("it has caught up", || cluster.node(follower).high_watermark() > end).await;
+    let has_caught_up = || {
+        assert!(!cluster.node(leader).runs_openraft());
+        cluster.node(follower).high_watermark() > end
+    };
+    until("it has caught up", has_caught_up).await;
     until("it is in sync", || cluster.node(leader).isr() == [1, 2, 3]).await;
     producing.abort();
     assert!(producing.await.unwrap_err().is_cancelled());
     cluster.settle(cluster.node(leader).log_end()).await;
+    cluster.assert_equal_logs().await;
+}
+
+#[tokio::test]
+async fn a_congested_follower_delays_no_commit_and_gets_its_backlog_without_openraft() {
+    let (cluster, (leader, follower, _)) = quiesced().await;
+    let (leader, end) = (cluster.node(leader), cluster.node(leader).high_watermark());
+    let budget = congest(leader, follower).await;
+    // More than one message.
+    for offset in end..end + 5 {
+        assert_eq!(leader.append(&batch(&"x".repeat(500_000))).await, Ok(offset));
+    }
+    assert_eq!(cluster.node(follower).log_end(), end, "an entry was sent without a budget");
+    drop(budget);
+    let has_caught_up = || {
+        assert!(!leader.runs_openraft());
+        cluster.node(follower).high_watermark() > end + 5
+    };
+    append_until(leader, "the follower has caught up", has_caught_up).await;
+    cluster.settle(leader.high_watermark()).await;
+    cluster.assert_equal_logs().await;
+}
+
+#[tokio::test]
+async fn a_proposal_waits_in_the_steady_state_while_both_followers_are_congested() {
+    let (cluster, (leader, follower, third)) = quiesced().await;
+    let (leader, end) = (cluster.node(leader), cluster.node(leader).high_watermark());
+    let (group, term) = (leader.group(), leader.group().leads().unwrap());
+    let budgets = (congest(leader, follower).await, congest(leader, third).await);
+    let mut proposal = Box::pin(group.propose(term, command("b")));
+    assert!(futures::poll!(&mut proposal).is_pending());
+    let index = group.log().state().last.unwrap().index;
+    until("the leader has flushed it", || group.log().is_durable(index)).await;
+    assert!(futures::poll!(&mut proposal).is_pending());
+
+    drop(budgets.0);
+    assert_eq!(proposal.await.unwrap(), Reply::BaseOffset(end as u64));
+    assert_eq!([follower, third].map(|id| cluster.node(id).log_end()), [end + 1, end]);
+    assert!(group.is_steady());
+}
+
+#[tokio::test]
+async fn a_congested_follower_gets_a_snapshot_if_its_backlog_has_been_purged() {
+    let (cluster, (leader, follower, _)) = quiesced().await;
+    let (leader, follower) = (cluster.node(leader), cluster.node(follower));
+    let budget = congest(leader, follower.id).await;
+    let second_file = leader.wal.tail_file() + 2;
+    while leader.wal.tail_file() < second_file {
+        leader.append(&batch(&"x".repeat(100_000))).await.unwrap();
+    }
+    leader.purge_to_last_file().await;
+    let first = leader.first_offset();
+    assert!(first > follower.log_end() && leader.group().is_steady());
+
+    drop(budget);
+    let end = leader.append(&batch("b")).await.unwrap() + 1;
+    cluster.settle(end).await;
+    assert_eq!(follower.first_offset(), first);
+    assert_eq!(follower.read_from(first).await, leader.read_from(first).await);
+}
+
+#[tokio::test]
+async fn a_replica_moves_under_load_and_the_new_voters_enter_the_steady_state() {
+    let (mut cluster, (leader, stays, leaves)) = steady().await;
+    cluster.join(replica(4)).await;
+    let (node, goal) = (cluster.node(leader), [leader, stays, 4]);
+    let has_moved = Cell::new(false);
+    let moving = async {
+        move_to(&cluster, &goal.map(replica)).await;
+        has_moved.set(true);
+    };
+    let is_done = || has_moved.get() && goal.iter().all(|id| cluster.node(*id).group().is_steady());
+    tokio::join!(moving, append_until(node, "the new voters are steady", is_done));
+
+    // Only the new voter can complete the quorum now.
+    cluster.kill(leaves).await;
+    cluster.kill(stays).await;
+    let end = cluster.node(leader).append(&batch("b")).await.unwrap() + 1;
+    cluster.settle(end).await;
     cluster.assert_equal_logs().await;
 }
 
@@ -104,7 +189,7 @@ async fn a_proposal_without_a_quorum_is_committed_by_openraft_when_one_follower_
     }
     assert!(futures::poll!(&mut proposal).is_pending());
     assert_eq!(node.log_end(), end + 1, "it was appended in the steady state");
-    until("openraft has taken over", || runs_openraft(node)).await;
+    until("openraft has taken over", || node.runs_openraft()).await;
     assert!(futures::poll!(&mut proposal).is_pending());
     assert_eq!(node.high_watermark(), end);
 
