@@ -6,8 +6,8 @@ use super::facts::Facts;
 
 /// Memory of a node without topics, in bytes.
 const NODE: u64 = 20_000_000;
-/// Memory of a replica, in bytes: while quiesced, and at most while active.
-const REPLICA: [u64; 2] = [9_000, 900_000];
+/// Memory of a replica, in bytes: while quiesced, and in an election. Steady replication takes less than an election.
+const REPLICA: [u64; 2] = [9_000, 90_000];
 /// Bytes on the disk for each hundred bytes of records, in each replica.
 const DISK_PERCENT: [u64; 2] = [101, 123];
 
@@ -49,7 +49,7 @@ mod tests {
         for figure in [
             format!("| memory of a node without topics | {} MB |", NODE / 1_000_000),
             format!("| {} kB while quiesced, as a planning figure;", REPLICA[0] / 1000),
-            format!("up to {} kB as long as it gets records", REPLICA[1] / 1000),
+            format!("; {} kB in an election", REPLICA[1] / 1000),
             format!("| 1.{:02} to ", DISK_PERCENT[0] - 100),
             format!("; 1.{:02} with records of 100 bytes", DISK_PERCENT[1] - 100),
         ] {
