@@ -132,8 +132,8 @@ declare! {
     /// Interval between leader heartbeats, in ms.
     HEARTBEAT_INTERVAL_MS: u64 = ("cluster.raft.heartbeat_interval_ms", "CHRONIK_HEARTBEAT_INTERVAL_MS", integer(10, 10_000, 100));
 
-    /// How long a partition may be idle before it is quiesced and frees its memory, in ms. The next record
-    /// wakes it. A partition that has had no record since the node started, or since it was last quiesced, does
+    /// How long a partition may be idle before it is quiesced and frees its memory, in ms. It still accepts
+    /// records. A partition that has had no record since the node started, or since it was last quiesced, does
     /// not wait this long.
     SLEEP_AFTER: Duration = ("cluster.raft.sleep_after_ms", "CHRONIK_SLEEP_AFTER_MS", integer(10, DAY_MS, 10_000));
 
