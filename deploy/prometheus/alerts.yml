@@ -155,6 +155,15 @@ groups:
           summary: "p99 commit latency is {{ $value }} ms on {{ $labels.instance }}"
           next: "compare chronik_wal_fsync_seconds and chronik_raft_rpc_latency_ms across nodes to see whether the disk or the network is slow"
 
+      - alert: ChronikNodeOverloaded
+        expr: chronik_produce_overdue_batches > 0
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $value }} produced batches have waited more than 2 s for a quorum on {{ $labels.instance }}"
+          next: "chronikctl health; check the CPU, disks and network of the replicas"
+
       - alert: ChronikNodesDisagree
         expr: max(chronik_cluster_nodes) != min(chronik_cluster_nodes)
         for: 10m

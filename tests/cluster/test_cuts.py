@@ -4,6 +4,7 @@ Where a leader keeps a majority of its replicas, nobody else is elected.
 """
 
 import math
+import re
 
 import checker
 import cluster as clusters
@@ -80,13 +81,17 @@ def test_health_reports_a_leader_whose_batches_wait_although_all_nodes_are_alive
         findings = scattered.request("/admin/v1/health")["findings"]
         return [name.split(":")[0] for found in findings if found["code"] == "node_overloaded" for name in found["objects"]]
 
+    def overdue_batches(node):
+        return int(re.search(r"(?m)^chronik_produce_overdue_batches (\d+)$", node.admin("/metrics", key=None))[1])
+
     checker.create(scattered, topic, 1)
     leader = scattered.leader(topic)
     with checker.Load(scattered, topic, 1, **DEFAULTS) as load:
         load.wait_for_more(100)
         with network.blocked(scattered.others(leader), "wal"):
             until(lambda: f"node {leader.id}" in overloaded(), "health reports the leader")
-        until(lambda: not overloaded(), "the finding ends")
+            until(lambda: overdue_batches(leader) > 0, "the metric counts the batches")
+        until(lambda: not overloaded() and overdue_batches(leader) == 0, "the finding ends, and the metric is 0")
         load.wait_for_more(100)
     checker.verify(load)
 

@@ -160,6 +160,8 @@ families! {
     APPENDED: Counter "chronik_records_appended_bytes_total" [],
         "Bytes of record batches that were appended to partitions led by this node";
     CONSUMED: Counter "chronik_records_consumed_bytes_total" [], "Bytes of record batches that this node sent to consumers";
+    OVERDUE: Gauge "chronik_produce_overdue_batches" [],
+        "Produced batches that have waited at this node for more than 2 seconds for a quorum";
     THROTTLED: Counter "chronik_kafka_throttled_ms_total" [],
         "Throttle time imposed on Kafka clients that exceeded a quota, in milliseconds";
     UNSUPPORTED: Counter "chronik_kafka_unsupported_requests_total" ["api", "version", "client_id"],

@@ -84,6 +84,7 @@ impl StatusService {
             records_refused: Some(!self.context.has_room()),
             disk_total_bytes: disk.as_ref().map(|d| d.f_blocks.saturating_mul(d.f_frsize)),
             appended_bytes: Some(self.context.partitions.appended_bytes()),
+            overdue_batches: Some(self.records.batches_older_than(views::OVERDUE) as u64),
             kafka: Some(self.ports.traffic.report()),
             certificate_expires: self.ports.certificate_expires_ms().map(|at| at / 1000),
             process: process_metrics(),

@@ -7,7 +7,7 @@ use std::time::Duration;
 use chronik_admin_types::units::duration;
 use chronik_admin_types::v1::Severity;
 
-use super::health::{Findings, describe};
+use super::health::Findings;
 use crate::ClusterSnapshot;
 
 /// How long health reports an unsupported request after it last came.
@@ -39,14 +39,12 @@ pub(super) fn about_clients(findings: &mut Findings, snapshot: &ClusterSnapshot)
         "group list",
     );
     let overloaded = snapshot.reports.iter().filter(|(_, known)| known.node.overdue_batches > 0);
-    let overloaded: Vec<String> = overloaded
-        .map(|(node, known)| format!("node {node}: {} overdue", known.node.overdue_batches))
-        .collect();
-    let next = overloaded.first().map(|node| describe(node)).unwrap_or_default();
-    findings.add(
+    findings.add_listed(
         "node_overloaded",
         Severity::Warning,
-        overloaded,
+        overloaded
+            .map(|(node, known)| format!("node {node}: {} overdue", known.node.overdue_batches))
+            .collect(),
         |n| {
             format!(
                 "{n} with produced batches that have waited more than {} for a quorum: check the CPU, disks \
@@ -54,6 +52,6 @@ pub(super) fn about_clients(findings: &mut Findings, snapshot: &ClusterSnapshot)
                 duration(OVERDUE.as_secs())
             )
         },
-        &next,
+        "node list",
     );
 }

@@ -173,7 +173,7 @@ impl Findings {
 
     /// Like [`Self::add`]. `list` is the command that lists the affected objects; if there is only one, the next
     /// command describes that object instead.
-    fn add_listed(
+    pub(super) fn add_listed(
         &mut self,
         code: &str,
         severity: Severity,
