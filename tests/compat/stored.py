@@ -13,8 +13,8 @@ from sample import Json, LoginNode, Sample
 from waiting import until
 
 FOLDER = pathlib.Path(__file__).with_name("releases")
-# The commits whose data must open, oldest first: WAL 3, and WAL 4 with the first archive format.
-SAMPLES = {"f62583f": Sample(full=False), "3a3cd8e": Sample(full=True)}
+# The commits whose data must open, oldest first: WAL 3, WAL 4 with the first archive format, and the second archive format.
+SAMPLES = {"f62583f": Sample(full=False), "3a3cd8e": Sample(full=True), "34d55c9c": Sample(full=True)}
 EXPECTED = "expected.json"
 
 
