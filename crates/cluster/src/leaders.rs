@@ -1,6 +1,6 @@
 //! Leadership transfers. Where this node is a non-preferred leader, it transfers leadership back once the
-//! preferred leader has been up for a while. While this node is drained or its disk is nearly full, it
-//! transfers all its leaderships, the metadata group last.
+//! preferred leader has been up for a while. While this node is drained, its disk is slow or nearly full, or
+//! its `wal` port is cut off, it transfers all its leaderships, the metadata group last.
 //!
 //! Must never: touch a partition that is being moved, or leave one without a leader (see [`Group::hand_over`]).
 //!
@@ -18,7 +18,7 @@ use super::live_config::LiveConfig;
 use super::view::raft_id;
 use chronik_metadata::{BrokerId, MetadataImage, OperationKind, Partition, brokers_of};
 use chronik_planner::{Leadership, leadership_moves};
-use chronik_raft::liveness::Liveness;
+use chronik_raft::liveness::{Impairment, Liveness};
 use chronik_raft::{Group, GroupId, Groups, METADATA_GROUP, RaftNodeId};
 use chronik_wal::DiskSpaceLevel;
 
@@ -56,6 +56,10 @@ impl Leaders {
             tokio::select! {
                 () = stop.cancelled() => return,
                 _ = tick.tick() => {}
+            }
+            // A transfer needs the disk. A stalled node steps down instead, unless the others are stalled too.
+            if self.liveness.impairment(self.liveness.me()).is_some_and(Impairment::is_stall) {
+                continue;
             }
             let generations = (self.metadata.generation(), self.liveness.generation());
             let image = self.metadata.image();
@@ -96,10 +100,7 @@ impl Leaders {
             });
             let handed = futures::future::join_all(transfers.take(MAX_DRAINED_AT_ONCE)).await;
             if handed.contains(&true) {
-                debug!(
-                    count = handed.len(),
-                    "transferred leaderships: this node is drained or its disk is nearly full"
-                );
+                debug!(count = handed.len(), "transferred leaderships: this node should not lead");
                 return true;
             }
         }
@@ -161,11 +162,11 @@ impl Leaders {
         Some(Seen { group: group.id(), leader, replicas, isr, is_quiesced })
     }
 
-    /// How long the other brokers that may lead have been up, if that is at least `settled`.
+    /// How long the other brokers that may lead have been up and fit, if that is at least `settled`.
     fn up_for(&self, image: &MetadataImage, settled: Duration) -> BTreeMap<BrokerId, Duration> {
         let staying =
             image.brokers().values().filter(|b| !b.draining && may_lead(image, &self.liveness, b.id));
-        let up_for = staying.filter_map(|b| Some((b.id, self.liveness.alive_for(b.id)?)));
+        let up_for = staying.filter_map(|b| Some((b.id, self.liveness.fit_for(b.id)?)));
         up_for.filter(|(_, up_for)| *up_for >= settled).collect()
     }
 }
@@ -175,9 +176,9 @@ pub fn is_drained(image: &MetadataImage, broker: BrokerId) -> bool {
     image.broker(broker).is_some_and(|b| b.drained)
 }
 
-/// Whether the broker should lead: it is not drained, and its disk has space for records.
+/// Whether the broker should lead: it is not drained, it is fit, and its disk has space for records.
 pub fn may_lead(image: &MetadataImage, liveness: &Liveness, broker: BrokerId) -> bool {
-    !is_drained(image, broker) && liveness.room(broker) == DiskSpaceLevel::Ample
+    !is_drained(image, broker) && liveness.is_fit(broker) && liveness.room(broker) == DiskSpaceLevel::Ample
 }
 
 /// Returns the voters that can take over a group that this node leads: those in the ISR that are alive. The preferred
@@ -186,7 +187,11 @@ pub fn transfer_targets(group: &Group, image: &MetadataImage, liveness: &Livenes
     let isr = liveness.leadership(group.id()).map(|l| l.isr).unwrap_or_default();
     let preferred = image.partition(group.id()).map(|(_, _, p)| p.target().to_vec()).unwrap_or_default();
     let preferred: Vec<RaftNodeId> = preferred.into_iter().map(raft_id).collect();
-    let can_lead = |v: &RaftNodeId| isr.contains(&v.broker()) && liveness.is_reachable(v.broker());
+    let can_lead = |v: &RaftNodeId| {
+        isr.contains(&v.broker())
+            && liveness.is_reachable(v.broker())
+            && liveness.can_take_over(group, v.broker())
+    };
     let mut transfer_targets: Vec<RaftNodeId> =
         group.voters().into_iter().filter(|v| *v != group.me() && can_lead(v)).collect();
     transfer_targets.sort_by_key(|target| {

@@ -226,7 +226,12 @@ impl MetadataLog {
             return self.state.has_reached(term).then_some(Err(refusal));
         }
         let command = chronik_raft::Command { count: 0, base: 0, body: Body::One(body) };
-        match group.propose(term, command).await {
+        let result = tokio::select! {
+            biased;
+            result = group.propose(term, command) => result,
+            () = group.steps_down(term) => return None,
+        };
+        match result {
             Ok(Reply::Bytes(bytes)) => serde_json::from_slice(&bytes).ok(),
             Ok(_) | Err(ProposeError::NotLeader { .. } | ProposeError::Stopped { .. }) => None,
         }

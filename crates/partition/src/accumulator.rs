@@ -256,9 +256,11 @@ pub(super) fn reply(answer: Responder, result: Result<AppendedAt, AppendError>) 
 }
 
 /// Waits until this node's WAL is no longer congested. Other replicas may have faster disks and commit without this
-/// one. Their entries would then pile up here without a limit.
+/// one. Their entries would then pile up here without a limit. The wait also ends when this node steps down, so that
+/// the queued batches are rejected.
 pub(super) async fn wait_for_disk(partition: &LivePartition) {
-    while partition.group.load().as_ref().is_some_and(|group| group.log().is_congested()) {
+    let must_wait = |group: &Arc<Group>| group.log().is_congested() && group.leads().is_some();
+    while partition.group.load().as_ref().is_some_and(must_wait) {
         tokio::time::sleep(DISK_CHECK_INTERVAL).await;
     }
 }

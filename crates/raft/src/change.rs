@@ -85,11 +85,20 @@ impl Group {
     /// because it may lead again in the same term.
     async fn offer(self: &Arc<Self>, targets: &[RaftNodeId]) -> bool {
         let Some(term) = self.elected() else { return true };
+        let Some(liveness) = self.groups.upgrade().map(|groups| groups.common().liveness.clone()) else {
+            return true;
+        };
+        let can_take_over = |voter: &&RaftNodeId| liveness.can_take_over(self, voter.broker());
+        if !targets.is_empty() && !targets.iter().any(|target| can_take_over(&target)) {
+            return false;
+        }
         let others: Vec<RaftNodeId> = self.voters().into_iter().filter(|v| *v != self.me()).collect();
         let offers = targets.iter().chain(targets).chain(others.iter().cycle().take(others.len() * 2));
-        let Ok(instance) = self.awake().await else { return true };
+        // With a stalled disk the group does not wake. It steps down instead.
+        let woken = tokio::select! { biased; woken = self.awake() => woken, () = self.steps_down(term) => return false };
+        let Ok(instance) = woken else { return true };
         let mut was_offered = false;
-        for target in offers {
+        for target in offers.filter(can_take_over) {
             was_offered = true;
             if instance.raft.trigger().transfer_leader(target.raw()).await.is_err() {
                 return true;

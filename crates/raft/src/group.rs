@@ -24,6 +24,7 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use super::codec::vote_of;
+use super::confirmation::Confirmations;
 use super::flushes::Flushes;
 use super::groups::WeakGroups;
 use super::liveness::Liveness;
@@ -86,6 +87,9 @@ pub struct Group {
     pub(super) flushes: Arc<Flushes>,
     pub(super) voted: Arc<Mutex<Option<Voted>>>,
     pub(super) stepped_down: SteppedDown,
+    pub(super) confirmations: Confirmations,
+    /// Each waiting proposer holds a clone.
+    pub(super) proposers: Arc<()>,
     /// The newest term in which a leadership transfer to every other voter failed; 0 if there is none.
     abandoned_term: AtomicU64,
     /// Cancelled when the group ends. Quiescing does not end it.
@@ -131,6 +135,8 @@ impl Group {
             flushes,
             voted: Arc::default(),
             stepped_down: SteppedDown::new(None),
+            confirmations: Confirmations::default(),
+            proposers: Arc::default(),
             abandoned_term: AtomicU64::new(0),
             end: CancellationToken::new(),
             why_ended: OnceLock::new(),
@@ -334,7 +340,7 @@ impl Group {
 
     /// Sends one heartbeat to the followers, which tells them that this node leads, and what is committed.
     pub(super) fn heartbeat(self: &Arc<Self>) {
-        if !self.heartbeat_in_steady_state(Liveness::is_reachable) {
+        if !self.heartbeat_in_steady_state(|liveness, to| liveness.can_replicate(liveness.me(), to)) {
             self.tell(|raft| async move { drop(raft.trigger().heartbeat().await) });
         }
     }

@@ -18,6 +18,7 @@
 mod bootstrap;
 mod change;
 mod codec;
+mod confirmation;
 mod dirty;
 mod flushes;
 mod full_disk;

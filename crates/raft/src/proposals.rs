@@ -42,6 +42,7 @@ impl Group {
     /// the first is there before the second is made.
     pub async fn propose(self: &Arc<Self>, term: u64, command: Command) -> Result<Reply, ProposeError> {
         let stopped = |why: String| ProposeError::Stopped { group: self.id(), why };
+        let _proposer = self.proposers.clone();
         let response = if let Some(response) = self.propose_in_steady_state(term, &command) {
             response
         } else {
@@ -85,7 +86,7 @@ impl Group {
                 {
                     // If no quorum has responded in time, the proposal is tried again as long as this node
                     // leads.
-                    self.confirm_quorum(instance).await.map_err(stopped)?;
+                    self.renew_lease(instance).await.map_err(stopped)?;
                 }
                 Ok(Err(_)) => return Err(ProposeError::NotLeader { group: self.id(), term }),
                 Err(_) => return Err(stopped("the proposal was dropped".into())),
@@ -93,12 +94,12 @@ impl Group {
         }
     }
 
-    /// Sends one heartbeat to the followers, and returns whether a quorum has responded to it within an
-    /// election timeout. The responses renew the leader's lease, which expires while a group is idle.
+    /// Sends one heartbeat to the followers, and waits up to an election timeout for a quorum to respond.
+    /// The responses renew the leader's lease, which expires while a group is idle.
     ///
     /// A busy node would not answer several heartbeats any sooner than one. The heartbeat is therefore only repeated by
     /// a further call, in case this one was lost.
-    async fn confirm_quorum(&self, instance: &Instance) -> Result<bool, String> {
+    async fn renew_lease(&self, instance: &Instance) -> Result<(), String> {
         let asked = TypeConfig::now();
         instance.raft.trigger().heartbeat().await.map_err(|e| e.to_string())?;
         let acked = |m: &openraft::RaftMetrics<TypeConfig>| {
@@ -107,18 +108,13 @@ impl Group {
         let wait = instance.raft.wait(Some(self.election_timeout));
         match wait.metrics(|m| m.state != ServerState::Leader || acked(m), "a quorum has answered").await {
             Err(WaitError::ShuttingDown) => Err("it is shutting down".into()),
-            Ok(metrics) => Ok(acked(&metrics)),
-            Err(WaitError::Timeout(..)) => Ok(false),
+            Ok(_) | Err(WaitError::Timeout(..)) => Ok(()),
         }
     }
 
-    /// Returns the term that this node leads, if a majority of the voters confirms at this moment that it follows. The
-    /// log of such a leader has every committed entry. A leader that was cut off may believe for a while that it still
-    /// leads, and lack entries that a later leader has committed.
-    pub async fn leads_a_majority(self: &Arc<Self>) -> Option<u64> {
-        let term = self.leads()?;
-        let instance = self.awake().await.ok()?;
-        (self.confirm_quorum(&instance).await == Ok(true) && self.leads() == Some(term)).then_some(term)
+    /// Whether a proposer waits, also for a command that is not in the log yet.
+    pub(super) fn has_proposals(&self) -> bool {
+        Arc::strong_count(&self.proposers) > 1
     }
 
     /// Whether the replica answers this leader's heartbeat within an election timeout. A node may be alive while its

@@ -24,13 +24,14 @@ impl Group {
     /// # Errors
     /// Why there is none.
     pub async fn handle(self: &Arc<Self>, message: Body) -> Result<Body, String> {
-        if matches!(&message, Body::Append(append) if append.entries.is_empty()) {
+        let is_confirmed = matches!(&message, Body::Append(append) if self.confirms(append));
+        if !is_confirmed && matches!(&message, Body::Append(append) if append.entries.is_empty()) {
             // A leader's last heartbeat arrives just as its followers quiesce too, and must not wake them
             // again.
             self.finish_changing().await;
         }
         match message {
-            Body::Append(append) if self.accepts_while_quiesced(&append) => {
+            Body::Append(append) if is_confirmed || self.accepts_while_quiesced(&append) => {
                 Ok(Body::AppendReply(wire::AppendReply {
                     status: Status::Success.into(),
                     matched: None,

@@ -27,6 +27,12 @@ pub struct Timing {
 const LEASE: u64 = 4;
 
 impl Timing {
+    /// How long a disk, a stream or a group may complete nothing before that counts as a fault. Healthy disks pause
+    /// too, so a short election timeout does not shorten it.
+    pub(crate) fn progress_timeout(self) -> Duration {
+        (self.election * 4).max(Duration::from_secs(2))
+    }
+
     /// Returns openraft's configuration. openraft's own clock is switched off: the liveness driver starts the elections
     /// and sends the heartbeats.
     pub(super) fn openraft_config(self) -> Config {

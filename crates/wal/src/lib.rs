@@ -92,6 +92,7 @@ use std::ops::Range;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
+use std::time::Duration;
 
 use bytes::Bytes;
 use parking_lot::RwLock;
@@ -100,7 +101,7 @@ pub use disk_pressure::DiskSpaceLevel;
 pub use error::WalError;
 pub use handle::{GroupLog, MAX_BODY};
 pub use options::{Clock, OnFatal, Options, Threads};
-pub use queue::Done;
+pub use queue::{Done, FlushProgress};
 pub use recover::{Corruption, TornTail};
 pub use space::{FileKind, FileSpace, Space};
 pub use stats::{FSYNC_BUCKETS_US, Stats};
@@ -257,8 +258,8 @@ impl Wal {
         let next = next.map_err(WalError::io("begin a file in", dir))?;
         let shared = Arc::new(Shared {
             slots: SlotCache::new(options.index_bytes),
+            queue: Queue::new(options.clock.clone()),
             options,
-            queue: Queue::default(),
             counters: Counters::default(),
             gauge: Gauge::new(size),
             groups: RwLock::new(groups.iter().map(|(id, group)| (*id, group.clone())).collect()),
@@ -390,6 +391,21 @@ impl Wal {
         if self.room() == DiskSpaceLevel::Ample {
             self.inner.shared.queue.end_file(file);
         }
+    }
+
+    /// Makes the writer flush, even if there are no requests. This takes no space in the log. Does not wait.
+    pub fn probe(&self) {
+        self.inner.shared.queue.probe();
+    }
+
+    /// Returns the writer's progress since the last call. Never waits for the disk.
+    pub fn take_flush_progress(&self) -> FlushProgress {
+        self.inner.shared.queue.take_progress()
+    }
+
+    /// Returns how long the oldest request or probe has waited for the writer to take it, if any waits.
+    pub fn queued_for(&self) -> Option<Duration> {
+        self.inner.shared.queue.queued_for()
     }
 
     /// Returns the size of the entries that wait for the disk, in bytes.

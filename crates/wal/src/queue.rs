@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use parking_lot::{Condvar, Mutex, MutexGuard};
 
 use super::frame::{FrameType, Header};
 use super::group::Group;
-use super::{Body, GroupId, LogId, WalError};
+use super::{Body, Clock, GroupId, LogId, WalError};
 
 /// Called by the writer, in order, after the fsync that covers the request.
 pub type Done = Box<dyn FnOnce(io::Result<()>) + Send>;
@@ -35,31 +35,89 @@ pub struct Taken {
     pub committed: BTreeMap<GroupId, (Arc<Group>, LogId)>,
     /// The file that is to be ended, if it is still being written.
     pub ended: Option<u64>,
+    /// Whether the disk is to be written even if no request has a frame.
+    pub probes: bool,
+    /// When the first request or the probe was queued.
+    pub since: Option<Instant>,
+}
+
+/// What the writer has done since the last [`Wal::take_flush_progress`](crate::Wal::take_flush_progress).
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct FlushProgress {
+    /// Whether a request or a probe waits for the disk now.
+    pub is_waiting: bool,
+    /// The shortest time from a request to the end of its flush; `None` if no flush has ended. The time of a large
+    /// flush is scaled down to that of 256 KiB.
+    pub fastest: Option<Duration>,
 }
 
 impl Taken {
     /// Whether the writer can defer this.
     fn can_wait(&self) -> bool {
-        self.ops.is_empty() && self.ended.is_none()
+        self.ops.is_empty() && self.ended.is_none() && !self.probes
     }
 }
 
 /// What is behind the lock of the queue.
-#[derive(Default)]
 pub struct Waiting {
     taken: Taken,
+    clock: Arc<dyn Clock>,
+    /// Whether the writer works on requests that it has taken.
+    is_writing: bool,
+    /// See [`FlushProgress::fastest`].
+    fastest: Option<Duration>,
     closing: bool,
     failed: bool,
 }
 
 /// The queue.
-#[derive(Default)]
 pub struct Queue {
     waiting: Mutex<Waiting>,
     wake: Condvar,
 }
 
 impl Queue {
+    /// Creates an empty queue.
+    pub fn new(clock: Arc<dyn Clock>) -> Self {
+        let taken = Taken::default();
+        let waiting =
+            Waiting { taken, clock, is_writing: false, fastest: None, closing: false, failed: false };
+        Self { waiting: Mutex::new(waiting), wake: Condvar::new() }
+    }
+
+    /// Asks the writer to write to the disk, even if there is no request.
+    pub fn probe(&self) {
+        let Ok(mut waiting) = self.open() else { return };
+        waiting.note_arrival();
+        waiting.taken.probes = true;
+        self.wake();
+    }
+
+    /// Records a flush of `bytes` for which a request has waited that long.
+    pub fn note_flush(&self, waited: Duration, bytes: u64) {
+        let scaled = waited / bytes.div_ceil(256 << 10).max(1) as u32;
+        let fastest = &mut self.waiting.lock().fastest;
+        *fastest = Some(fastest.map_or(scaled, |known| known.min(scaled)));
+    }
+
+    /// Records that the writer has completed what it took.
+    pub fn note_written(&self) {
+        self.waiting.lock().is_writing = false;
+    }
+
+    /// How long the oldest request that the writer has not taken yet has waited.
+    pub fn queued_for(&self) -> Option<Duration> {
+        let waiting = self.waiting.lock();
+        waiting.taken.since.map(|since| waiting.clock.now().duration_since(since))
+    }
+
+    /// Returns the progress since the last call.
+    pub fn take_progress(&self) -> FlushProgress {
+        let mut waiting = self.waiting.lock();
+        let is_waiting = waiting.is_writing || !waiting.taken.can_wait();
+        FlushProgress { is_waiting, fastest: waiting.fastest.take() }
+    }
+
     /// Locks the queue, to add a request. If a group's lock is needed as well, it must be taken first.
     pub fn open(&self) -> Result<MutexGuard<'_, Waiting>, WalError> {
         let waiting = self.waiting.lock();
@@ -114,14 +172,14 @@ impl Queue {
         while waiting.taken.can_wait() && !waiting.closing {
             self.wake.wait(&mut waiting);
         }
-        let taken = std::mem::take(&mut waiting.taken);
+        let taken = waiting.take();
         (!taken.can_wait() || !taken.committed.is_empty()).then_some(taken)
     }
 
     /// Takes all requests, without waiting. Returns `None` if there are none.
     pub fn take_requests(&self) -> Option<Taken> {
         let mut waiting = self.waiting.lock();
-        (!waiting.taken.can_wait()).then(|| std::mem::take(&mut waiting.taken))
+        (!waiting.taken.can_wait()).then(|| waiting.take())
     }
 
     /// Waits for a request, at most for `time`. Returns true if none came in that time.
@@ -135,7 +193,17 @@ impl Queue {
 impl Waiting {
     /// Adds a request, without waking the writer.
     pub fn push(&mut self, op: Op) {
+        self.note_arrival();
         self.taken.ops.push(op);
+    }
+
+    fn note_arrival(&mut self) {
+        self.taken.since.get_or_insert_with(|| self.clock.now());
+    }
+
+    fn take(&mut self) -> Taken {
+        self.is_writing = true;
+        std::mem::take(&mut self.taken)
     }
 
     /// Sets the commit point of a group, to be written with the next flush. Replaces an earlier one.

@@ -23,7 +23,7 @@
 //! groups.
 
 use std::collections::VecDeque;
-use std::io;
+use std::io::{self, IoSlice};
 use std::ops::Range;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -83,6 +83,8 @@ pub struct Writer {
     cached_bytes: u64,
     /// When the last flush ended.
     flushed: Instant,
+    /// When the oldest of the requests that are being written was queued.
+    requested: Instant,
 }
 
 impl Writer {
@@ -106,6 +108,7 @@ impl Writer {
             cache: VecDeque::new(),
             cached_bytes: 0,
             flushed,
+            requested: flushed,
         };
         writer.begin_file()?;
         writer.mark_synced()?;
@@ -148,6 +151,7 @@ impl Writer {
     }
 
     fn write(&mut self, taken: Taken) -> io::Result<()> {
+        self.requested = taken.since.unwrap_or_else(|| self.shared.options.clock.now());
         self.ops.extend(taken.ops);
         if self.changes.unmarked(self.end) >= self.shared.options.clamped_file_size() / MARKS {
             let (header, body) =
@@ -161,8 +165,29 @@ impl Writer {
             let frame = id_frame(FrameType::Committed, group.id, id);
             self.add(group, vec![frame], None, None)?;
         }
+        if taken.probes && self.batch.count() == 0 {
+            self.probe()?;
+        }
         self.flush()?;
-        if taken.ended == Some(self.file.seq) { self.rotate(0) } else { Ok(()) }
+        if taken.ended == Some(self.file.seq) {
+            self.rotate(0)?;
+        }
+        self.shared.queue.note_written();
+        Ok(())
+    }
+
+    /// Writes zeros over the first unused page of the file, and syncs it. The file's content does not change.
+    fn probe(&self) -> io::Result<()> {
+        let page = self.end.next_multiple_of(PAGE);
+        if page + PAGE <= self.capacity {
+            match self.file.write_all(&mut [IoSlice::new(&[0; PAGE as usize])], page) {
+                Err(error) if is_out_of_space(&error) => {}
+                written => written?,
+            }
+        }
+        self.file.sync()?;
+        self.shared.queue.note_flush(self.shared.options.clock.now().duration_since(self.requested), PAGE);
+        Ok(())
     }
 
     /// Adds the frames of a request to the batch. When the file is full, flushes the batch and begins the next file.
@@ -229,6 +254,7 @@ impl Writer {
         let begun = clock.now();
         self.file.sync()?;
         self.flushed = clock.now();
+        self.shared.queue.note_flush(self.flushed.duration_since(self.requested), self.batch.len());
         counters.fsync(self.flushed.duration_since(begun));
         counters.flushes.fetch_add(1, Relaxed);
         counters.frames.fetch_add(self.batch.count() as u64, Relaxed);

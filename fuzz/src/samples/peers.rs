@@ -74,7 +74,20 @@ fn gossip(sent_at: u64, hears: Vec<u32>) -> Vec<u8> {
         broker: 3,
         leaderships: vec![Leadership { read_isr: vec![4], group: 8, term: 2, isr: vec![3] }],
     }];
-    frame(vec![Body::Gossip(Gossip { leaderships, hears, sent_at, answers: sent_at, hearsay, room: 1 })])
+    let condition = Some(chronik_raft::transport::wire::Condition {
+        impairment: 1,
+        bulk_cuts: vec![3],
+        ..Default::default()
+    });
+    frame(vec![Body::Gossip(Gossip {
+        leaderships,
+        hears,
+        sent_at,
+        answers: sent_at,
+        hearsay,
+        room: 1,
+        condition,
+    })])
 }
 
 /// What a node reports of itself.

@@ -280,6 +280,11 @@ pub(super) async fn start_metadata(
         app: state.clone(),
     };
     let group = groups.start(spec).await.map_err(StartError::Metadata)?;
-    let log = MetadataLog::new(state, groups.clone(), liveness.clone(), Caller::new(peers.clone()));
+    let log = MetadataLog::new(
+        state,
+        groups.clone(),
+        liveness.clone(),
+        Caller::new(peers.clone(), liveness.clone()),
+    );
     Ok((log, group))
 }

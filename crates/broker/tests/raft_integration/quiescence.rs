@@ -7,7 +7,7 @@ use chronik_raft::transport::wire::envelope::Body;
 use chronik_raft::transport::wire::{Append, Entry, LogId, RaftVote};
 use futures::FutureExt;
 
-use crate::harness::{Cluster, GROUP, Node, answer, batch, replica, until};
+use crate::harness::{Cluster, GROUP, Node, answer, batch, replica, until, wake};
 
 /// Kinds of entries.
 const BLANK: u32 = 0;
@@ -45,8 +45,7 @@ async fn assert_order_of_batches(wakes: bool) {
     let (leader, group) = (cluster.node(leader), cluster.node(leader).group());
     for round in 0..10 {
         if wakes {
-            let waking = group.clone();
-            let confirming = tokio::spawn(async move { waking.leads_a_majority().await });
+            let confirming = tokio::spawn(wake(group.clone()));
             while group.is_quiesced() && !confirming.is_finished() {
                 tokio::task::yield_now().await;
             }
@@ -198,4 +197,14 @@ async fn a_sleeper_agrees_only_to_what_it_has() {
     assert_eq!(status(last.term, last.index + 1).await, Status::Conflict);
     until("it sleeps again", || group.is_quiesced()).await;
     assert_eq!(status(last.term - 1, last.index).await, Status::HigherVote);
+}
+
+#[tokio::test]
+async fn confirmations_of_a_leadership_wake_no_replica() {
+    let cluster = Cluster::start_sleepy().await;
+    let group = cluster.leader().await.group();
+    cluster.all_sleep().await;
+    let terms = futures::future::join_all((0..100).map(|_| group.leads_a_majority())).await;
+    assert_eq!(terms, [Some(group.leads().unwrap()); 100]);
+    assert!(cluster.nodes.iter().all(|node| node.group().is_quiesced()));
 }

@@ -10,7 +10,7 @@ use tokio::sync::OwnedSemaphorePermit;
 
 use crate::changes::move_to;
 use crate::harness::{
-    Cluster, GROUP, Node, PATIENCE, answer, batch, open_partition, replica, until, wait_for,
+    Cluster, GROUP, Node, PATIENCE, answer, batch, open_partition, replica, until, wait_for, wake,
 };
 
 /// Appends without a pause until the condition holds, and checks that the offsets are consecutive.
@@ -60,8 +60,8 @@ async fn a_busy_leader_moves_to_openraft_and_back_without_an_election_or_a_faile
     let term = leader.group().leads();
     for _ in 0..3 {
         let group = leader.group();
-        let confirming = tokio::spawn(async move { group.leads_a_majority().await });
-        append_until(leader, "openraft has confirmed the quorum", || confirming.is_finished()).await;
+        let confirming = tokio::spawn(wake(group));
+        append_until(leader, "openraft has heard a follower", || confirming.is_finished()).await;
         assert_eq!(confirming.await.unwrap(), term);
         append_until(leader, "it is steady again", || leader.group().is_steady()).await;
     }

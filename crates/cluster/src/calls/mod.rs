@@ -4,10 +4,12 @@
 //! the other node's [`Handlers`] dispatch it to a service. Most calls are JSON ([`JsonCall`]); those that
 //! carry records or are sent every second have their own encoding.
 //!
-//! A request that reaches the wrong node is forwarded at most once.
+//! A request that reaches the wrong node is forwarded at most once. One whose stream is cut takes another
+//! route ([`relay`]).
 
 mod handlers;
 mod message;
+mod relay;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -15,10 +17,12 @@ use std::time::Duration;
 use tokio::sync::oneshot;
 
 use chronik_raft::METADATA_GROUP;
+use chronik_raft::liveness::Liveness;
 use chronik_raft::transport::{Class, Dialer, LinkError, Peers, wire, wire::envelope::Body};
 
 pub use handlers::Handlers;
 pub use message::{Call, JsonCall, Message, read_json, write_json};
+use relay::Relayed;
 
 /// The method of a call. The numbers are sent between nodes, so they must not change.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -75,13 +79,20 @@ pub enum Method {
     RecordOffsets = 50,
     /// Read or search records for an operator, at the partition's leader.
     ReadRecords = 51,
+    /// Handle, or pass on, a call whose own stream is cut.
+    Relay = 60,
 }
 
 impl Method {
+    /// Whether the call may be relayed. Records may not, because relayed calls take the control streams.
+    fn may_be_relayed(self) -> bool {
+        !matches!(self, Self::Produce | Self::ReadRecords | Self::Relay)
+    }
+
     /// Returns the stream that the call takes: bulk data must not delay control messages.
     fn class(self) -> Class {
         match self {
-            Self::ProposeMetadata | Self::HandOver => Class::Control,
+            Self::ProposeMetadata | Self::HandOver | Self::Relay => Class::Control,
             Self::Produce
             | Self::ListOffset
             | Self::RecordOffsets
@@ -127,12 +138,13 @@ pub enum CallError {
 #[derive(Clone)]
 pub struct Caller {
     peers: Peers,
+    liveness: Liveness,
 }
 
 impl Caller {
     /// Calls over these peers' streams.
-    pub fn new(peers: Peers) -> Self {
-        Self { peers }
+    pub fn new(peers: Peers, liveness: Liveness) -> Self {
+        Self { peers, liveness }
     }
 
     /// This node's broker id.
@@ -195,8 +207,16 @@ impl Caller {
         method: Method,
         encoded: Result<Message, String>,
     ) -> Result<oneshot::Receiver<Result<Body, LinkError>>, CallError> {
-        let Message { header, body } = encoded.map_err(CallError::Malformed)?;
+        let message = encoded.map_err(CallError::Malformed)?;
         let link = self.peers.link(node, method.class()).ok_or(CallError::UnknownNode(node))?;
+        if method.may_be_relayed() && !link.accepts_calls() {
+            let direct = Some(node).filter(|node| self.liveness.is_reachable(*node));
+            if let Some(next) = direct.or_else(|| self.liveness.relay_to(node)) {
+                let relayed = Relayed { from: self.me(), to: node, method: method as u32, message };
+                return self.send(next, Method::Relay, relayed.encode());
+            }
+        }
+        let Message { header, body } = message;
         let call = Body::Call(wire::Call { method: method as u32, header, body });
         Ok(link.request(METADATA_GROUP, 0, call, None))
     }

@@ -93,13 +93,16 @@ impl Liveness {
         if group.is_quiesced() && !group.is_majority(|voter| is_reachable(voter.broker())) {
             return false;
         }
-        let (id, voters) = (group.id(), group.voters());
+        let (id, mut voters) = (group.id(), group.voters());
+        voters.sort_by_key(|voter| !self.is_fit(voter.broker()));
+        let may_campaign = |broker| is_reachable(broker) && !self.must_yield(group, broker);
         let is_overdue = self.inner.elections.lock().is_overdue(id, now);
-        let leader_is_lost =
-            self.leader_is_lost(group, &voters, now) || (is_overdue && self.leader_is_back(group));
+        let leader_is_lost = self.leader_is_lost(group, &voters, now)
+            || (is_overdue && self.leader_is_back(group))
+            || group.last_leader().is_some_and(|leader| self.must_yield(group, leader.broker()));
         let voted_at =
             group.voted_for().filter(|(target, _)| is_reachable(target.broker())).map(|(_, at)| at);
-        let (rank, jitter) = (rank(&voters, group.me(), is_reachable), self.inner.random.lock().random());
+        let (rank, jitter) = (rank(&voters, group.me(), may_campaign), self.inner.random.lock().random());
         let candidacy =
             self.inner.elections.lock().candidacy(id, rank, leader_is_lost, voted_at, now, jitter);
         match candidacy {

@@ -4,7 +4,8 @@
 //! A leader that cannot reach a majority of its voters cannot commit, and the other voters elect a new
 //! leader. The old leader steps down so that its clients move to other nodes. When it reaches a majority
 //! again, it sends a heartbeat and resumes leading if they still follow it. Gossip is not enough for that
-//! check: a later leader that has died or stepped down claims nothing.
+//! check: a later leader that has died or stepped down claims nothing. A leader that cannot commit for another
+//! reason ([`progress`](super::progress)) steps down and resumes in the same way.
 //!
 //! The peers' gossip is processed on the same thread. While thousands of groups lack a leader a check takes
 //! milliseconds, and each newly elected leader triggers one. The driver therefore rests after each check, so that the
@@ -21,7 +22,7 @@ use super::Liveness;
 use super::contacts::Contact;
 use super::disk_pressure::room_to_wire;
 use super::heartbeats::HeartbeatQueue;
-use super::isr_schedule::IsrSchedule;
+use super::isr_schedule::{Due, IsrSchedule};
 use super::quiesced::QuiescedGroups;
 use crate::group::Group;
 use crate::groups::Groups;
@@ -30,7 +31,7 @@ use crate::transport::link::Link;
 use crate::transport::wire::Gossip;
 use crate::transport::wire::envelope::Body;
 use crate::transport::{Class, Peers};
-use crate::types::{GroupId, METADATA_GROUP};
+use crate::types::{GroupId, METADATA_GROUP, RaftNodeId};
 
 /// How long the driver rests after a check, as a multiple of the time that the check took.
 const REST: u32 = 3;
@@ -103,7 +104,12 @@ impl Liveness {
                 }
                 beat += u64::from(beats);
                 if beats && beat.is_multiple_of(2) {
+                    if self.check_progress() {
+                        quiesced.forget_contacts();
+                        self.route_calls(&peers, peers.ids());
+                    }
                     let due = schedule.next(self.reachable(&peers));
+                    let due = if self.inner.progress.has_faults() { Due::All } else { due };
                     let changed = std::mem::take(&mut *self.inner.changed_voters.lock());
                     for group in &changed {
                         quiesced.add(*group);
@@ -130,15 +136,23 @@ impl Liveness {
                 }
                 (false, contact) => warn!(peer = change.peer, ?contact, "lost contact with a node"),
             }
-            for class in [Class::Control, Class::Bulk] {
-                if let Some(link) = peers.link(change.peer, class) {
-                    link.answers_calls(change.reachable);
-                }
+            if let Some(link) = peers.link(change.peer, Class::Control) {
+                link.answers_calls(change.reachable);
             }
         }
         if !changes.is_empty() {
-            self.tell();
+            self.route_calls(peers, changes.iter().map(|change| change.peer));
         }
+    }
+
+    /// Keeps calls off those bulk streams to these peers on which no response is expected.
+    fn route_calls(&self, peers: &Peers, changed: impl IntoIterator<Item = i32>) {
+        for peer in changed {
+            if let Some(link) = peers.link(peer, Class::Bulk) {
+                link.answers_calls(self.can_replicate(self.me(), peer));
+            }
+        }
+        self.tell();
     }
 
     fn gossip_to_all(&self, peers: &Peers, even_if_nothing_new: bool) {
@@ -165,6 +179,7 @@ impl Liveness {
             answers: contacts.answer_to(peer),
             hearsay: unheard.into_iter().map(|of| claims.hearsay(of)).collect(),
             room: room_to_wire(self.room(self.inner.me)).into(),
+            condition: self.inner.progress.report_of(self.inner.me),
         }
     }
 
@@ -198,7 +213,7 @@ impl Liveness {
         if left > 0 {
             warn!(
                 groups = left,
-                "this node leads these groups and hears no majority of their replicas, or could not transfer leadership: stepping down"
+                "this node leads these groups and hears no majority of their replicas, cannot commit, or could not transfer leadership: stepping down"
             );
         }
         for group in heartbeats.next(&unanswered, Instant::now()) {
@@ -237,31 +252,51 @@ impl Liveness {
 
     fn update_isr(&self, group: &Group) -> IsrCheck {
         let Some(term) = group.elected() else { return IsrCheck::default() };
-        let Some(replication) = group.replication() else { return IsrCheck::default() };
+        let replication = group.replication();
+        if let Some(replication) = replication.as_ref().filter(|_| !group.is_abandoned(term)) {
+            self.note_position(group, term, replication);
+        }
+        if self.must_yield(group, self.me()) {
+            let has_stepped_down = self.step_down(group, term);
+            return IsrCheck {
+                has_stepped_down,
+                needs_heartbeat: false,
+                may_change: !group.is_abandoned(term),
+            };
+        }
+        let Some(replication) = replication else { return IsrCheck::default() };
         let now = Instant::now();
+        // A follower that gets no entries counts as unreachable, unless the group cannot commit without it.
+        let is_blocked = self.is_blocked(group);
+        let reachable_since = |broker| {
+            let since = self.inner.contacts.lock().reachable_since(broker, now);
+            since.filter(|_| is_blocked || !self.is_obstructed(group, broker))
+        };
+        let is_in_reach = |node: RaftNodeId| reachable_since(node.broker()).is_some();
         let is_heard = self.hears_a_majority(group);
         // A new leader gives the other voters an election timeout to be heard.
         let is_cut_off =
             group.is_abandoned(term) || (!is_heard && group.led_for() > self.inner.timing.election);
         let must_ask =
             !is_cut_off && group.leads().is_none() && !self.is_followed_again(group, &replication, now);
-        let in_reach = || replication.followers.iter().filter(|f| self.is_reachable(f.node.broker()));
+        let in_reach = || replication.followers.iter().filter(|f| is_in_reach(f.node));
+        let has_returned = |f: &Progress| f.acked < reachable_since(f.node.broker());
         // A quiesced leader sends nothing else that would let a follower catch up.
         let needs_heartbeat = must_ask
-            || self.someone_came_back(&replication, now)
+            || replication.followers.iter().any(has_returned)
             || (group.is_quiesced() && in_reach().any(|follower| follower.matched != replication.last))
-            || group.steady().is_some_and(|s| s.paused().iter().any(|node| self.is_reachable(node.broker())));
+            || group.steady().is_some_and(|s| s.paused().into_iter().any(is_in_reach));
         if must_ask {
             return IsrCheck { has_stepped_down: false, needs_heartbeat, may_change: true };
         }
-        let is_news = group.step_down(is_cut_off.then_some(term));
         if is_cut_off {
-            if is_news {
-                self.renounces(group.id(), term);
-            }
-            return IsrCheck { has_stepped_down: is_news, needs_heartbeat, may_change: false };
+            return IsrCheck {
+                has_stepped_down: self.step_down(group, term),
+                needs_heartbeat,
+                may_change: false,
+            };
         }
-        let reachable_since = |b| self.inner.contacts.lock().reachable_since(b, now);
+        group.step_down(None);
         let (id, read_replicas, mut isrs) = (group.id(), group.read_replicas(), self.inner.isrs.lock());
         let read_isr =
             isrs.look_at_read_replicas((id, term), &read_replicas, &replication, now, reachable_since);
@@ -271,7 +306,7 @@ impl Liveness {
             let listed = if f.votes { &isr } else { &read_isr };
             (f.votes || read_replicas.contains(&f.node)) && !listed.contains(&f.node.broker())
         };
-        let may_change = !is_heard || in_reach().any(may_catch_up);
+        let may_change = !is_heard || is_blocked || in_reach().any(may_catch_up);
         self.claim(id, term, isr, read_isr);
         if group.elected() != Some(term) {
             // This node has lost the group in the meantime, and renounced it before the claim above.
@@ -289,15 +324,5 @@ impl Liveness {
         let last_back = voters().filter_map(back).max();
         let has_answered = |follower: &Progress| last_back.is_some() && follower.acked >= last_back;
         group.is_majority(|voter| voter == group.me() || voters().any(|f| f.node == voter && has_answered(f)))
-    }
-
-    /// Whether a follower is reachable again, but has not answered any message sent since then.
-    fn someone_came_back(&self, replication: &Replication, now: Instant) -> bool {
-        let contacts = self.inner.contacts.lock();
-        replication.followers.iter().any(|follower| {
-            contacts
-                .reachable_since(follower.node.broker(), now)
-                .is_some_and(|back| follower.acked.is_none_or(|sent| sent < back))
-        })
     }
 }

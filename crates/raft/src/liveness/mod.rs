@@ -17,6 +17,7 @@
 
 mod candidacies;
 mod claims;
+mod conditions;
 mod contacts;
 mod disk_pressure;
 mod driver;
@@ -24,7 +25,10 @@ mod elections;
 mod heartbeats;
 mod isr;
 mod isr_schedule;
+mod monitor;
+mod progress;
 mod quiesced;
+mod stuck;
 mod sweeps;
 
 use std::collections::{HashMap, HashSet};
@@ -41,10 +45,12 @@ use tracing::debug;
 
 use self::claims::Claims;
 pub use self::claims::Leadership;
+pub use self::conditions::{Condition, Impairment};
 use self::contacts::{Contacts, PeerContacts};
 use self::disk_pressure::DiskPressures;
 use self::elections::Elections;
 use self::isr::IsrRecords;
+use self::progress::ProgressState;
 use self::sweeps::Sweeps;
 use super::group::Group;
 use super::groups::{Groups, WeakGroups};
@@ -75,6 +81,7 @@ struct Inner {
     elections: Mutex<Elections>,
     isrs: Mutex<IsrRecords>,
     disk_pressure: DiskPressures,
+    progress: ProgressState,
     /// Varies the time between elections, so that two candidates do not collide again and again.
     random: Mutex<SmallRng>,
     /// Groups whose voters have changed since the last heartbeat.
@@ -105,6 +112,7 @@ impl Liveness {
             elections: Mutex::new(Elections::new(timing)),
             isrs: Mutex::new(IsrRecords::new(me, timing.replica_lag_max, timing.election)),
             disk_pressure: DiskPressures::default(),
+            progress: ProgressState::new(timing, runtimes),
             random: Mutex::new(SmallRng::seed_from_u64(runtimes.seed())),
             changed_voters: Mutex::default(),
             began: Instant::now(),
@@ -184,6 +192,13 @@ impl Liveness {
         broker == self.inner.me || self.inner.contacts.lock().is_reachable(broker, Instant::now())
     }
 
+    /// A reachable peer that reaches the broker, if the broker is alive.
+    pub fn relay_to(&self, broker: i32) -> Option<i32> {
+        let (contacts, now) = (self.inner.contacts.lock(), Instant::now());
+        let reaches = |peer: &i32| contacts.hears(*peer).is_some_and(|heard| heard.contains(&broker));
+        contacts.all_reachable(now).into_iter().find(reaches).filter(|_| contacts.is_alive(broker, now))
+    }
+
     /// Whether this node hears a majority of the group's voters, itself among them.
     pub fn hears_a_majority(&self, group: &Group) -> bool {
         group.is_majority(|voter| self.is_reachable(voter.broker()))
@@ -241,7 +256,9 @@ impl Liveness {
         let led_before = self.inner.elections.lock().leaderless_since(group).unwrap_or(now);
         self.inner.isrs.lock().begin(group, term, led_before, now);
         let members = self.groups().and_then(|groups| groups.get(group));
-        let (voters, read_replicas) = members.map(|g| (g.voters(), g.read_replicas())).unwrap_or_default();
+        let (mut voters, read_replicas) =
+            members.as_ref().map(|g| (g.voters(), g.read_replicas())).unwrap_or_default();
+        voters.retain(|voter| !members.as_ref().is_some_and(|g| self.is_obstructed(g, voter.broker())));
         let mut isr = self.reachable_since(&voters, led_before, now);
         isr.insert(isr.partition_point(|broker| *broker < self.inner.me), self.inner.me);
         self.claim(group, term, isr, self.reachable_since(&read_replicas, led_before, now));
@@ -289,10 +306,17 @@ impl Liveness {
         for (id, term) in lost {
             let Some(group) = groups.get(id).filter(|group| group.elected() == Some(term)) else { continue };
             group.abandon_term(term);
-            if group.step_down(Some(term)) {
-                self.renounces(id, term);
-            }
+            self.step_down(&group, term);
         }
+    }
+
+    /// Stops leading the group in that term, and returns whether this node led it until now.
+    fn step_down(&self, group: &Group, term: u64) -> bool {
+        let is_news = group.step_down(Some(term));
+        if is_news {
+            self.renounces(group.id(), term);
+        }
+        is_news
     }
 
     /// Called when the group has left this node.
@@ -354,7 +378,8 @@ impl PeerEvents for Liveness {
 
     fn gossip(&self, peer: i32, gossip: Gossip) {
         let new_room = self.inner.disk_pressure.note(peer, gossip.room());
-        let Gossip { leaderships, hears, sent_at, answers, hearsay, room: _ } = gossip;
+        let Gossip { leaderships, hears, sent_at, answers, hearsay, room: _, condition } = gossip;
+        self.inner.progress.note_report(peer, condition);
         let hears: Vec<i32> = hears.into_iter().map(|broker| broker as i32).collect();
         let now = Instant::now();
         let answers = match (sent_at, answers) {
@@ -404,6 +429,7 @@ impl PeerEvents for Liveness {
     fn disconnected(&self, peer: i32) {
         self.inner.contacts.lock().forget(peer, Instant::now());
         self.inner.disk_pressure.forget(peer);
+        self.inner.progress.note_report(peer, None);
         self.wake();
     }
 }

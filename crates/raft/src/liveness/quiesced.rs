@@ -37,6 +37,11 @@ impl QuiescedGroups {
         }
     }
 
+    /// Lets the next [`Self::note_contacts`] make all groups due.
+    pub(super) fn forget_contacts(&mut self) {
+        self.contacts.clear();
+    }
+
     /// Makes a group due: it has just quiesced, or has outstanding work.
     pub(super) fn add(&mut self, group: GroupId) {
         self.due.insert(group);

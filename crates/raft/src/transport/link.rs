@@ -24,7 +24,7 @@ use super::dial::{CONNECT_TIMEOUT, ConnectError, Dialer, ErrorKind};
 use super::meter::RpcMeter;
 use super::wire::envelope::Body;
 use super::wire::peer_client::PeerClient;
-use super::wire::{Envelope, Frame};
+use super::wire::{Envelope, Frame, Ping};
 use super::{Class, MAX_FRAME_BYTES, PROTOCOLS, handshake};
 
 /// Frames are filled up to this size while messages wait.
@@ -134,6 +134,10 @@ struct Shared {
     /// What the other side said at the last attempt to connect, if something answers at the peer's address but does not
     /// take the stream.
     wrong_answer: Option<String>,
+    /// The id of the ping that has no response yet.
+    ping: Option<u64>,
+    /// Whether a frame has arrived since [`Link::take_has_responded`].
+    has_responded: bool,
     next_id: u64,
     pending: HashMap<u64, Pending>,
 }
@@ -187,6 +191,35 @@ impl Link {
     /// True while the stream is open.
     pub fn is_up(&self) -> bool {
         self.shared.lock().up
+    }
+
+    /// Whether a call would be sent now: see [`Link::answers_calls`].
+    pub fn accepts_calls(&self) -> bool {
+        let shared = self.shared.lock();
+        shared.up && !shared.silent
+    }
+
+    /// Queues a ping after the other requests, unless the last one has no response yet.
+    pub(crate) fn ping(&self) {
+        let mut shared = self.shared.lock();
+        if shared.up && shared.ping.is_none() {
+            shared.next_id += 1;
+            shared.ping = Some(shared.next_id);
+            self.enqueue(
+                Envelope { id: shared.next_id, group: 0, to: 0, body: Some(Body::Ping(Ping {})) },
+                None,
+            );
+        }
+    }
+
+    /// Whether the last ping on this stream has no response yet.
+    pub(crate) fn awaits_ping(&self) -> bool {
+        self.shared.lock().ping.is_some()
+    }
+
+    /// Whether the peer has responded to anything since the last call.
+    pub(crate) fn take_has_responded(&self) -> bool {
+        std::mem::take(&mut self.shared.lock().has_responded)
     }
 
     /// What the other side said at the last attempt to connect, if something answers at the peer's address but does not
@@ -409,6 +442,11 @@ impl Runner {
     }
 
     fn deliver(&self, frame: Frame) {
+        {
+            let mut shared = self.shared.lock();
+            shared.has_responded = true;
+            shared.ping.take_if(|ping| frame.envelopes.iter().any(|response| response.id == *ping));
+        }
         for Envelope { id, body, .. } in frame.envelopes {
             let Some(pending) = self.shared.lock().pending.remove(&id) else { continue };
             let result = match body {
@@ -428,7 +466,7 @@ impl Runner {
     fn fail_all(&self, queue: &mut mpsc::UnboundedReceiver<Outgoing>) {
         let pending = {
             let mut shared = self.shared.lock();
-            shared.up = false;
+            (shared.up, shared.ping) = (false, None);
             while queue.try_recv().is_ok() {}
             std::mem::take(&mut shared.pending)
         };

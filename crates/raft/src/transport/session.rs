@@ -27,8 +27,8 @@ use crate::RaftNodeId;
 /// How often a peer's certificate and address are checked again. This node may not have known the peer yet when the
 /// stream was opened, or may have followed it to another address.
 const SENDER_CHECK_INTERVAL: Duration = Duration::from_secs(1);
-/// The most requests of one stream that may be in progress at a time, and their bytes. Further requests wait in the stream, so
-/// that flow control slows the sender down. Log entries stay in the WAL's queue until the disk has taken them.
+/// The most requests of one stream that may be in progress at a time, and their bytes. Further requests wait in a bulk
+/// stream, so that flow control slows the sender down; a control stream rejects them.
 const MAX_IN_PROGRESS: usize = 4096;
 const MAX_IN_PROGRESS_BYTES: usize = 64 * 1024 * 1024;
 /// The part of these limits that calls of higher layers may take; further calls are rejected. A produce
@@ -60,6 +60,8 @@ struct Load {
 struct Pending {
     /// Each future returns the response to a request, and the load of that request.
     work: FuturesUnordered<BoxFuture<(Envelope, Load)>>,
+    /// The responses for the next frame. They are sent before more requests are read, and take no capacity.
+    ready: Vec<Envelope>,
     bytes: usize,
     calls: usize,
     call_bytes: usize,
@@ -134,10 +136,8 @@ impl Session {
         loop {
             tokio::select! {
                 Some(done) = pending.work.next(), if !pending.work.is_empty() => {
-                    let frame = collect_answers(done, &mut pending).await;
-                    if pending.drive_during(out.send(Ok(frame))).await.is_err() {
-                        return;
-                    }
+                    let response = pending.done(done);
+                    pending.ready.push(response);
                 }
                 () = self.service.stop.cancelled() => return,
                 _ = checks.tick() => {
@@ -146,7 +146,7 @@ impl Session {
                         return;
                     }
                 }
-                message = inbound.message(), if pending.has_capacity() && !self.waits_for_disk(parts, &pending) => match message {
+                message = inbound.message(), if self.may_read(parts, &pending) => match message {
                     Ok(Some(frame)) => {
                         if let Err(retired) = self.service.check_standing_on_gossip(self.from, &self.directory, &frame) {
                             drop(out.send(Err(retired)).await);
@@ -158,6 +158,12 @@ impl Session {
                     }
                     Ok(None) | Err(_) => return,
                 },
+            }
+            if !pending.ready.is_empty() {
+                let frame = collect_answers(&mut pending).await;
+                if pending.drive_during(out.send(Ok(frame))).await.is_err() {
+                    return;
+                }
             }
         }
     }
@@ -173,10 +179,13 @@ impl Session {
         asks.then(|| parts.events.leader_heard(group))?.filter(|leader| *leader != self.from)
     }
 
-    /// Whether to read no more log entries from the stream until the disk has taken more of the WAL's queue. This is
-    /// checked again whenever a request is done. Without any request in progress the stream is always read.
-    fn waits_for_disk(&self, parts: &Parts, pending: &Pending) -> bool {
-        self.class == Class::Bulk && !pending.work.is_empty() && parts.groups.wal().is_congested()
+    /// Whether to read the next frame. This is checked again whenever a request is done. A bulk stream waits for
+    /// capacity and for the disk. A control stream is always read, so that requests which wait for a stalled disk do
+    /// not hold up the gossip.
+    fn may_read(&self, parts: &Parts, pending: &Pending) -> bool {
+        self.class == Class::Control
+            || pending.work.is_empty()
+            || (pending.has_capacity() && !parts.groups.wal().is_congested())
     }
 
     /// Hands a message to its group or handler, in the order received. Unfinished work joins the other requests in progress.
@@ -188,12 +197,18 @@ impl Session {
             warn!(peer = self.from, "ignored a message of an unknown kind");
             return;
         };
+        let is_admitted = if load.is_call {
+            pending.has_capacity_for_call()
+        } else {
+            self.class == Class::Bulk || pending.has_capacity()
+        };
         let work: BoxFuture<Result<Body, String>> = match body {
             Body::Gossip(gossip) => {
                 parts.events.gossip(self.from, gossip);
                 return;
             }
-            Body::Call(_) if !pending.has_capacity_for_call() => {
+            Body::Ping(_) => Box::pin(std::future::ready(Ok(body))),
+            _ if !is_admitted => {
                 let refused = format!(
                     "too many requests from node {} are pending at node {}",
                     self.from, self.service.me
@@ -232,16 +247,19 @@ impl Session {
         // cooperative budget, which could otherwise let a later message overtake.
         let mut context = Context::from_waker(Waker::noop());
         match Pin::new(&mut tokio::task::unconstrained(&mut work)).poll(&mut context) {
-            Poll::Ready(done) => pending.push(Box::pin(std::future::ready(done)), load),
+            // The response to a call may be large, so it is left to the size limit of frames.
+            Poll::Ready(done) if load.is_call && is_admitted => {
+                pending.push(Box::pin(std::future::ready(done)), load);
+            }
+            Poll::Ready((response, _)) => pending.ready.push(response),
             Poll::Pending => pending.push(work, load),
         }
     }
 }
 
-async fn collect_answers(first: (Envelope, Load), pending: &mut Pending) -> Frame {
-    let first = pending.done(first);
-    let mut size = size_of_answer(&first);
-    let mut envelopes = vec![first];
+async fn collect_answers(pending: &mut Pending) -> Frame {
+    let mut envelopes = std::mem::take(&mut pending.ready);
+    let mut size: usize = envelopes.iter().map(size_of_answer).sum();
     while size < FRAME_BYTES {
         match futures::poll!(pending.work.next()) {
             Poll::Ready(Some(done)) => {

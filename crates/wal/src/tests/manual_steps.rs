@@ -130,3 +130,26 @@ fn what_a_failed_flush_was_to_write_is_cut_off() {
     assert_eq!(tail.len(), written.next_multiple_of(PAGE));
     assert_eq!(contents(&open(&Options { disk: Arc::new(disk.kill()), ..options }).group(1)), durable);
 }
+
+#[test]
+fn a_probe_is_a_flush_that_changes_no_log() {
+    let (options, disk) = manual_steps();
+    let wal = open(&options);
+    let progress = || {
+        let progress = wal.take_flush_progress();
+        (progress.is_waiting, progress.fastest.is_some())
+    };
+    for _ in 0..30 {
+        begin_append(&wal.group(1));
+        while wal.step() {}
+        assert_eq!([progress(), progress()], [(false, true), (false, false)]);
+        wal.probe();
+        assert_eq!(progress(), (true, false));
+        while wal.step() {}
+        assert_eq!(progress(), (false, true));
+        let crashed = Options { disk: Arc::new(disk.crash(|| false)), ..options.clone() };
+        let (reopened, recovered) = Wal::open(Path::new("/wal"), crashed).unwrap();
+        assert!(recovered.corruptions.is_empty() && recovered.torn_tail.is_none());
+        assert_eq!(everything(&reopened), everything(&wal));
+    }
+}
