@@ -155,6 +155,15 @@ groups:
           summary: "p99 commit latency is {{ $value }} ms on {{ $labels.instance }}"
           next: "compare chronik_wal_fsync_seconds and chronik_raft_rpc_latency_ms across nodes to see whether the disk or the network is slow"
 
+      - alert: ChronikNodeImpaired
+        expr: chronik_node_impaired > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} has a stalled or slow disk or a blocked thread, or cannot reach a port of another node"
+          next: "chronikctl health"
+
       - alert: ChronikNodeOverloaded
         expr: chronik_produce_overdue_batches > 0
         for: 2m

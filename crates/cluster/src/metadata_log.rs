@@ -16,7 +16,7 @@ use tracing::error;
 use super::calls::{Call, Caller, Message, Method, read_json, write_json};
 use super::metadata_state::MetadataState;
 use chronik_metadata::{Command, MetadataError, MetadataImage, Outcome};
-use chronik_raft::liveness::Liveness;
+use chronik_raft::liveness::{Impairment, Liveness};
 use chronik_raft::{GroupId, Groups, METADATA_GROUP, ProposeError, RaftNodeId, Reply};
 use chronik_wal::Body;
 
@@ -87,6 +87,7 @@ impl Call for Proposal {
     }
 }
 
+const STALL_CHECK_INTERVAL: Duration = Duration::from_millis(250);
 const RETRY_PAUSE: Duration = Duration::from_millis(20);
 
 impl MetadataLog {
@@ -245,17 +246,26 @@ impl MetadataLog {
         Ok(self.propose_here(body).await.map_or(Proposed::NotLeader, Proposed::Done))
     }
 
-    /// Waits until `ready` holds for the image, at most until the deadline. Returns whether it holds.
+    /// Waits until `ready` holds for the image, at most until the deadline. Returns whether it holds. A stalled node
+    /// gives up early if the metadata leader works: it will not apply the change soon, and its client can go elsewhere.
     pub async fn wait_for(&self, deadline: Instant, ready: impl Fn(&MetadataImage) -> bool) -> bool {
         let mut changes = self.changes();
         loop {
             if ready(&self.image()) {
                 return true;
             }
-            if !matches!(tokio::time::timeout_at(deadline, changes.changed()).await, Ok(Ok(()))) {
-                return ready(&self.image());
+            let next_check = deadline.min(Instant::now() + STALL_CHECK_INTERVAL);
+            match tokio::time::timeout_at(next_check, changes.changed()).await {
+                Ok(Ok(())) => {}
+                Err(_) if next_check < deadline && !self.is_left_behind() => {}
+                _ => return ready(&self.image()),
             }
         }
+    }
+
+    fn is_left_behind(&self) -> bool {
+        let is_stalled = |node| self.liveness.impairment(node).is_some_and(Impairment::is_stall);
+        is_stalled(self.liveness.me()) && self.leader().is_some_and(|leader| !is_stalled(leader))
     }
 
     /// Returns the Raft group of partition `index` of the topic, if it exists.

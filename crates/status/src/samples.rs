@@ -143,6 +143,7 @@ pub fn cluster_snapshot() -> ClusterSnapshot {
         },
         limits: HealthLimits::default(),
         alive: NODES.into(),
+        conditions: BTreeMap::new(),
         wrong_answers: BTreeMap::new(),
         leaderships,
         reports,

@@ -10,7 +10,7 @@ use super::known::{Known, NodeReports};
 use super::messages::RaftGroupReport;
 use super::rates::Rates;
 use chronik_metadata::{BrokerId, GroupId, MetadataImage, TopicDefaults};
-use chronik_raft::liveness::Leadership;
+use chronik_raft::liveness::{Condition, Leadership};
 
 /// The cluster as one node sees it.
 #[derive(Clone)]
@@ -31,6 +31,8 @@ pub struct ClusterSnapshot {
     pub limits: HealthLimits,
     /// The nodes that are alive, as far as this node can tell.
     pub alive: BTreeSet<BrokerId>,
+    /// What this node and the reachable ones have measured of their disks, threads and streams.
+    pub conditions: BTreeMap<BrokerId, Condition>,
     /// What answers at the address of a node but does not belong to the cluster, by node, in words.
     pub wrong_answers: BTreeMap<BrokerId, String>,
     /// The leaders of the groups. Groups without a live leader are omitted.

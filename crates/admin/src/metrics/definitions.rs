@@ -160,6 +160,8 @@ families! {
     APPENDED: Counter "chronik_records_appended_bytes_total" [],
         "Bytes of record batches that were appended to partitions led by this node";
     CONSUMED: Counter "chronik_records_consumed_bytes_total" [], "Bytes of record batches that this node sent to consumers";
+    IMPAIRED: Gauge "chronik_node_impaired" [],
+        "1 if this node has a stalled or slow disk or a blocked thread, or cannot reach a port of a running node";
     OVERDUE: Gauge "chronik_produce_overdue_batches" [],
         "Produced batches that have waited at this node for more than 2 seconds for a quorum";
     THROTTLED: Counter "chronik_kafka_throttled_ms_total" [],

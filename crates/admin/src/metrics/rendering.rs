@@ -141,6 +141,7 @@ impl MetricsSnapshot {
         sheet.one(&table::SENT, kafka.map(|k| k.sent_bytes))?;
         sheet.one(&table::APPENDED, self.appended_bytes)?;
         sheet.one(&table::CONSUMED, kafka.map(|k| k.records_bytes))?;
+        sheet.one(&table::IMPAIRED, self.is_impaired.map(u64::from))?;
         sheet.one(&table::OVERDUE, self.overdue_batches)?;
         sheet.one(&table::THROTTLED, kafka.map(|k| k.throttled_ms))?;
         let unsupported = kafka.into_iter().flat_map(|k| &k.unsupported).map(|counted| {

@@ -60,6 +60,8 @@ pub struct MetricsSnapshot {
     pub disk_total_bytes: Option<u64>,
     /// Bytes of record batches that were committed while this node led their partitions, since it started.
     pub appended_bytes: Option<u64>,
+    /// Whether this node has found a fault in its disk, its threads or its streams.
+    pub is_impaired: Option<bool>,
     /// Produced batches that have waited too long at this node for a quorum.
     pub overdue_batches: Option<u64>,
     /// The requests and traffic of Kafka clients.

@@ -54,6 +54,7 @@ fn everything() -> MetricsSnapshot {
         records_refused: Some(true),
         disk_total_bytes: Some(26),
         appended_bytes: Some(45),
+        is_impaired: Some(true),
         overdue_batches: Some(7),
         kafka: Some(TrafficReport {
             connections: 31,
@@ -158,6 +159,7 @@ fn everything_measured_has_the_name_that_dashboards_know() {
         "chronik_kafka_received_bytes_total 32",
         "chronik_kafka_sent_bytes_total 33",
         "chronik_records_appended_bytes_total 45",
+        "chronik_node_impaired 1",
         "chronik_produce_overdue_batches 7",
         "chronik_records_consumed_bytes_total 44",
         "chronik_kafka_throttled_ms_total 38",

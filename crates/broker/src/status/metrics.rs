@@ -84,6 +84,9 @@ impl StatusService {
             records_refused: Some(!self.context.has_room()),
             disk_total_bytes: disk.as_ref().map(|d| d.f_blocks.saturating_mul(d.f_frsize)),
             appended_bytes: Some(self.context.partitions.appended_bytes()),
+            is_impaired: self.context.liveness.conditions().get(&self.context.id()).map(|own| {
+                own.impairment.is_some() || !own.bulk_cuts.is_empty() || !own.control_cuts.is_empty()
+            }),
             overdue_batches: Some(self.records.batches_older_than(views::OVERDUE) as u64),
             kafka: Some(self.ports.traffic.report()),
             certificate_expires: self.ports.certificate_expires_ms().map(|at| at / 1000),

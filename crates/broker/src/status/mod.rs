@@ -199,6 +199,7 @@ impl StatusService {
             defaults: self.context.topic_defaults(),
             limits: self.context.config.health,
             alive: self.context.liveness.alive().into_iter().collect(),
+            conditions: self.context.liveness.conditions(),
             wrong_answers: self.context.caller.wrong_answers(),
             leaderships: self.context.liveness.leaderships(),
             missing: image.brokers().keys().copied().filter(|b| !asked.reports.contains_key(b)).collect(),

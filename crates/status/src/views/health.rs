@@ -15,6 +15,7 @@ use super::clients::about_clients;
 use super::differences::about_differences;
 use super::links::about_links;
 use super::partitions::name;
+use super::progress::about_progress;
 use super::raft::METADATA_NAME;
 use super::read_replicas::about_read_replicas;
 use super::transactions::about_transactions;
@@ -47,6 +48,7 @@ pub fn health(
             "node list",
         );
     }
+    about_progress(&mut findings, snapshot);
     about_partitions(&mut findings, partitions);
     about_differences(&mut findings, snapshot, partitions);
     about_read_replicas(&mut findings, snapshot);

@@ -7,6 +7,7 @@ mod health;
 mod links;
 mod nodes;
 mod partitions;
+mod progress;
 mod raft;
 mod read_replicas;
 mod stopping;

@@ -223,6 +223,19 @@ impl Rest<'_> {
             |n| format!("{n} down already: restart, or remove if permanently lost"),
             "node list",
         );
+        let is_impaired = |b: &&BrokerId| {
+            self.snapshot.conditions.get(b).is_some_and(|condition| {
+                let mut cuts = condition.bulk_cuts.iter().chain(&condition.control_cuts);
+                condition.is_stalled() || cuts.any(|peer| *peer != self.node)
+            })
+        };
+        findings.add(
+            "node_impaired",
+            Severity::Warning,
+            named(others().filter(is_impaired).collect()),
+            |n| format!("{n} stalled, or cut off from a remaining node"),
+            "health",
+        );
         let is_starting =
             |b: &BrokerId| self.snapshot.reports.get(b).is_some_and(|known| known.node.is_starting);
         let silent = up.into_iter().filter(|b| self.snapshot.missing.contains(b) || is_starting(b));
