@@ -1,0 +1,85 @@
+"""Partial faults of running nodes: a disk that is stalled, slow or full, and a port that is cut. Needs root."""
+
+import contextlib
+import os
+import pathlib
+import shutil
+from collections.abc import Iterator
+from typing import Any
+
+import hosts
+from cluster import SMALL_FILES, THREADS, Cluster, merged
+
+SMALL_DISK_BYTES = 256 << 20
+A_DAY_MS = 86_400_000
+
+
+class FaultyNode(hosts.HostedNode):
+    """A node on a host of its own, whose flushes can be delayed."""
+
+    @property
+    def delay_file(self) -> pathlib.Path:
+        return pathlib.Path(self.directory, "flush-delay")
+
+    def environment(self) -> dict[str, str]:
+        library = self.directory.parent / "flush_delay.so"
+        return {**super().environment(), "LD_PRELOAD": str(library), "FLUSH_DELAY": str(self.delay_file)}
+
+
+@contextlib.contextmanager
+def cluster(settings: dict[str, Any] | None = None, threads: int = THREADS) -> Iterator[Any]:
+    """Yields three running nodes. Each has a small disk in memory, on which a flush takes no time."""
+    with hosts.Network() as network, contextlib.ExitStack() as cleanup:
+        nodes = Cluster(3, lambda *place: FaultyNode(network, *place), merged(SMALL_FILES, settings), threads=threads)
+        cleanup.callback(shutil.rmtree, nodes.directory, ignore_errors=True)
+        source = pathlib.Path(__file__).with_name("flush_delay.c")
+        hosts.run("cc", "-shared", "-fPIC", "-o", nodes.directory / "flush_delay.so", source, "-ldl")
+        for node in nodes.nodes:
+            node.data.mkdir()
+            hosts.run("mount", "-t", "tmpfs", "-o", f"size={SMALL_DISK_BYTES}", "none", node.data)
+            cleanup.callback(hosts.run, "umount", "--lazy", node.data)
+        yield cleanup.enter_context(nodes)
+
+
+@contextlib.contextmanager
+def slow_disks(*nodes: FaultyNode, millis: int) -> Iterator[None]:
+    """Every flush of these nodes takes that much longer."""
+    for node in nodes:
+        node.delay_file.touch()
+        os.truncate(node.delay_file, millis)
+    try:
+        yield
+    finally:
+        for node in nodes:
+            node.delay_file.unlink()
+
+
+def stalled_disks(*nodes: FaultyNode) -> contextlib.AbstractContextManager[None]:
+    """No flush of these nodes ends."""
+    return slow_disks(*nodes, millis=A_DAY_MS)
+
+
+@contextlib.contextmanager
+def full_disk(node: FaultyNode) -> Iterator[None]:
+    """Another file takes all free space of the node's disk."""
+    filler = node.data / "filler"
+    with open(filler, "wb", buffering=0) as file, contextlib.suppress(OSError):
+        while True:
+            file.write(bytes(1 << 20))
+    try:
+        yield
+    finally:
+        filler.unlink()
+
+
+@contextlib.contextmanager
+def cut_port(port: str, connections: list[tuple[FaultyNode, FaultyNode]]) -> Iterator[None]:
+    """A firewall drops what the first node of each pair sends to this port of the second."""
+    for client, server in connections:
+        rule = f"ip saddr {client.network.address(client.id)} tcp dport {server.ports[port]} drop"
+        hosts.run("ip", "netns", "exec", server.host, "nft", f"add rule ip cuts input {rule}")
+    try:
+        yield
+    finally:
+        for _, server in connections:
+            hosts.run("ip", "netns", "exec", server.host, "nft", "flush chain ip cuts input")
