@@ -6,7 +6,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     let descriptors = protox::compile(["peer.proto"], ["proto"])?;
     tonic_prost_build::configure()
         .bytes(".")
-        .codec_path("crate::transport::frame_codec::FrameCodec")
+        .codec_path("crate::wire::frame_codec::FrameCodec")
         .compile_fds(descriptors)?;
     Ok(())
 }

@@ -1,12 +1,17 @@
-//! The broker's top-level modules have no import cycle, and its services know nothing of HTTP.
+//! The top-level modules of the broker and of Raft have no import cycle, Raft's core is pure, and the broker's
+//! services know nothing of HTTP.
 
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking, in its helpers too")]
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
-/// Returns the code at `path`, without comments and tests.
+fn sources(of: &str) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).with_file_name(of).join("src")
+}
+
+/// Returns the code at `path`, without comments and tests. Paths from the root of the crate begin with `crate::`.
 fn code(path: &Path) -> String {
     if path.file_name().unwrap().to_string_lossy().starts_with("test") {
         return String::new();
@@ -16,7 +21,9 @@ fn code(path: &Path) -> String {
     }
     let text = fs::read_to_string(path).unwrap();
     let code = text.split("#[cfg(test)]\nmod tests {").next().unwrap();
-    code.lines().filter(|line| !line.trim_start().starts_with("//")).collect()
+    let code: String = code.lines().filter(|line| !line.trim_start().starts_with("//")).collect();
+    let depth = path.iter().rev().take_while(|part| *part != "src").filter(|part| *part != "mod.rs").count();
+    code.replace(&"super::".repeat(depth), "crate::")
 }
 
 /// Returns the names that follow `crate::`, in lower case so that `Node` stands for its module.
@@ -31,14 +38,47 @@ fn imports(code: &str) -> BTreeSet<String> {
     paths.map(first_name).collect()
 }
 
-#[test]
-fn modules_have_no_import_cycle() {
+/// Returns what each top-level module of a crate imports.
+fn modules(of: &str) -> BTreeMap<String, BTreeSet<String>> {
     let mut modules: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
-    for entry in fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("src")).unwrap() {
+    for entry in fs::read_dir(sources(of)).unwrap() {
         let path = entry.unwrap().path();
         let name = path.file_stem().unwrap().to_string_lossy().into_owned();
         modules.entry(name).or_default().extend(imports(&code(&path)));
     }
+    modules
+}
+
+#[test]
+fn the_modules_of_raft_import_only_lower_layers() {
+    let layers =
+        ["types", "timing", "runtimes", "wire", "codec", "transport", "storage", "core", "replica", "groups"];
+    let mut modules = modules("raft");
+    modules.retain(|name, _| name != "lib" && name != "tests");
+    assert!(modules["codec"].contains("types"), "imports were not found: {modules:?}");
+    for (name, imports) in &modules {
+        let layer = layers.iter().position(|layer| layer == name);
+        let allowed = &layers[..layer.map_or(0, |layer| layer + 1)];
+        assert!(!allowed.is_empty(), "`{name}` is in no layer");
+        // This also rejects the re-exports of `lib.rs`, which would hide their layer.
+        let others: Vec<_> = imports.iter().filter(|import| !allowed.contains(&import.as_str())).collect();
+        assert!(others.is_empty(), "`{name}` imports {others:?}, but may import only {allowed:?}");
+    }
+}
+
+#[test]
+fn the_core_of_raft_has_no_clock_task_lock_or_storage() {
+    let core = code(&sources("raft").join("core"));
+    for impure in
+        ["::now()", ".elapsed()", ".await", "spawn(", "Mutex", "RwLock", "openraft::", "crate::storage"]
+    {
+        assert!(!core.contains(impure), "`{impure}` belongs in `replica` or `groups`");
+    }
+}
+
+#[test]
+fn the_modules_of_the_broker_have_no_import_cycle() {
+    let mut modules = modules("broker");
     assert!(modules["node"].contains("records"), "imports were not found: {modules:?}");
     let imports_no_other = |modules: &BTreeMap<String, BTreeSet<String>>| {
         let is_leaf = |name: &&String| {
@@ -57,7 +97,7 @@ fn only_the_api_layer_names_the_http_problem_type() {
     let names_problem = |path: &Path| {
         code(path).split(|c: char| !c.is_alphanumeric() && c != '_').any(|word| word == "Problem")
     };
-    let src = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
+    let src = sources("broker");
     let modules = fs::read_dir(&src).unwrap().map(|entry| entry.unwrap().path());
     let found: Vec<_> = modules.filter(|path| names_problem(path)).collect();
     assert_eq!(found, [src.join("api")], "a service returns `ServiceError`, which `api` maps to `Problem`");

@@ -11,10 +11,10 @@ use bytes::{Buf, BufMut, Bytes, BytesMut};
 use openraft::EmptyNode;
 use openraft::vote::RaftVote as _;
 
-use super::transport::wire;
 use super::types::{
     Command, Entry, EntryPayload, LogId, Membership, StoredMembership, Vote, log_id, term_of,
 };
+use crate::wire;
 
 const BLANK: u8 = 0;
 const DATA: u8 = 1;

@@ -15,40 +15,25 @@
 //! Must never: know what an entry's body means (that is the state machine's business), acknowledge anything before a
 //! quorum's fsync, or expose a type of openraft outside this crate: its alphas change from one to the next.
 
-mod bootstrap;
-mod change;
 mod codec;
-mod confirmation;
-mod dirty;
-mod flushes;
-mod full_disk;
-mod group;
+mod core;
 mod groups;
-mod instance;
-pub mod liveness;
-mod machine;
-pub mod membership;
-mod placeholders;
-mod proposals;
-mod quiesce;
-mod reader;
-mod replication;
-mod responders;
-mod rpc;
+mod replica;
 mod runtimes;
-mod steady;
 mod storage;
-mod throttle;
+#[cfg(test)]
+mod tests;
 mod timing;
 pub mod transport;
 mod types;
+pub mod wire;
 
-pub use change::ChangeError;
-pub use group::Group;
-pub use groups::{GroupSpec, Groups};
-pub use machine::{Applied, Payload, StateMachine};
-pub use proposals::ProposeError;
-pub use replication::{Progress, Replication};
-pub use runtimes::Runtimes;
-pub use timing::Timing;
-pub use types::{Command, GroupId, METADATA_GROUP, RaftNodeId, Reply};
+pub use self::core::{Progress, Replication, membership};
+pub use self::groups::{GroupSpec, Groups, liveness};
+pub use self::replica::change::ChangeError;
+pub use self::replica::group::Group;
+pub use self::replica::proposals::ProposeError;
+pub use self::runtimes::Runtimes;
+pub use self::storage::machine::{Applied, Payload, StateMachine};
+pub use self::timing::Timing;
+pub use self::types::{Command, GroupId, METADATA_GROUP, RaftNodeId, Reply};

@@ -95,7 +95,7 @@ impl Member {
             .map_err(StartError::Metadata)?;
         let handlers = Handlers::default();
         drop(parts.set(Parts {
-            groups: groups.clone(),
+            groups: Arc::new(groups.clone()),
             calls: Arc::new(handlers.clone()),
             events: Arc::new(liveness.clone()),
         }));

@@ -149,8 +149,11 @@ impl Node {
         let groups =
             Groups::new(wal.clone(), peers.clone(), liveness.clone(), timing, &runtimes, checkpoints)
                 .unwrap();
-        let parts =
-            Parts { groups: groups.clone(), calls: Arc::new(NoCalls), events: Arc::new(liveness.clone()) };
+        let parts = Parts {
+            groups: Arc::new(groups.clone()),
+            calls: Arc::new(NoCalls),
+            events: Arc::new(liveness.clone()),
+        };
         let service = Service {
             me: id,
             announced: Announced::new(introduction()),

@@ -10,43 +10,32 @@
 //! - [`meter`]: latency and errors of Raft's calls to a peer, for the metrics.
 //! - [`peers`]: the two links to every peer (control on the `raft` port, bulk on the `wal` port).
 //! - [`server`]: the responding side and its admission checks; [`session`]: one open stream.
-//! - [`network`]: openraft's network traits over the links; [`commit_notifications`]: piggybacks the commit
-//!   index on entries.
 //!
 //! Must never: let bulk data delay control messages, queue without a bound in bytes, or talk to a node of another
 //! cluster, with a build that speaks no common protocol, or with a data directory that the cluster has retired (every
 //! stream opens with what both sides need to know of each other).
 
 pub mod announce;
-mod commit_notifications;
 mod dial;
-mod frame_codec;
 pub(crate) mod handshake;
 pub mod hello;
 pub mod link;
 mod listener;
 mod meter;
-pub(super) mod network;
 mod peer_network;
 pub mod peers;
 pub mod server;
 mod session;
 
-/// Messages and service generated from `proto/peer.proto`.
-pub mod wire {
-    #![allow(missing_docs, clippy::pedantic)]
-    tonic::include_proto!("chronik.peer.v1");
-}
-
 use chronik_util::VersionRange;
 
-pub(crate) use commit_notifications::MAX_NOTIFICATION_DELAY;
+pub use crate::wire;
 pub use dial::Dialer;
 pub use link::{Link, LinkError};
 pub use meter::RpcMeter;
 pub use peer_network::{PeerNetwork, PeerStream};
 pub use peers::{Class, PeerAddress, Peers};
-pub use server::{Admission, CallHandler, PeerEvents, Standing, serve};
+pub use server::{Admission, CallHandler, PeerEvents, Replicas, Standing, serve};
 
 /// The protocols that this build speaks. Two nodes use the newest protocol that both of them speak; if there is none,
 /// they do not talk to each other at all.

@@ -10,6 +10,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use chronik_tls::{Certificate, NodeTls};
+use chronik_wal::Wal;
 use futures::stream::BoxStream;
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
@@ -30,7 +31,7 @@ use super::wire::{
     AnnounceReply, AnnounceRequest, Frame, Gossip, HelloReply, HelloRequest, JoinReply, JoinRequest,
 };
 use super::{Class, MAX_FRAME_BYTES, PROTOCOLS, handshake, listener};
-use crate::{Groups, METADATA_GROUP};
+use crate::types::{GroupId, METADATA_GROUP, RaftNodeId};
 
 /// The largest HTTP/2 frame that a peer may send. It holds a whole [`Frame`] of messages, which would take 64 HTTP/2
 /// frames of the default size of 16 KiB.
@@ -50,6 +51,15 @@ pub trait CallHandler: Send + Sync + 'static {
         header: Bytes,
         body: Vec<Bytes>,
     ) -> BoxFuture<Result<Bytes, String>>;
+}
+
+/// Receives Raft's messages.
+pub trait Replicas: Send + Sync + 'static {
+    /// Returns the response of the replica `to`, or the reason why there is none. Messages take effect in the
+    /// order in which their futures are first polled.
+    fn deliver(&self, group: GroupId, to: RaftNodeId, message: Body) -> BoxFuture<Result<Body, String>>;
+    /// The WAL that the replicas write to.
+    fn wal(&self) -> &Wal;
 }
 
 /// Decides which nodes may take part in the cluster.
@@ -120,7 +130,7 @@ pub struct Service {
 /// The parts of the node that handle requests.
 pub struct Parts {
     /// All Raft groups of this node.
-    pub groups: Groups,
+    pub groups: Arc<dyn Replicas>,
     /// Handles the requests of higher layers.
     pub calls: Arc<dyn CallHandler>,
     /// The liveness driver.

@@ -22,7 +22,7 @@ use super::link::FRAME_BYTES;
 use super::server::{BoxFuture, Parts, Service};
 use super::wire::envelope::Body;
 use super::wire::{CallReply, Envelope, Frame};
-use crate::RaftNodeId;
+use crate::types::RaftNodeId;
 
 /// How often a peer's certificate and address are checked again. This node may not have known the peer yet when the
 /// stream was opened, or may have followed it to another address.
@@ -219,24 +219,12 @@ impl Session {
                 let answer = parts.calls.call(self.from, call.method, call.header, call.body);
                 Box::pin(async move { Ok(Body::CallReply(CallReply { payload: answer.await? })) })
             }
-            other => match parts.groups.get(group) {
-                // Votes and acknowledgements count for one replica. Its successor on this node must not give them.
-                Some(group) if group.me().raw() != to => Box::pin(std::future::ready(Err(format!(
-                    "the replica of group {} here is {}, not {}",
-                    group.id(),
-                    group.me(),
-                    RaftNodeId::from_raw(to)
+            // openraft would only reject a pre-vote during the leader's lease, which expires in an idle group.
+            other => match self.current_other_leader(parts, group, &other) {
+                Some(leader) => Box::pin(std::future::ready(Err(format!(
+                    "group {group} is led by node {leader}, which is reachable from here"
                 )))),
-                // openraft would only reject a pre-vote during the leader's lease, which expires in an idle
-                // group.
-                Some(group) => match self.current_other_leader(parts, group.id(), &other) {
-                    Some(leader) => Box::pin(std::future::ready(Err(format!(
-                        "group {} is led by node {leader}, which is reachable from here",
-                        group.id()
-                    )))),
-                    None => Box::pin(async move { group.handle(other).await }),
-                },
-                None => Box::pin(std::future::ready(Err(format!("group {group} is not on this node")))),
+                None => parts.groups.deliver(group, RaftNodeId::from_raw(to), other),
             },
         };
         let mut work: BoxFuture<(Envelope, Load)> = Box::pin(async move {

@@ -8,10 +8,6 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use chronik_tls::Certificate;
-use futures::StreamExt;
-use openraft::errors::RPCError;
-use openraft::network::{RPCOption, RaftNetworkV2};
-use openraft::raft::AppendEntriesRequest;
 use parking_lot::Mutex;
 use tokio::net::TcpListener;
 use tokio::runtime::Handle;
@@ -26,10 +22,7 @@ use super::wire::envelope::Body;
 use super::wire::peer_server::{Peer, PeerServer};
 use super::wire::{Call, Envelope, Frame, Gossip, HelloReply, HelloRequest, JoinReply, JoinRequest};
 use super::*;
-use crate::liveness::Liveness;
-use crate::throttle::Throttle;
-use crate::types::Vote;
-use crate::{RaftNodeId, Runtimes, Timing};
+use crate::Runtimes;
 
 const TIMEOUT: Duration = Duration::from_secs(20);
 const CLUSTER: &str = "c";
@@ -395,34 +388,4 @@ async fn a_node_is_told_that_its_directory_is_retired() {
     *events.retired.lock() = Some(tell);
     peers.connect(PEER, &both_ports(&address));
     assert_eq!(soon("a word", told.recv()).await, Some((PEER, "node 1 was removed".into())));
-}
-
-#[tokio::test]
-async fn a_node_that_is_not_known_is_tried_no_faster_than_openraft_asks_for() {
-    let runtimes = Runtimes::current(1);
-    let timing = Timing {
-        heartbeat: Duration::from_millis(100),
-        election: Duration::from_secs(1),
-        sleep_after: Duration::from_secs(10),
-        replica_lag_max: Duration::from_secs(10),
-        catch_up_rate: 0,
-    };
-    let factory = network::Factory {
-        group: 7,
-        peers: peers().0,
-        learners: Arc::default(),
-        throttle: Arc::new(Throttle::new(0)),
-        liveness: Liveness::new(ME, timing, &runtimes),
-        placeholders: Arc::default(),
-    };
-    let mut to_peer = factory.network(RaftNodeId::new(PEER, 1).raw(), Class::Bulk);
-    let (messages, input) = futures::channel::mpsc::unbounded();
-    let option = RPCOption::new(Duration::from_millis(100));
-    let mut answers = to_peer.stream_append(input, option).await.unwrap();
-    // openraft pauses before it gives out the next message. Until then it must hear of no error, or it would try again at once.
-    assert!(futures::poll!(answers.next()).is_pending());
-    let (vote, prev_log_id, entries, leader_commit) = (Vote::new(1, ME as u64), None, Vec::new(), None);
-    messages.unbounded_send(AppendEntriesRequest { vote, prev_log_id, entries, leader_commit }).unwrap();
-    assert!(matches!(answers.next().await, Some(Err(RPCError::Unreachable(_)))));
-    assert!(answers.next().await.is_none());
 }

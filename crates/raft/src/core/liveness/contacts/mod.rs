@@ -1,0 +1,317 @@
+//! Failure detection: which peers are reachable, and which are alive.
+//!
+//! A peer is reachable while its gossip arrives here and confirms that this node's gossip arrives there. It is no
+//! longer reachable when either has been missing for an election timeout, or when a stream breaks. If a link works in
+//! one direction only, both sides therefore take it for cut.
+//!
+//! A peer that this node cannot reach may still be alive: then other peers, which are reachable, say in their gossip
+//! that they hear it.
+//!
+//! Must never: do I/O or read a clock. The callers say when an event has happened.
+
+use std::collections::HashMap;
+use std::time::Duration;
+
+use tokio::time::Instant;
+
+use crate::transport::link::LinkState;
+
+/// The state of the streams to and from a peer.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Contact {
+    /// No stream has failed since the peer was last heard.
+    Good,
+    /// A stream broke, and the peer has not been heard since. The peer may be back in a moment. Until then no client is
+    /// sent to it: clients that have lost it too should ask again, rather than believe that it still leads.
+    Broken,
+    /// Nothing listens on the peer's port, or something on the way refuses connections to it.
+    Refused,
+}
+
+/// A peer that has become reachable or unreachable.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Change {
+    pub(crate) peer: i32,
+    pub(crate) reachable: bool,
+    pub(crate) contact: Contact,
+}
+
+/// What a peer's gossip says about which nodes hear each other.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct PeerContacts {
+    /// The brokers that the peer hears.
+    pub(crate) hears: Vec<i32>,
+    /// When this node sent the newest gossip that has reached the peer; `None` if none has in this session.
+    pub(crate) answers: Option<Instant>,
+    /// When the peer sent this gossip, by its own clock. This node's next gossip returns the value as a confirmation.
+    pub(crate) sent_at: u64,
+}
+
+/// The contact with every peer.
+pub(crate) struct Contacts {
+    election: Duration,
+    /// How much older than an election timeout a confirmation may be, because it only arrives with the peer's next gossip.
+    round_trip: Duration,
+    peers: HashMap<i32, PeerContact>,
+    /// The brokers that this node hears, as its last gossip said.
+    said: Vec<i32>,
+}
+
+/// The contact with one peer.
+struct PeerContact {
+    /// When the peer's last gossip arrived; `None` if the peer has never been heard.
+    at: Option<Instant>,
+    /// When this node sent the newest gossip that the peer has confirmed, or when the peer's session began.
+    answered: Instant,
+    contact: Contact,
+    /// When the contact was last found broken.
+    broke: Instant,
+    /// When the peer was heard again after a break, or when this node's control stream to it came up, whichever was later. The
+    /// peer's own stream may be back first, but until this node's stream is up, nothing can have been sent to the peer.
+    reachable_since: Instant,
+    /// Whether the peer's next gossip is the first of a session.
+    fresh_session: bool,
+    /// The version of this node's claims that the peer was last sent; 0 if it was sent none on this stream.
+    told: u64,
+    /// The brokers that the peer hears, as its last gossip said.
+    hears: Vec<i32>,
+    /// When the peer sent its last gossip, by its own clock.
+    sent_at: u64,
+    /// For each other broker, the version of its claims that this peer was last sent as relayed claims.
+    told_of: HashMap<i32, u64>,
+    /// How often [`Contacts::changes`] has reported the peer: odd while the peer is reachable.
+    reachability_changes: u64,
+}
+
+impl PeerContact {
+    fn never(now: Instant) -> Self {
+        Self {
+            at: None,
+            answered: now,
+            contact: Contact::Good,
+            broke: now,
+            reachable_since: now,
+            fresh_session: true,
+            told: 0,
+            hears: Vec::new(),
+            sent_at: 0,
+            told_of: HashMap::new(),
+            reachability_changes: 0,
+        }
+    }
+
+    fn breaks(&mut self, contact: Contact, now: Instant) {
+        if self.contact == Contact::Good {
+            self.broke = now;
+        }
+        self.contact = contact;
+    }
+}
+
+impl Contacts {
+    /// Creates the record, with no peer heard yet. A peer is lost if this node has not heard it, or if it has not heard
+    /// this node, for `election`. Every node sends a gossip once per `heartbeat`.
+    pub(crate) fn new(election: Duration, heartbeat: Duration) -> Self {
+        Self { election, round_trip: heartbeat * 2, peers: HashMap::new(), said: Vec::new() }
+    }
+
+    /// When the contact with the peer was lost, or will be if nothing more is heard of it.
+    fn lost_at(&self, heard: &PeerContact) -> Instant {
+        let silent = heard.at.map_or(heard.answered, |at| at + self.election);
+        let deaf = heard.answered + self.election + self.round_trip;
+        let broke = if heard.contact == Contact::Good { deaf } else { heard.broke };
+        silent.min(deaf).min(broke)
+    }
+
+    fn reachable(&self, peer: i32, now: Instant) -> Option<&PeerContact> {
+        self.peers.get(&peer).filter(|heard| heard.at.is_some() && now < self.lost_at(heard))
+    }
+
+    /// Whether this node and the peer hear each other.
+    pub(crate) fn is_reachable(&self, peer: i32, now: Instant) -> bool {
+        self.reachable(peer, now).is_some()
+    }
+
+    /// The peers that are reachable, in ascending order.
+    pub(crate) fn all_reachable(&self, now: Instant) -> Vec<i32> {
+        let mut ids: Vec<i32> =
+            self.peers.keys().copied().filter(|peer| self.is_reachable(*peer, now)).collect();
+        ids.sort_unstable();
+        ids
+    }
+
+    /// Whether the peer is alive: it is reachable, or a reachable peer has said that it hears it since this node lost
+    /// the contact.
+    pub(crate) fn is_alive(&self, peer: i32, now: Instant) -> bool {
+        let Some(heard) = self.peers.get(&peer) else { return false };
+        let lost = self.lost_at(heard);
+        let is_reachable = heard.at.is_some() && now < lost;
+        let hears_peer = |(other, h): (&i32, &PeerContact)| {
+            h.hears.contains(&peer) && h.at.is_some_and(|at| at > lost) && self.is_reachable(*other, now)
+        };
+        is_reachable || self.peers.iter().any(hears_peer)
+    }
+
+    /// The peers that are alive, including those that only other nodes hear.
+    pub(crate) fn alive(&self, now: Instant) -> Vec<i32> {
+        self.peers.keys().copied().filter(|peer| self.is_alive(*peer, now)).collect()
+    }
+
+    /// Whether a majority of the voters, `me` among them, does not hear the leader. A peer's word only counts if the
+    /// peer hears `me`, because only then is it up to date.
+    pub(crate) fn is_lost(&self, leader: i32, voters: &[i32], me: i32, now: Instant) -> bool {
+        if leader == me || self.is_reachable(leader, now) || !voters.contains(&me) {
+            return false;
+        }
+        let misses = |voter: &&i32| {
+            let heard = self.reachable(**voter, now);
+            heard.is_some_and(|h| h.hears.contains(&me) && !h.hears.contains(&leader))
+        };
+        1 + voters.iter().filter(misses).count() > voters.len() / 2
+    }
+
+    /// Moves every peer's last sign of life forward by the time for which this node itself was paused.
+    pub(crate) fn discount_pause(&mut self, standstill: Duration) {
+        for heard in self.peers.values_mut() {
+            heard.at = heard.at.map(|at| at + standstill);
+            heard.answered += standstill;
+        }
+    }
+
+    /// Since when the peer has been reachable without a break, if it is reachable.
+    pub(crate) fn reachable_since(&self, peer: i32, now: Instant) -> Option<Instant> {
+        self.reachable(peer, now).map(|heard| heard.reachable_since)
+    }
+
+    /// How long the peer has been reachable without a break, if it is reachable.
+    pub(crate) fn reachable_for(&self, peer: i32, now: Instant) -> Option<Duration> {
+        self.reachable_since(peer, now).map(|since| now.duration_since(since))
+    }
+
+    /// Notes that this node's control stream to the peer came up or went down.
+    pub(crate) fn link_changed(&mut self, peer: i32, state: LinkState, now: Instant) {
+        let heard = self.of(peer, now);
+        match state {
+            LinkState::Up => {
+                heard.reachable_since = now;
+                // What was sent on an earlier stream may not have arrived.
+                heard.told = 0;
+                heard.told_of.clear();
+            }
+            LinkState::Broken => heard.breaks(Contact::Broken, now),
+            LinkState::Refused => heard.breaks(Contact::Refused, now),
+        }
+    }
+
+    /// Notes that the peer has opened a control stream.
+    pub(crate) fn session_started(&mut self, peer: i32, now: Instant) {
+        self.of(peer, now).fresh_session = true;
+    }
+
+    /// Notes that the peer's control stream has ended.
+    pub(crate) fn session_ended(&mut self, peer: i32, now: Instant) {
+        if let Some(heard) = self.peers.get_mut(&peer).filter(|h| h.contact == Contact::Good) {
+            heard.breaks(Contact::Broken, now);
+        }
+    }
+
+    /// Takes in a gossip of the peer. Returns whether it is the first of its session.
+    pub(crate) fn heard(&mut self, peer: i32, said: PeerContacts, now: Instant) -> bool {
+        let PeerContacts { hears, answers, sent_at } = said;
+        let heard = self.of(peer, now);
+        let first_of_session = std::mem::take(&mut heard.fresh_session);
+        if first_of_session || heard.contact != Contact::Good {
+            heard.reachable_since = now;
+        }
+        // Nothing can have reached the peer before its session began.
+        let answered = if first_of_session { Some(now) } else { answers };
+        heard.answered = answered.map_or(heard.answered, |at| at.max(heard.answered));
+        heard.at = Some(now);
+        heard.contact = Contact::Good;
+        heard.hears = hears;
+        heard.sent_at = sent_at;
+        first_of_session
+    }
+
+    /// The brokers that the peer hears, as its last gossip said.
+    pub(crate) fn hears(&self, peer: i32) -> Option<&[i32]> {
+        self.peers.get(&peer).map(|heard| &*heard.hears)
+    }
+
+    /// When the peer sent its last gossip of this session, by its own clock; 0 if there was none. This node's gossip
+    /// returns the value as a confirmation.
+    pub(crate) fn answer_to(&self, peer: i32) -> u64 {
+        self.peers.get(&peer).filter(|heard| !heard.fresh_session).map_or(0, |heard| heard.sent_at)
+    }
+
+    /// Returns the brokers that this node hears, and whether they have changed since the last call.
+    pub(crate) fn say(&mut self, now: Instant) -> (Vec<i32>, bool) {
+        let hears = self.all_reachable(now);
+        let is_news = hears != self.said;
+        self.said.clone_from(&hears);
+        (hears, is_news)
+    }
+
+    /// Returns the peers whose claims `to` is to be sent as relayed claims. This node hears them and `to`
+    /// does not, and `version_of` has changed since `to` was last sent.
+    pub(crate) fn unheard_by(&mut self, to: i32, heard: &[i32], version_of: impl Fn(i32) -> u64) -> Vec<i32> {
+        let Some(told) = self.peers.get_mut(&to).filter(|h| h.at.is_some()) else { return Vec::new() };
+        let unheard = heard.iter().copied().filter(|peer| *peer != to && !told.hears.contains(peer));
+        let unheard: Vec<i32> = unheard.collect();
+        told.told_of.retain(|peer, _| unheard.contains(peer));
+        unheard
+            .into_iter()
+            .filter(|p| told.told_of.insert(*p, version_of(*p)) != Some(version_of(*p)))
+            .collect()
+    }
+
+    /// Notes that the peer is about to be sent this node's claims up to `version`. Returns the version that it was sent before.
+    pub(crate) fn tell(&mut self, peer: i32, version: u64, now: Instant) -> u64 {
+        std::mem::replace(&mut self.of(peer, now).told, version)
+    }
+
+    /// Lets the next gossip to the peer have all claims of this node.
+    pub(crate) fn resend_all_claims(&mut self, peer: i32, now: Instant) {
+        self.of(peer, now).told = 0;
+    }
+
+    /// Returns the peers that have become reachable or unreachable since the last call.
+    pub(crate) fn changes(&mut self, now: Instant) -> Vec<Change> {
+        let reachable = self.all_reachable(now);
+        let mut changes = Vec::new();
+        for (peer, heard) in &mut self.peers {
+            let reachable = reachable.contains(peer);
+            if reachable == heard.reachability_changes.is_multiple_of(2) {
+                heard.reachability_changes += 1;
+                changes.push(Change { peer: *peer, reachable, contact: heard.contact });
+            }
+        }
+        changes
+    }
+
+    /// How often [`Contacts::changes`] has reported each peer: odd while the peer is reachable.
+    pub(crate) fn reachability_changes(&self) -> HashMap<i32, u64> {
+        self.peers.iter().map(|(peer, heard)| (*peer, heard.reachability_changes)).collect()
+    }
+
+    /// Forgets a peer that this node has disconnected from. The peer's own stream may stay open, even until the peer is
+    /// known again a moment later. The next gossip on that stream is then not the first of its session and contains
+    /// only changes, so whether the session is fresh must be kept.
+    pub(crate) fn forget(&mut self, peer: i32, now: Instant) {
+        if let Some(heard) = self.peers.get_mut(&peer) {
+            let reachability_changes = heard.reachability_changes.next_multiple_of(2);
+            *heard = PeerContact {
+                fresh_session: heard.fresh_session,
+                reachability_changes,
+                ..PeerContact::never(now)
+            };
+        }
+    }
+
+    fn of(&mut self, peer: i32, now: Instant) -> &mut PeerContact {
+        self.peers.entry(peer).or_insert_with(|| PeerContact::never(now))
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,38 @@
+//! The replication progress of a group's members, as the leader sees it.
+
+use tokio::time::Instant;
+
+use crate::types::RaftNodeId;
+
+/// The replication progress of one member, as the leader sees it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Progress {
+    /// The replica.
+    pub node: RaftNodeId,
+    /// The last index that is known to be on this replica's disk.
+    pub matched: Option<u64>,
+    /// When the leader sent the newest message that this replica has acknowledged.
+    pub acked: Option<Instant>,
+    /// Whether it votes; a learner does not.
+    pub votes: bool,
+}
+
+impl Progress {
+    /// Adds what else is known of the replica in the same term.
+    pub(crate) fn advance(&mut self, matched: Option<u64>, acked: Option<Instant>) {
+        (self.matched, self.acked) = (self.matched.max(matched), self.acked.max(acked));
+    }
+}
+
+/// A leader's view of its group.
+#[derive(Debug, Clone, Default)]
+pub struct Replication {
+    /// The last index of the leader's own log.
+    pub last: Option<u64>,
+    /// The last index that a quorum has.
+    pub committed: Option<u64>,
+    /// The last index that is applied here.
+    pub applied: Option<u64>,
+    /// All other members.
+    pub followers: Vec<Progress>,
+}

@@ -1,0 +1,134 @@
+//! A leader's requests to its quorum: to commit a proposal, and to confirm that it still follows.
+//!
+//! Must never: answer a proposal before it is committed and applied here.
+
+use std::sync::Arc;
+
+use openraft::ServerState;
+use openraft::errors::{ClientWriteError, ForwardReason};
+use openraft::impls::ProgressResponder;
+use openraft::metrics::WaitError;
+use openraft::type_config::TypeConfigExt;
+
+use super::group::Group;
+use super::instance::{Instance, Use};
+use crate::types::{Command, CommittedLeaderId, GroupId, RaftNodeId, Reply, TypeConfig};
+
+/// Why a proposal was not committed, as far as this node knows.
+#[derive(Debug, Clone, thiserror::Error)]
+pub enum ProposeError {
+    /// This node does not lead the group in that term. If the proposal had already been appended, it may still
+    /// be committed by the next leader.
+    #[error("this node does not lead group {group} in term {term}")]
+    NotLeader {
+        /// The group.
+        group: GroupId,
+        /// The term in which the command was proposed.
+        term: u64,
+    },
+    /// The group's task has ended: the node is stopping, or its storage has failed.
+    #[error("group {group} has stopped: {why}")]
+    Stopped {
+        /// The group.
+        group: GroupId,
+        /// What stopped it.
+        why: String,
+    },
+}
+
+impl Group {
+    /// Proposes a command in the given term. Returns the state machine's response once the command is
+    /// committed and applied on this node. Two proposals at once may get into the log in either order, unless
+    /// the first is there before the second is made.
+    pub async fn propose(self: &Arc<Self>, term: u64, command: Command) -> Result<Reply, ProposeError> {
+        let stopped = |why: String| ProposeError::Stopped { group: self.id(), why };
+        let _proposer = self.proposers.clone();
+        let response = if let Some(response) = self.propose_in_steady_state(term, &command) {
+            response
+        } else {
+            // The group may be on its way to the steady state.
+            let in_order = self.appends_in_order.lock().await;
+            self.finish_changing().await;
+            let Some(response) = self.propose_in_steady_state(term, &command) else {
+                let instance = self.awake_for(Use::Replication).await.map_err(stopped)?;
+                drop(in_order);
+                // Boxed to keep the future of a proposal in the steady state small.
+                return Box::pin(self.propose_to(&instance, term, command)).await;
+            };
+            response
+        };
+        response.await.map_err(|_| match self.why_ended.get() {
+            Some(why) => stopped(why.clone()),
+            None => ProposeError::NotLeader { group: self.id(), term },
+        })
+    }
+
+    async fn propose_to(
+        &self,
+        instance: &Instance,
+        term: u64,
+        command: Command,
+    ) -> Result<Reply, ProposeError> {
+        let stopped = |why: String| ProposeError::Stopped { group: self.id(), why };
+        loop {
+            let (responder, answer) = ProgressResponder::<TypeConfig, _>::complete_only();
+            let write = instance
+                .raft
+                .write(command.clone())
+                .with_leader(CommittedLeaderId::new(term))
+                .responder(responder);
+            write.await.map_err(|e| stopped(e.to_string()))?;
+            match answer.await {
+                Ok(Ok(response)) => return Ok(response.data),
+                Ok(Err(ClientWriteError::ForwardToLeader(forward)))
+                    if matches!(forward.reason, ForwardReason::LeaseExpired)
+                        && self.leads() == Some(term) =>
+                {
+                    // If no quorum has responded in time, the proposal is tried again as long as this node
+                    // leads.
+                    self.renew_lease(instance).await.map_err(stopped)?;
+                }
+                Ok(Err(_)) => return Err(ProposeError::NotLeader { group: self.id(), term }),
+                Err(_) => return Err(stopped("the proposal was dropped".into())),
+            }
+        }
+    }
+
+    /// Sends one heartbeat to the followers, and waits up to an election timeout for a quorum to respond.
+    /// The responses renew the leader's lease, which expires while a group is idle.
+    ///
+    /// A busy node would not answer several heartbeats any sooner than one. The heartbeat is therefore only repeated by
+    /// a further call, in case this one was lost.
+    async fn renew_lease(&self, instance: &Instance) -> Result<(), String> {
+        let asked = TypeConfig::now();
+        instance.raft.trigger().heartbeat().await.map_err(|e| e.to_string())?;
+        let acked = |m: &openraft::RaftMetrics<TypeConfig>| {
+            m.last_quorum_acked.is_some_and(|at| at.into_inner() >= asked)
+        };
+        let wait = instance.raft.wait(Some(self.election_timeout));
+        match wait.metrics(|m| m.state != ServerState::Leader || acked(m), "a quorum has answered").await {
+            Err(WaitError::ShuttingDown) => Err("it is shutting down".into()),
+            Ok(_) | Err(WaitError::Timeout(..)) => Ok(()),
+        }
+    }
+
+    /// Whether a proposer waits, also for a command that is not in the log yet.
+    pub(crate) fn has_proposals(&self) -> bool {
+        Arc::strong_count(&self.proposers) > 1
+    }
+
+    /// Whether the replica answers this leader's heartbeat within an election timeout. A node may be alive while its
+    /// replica of the group is not running.
+    pub async fn is_answered_by(self: &Arc<Self>, replica: RaftNodeId) -> bool {
+        let Ok(instance) = self.awake().await else { return false };
+        let asked = TypeConfig::now();
+        if instance.raft.trigger().heartbeat().await.is_err() {
+            return false;
+        }
+        let answers = |m: &openraft::RaftMetrics<TypeConfig>| {
+            let last = m.heartbeat.as_ref().and_then(|acked| acked.get(&replica.raw()).copied().flatten());
+            last.is_some_and(|at| at.into_inner() >= asked)
+        };
+        instance.raft.wait(Some(self.election_timeout)).metrics(answers, "the replica answers").await.is_ok()
+    }
+}

@@ -1,0 +1,99 @@
+//! The replication progress of a group's members, as the leader sees it.
+//!
+//! Must never: decide what is committed. It only shows what openraft or the steady state knows, or knew before it
+//! ended.
+
+use openraft::RaftMetrics;
+use openraft::alias::InstantOf;
+use openraft::type_config::TypeConfigExt;
+use tokio::time::Instant;
+
+use super::group::Group;
+use crate::core::{Progress, Replication};
+use crate::types::{LogId, RaftNodeId, TypeConfig};
+
+/// One moment in both openraft's and tokio's terms. openraft uses tokio's clock, but does not expose tokio's instants.
+/// The time since this shared moment converts an instant of openraft's into tokio's, always with the same result.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct SharedMoment {
+    openraft: InstantOf<TypeConfig>,
+    tokio: Instant,
+}
+
+impl SharedMoment {
+    /// The present moment.
+    pub(crate) fn now() -> Self {
+        Self { openraft: TypeConfig::now(), tokio: Instant::now() }
+    }
+
+    /// Converts `later`, which must not be before this moment, to tokio's instant.
+    fn to_tokio(self, later: InstantOf<TypeConfig>) -> Instant {
+        self.tokio + (later - self.openraft)
+    }
+}
+
+impl Group {
+    /// Returns the progress of all other members; `None` if this node does not lead.
+    pub fn replication(&self) -> Option<Replication> {
+        if let Some(steady) = self.steady() {
+            return steady.replication().filter(|_| !self.has_ended());
+        }
+        let told =
+            self.instance().and_then(|instance| instance.metrics(|metrics| self.replication_by(metrics)));
+        let elected = self.elected();
+        let quiesce_state = self.quiesce_state.lock();
+        let Some((_, before)) = quiesce_state.led.as_ref().filter(|(term, _)| Some(*term) == elected) else {
+            return told;
+        };
+        // A leader that has just woken has no responses yet, but its followers are still in sync.
+        let Some(mut told) = told else { return Some(before.clone()) };
+        told.committed = told.committed.max(before.committed);
+        for follower in &mut told.followers {
+            if let Some(known) = before.followers.iter().find(|known| known.node == follower.node) {
+                follower.advance(known.matched, known.acked);
+            }
+        }
+        Some(told)
+    }
+
+    fn replication_by(&self, metrics: &RaftMetrics<TypeConfig>) -> Option<Replication> {
+        let followers = metrics.replication.as_ref()?;
+        let acked =
+            |id: u64| metrics.heartbeat.as_ref()?.get(&id)?.map(|at| self.started.to_tokio(at.into_inner()));
+        let membership = metrics.membership_config.membership();
+        let votes = |id: u64| membership.get_joint_config().iter().any(|set| set.contains(&id));
+        let followers = followers
+            .iter()
+            .filter(|(id, _)| **id != self.me().raw())
+            .map(|(id, matched)| Progress {
+                node: RaftNodeId::from_raw(*id),
+                matched: matched.as_ref().map(|m| m.index),
+                acked: acked(*id),
+                votes: votes(*id),
+            })
+            .collect();
+        let index = |id: &Option<LogId>| id.as_ref().map(|id| id.index);
+        Some(Replication {
+            last: metrics.last_log_index,
+            committed: index(&metrics.cluster_committed),
+            applied: index(&metrics.last_applied),
+            followers,
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_moment_of_openraft_is_the_same_one_of_tokio() {
+        let started = SharedMoment::now();
+        tokio::time::advance(Duration::from_secs(5)).await;
+        let (theirs, ours) = (TypeConfig::now(), Instant::now());
+        tokio::time::advance(Duration::from_secs(5)).await;
+        assert_eq!(started.to_tokio(theirs), ours);
+    }
+}
