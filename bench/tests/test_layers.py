@@ -43,7 +43,7 @@ def test_what_generic_code_was_made_for_is_left_out(call, path):
 @pytest.mark.parametrize(
     ("call", "name"),
     [
-        ("chronik_raft::liveness::driver::run", "liveness"),
+        ("chronik_raft::groups::liveness::driver::run", "liveness"),
         ("chronik_raft::transport::send", "network between nodes"),
         ("h2::proto::streams::send", "network between nodes"),
         ("chronik_raft::storage::append", "Raft, our side"),

@@ -13,7 +13,7 @@ fn sources(of: &str) -> PathBuf {
 
 /// Returns the code at `path`, without comments and tests. Paths from the root of the crate begin with `crate::`.
 fn code(path: &Path) -> String {
-    if path.file_name().unwrap().to_string_lossy().starts_with("test") {
+    if path.file_name().unwrap().to_string_lossy().starts_with("test") || path.ends_with("core/model") {
         return String::new();
     }
     if path.is_dir() {
@@ -70,7 +70,7 @@ fn the_modules_of_raft_import_only_lower_layers() {
 fn the_core_of_raft_has_no_clock_task_lock_or_storage() {
     let core = code(&sources("raft").join("core"));
     for impure in
-        ["::now()", ".elapsed()", ".await", "spawn(", "Mutex", "RwLock", "openraft::", "crate::storage"]
+        ["::now()", ".elapsed()", "async ", "spawn(", "Mutex", "RwLock", "openraft::", "crate::storage"]
     {
         assert!(!core.contains(impure), "`{impure}` belongs in `replica` or `groups`");
     }

@@ -5,7 +5,7 @@
 //! knows to be committed. Entries that the lost replicas had acknowledged without it are gone, unless they
 //! are in the archive: then the partition gets them before it serves clients. The other replicas that are
 //! left follow with their own logs. The metadata gives the broker of the chosen log a new Raft id, under
-//! which that broker bootstraps the group again (`raft/bootstrap`). The lost nodes are out of the cluster
+//! which that broker bootstraps the group again (`raft/storage/bootstrap`). The lost nodes are out of the cluster
 //! permanently.
 //!
 //! Must never: act unasked, while a majority may be left, or before every log that is not lost has been looked at.

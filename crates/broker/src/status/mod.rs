@@ -6,7 +6,7 @@
 //!   the last hour, and since when it has been as it is.
 //!
 //! Must never: inspect its groups unless there is a request; groups that change mark themselves dirty all the
-//! same (`raft/dirty`).
+//! same (`raft/storage/dirty`).
 
 mod call;
 mod health_history;

@@ -29,7 +29,7 @@ use crate::storage::log::durable;
 use crate::storage::machine::{Machine, StateMachine};
 use crate::timing::Timing;
 use crate::transport::{Peers, wire};
-use crate::types::{GroupId, METADATA_GROUP, RaftNodeId};
+use crate::types::{GroupId, RaftNodeId};
 use chronik_wal::{CheckpointSource, GroupLog, Wal, WalError};
 
 /// A group to start on this node.
@@ -115,11 +115,6 @@ impl Groups {
 
     fn downgrade(&self) -> WeakGroups {
         WeakGroups(Arc::downgrade(&self.inner))
-    }
-
-    /// The handle that the replicas have of this set.
-    fn node(&self) -> Arc<dyn Node> {
-        self.inner.clone()
     }
 
     /// The links that the groups talk over.
@@ -231,20 +226,11 @@ impl Groups {
         // log is durable.
         durable(|done| log.settle(done)).await?;
         machine.replay_if_committed().await?;
-        let (groups, election_timeout) = (Arc::downgrade(&self.node()), self.inner.common.timing.election);
-        let group = Arc::new(Group::new(Parts {
-            id,
-            me,
-            preference,
-            groups,
-            machine,
-            log,
-            flushes,
-            election_timeout,
-        }));
-        if id == METADATA_GROUP || !group.has_applied_all() {
-            group.start_instance().await?;
-        }
+        let (node, election_timeout) =
+            (Arc::<Inner>::downgrade(&self.inner), self.inner.common.timing.election);
+        let group =
+            Arc::new(Group::new(Parts { id, me, preference, node, machine, log, flushes, election_timeout }));
+        group.begin().await?;
         Ok(group)
     }
 

@@ -85,7 +85,7 @@ impl Group {
     /// because it may lead again in the same term.
     async fn offer(self: &Arc<Self>, targets: &[RaftNodeId]) -> bool {
         let Some(term) = self.elected() else { return true };
-        let Some(liveness) = self.groups.upgrade().map(|groups| groups.common().liveness.clone()) else {
+        let Some(liveness) = self.node.upgrade().map(|node| node.common().liveness.clone()) else {
             return true;
         };
         let can_take_over = |voter: &&RaftNodeId| liveness.can_take_over(self, voter.broker());

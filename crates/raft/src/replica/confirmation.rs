@@ -40,10 +40,10 @@ impl Group {
     }
 
     async fn confirm(&self, term: u64) -> Option<u64> {
-        let (groups, me) = (self.groups.upgrade()?, self.me());
+        let (node, me) = (self.node.upgrade()?, self.me());
         let others = self.voters().into_iter().filter(|voter| *voter != me);
         let requests = others.filter_map(|voter| {
-            let link = groups.common().peers.link(voter.broker(), Class::Control)?;
+            let link = node.common().peers.link(voter.broker(), Class::Control)?;
             let request = Body::Append(confirmation_request(term, me.raw()));
             Some(link.request(self.id(), voter.raw(), request, None).map(move |response| (voter, response)))
         });
@@ -62,7 +62,7 @@ impl Group {
         tokio::select! {
             confirmed = majority => confirmed,
             () = self.steps_down(term) => None,
-            () = tokio::time::sleep(groups.common().timing.progress_timeout()) => None,
+            () = tokio::time::sleep(node.common().timing.progress_timeout()) => None,
         }
     }
 

@@ -1,4 +1,4 @@
-//! One Raft group on this node, awake, in the [steady state](super::steady) or [quiesced](super::quiesce).
+//! One Raft group on this node, awake, in the steady state or quiesced.
 //!
 //! openraft ends a group's task, its *core*, permanently at the first error of its storage: when an entry
 //! that the state machine needs cannot be read or applied, when an append is rejected, or when the process
@@ -24,14 +24,17 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use super::confirmation::Confirmations;
+use super::executor::{Attachment, Continuation, Event, Executor};
 use super::instance::Raft;
-use super::node::{Cluster, Node};
-use super::quiesce::QuiesceState;
+use super::node::Node;
+use super::phases::Status;
 use super::replication::SharedMoment;
 use crate::codec::vote_of;
+use crate::core::View;
 use crate::core::membership::Members;
 use crate::storage::flushes::Flushes;
 use crate::storage::machine::Machine;
+use crate::transport::{Class, Link};
 use crate::types::{GroupId, RaftNodeId, StoredMembership, Vote};
 use chronik_wal::{GroupLog, Vote as DurableVote};
 
@@ -75,8 +78,9 @@ pub struct Group {
     preference: ArcSwap<Vec<i32>>,
     /// The learners that stay learners and serve reads.
     read_replicas: Mutex<Vec<RaftNodeId>>,
-    pub(crate) groups: Weak<dyn Node>,
-    pub(crate) quiesce_state: Mutex<QuiesceState>,
+    pub(crate) node: Weak<dyn Node>,
+    pub(super) executor: Mutex<Executor>,
+    pub(super) status: Mutex<Status>,
     /// Held while an instance is started or stopped.
     pub(crate) transition: tokio::sync::Mutex<()>,
     /// Keeps the leader's messages in their order while they wait for the group to wake. Proposals wait here too while
@@ -108,7 +112,7 @@ pub(crate) struct Parts {
     pub(crate) id: GroupId,
     pub(crate) me: RaftNodeId,
     pub(crate) preference: Vec<i32>,
-    pub(crate) groups: Weak<dyn Node>,
+    pub(crate) node: Weak<dyn Node>,
     pub(crate) machine: Machine,
     pub(crate) log: GroupLog,
     /// Of the runtime that the group is to run on.
@@ -119,14 +123,15 @@ pub(crate) struct Parts {
 impl Group {
     /// Creates a quiesced group.
     pub(crate) fn new(parts: Parts) -> Self {
-        let Parts { id, me, preference, groups, machine, log, flushes, election_timeout } = parts;
+        let Parts { id, me, preference, node, machine, log, flushes, election_timeout } = parts;
         Self {
             id,
             me,
             preference: ArcSwap::from_pointee(preference),
             read_replicas: Mutex::default(),
-            groups,
-            quiesce_state: Mutex::new(QuiesceState::new(machine.membership())),
+            node,
+            executor: Mutex::new(Executor::new(me)),
+            status: Mutex::new(Status::new(machine.membership())),
             transition: tokio::sync::Mutex::default(),
             appends_in_order: tokio::sync::Mutex::default(),
             machine,
@@ -183,8 +188,8 @@ impl Group {
             let mut known = self.read_replicas.lock();
             std::mem::replace(&mut *known, replicas) != *known
         };
-        if has_changed && let Some(groups) = self.groups.upgrade() {
-            groups.common().liveness.voters_changed(self.id());
+        if has_changed && let Some(node) = self.node.upgrade() {
+            node.common().liveness.voters_changed(self.id());
         }
     }
 
@@ -216,7 +221,7 @@ impl Group {
         });
         // An instance that has just started has not reported any members yet.
         told.filter(|(stored, _)| stored.log_id().is_some())
-            .unwrap_or_else(|| (self.quiesce_state.lock().membership.clone(), true))
+            .unwrap_or_else(|| (self.status.lock().membership.clone(), true))
     }
 
     /// Whether the voters for which `heard` returns true are a majority. During a joint change they must be a majority
@@ -327,8 +332,8 @@ impl Group {
     }
 
     /// Resumes replication to a broker that can be reached again, without waiting for the end of openraft's backoff.
-    pub(crate) fn reachable(&self, broker: i32) {
-        if self.heartbeat_in_steady_state(|_, to| to == broker) {
+    pub(crate) fn reachable(self: &Arc<Self>, broker: i32) {
+        if self.heartbeat_in_steady_state(|to| to.broker() == broker) {
             return;
         }
         let Some(instance) = self.instance() else { return };
@@ -340,15 +345,23 @@ impl Group {
 
     /// Sends one heartbeat to the followers, which tells them that this node leads, and what is committed.
     pub(crate) fn heartbeat(self: &Arc<Self>) {
-        if !self.heartbeat_in_steady_state(|liveness, to| liveness.can_replicate(self.me.broker(), to)) {
+        if !self.heartbeat_in_steady_state(|to| self.is_available(to)) {
             self.tell(|raft| async move { drop(raft.trigger().heartbeat().await) });
         }
     }
 
-    /// Sends a heartbeat to the followers on the selected brokers, and returns whether that was possible without openraft.
-    fn heartbeat_in_steady_state(&self, is_selected: impl Fn(&dyn Cluster, i32) -> bool) -> bool {
-        let (Some(steady), Some(groups)) = (self.steady(), self.groups.upgrade()) else { return false };
-        steady.heartbeat(&*groups, |broker| is_selected(&*groups.common().liveness, broker))
+    /// Sends a heartbeat to the selected followers, and returns whether that was possible without openraft.
+    fn heartbeat_in_steady_state(self: &Arc<Self>, is_selected: impl Fn(RaftNodeId) -> bool + Sync) -> bool {
+        !matches!(self.step(Event::Heartbeat(&is_selected), Attachment::None), Continuation::Delegate)
+    }
+
+    /// Whether a selected follower of this steady or quiesced leader is sent nothing until it responds to a heartbeat.
+    pub(crate) fn needs_heartbeat(&self, is_selected: impl Fn(RaftNodeId) -> bool) -> bool {
+        self.executor.lock().core.needs_heartbeat(is_selected)
+    }
+
+    pub(super) fn link(&self, to: RaftNodeId, class: Class) -> Option<Link> {
+        self.node.upgrade()?.common().peers.link(to.broker(), class)
     }
 
     /// Wakes the group and gives it a command, without waiting for either.
@@ -384,12 +397,10 @@ impl Group {
     pub(crate) fn finish(&self, why: String) {
         drop(self.why_ended.set(why));
         self.end.cancel();
-        if let Some(steady) = self.steady() {
-            steady.end();
-        }
+        self.executor.lock().end(self);
         self.machine.fail_responses_after(None);
-        if let Some(groups) = self.groups.upgrade() {
-            groups.take_out_if_ended(self);
+        if let Some(node) = self.node.upgrade() {
+            node.take_out_if_ended(self);
         }
     }
 

@@ -2,7 +2,7 @@
 //! and whatever else the [steady state](super::steady) does not cover.
 //!
 //! An instance keeps nothing that matters. Vote and log are in the WAL and the state is in the state machine, so a group can end one
-//! instance and start another, as often as it likes ([`quiesce`](super::quiesce)).
+//! instance and start another, as often as it likes ([`phases`](super::phases)).
 //!
 //! Must never: resume a leadership from before the group was started. A crash may have cost that leader entries which its followers
 //! have, and it would write others in their place under the same term.
@@ -18,6 +18,7 @@ use tokio_util::sync::CancellationToken;
 use super::group::{Group, Voted, deposed};
 use super::network::Factory;
 use super::node::{Cluster, Common};
+use crate::core::View;
 use crate::storage::log::{LogStore, VoteHook};
 use crate::storage::machine::Machine;
 use crate::storage::placeholders::Placeholders;
@@ -52,11 +53,11 @@ pub(crate) enum Use {
 impl Instance {
     /// Starts openraft on the current runtime. Everything in the group's log must be durable, because openraft assumes so.
     pub(crate) async fn start(group: &Group, common: &Common) -> io::Result<Self> {
+        let _slot = common.starts.slot().await;
         let (end, applied_last) = (CancellationToken::new(), CancellationToken::new());
         let followers = group.replication().unwrap_or_default().followers;
-        let in_reach =
-            followers.iter().filter(|follower| common.liveness.is_reachable(follower.node.broker()));
-        let matched = in_reach.map(|follower| follower.matched).min().flatten();
+        let available = followers.iter().filter(|follower| group.is_available(follower.node));
+        let matched = available.map(|follower| follower.matched).min().flatten();
         let placeholders = Arc::new(Placeholders::up_to(group.machine.applied(), matched));
         let store = LogStore::new(
             LogReader::new(group.log().clone(), placeholders.clone()),
@@ -79,8 +80,8 @@ impl Instance {
         let machine = group.machine.with_guard(applied_last.clone().drop_guard());
         let raft = Raft::new(group.me().raw(), config.clone(), factory, store, machine);
         let raft = raft.await.map_err(io::Error::other)?;
-        if resumes {
-            // Until then openraft says that it does not lead.
+        if group.log().state().last.is_some() {
+            // The start includes the first run of openraft's task. Until then a leader says that it does not lead.
             let has_begun =
                 |m: &RaftMetrics<TypeConfig>| m.last_log_index.is_some() || m.running_state.is_err();
             raft.wait(None).metrics(has_begun, "it has begun").await.map_err(io::Error::other)?;

@@ -1,16 +1,21 @@
-//! One replica of a Raft group, and its instance of openraft.
+//! One replica of a Raft group. Its [`executor`] passes events to the [core](crate::core) and executes the
+//! actions: in [`steady`], [`probes`] and [`phases`]. Whatever the core delegates goes to an [`instance`] of openraft.
 //!
 //! Must never: know the node's other groups. It reaches the node only through the traits in [`node`].
 
 pub(crate) mod change;
 mod confirmation;
+mod executor;
 mod full_disk;
 pub(crate) mod group;
 mod instance;
 pub(crate) mod network;
 pub(crate) mod node;
+mod phases;
+mod probes;
 pub(crate) mod proposals;
-mod quiesce;
 mod replication;
 mod rpc;
+pub(crate) mod starts;
 mod steady;
+mod view;

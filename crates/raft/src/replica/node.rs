@@ -9,6 +9,7 @@ use tokio::sync::Semaphore;
 
 use super::group::Group;
 use super::network::throttle::Throttle;
+use super::starts::Starts;
 use super::steady::Notifications;
 use crate::timing::Timing;
 use crate::transport::Peers;
@@ -55,6 +56,7 @@ pub(crate) struct Common {
     pub(crate) timing: Timing,
     /// One permit per in-flight heartbeat of a quiesced group.
     pub(crate) heartbeats: Arc<Semaphore>,
+    pub(crate) starts: Arc<Starts>,
     pub(crate) throttle: Arc<Throttle>,
     pub(crate) notifications: Arc<Notifications>,
     /// For a replica that does not lead.
@@ -71,6 +73,7 @@ impl Common {
         let throttle = Arc::new(Throttle::new(timing.catch_up_rate));
         let heartbeats = Arc::new(Semaphore::new(MAX_QUIESCED_HEARTBEATS));
         let (notifications, following) = (Arc::default(), Arc::new(following));
-        Ok(Self { peers, liveness, timing, heartbeats, throttle, notifications, following, resuming })
+        let starts = Arc::new(Starts::new(timing.heartbeat));
+        Ok(Self { peers, liveness, timing, heartbeats, starts, throttle, notifications, following, resuming })
     }
 }

@@ -9,7 +9,9 @@ use openraft::errors::{ClientWriteError, ForwardReason};
 use openraft::impls::ProgressResponder;
 use openraft::metrics::WaitError;
 use openraft::type_config::TypeConfigExt;
+use tokio::sync::oneshot;
 
+use super::executor::{Attachment, Continuation, Event};
 use super::group::Group;
 use super::instance::{Instance, Use};
 use crate::types::{Command, CommittedLeaderId, GroupId, RaftNodeId, Reply, TypeConfig};
@@ -61,6 +63,18 @@ impl Group {
             Some(why) => stopped(why.clone()),
             None => ProposeError::NotLeader { group: self.id(), term },
         })
+    }
+
+    /// Returns `None` if the proposal needs openraft, and nothing has changed.
+    fn propose_in_steady_state(
+        self: &Arc<Self>,
+        term: u64,
+        command: &Command,
+    ) -> Option<oneshot::Receiver<Reply>> {
+        match self.step(Event::Propose { term }, Attachment::Proposal(command)) {
+            Continuation::Respond(response) => Some(response),
+            _ => None,
+        }
     }
 
     async fn propose_to(

@@ -35,25 +35,13 @@ impl SharedMoment {
 impl Group {
     /// Returns the progress of all other members; `None` if this node does not lead.
     pub fn replication(&self) -> Option<Replication> {
-        if let Some(steady) = self.steady() {
-            return steady.replication().filter(|_| !self.has_ended());
-        }
-        let told =
-            self.instance().and_then(|instance| instance.metrics(|metrics| self.replication_by(metrics)));
-        let elected = self.elected();
-        let quiesce_state = self.quiesce_state.lock();
-        let Some((_, before)) = quiesce_state.led.as_ref().filter(|(term, _)| Some(*term) == elected) else {
-            return told;
-        };
-        // A leader that has just woken has no responses yet, but its followers are still in sync.
-        let Some(mut told) = told else { return Some(before.clone()) };
-        told.committed = told.committed.max(before.committed);
-        for follower in &mut told.followers {
-            if let Some(known) = before.followers.iter().find(|known| known.node == follower.node) {
-                follower.advance(known.matched, known.acked);
-            }
-        }
-        Some(told)
+        let reported = self.reported_replication();
+        self.executor.lock().core.replication(reported, self)
+    }
+
+    /// The progress that the instance knows, if there is one and it leads.
+    pub(super) fn reported_replication(&self) -> Option<Replication> {
+        self.instance()?.metrics(|metrics| self.replication_by(metrics))
     }
 
     fn replication_by(&self, metrics: &RaftMetrics<TypeConfig>) -> Option<Replication> {

@@ -9,9 +9,11 @@ use std::task::Poll;
 use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, TransferLeaderRequest, VoteRequest};
 use prost::Message;
 
+use super::executor::{Attachment, Continuation, Event};
 use super::full_disk::hold_back_records;
 use super::group::Group;
 use super::instance::Use;
+use super::view::append_of;
 use crate::codec::{decode_state, entry_from_wire, id_from_wire, id_to_wire, vote_from_wire, vote_to_wire};
 use crate::storage::log::durable;
 use crate::types::{Entry, LogId, Snapshot, SnapshotMeta, TypeConfig, Vote, term_of};
@@ -24,20 +26,12 @@ impl Group {
     /// # Errors
     /// Why there is none.
     pub async fn handle(self: &Arc<Self>, message: Body) -> Result<Body, String> {
-        let is_confirmed = matches!(&message, Body::Append(append) if self.confirms(append));
-        if !is_confirmed && matches!(&message, Body::Append(append) if append.entries.is_empty()) {
-            // A leader's last heartbeat arrives just as its followers quiesce too, and must not wake them
-            // again.
-            self.finish_changing().await;
-        }
         match message {
-            Body::Append(append) if is_confirmed || self.accepts_while_quiesced(&append) => {
-                Ok(Body::AppendReply(wire::AppendReply {
-                    status: Status::Success.into(),
-                    matched: None,
-                    vote: None,
-                }))
-            }
+            Body::Append(append) if self.confirms(&append) => Ok(Body::AppendReply(wire::AppendReply {
+                status: Status::Success.into(),
+                matched: None,
+                vote: None,
+            })),
             Body::Append(append) => self.handle_append(append).await,
             // Boxed to keep the future of every `Append` small.
             Body::Vote(vote) => Box::pin(self.handle_vote(vote)).await,
@@ -48,7 +42,7 @@ impl Group {
     }
 
     /// Whether the log has this entry, on the disk or on its way there.
-    pub(crate) fn has_entry(&self, entry: wire::LogId) -> bool {
+    fn has_entry(&self, entry: wire::LogId) -> bool {
         self.log().id_at(entry.index).is_ok_and(|id| id.is_some_and(|id| id.term == entry.term))
     }
 
@@ -92,10 +86,15 @@ impl Group {
     ) -> Result<AppendEntriesResponse<TypeConfig>, String> {
         // tokio's mutex is fair.
         let in_order = self.appends_in_order.lock().await;
+        // A leader's last heartbeat arrives just as its followers quiesce too, and must not wake them again.
         self.finish_changing().await;
-        if let Some(accepted) = self.accept_in_steady_state(&rpc) {
+        let next = self.step(Event::Append(append_of(&rpc)), Attachment::Received(&rpc.entries));
+        if let Continuation::Acknowledge(flushed) = next {
             drop((in_order, rpc));
-            return accepted.durable().await.map(|()| AppendEntriesResponse::Success).map_err(text);
+            if let Some(flushed) = flushed {
+                flushed.await.map_err(|_| "the WAL was closed")?.map_err(text)?;
+            }
+            return Ok(AppendEntriesResponse::Success);
         }
         let instance = self.awake_for(Use::Replication).await?;
         // Boxed to keep the future of an `Append` in the steady state small.

@@ -10,7 +10,7 @@
 //! Must never: report an append as flushed before the WAL has, or leave one in the queue without waking the writer.
 
 use std::io;
-use std::sync::{Arc, Weak};
+use std::sync::Arc;
 
 use openraft::storage::IOFlushed;
 use parking_lot::Mutex;
@@ -23,7 +23,7 @@ use chronik_wal::{Entry, GroupLog, WalError};
 /// Counts a leader's own appends towards its quorum.
 pub(crate) trait FlushListener: Send + Sync {
     /// Handles the end of the flush that has the log up to `index`.
-    fn on_flush(self: Arc<Self>, index: u64, result: &io::Result<()>);
+    fn on_flush(&self, index: u64, result: &io::Result<()>);
 }
 
 /// The receiver of the result of a flush.
@@ -31,7 +31,7 @@ pub(crate) enum Flushed {
     /// An instance of openraft.
     Instance(IOFlushed<TypeConfig>),
     /// A leader in the steady state, with the index of the appended entry.
-    Leader(Weak<dyn FlushListener>, u64),
+    Leader(Arc<dyn FlushListener>, u64),
     /// The response of a follower in the steady state.
     Follower(oneshot::Sender<io::Result<()>>),
 }
@@ -40,11 +40,7 @@ impl Flushed {
     fn notify(self, result: io::Result<()>) {
         match self {
             Self::Instance(flushed) => flushed.io_completed(result),
-            Self::Leader(steady, index) => {
-                if let Some(steady) = steady.upgrade() {
-                    steady.on_flush(index, &result);
-                }
-            }
+            Self::Leader(listener, index) => listener.on_flush(index, &result),
             Self::Follower(sender) => drop(sender.send(result)),
         }
     }

@@ -235,7 +235,7 @@ impl Liveness {
         for group in in_turn.filter(|group| group.is_quiesced()) {
             let look = self.update_isr(&group);
             left += usize::from(look.has_stepped_down);
-            if look.needs_heartbeat && !group.try_heartbeat_while_quiesced(&groups.node()) {
+            if look.needs_heartbeat && !group.try_heartbeat_while_quiesced() {
                 kept_waiting.get_or_insert(group.id());
             }
             if look.needs_heartbeat || look.may_change {
@@ -281,11 +281,8 @@ impl Liveness {
             !is_cut_off && group.leads().is_none() && !self.is_followed_again(group, &replication, now);
         let in_reach = || replication.followers.iter().filter(|f| is_in_reach(f.node));
         let has_returned = |f: &Progress| f.acked < reachable_since(f.node.broker());
-        // A quiesced leader sends nothing else that would let a follower catch up.
-        let needs_heartbeat = must_ask
-            || replication.followers.iter().any(has_returned)
-            || (group.is_quiesced() && in_reach().any(|follower| follower.matched != replication.last))
-            || group.steady().is_some_and(|s| s.paused().into_iter().any(is_in_reach));
+        let needs_heartbeat =
+            must_ask || replication.followers.iter().any(has_returned) || group.needs_heartbeat(is_in_reach);
         if must_ask {
             return IsrCheck { has_stepped_down: false, needs_heartbeat, may_change: true };
         }

@@ -1,126 +1,165 @@
-//! The steady state: while a group's leader and members do not change, its replicas append, commit and apply
-//! entries without an [instance](super::instance) of openraft. The leader
-//! appends and sends in the proposer's call, and commits in the pass that handles a flush or a frame of responses.
+//! The I/O and the timers of the steady state: it holds the uncommitted entries, and reports flushes, responses and
+//! idleness to the core. The pass that handles a flush or a frame of responses also commits and applies.
 //!
-//! Each replica decides on its own. The messages are Raft's ordinary `Append` and its response, so a replica does not
-//! know whether its peers run openraft. Whatever the [`leader`] or a [`follower`] cannot handle ends the steady state
-//! and starts an instance ([`Group::awake`]). The crate's README has the safety argument.
-//!
-//! Must never: change a vote, a membership or an existing entry; count an entry before it is on that replica's disk;
-//! or touch the log or the state machine after [`Steady::end`].
+//! Must never: decide what is sent, acknowledged or committed.
 
-mod follower;
-mod leader;
 mod notifications;
-mod tracker;
-mod transitions;
+mod requests;
 
 use std::collections::VecDeque;
+use std::io;
 use std::sync::{Arc, Weak};
+use std::time::Duration;
 
-use parking_lot::{Mutex, MutexGuard};
+use chronik_wal::WalError;
 use tokio::time::Instant;
 
-use self::leader::Leading;
 pub(crate) use self::notifications::Notifications;
+pub(super) use self::requests::{Outgoing, message_of, outcome_of};
+use super::executor::{Attachment, Event, Executor};
+use super::group::Group;
 use crate::codec::entry_to_wal;
-use crate::core::Replication;
-use crate::replica::group::Group;
-use crate::storage::flushes::Flushed;
-use crate::types::{Entry, EntryPayload, LogId, RaftNodeId, term_of};
-use chronik_wal::WalError;
+use crate::core::{Completion, Period};
+use crate::storage::flushes::{FlushListener, Flushed};
+use crate::timing::Timing;
+use crate::types::{Entry, EntryPayload, term_of};
 
-/// One period that a replica spends in the steady state. Responses and flushes that arrive after its end have no
-/// effect on a later one.
-pub(crate) struct Steady {
-    group: Weak<Group>,
-    /// The term and the leader of the replica's durable vote.
-    term: u64,
-    leader: RaftNodeId,
-    state: Mutex<State>,
-}
-
-struct State {
-    has_ended: bool,
-    /// The last entry of the log.
-    last: LogId,
+/// What a replica holds during one period of the steady state.
+pub(super) struct Steady {
+    handle: Arc<PeriodHandle>,
+    /// The leader of the replica's vote.
+    leader: u64,
     /// The number of records in the log.
     end: u64,
     /// The entries at the end of the log that are not known to be committed.
     uncommitted: VecDeque<Entry>,
     appended_at: Instant,
-    /// `None` on a follower.
-    leading: Option<Leading>,
+    /// When the commit notification is due, while the node's [`Notifications`] list this replica.
+    notify_at: Option<Instant>,
+    is_wake_scheduled: bool,
 }
 
-impl State {
-    /// The index of the last entry that is known to be committed. It has been applied.
-    fn committed(&self) -> u64 {
-        self.last.index - self.uncommitted.len() as u64
+/// The way back to a replica, for the callbacks and tasks of one period.
+pub(super) struct PeriodHandle {
+    group: Weak<Group>,
+    period: Period,
+}
+
+impl PeriodHandle {
+    fn report(&self, completion: Completion, attachment: Attachment<'_>) {
+        if let Some(group) = self.group.upgrade() {
+            group.step(Event::Completed(self.period, completion), attachment);
+        }
     }
 
-    fn replication(&self) -> Option<Replication> {
-        let (followers, committed) = (self.leading.as_ref()?.tracker.progress(), Some(self.committed()));
-        Some(Replication { last: Some(self.last.index), committed, applied: committed, followers })
+    /// Calls `act` under the replica's lock, unless a later period has begun.
+    fn locked<T>(&self, act: impl FnOnce(&Arc<Group>, &mut Executor) -> Option<T>) -> Option<T> {
+        let group = self.group.upgrade()?;
+        let mut executor = group.executor.lock();
+        if executor.core.period() == self.period { act(&group, &mut executor) } else { None }
+    }
+}
+
+impl FlushListener for PeriodHandle {
+    fn on_flush(&self, index: u64, result: &io::Result<()>) {
+        let completion = if result.is_ok() { Completion::Flushed(index) } else { Completion::StorageFailed };
+        self.report(completion, Attachment::None);
     }
 }
 
 impl Steady {
-    /// Locks the state, unless this period has ended.
-    fn lock(&self) -> Option<MutexGuard<'_, State>> {
-        Some(self.state.lock()).filter(|state| !state.has_ended)
+    /// Begins with a log whose last entries are `unapplied`.
+    pub(super) fn begin(group: &Arc<Group>, period: Period, unapplied: Vec<Entry>) -> Self {
+        let (handle, log) =
+            (Arc::new(PeriodHandle { group: Arc::downgrade(group), period }), group.log().state());
+        if let Some(node) = group.node.upgrade() {
+            group.runtime.spawn(watch_idleness(handle.clone(), node.common().timing, log.end));
+        }
+        Self {
+            handle,
+            leader: log.vote.map_or(0, |vote| vote.leader),
+            end: log.end,
+            uncommitted: VecDeque::from(unapplied),
+            appended_at: Instant::now(),
+            notify_at: None,
+            is_wake_scheduled: false,
+        }
     }
 
-    /// Ends this period. Returns the term and the followers' progress, if this replica leads.
-    pub(crate) fn end(&self) -> Option<(u64, Replication)> {
-        let mut state = self.state.lock();
-        state.has_ended = true;
-        Some((self.term, state.replication()?))
-    }
-
-    /// The progress of the followers, if this replica leads.
-    pub(crate) fn replication(&self) -> Option<Replication> {
-        self.state.lock().replication()
+    pub(super) fn handle(&self) -> Arc<PeriodHandle> {
+        self.handle.clone()
     }
 
     /// Queues entries of this term in the WAL. They must continue the log. `flushed` is notified when the whole log up to
     /// them is on this node's disk. On an error nothing has changed.
-    fn append(
-        &self,
+    pub(super) fn append(
+        &mut self,
         group: &Group,
-        state: &mut State,
         entries: &[Entry],
         flushed: Flushed,
     ) -> Result<(), WalError> {
-        let stored = entries.iter().map(|entry| entry_to_wal(entry.clone(), self.leader.raw())).collect();
+        let stored = entries.iter().map(|entry| entry_to_wal(entry.clone(), self.leader)).collect();
         group.flushes.append(group.log(), stored, flushed)?;
         for mut entry in entries.iter().cloned() {
             if let EntryPayload::Normal(command) = &mut entry.payload {
-                command.base = state.end;
-                state.end += u64::from(command.count);
+                command.base = self.end;
+                self.end += u64::from(command.count);
             }
-            state.last = entry.log_id;
-            state.uncommitted.push_back(entry);
+            self.uncommitted.push_back(entry);
         }
         if !entries.is_empty() {
-            state.appended_at = Instant::now();
+            self.appended_at = Instant::now();
             group.machine.dirty().raise();
         }
         Ok(())
     }
+
+    /// Applies the entries up to `index`, and responds to their proposers.
+    pub(super) fn commit(&mut self, group: &Group, index: u64) -> Result<(), WalError> {
+        let count = self.uncommitted.partition_point(|entry| entry.log_id.index <= index);
+        let Some(last) = count.checked_sub(1).map(|at| self.uncommitted[at].log_id) else { return Ok(()) };
+        group.log().save_committed(chronik_wal::LogId {
+            term: term_of(&last),
+            leader: 0,
+            index: last.index,
+        })?;
+        group.machine.apply_all(self.uncommitted.drain(..count));
+        Ok(())
+    }
+
+    /// Starts openraft when it is this replica's turn, unless the need has passed by then.
+    pub(super) fn schedule_wake(&mut self, group: &Group) {
+        let Some(node) = group.node.upgrade().filter(|_| !self.is_wake_scheduled) else { return };
+        self.is_wake_scheduled = true;
+        let (handle, starts) = (self.handle(), node.common().starts.clone());
+        let wake = async move {
+            let group = handle.locked(|group, executor| {
+                executor.steady.as_mut()?.is_wake_scheduled = false;
+                executor.core.needs_openraft().then(|| group.clone())
+            });
+            let Some(group) = group else { return false };
+            group.awake().await.is_ok()
+        };
+        group.runtime.spawn(async move { starts.in_background(wake).await });
+    }
 }
 
-/// Applies the entries up to `index`, which must be committed, and responds to their proposers. Returns whether there
-/// were any.
-fn commit(group: &Arc<Group>, state: &mut State, index: u64) -> bool {
-    let count = state.uncommitted.partition_point(|entry| entry.log_id.index <= index);
-    let Some(last) = count.checked_sub(1).map(|at| state.uncommitted[at].log_id) else { return false };
-    let id = chronik_wal::LogId { term: term_of(&last), leader: 0, index: last.index };
-    if group.log().save_committed(id).is_err() {
-        // The WAL has failed, or no longer has the group. Waking finds that too, and ends the group.
-        group.leave_steady_state();
-        return false;
+/// Runs until the period ends. `records` is the number of records that the log had at its beginning.
+async fn watch_idleness(handle: Arc<PeriodHandle>, timing: Timing, records: u64) {
+    let interval = timing.election.min(timing.sleep_after);
+    let check = |group: &Arc<Group>, executor: &mut Executor| -> Option<Duration> {
+        let steady = executor.steady.as_ref()?;
+        // As with an instance, entries without records are no sign of more to come.
+        let enough = if steady.end == records { interval } else { timing.sleep_after };
+        let remaining = enough.saturating_sub(steady.appended_at.elapsed());
+        if !remaining.is_zero() {
+            return Some(remaining);
+        }
+        executor.complete(group, Completion::Idle);
+        executor.steady.is_some().then_some(interval)
+    };
+    tokio::time::sleep(interval).await;
+    while let Some(wait) = handle.locked(check) {
+        tokio::time::sleep(wait).await;
     }
-    group.machine.apply_all(state.uncommitted.drain(..count));
-    true
 }

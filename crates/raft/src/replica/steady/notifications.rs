@@ -5,14 +5,16 @@
 //!
 //! Must never: leave a listed group without a task that checks it.
 
-use std::sync::{Arc, Weak};
+use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
 use tokio::runtime::Handle;
 use tokio::time::Instant;
 
-use super::Steady;
+use super::{PeriodHandle, Steady};
+use crate::core::Completion;
+use crate::replica::group::Group;
 use crate::replica::network::MAX_NOTIFICATION_DELAY;
 
 const CHECK_INTERVAL: Duration = Duration::from_millis(10);
@@ -21,20 +23,20 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(10);
 #[derive(Default)]
 pub(crate) struct Notifications {
     /// The groups that were listed since the last check; `None` while no task runs.
-    added: Mutex<Option<Vec<Weak<Steady>>>>,
+    added: Mutex<Option<Vec<Arc<PeriodHandle>>>>,
 }
 
 impl Notifications {
-    pub(super) fn add(self: &Arc<Self>, steady: &Arc<Steady>, runtime: &Handle) {
+    fn add(self: &Arc<Self>, period: Arc<PeriodHandle>, runtime: &Handle) {
         let start = || {
             runtime.spawn(self.clone().run());
             Vec::new()
         };
-        self.added.lock().get_or_insert_with(start).push(Arc::downgrade(steady));
+        self.added.lock().get_or_insert_with(start).push(period);
     }
 
     async fn run(self: Arc<Self>) {
-        let mut listed: Vec<Weak<Steady>> = Vec::new();
+        let mut listed: Vec<Arc<PeriodHandle>> = Vec::new();
         loop {
             tokio::time::sleep(CHECK_INTERVAL).await;
             {
@@ -46,24 +48,33 @@ impl Notifications {
                 }
             }
             let next_check = Instant::now() + CHECK_INTERVAL;
-            listed.retain(|steady| steady.upgrade().is_some_and(|steady| steady.may_wait_until(next_check)));
+            listed.retain(|period| period.may_wait_until(next_check));
         }
     }
 }
 
 impl Steady {
+    pub(crate) fn schedule_notification(&mut self, group: &Group) {
+        if self.notify_at.replace(Instant::now() + MAX_NOTIFICATION_DELAY).is_none()
+            && let Some(node) = group.node.upgrade()
+        {
+            node.common().notifications.add(self.handle(), &group.runtime);
+        }
+    }
+}
+
+impl PeriodHandle {
     /// Returns whether a notification is outstanding and may wait that long. One that may not is sent.
-    fn may_wait_until(self: &Arc<Self>, next_check: Instant) -> bool {
-        let Some(mut state) = self.lock() else { return false };
-        let Some(leading) = &mut state.leading else { return false };
-        let due = leading.unannounced_since.map(|since| since + MAX_NOTIFICATION_DELAY);
-        if due.is_some_and(|due| due >= next_check) {
-            return true;
-        }
-        leading.is_listed = false;
-        if due.is_some() {
-            self.announce(&mut state);
-        }
-        false
+    fn may_wait_until(&self, next_check: Instant) -> bool {
+        let may_wait = self.locked(|group, executor| {
+            let steady = executor.steady.as_mut()?;
+            let may_wait = executor.core.owes_notification() && steady.notify_at >= Some(next_check);
+            if !may_wait {
+                steady.notify_at = None;
+                executor.complete(group, Completion::NotificationDue);
+            }
+            Some(may_wait)
+        });
+        may_wait == Some(true)
     }
 }

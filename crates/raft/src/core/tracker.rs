@@ -4,27 +4,28 @@
 
 use std::collections::BTreeSet;
 
-use crate::core::Progress;
+use super::Progress;
 use crate::types::RaftNodeId;
 
 /// How entries get to a follower.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(super) enum Flow {
     /// It has been sent the whole log, and is sent each new entry at once.
     Replicate,
-    /// It has been sent the log up to this index. A task reads the rest from the WAL.
+    /// It has been sent the log up to this index. The rest is read from the WAL.
     Backlog(u64),
     /// A message has failed. It is sent no entries until it responds to a heartbeat.
     Paused,
 }
 
-#[derive(Debug)]
-pub(super) struct Follower {
+/// A follower, as its leader sees it.
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+pub(super) struct Target {
     pub(super) progress: Progress,
     pub(super) flow: Flow,
 }
 
-impl Follower {
+impl Target {
     /// Continues after the last entry that the follower has acknowledged, in a log that ends at `last`.
     pub(super) fn resume(&mut self, last: u64) {
         self.flow = match self.progress.matched {
@@ -36,11 +37,11 @@ impl Follower {
 }
 
 /// The progress of all replicas of a group.
-#[derive(Debug)]
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub(super) struct Tracker {
     /// The last index on the leader's own disk.
     durable: u64,
-    pub(super) followers: Vec<Follower>,
+    pub(super) followers: Vec<Target>,
 }
 
 impl Tracker {
@@ -48,15 +49,15 @@ impl Tracker {
     /// `None` unless the leader and the voting `followers` are exactly the one set in `voter_sets`.
     pub(super) fn new(
         leader: RaftNodeId,
-        voter_sets: &[BTreeSet<u64>],
+        voter_sets: &[BTreeSet<RaftNodeId>],
         followers: &[Progress],
         last: u64,
     ) -> Option<Self> {
         let voters = followers.iter().filter(|f| f.votes).map(|f| f.node).chain([leader]);
-        if voter_sets != [voters.map(RaftNodeId::raw).collect()] {
+        if voter_sets != [voters.collect()] {
             return None;
         }
-        let follower = |progress: &Progress| Follower {
+        let follower = |progress: &Progress| Target {
             progress: *progress,
             flow: if progress.matched == Some(last) { Flow::Replicate } else { Flow::Paused },
         };
@@ -65,6 +66,14 @@ impl Tracker {
 
     pub(super) fn progress(&self) -> Vec<Progress> {
         self.followers.iter().map(|follower| follower.progress).collect()
+    }
+
+    pub(super) fn follower(&mut self, node: RaftNodeId) -> Option<&mut Target> {
+        self.followers.iter_mut().find(|follower| follower.progress.node == node)
+    }
+
+    pub(super) fn with_flow(&self, flow: Flow) -> impl Iterator<Item = RaftNodeId> {
+        self.followers.iter().filter(move |follower| follower.flow == flow).map(|f| f.progress.node)
     }
 
     /// Notes that the leader's disk has the log up to `index`.
@@ -83,7 +92,7 @@ impl Tracker {
         self.is_majority(1 + self.voters().filter(|follower| follower.flow != Flow::Paused).count())
     }
 
-    fn voters(&self) -> impl Iterator<Item = &Follower> {
+    fn voters(&self) -> impl Iterator<Item = &Target> {
         self.followers.iter().filter(|follower| follower.progress.votes)
     }
 
@@ -102,8 +111,8 @@ mod tests {
         RaftNodeId::new(broker, 1)
     }
 
-    fn set(brokers: impl IntoIterator<Item = i32>) -> BTreeSet<u64> {
-        brokers.into_iter().map(|broker| node(broker).raw()).collect()
+    fn set(brokers: impl IntoIterator<Item = i32>) -> BTreeSet<RaftNodeId> {
+        brokers.into_iter().map(node).collect()
     }
 
     /// Followers from broker 2 on, each with its matched index and whether it votes.
@@ -122,7 +131,7 @@ mod tests {
     #[test]
     fn only_one_voter_set_with_the_leader_in_it_is_tracked() {
         let followers = followers(&[(Some(5), true), (Some(5), true), (Some(5), false)]);
-        let is_tracked = |sets: &[BTreeSet<u64>]| Tracker::new(node(1), sets, &followers, 5).is_some();
+        let is_tracked = |sets: &[BTreeSet<RaftNodeId>]| Tracker::new(node(1), sets, &followers, 5).is_some();
         assert!(is_tracked(&[set([1, 2, 3])]));
         assert!(!is_tracked(&[set([1, 2, 3]), set([1, 2, 3])]), "joint consensus");
         assert!(!is_tracked(&[set([2, 3])]), "the leader is leaving");
