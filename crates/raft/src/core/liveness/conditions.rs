@@ -68,6 +68,11 @@ impl Condition {
         self.impairment.is_some_and(Impairment::is_stall)
     }
 
+    /// Whether its disk is so slow that clients would notice the flushes of a leadership transfer.
+    fn is_too_slow_to_lead(&self) -> bool {
+        self.impairment == Some(Impairment::DiskSlow) && self.is_busy
+    }
+
     /// Whether the node is stalled, or cannot send entries to a reachable peer.
     pub fn obstructs_replication(&self) -> bool {
         self.is_stalled() || !self.bulk_cuts.is_empty()
@@ -107,9 +112,11 @@ impl Conditions {
         self.0.get(&node).map(|state| &state.condition)
     }
 
-    /// Whether any node is stalled, or any bulk stream cut.
+    /// Whether any node is stalled or too slow to lead, or any bulk stream cut.
     pub(crate) fn has_faults(&self) -> bool {
-        self.0.values().any(|node| node.condition.obstructs_replication())
+        self.0
+            .values()
+            .any(|node| node.condition.obstructs_replication() || node.condition.is_too_slow_to_lead())
     }
 
     /// Whether the same nodes are impaired in both, and the same bulk streams cut.
@@ -136,9 +143,10 @@ impl Conditions {
         is_heard && !self.is_obstructed(from, to, quorum.uses_bulk)
     }
 
-    /// Whether the node works, and replicates to a majority.
+    /// Whether the node works at a usable speed, and replicates to a majority.
     pub(crate) fn can_commit(&self, node: i32, quorum: &Quorum) -> bool {
-        self.replicates(node, node, quorum) && quorum.is_met(|voter| self.replicates(node, voter, quorum))
+        !self.of(node).is_some_and(|own| own.is_stalled() || own.is_too_slow_to_lead())
+            && quorum.is_met(|voter| self.replicates(node, voter, quorum))
     }
 
     /// Whether the node must not lead the group: it cannot commit, and the others can.
@@ -148,7 +156,9 @@ impl Conditions {
 
     /// Whether another voter can commit without the node.
     pub(crate) fn has_successor(&self, node: i32, quorum: &Quorum) -> bool {
-        let stall = self.of(node).filter(|own| own.impairment == Some(Impairment::DiskStalled));
+        let stall = self
+            .of(node)
+            .filter(|own| own.impairment == Some(Impairment::DiskStalled) || own.is_too_slow_to_lead());
         let works = |voter: i32| {
             self.0.get(&voter).filter(|_| voter != node).is_some_and(|other| {
                 (other.has_disk_space || !quorum.uses_bulk)
@@ -156,7 +166,11 @@ impl Conditions {
                     && stall.is_none_or(|own| other.condition.flush_wait * STALL_FACTOR < own.flush_wait)
             })
         };
-        let mut candidates = quorum.voter_sets.iter().flatten().filter(|voter| works(**voter));
+        let mut candidates = quorum
+            .voter_sets
+            .iter()
+            .flatten()
+            .filter(|voter| works(**voter) && self.can_commit(**voter, quorum));
         candidates.any(|leader| quorum.is_met(|v| works(v) && self.replicates(*leader, v, quorum)))
     }
 
@@ -217,6 +231,17 @@ mod tests {
         assert_eq!(cluster().waiting(1, 2000).waiting(2, 1400).yielding(ALL, true), NONE);
         assert_eq!(cluster().waiting(1, 5000).waiting(2, 1400).yielding(ALL, true), [1]);
         assert_eq!(cluster().waiting(1, 60_000).waiting(2, 2000).yielding(ALL, true), NONE);
+    }
+
+    #[test]
+    fn a_slow_node_yields_only_if_a_transfer_would_take_long() {
+        let slow = |is_busy| {
+            cluster().waiting(1, 300).with(1, |node| {
+                (node.condition.impairment, node.condition.is_busy) = (Some(Impairment::DiskSlow), is_busy);
+            })
+        };
+        assert_eq!(slow(false).yielding(ALL, true), NONE);
+        assert_eq!(slow(true).yielding(ALL, true), [1]);
     }
 
     #[test]

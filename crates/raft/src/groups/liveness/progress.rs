@@ -68,7 +68,7 @@ impl ProgressState {
         self.conditions.load().of(node).map(Into::into)
     }
 
-    /// Whether any node is stalled, or any bulk stream cut.
+    /// See [`Conditions::has_faults`].
     pub(super) fn has_faults(&self) -> bool {
         self.conditions.load().has_faults()
     }

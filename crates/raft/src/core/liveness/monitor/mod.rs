@@ -22,7 +22,7 @@ const IDLE_PROBE_INTERVAL: Duration = Duration::from_secs(5);
 /// A disk is slow if all its recent flushes took this long, and [`SLOW_FACTOR`] times as long as on most other nodes.
 const SLOW_FLUSH: Duration = Duration::from_millis(20);
 const SLOW_FACTOR: u32 = 10;
-/// The number of recent flush latencies. Each is the lowest of a probe interval.
+/// The number of recent flush latencies. Each is the lowest of a probe interval, or the wait so far if no flush has ended.
 const LATENCIES: usize = 8;
 
 /// The observations since the previous sample.
@@ -130,14 +130,16 @@ impl Monitor {
         let is_due = self.since_probes >= interval;
         if is_due {
             self.since_probes = Duration::ZERO;
-            self.latencies.extend(self.fastest.take());
+            let unfinished = Some(self.flushes.present).filter(|wait| *wait >= interval);
+            self.latencies.extend(self.fastest.take().or(unfinished));
             self.latencies.drain(..self.latencies.len().saturating_sub(LATENCIES));
         }
         let reachable = sample.peers.iter().filter(|peer| peer.is_reachable);
         let others: Vec<&Condition> = reachable.filter_map(|peer| peer.condition.as_ref()).collect();
         let mut sorted = Vec::from(self.latencies.clone());
         sorted.sort_unstable();
-        self.is_slow = sorted.len() == LATENCIES && self.is_outlier(sorted[0], &others);
+        self.is_slow = sorted.len() == LATENCIES
+            && self.is_outlier(sorted[0].min(self.fastest.unwrap_or(Duration::MAX)), &others);
 
         self.threads.advance(sample.awaits_thread, sample.elapsed, timeout);
         let are_threads_late = self.threads.longest() > interval;

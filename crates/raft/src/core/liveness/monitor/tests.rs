@@ -103,3 +103,12 @@ fn a_late_thread_is_busy_long_before_it_is_blocked() {
     assert_eq!((busy.is_busy, busy.impairment), (true, None));
     assert_eq!(monitor.after(100, &late).impairment, Some(Impairment::ThreadBlocked));
 }
+
+#[test]
+fn a_disk_that_is_nearly_stalled_is_slow_before_its_second_flush_ends() {
+    let (mut monitor, waiting) = (monitor(), sample(|s| s.disk.is_waiting = true));
+    monitor.after(1800, &waiting);
+    monitor.after(100, &flushing(1900));
+    let condition = monitor.after(900, &waiting);
+    assert_eq!((condition.impairment, condition.is_busy), (Some(Impairment::DiskSlow), true));
+}
