@@ -1,6 +1,7 @@
 //! The topics whose leaders are coordinators: `__consumer_offsets` and `__transaction_state`. Each is created when it is first needed.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use kafka_protocol::error::ResponseError;
 use tokio::time::Instant;
@@ -10,7 +11,10 @@ use super::{METADATA_TIMEOUT, NewTopic, Topics};
 use chronik_cluster::ProposalError;
 use chronik_coordinator::partition_for;
 use chronik_kafka::backend::{BrokerInfo, Coordinated, Failure};
-use chronik_metadata::{CONSUMER_OFFSETS, MetadataError, TRANSACTION_LEVEL, TRANSACTION_STATE, Topic};
+use chronik_metadata::{
+    BrokerId, CONSUMER_OFFSETS, MetadataError, Partition, TRANSACTION_LEVEL, TRANSACTION_STATE, Topic,
+    brokers_of,
+};
 
 impl Topics {
     /// Returns one of the two topics, and creates it if need be.
@@ -53,13 +57,26 @@ impl Topics {
             Err(e) => return vec![unavailable(&e.to_string()); keys.len()],
         };
         let image = self.context.metadata.image();
+        let turn = self.coordinator_lookups.fetch_add(1, Ordering::Relaxed);
         let coordinator = |key: &String| {
             let index = partition_for(key, topic.partitions.len() as u32)?;
-            let leader = self.context.leadership(topic.partitions.get(index as usize)?.group)?.leader;
+            let leader = self.likely_leader(topic.partitions.get(index as usize)?, turn)?;
             broker_info(image.broker(leader)?, listener)
         };
         let why =
             format!("the coordinator's partition of {name} has no leader reachable through this listener");
         keys.iter().map(|key| coordinator(key).map_or_else(|| unavailable(&why), Ok)).collect()
+    }
+
+    /// The leader of a coordinator's partition. An isolated node does not learn it, and librdkafka may keep asking that
+    /// node. So it names the other replicas in turn; one that does not lead responds with `NOT_COORDINATOR`.
+    fn likely_leader(&self, partition: &Partition, turn: usize) -> Option<BrokerId> {
+        let known = self.context.leadership(partition.group).map(|leadership| leadership.leader);
+        if known.is_some() || self.context.metadata.hears_a_majority() {
+            return known;
+        }
+        let mut unheard = brokers_of(&partition.replicas);
+        unheard.retain(|broker| !self.context.liveness.is_reachable(*broker));
+        Some(unheard[turn.checked_rem(unheard.len())?])
     }
 }

@@ -18,6 +18,7 @@ mod view;
 use std::collections::{BTreeMap, HashMap};
 use std::ops::Range;
 use std::sync::Arc;
+use std::sync::atomic::AtomicUsize;
 use std::time::Duration;
 
 use kafka_protocol::error::ResponseError;
@@ -89,6 +90,8 @@ pub(crate) struct Topics {
     /// Limits how often the log says that a client has asked for a topic that was deleted a short while ago.
     rejected_creations: LogRateLimiter,
     producer_ids: tokio::sync::Mutex<Range<i64>>,
+    /// Counts the coordinator look-ups, so that an isolated node names each replica in turn.
+    coordinator_lookups: AtomicUsize,
 }
 
 impl Topics {
@@ -99,6 +102,7 @@ impl Topics {
             infos: RwLock::default(),
             rejected_creations: LogRateLimiter::one_in(Duration::from_mins(1)),
             producer_ids: tokio::sync::Mutex::new(0..0),
+            coordinator_lookups: AtomicUsize::new(0),
         }
     }
 
