@@ -4,6 +4,7 @@ The compiler then judges each later version, so an item may move to another crat
 old path still leads to it. The input is rustdoc's JSON output.
 """
 
+import copy
 import json
 from collections.abc import Iterator
 from typing import Any
@@ -26,6 +27,8 @@ mod api {{
 # rustdoc names the module that defines an item of another crate. Most are public at the root of their crate; these are not.
 PUBLIC_MODULES = {"serde_core": "serde", "clap_builder": "clap", "url": "reqwest"}
 PUBLIC_MODULES |= {"RangedI64ValueParser": "clap::builder", "TokenRules": "chronik_sasl::oauthbearer"}
+# Traits that no other crate can implement, because their methods name a private type.
+SEALED_TRAITS = {"FromValue"}
 # Traits that are unstable, private to a derive macro, or of no use to a caller.
 IGNORED_TRAITS = {"StructuralPartialEq", "ComposeSchema", "Freeze", "Unpin", "UnsafeUnpin", "UnwindSafe", "RefUnwindSafe", "Drop"}
 
@@ -39,31 +42,66 @@ def angled(parts: list[str]) -> str:
     return f"<{', '.join(parts)}>" if parts else ""
 
 
+class Workspace:
+    """The crates whose items chronik-common exports. rustdoc describes each one separately."""
+
+    def __init__(self, build: builds.Build) -> None:
+        self.build = build
+        self.crates: dict[str, Crate] = {}
+        root = self.crate(CRATE)
+        self.items = sorted(root.reachable(root.root, CRATE), key=lambda found: found[0])
+        self.paths = {crate.definition(item["id"]): path for path, crate, item in self.items if str(item["id"]) in crate.external}
+
+    def crate(self, name: str) -> "Crate":
+        if name not in self.crates:
+            package = f"--package={name.replace('_', '-')}"
+            command = ["rustdoc", "--locked", package, "--lib", "--", "-Zunstable-options", "--output-format=json"]
+            target = builds.cargo(self.build.source, *command, RUSTC_BOOTSTRAP=name)
+            self.crates[name] = Crate(self, json.loads((target / "doc" / f"{name}.json").read_text()))
+        return self.crates[name]
+
+
 class Crate:
-    def __init__(self, documentation: Json) -> None:
-        self.index, self.external = documentation["index"], documentation["paths"]
-        self.items = sorted(self.reachable(self.item(documentation["root"]), CRATE), key=lambda pair: pair[0])
-        self.paths = {item["id"]: path for path, item in self.items}
+    def __init__(self, workspace: Workspace, documentation: Json) -> None:
+        self.workspace, self.index, self.external = workspace, documentation["index"], documentation["paths"]
+        self.root = self.item(documentation["root"])
+        self.defined = {self.definition(key): item for key, item in self.index.items() if key in self.external}
         self.own_type = ""  # what `Self` stands for
 
     def item(self, item_id: int) -> Json:
         return self.index[str(item_id)]
 
-    def reachable(self, module: Json, path: str) -> Iterator[tuple[str, Json]]:
+    def definition(self, item_id: int) -> tuple[str, ...]:
+        """Returns the kind of an item and the path where it is defined, which are the same in every crate."""
+        summary = self.external[str(item_id)]
+        return summary["kind"], *summary["path"]
+
+    def resolve(self, item: Json) -> tuple["Crate", Json]:
+        """Returns the item that a `use` names, unless it is outside the workspace."""
+        target = item["inner"]["use"]["id"]
+        if str(target) in self.index:
+            return self, self.item(target)
+        definition = self.definition(target)
+        if not definition[1].startswith("chronik_"):
+            return self, item
+        crate = self.workspace.crate(definition[1])
+        return crate, crate.defined[definition]
+
+    def reachable(self, module: Json, path: str) -> Iterator[tuple[str, "Crate", Json]]:
         for item in map(self.item, module["inner"]["module"]["items"]):
-            name = item["name"]
+            name, crate = item["name"], self
             if use := item["inner"].get("use"):
-                name, item = use["name"], self.index.get(str(use["id"]), item)
+                name, (crate, item) = use["name"], self.resolve(item)
                 if use["is_glob"]:
-                    yield from self.reachable(item, path)
+                    yield from crate.reachable(item, path)
                     continue
             if "module" in item["inner"]:
-                yield from self.reachable(item, f"{path}::{name}")
+                yield from crate.reachable(item, f"{path}::{name}")
             else:
-                yield f"{path}::{name}", item
+                yield f"{path}::{name}", crate, item
 
     def path(self, reference: Json) -> str:
-        name = self.paths.get(reference["id"])
+        name = self.workspace.paths.get(self.definition(reference["id"]))
         if name is None:
             crate, *modules, last = self.external[str(reference["id"])]["path"]
             module = PUBLIC_MODULES.get(last) or PUBLIC_MODULES.get(crate, crate)
@@ -134,6 +172,7 @@ class Crate:
 
     def method(self, path: str, function: Json, outer: list[str]) -> str:
         """A free function has no `self`, so its lifetime, which a returned reference has by default, gets a name."""
+        function = copy.deepcopy(function)
         inputs = function["sig"]["inputs"]
         receiver = inputs[0][1].get("borrowed_ref") if inputs and inputs[0][0] == "self" else None
         if receiver:
@@ -159,7 +198,7 @@ class Crate:
             yield self.call(path, content)
         elif kind == "constant":
             yield f"const _: {self.type(content['type'])} = {path};"
-        elif kind == "use":
+        elif kind == "use" or item["name"] in SEALED_TRAITS:
             yield f"use {path};"
         elif kind == "trait":
             self.own_type = "Self"
@@ -220,11 +259,9 @@ def name_lifetimes(value: Json, name: str) -> None:
 
 
 def record(commit: str, build: builds.Build) -> None:
-    command = ["rustdoc", "--locked", "--package=chronik-common", "--lib", "--", "-Zunstable-options", "--output-format=json"]
-    target = builds.cargo(build.source, *command, RUSTC_BOOTSTRAP=CRATE)
-    crate = Crate(json.loads((target / "doc" / f"{CRATE}.json").read_text()))
-    lines = [f"const _: () = {{ {use} }};" for path, item in crate.items for use in crate.uses(path, item)]
-    constants = [(path, item["inner"]["constant"]["const"]) for path, item in crate.items if "constant" in item["inner"]]
+    items = Workspace(build).items
+    lines = [f"const _: () = {{ {use} }};" for path, crate, item in items for use in crate.uses(path, item)]
+    constants = [(path, item["inner"]["constant"]["const"]) for path, _, item in items if "constant" in item["inner"]]
     # A text with spaces is for people, and may be reworded.
     values = [(path, one["expr"] if one["is_literal"] else one["value"]) for path, one in constants]
     lines += [
