@@ -11,8 +11,8 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 
 case "$*" in
-"") all= profile=checked seeds=(--quick) ;;
---all) all=yes profile=release seeds=() ;;
+"") all= profile=checked seeds=(--quick) alone="alone and not slow" ;;
+--all) all=yes profile=release seeds=() alone=alone ;;
 *)
     echo "usage: tests/run.sh [--all]" >&2
     exit 2
@@ -120,6 +120,6 @@ else
     fi
 fi
 step "wait for the simulator" join simulator
-if [ "$installed" = 0 ]; then step "cluster tests that run alone" pytest -m alone tests/cluster; fi
+if [ "$installed" = 0 ]; then step "cluster tests that run alone" pytest -m "$alone" tests/cluster; fi
 # Last, since it measures latency and CPU time.
 if [ "$all" ] && [ "$installed" = 0 ]; then step "cost of requests" tests/cost.sh; fi
