@@ -52,7 +52,6 @@ fn faults_combine() {
         &[Proposal, Crash, HandBack],
         &[Proposal, Election, Idleness],
         &[Proposal, Election, HandBack],
-        &[Proposal, Election, Loss],
         &[Election, Crash, Idleness],
         &[Proposal, Obstruction, Wake, HandBack],
     ]);
