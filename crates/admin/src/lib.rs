@@ -36,6 +36,7 @@ mod route;
 mod router;
 mod server;
 mod settings;
+mod stale_metadata;
 mod status;
 #[cfg(test)]
 mod tests;
@@ -96,6 +97,9 @@ pub trait AdminBackend:
     fn health(&self) -> Health;
     /// Whether this node has caught up, and is not stopping.
     fn readiness(&self) -> Probe;
+    /// Waits until this node knows all metadata that was committed before the call. Resolves with `false` if
+    /// that cannot be confirmed now.
+    fn confirm_metadata(&self) -> BoxFuture<'static, bool>;
     /// The whole cluster as this node knows it.
     fn status(&self) -> Status;
     /// The members of the metadata group.

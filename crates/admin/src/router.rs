@@ -18,7 +18,7 @@ use super::route::Route;
 use super::v1::Dashboards;
 use super::{
     AdminBackend, acls, audit, bundle, changes, config, connections, keys, openapi, probes, quotas, settings,
-    status, users, v1,
+    stale_metadata, status, users, v1,
 };
 
 /// All routes.
@@ -47,8 +47,11 @@ pub(super) fn routes() -> Vec<Route> {
 pub(super) fn router(backend: Arc<dyn AdminBackend>, authenticator: Authenticator) -> Router {
     let rejected = authenticator.refused();
     let record_requests = Arc::new(RecordRequests::new(authenticator.access_log()));
-    let (open, keyed) = routes().into_iter().partition(|route| route.open);
-    serving(keyed)
+    let (open, keyed): (_, Vec<_>) = routes().into_iter().partition(|route| route.open);
+    let (confirmed, others) = keyed.into_iter().partition(stale_metadata::applies_to);
+    serving(confirmed)
+        .route_layer(middleware::from_fn_with_state(backend.clone(), stale_metadata::confirm))
+        .merge(serving(others))
         .route_layer(middleware::from_fn(super::undo_header::set_header))
         .route_layer(middleware::from_fn_with_state(Arc::default(), once))
         .route_layer(middleware::from_fn_with_state(authenticator, require_key))

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chronik_common::config::NodeConfig;
+use futures::future::join_all;
 use tokio::time::Instant;
 use uuid::Uuid;
 
@@ -16,11 +17,13 @@ use crate::resources::Resources;
 use chronik_cluster::MetadataLog;
 use chronik_cluster::calls::Caller;
 use chronik_cluster::live_config::LiveConfig;
+use chronik_cluster::read_index::ReadIndex;
 use chronik_log::Retention;
 use chronik_metadata::{
     BrokerId, DynamicDefaults, Replica, Topic, TopicDefaults, UNDELETE_RECORDS_LEVEL, is_tiered,
     local_retention_bytes, local_retention_ms, retention_bytes, retention_ms,
 };
+use chronik_partition::LivePartition;
 use chronik_raft::liveness::{Leadership, Liveness};
 use chronik_raft::{GroupId, Groups};
 use chronik_wal::DiskSpaceLevel;
@@ -37,6 +40,7 @@ pub(crate) struct Context {
     pub(crate) config: NodeConfig,
     pub(crate) live_config: Arc<LiveConfig>,
     pub(crate) metadata: MetadataLog,
+    pub(crate) read_index: Arc<ReadIndex>,
     /// The Raft groups of this node, including the metadata group.
     pub(crate) groups: Groups,
     pub(crate) liveness: Liveness,
@@ -61,6 +65,24 @@ impl Context {
     /// Whether this node leads the group.
     pub(crate) fn leads(&self, group: GroupId) -> bool {
         self.groups.get(group).is_some_and(|group| group.leads().is_some())
+    }
+
+    /// Returns this node's replica if it can [confirm](LivePartition::confirm_leadership) that it leads.
+    pub(crate) async fn confirmed_leader(&self, group: GroupId) -> Option<Arc<LivePartition>> {
+        let partition = self.partitions.get(group)?;
+        partition.confirm_leadership().await.map(|_| partition)
+    }
+
+    /// Returns those of the groups in which this node can confirm that it leads.
+    pub(crate) async fn confirm_leaderships(&self, groups: Vec<GroupId>) -> BTreeSet<GroupId> {
+        let confirmed = join_all(groups.into_iter().map(|group| self.confirmed_leader(group))).await;
+        confirmed.into_iter().flatten().map(|partition| partition.id()).collect()
+    }
+
+    /// Whether the records of a leader on the broker `from` get into the log on the broker `to`.
+    pub(crate) fn replicates(&self, from: BrokerId, to: BrokerId) -> bool {
+        from == to
+            || (self.liveness.can_replicate(from, to) && self.liveness.room(to) != DiskSpaceLevel::Full)
     }
 
     /// Waits until `shown` holds for the leadership of the group, or until the deadline. Returns whether it holds.

@@ -201,6 +201,11 @@ impl StateLog for StateTopic {
         })
     }
 
+    async fn confirm_leadership(&self, partition: u32) -> Option<u64> {
+        let term = self.partition(partition)?.confirm_leadership().await?;
+        self.leads(partition).filter(|led| *led == term)
+    }
+
     fn leads(&self, partition: u32) -> Option<u64> {
         let (partition, image) = (self.partition(partition)?, self.metadata.image());
         // After a recovery the end of the log may still be coming from the archive, with decisions and offsets in it.

@@ -10,6 +10,7 @@
 //! - [`retirement`]: when this node believes that the cluster has removed it.
 //! - [`metadata_state`]: the state machine of the metadata group; [`metadata_log`]: proposals to the group from any
 //!   node.
+//! - [`read_index`]: confirms that this node's metadata is current.
 //! - [`deleted`]: the names of topics that were deleted a short while ago.
 //! - [`calls`]: requests that one node makes of another over the peer streams.
 //! - [`controller`]: decides on the metadata leader which replicas move. The planner works on a [`view`] of the
@@ -37,6 +38,7 @@ pub mod loads;
 pub mod metadata_log;
 pub mod metadata_state;
 pub mod mover;
+pub mod read_index;
 pub mod reports;
 pub mod retirement;
 pub mod view;

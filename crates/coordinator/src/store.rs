@@ -131,6 +131,9 @@ pub trait StateLog: Send + Sync + 'static {
     /// Returns the term in which this node leads the partition, if it has applied everything that was committed
     /// before that term; `None` otherwise. Called at every request, so it must be cheap.
     fn leads(&self, partition: u32) -> Option<u64>;
+
+    /// Like [`StateLog::leads`], but a majority of the replicas has confirmed the term since the call.
+    fn confirm_leadership(&self, partition: u32) -> impl Future<Output = Option<u64>> + Send;
 }
 
 /// What the coordinator of groups needs beside the log of `__consumer_offsets`: its part in transactions, and the topics that

@@ -103,8 +103,16 @@ impl LivePartition {
         control: impl FnOnce(i64) -> Control,
     ) -> Result<i64, DeleteError> {
         let (_, term) = self.ready().await?;
-        let (log_start_offset, high_watermark) = self.bounds();
-        let wanted = if offset == -1 { high_watermark } else { offset };
+        let read = || {
+            let (log_start_offset, high_watermark) = self.bounds();
+            (log_start_offset, if offset == -1 { high_watermark } else { offset }, high_watermark)
+        };
+        let (mut log_start_offset, mut wanted, mut high_watermark) = read();
+        if wanted <= log_start_offset || wanted > high_watermark {
+            // No commit would show that these offsets are current.
+            self.confirm_leadership().await.ok_or(DeleteError::NotLeader)?;
+            (log_start_offset, wanted, high_watermark) = read();
+        }
         if !(0..=high_watermark).contains(&wanted) {
             return Err(DeleteError::OutOfRange { offset, log_start_offset, high_watermark });
         }

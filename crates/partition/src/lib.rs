@@ -21,6 +21,7 @@ mod accumulator;
 mod cleaning;
 mod copying;
 mod deletion;
+mod leadership;
 mod machine;
 mod offsets;
 mod prefix;

@@ -40,6 +40,7 @@ const KEY: &str = "correct-horse";
 struct FakeNode {
     unhealthy: AtomicBool,
     forgot_key: AtomicBool,
+    has_stale_metadata: AtomicBool,
     /// Whether changes get no response, ever.
     hangs: AtomicBool,
     asked: Mutex<Vec<String>>,
@@ -86,6 +87,10 @@ fn operation(kind: OperationKind) -> OperationView {
 impl AdminBackend for FakeNode {
     fn readiness(&self) -> crate::Probe {
         crate::Probe { ok: true, detail: "ready".into() }
+    }
+
+    fn confirm_metadata(&self) -> BoxFuture<'static, bool> {
+        Box::pin(std::future::ready(!self.has_stale_metadata.load(Ordering::SeqCst)))
     }
 
     fn health(&self) -> Health {

@@ -356,3 +356,15 @@ async fn streams_are_counted() {
     let (status, problem) = served.refused("/admin/v1/events").await;
     assert_eq!((status, problem.code.as_str()), (503, "too_many_streams"));
 }
+
+#[tokio::test]
+async fn only_current_metadata_shows_that_an_object_does_not_exist() {
+    let served = served().await;
+    served.node.has_stale_metadata.store(true, std::sync::atomic::Ordering::SeqCst);
+    for path in ["topics/missing", "partitions/orders/999", "operations/9"] {
+        let (status, problem) = served.refused(&format!("/admin/v1/{path}")).await;
+        assert_eq!((status, problem.code.as_str()), (503, "stale_metadata"), "{path}");
+    }
+    assert_eq!(served.refused("/admin/v1/topics/missing?consistency=stale").await.0, 404);
+    assert_eq!(served.ask("GET", "/admin/v1/topics/orders", &[("X-API-Key", KEY)]).await.status, 200);
+}

@@ -191,6 +191,10 @@ impl AdminBackend for Node {
         self.ports.readiness.get()
     }
 
+    fn confirm_metadata(&self) -> BoxFuture<'static, bool> {
+        Box::pin(self.context.read_index.clone().confirm())
+    }
+
     fn health(&self) -> Health {
         self.status.health()
     }

@@ -55,7 +55,15 @@ impl Backend for Node {
     }
 
     fn is_cut_off(&self) -> bool {
-        !self.context.metadata.hears_a_majority()
+        self.context.read_index.is_cut_off()
+    }
+
+    fn confirm_metadata(&self) -> impl Future<Output = bool> + Send + 'static {
+        self.context.read_index.clone().confirm()
+    }
+
+    fn replicates_to(&self, broker: i32) -> bool {
+        self.context.replicates(self.context.id(), broker)
     }
 
     fn authorizer(&self) -> Option<Arc<Authorizer>> {
@@ -182,18 +190,28 @@ impl Backend for Node {
         async move { records.read(&topic, request).await }
     }
 
+    fn try_read(
+        &self,
+        topic: Arc<TopicInfo>,
+        request: ReadRequest,
+    ) -> impl Future<Output = Option<ReadOutcome>> + Send + 'static {
+        let records = self.records.clone();
+        async move { records.try_read(&topic, request).await }
+    }
+
     fn watch(&self, points: Vec<WatchPoint>) -> FetchWatch {
         self.records.watch(points)
     }
 
-    fn list_offset(
+    fn list_offset_with_permit(
         &self,
         conn: &Arc<Pipeline>,
         topic: Arc<TopicInfo>,
         query: OffsetQuery,
+        permit: impl Future<Output: Send> + Send + 'static,
     ) -> impl Future<Output = Result<FoundOffset, ResponseError>> + Send + 'static {
         let (records, conn) = (self.records.clone(), conn.clone());
-        async move { records.list_offset(&conn, &topic, query).await }
+        async move { records.list_offset_with_permit(&conn, &topic, query, permit).await }
     }
 
     fn offset_for_leader_epoch(
@@ -204,7 +222,7 @@ impl Backend for Node {
         leader_epoch: i32,
     ) -> impl Future<Output = Result<EpochEnd, ResponseError>> + Send + 'static {
         let records = self.records.clone();
-        async move { records.offset_for_leader_epoch(&topic, partition, current_leader_epoch, leader_epoch) }
+        async move { records.offset_for_leader_epoch(&topic, partition, current_leader_epoch, leader_epoch).await }
     }
 
     fn create_topics(
@@ -238,6 +256,8 @@ impl Backend for Node {
     ) -> impl Future<Output = Vec<Result<DeletedTopic, Failure>>> + Send + 'static {
         let node = self.clone();
         async move {
+            // A name may belong to a newer topic than this node knows.
+            node.confirm_metadata().await;
             let mut results = Vec::with_capacity(topics.len());
             for topic in topics {
                 let object = format!("topic {}", topic_name(&node, &topic));
@@ -257,6 +277,9 @@ impl Backend for Node {
     ) -> impl Future<Output = Vec<Result<(), Failure>>> + Send + 'static {
         let node = self.clone();
         async move {
+            if topics.iter().any(|more| node.topic(&more.topic).is_none()) {
+                node.confirm_metadata().await;
+            }
             let mut results = Vec::with_capacity(topics.len());
             for topic in topics {
                 let object = format!("topic {}", topic.topic);
@@ -272,8 +295,13 @@ impl Backend for Node {
         &self,
         resources: Vec<ConfigResource>,
     ) -> impl Future<Output = Vec<Result<Vec<ConfigEntry>, Failure>>> + Send + 'static {
-        let results = resources.iter().map(|r| self.topics.describe_config(r)).collect();
-        std::future::ready(results)
+        let node = self.clone();
+        async move {
+            if resources.iter().any(|resource| is_unknown_topic(&node, resource)) {
+                node.confirm_metadata().await;
+            }
+            resources.iter().map(|resource| node.topics.describe_config(resource)).collect()
+        }
     }
 
     fn delete_records(
@@ -303,6 +331,9 @@ impl Backend for Node {
     ) -> impl Future<Output = Vec<Result<(), Failure>>> + Send + 'static {
         let node = self.clone();
         async move {
+            if changes.iter().any(|change| is_unknown_topic(&node, &change.resource)) {
+                node.confirm_metadata().await;
+            }
             let mut results = Vec::with_capacity(changes.len());
             for change in changes {
                 let object = configured(&change.resource);
@@ -451,6 +482,11 @@ fn topic_name(node: &Node, topic: &TopicRef) -> String {
             image.topic_by_id(id).map_or_else(|| id.to_string(), |topic| topic.name.clone())
         }
     }
+}
+
+/// Whether the resource is a topic that this node does not know. Another node may just have created it.
+fn is_unknown_topic(node: &Node, resource: &ConfigResource) -> bool {
+    matches!(resource, ConfigResource::Topic(name) if node.context.metadata.image().topic(name).is_none())
 }
 
 /// Names what a configuration belongs to, for the audit log.

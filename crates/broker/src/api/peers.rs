@@ -2,6 +2,7 @@
 
 use chronik_admin::Api;
 use chronik_cluster::calls::Handlers;
+use chronik_cluster::read_index::ReadIndex;
 
 use super::admin::AdminRequest;
 use crate::Node;
@@ -16,9 +17,10 @@ use crate::status::StatusService;
 use crate::topic_changes::TopicChanges;
 use crate::transactions::Transactions;
 
-/// Lets the services answer calls from other nodes. Calls about the metadata are answered already, and `serve_admin` adds those
+/// Lets the services answer calls from other nodes. Proposals to the metadata are answered already, and `serve_admin` adds those
 /// of the admin API.
 pub(crate) fn serve(node: &Node, handlers: &Handlers) {
+    handlers.serve(&node.context.read_index, ReadIndex::respond);
     handlers.serve(&node.records, Records::append_forwarded);
     handlers.serve(&node.records, Records::look_up_forwarded);
     handlers.serve(&node.records, Records::delete_forwarded);

@@ -69,9 +69,12 @@ impl TransactionApi for Node {
     ) -> impl Future<Output = Result<Vec<TransactionInfo>, ResponseError>> + Send + 'static {
         let service = self.transactions.clone();
         async move {
-            let list =
-                |partition| service.coordinator.list(partition, false, |id, known| Some(info(id, known)));
-            let lists = try_join_all(service.coordinator.follow_leadership().into_iter().map(list)).await;
+            let coordinator = &service.coordinator;
+            let list = |partition| async move {
+                coordinator.confirm_leadership(partition).await?;
+                coordinator.list(partition, false, |id, known| Some(info(id, known))).await
+            };
+            let lists = try_join_all(coordinator.follow_leadership().into_iter().map(list)).await;
             // This is the one error after which clients ask again.
             Ok(lists.map_err(|_| ResponseError::CoordinatorLoadInProgress)?.into_iter().flatten().collect())
         }

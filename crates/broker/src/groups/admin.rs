@@ -31,12 +31,13 @@ use crate::errors::{
     ServiceError, conflict, invalid, partition_named, shortened, topic_named, unavailable, unknown,
 };
 use crate::records::Pipeline;
-use chronik_cluster::calls::{JsonCall, Method};
+use chronik_cluster::calls::{CallError, JsonCall, Method};
 use chronik_cluster::now_ms;
 use chronik_coordinator::{GroupReport, MemberReport, SteeringError};
 use chronik_kafka::backend::{OffsetQuery, OffsetSpec};
 use chronik_metadata::{BrokerId, CONSUMER_OFFSETS, MetadataImage};
 use chronik_raft::GroupId;
+use chronik_raft::transport::LinkError;
 
 /// How long to wait for a node's answer.
 const WITHIN: Duration = Duration::from_secs(2);
@@ -66,6 +67,8 @@ pub(crate) enum GroupQuery {
     Delete(String),
     /// The log start offset and the high watermark of these partitions, as far as the node leads them.
     Bounds(Vec<GroupId>),
+    /// Like `Bounds`, as far as the node can confirm that it leads. Older versions do not understand this request.
+    ConfirmedBounds(Vec<GroupId>),
     /// What there is to read from these offsets on, in these partitions, as far as the node leads them. Older
     /// versions do not understand this request.
     Unread(Vec<(GroupId, i64)>),
@@ -185,7 +188,7 @@ impl ConsumerGroups {
         let selected =
             selection(&image, committed, request.topics.as_deref(), request.partitions.as_deref(), to)?;
         let raft_groups: Vec<GroupId> = selected.iter().map(|s| s.group).collect();
-        let bounds = self.gather_bounds(&raft_groups).await;
+        let bounds = self.confirmed_bounds(&raft_groups).await;
         let mut changes = Vec::with_capacity(selected.len());
         for one in selected {
             let name = format!("{}-{}", one.topic, one.partition);
@@ -346,7 +349,7 @@ impl ConsumerGroups {
         let at: BTreeSet<(GroupId, i64)> =
             offsets.filter_map(|(topic, p, offset)| Some((raft_group(image, topic, *p)?, *offset))).collect();
         let read: BTreeSet<GroupId> = at.iter().map(|(group, _)| *group).collect();
-        let bounds = self.gather_bounds(&read.into_iter().collect::<Vec<_>>()).await;
+        let bounds = self.gather_bounds(&read.into_iter().collect::<Vec<_>>(), GroupQuery::Bounds).await;
         let is_behind = |(group, offset): &(GroupId, i64)| {
             bounds.get(group).is_some_and(|known| unread(*offset, known.log_start, known.high_watermark) > 0)
         };
@@ -377,9 +380,18 @@ impl ConsumerGroups {
         join_all(asked).await.into_iter().flatten().collect()
     }
 
-    pub(super) async fn gather_bounds(&self, groups: &[GroupId]) -> BoundsByGroup {
+    /// The bounds that offsets are moved into. Those of a deposed leader would move a group back.
+    pub(super) async fn confirmed_bounds(&self, groups: &[GroupId]) -> BoundsByGroup {
+        self.gather_bounds(groups, GroupQuery::ConfirmedBounds).await
+    }
+
+    async fn gather_bounds(
+        &self,
+        groups: &[GroupId],
+        query: fn(Vec<GroupId>) -> GroupQuery,
+    ) -> BoundsByGroup {
         let mut known = BoundsByGroup::new();
-        for reply in self.ask_leaders(groups.iter().copied(), |group| *group, GroupQuery::Bounds).await {
+        for reply in self.ask_leaders(groups.iter().copied(), |group| *group, query).await {
             if let GroupReply::Bounds(bounds) = reply {
                 let each = bounds.into_iter();
                 known.extend(
@@ -420,7 +432,16 @@ impl ConsumerGroups {
         if node == self.context.id() {
             return tokio::time::timeout(WITHIN, self.query_locally(call)).await.ok();
         }
-        self.context.caller.call_within(WITHIN, node, call).await
+        let for_older_version = match &call {
+            GroupQuery::ConfirmedBounds(groups) => Some(GroupQuery::Bounds(groups.clone())),
+            _ => None,
+        };
+        match tokio::time::timeout(WITHIN, self.context.caller.call(node, call)).await.ok()? {
+            Err(CallError::Link(LinkError::Refused(_, why))) if why.contains("unknown variant") => {
+                self.context.caller.call_within(WITHIN, node, for_older_version?).await
+            }
+            reply => reply.ok(),
+        }
     }
 
     /// Answers another node.
@@ -454,6 +475,10 @@ impl ConsumerGroups {
                 coordinator.delete_group_named(group).await.map(|()| GroupReply::Changed)
             }
             GroupQuery::Bounds(groups) => Ok(GroupReply::Bounds(self.bounds_here(&groups))),
+            GroupQuery::ConfirmedBounds(groups) => {
+                let confirmed = Vec::from_iter(self.context.confirm_leaderships(groups).await);
+                Ok(GroupReply::Bounds(self.bounds_here(&confirmed)))
+            }
             GroupQuery::Unread(offsets) => Ok(GroupReply::Unread(self.unread_here(&offsets).await)),
         };
         answered.unwrap_or_else(|error| GroupReply::Refused(error.code()))

@@ -212,7 +212,7 @@ impl ConsumerGroups {
     ) -> BTreeMap<(&'t str, i32), Bounds> {
         let groups: Vec<_> =
             partitions.iter().filter_map(|(topic, p)| raft_group(image, topic, *p)).collect();
-        let bounds = self.gather_bounds(&groups).await;
+        let bounds = self.confirmed_bounds(&groups).await;
         partitions
             .into_iter()
             .filter_map(|at| Some((at, *bounds.get(&raft_group(image, at.0, at.1)?)?)))

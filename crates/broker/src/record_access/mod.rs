@@ -75,10 +75,9 @@ impl RecordAccess {
         Ok(leader)
     }
 
-    /// Returns this node's replica if it leads the partition and knows the high watermark.
-    fn led(&self, group: GroupId) -> Result<Arc<LivePartition>, String> {
-        let partition = self.context.partitions.get(group).filter(|replica| replica.ready_term().is_some());
-        partition.ok_or_else(|| "its leader is changing".into())
+    /// Returns this node's replica if it is the confirmed leader, and so knows the high watermark.
+    async fn led(&self, group: GroupId) -> Result<Arc<LivePartition>, String> {
+        self.context.confirmed_leader(group).await.ok_or_else(|| "its leader is changing".into())
     }
 }
 

@@ -97,30 +97,28 @@ impl RecordAccess {
     pub(crate) async fn offsets_here(self: Arc<Self>, call: OffsetsCall) -> Result<Outcomes, String> {
         let OffsetsCall { partitions, at_ms, isolation } = call;
         let deadline = Instant::now() + LOOKUP_TIMEOUT;
-        let lookups = partitions.into_iter().map(|(partition, group)| {
-            let replica = self.led(group);
-            async move {
-                let unavailable = |reason: String| UnavailablePartition { partition, reason };
-                let replica = replica.map_err(unavailable)?;
-                let too_slow = || unavailable("the lookup by time took too long".into());
-                let offset_at = match at_ms {
-                    Some(_) if Instant::now() >= deadline => return Err(too_slow()),
-                    Some(at_ms) => timeout_at(deadline, replica.first_not_before(at_ms.max(0)))
-                        .await
-                        .map_err(|_| too_slow())?
-                        .map_err(|error| unavailable(error.to_string()))?
-                        .map(|found| found.offset),
-                    None => None,
-                };
-                let bounds = replica.empty_slice();
-                Ok(PartitionOffsets {
-                    partition,
-                    log_start_offset: bounds.log_start_offset,
-                    end_offset: super::read::end_offset(&bounds, isolation),
-                    high_watermark: bounds.high_watermark,
-                    offset_at,
-                })
-            }
+        let replicas = join_all(partitions.iter().map(|(_, group)| self.led(*group))).await;
+        let lookups = partitions.into_iter().zip(replicas).map(|((partition, _), replica)| async move {
+            let unavailable = |reason: String| UnavailablePartition { partition, reason };
+            let replica = replica.map_err(unavailable)?;
+            let too_slow = || unavailable("the lookup by time took too long".into());
+            let offset_at = match at_ms {
+                Some(_) if Instant::now() >= deadline => return Err(too_slow()),
+                Some(at_ms) => timeout_at(deadline, replica.first_not_before(at_ms.max(0)))
+                    .await
+                    .map_err(|_| too_slow())?
+                    .map_err(|error| unavailable(error.to_string()))?
+                    .map(|found| found.offset),
+                None => None,
+            };
+            let bounds = replica.empty_slice();
+            Ok(PartitionOffsets {
+                partition,
+                log_start_offset: bounds.log_start_offset,
+                end_offset: super::read::end_offset(&bounds, isolation),
+                high_watermark: bounds.high_watermark,
+                offset_at,
+            })
         });
         let lookups: Vec<_> = lookups.collect();
         Ok(stream::iter(lookups).buffer_unordered(PARALLEL_LOOKUPS).collect().await)

@@ -109,7 +109,7 @@ impl RecordAccess {
     }
 
     async fn read_here(&self, ReadCall { group, request }: ReadCall) -> Result<RecordPage, String> {
-        let partition = self.led(group)?;
+        let partition = self.led(group).await?;
         let is_search = request.filter.is_some();
         let workers = if is_search { &self.searchers } else { &self.readers };
         let is_small = !is_search && request.max_records.is_some_and(|most| most <= FEW_RECORDS);

@@ -1,6 +1,11 @@
 //! Reads for consumers from this node's own log, whether it leads the partition or not, up to the high watermark that it knows.
+//!
+//! Must never: return an offset, the end of an epoch or `OFFSET_OUT_OF_RANGE` unless a leader has confirmed its
+//! leadership since the request arrived.
 
+use std::future::ready;
 use std::sync::Arc;
+use std::time::Duration;
 
 use kafka_protocol::error::ResponseError;
 use serde::{Deserialize, Serialize};
@@ -16,6 +21,9 @@ use chronik_log::epochs::leader_epoch;
 use chronik_metadata::is_tiered;
 use chronik_partition::{Isolation, LivePartition, ReadError, Slice, Waiter, Waiting};
 use chronik_raft::GroupId;
+
+/// How long a follower waits for the log start offset of its leader.
+const LOG_START_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// An offset look-up that is passed on to the partition's leader.
 #[derive(Debug, Serialize, Deserialize)]
@@ -41,27 +49,45 @@ impl JsonCall for ForwardedLookup {
 }
 
 impl Records {
+    /// See [`chronik_kafka::Backend::read`].
     pub(crate) async fn read(&self, topic: &TopicInfo, request: ReadRequest) -> ReadOutcome {
+        // Reads are boxed, because a Fetch may wait for thousands of confirmations.
+        let outcome = Box::pin(self.read_here(topic, request)).await;
+        let group = self.context.group_of(&topic.id, request.partition);
+        match group {
+            _ if !outcome.moves_consumer() => outcome,
+            None => ReadOutcome::failed(ResponseError::UnknownTopicOrPartition),
+            Some(group) if self.context.confirmed_leader(group).await.is_some() => {
+                Box::pin(self.read_here(topic, request)).await
+            }
+            Some(group)
+                if outcome.error.is_some() && self.is_deleted_at_leader(group, request.offset).await =>
+            {
+                outcome
+            }
+            Some(group) => self.redirect(group, ResponseError::NotLeaderOrFollower),
+        }
+    }
+
+    /// See [`chronik_kafka::Backend::try_read`].
+    pub(crate) async fn try_read(&self, topic: &TopicInfo, request: ReadRequest) -> Option<ReadOutcome> {
+        Some(self.read_here(topic, request).await).filter(|outcome| !outcome.moves_consumer())
+    }
+
+    async fn read_here(&self, topic: &TopicInfo, request: ReadRequest) -> ReadOutcome {
         let Some(group) = self.context.group_of(&topic.id, request.partition) else {
             return ReadOutcome::failed(ResponseError::UnknownTopicOrPartition);
         };
         let Some(partition) = self.context.partitions.get(group) else {
-            let leader = self.hint(group);
-            return ReadOutcome { leader, ..ReadOutcome::failed(ResponseError::NotLeaderOrFollower) };
+            return self.redirect(group, ResponseError::NotLeaderOrFollower);
         };
         if let Some(error) = self.epoch_error(&partition, request.current_leader_epoch) {
-            let leader = self.hint(group);
-            return ReadOutcome { leader, ..ReadOutcome::failed(error) };
+            return self.redirect(group, error);
         }
         if let Some(diverging) = divergence(&partition, &request) {
             return ReadOutcome { diverging: Some(diverging), ..outcome(partition.empty_slice()) };
         }
-        match read_in_time(&partition, &request).await {
-            // This replica receives nothing new: a consumer that waited here for more records would wait in vain.
-            Ok(slice) if slice.size == 0 && self.is_cut_off(&partition) => {
-                let leader = self.hint(group);
-                ReadOutcome { leader, ..ReadOutcome::failed(ResponseError::NotLeaderOrFollower) }
-            }
+        let read = match read_in_time(&partition, &request).await {
             Ok(slice) => {
                 partition.count_traffic(slice.size);
                 let readable =
@@ -70,15 +96,35 @@ impl Records {
                 ReadOutcome { has_more, ..outcome(slice) }
             }
             Err(e) => read_failure(&partition, request.offset, &e),
+        };
+        if read.error.is_none() && read.records.is_empty() && self.is_cut_off(&partition) {
+            // A consumer that waited here for more records would wait in vain.
+            return self.redirect(group, ResponseError::NotLeaderOrFollower);
         }
+        read
     }
 
-    /// Whether this replica receives nothing new: its leader is not reachable or, if no leader is known, neither is a majority.
+    fn redirect(&self, group: GroupId, error: ResponseError) -> ReadOutcome {
+        ReadOutcome { leader: self.hint(group), ..ReadOutcome::failed(error) }
+    }
+
+    /// Whether another node leads, and its log starts after `offset`. A follower's own log start offset proves
+    /// nothing, because deleted records can be undeleted.
+    async fn is_deleted_at_leader(&self, group: GroupId, offset: i64) -> bool {
+        let leader = self.context.leadership(group).map(|known| known.leader);
+        let Some(leader) = leader.filter(|leader| self.reaches(*leader)) else { return false };
+        let timestamp = to_timestamp(OffsetSpec::Earliest);
+        let lookup = ForwardedLookup { group, timestamp, current_leader_epoch: None, read_committed: false };
+        let found = self.context.caller.call_within(LOG_START_TIMEOUT, leader, lookup).await;
+        matches!(found, Some(Ok((_, log_start, _))) if offset < log_start)
+    }
+
+    /// Whether this replica receives nothing new: its leader cannot replicate to it or, if no leader is known, it
+    /// hears no majority.
     fn is_cut_off(&self, partition: &LivePartition) -> bool {
-        let liveness = &self.context.liveness;
         match self.context.leadership(partition.id()) {
-            Some(l) => !liveness.is_reachable(l.leader),
-            None => partition.group().is_some_and(|group| !liveness.hears_a_majority(&group)),
+            Some(l) => !self.context.replicates(l.leader, self.context.id()),
+            None => partition.group().is_some_and(|group| !self.context.liveness.hears_a_majority(&group)),
         }
     }
 
@@ -94,7 +140,7 @@ impl Records {
         }
     }
 
-    pub(crate) fn offset_for_leader_epoch(
+    pub(crate) async fn offset_for_leader_epoch(
         &self,
         topic: &TopicInfo,
         partition: i32,
@@ -107,10 +153,8 @@ impl Records {
         if let Some(error) = self.epoch_error(&partition, current_leader_epoch) {
             return Err(error);
         }
-        // A follower may not know yet where an epoch ended. A client that relied on its answer would discard records.
-        if partition.ready_term().is_none() {
-            return Err(ResponseError::NotLeaderOrFollower);
-        }
+        // A follower or a deposed leader may not know where an epoch ended, and its client would discard records.
+        partition.confirm_leadership().await.ok_or(ResponseError::NotLeaderOrFollower)?;
         let (epoch, end_offset) = partition.end_offset_for(epoch).unwrap_or((-1, -1));
         Ok(EpochEnd { epoch, end_offset })
     }
@@ -121,13 +165,24 @@ impl Records {
         topic: &TopicInfo,
         query: OffsetQuery,
     ) -> Result<FoundOffset, ResponseError> {
+        self.list_offset_with_permit(conn, topic, query, ready(())).await
+    }
+
+    /// See [`chronik_kafka::Backend::list_offset_with_permit`].
+    pub(crate) async fn list_offset_with_permit(
+        &self,
+        conn: &Pipeline,
+        topic: &TopicInfo,
+        query: OffsetQuery,
+        permit: impl Future,
+    ) -> Result<FoundOffset, ResponseError> {
         let group = self
             .context
             .group_of(&topic.id, query.partition)
             .ok_or(ResponseError::UnknownTopicOrPartition)?;
         if self.context.leads(group) {
             return self
-                .list_offset_here(group, query.spec, query.current_leader_epoch, query.read_committed)
+                .list_offset_here(group, query.spec, query.current_leader_epoch, query.read_committed, permit)
                 .await;
         }
         let leader = self
@@ -144,6 +199,7 @@ impl Records {
             current_leader_epoch: query.current_leader_epoch,
             read_committed: query.read_committed,
         };
+        let _permit = permit.await;
         let answer = self.context.caller.call(leader.leader, lookup).await;
         match answer.map_err(|_| ResponseError::NotLeaderOrFollower)? {
             Ok((timestamp, offset, leader_epoch)) => Ok(FoundOffset { timestamp, offset, leader_epoch }),
@@ -157,13 +213,16 @@ impl Records {
         spec: OffsetSpec,
         current_leader_epoch: Option<i32>,
         read_committed: bool,
+        permit: impl Future,
     ) -> Result<FoundOffset, ResponseError> {
         let partition = self.context.partitions.get(group).ok_or(ResponseError::NotLeaderOrFollower)?;
         if let Some(error) = self.epoch_error(&partition, current_leader_epoch) {
             return Err(error);
         }
         // A leader that has not caught up with its own term does not know the high watermark yet.
-        let term = partition.ready_term().ok_or(ResponseError::LeaderNotAvailable)?;
+        partition.ready_term().ok_or(ResponseError::LeaderNotAvailable)?;
+        let term = partition.confirm_leadership().await.ok_or(ResponseError::NotLeaderOrFollower)?;
+        let _permit = permit.await;
         let (log_start, high_watermark) = partition.bounds();
         let readable = if read_committed { partition.last_stable_offset() } else { high_watermark };
         let end = |offset| FoundOffset { timestamp: -1, offset, leader_epoch: leader_epoch(term) };
@@ -209,6 +268,7 @@ impl Records {
                 from_timestamp(lookup.timestamp),
                 lookup.current_leader_epoch,
                 lookup.read_committed,
+                ready(()),
             )
             .await
         } else {

@@ -67,6 +67,23 @@ async fn answer(queued: Result<Appending, Failure>) -> Result<AppendedAt, Failur
     queued?.await.unwrap_or(Err(AppendError::NotLeader)).map_err(append_failure)
 }
 
+/// Confirms a rejection that the producer does not retry, and that a later leader might not repeat. `leader` is
+/// the term and the replica that the batch arrived at.
+async fn confirm_rejection(leader: Option<(u64, Arc<LivePartition>)>, rejection: Failure) -> Failure {
+    let depends_on_state = matches!(
+        rejection.error,
+        ResponseError::OutOfOrderSequenceNumber
+            | ResponseError::InvalidProducerEpoch
+            | ResponseError::InvalidTxnState
+            | ResponseError::PolicyViolation
+    );
+    match leader {
+        _ if !depends_on_state => rejection,
+        Some((term, partition)) if partition.confirm_leadership().await == Some(term) => rejection,
+        _ => append_failure(AppendError::NotLeader),
+    }
+}
+
 fn failed(error: ResponseError, message: impl Into<String>) -> Failure {
     Failure::new(error, message)
 }
@@ -149,7 +166,7 @@ impl Records {
     }
 
     /// Whether a request can be passed on to that node.
-    fn reaches(&self, node: i32) -> bool {
+    pub(super) fn reaches(&self, node: i32) -> bool {
         node != self.context.id() && self.context.liveness.is_reachable(node)
     }
 
@@ -161,9 +178,10 @@ impl Records {
         offered: Offered,
         timeout: Duration,
     ) -> BoxFuture<'static, Result<Appended, Failure>> {
+        let leader = self.context.partitions.get(group).and_then(|led| Some((led.group()?.leads()?, led)));
         let arrival = match self.admit(group, offered) {
             Ok(arrival) => arrival,
-            Err(rejected) => return std::future::ready(Err(rejected)).boxed(),
+            Err(rejected) => return confirm_rejection(leader, rejected).map(Err).boxed(),
         };
         let stamp = arrival.rules.stamp;
         let appended = self.append_prepared(group, arrival);
@@ -172,7 +190,8 @@ impl Records {
             let appended = tokio::time::timeout(timeout, appended).await;
             drop(waiting);
             match appended {
-                Ok(appended) => appended.map(|at| Appended {
+                Ok(Err(rejected)) => Err(confirm_rejection(leader, rejected).await),
+                Ok(Ok(at)) => Ok(Appended {
                     base_offset: at.base_offset,
                     log_append_time: stamp.map_or(-1, |now| at.original_timestamp.unwrap_or(now)),
                     log_start_offset: at.log_start_offset,

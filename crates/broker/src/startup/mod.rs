@@ -43,6 +43,7 @@ use chronik_cluster::controller::Controller;
 use chronik_cluster::leaders::Leaders;
 use chronik_cluster::live_config::LiveConfig;
 use chronik_cluster::mover::Mover;
+use chronik_cluster::read_index::ReadIndex;
 use chronik_cluster::retirement::retirement;
 use chronik_kafka::Listener;
 use chronik_raft::{Group, Runtimes};
@@ -170,8 +171,19 @@ async fn bring_up(mut config: NodeConfig, host: Host, last_lines: LastLines) -> 
     handlers.serve_relayed(&caller, host.runtimes.serving());
     let Host { runtimes, new_id, keeps_state_files, store, dialer, resources, .. } = host;
     let live_config = LiveConfig::new(config.clone(), metadata.clone(), groups.clone());
-    let context =
-        Context { config, live_config, metadata, groups, liveness, partitions, caller, new_id, resources };
+    let read_index = ReadIndex::new(metadata.clone(), groups.clone(), caller.clone());
+    let context = Context {
+        config,
+        live_config,
+        metadata,
+        read_index,
+        groups,
+        liveness,
+        partitions,
+        caller,
+        new_id,
+        resources,
+    };
     let node = Node::new(context, ports, last_lines, keeps_state_files, store, dialer);
     peers::serve(&node, &handlers);
     node.context.partitions.reconcile(&node.context.metadata.image()).await;

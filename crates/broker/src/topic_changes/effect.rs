@@ -212,13 +212,24 @@ impl TopicChanges {
             TopicQuery::LossesByDefaults(broker, changes) => {
                 TopicReply::LossesByTopic(self.losses_by_defaults(broker, changes).await?)
             }
-            TopicQuery::Losses(topic, going) => TopicReply::Losses(self.losses_here(topic, going).await),
+            TopicQuery::Losses(topic, going) => TopicReply::Losses(self.confirmed_losses(topic, going).await),
             TopicQuery::Clients(topic) => {
                 let recent = self.clients.of(topic, Instant::now());
                 let clients = recent.clients.into_iter().map(super::clients::shown).collect();
                 TopicReply::Clients { clients, is_incomplete: recent.is_incomplete }
             }
         })
+    }
+
+    /// Like [`Self::losses_here`], without the partitions in which this node cannot confirm that it leads.
+    async fn confirmed_losses(&self, topic: Uuid, going: Removal) -> Vec<Loss> {
+        let groups: Vec<_> = (0..i32::MAX).map_while(|index| self.context.group_of(&topic, index)).collect();
+        let confirmed = self.context.confirm_leaderships(groups.clone()).await;
+        let mut losses = self.losses_here(topic, going).await;
+        losses.retain(|loss| {
+            groups.get(loss.partition as usize).is_some_and(|group| confirmed.contains(group))
+        });
+        losses
     }
 
     /// The records that are deleted in the partitions that this node leads.

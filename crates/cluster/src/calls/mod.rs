@@ -56,6 +56,8 @@ pub enum Method {
     Scrub = 13,
     /// Deliver the result of comparing a group's replicas.
     Scrubbed = 14,
+    /// Confirm the metadata leader's leadership, and report its commit index.
+    ReadIndex = 15,
     /// Query consumer groups at their coordinator, and partition offsets at their leader.
     Groups = 20,
     /// Report how a topic change affects the partitions that the node leads, and which clients used the topic
@@ -92,7 +94,7 @@ impl Method {
     /// Returns the stream that the call takes: bulk data must not delay control messages.
     fn class(self) -> Class {
         match self {
-            Self::ProposeMetadata | Self::HandOver | Self::Relay => Class::Control,
+            Self::ProposeMetadata | Self::HandOver | Self::Relay | Self::ReadIndex => Class::Control,
             Self::Produce
             | Self::ListOffset
             | Self::RecordOffsets

@@ -1,6 +1,6 @@
 //! `DescribeGroups` 0–6, `ListGroups` 0–5, `DeleteGroups` 0–2.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 
 use kafka_protocol::ResponseError;
 use kafka_protocol::messages::delete_groups_response::DeletableGroupResult;
@@ -24,10 +24,11 @@ const CLASSIC: &str = "classic";
 impl<S: OffsetStore> GroupRequest<S> for DescribeGroupsRequest {
     /// The groups' `authorized_operations` are left unset. As in Kafka, groups of the consumer protocol are not found.
     async fn answered_by(self, coordinator: &Coordinator<S>, client: Client<'_>) -> DescribeGroupsResponse {
+        let confirmed = coordinator.confirm_partitions(coordinator.partitions_of(&self.groups)).await;
         let mut groups = Vec::with_capacity(self.groups.len());
         for id in self.groups {
             let described = coordinator
-                .in_group(&id, |shard, id| {
+                .read_group(&confirmed, &id, |shard, id| {
                     shard
                         .group(id)
                         .filter(|entry| entry.consumer.is_none())
@@ -49,12 +50,17 @@ impl<S: OffsetStore> GroupRequest<S> for ListGroupsRequest {
         if types.is_empty() {
             return ListGroupsResponse::default();
         }
-        for partition in 0..coordinator.store.partitions() {
-            // All shards start here, so that they load at the same time.
-            coordinator.leadership_changed(partition);
-        }
+        // All shards start here, so that they load at the same time.
+        let led: BTreeSet<u32> = (0..coordinator.store.partitions())
+            .filter(|partition| coordinator.shard(*partition).is_ok())
+            .collect();
+        let confirmed = coordinator.confirm_partitions(led.clone()).await;
         let mut groups = Vec::new();
-        for partition in 0..coordinator.store.partitions() {
+        for partition in led {
+            if !confirmed.contains(partition) {
+                return ListGroupsResponse::default()
+                    .with_error_code(ResponseError::CoordinatorLoadInProgress.code());
+            }
             let listed = coordinator.call_shard(partition, |shard, answer| {
                 let _ = answer.send(Ok(shard.groups().map(listed).collect::<Vec<_>>()));
             });

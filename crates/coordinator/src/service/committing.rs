@@ -59,7 +59,7 @@ impl<S: OffsetStore> GroupRequest<S> for OffsetFetchRequest {
         let fetch = move |shard: &mut Shard, group: &StrBytes| {
             Ok(shard.fetch(group, selection, self.require_stable, &topics))
         };
-        let result = coordinator.in_group(&self.group_id, fetch).await;
+        let result = coordinator.in_confirmed_group(&self.group_id, fetch).await;
         match result {
             Ok(topics) => OffsetFetchResponse::default().with_topics(fetched_topics(topics)),
             // Version 1 only has the error codes of the partitions.
@@ -174,6 +174,8 @@ impl<S: OffsetStore> Coordinator<S> {
     }
 
     async fn fetch_groups(&self, request: OffsetFetchRequest) -> OffsetFetchResponse {
+        let partitions = self.partitions_of(request.groups.iter().map(|group| &group.group_id));
+        let confirmed = self.confirm_partitions(partitions).await;
         let mut groups = Vec::with_capacity(request.groups.len());
         for group in request.groups {
             let selection = group
@@ -186,7 +188,7 @@ impl<S: OffsetStore> Coordinator<S> {
                 }
                 Ok(shard.fetch(id, selection, request.require_stable, &topics))
             };
-            let result = self.in_group(&group.group_id, fetch).await;
+            let result = self.read_group(&confirmed, &group.group_id, fetch).await;
             let answer = OffsetFetchResponseGroup::default().with_group_id(group.group_id);
             groups.push(match result {
                 Ok(topics) => answer.with_topics(topics.into_iter().map(fetched_topic_of_group).collect()),
@@ -210,7 +212,9 @@ impl<S: OffsetStore> Coordinator<S> {
             topics.iter().flat_map(|(topic, ps)| ps.iter().map(move |p| (topic.clone(), *p))).collect();
         let (stored, is_stored) = oneshot::channel();
         let subscribed = match self
-            .in_group(&request.group_id, move |shard, group| shard.delete_offsets(group, partitions, stored))
+            .in_confirmed_group(&request.group_id, move |shard, group| {
+                shard.delete_offsets(group, partitions, stored)
+            })
             .await
         {
             Ok(subscribed) => subscribed,

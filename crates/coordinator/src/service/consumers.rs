@@ -14,6 +14,7 @@ use kafka_protocol::messages::{
 use kafka_protocol::protocol::StrBytes;
 use tokio::sync::oneshot;
 
+use super::confirmation::is_final;
 use super::membership::within;
 use super::{Client, Coordinator, GroupRequest, detached, detached_option};
 use crate::consumer::{
@@ -73,7 +74,8 @@ impl<S: OffsetStore> Coordinator<S> {
         loop {
             let group = group.clone();
             let call = move |shard: &mut Shard, answer| shard.consumer_heartbeat(&group, heartbeat, answer);
-            match self.call_shard(partition, call).await? {
+            let is_rejection = |outcome: &_| matches!(outcome, HeartbeatOutcome::Reply(Err(rejection)) if is_final(rejection.error));
+            match self.call_and_confirm(partition, is_rejection, call).await? {
                 HeartbeatOutcome::Reply(reply) => return Ok((member_id, reply?)),
                 HeartbeatOutcome::Resolve(regex, returned) => {
                     let resolution = self.resolve(regex.clone(), may_describe.clone()).await?;
@@ -133,8 +135,10 @@ impl<S: OffsetStore> Coordinator<S> {
         change: impl FnOnce(&mut Shard, &StrBytes, Responder<()>) -> Result<(), SteeringError> + Send + 'static,
     ) -> Result<(), SteeringError> {
         let (stored, is_stored) = oneshot::channel();
-        self.in_group(&StrBytes::from_string(group), move |shard, group| Ok(change(shard, group, stored)))
-            .await??;
+        self.in_confirmed_group(&StrBytes::from_string(group), move |shard, group| {
+            Ok(change(shard, group, stored))
+        })
+        .await??;
         Ok(is_stored.await.unwrap_or(Err(ResponseError::NotCoordinator))?)
     }
 }
@@ -210,6 +214,7 @@ impl<S: OffsetStore> GroupRequest<S> for ConsumerGroupDescribeRequest {
     /// The groups' `authorized_operations` are left unset. For a classic group the error is `GROUP_ID_NOT_FOUND`, upon
     /// which clients use `DescribeGroups`.
     async fn answered_by(self, coordinator: &Coordinator<S>, _: Client<'_>) -> ConsumerGroupDescribeResponse {
+        let confirmed = coordinator.confirm_partitions(coordinator.partitions_of(&self.group_ids)).await;
         let mut groups = Vec::with_capacity(self.group_ids.len());
         for id in self.group_ids {
             let store = coordinator.store.clone();
@@ -220,7 +225,7 @@ impl<S: OffsetStore> GroupRequest<S> for ConsumerGroupDescribeRequest {
             let result = if id.is_empty() {
                 Err(ResponseError::InvalidGroupId)
             } else {
-                coordinator.in_group(&id, describe).await
+                coordinator.read_group(&confirmed, &id, describe).await
             };
             groups.push(result.unwrap_or_else(|error| {
                 let message = (error == ResponseError::GroupIdNotFound).then(|| {

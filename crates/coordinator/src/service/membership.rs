@@ -27,7 +27,13 @@ impl<S: OffsetStore> GroupRequest<S> for JoinGroupRequest {
             Ok(partition) => {
                 let group = detached(&self.group_id);
                 let join = coordinator.join_input(client, &self);
-                coordinator.call_shard(partition, move |shard, answer| shard.join(&group, join, answer)).await
+                coordinator
+                    .call_and_confirm(
+                        partition,
+                        |_| true,
+                        move |shard, answer| shard.join(&group, join, answer),
+                    )
+                    .await
             }
         };
         let reply = reply.unwrap_or_else(|error| Err(JoinRejected { error, member_id: self.member_id }));
@@ -73,8 +79,7 @@ impl<S: OffsetStore> GroupRequest<S> for LeaveGroupRequest {
         let result = if self.group_id.is_empty() {
             Err(ResponseError::InvalidGroupId)
         } else {
-            let leaving = leaving.clone();
-            coordinator.in_group(&self.group_id, move |shard, group| shard.leave(group, &leaving)).await
+            coordinator.leave(&self.group_id, leaving.clone()).await
         };
         match result {
             Err(error) => LeaveGroupResponse::default().with_error_code(error.code()),
@@ -149,6 +154,21 @@ impl<S: OffsetStore> Coordinator<S> {
         }
     }
 
+    /// The members leave before the confirmation, because a client may disconnect without waiting for it.
+    async fn leave(
+        &self,
+        group_id: &StrBytes,
+        leaving: Vec<Leave>,
+    ) -> Result<Vec<Result<(), ResponseError>>, ResponseError> {
+        let (partition, group) = (self.partition_of(group_id)?, detached(group_id));
+        self.call_and_confirm(
+            partition,
+            |_| true,
+            move |shard, answer| drop(answer.send(shard.leave(&group, &leaving))),
+        )
+        .await
+    }
+
     async fn sync(&self, api_version: i16, request: &SyncGroupRequest) -> Result<Synced, ResponseError> {
         if request.group_id.is_empty() {
             return Err(ResponseError::InvalidGroupId);
@@ -172,7 +192,8 @@ impl<S: OffsetStore> Coordinator<S> {
                 .map(|a| (detached(&a.member_id), detached_bytes(&a.assignment)))
                 .collect(),
         };
-        self.call_shard(partition, move |shard, answer| shard.sync(&group, sync, answer)).await
+        self.call_and_confirm(partition, |_| true, move |shard, answer| shard.sync(&group, sync, answer))
+            .await
     }
 }
 

@@ -3,6 +3,7 @@
 
 mod administration;
 mod committing;
+mod confirmation;
 mod consumers;
 mod copied;
 mod deletion;
@@ -35,9 +36,31 @@ use super::{CoordinatorConfig, OffsetStore};
 /// How many operations may wait for one shard. Further senders wait for a free slot.
 const OPERATIONS: usize = 256;
 
+#[derive(Clone)]
 struct Handle {
     term: u64,
     operations: mpsc::Sender<Operation>,
+}
+
+impl Handle {
+    async fn call<T: Send + 'static>(
+        self,
+        operation: impl FnOnce(&mut Shard, Responder<T>) + Send + 'static,
+    ) -> Result<T, ResponseError> {
+        let (answer, answered) = oneshot::channel();
+        let operation: Operation = Box::new(move |shard| match shard {
+            Ok(shard) => operation(shard, answer),
+            Err(error) => {
+                let _ = answer.send(Err(error));
+            }
+        });
+        // A task that ended in this very moment drops the operation or its response.
+        let gone = ResponseError::NotCoordinator;
+        self.operations.send(operation).await.map_err(|_| gone)?;
+        // The task must end when the coordinator closes its channel.
+        drop(self);
+        answered.await.unwrap_or(Err(gone))
+    }
 }
 
 /// The consumer-group coordinator of this node. It serves the groups whose partition of `__consumer_offsets`
@@ -111,7 +134,7 @@ impl<S: OffsetStore> Coordinator<S> {
     }
 
     /// Returns the way to the shard's task of the current term, and starts the task if need be.
-    fn shard(&self, partition: u32) -> Result<mpsc::Sender<Operation>, ResponseError> {
+    fn shard(&self, partition: u32) -> Result<Handle, ResponseError> {
         let mut shards = self.shards.lock();
         let Some(term) = self.store.leads(partition) else {
             // Closing the channel ends the task, which responds to all clients that wait for it.
@@ -122,13 +145,14 @@ impl<S: OffsetStore> Coordinator<S> {
             && handle.term == term
             && !handle.operations.is_closed()
         {
-            return Ok(handle.operations.clone());
+            return Ok(handle.clone());
         }
         let (operations, receiver) = mpsc::channel(OPERATIONS);
         let (store, config, memory) = (self.store.clone(), self.config.clone(), self.memory.clone());
         tokio::spawn(shard::run(store, partition, term, config, memory, receiver));
-        shards.insert(partition, Handle { term, operations: operations.clone() });
-        Ok(operations)
+        let handle = Handle { term, operations };
+        shards.insert(partition, handle.clone());
+        Ok(handle)
     }
 
     fn partition_of(&self, group_id: &StrBytes) -> Result<u32, ResponseError> {
@@ -139,23 +163,14 @@ impl<S: OffsetStore> Coordinator<S> {
         self.partition_for(group_id).ok_or(ResponseError::CoordinatorNotAvailable)
     }
 
-    /// Runs `operation` in the shard of the partition, and waits for its response.
+    /// Runs `operation` in the shard of the partition, and waits for its response. Only a confirmed leader
+    /// returns a [final](confirmation::is_final) error.
     async fn call_shard<T: Send + 'static>(
         &self,
         partition: u32,
         operation: impl FnOnce(&mut Shard, Responder<T>) + Send + 'static,
     ) -> Result<T, ResponseError> {
-        let (answer, answered) = oneshot::channel();
-        let operation: Operation = Box::new(move |shard| match shard {
-            Ok(shard) => operation(shard, answer),
-            Err(error) => {
-                let _ = answer.send(Err(error));
-            }
-        });
-        // A task that ended in this very moment drops the operation or its response.
-        let gone = ResponseError::NotCoordinator;
-        self.shard(partition)?.send(operation).await.map_err(|_| gone)?;
-        answered.await.unwrap_or(Err(gone))
+        self.call_and_confirm(partition, |_| false, operation).await
     }
 
     /// Runs `operation` in the shard of the group and returns what it returns.

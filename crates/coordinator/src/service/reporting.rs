@@ -92,7 +92,10 @@ impl<S: OffsetStore> Coordinator<S> {
     pub async fn report_one(&self, group: &str) -> Result<Option<GroupReport>, ResponseError> {
         let id = StrBytes::from_string(group.to_owned());
         let store = self.store.clone();
-        self.in_group(&id, move |shard, id| Ok(shard.group(id).map(|entry| reported(entry, &*store)))).await
+        self.in_confirmed_group(&id, move |shard, id| {
+            Ok(shard.group(id).map(|entry| reported(entry, &*store)))
+        })
+        .await
     }
 }
 

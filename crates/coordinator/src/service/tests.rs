@@ -33,6 +33,7 @@ use crate::{Catalog, GroupSettings, KnownTopic, Logged, StateLog, StateRecord, T
 
 mod copied;
 mod deletion;
+mod deposed;
 mod expiry;
 mod membership;
 mod offsets;
@@ -69,6 +70,9 @@ struct Node {
     topics: Mutex<Topics>,
     /// Whether the node is unable to find out what it has missed.
     is_cut_off: AtomicBool,
+    /// Whether another node leads, although this one believes that it does.
+    is_deposed: AtomicBool,
+    confirmations: AtomicU64,
 }
 
 const PARTITIONS: u32 = 3;
@@ -87,6 +91,8 @@ impl Node {
             topic_exists: AtomicBool::new(true),
             topics: Mutex::new(log.topics.lock().clone()),
             is_cut_off: AtomicBool::new(false),
+            is_deposed: AtomicBool::new(false),
+            confirmations: AtomicU64::new(0),
         })
     }
 
@@ -178,6 +184,11 @@ impl StateLog for Node {
         }
         self.topics.lock().clone_from(&self.log.topics.lock());
         Ok(())
+    }
+
+    async fn confirm_leadership(&self, partition: u32) -> Option<u64> {
+        self.confirmations.fetch_add(1, Ordering::SeqCst);
+        self.leads(partition).filter(|_| !self.is_deposed.load(Ordering::SeqCst))
     }
 
     fn leads(&self, _: u32) -> Option<u64> {

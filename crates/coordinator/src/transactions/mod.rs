@@ -157,11 +157,18 @@ impl<L: StateLog, C: Cluster> TransactionCoordinator<L, C> {
 
     /// Returns what is stored of an id.
     pub async fn describe(&self, id: &str) -> Result<Transaction, ResponseError> {
-        let shard = self.shard_of(id)?;
+        let partition = self.partition_of(id)?;
+        self.confirm_leadership(partition).await?;
+        let shard = self.shard(partition)?;
         let find = |ledger: &mut Ledger| Some(ledger.get(id).map(|(found, ticket)| (found.clone(), ticket)));
         let (found, ticket) =
             in_time(shard.until(find)).await?.ok_or(ResponseError::TransactionalIdNotFound)?;
         in_time(shard.stored(ticket)).await.map(|()| found)
+    }
+
+    /// Returns when a majority has confirmed that this node leads the partition. What is read afterwards is current.
+    pub async fn confirm_leadership(&self, partition: u32) -> Result<(), ResponseError> {
+        self.log.confirm_leadership(partition).await.map(drop).ok_or(ResponseError::NotCoordinator)
     }
 
     /// Returns what `select` makes of the stored ids of a partition. If the list is to be `confirmed`, a write proves that this node
@@ -190,11 +197,15 @@ impl<L: StateLog, C: Cluster> TransactionCoordinator<L, C> {
     }
 
     fn shard_of(&self, id: &str) -> Result<Arc<Shard<C>>, ResponseError> {
+        self.shard(self.partition_of(id)?)
+    }
+
+    fn partition_of(&self, id: &str) -> Result<u32, ResponseError> {
         // Ids are stored with a 16-bit length.
         if id == LEADERSHIP_PROBE_ID || id.len() > i16::MAX as usize {
             return Err(ResponseError::InvalidRequest);
         }
-        self.shard(partition_for(id, self.log.partitions()).ok_or(ResponseError::NotCoordinator)?)
+        partition_for(id, self.log.partitions()).ok_or(ResponseError::NotCoordinator)
     }
 
     /// Returns the shard of the current term, and starts it if need be.

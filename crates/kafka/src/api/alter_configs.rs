@@ -24,7 +24,8 @@ use super::{
     },
     Pending,
     config_resource::{config_resource, judge},
-    each_once, failed, later, next_result, repeated,
+    each_once, failed, next_result, repeated,
+    unknown_topics::later_confirmed,
 };
 
 /// A resource, by its type and name on the wire, and the change of its configuration.
@@ -53,7 +54,8 @@ pub(super) fn incremental<B: Backend>(
         change: operations(resource.configs),
     });
     let altered = alter(session, rights, asked.collect(), request.validate_only);
-    later(
+    later_confirmed(
+        &session.node,
         envelope,
         altered.map(|altered| {
             let responses = altered.into_iter().map(|ResourceResult { kind, name, result }| {
@@ -81,7 +83,8 @@ pub(super) fn replacing<B: Backend>(
         change: entries(resource.configs),
     });
     let altered = alter(session, rights, asked.collect(), request.validate_only);
-    later(
+    later_confirmed(
+        &session.node,
         envelope,
         altered.map(|altered| {
             let responses = altered.into_iter().map(|ResourceResult { kind, name, result }| {

@@ -12,7 +12,9 @@ use super::{
         request::Envelope,
         session::Session,
     },
-    Pending, failed, later, next_result, unknown_partition, write_timeout,
+    Pending, failed, next_result, unknown_partition,
+    unknown_topics::later_confirmed,
+    write_timeout,
 };
 
 pub(super) fn start<B: Backend>(
@@ -41,7 +43,8 @@ pub(super) fn start<B: Backend>(
     let timeout = write_timeout(request.timeout_ms);
     let altered =
         session.node.alter_reassignments(session.identity.clone(), changes, may_change_factor, timeout);
-    later(
+    later_confirmed(
+        &session.node,
         envelope,
         altered.map(move |altered| {
             let mut altered = altered.into_iter();

@@ -17,9 +17,11 @@ use super::{
         rights::Rights,
         session::Session,
     },
-    Pending, each_once, failed, later,
+    Pending, each_once, failed,
     mutations::Mutations,
-    next_result, repeated, write_timeout,
+    next_result, repeated,
+    unknown_topics::later_confirmed,
+    write_timeout,
 };
 
 pub(super) fn start<B: Backend>(
@@ -50,7 +52,8 @@ pub(super) fn start<B: Backend>(
     let timeout = write_timeout(request.timeout_ms);
     let created =
         session.node.create_partitions(session.identity.clone(), allowed, request.validate_only, timeout);
-    later(
+    later_confirmed(
+        &session.node,
         envelope,
         created.map(move |created| {
             let mut created = created.into_iter();

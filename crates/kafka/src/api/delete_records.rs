@@ -26,7 +26,9 @@ use super::{
         rights::Rights,
         session::Session,
     },
-    Pending, later, write_timeout,
+    Pending,
+    unknown_topics::later_confirmed,
+    write_timeout,
 };
 
 /// The offset that stands for the high watermark.
@@ -70,7 +72,7 @@ pub(super) fn start<B: Backend>(
         topics.extend(rejected);
         DeleteRecordsResponse::default().with_topics(topics)
     };
-    later(envelope, join_all(topics).map(respond))
+    later_confirmed(&session.node, envelope, join_all(topics).map(respond))
 }
 
 /// Of a partition that is named several times, the last offset counts, as in Kafka.

@@ -20,9 +20,11 @@ use super::{
         rights::{Rights, rejection},
         session::Session,
     },
-    Pending, each_once, failed, later,
+    Pending, each_once, failed,
     mutations::Mutations,
-    next_result, repeated, text, write_timeout,
+    next_result, repeated, text,
+    unknown_topics::later_confirmed,
+    write_timeout,
 };
 
 pub(super) fn start<B: Backend>(
@@ -61,7 +63,8 @@ pub(super) fn start<B: Backend>(
     let sound = refs.iter().flatten().map(|(topic, _)| topic.clone()).collect();
     let deleted =
         session.node.delete_topics(session.identity.clone(), sound, write_timeout(request.timeout_ms));
-    later(
+    later_confirmed(
+        &session.node,
         envelope,
         deleted.map(move |deleted| {
             let mut deleted = deleted.into_iter();

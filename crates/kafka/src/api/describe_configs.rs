@@ -24,7 +24,8 @@ use super::{
     },
     Pending,
     config_resource::{BROKER, config_resource, judge},
-    each_once, failed, later, next_result, text,
+    each_once, failed, next_result, text,
+    unknown_topics::later_confirmed,
 };
 
 /// The parts of each entry that the client requests.
@@ -63,7 +64,8 @@ pub(super) fn start<B: Backend>(
         .collect();
     let sound = known.iter().filter_map(|resource| resource.as_ref().ok().cloned()).collect();
     let described = session.node.describe_configs(sound);
-    later(
+    later_confirmed(
+        &session.node,
         envelope,
         described.map(move |described| {
             let mut described = described.into_iter();

@@ -20,26 +20,46 @@ use super::{
     super::{
         backend::{Backend, ClusterInfo, PartitionInfo, TopicInfo},
         request::Envelope,
-        response::Response,
         rights::Rights,
         session::Session,
     },
-    code,
+    Pending, code, later,
     metadata::brokers,
     operations::on_topic,
     text,
+    unknown_topics::replace_unconfirmed,
 };
 
 /// Kafka's `max.request.partition.size.limit`.
 const PAGE: usize = 2000;
 
-pub(super) fn answer<B: Backend>(
+pub(super) fn start<B: Backend>(
     session: &Session<B>,
-    rights: &Rights,
+    rights: Rights,
     envelope: Envelope,
     request: DescribeTopicPartitionsRequest,
-) -> Response {
-    let node = &*session.node;
+) -> Pending {
+    let (node, listener) = (Arc::clone(&session.node), Arc::clone(&session.listener));
+    later(envelope, async move {
+        // The time of the response must not show whether a hidden topic exists.
+        let is_missing =
+            |name: &str| node.topic(name).is_none() && rights.could_topic(Operation::Describe, name);
+        let has_missing = request.topics.iter().any(|topic| is_missing(&topic.name));
+        let is_stale = has_missing && !node.confirm_metadata().await;
+        let mut response = describe(&*node, &listener, &rights, request);
+        if is_stale {
+            replace_unconfirmed(&*node, &mut response, false);
+        }
+        response
+    })
+}
+
+fn describe<B: Backend>(
+    node: &B,
+    listener: &str,
+    rights: &Rights,
+    request: DescribeTopicPartitionsRequest,
+) -> DescribeTopicPartitionsResponse {
     let named: BTreeSet<StrBytes> = request.topics.into_iter().map(|topic| topic.name.0).collect();
     let all = named.is_empty();
     let topics: Vec<(StrBytes, Option<Arc<TopicInfo>>)> = if all {
@@ -56,7 +76,7 @@ pub(super) fn answer<B: Backend>(
     let rejected = hidden.into_iter().map(|(name, _)| name).filter(|name| !all && is_on_page(name));
     let rejected: Vec<_> = rejected.map(reject).collect();
     let mut response = match start {
-        Ok(start) => page(&node.cluster(&session.listener), topics, &start, limit),
+        Ok(start) => page(&node.cluster(listener), topics, &start, limit),
         Err(error) => reject_page(topics, error),
     };
     for topic in &mut response.topics {
@@ -64,7 +84,7 @@ pub(super) fn answer<B: Backend>(
         topic.topic_authorized_operations = on_topic(rights, true, &name);
     }
     response.topics.extend(rejected);
-    Response::encode(envelope, &response)
+    response
 }
 
 /// Topic and partition at which the page begins.

@@ -24,7 +24,8 @@ use super::{
         request::Envelope,
         session::Session,
     },
-    Pending, failed, later, millis, next_result, text, unknown_partition,
+    Pending, failed, millis, next_result, text, unknown_partition,
+    unknown_topics::later_confirmed,
 };
 
 /// `ElectionType` of Kafka.
@@ -52,7 +53,11 @@ pub(super) fn start<B: Backend>(
         1 => Election::Unclean,
         _ => {
             let code = ResponseError::InvalidRequest.code();
-            return later(envelope, ready(ElectLeadersResponse::default().with_error_code(code)));
+            return later_confirmed(
+                &session.node,
+                envelope,
+                ready(ElectLeadersResponse::default().with_error_code(code)),
+            );
         }
     };
     let all = request.topic_partitions.is_none();
@@ -73,7 +78,8 @@ pub(super) fn start<B: Backend>(
         checked.push((name, results.collect::<Vec<_>>()));
     }
     let elected = session.node.elect_leaders(session.identity.clone(), possible, millis(request.timeout_ms));
-    later(
+    later_confirmed(
+        &session.node,
         envelope,
         elected.map(move |elected| {
             let mut elected = elected.into_iter();

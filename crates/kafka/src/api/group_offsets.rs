@@ -29,6 +29,7 @@ use super::{
         session::Session,
     },
     Pending, each_once, later, now,
+    unknown_topics::later_confirmed,
 };
 
 const GROUP_DENIED: i16 = ResponseError::GroupAuthorizationFailed.code();
@@ -55,7 +56,8 @@ pub(super) fn commit<B: Backend>(
     asked.topics = topics;
     let rejected: Vec<_> = rejected.into_iter().map(|topic| not_committed(topic, TOPIC_DENIED)).collect();
     let committed = session.node.ask_coordinator(client, asked);
-    later(
+    later_confirmed(
+        &session.node,
         envelope,
         committed.map(move |mut response| {
             response.topics.extend(rejected);
@@ -89,7 +91,8 @@ pub(super) fn delete<B: Backend>(
     let others = rejected.into_iter().map(|topic| not_deleted(topic, TOPIC_DENIED));
     let others: Vec<_> = others.chain(unknown.into_iter().map(|topic| not_deleted(topic, UNKNOWN))).collect();
     let deleted = session.node.ask_coordinator(client, asked);
-    later(
+    later_confirmed(
+        &session.node,
         envelope,
         deleted.map(move |mut response| {
             // If the group itself has an error, the response has no topics.

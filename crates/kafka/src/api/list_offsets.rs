@@ -26,7 +26,8 @@ use super::{
         rights::Rights,
         session::Session,
     },
-    Pending, epoch, later,
+    Pending, epoch,
+    unknown_topics::later_confirmed,
 };
 
 const NOT_FOUND: FoundOffset = FoundOffset { timestamp: -1, offset: -1, leader_epoch: -1 };
@@ -84,7 +85,7 @@ pub(super) fn start<B: Backend>(
         topics.extend(rejected);
         ListOffsetsResponse::default().with_topics(topics)
     };
-    later(envelope, join_all(topics).map(respond))
+    later_confirmed(&session.node, envelope, join_all(topics).map(respond))
 }
 
 fn reject(version: i16, topic: ListOffsetsTopic) -> ListOffsetsTopicResponse {
@@ -101,14 +102,18 @@ fn look_up<B: Backend>(
 ) -> impl Future<Output = Result<FoundOffset, ResponseError>> + Send + 'static {
     let session = Arc::clone(session);
     async move {
-        let _search = match query.spec {
-            OffsetSpec::Earliest
-            | OffsetSpec::Latest
-            | OffsetSpec::EarliestLocal
-            | OffsetSpec::LatestTiered => None,
-            OffsetSpec::MaxTimestamp | OffsetSpec::Timestamp(_) => Some(session.account.search().await),
+        let account = Arc::clone(&session.account);
+        let permit = async move {
+            match query.spec {
+                OffsetSpec::Earliest
+                | OffsetSpec::Latest
+                | OffsetSpec::EarliestLocal
+                | OffsetSpec::LatestTiered => None,
+                OffsetSpec::MaxTimestamp | OffsetSpec::Timestamp(_) => Some(account.search().await),
+            }
         };
-        let found = session.node.list_offset(&session.conn, Arc::clone(&topic), query).await?;
+        let found =
+            session.node.list_offset_with_permit(&session.conn, Arc::clone(&topic), query, permit).await?;
         if version > 0 || found.offset >= 0 {
             return Ok(found);
         }

@@ -7,7 +7,6 @@ use chronik_util::validate_topic_name;
 use std::{collections::HashMap, sync::Arc};
 
 use chronik_acl::Operation;
-use futures::FutureExt;
 use kafka_protocol::{
     error::ResponseError,
     messages::{
@@ -20,13 +19,14 @@ use uuid::Uuid;
 
 use super::{
     super::{
-        backend::{Backend, BrokerInfo, ClusterInfo, PartitionInfo, TopicInfo},
+        backend::{Backend, BrokerInfo, ClusterInfo, Identity, PartitionInfo, TopicInfo},
         request::Envelope,
         response::Response,
         rights::Rights,
         session::Session,
     },
     Pending, code, each_once, later, now, operations, text,
+    unknown_topics::is_unknown,
 };
 
 /// From this version on, clients can request topics by id, and the name of a topic may be null.
@@ -51,13 +51,13 @@ enum TopicLookup {
 
 pub(super) fn start<B: Backend>(
     session: &Session<B>,
-    rights: &Rights,
+    rights: Rights,
     envelope: Envelope,
     request: MetadataRequest,
 ) -> Pending {
     let (node, listener) = (Arc::clone(&session.node), Arc::clone(&session.listener));
     let version = envelope.version;
-    let cluster_operations = operations::on_cluster(rights, request.include_cluster_authorized_operations);
+    let cluster_operations = operations::on_cluster(&rights, request.include_cluster_authorized_operations);
     let (wants_operations, of) = (request.include_topic_authorized_operations, rights.clone());
     let respond = move |node: &B, topics: Vec<TopicLookup>| {
         let cluster = node.cluster(&listener);
@@ -74,29 +74,68 @@ pub(super) fn start<B: Backend>(
         return now(Response::encode(envelope, &respond(&node, topics)));
     };
     let may_create = node.settings().auto_create_topics && request.allow_auto_topic_creation;
-    let mut topics: Vec<TopicLookup> =
-        asked.into_iter().map(|topic| look_up(&*node, rights, version, topic)).collect();
-    if may_create && !rights.could_cluster(Operation::Create) {
-        topics = topics.into_iter().map(|topic| judge_creation(rights, topic)).collect();
-    }
-    let missing: Vec<String> =
-        if may_create { topics.iter().filter_map(creatable).collect() } else { Vec::new() };
-    if missing.is_empty() {
+    let topics: Vec<_> = asked.into_iter().map(|topic| look_up(&*node, &rights, version, topic)).collect();
+    if !topics
+        .iter()
+        .any(|topic| matches!(topic, TopicLookup::Failed { error, .. } if is_unknown(error.code())))
+    {
         return now(Response::encode(envelope, &respond(&node, topics)));
     }
-    let created = node.auto_create(session.identity.clone(), missing.clone());
-    later(
-        envelope,
-        created.map(move |results| {
-            let errors: HashMap<String, ResponseError> = missing
-                .into_iter()
-                .zip(results)
-                .filter_map(|(name, result)| Some((name, result.err()?)))
-                .collect();
-            let topics = topics.into_iter().map(|topic| after_creation(&*node, topic, &errors)).collect();
-            respond(&node, topics)
-        }),
-    )
+    let identity = session.identity.clone();
+    later(envelope, async move {
+        let mut topics = confirm_missing(&*node, &rights, version, topics).await;
+        if may_create {
+            topics = create_missing(&*node, &rights, identity, topics).await;
+        }
+        respond(&node, topics)
+    })
+}
+
+/// Looks up the missing topics again in current metadata. Without that, it reports that they have no leader, and
+/// the client retries.
+async fn confirm_missing<B: Backend>(
+    node: &B,
+    rights: &Rights,
+    version: i16,
+    topics: Vec<TopicLookup>,
+) -> Vec<TopicLookup> {
+    let is_current = node.confirm_metadata().await;
+    let confirm = |topic| match topic {
+        TopicLookup::Failed { name, id, error } if is_unknown(error.code()) => {
+            if is_current {
+                look_up(
+                    node,
+                    rights,
+                    version,
+                    MetadataRequestTopic::default().with_name(name).with_topic_id(id),
+                )
+            } else {
+                TopicLookup::Failed { name, id, error: ResponseError::LeaderNotAvailable }
+            }
+        }
+        topic => topic,
+    };
+    topics.into_iter().map(confirm).collect()
+}
+
+/// Creates the missing topics that the client may create.
+async fn create_missing<B: Backend>(
+    node: &B,
+    rights: &Rights,
+    identity: Identity,
+    mut topics: Vec<TopicLookup>,
+) -> Vec<TopicLookup> {
+    if !rights.could_cluster(Operation::Create) {
+        topics = topics.into_iter().map(|topic| judge_creation(rights, topic)).collect();
+    }
+    let missing: Vec<String> = topics.iter().filter_map(creatable).collect();
+    if missing.is_empty() {
+        return topics;
+    }
+    let results = node.auto_create(identity, missing.clone()).await;
+    let errors: HashMap<String, ResponseError> =
+        missing.into_iter().zip(results).filter_map(|(name, result)| Some((name, result.err()?))).collect();
+    topics.into_iter().map(|topic| after_creation(node, topic, &errors)).collect()
 }
 
 /// Returns the topics of the request, each once, or `None` for all topics. Version 0 has no null, and

@@ -45,6 +45,7 @@ mod topic_lookup;
 mod transaction_administration;
 mod transactions;
 mod unauthorized;
+mod unknown_topics;
 mod unregister_broker;
 mod update_features;
 mod user_credentials;
@@ -83,6 +84,10 @@ use mutations::Mutations;
 /// From this [weight](Request::weight) on, the response to any request may be too large to stay outside the
 /// budget.
 const MANY_ELEMENTS: u32 = 64;
+
+/// How many elements of a request may wait for a confirmation of leadership at a time, where their number is not
+/// limited by the partitions that exist.
+const CONCURRENT_CONFIRMATIONS: usize = 1024;
 
 /// A response that is not ready yet.
 pub(crate) type Pending = BoxFuture<'static, Response>;
@@ -191,7 +196,7 @@ fn begin<B: Backend>(
         ApiKey::FindCoordinator => find_coordinator::start(session, &rights, envelope, request.decode()?),
         ApiKey::Metadata => {
             let request = request.decode()?;
-            query::run(session, move |session| metadata::start(session, &rights, envelope, request))
+            query::run(session, move |session| metadata::start(session, rights, envelope, request))
         }
         ApiKey::DescribeLogDirs => {
             let request = request.decode()?;
@@ -204,7 +209,7 @@ fn begin<B: Backend>(
         ApiKey::DescribeTopicPartitions => {
             let request = request.decode()?;
             query::run(session, move |session| {
-                now(describe_topic_partitions::answer(session, &rights, envelope, request))
+                describe_topic_partitions::start(session, rights, envelope, request)
             })
         }
         ApiKey::ListPartitionReassignments => {

@@ -1,27 +1,27 @@
 //! `OffsetForLeaderEpoch` (KIP-101, KIP-320): where an epoch ends, so that a client notices truncation.
 
+use std::sync::Arc;
+
 use chronik_acl::{Operation, ResourceType};
-use futures::{
-    FutureExt,
-    future::{Either, join_all, ready},
-};
+use futures::{StreamExt, stream};
 use kafka_protocol::{
     error::ResponseError,
     messages::{
         OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse,
-        offset_for_leader_epoch_request::OffsetForLeaderTopic,
+        offset_for_leader_epoch_request::{OffsetForLeaderPartition, OffsetForLeaderTopic},
         offset_for_leader_epoch_response::{EpochEndOffset, OffsetForLeaderTopicResult},
     },
 };
 
 use super::{
     super::{
-        backend::{Backend, EpochEnd},
+        backend::{Backend, EpochEnd, TopicInfo},
         request::Envelope,
         rights::Rights,
         session::Session,
     },
-    Pending, epoch, later,
+    CONCURRENT_CONFIRMATIONS, Pending, epoch,
+    unknown_topics::later_confirmed,
 };
 
 pub(super) fn start<B: Backend>(
@@ -37,33 +37,41 @@ pub(super) fn start<B: Backend>(
         rights.divide(Operation::Describe, ResourceType::Topic, request.topics, |topic| &topic.topic)
     };
     let rejected: Vec<_> = rejected.into_iter().map(reject).collect();
-    let topics: Vec<_> = asked
-        .into_iter()
-        .map(|topic| {
-            let found = session.node.topic(&topic.topic);
-            let partitions = topic.partitions.into_iter().map(|asked| {
-                let end = match found.clone() {
-                    Some(found) => Either::Left(session.node.offset_for_leader_epoch(
-                        found,
-                        asked.partition,
-                        epoch(asked.current_leader_epoch),
-                        asked.leader_epoch,
-                    )),
-                    None => Either::Right(ready(Err(ResponseError::UnknownTopicOrPartition))),
-                };
-                end.map(move |end| respond(asked.partition, end))
-            });
-            let name = topic.topic;
-            join_all(partitions).map(move |partitions| {
-                OffsetForLeaderTopicResult::default().with_topic(name).with_partitions(partitions)
-            })
-        })
-        .collect();
-    let respond = |mut topics: Vec<_>| {
-        topics.extend(rejected);
+    let (mut topics, mut partitions) = (Vec::new(), Vec::new());
+    for topic in asked {
+        let found = session.node.topic(&topic.topic);
+        partitions
+            .extend(topic.partitions.into_iter().map(|partition| (topics.len(), found.clone(), partition)));
+        topics.push(OffsetForLeaderTopicResult::default().with_topic(topic.topic));
+    }
+    topics.extend(rejected);
+    let node = Arc::clone(&session.node);
+    let look_ups = stream::iter(partitions).map(move |(position, topic, partition)| {
+        let node = Arc::clone(&node);
+        async move { (position, respond(partition.partition, look_up(&*node, topic, &partition).await)) }
+    });
+    let mut results = look_ups.buffered(CONCURRENT_CONFIRMATIONS).boxed();
+    later_confirmed(&session.node, envelope, async move {
+        while let Some((position, result)) = results.next().await {
+            topics[position].partitions.push(result);
+        }
         OffsetForLeaderEpochResponse::default().with_topics(topics)
-    };
-    later(envelope, join_all(topics).map(respond))
+    })
+}
+
+async fn look_up<B: Backend>(
+    node: &B,
+    topic: Option<Arc<TopicInfo>>,
+    asked: &OffsetForLeaderPartition,
+) -> Result<EpochEnd, ResponseError> {
+    let topic = topic.ok_or(ResponseError::UnknownTopicOrPartition)?;
+    node.offset_for_leader_epoch(
+        topic,
+        asked.partition,
+        epoch(asked.current_leader_epoch),
+        asked.leader_epoch,
+    )
+    .await
 }
 
 fn reject(topic: OffsetForLeaderTopic) -> OffsetForLeaderTopicResult {

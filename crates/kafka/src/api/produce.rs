@@ -37,7 +37,7 @@ use super::{
     },
     Pending, failed, text,
     topic_lookup::{Named, usable_topic},
-    write_timeout,
+    unknown_topics, write_timeout,
 };
 
 /// Leader hints (KIP-951) are understood from this version on.
@@ -111,7 +111,8 @@ pub(super) fn start<B: Backend>(
             // No response can carry the error. A closed connection makes the client refresh its metadata.
             return if failed { Response::Close } else { Response::Nothing };
         }
-        let response = respond(envelope.version, &node.cluster(&listener), topics);
+        let mut response = respond(envelope.version, &node.cluster(&listener), topics);
+        unknown_topics::confirm(&*node, &mut response).await;
         Response::encode(envelope, &response.with_throttle_time_ms(quota.throttle_time_ms()))
     }
     .boxed()

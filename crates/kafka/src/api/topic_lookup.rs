@@ -14,6 +14,16 @@ pub(super) enum Named<'a> {
     Id(Uuid),
 }
 
+impl Named<'_> {
+    /// Returns the topic, if the node knows it.
+    pub(super) fn find<B: Backend>(self, node: &B) -> Option<Arc<TopicInfo>> {
+        match self {
+            Self::Name(name) => node.topic(name),
+            Self::Id(id) => node.topic_by_id(id),
+        }
+    }
+}
+
 /// Returns the topic, if `may` says that the client may use it.
 ///
 /// # Errors

@@ -10,6 +10,7 @@ use std::{
 
 use chronik_acl::{Operation, ResourceType};
 use chronik_util::now_ms;
+use futures::{StreamExt, future::ready, stream};
 use kafka_protocol::{
     error::ResponseError,
     messages::{
@@ -31,11 +32,11 @@ use super::{
     super::{
         backend::{Backend, ProducerIdentity, ProducerInfo, TransactionInfo},
         request::Envelope,
-        response::Response,
         rights::Rights,
         session::Session,
     },
-    Pending, code, each_once, later, now, text,
+    CONCURRENT_CONFIRMATIONS, Pending, code, each_once, later, text,
+    unknown_topics::later_confirmed,
 };
 
 /// The states that Kafka has names for.
@@ -120,20 +121,22 @@ pub(super) fn describe<B: Backend>(
 ) -> Pending {
     let node = Arc::clone(&session.node);
     later(envelope, async move {
-        let mut response = DescribeTransactionsResponse::default();
-        for id in each_once(asked.transactional_ids, Clone::clone) {
+        let (node, rights) = (&node, &rights);
+        let describe = |id: TransactionalId| async move {
             let found = if rights.may(Operation::Describe, ResourceType::TransactionalId, &id) {
                 node.describe_transaction(id.to_string()).await
             } else {
                 Err(ResponseError::TransactionalIdAuthorizationFailed)
             };
             let state = match found {
-                Ok(found) => described(&rights, found),
+                Ok(found) => described(rights, found),
                 Err(error) => TransactionState::default().with_error_code(error.code()),
             };
-            response.transaction_states.push(state.with_transactional_id(id));
-        }
-        response
+            state.with_transactional_id(id)
+        };
+        let states = stream::iter(each_once(asked.transactional_ids, Clone::clone)).map(describe);
+        DescribeTransactionsResponse::default()
+            .with_transaction_states(states.buffered(CONCURRENT_CONFIRMATIONS).collect().await)
     })
 }
 
@@ -184,7 +187,8 @@ pub(super) fn describe_producers<B: Backend>(
         });
         TopicResponse::default().with_partitions(partitions.collect()).with_name(topic.name)
     });
-    now(Response::encode(envelope, &DescribeProducersResponse::default().with_topics(topics.collect())))
+    let response = DescribeProducersResponse::default().with_topics(topics.collect());
+    later_confirmed(&session.node, envelope, ready(response))
 }
 
 pub(super) fn write_markers<B: Backend>(

@@ -29,6 +29,7 @@ use super::{
     Pending, code, groups, later, now, query,
     topic_lookup::{Named, usable_topic},
     transaction_administration as administration,
+    unknown_topics::later_confirmed,
 };
 
 /// Starts a request about transactions, and leaves all others to the handlers of groups.
@@ -39,10 +40,10 @@ pub(super) fn start<B: Backend>(
 ) -> Result<Pending, Malformed> {
     let (node, envelope) = (&*session.node, request.envelope);
     Ok(match envelope.api() {
-        ApiKey::AddPartitionsToTxn => add_partitions(node, &rights, envelope, request.decode()?),
+        ApiKey::AddPartitionsToTxn => add_partitions(&session.node, &rights, envelope, request.decode()?),
         ApiKey::AddOffsetsToTxn => add_offsets(node, &rights, envelope, &request.decode()?),
         ApiKey::TxnOffsetCommit => {
-            commit_offsets(node, &rights, session.client(request), envelope, request.decode()?)
+            commit_offsets(&session.node, &rights, session.client(request), envelope, request.decode()?)
         }
         ApiKey::EndTxn => end(node, &rights, envelope, &request.decode()?),
         ApiKey::WriteTxnMarkers => {
@@ -103,7 +104,7 @@ fn answer_of<T>(
 
 /// As in Kafka, no partition is added if one of them cannot be.
 fn add_partitions<B: Backend>(
-    node: &B,
+    node: &Arc<B>,
     rights: &Rights,
     envelope: Envelope,
     asked: AddPartitionsToTxnRequest,
@@ -120,7 +121,7 @@ fn add_partitions<B: Backend>(
             if found.internal { Err(ResponseError::TopicAuthorizationFailed) } else { Ok(found) }
         };
         let found =
-            allowed.and_then(|()| usable_topic(node, Named::Name(&topic.name), may)).and_then(writable);
+            allowed.and_then(|()| usable_topic(&**node, Named::Name(&topic.name), may)).and_then(writable);
         let mut rejections = Vec::with_capacity(topic.partitions.len());
         for index in topic.partitions {
             let rejection = match &found {
@@ -152,7 +153,7 @@ fn add_partitions<B: Backend>(
         });
         AddPartitionsToTxnResponse::default().with_results_by_topic_v3_and_below(topics.collect())
     };
-    later(envelope, answer_of(envelope, added).map(respond))
+    later_confirmed(node, envelope, answer_of(envelope, added).map(respond))
 }
 
 fn add_offsets<B: Backend>(
@@ -171,7 +172,7 @@ fn add_offsets<B: Backend>(
 }
 
 fn commit_offsets<B: Backend>(
-    node: &B,
+    node: &Arc<B>,
     rights: &Rights,
     client: Client,
     envelope: Envelope,
@@ -190,7 +191,7 @@ fn commit_offsets<B: Backend>(
         response.topics.extend(rejected);
         response
     };
-    later(envelope, node.ask_coordinator(client, asked).map(respond))
+    later_confirmed(node, envelope, node.ask_coordinator(client, asked).map(respond))
 }
 
 fn not_committed(topic: TxnOffsetCommitRequestTopic, error: ResponseError) -> TxnOffsetCommitResponseTopic {

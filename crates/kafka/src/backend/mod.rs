@@ -113,9 +113,14 @@ pub trait Backend:
     fn is_registered(&self, broker: i32) -> bool;
     /// Describes the Raft group of the metadata; `None` if it has no leader that responds.
     fn describe_quorum(&self) -> impl Future<Output = Option<Quorum>> + Send + 'static;
-    /// Whether this node hears no majority of the metadata's voters. Others may then know leaders that it does
+    /// Whether this node misses changes of the metadata. Others may then know topics and leaders that it does
     /// not. Called for every Metadata request, so it must be cheap.
     fn is_cut_off(&self) -> bool;
+    /// Waits until this node knows all metadata that was committed before the call. Resolves with `false` if
+    /// that cannot be confirmed now.
+    fn confirm_metadata(&self) -> impl Future<Output = bool> + Send + 'static;
+    /// Whether the broker receives the entries of the partitions that this node leads.
+    fn replicates_to(&self, broker: i32) -> bool;
     /// Returns the authorizer that applies the access control lists. `None`: the lists are not applied, and
     /// every client may do everything. Called for every request, so it must be cheap.
     fn authorizer(&self) -> Option<Arc<Authorizer>>;
@@ -162,12 +167,20 @@ pub trait Backend:
     /// Returns a number that changes whenever topics, leaders, in-sync replicas, live brokers or ACLs do.
     fn generation(&self) -> u64;
 
-    /// Reads what one partition has now; never waits for new records.
+    /// Reads what one partition has now; never waits for new records. `OFFSET_OUT_OF_RANGE` and a diverging
+    /// epoch move the consumer, so the node first confirms them with other nodes.
     fn read(
         &self,
         topic: Arc<TopicInfo>,
         request: ReadRequest,
     ) -> impl Future<Output = ReadOutcome> + Send + 'static;
+
+    /// Like [`Backend::read`], but resolves with `None` instead of waiting for other nodes.
+    fn try_read(
+        &self,
+        topic: Arc<TopicInfo>,
+        request: ReadRequest,
+    ) -> impl Future<Output = Option<ReadOutcome>> + Send + 'static;
 
     /// Registers a waiting Fetch. A partition that is already beyond its watch point is reported at once.
     fn watch(&self, points: Vec<WatchPoint>) -> Self::Watch;
@@ -178,6 +191,18 @@ pub trait Backend:
         conn: &Arc<Self::Connection>,
         topic: Arc<TopicInfo>,
         query: OffsetQuery,
+    ) -> impl Future<Output = Result<FoundOffset, ResponseError>> + Send + 'static {
+        self.list_offset_with_permit(conn, topic, query, std::future::ready(()))
+    }
+
+    /// Like [`Backend::list_offset`], and holds `permit` during the look-up. The node confirms its leadership
+    /// before it waits for the permit, so that the confirmations of many partitions overlap.
+    fn list_offset_with_permit(
+        &self,
+        conn: &Arc<Self::Connection>,
+        topic: Arc<TopicInfo>,
+        query: OffsetQuery,
+        permit: impl Future<Output: Send> + Send + 'static,
     ) -> impl Future<Output = Result<FoundOffset, ResponseError>> + Send + 'static;
 
     /// Returns the largest leader epoch at or below `leader_epoch`, and where it ends.

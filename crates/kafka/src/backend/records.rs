@@ -109,6 +109,11 @@ impl ReadOutcome {
         }
     }
 
+    /// Whether the consumer gives up its position because of this outcome.
+    pub fn moves_consumer(&self) -> bool {
+        self.error == Some(ResponseError::OffsetOutOfRange) || self.diverging.is_some()
+    }
+
     /// Number of record bytes.
     pub fn size(&self) -> usize {
         self.records.iter().map(Bytes::len).sum()

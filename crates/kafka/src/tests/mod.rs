@@ -6,6 +6,7 @@ mod answers;
 mod authorization;
 mod client;
 mod clients;
+mod confirmations;
 mod connection_stats;
 mod every_version;
 mod fetch_sessions;

@@ -244,6 +244,11 @@ impl Group {
         self.machine.base_taken_at_ms()
     }
 
+    /// The term and index of the last entry that is applied here.
+    pub fn applied(&self) -> Option<(u64, u64)> {
+        self.machine.applied_id().map(|id| (id.leader_id.term, id.index))
+    }
+
     /// The group's log in the WAL.
     pub fn log(&self) -> &GroupLog {
         &self.log

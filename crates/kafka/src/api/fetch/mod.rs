@@ -16,7 +16,7 @@ mod sessions;
 use std::{sync::Arc, time::Duration};
 
 use chronik_acl::Operation;
-use futures::FutureExt;
+use futures::{FutureExt, future::join_all};
 use kafka_protocol::{error::ResponseError, messages::FetchRequest, protocol::StrBytes};
 use tokio::{
     task::coop::consume_budget,
@@ -33,7 +33,7 @@ use self::{
 };
 use super::{
     super::{
-        backend::{Backend, ClusterInfo, ReadOutcome, ReadRequest, Watch},
+        backend::{Backend, ReadOutcome, ReadRequest, Watch},
         budget::{Account, ELEMENT_BYTES, Held, Share},
         clients::{UsageRecorder, Use},
         request::Envelope,
@@ -42,8 +42,9 @@ use super::{
         session::Session,
         throttle::Quota,
     },
-    Pending, millis, now,
-    topic_lookup::{Named, usable_topic},
+    Pending, code, millis, now,
+    topic_lookup::usable_topic,
+    unknown_topics::is_unknown,
 };
 
 /// Topics are named by id from this version on (KIP-516).
@@ -123,8 +124,8 @@ struct Fetch<B: Backend> {
     quota: Quota,
     state: FetchState<B::Watch>,
     conditions: Conditions,
-    /// The brokers and their racks, if the client is a consumer with a rack.
-    racks: Option<Arc<ClusterInfo>>,
+    /// The brokers that can serve the client in its rack, if it is a consumer with a rack.
+    near: Option<Vec<i32>>,
     max_bytes: usize,
     min_bytes: usize,
     max_wait: Duration,
@@ -152,8 +153,11 @@ impl<B: Backend> Fetch<B> {
             account: Arc::clone(&session.account),
             shutdown: session.shutdown.clone(),
             listener: Arc::clone(&session.listener),
-            racks: (!conditions.rack.is_empty() && !conditions.is_follower)
-                .then(|| node.cluster(&session.listener)),
+            near: (!conditions.rack.is_empty() && !conditions.is_follower).then(|| {
+                nearest::brokers_in(&node.cluster(&session.listener), &conditions.rack, |id| {
+                    node.replicates_to(id)
+                })
+            }),
             node,
             envelope,
             quota,
@@ -177,11 +181,7 @@ impl<B: Backend> Fetch<B> {
             _ => rights.may_topic(Operation::Read, name),
         };
         for topic in &mut self.state.selection.topics {
-            let named = if self.envelope.version >= TOPIC_IDS {
-                Named::Id(topic.id)
-            } else {
-                Named::Name(&topic.asked)
-            };
+            let named = topic.named(self.envelope.version >= TOPIC_IDS);
             topic.found = match as_follower {
                 Some(false) => Err(ResponseError::TopicAuthorizationFailed),
                 _ => usable_topic(&*self.node, named, may_read),
@@ -214,6 +214,7 @@ impl<B: Backend> Fetch<B> {
             again.dedup();
             share = self.read(again).await;
         }
+        self.confirm_unknown().await;
         let FetchState { id, selection, watch, .. } = &mut self.state;
         let framed =
             frame::frame(self.envelope, *id, || self.node.cluster(&self.listener), selection, read_committed);
@@ -235,13 +236,14 @@ impl<B: Backend> Fetch<B> {
         let mut share = self.account.partial_response(self.max_bytes);
         let (granted, mut total) = (share.amount(), 0);
         let selection = &mut self.state.selection;
+        let mut unconfirmed = Vec::new();
         for index in indexes {
             selection.make_due(index);
             let Some(partition) = selection.partitions.get_mut(index) else { continue };
             let found = &selection.topics[partition.topic].found;
-            let route = self.racks.as_ref().and_then(|cluster| {
+            let route = self.near.as_ref().and_then(|near| {
                 let known = found.as_ref().ok()?.partition(partition.read.partition)?;
-                Some(nearest::route(cluster, self.node.broker_id(), &self.conditions.rack, known))
+                Some(nearest::route(near, self.node.broker_id(), known))
             });
             let follower = if let Some(Route::Follower(id)) = route { Some(id) } else { None };
             // A client that is sent elsewhere gets no records, but still the errors of its offset and epoch.
@@ -259,7 +261,12 @@ impl<B: Backend> Fetch<B> {
                     leader: Some(leader),
                     ..ReadOutcome::failed(ResponseError::NotLeaderOrFollower)
                 },
-                (Ok(found), _) => self.node.read(Arc::clone(found), request).await,
+                (Ok(found), _) => self.node.try_read(Arc::clone(found), request).await.unwrap_or_else(|| {
+                    let request = ReadRequest { max_bytes: 0, at_least_one_batch: false, ..request };
+                    let read = self.node.read(Arc::clone(found), request);
+                    unconfirmed.push(read.map(move |outcome| (index, outcome)).boxed());
+                    ReadOutcome::failed(ResponseError::NotLeaderOrFollower)
+                }),
             };
             let ReadOutcome { error, diverging, .. } = partition.outcome;
             partition.preferred_replica = follower.filter(|_| error.is_none() && diverging.is_none());
@@ -268,7 +275,29 @@ impl<B: Backend> Fetch<B> {
             consume_budget().await;
         }
         share.keep(total);
+        for (index, outcome) in join_all(unconfirmed).await {
+            selection.partitions[index].outcome = outcome;
+        }
         share
+    }
+
+    /// Replaces the errors about unknown partitions that current metadata does not confirm: see
+    /// [`unknown_topics`](super::unknown_topics).
+    async fn confirm_unknown(&mut self) {
+        let selection = &mut self.state.selection;
+        if !selection.due_partitions().any(|partition| is_unknown(code(partition.outcome.error))) {
+            return;
+        }
+        let (is_current, by_id) = (self.node.confirm_metadata().await, self.envelope.version >= TOPIC_IDS);
+        let topics: Vec<_> =
+            selection.topics.iter().map(|topic| topic.named(by_id).find(&*self.node)).collect();
+        for Partition { topic, read, outcome, .. } in &mut selection.partitions {
+            let exists =
+                || topics[*topic].as_ref().is_some_and(|topic| topic.partition(read.partition).is_some());
+            if is_unknown(code(outcome.error)) && (!is_current || exists()) {
+                outcome.error = Some(ResponseError::NotLeaderOrFollower);
+            }
+        }
     }
 
     /// Whether the response need not wait: it has enough bytes, or something that the client must know now.

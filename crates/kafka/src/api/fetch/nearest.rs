@@ -13,10 +13,16 @@ pub(super) enum Route {
     Leader(LeaderHint),
 }
 
-/// Returns where the node `me` sends a consumer in `rack`.
-pub(super) fn route(cluster: &ClusterInfo, me: i32, rack: &str, partition: &PartitionInfo) -> Route {
+/// Returns the brokers in `rack` that receive entries. A follower that receives none stays in the ISR for a while.
+pub(super) fn brokers_in(cluster: &ClusterInfo, rack: &str, receives: impl Fn(i32) -> bool) -> Vec<i32> {
     // Brokers that are down, or that the client's listener does not reach, are not in `cluster`.
-    let is_near = |id: &i32| cluster.broker(*id).is_some_and(|broker| broker.rack.as_deref() == Some(rack));
+    let in_rack = cluster.brokers.iter().filter(|broker| broker.rack.as_deref() == Some(rack));
+    in_rack.map(|broker| broker.id).filter(|id| receives(*id)).collect()
+}
+
+/// Returns where the node `me` sends a consumer that has the brokers `near` in its rack.
+pub(super) fn route(near: &[i32], me: i32, partition: &PartitionInfo) -> Route {
+    let is_near = |id: &i32| near.contains(id);
     match partition.leader {
         Some(leader) if leader != me && !partition.isr.contains(&me) => {
             Route::Leader(LeaderHint { leader, leader_epoch: partition.leader_epoch })
@@ -43,7 +49,7 @@ mod tests {
             port: 0,
             rack: Some(rack.into()),
         };
-        let brokers = [(1, "a"), (2, "b"), (3, "b"), (4, "c")].map(broker).into();
+        let brokers = [(1, "a"), (2, "b"), (3, "b"), (4, "c"), (6, "e")].map(broker).into();
         let cluster = ClusterInfo { cluster_id: String::new(), controller: None, brokers };
         for (me, rack, index, expected) in [
             (1, "a", 0, Route::Here),
@@ -51,13 +57,15 @@ mod tests {
             (1, "b", 1, Route::Follower(3)),
             (1, "c", 0, Route::Here),
             (1, "d", 0, Route::Here),
+            (1, "e", 0, Route::Here),
             (2, "a", 0, Route::Here),
             (4, "c", 0, Route::Leader(LeaderHint { leader: 1, leader_epoch: 0 })),
         ] {
-            let (replicas, isr) = (vec![1, 2, 3, 4, 5], vec![1, 2, 3, 5]);
+            let (replicas, isr) = (vec![1, 2, 3, 4, 5, 6], vec![1, 2, 3, 5, 6]);
             let partition =
                 PartitionInfo { index, leader: Some(1), leader_epoch: 0, replicas, isr, offline: vec![5] };
-            assert_eq!(route(&cluster, me, rack, &partition), expected, "node {me}, rack {rack}");
+            let near = brokers_in(&cluster, rack, |id| id != 6);
+            assert_eq!(route(&near, me, &partition), expected, "node {me}, rack {rack}");
         }
     }
 }

@@ -20,6 +20,7 @@ use super::{
     super::{
         super::backend::{ReadOutcome, ReadRequest, TopicInfo, WatchPoint},
         epoch,
+        topic_lookup::Named,
     },
     bytes,
 };
@@ -35,6 +36,10 @@ pub(super) struct Topic {
 }
 
 impl Topic {
+    pub(super) fn named(&self, by_id: bool) -> Named<'_> {
+        if by_id { Named::Id(self.id) } else { Named::Name(&self.asked) }
+    }
+
     pub(super) fn name(&self) -> &str {
         self.found.as_ref().map_or(&*self.asked, |found| &found.name)
     }

@@ -43,6 +43,12 @@ pub(crate) struct Fake {
     quotas: Mutex<Arc<Quotas>>,
     /// Whether the node says that it is cut off from the others.
     pub(crate) is_cut_off: AtomicBool,
+    /// A topic that the node learns of when it next confirms its metadata.
+    pub(crate) missed_topic: Mutex<Option<&'static str>>,
+    /// How many confirmations of metadata or leadership have begun.
+    pub(crate) confirmations: AtomicU64,
+    /// Confirmations of leadership wait while this is locked.
+    pub(crate) quorum: tokio::sync::Mutex<()>,
     /// What [`Backend::generation`] returns.
     pub(crate) generation: AtomicU64,
     /// How many partitions were read.
@@ -102,6 +108,9 @@ impl Fake {
         };
         Arc::new(Self {
             is_cut_off: AtomicBool::new(false),
+            missed_topic: Mutex::default(),
+            confirmations: AtomicU64::new(0),
+            quorum: tokio::sync::Mutex::default(),
             generation: AtomicU64::new(0),
             reads: AtomicU64::new(0),
             state: Mutex::new(state),

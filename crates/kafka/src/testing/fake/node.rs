@@ -31,6 +31,18 @@ fn entry(name: &str, sensitive: bool) -> ConfigEntry {
     }
 }
 
+impl Node {
+    /// Resolves with `value` after a confirmation of leadership.
+    fn confirmed<T: Send>(&self, value: T) -> impl Future<Output = T> + Send + use<T> {
+        let node = Arc::clone(&self.0);
+        async move {
+            node.confirmations.fetch_add(1, Ordering::Relaxed);
+            drop(node.quorum.lock().await);
+            value
+        }
+    }
+}
+
 impl Backend for Node {
     type Watch = FakeWatch;
     type Connection = ();
@@ -69,6 +81,18 @@ impl Backend for Node {
             last_caught_up_ms: None,
         };
         ready(Some(Quorum { leader: 2, epoch: 3, high_watermark: 40, members: vec![member(1), member(2)] }))
+    }
+
+    fn confirm_metadata(&self) -> impl Future<Output = bool> + Send + 'static {
+        self.0.confirmations.fetch_add(1, Ordering::Relaxed);
+        if let Some(name) = self.0.missed_topic.lock().take() {
+            self.0.add_topic(name);
+        }
+        ready(!self.is_cut_off())
+    }
+
+    fn replicates_to(&self, _broker: i32) -> bool {
+        true
     }
 
     fn is_cut_off(&self) -> bool {
@@ -200,8 +224,16 @@ impl Backend for Node {
         topic: Arc<TopicInfo>,
         request: ReadRequest,
     ) -> impl Future<Output = ReadOutcome> + Send + 'static {
+        self.confirmed(self.0.read_now(&topic, &request))
+    }
+
+    fn try_read(
+        &self,
+        topic: Arc<TopicInfo>,
+        request: ReadRequest,
+    ) -> impl Future<Output = Option<ReadOutcome>> + Send + 'static {
         self.0.reads.fetch_add(1, Ordering::Relaxed);
-        ready(self.0.read_now(&topic, &request))
+        ready(Some(self.0.read_now(&topic, &request)).filter(|outcome| !outcome.moves_consumer()))
     }
 
     fn watch(&self, points: Vec<WatchPoint>) -> FakeWatch {
@@ -209,14 +241,16 @@ impl Backend for Node {
         FakeWatch { node: Arc::clone(&self.0), points, appends: self.0.appends.subscribe() }
     }
 
-    fn list_offset(
+    fn list_offset_with_permit(
         &self,
         _conn: &Arc<()>,
         topic: Arc<TopicInfo>,
         query: OffsetQuery,
+        permit: impl Future<Output: Send> + Send + 'static,
     ) -> impl Future<Output = Result<FoundOffset, ResponseError>> + Send + 'static {
-        let node = Arc::clone(&self.0);
+        let node = self.confirmed(Arc::clone(&self.0));
         async move {
+            let (node, _permit) = (node.await, permit.await);
             let end = {
                 let state = node.state.lock();
                 let (_, logs) = state.topics.iter().find(|(info, _)| info.id == topic.id).unwrap();
@@ -243,7 +277,7 @@ impl Backend for Node {
         _current_leader_epoch: Option<i32>,
         leader_epoch: i32,
     ) -> impl Future<Output = Result<EpochEnd, ResponseError>> + Send + 'static {
-        ready(Ok(EpochEnd { epoch: leader_epoch, end_offset: 99 }))
+        self.confirmed(Ok(EpochEnd { epoch: leader_epoch, end_offset: 99 }))
     }
 
     fn delete_records(

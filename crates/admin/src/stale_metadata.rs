@@ -1,0 +1,34 @@
+//! Brings this node's metadata up to date before a request looks up an object in it.
+//!
+//! Must never: report an object as missing from metadata that may be stale, unless the caller accepts that; or
+//! reject any other request, because operators must be able to repair a cluster without a quorum.
+
+use axum::extract::{Request, State};
+use axum::http::StatusCode;
+use axum::middleware::Next;
+use axum::response::{IntoResponse, Response};
+use chronik_admin_types::Problem;
+
+use crate::api_error::ApiError;
+use crate::route::{Backend, Route};
+
+/// Whether the route's path names such an object. Groups depend on the topic that stores them.
+pub(super) fn applies_to(route: &Route) -> bool {
+    ["{topic}", "{group}", "{link}", "{user}", "operations/{id}"]
+        .iter()
+        .any(|object| route.path.contains(object))
+}
+
+/// Middleware that replaces an unconfirmed 404 with a 503.
+pub(super) async fn confirm(State(backend): Backend, request: Request, next: Next) -> Response {
+    let accepts_stale =
+        request.uri().query().unwrap_or_default().split('&').any(|pair| pair == "consistency=stale");
+    let is_stale = !accepts_stale && !backend.confirm_metadata().await;
+    let response = next.run(request).await;
+    if !is_stale || response.status() != StatusCode::NOT_FOUND {
+        return response;
+    }
+    let detail = "this node does not know the object, and cannot confirm that its metadata is current";
+    let hint = "retry, or use another node; see chronikctl health";
+    ApiError::from(Problem::new(503, "stale_metadata", "Service Unavailable", detail, hint)).into_response()
+}
