@@ -89,7 +89,8 @@ def test_a_leader_without_responses_from_its_followers_returns_retriable_errors(
     settings = clusters.UNHURRIED | {"broker": {"offsets_topic_num_partitions": 1}}
     with clusters.Cluster(3, settings=settings) as cluster:
         with messages.Connection(cluster.node(1).address) as connection:
-            leader = cluster.node(until(lambda: max(connection.ask("FindCoordinator", 1, key="g")["node_id"], 0), "a coordinator"))
+            coordinator = until(lambda: max(connection.ask("FindCoordinator", 1, key="g")["node_id"], 0), "a coordinator")
+        leader = cluster.node(coordinator)
         followers = cluster.others(leader)
         with messages.Connection(leader.address) as connection:
             replicas = [{"partition_index": 0, "broker_ids": [node.id for node in (leader, *followers)]}]

@@ -95,7 +95,7 @@ pub trait AdminBackend:
 {
     /// Whether clients can use this node, and the reasons if they cannot.
     fn health(&self) -> Health;
-    /// Whether this node has caught up, and is not stopping.
+    /// Whether this node can store records, has caught up, and is not stopping.
     fn readiness(&self) -> Probe;
     /// Waits until this node knows all metadata that was committed before the call. Resolves with `false` if
     /// that cannot be confirmed now.

@@ -68,7 +68,7 @@ pub(super) fn routes() -> Vec<Route> {
         Route::json::<Probe>("nodes", "get", LIVE).summary("Whether this process responds.").open().handler(live),
         Route::json::<Probe>("nodes", "get", READY)
             .summary(
-                "Whether this node has caught up since it started, and is not stopping. 503 with the same body if \
+                "Whether this node can store records, has caught up, and is not stopping. 503 with the same body if \
                  not. Failures of other nodes do not change it.",
             )
             .open()

@@ -1,7 +1,7 @@
 //! Starts and stops a node.
 //!
 //! The steps of a start: TLS → the probe port → data directory and WAL ([`storage`]) → the ports for other nodes, the
-//! cluster, its metadata ([`member`]) → services → Kafka listeners → admin API → readiness ([`catch_up`]). The caller
+//! cluster, its metadata ([`member`]) → services → Kafka listeners → admin API → [`readiness`]. The caller
 //! supplies the disk, threads, time and random ids ([`host`]).
 //!
 //! Must never: serve clients before this node's own registration is committed, or say that it is healthy before its replicas
@@ -14,6 +14,7 @@ mod listen;
 mod member;
 mod metadata_recovery;
 mod port_tls;
+mod readiness;
 mod registration;
 mod storage;
 mod watchers;
@@ -69,7 +70,7 @@ pub struct Running {
     pub node: Node,
     metadata: Arc<Group>,
     duplicate: Duplicate,
-    catch_up: AbortOnDropHandle<()>,
+    readiness: AbortOnDropHandle<()>,
     _probes: Option<AbortOnDropHandle<()>>,
     stop: CancellationToken,
     tasks: TaskTracker,
@@ -115,8 +116,8 @@ impl Running {
     }
 
     async fn bring_down(self) {
-        self.catch_up.abort();
-        drop(self.catch_up.await);
+        self.readiness.abort();
+        drop(self.readiness.await);
         self.node.ports.readiness.set_not_ready("stopping");
         self.node.maintenance.transfer_all_leaderships().await;
         self.stop.cancel();
@@ -205,13 +206,12 @@ async fn bring_up(mut config: NodeConfig, host: Host, last_lines: LastLines) -> 
         serve_admin(&node, &api, &stop, &tasks).await?;
     }
     info!(node = node.id(), cluster = %identity.cluster_id, "serving");
-    let catch_up =
-        AbortOnDropHandle::new(tokio::spawn(catch_up::report_readiness(node.context.clone(), readiness)));
+    let readiness = readiness::report(node.context.clone(), node.placement.clone(), readiness);
     Ok(Running {
         node,
         metadata: metadata_group,
         duplicate,
-        catch_up,
+        readiness: AbortOnDropHandle::new(tokio::spawn(readiness)),
         _probes: probes,
         stop,
         tasks,

@@ -1,5 +1,6 @@
 {{- $name := include "chronik.name" . }}
-# Gives each pod its name. Nodes must find each other before they can be ready.
+# Gives each pod its name. Nodes must find each other before they can be ready, and operators must reach
+# a cluster in which no node is ready.
 apiVersion: v1
 kind: Service
 metadata:
