@@ -186,7 +186,7 @@ class Load:
 
     def write_to(self, history):
         """Tells the history what was acknowledged. Records in a row that were sent within 0.1 s are one operation."""
-        row = lambda record: (record[1] is not None and record[1] - record[0], record[2] // 100_000)
+        row = lambda record: (None if record[1] is None else record[1] - record[0], record[2] // 100_000)
         for partition, acknowledged in enumerate(self.acknowledged):
             where = {"topic": self.topic, "partition": partition, "producer": "load"}
             for _, records in itertools.groupby(acknowledged, row):

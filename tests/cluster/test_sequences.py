@@ -73,6 +73,23 @@ def test_who_sends_a_batch_again_and_nothing_before_it_begins_with_it(cluster, t
         assert connection.produce(topic, 0, batch(2 * BATCH)).base_offset == BATCH
 
 
+def test_a_retry_through_any_node_gets_its_first_offset_or_an_error(cluster, topic):
+    checker.create(cluster, topic)
+    leader = cluster.node(cluster.partitions(topic)[0].leader)
+    offsets = {}
+    with wire.Connection(leader.address) as connection:
+        for first in range(0, 7 * BATCH, BATCH):
+            assert connection.produce(topic, 0, wire.record_batch([b"another producer"])).error == 0
+            offsets[first] = connection.produce(topic, 0, batch(first)).base_offset
+        for node in (leader, *cluster.others(leader)):
+            for first, offset in offsets.items():
+                with wire.Connection(node.address) as retrying:
+                    produced = retrying.produce(topic, 0, batch(first))
+                is_remembered = first >= 2 * BATCH
+                assert (produced.error == 0, produced.base_offset) == (is_remembered, offset if is_remembered else -1)
+        assert connection.bounds(topic, 0) == (0, 7 * (BATCH + 1))
+
+
 @pytest.mark.parametrize("client", OUTLIVING, ids=str)
 def test_a_producer_outlives_its_topic(cluster, topic, client):
     """New to the topic that is created again, it goes on with its old numbers, begins anew, and doubles nothing."""

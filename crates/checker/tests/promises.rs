@@ -103,6 +103,16 @@ fn records_are_at_the_offset_that_their_producer_was_told() {
 }
 
 #[test]
+fn a_retry_gets_the_offset_of_the_original() {
+    let log = last_within(0..2, &[(1, 7)]);
+    let retry = |offset| send_once("p", 2..3, &[7], Some(offset));
+    for original in [Some(1), None].map(|offset| send_once("p", 0..1, &[7], offset)) {
+        assert_eq!(broken([original.clone(), retry(1), log.clone()]), KEPT);
+        assert_eq!(broken([original, retry(0), log.clone()]), [Misplaced]);
+    }
+}
+
+#[test]
 fn the_records_of_an_idempotent_producer_stay_in_order() {
     let (one, two) = (send_once("p", 0..9, &[1], None), send_once("p", 1..9, &[2], None));
     let other = send_once("q", 1..9, &[2], None);
