@@ -38,13 +38,7 @@ struct Ambush<'a> {
 
 /// Goes through all cases. Returns, as a whole sentence, after which one the producer could not continue.
 pub fn run(cluster: &mut Cluster, clients: &mut Clients, nemesis: &mut Nemesis) -> Option<String> {
-    // An older version has no transactions.
-    for machine in cluster.machines.values_mut() {
-        if machine.upgrade() {
-            machine.kill();
-            machine.start();
-        }
-    }
+    cluster.upgrade();
     let mut ambush = Ambush { cluster, clients, nemesis };
     for producer in 0..2 {
         for step in STEPS.into_iter().filter(|step| *step != Step::Add || !is_version_2(producer)) {

@@ -13,6 +13,7 @@ use crate::clients::archive::Workload;
 use crate::cluster::{Cluster, STEP};
 use crate::judge::Replicas;
 use crate::link::Cuts;
+use crate::liveness::{Check, Summary};
 use crate::nemesis::{Fault, Nemesis};
 use crate::run::{Plan, processor_time};
 use crate::store::SharedStore;
@@ -34,6 +35,15 @@ impl Region {
             }
             nemesis.act(&mut self.cluster);
         }
+    }
+
+    /// Ends the random faults.
+    fn repaired(&mut self) -> &mut Cluster {
+        if let Some(nemesis) = &mut self.nemesis {
+            nemesis.withdraw(&mut self.cluster);
+        }
+        self.cluster.network.heal();
+        &mut self.cluster
     }
 
     fn faults(&self) -> u64 {
@@ -102,6 +112,18 @@ pub fn run(plan: Plan, trace: &Trace, has_link: bool) -> (String, Vec<String>) {
         });
         primary = std::mem::replace(&mut standby, found(now));
     }
+    let mut liveness = Summary::default();
+    if findings.is_empty() {
+        // A standby accepts no writes, so only the target of a link takes part.
+        let clusters = std::iter::once(primary.repaired()).chain(has_link.then(|| standby.repaired()));
+        let mut check = Check::new(&mut clients, clusters.collect(), plan.seed);
+        findings.extend(check.run(plan.liveness_rounds).err());
+        liveness = check.summary;
+        findings.append(&mut primary.cluster.findings);
+        let (kind, count) =
+            if has_link { ("comparison", workload.comparisons) } else { ("restore", workload.restores) };
+        findings.extend((count == 0).then(|| format!("The run has completed no {kind}.")));
+    }
     findings.append(&mut standby.cluster.findings);
     let (virtually, really) =
         (primary.cluster.now.as_secs_f64(), processor_time().saturating_sub(began).as_secs_f64());
@@ -111,7 +133,7 @@ pub fn run(plan: Plan, trace: &Trace, has_link: bool) -> (String, Vec<String>) {
         format!("{} restores", workload.restores)
     };
     let line = format!(
-        "seed {}: {}, {checks}, {} promotions and {} faults in {:.0} virtual minutes, {:.0} times as fast as the clock, trace {:08x}",
+        "seed {}: {}, {checks}, {} promotions, {} faults and {liveness} in {:.0} virtual minutes, {:.0} times as fast as the clock, trace {:08x}",
         plan.seed,
         if findings.is_empty() { "good" } else { "BAD" },
         workload.promotions,

@@ -16,7 +16,7 @@ use rand::rngs::StdRng;
 use rand::seq::SliceRandom;
 use rand::{Rng, RngExt, SeedableRng};
 
-use crate::dns::RAFT_PORT;
+use crate::dns::{RAFT_PORT, WAL_PORT};
 use crate::link::Uplink;
 use crate::machine::{Ending, Endpoint, Machine, STARTED_AGAIN_AFTER};
 use crate::network::{MachineId, Network};
@@ -53,8 +53,12 @@ impl Cluster {
         let mut random = StdRng::seed_from_u64(seed);
         let network = Network::new(random.next_u64());
         let address = |id, port| network.dns().address(id, port);
-        let peer =
-            |id| Peer { id, kafka: address(id, 9092), wal: address(id, 9093), raft: address(id, RAFT_PORT) };
+        let peer = |id| Peer {
+            id,
+            kafka: address(id, 9092),
+            wal: address(id, WAL_PORT),
+            raft: address(id, RAFT_PORT),
+        };
         let formation = Formation::Peers((1..=size).map(peer).collect());
         let mut cluster = Self {
             machines: BTreeMap::new(),
@@ -134,6 +138,16 @@ impl Cluster {
         }
     }
 
+    /// Restarts the nodes of an older version, which may have no transactions, with the newest.
+    pub fn upgrade(&mut self) {
+        for machine in self.machines.values_mut() {
+            if machine.upgrade() {
+                machine.kill();
+                machine.start();
+            }
+        }
+    }
+
     /// Lets time pass for everybody.
     pub fn step(&mut self) {
         self.now += STEP;
@@ -204,7 +218,7 @@ fn configuration(id: MachineId, formation: Formation, initial_voters: Option<Mac
     config.wal_dir = PathBuf::from("/data/wal");
     config.wal_file_size = 1 << 20;
     config.formation = formation;
-    config.upkeep.feature_level_after = Duration::from_mins(1);
+    config.upkeep.feature_level_after = Duration::from_secs(20);
     config.upkeep.scrub_interval = Some(Duration::from_mins(2));
     config.offsets_topic_partitions = 2;
     config.replication_factor = 3;

@@ -11,6 +11,8 @@ use crate::network::MachineId;
 
 /// The port for Raft's control traffic.
 pub const RAFT_PORT: u16 = 9094;
+/// The port for log entries and calls.
+pub const WAL_PORT: u16 = 9093;
 
 /// Host names. Clones share them.
 #[derive(Clone, Default)]

@@ -5,7 +5,7 @@
 
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
 use std::time::Duration;
 
 use chronik_broker::last_lines::LastLines;
@@ -20,7 +20,8 @@ use tokio::runtime::{Builder, Handle, Runtime};
 use tokio::sync::Notify;
 use tokio::time::Instant;
 
-use crate::dns::RAFT_PORT;
+use crate::dns::{RAFT_PORT, WAL_PORT};
+use crate::drive::Drive;
 use crate::link::{self, Uplink};
 use crate::network::{MachineId, Network};
 use crate::store::SharedStore;
@@ -28,9 +29,6 @@ use crate::system;
 
 /// How long the service manager waits before it starts a process again.
 pub const STARTED_AGAIN_AFTER: Duration = Duration::from_secs(1);
-
-/// How many milliseconds a disk is busy after each flush, if nothing is wrong with it.
-pub const QUICK_DISK: u64 = 10;
 
 /// A machine.
 pub struct Machine {
@@ -52,8 +50,7 @@ pub struct Machine {
     pub drift: i32,
     /// How far the date of the machine is off, in milliseconds.
     pub date_is_off_by: i64,
-    /// How many milliseconds the disk is busy after each flush.
-    disk_rests: Arc<AtomicU64>,
+    pub drive: Drive,
     /// The cluster does not want this node any more.
     pub is_retired: bool,
     /// The object store, if the node has one.
@@ -78,6 +75,7 @@ struct Life {
     is_over: AtomicBool,
     ending: Mutex<Option<Ending>>,
     stop: Notify,
+    is_frozen: AtomicBool,
     /// When the process continued after it had stood still, in milliseconds since 1970.
     woke_at: AtomicI64,
 }
@@ -120,6 +118,11 @@ impl Endpoint {
         system::date_ms() - self.life.woke_at.load(Ordering::Relaxed) < MOMENT
     }
 
+    /// Whether the process stands still.
+    pub fn is_frozen(&self) -> bool {
+        self.life.is_frozen.load(Ordering::Relaxed)
+    }
+
     /// Asks the node. `None`: it has died before the answer.
     pub async fn ask<T: Send + 'static, F: Future<Output = T> + Send + 'static>(
         &self,
@@ -147,7 +150,7 @@ impl Machine {
             frozen_since: None,
             drift: 0,
             date_is_off_by: 0,
-            disk_rests: Arc::new(AtomicU64::new(QUICK_DISK)),
+            drive: Drive::default(),
             is_retired: false,
             store: None,
             uplink: Uplink::default(),
@@ -166,9 +169,11 @@ impl Machine {
         Some(Endpoint { node, runtime: runtime.handle().clone(), life: life.clone() })
     }
 
-    /// What is on the disk, as another process would find it.
+    /// What is on the disk, as another process would find it, with unlimited space.
     pub fn disk(&self) -> MemoryDisk {
-        self.disk.kill()
+        let copy = self.disk.kill();
+        copy.set_free_space(None);
+        copy
     }
 
     /// Whether the disk still has all that was synced to it.
@@ -189,7 +194,8 @@ impl Machine {
     /// Writes the current addresses of all machines into the configuration, for the next start.
     pub fn update_addresses(&mut self) {
         let (dns, config) = (self.network.dns(), &mut self.config);
-        let [kafka, wal, raft, admin] = [9092, 9093, RAFT_PORT, 8080].map(|port| dns.address(self.id, port));
+        let [kafka, wal, raft, admin] =
+            [9092, WAL_PORT, RAFT_PORT, 8080].map(|port| dns.address(self.id, port));
         (config.bind.wal, config.bind.raft) = (wal.clone(), raft.clone());
         config.advertise = Advertised { kafka, wal, raft, admin };
         let update = |id, address: &mut HostPort| *address = dns.address(id, address.port);
@@ -220,13 +226,14 @@ impl Machine {
         let life = Arc::new(Life::default());
         let (seed, disk, network) = (self.random.random(), self.disk.clone(), self.network.of(self.id));
         let sleep_after = SLEEPS_AFTER[self.random.random_range(0..SLEEPS_AFTER.len())];
-        let (config, about, rests) =
-            (NodeConfig { sleep_after, ..self.config.clone() }, life.clone(), self.disk_rests.clone());
+        let (config, about, drive) =
+            (NodeConfig { sleep_after, ..self.config.clone() }, life.clone(), self.drive.clone());
         let store = self.store.as_ref().map(SharedStore::for_node);
         let resolver = self.network.dns().resolver(self.id);
         let (uplink, dialer) = (self.uplink.clone(), self.uplink.dialer(self.id, self.life));
         let ran_until = runtime.block_on(async move {
-            let mut host = Host::simulated(disk, seed);
+            let mut host = Host::simulated(disk.clone(), seed);
+            drive.attach(&mut host, disk);
             let dying = about.clone();
             host.wal.on_fatal = Arc::new(move |why| {
                 dying.is_over.store(true, Ordering::Relaxed);
@@ -234,7 +241,6 @@ impl Machine {
             });
             (host.network, host.store, host.resolver) = (Some(network), store, resolver);
             host.dialer = Some(dialer);
-            host.rest = Arc::new(move || Duration::from_millis(rests.load(Ordering::Relaxed)));
             tokio::spawn(run(config, host, about, uplink));
             Instant::now()
         });
@@ -285,9 +291,9 @@ impl Machine {
         self.disk.fail_after(changes);
     }
 
-    /// Sets how many milliseconds the disk is busy after each flush.
-    pub fn set_disk_rest(&self, millis: u64) {
-        self.disk_rests.store(millis, Ordering::Relaxed);
+    /// Fills the disk until `free` bytes are left. `None` frees it again.
+    pub fn set_free_space(&self, free: Option<u64>) {
+        self.disk.set_free_space(free);
     }
 
     /// Damages something on the disk, and says what.
@@ -310,8 +316,9 @@ impl Machine {
 
     /// Lets the process stand still, as a machine does that is being moved.
     pub fn freeze(&mut self, now: Duration) {
-        if self.process.is_some() && self.frozen_since.is_none() {
-            self.frozen_since = Some(now);
+        if let Some(process) = &self.process {
+            process.life.is_frozen.store(true, Ordering::Relaxed);
+            self.frozen_since.get_or_insert(now);
         }
     }
 
@@ -322,6 +329,7 @@ impl Machine {
         if let Some(process) = &mut self.process {
             process.runtime.block_on(async move { tokio::time::advance(missed).await });
             process.ran_until += missed;
+            process.life.is_frozen.store(false, Ordering::Relaxed);
             process.life.woke_at.store(system::date_ms(), Ordering::Relaxed);
         }
     }

@@ -7,6 +7,7 @@
 //! - [`cluster`]: the machines and their time; [`machine`]: a disk, a clock and a process; [`network`]: what is between them.
 //! - [`run`]: a run from its beginning to its judgement.
 //! - [`clients`]: what clients do, and the history that they write. [`nemesis`]: what breaks. [`judge`]: what must hold.
+//! - [`liveness`]: lasting faults of one node, during which the others must serve; [`drive`]: the speed of a disk.
 //! - [`ambush`]: faults in the middle of each step of a transaction.
 //! - [`archive`]: a run of a cluster and its standby; [`store`]: their object store; [`link`]: a cluster link in
 //!   place of the standby.
@@ -19,8 +20,10 @@ mod archive;
 mod clients;
 mod cluster;
 mod dns;
+mod drive;
 mod judge;
 mod link;
+mod liveness;
 mod machine;
 mod nemesis;
 mod network;
@@ -58,7 +61,7 @@ struct Args {
     /// The random seed, which determines the whole run
     #[arg(long, default_value_t = 1)]
     seed: u64,
-    /// How long the cluster runs, in virtual minutes
+    /// How long the cluster runs with random faults, in virtual minutes
     #[arg(long, default_value_t = 10)]
     minutes: u64,
     /// The initial number of nodes
@@ -67,6 +70,9 @@ struct Args {
     /// The average time between two faults, in virtual seconds; 0 disables faults
     #[arg(long, default_value_t = 20)]
     faults_every: u64,
+    /// The number of lasting faults of one node that follow, during which every operation must complete in time
+    #[arg(long, default_value_t = 4)]
+    liveness_rounds: usize,
     /// In the end, lose two disks at once: more than the cluster promises to survive
     #[arg(long)]
     beyond: bool,
@@ -118,6 +124,7 @@ fn simulate(args: &Args) -> ExitCode {
         time: Duration::from_mins(args.minutes),
         nodes: args.nodes,
         faults_every: Some(Duration::from_secs(args.faults_every)).filter(|pause| !pause.is_zero()),
+        liveness_rounds: if args.faults_every == 0 { 0 } else { args.liveness_rounds },
         beyond: args.beyond,
         ambush: args.ambush,
         transactional: args.transactional.into(),

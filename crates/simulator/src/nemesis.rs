@@ -12,9 +12,10 @@ use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
 
 use crate::cluster::Cluster;
-use crate::dns::Dns;
-use crate::machine::{Machine, QUICK_DISK};
-use crate::network::{Delays, MachineId};
+use crate::dns::{Dns, RAFT_PORT, WAL_PORT};
+use crate::drive::STALLED;
+use crate::machine::Machine;
+use crate::network::{Delays, Direction, Flow, MachineId, Network};
 
 /// The kinds of faults.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -41,6 +42,10 @@ pub enum Fault {
     CutBetweenTwo,
     /// A machine hears the others, and they do not hear it; or the other way around.
     CutOneWay,
+    /// The packets of one port are dropped between a machine and all others, in some directions.
+    CutPort,
+    /// The same between two machines.
+    CutPortBetweenTwo,
     /// The machines are in two groups that do not reach each other.
     Split,
     /// The network is slow, and loses packets.
@@ -53,6 +58,10 @@ pub enum Fault {
     DiskFails,
     /// Every flush of a disk takes long.
     SlowDisk,
+    /// No flush of a disk ends.
+    DiskStalls,
+    /// Another process fills a disk, or nearly.
+    DiskIsFull,
     /// A sector of a disk is corrupt, or holds what belongs elsewhere.
     DiskRots,
     /// A machine comes back with an empty disk.
@@ -78,7 +87,7 @@ impl Fault {
     }
 }
 
-const FAULTS: [(Fault, u32); 25] = [
+const FAULTS: [(Fault, u32); 29] = [
     (Fault::Kill, 10),
     (Fault::KillAll, 1),
     (Fault::PowerCut, 10),
@@ -90,12 +99,16 @@ const FAULTS: [(Fault, u32); 25] = [
     (Fault::Isolate, 6),
     (Fault::CutBetweenTwo, 6),
     (Fault::CutOneWay, 6),
+    (Fault::CutPort, 6),
+    (Fault::CutPortBetweenTwo, 4),
     (Fault::Split, 4),
     (Fault::SlowNetwork, 4),
     (Fault::DateJumps, 2),
     (Fault::ClockDrifts, 2),
     (Fault::DiskFails, 5),
     (Fault::SlowDisk, 4),
+    (Fault::DiskStalls, 5),
+    (Fault::DiskIsFull, 3),
     (Fault::DiskRots, 4),
     (Fault::DiskIsLost, 3),
     (Fault::Join, 2),
@@ -108,6 +121,9 @@ const FAULTS: [(Fault, u32); 25] = [
 
 /// For how long the same disk is the bad one.
 const SAME_DISK: Duration = Duration::from_mins(8);
+
+/// The bytes that a full disk has left: none, part of the WAL's reserve, or too few for producers.
+const FREE_BYTES: [u64; 3] = [0, 256 << 10, 8 << 20];
 
 /// The largest cluster.
 const MOST_NODES: usize = 6;
@@ -130,12 +146,20 @@ pub struct Nemesis {
     pub spared: Vec<Fault>,
 }
 
+/// The part of a machine in a connection.
+#[derive(Clone, Copy, Debug)]
+enum Side {
+    Client,
+    Server,
+}
+
 enum End {
     Thaw(MachineId),
     HealNetwork,
     RepairDns,
     SpeedUpNetwork,
     SpeedUpDisk(MachineId),
+    FreeDisk(MachineId),
     /// All machines lose their power, for this long.
     CutPower(Duration),
 }
@@ -186,6 +210,16 @@ impl Nemesis {
         if let Some(machine) = cluster.machines.get_mut(&self.unlucky) {
             machine.cut_power();
             cluster.replace_disk(self.unlucky, cluster.now + self.pause);
+        }
+    }
+
+    /// Repairs everything, and leaves no damage that would show later.
+    pub fn withdraw(&mut self, cluster: &mut Cluster) {
+        cluster.machines.values().for_each(|machine| machine.fail_disk_after(u64::MAX));
+        if cluster.machines.values().all(Machine::has_sound_disk) {
+            self.repair_everything(cluster);
+        } else {
+            self.replace_disk(cluster);
         }
     }
 
@@ -245,15 +279,16 @@ impl Nemesis {
     }
 
     /// Causes a fault of the machine `one` that lasts for `time`. Some faults are between it and the `other`.
+    /// Returns the fault in words.
     pub fn cause(
         &mut self,
         cluster: &mut Cluster,
         fault: Fault,
         [one, other]: [MachineId; 2],
         time: Duration,
-    ) {
+    ) -> String {
         let (now, ids): (_, Vec<MachineId>) = (cluster.now, cluster.machines.keys().copied().collect());
-        cluster.trace.line(now, format_args!("{fault:?} node {one} ({other}) for {time:?}"));
+        let mut details = String::new();
         *self.caused.entry(fault).or_default() += 1;
         let back = now + time;
         let mut on = |ids: &[MachineId], act: &mut dyn FnMut(&mut Machine)| {
@@ -280,7 +315,7 @@ impl Nemesis {
             }
             Fault::PowerCutAfterStall => {
                 let millis = self.random.random_range(100..1_000);
-                on(&ids, &mut |machine| machine.set_disk_rest(millis));
+                on(&ids, &mut |machine| machine.drive.set_flush_time(STALLED));
                 self.ends.push((now + Duration::from_millis(millis), End::CutPower(time)));
             }
             Fault::Restart => on(&[one], &mut |machine| {
@@ -319,6 +354,11 @@ impl Nemesis {
                 }
                 self.ends.push((back, End::HealNetwork));
             }
+            Fault::CutPort | Fault::CutPortBetweenTwo => {
+                let peers = if fault == Fault::CutPort { ids } else { vec![other] };
+                details = self.cut_port(&cluster.network, one, &peers);
+                self.ends.push((back, End::HealNetwork));
+            }
             Fault::Split => {
                 let (here, there): (Vec<MachineId>, Vec<MachineId>) =
                     ids.into_iter().partition(|_| self.random.random::<bool>());
@@ -345,9 +385,20 @@ impl Nemesis {
                 on(&[one], &mut |machine| machine.drift = by);
             }
             Fault::SlowDisk => {
-                let millis = self.random.random_range(20..3_000);
-                on(&[one], &mut |machine| machine.set_disk_rest(millis));
+                let flush_time = Duration::from_millis(self.random.random_range(20..3_000));
+                details = format!(" [{flush_time:?} per flush]");
+                on(&[one], &mut |machine| machine.drive.set_flush_time(flush_time));
                 self.ends.push((back, End::SpeedUpDisk(one)));
+            }
+            Fault::DiskStalls => {
+                on(&[one], &mut |machine| machine.drive.set_flush_time(STALLED));
+                self.ends.push((back, End::SpeedUpDisk(one)));
+            }
+            Fault::DiskIsFull => {
+                let free = FREE_BYTES[self.random.random_range(0..FREE_BYTES.len())];
+                details = format!(" [{free} bytes free]");
+                on(&[one], &mut |machine| machine.set_free_space(Some(free)));
+                self.ends.push((back, End::FreeDisk(one)));
             }
             Fault::DiskRots => on(&[one], &mut |machine| drop(machine.rot())),
             Fault::DiskIsLost => {
@@ -373,6 +424,33 @@ impl Nemesis {
                 on(&[one], &mut |machine| machine.fail_disk_after(after));
             }
         }
+        let what = format!("{fault:?}{details} node {one} ({other}) for {time:?}");
+        cluster.trace.line(now, format_args!("{what}"));
+        what
+    }
+
+    /// Cuts the connections to one port that a machine opens to these peers, or accepts from them, or both.
+    /// Returns the choice in words.
+    fn cut_port(&mut self, network: &Network, machine: MachineId, peers: &[MachineId]) -> String {
+        let port = if self.random.random_ratio(2, 3) { WAL_PORT } else { RAFT_PORT };
+        let sides = self.one_or_both([Side::Client, Side::Server]);
+        let directions = self.one_or_both([Direction::ToServer, Direction::ToClient]);
+        for &peer in peers.iter().filter(|peer| **peer != machine) {
+            for side in &sides {
+                let (client, server) = match side {
+                    Side::Client => (machine, peer),
+                    Side::Server => (peer, machine),
+                };
+                for &direction in &directions {
+                    network.cut_flow(Flow { client, server, port, direction });
+                }
+            }
+        }
+        format!(" [{port} as {sides:?}, {directions:?}]")
+    }
+
+    fn one_or_both<T: Copy>(&mut self, both: [T; 2]) -> Vec<T> {
+        both.get(self.random.random_range(0..3)).map_or(both.to_vec(), |one| vec![*one])
     }
 }
 
@@ -395,13 +473,14 @@ fn repair(cluster: &mut Cluster, end: End) {
         }
         End::SpeedUpDisk(id) => {
             if let Some(machine) = cluster.machines.get(&id) {
-                machine.set_disk_rest(QUICK_DISK);
+                machine.drive.set_flush_time(Duration::ZERO);
             }
         }
+        End::FreeDisk(id) => cluster.machines[&id].set_free_space(None),
         End::CutPower(time) => {
             for machine in cluster.machines.values_mut() {
                 machine.cut_power();
-                machine.set_disk_rest(QUICK_DISK);
+                machine.drive.set_flush_time(Duration::ZERO);
                 machine.start_at(cluster.now + time);
             }
         }

@@ -51,8 +51,25 @@ struct State {
     due: BTreeSet<(Duration, u64)>,
     /// The directions that are cut: from, to.
     cuts: BTreeSet<(MachineId, MachineId)>,
+    port_cuts: BTreeSet<Flow>,
     delays: Delays,
     dns: Dns,
+}
+
+/// One direction of the connections that a machine opens to a port of another.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Flow {
+    pub client: MachineId,
+    pub server: MachineId,
+    pub port: u16,
+    pub direction: Direction,
+}
+
+/// The direction of packets within a connection.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Direction {
+    ToServer,
+    ToClient,
 }
 
 /// How slow the network is.
@@ -74,7 +91,7 @@ struct End {
 }
 
 struct Pipe {
-    from: End,
+    flow: Flow,
     to: End,
     /// The pipe in the other direction.
     back: u64,
@@ -118,6 +135,7 @@ impl Network {
             next_pipe: 0,
             due: BTreeSet::new(),
             cuts: BTreeSet::new(),
+            port_cuts: BTreeSet::new(),
             delays: Delays::SHORT,
             dns: Dns::default(),
         })))
@@ -148,9 +166,16 @@ impl Network {
         self.0.lock().cuts.insert((from, to));
     }
 
+    /// Drops the packets of one flow, as a firewall does.
+    pub fn cut_flow(&self, flow: Flow) {
+        self.0.lock().port_cuts.insert(flow);
+    }
+
     /// Makes the network whole again.
     pub fn heal(&self) {
-        self.0.lock().cuts.clear();
+        let mut state = self.0.lock();
+        state.cuts.clear();
+        state.port_cuts.clear();
     }
 
     /// Sets how slow the network is from now on.
@@ -179,6 +204,14 @@ impl State {
         self.powered.get(&end.machine) == Some(&end.life)
     }
 
+    fn is_cut(&self, flow: Flow) -> bool {
+        let way = match flow.direction {
+            Direction::ToServer => (flow.client, flow.server),
+            Direction::ToClient => (flow.server, flow.client),
+        };
+        self.cuts.contains(&way) || self.port_cuts.contains(&flow)
+    }
+
     fn delay(&mut self) -> Duration {
         let Delays { least, jitter, lost } = self.delays;
         let again = if self.random.random_range(0..1000) < lost { SENT_AGAIN_AFTER } else { Duration::ZERO };
@@ -200,8 +233,8 @@ impl State {
     /// Moves on what is due in a pipe.
     fn look_at(&mut self, id: u64, woken: &mut Vec<Waker>) {
         let Some(pipe) = self.pipes.get(&id) else { return };
-        let (from, to, back) = (pipe.from, pipe.to, pipe.back);
-        if self.cuts.contains(&(from.machine, to.machine)) || !self.powered.contains_key(&to.machine) {
+        let (to, back) = (pipe.to, pipe.back);
+        if self.is_cut(pipe.flow) || !self.powered.contains_key(&to.machine) {
             self.due.insert((self.now + SENT_AGAIN_AFTER, id));
             return;
         }
@@ -238,9 +271,15 @@ impl State {
             return Some(Err(io::Error::other("the lookup failed")));
         }
         let to = self.dns.machine_at(address)?;
-        let [there, back] = [(from, to), (to, from)].map(|way| !self.cuts.contains(&way));
+        let port = address.rsplit_once(':')?.1.parse().ok()?;
+        let [there, back] = [Direction::ToServer, Direction::ToClient].map(|direction| Flow {
+            client: from,
+            server: to,
+            port,
+            direction,
+        });
         let (near, far) = (*self.powered.get(&from)?, *self.powered.get(&to)?);
-        if !(there && back) {
+        if self.is_cut(there) || self.is_cut(back) {
             return None;
         }
         let Some(listener) = self.listeners.get(address).filter(|l| !l.is_closed()).cloned() else {
@@ -249,8 +288,8 @@ impl State {
         let (near, far) = (End { machine: from, life: near }, End { machine: to, life: far });
         let (out, into) = (self.next_pipe, self.next_pipe + 1);
         self.next_pipe += 2;
-        self.pipes.insert(out, Pipe::new(near, far, into));
-        self.pipes.insert(into, Pipe::new(far, near, out));
+        self.pipes.insert(out, Pipe::new(there, far, into));
+        self.pipes.insert(into, Pipe::new(back, near, out));
         let wire =
             |end, reads, writes| PeerStream::new(Connection { network: network.clone(), end, reads, writes });
         drop(listener.unbounded_send(Ok(wire(far, out, into))));
@@ -259,9 +298,9 @@ impl State {
 }
 
 impl Pipe {
-    fn new(from: End, to: End, back: u64) -> Self {
+    fn new(flow: Flow, to: End, back: u64) -> Self {
         Self {
-            from,
+            flow,
             to,
             back,
             sent: VecDeque::new(),
@@ -462,6 +501,19 @@ mod tests {
         wired.network.heal();
         wired.pass(LONG);
         assert_eq!(wired.read().unwrap().unwrap(), b"late");
+    }
+
+    #[test]
+    fn a_cut_flow_spares_other_ports_directions_and_clients() {
+        let mut wired = Wired::new();
+        let flow = Flow { client: 1, server: 2, port: 9094, direction: Direction::ToServer };
+        let back = Flow { direction: Direction::ToClient, ..flow };
+        for cut in [Flow { port: 9093, ..flow }, back, Flow { client: 2, server: 1, ..back }, flow] {
+            wired.network.cut_flow(cut);
+            wired.write(b"bytes").unwrap();
+            wired.pass(LONG);
+            assert_eq!(wired.read().is_none(), cut == flow);
+        }
     }
 
     #[test]

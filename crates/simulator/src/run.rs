@@ -13,6 +13,7 @@ use crate::ambush;
 use crate::clients::{Clients, Load};
 use crate::cluster::{Cluster, STEP};
 use crate::judge::Replicas;
+use crate::liveness::{Check, Summary};
 use crate::nemesis::{Fault, Nemesis};
 use crate::network::MachineId;
 use crate::trace::Trace;
@@ -20,6 +21,9 @@ use crate::trace::Trace;
 /// How long the cluster may take, in virtual time, until every partition takes writes again once nothing breaks any more; and from
 /// then on until it is healthy.
 const HEALS_WITHIN: Duration = Duration::from_mins(5);
+
+/// How much longer a run continues for clients that have completed nothing, as in a cluster just upgraded.
+const COVERED_WITHIN: Duration = Duration::from_mins(1);
 
 /// How long the cluster continues after it has lost more than it promises to survive.
 const AFTERMATH: Duration = Duration::from_mins(5);
@@ -32,6 +36,8 @@ pub struct Plan {
     pub nodes: MachineId,
     /// The average time between two faults; `None`: nothing breaks.
     pub faults_every: Option<Duration>,
+    /// The number of rounds of the [liveness check](crate::liveness).
+    pub liveness_rounds: usize,
     /// Whether two disks are lost at once in the end, which is more than the cluster promises to survive.
     /// Then it need not heal, and it must still never return a false response.
     pub beyond: bool,
@@ -48,6 +54,7 @@ pub struct Outcome {
     report: Report,
     /// How many transactions were committed.
     commits: u64,
+    liveness: Summary,
     /// What should not have happened besides, in whole sentences.
     findings: Vec<String>,
     caused: BTreeMap<Fault, u64>,
@@ -66,6 +73,10 @@ pub fn run(plan: Plan, trace: &Trace) -> Outcome {
     clients.start(load, &cluster.endpoints, trace, plan.seed);
     let mut nemesis = plan.faults_every.map(|pause| Nemesis::new(plan.seed, pause));
     let mut findings = Vec::new();
+    if plan.liveness_rounds > 0 {
+        findings.extend(Check::new(&mut clients, vec![&mut cluster], plan.seed).stall_all_disks().err());
+    }
+    clients.start_changes(load, &mut cluster);
     if let Some(nemesis) = nemesis.as_mut().filter(|_| plan.ambush) {
         findings.extend(ambush::run(&mut cluster, &mut clients, nemesis));
     }
@@ -81,6 +92,14 @@ pub fn run(plan: Plan, trace: &Trace) -> Outcome {
             nemesis.choose_disk(&cluster);
         }
     }
+
+    if let Some(nemesis) = &mut nemesis {
+        nemesis.withdraw(&mut cluster);
+    }
+    let mut check = Check::new(&mut clients, vec![&mut cluster], plan.seed);
+    findings.extend(check.run(plan.liveness_rounds).err());
+    let liveness = check.summary;
+    findings.extend(wait_for_coverage(&mut clients, &mut cluster));
 
     if let Some(nemesis) = nemesis.as_mut().filter(|_| plan.beyond) {
         nemesis.lose_two_disks(&mut cluster);
@@ -117,7 +136,18 @@ pub fn run(plan: Plan, trace: &Trace) -> Outcome {
     let time = [cluster.now, processor_time().saturating_sub(began)];
     let caused = nemesis.map(|nemesis| nemesis.caused().clone()).unwrap_or_default();
     let commits = clients.transactions.lock().commits.iter().sum();
-    Outcome { plan, history, report, commits, findings, caused, time, trace: trace.checksum() }
+    Outcome { plan, history, report, commits, liveness, findings, caused, time, trace: trace.checksum() }
+}
+
+/// Lets time pass until the clients have completed an operation of each kind. Returns, in whole sentences,
+/// the kinds that are still missing after [`COVERED_WITHIN`].
+fn wait_for_coverage(clients: &mut Clients, cluster: &mut Cluster) -> Vec<String> {
+    let deadline = cluster.now + COVERED_WITHIN;
+    while !clients.missing_operations().is_empty() && cluster.now < deadline {
+        clients.run(STEP);
+        cluster.step();
+    }
+    clients.missing_operations().iter().map(|kind| format!("The run has completed no {kind}.")).collect()
 }
 
 /// Lets time pass until that client has its result.
@@ -156,12 +186,13 @@ impl fmt::Display for Outcome {
         let [virtually, really] = self.time.map(|time| time.as_secs_f64());
         write!(
             f,
-            "seed {}: {}, {} operations, {} committed transactions and {} faults in {:.0} virtual minutes, {:.0} times as fast as the clock, trace {:08x}",
+            "seed {}: {}, {} operations, {} committed transactions, {} faults and {} in {:.0} virtual minutes, {:.0} times as fast as the clock, trace {:08x}",
             self.plan.seed,
             if self.is_good() { "good" } else { "BAD" },
             self.history.len(),
             self.commits,
             self.caused.values().sum::<u64>(),
+            self.liveness,
             virtually / 60.0,
             virtually / really,
             self.trace

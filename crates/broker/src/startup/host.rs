@@ -21,10 +21,13 @@ use chronik_cluster::discovery::{Resolver, system_resolver};
 use chronik_raft::Runtimes;
 use chronik_raft::transport::PeerNetwork;
 use chronik_wal::disk::MemoryDisk;
-use chronik_wal::{Clock, Options, Threads};
+use chronik_wal::{Clock, Options, Threads, Wal};
 
 /// Says how long the disk is busy with what was just written.
 pub type Rest = Arc<dyn Fn() -> Duration + Send + Sync>;
+
+/// Returns whether the disk has had the time to flush what the WAL has queued.
+type DiskGate = Arc<dyn Fn(&Wal) -> bool + Send + Sync>;
 
 /// How long a simulated disk is busy, as a hard disk would be.
 const REST: Duration = Duration::from_millis(10);
@@ -35,6 +38,8 @@ pub struct Host {
     pub wal: Options,
     /// How long a WAL without threads of its own rests after its work. New writes wait meanwhile.
     pub rest: Rest,
+    /// Whether a WAL without threads of its own may do its next step. A slow or stalled disk delays it.
+    pub is_disk_ready: DiskGate,
     /// What the node's Raft runs on, with the seed of its random numbers.
     pub runtimes: Runtimes,
     /// Generates the ids of clusters, data directories and topics, and the one that distinguishes this run of
@@ -67,6 +72,7 @@ impl Host {
         Ok(Self {
             wal: Options { queue_bytes: resources.wal_queue(), ..Options::default() },
             rest,
+            is_disk_ready: Arc::new(|_| true),
             runtimes,
             new_id,
             network: None,
@@ -101,6 +107,7 @@ impl Host {
         Self {
             wal,
             rest,
+            is_disk_ready: Arc::new(|_| true),
             runtimes: Runtimes::current(seed),
             new_id,
             network: None,
@@ -128,7 +135,7 @@ impl Clock for TokioClock {
         tokio::time::Instant::now().into_std()
     }
 
-    /// Sleeping would block the whole runtime. It is not needed either, because a disk in memory is never full.
+    /// Sleeping would block the whole runtime. A host whose disk can fill up needs another clock.
     fn sleep(&self, _: Duration) {}
 }
 

@@ -54,7 +54,7 @@ use chronik_wal::{Threads, Wal};
 use registration::announce_listeners;
 
 pub use error::StartError;
-pub use host::{Host, Rest};
+pub use host::Host;
 use listen::{bind, bind_on};
 use member::{Duplicate, Member};
 use member::{founders, known_levels, start_metadata, timing};
@@ -159,7 +159,7 @@ async fn bring_up(mut config: NodeConfig, host: Host, last_lines: LastLines) -> 
     let storage = Storage::open(&config, &host)?;
     readiness.set_not_ready("waiting for the cluster");
     let wal = storage.wal.clone();
-    let wal_work = (host.wal.threads != Threads::All).then(|| storage::work(wal.clone(), host.rest.clone()));
+    let wal_work = (host.wal.threads != Threads::All).then(|| storage::work(wal.clone(), &host));
     let (stop, tasks) = (CancellationToken::new(), TaskTracker::new());
     let member = Member::enter(&config, storage, tls.nodes.as_ref(), &host, &stop, &tasks).await?;
     let (metadata, metadata_group, duplicate) = member.register(&config, &host, &stop, &tasks).await?;

@@ -8,7 +8,7 @@ use tokio_util::task::AbortOnDropHandle;
 use tracing::{error, warn};
 use uuid::Uuid;
 
-use super::{Host, Rest, StartError};
+use super::{Host, StartError};
 use chronik_cluster::identity::{DataDir, Identity};
 use chronik_raft::{GroupId, METADATA_GROUP};
 use chronik_wal::{Options, Wal};
@@ -55,11 +55,12 @@ impl Storage {
 }
 
 /// Does the work of a WAL without threads of its own on the current runtime, until the handle is dropped. After its work it rests
-/// for as long as `rest` says.
-pub(super) fn work(wal: Wal, rest: Rest) -> AbortOnDropHandle<()> {
+/// for as long as the host says.
+pub(super) fn work(wal: Wal, host: &Host) -> AbortOnDropHandle<()> {
+    let (rest, is_disk_ready) = (host.rest.clone(), host.is_disk_ready.clone());
     AbortOnDropHandle::new(tokio::spawn(async move {
         loop {
-            while wal.step() {}
+            while is_disk_ready(&wal) && wal.step() {}
             tokio::time::sleep(rest()).await;
         }
     }))

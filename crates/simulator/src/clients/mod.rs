@@ -5,12 +5,14 @@
 
 pub mod archive;
 mod consumer;
+mod coverage;
 mod finale;
 mod member;
 mod mixed_group;
 mod offsets;
 mod operator;
-mod patient;
+pub mod patient;
+pub mod probes;
 mod producer;
 mod session;
 mod table;
@@ -28,7 +30,7 @@ use tokio::runtime::{Builder, Runtime};
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
-use crate::cluster::Endpoints;
+use crate::cluster::{Cluster, Endpoints};
 use crate::dns::Dns;
 use crate::trace::Trace;
 use session::Session;
@@ -46,6 +48,7 @@ pub struct Clients {
     table: table::Table,
     mixed_group: mixed_group::SharedNotes,
     pub transactions: transactions::SharedNotes,
+    pub progress: probes::Progress,
 }
 
 /// The number of members of the consumer group.
@@ -70,8 +73,8 @@ impl Clients {
         let runtime = Builder::new_current_thread().enable_time().start_paused(true).build();
         let runtime = runtime.expect("a runtime without I/O needs nothing of the system");
         let began = runtime.block_on(async { Instant::now() });
-        let (history, tasks, table, mixed_group, transactions) = Default::default();
-        Self { runtime, began, ran_until: began, history, tasks, table, mixed_group, transactions }
+        let (history, tasks, table, mixed_group, transactions, progress) = Default::default();
+        Self { runtime, began, ran_until: began, history, tasks, table, mixed_group, transactions, progress }
     }
 
     /// Starts the clients.
@@ -79,7 +82,7 @@ impl Clients {
         let mut random = StdRng::seed_from_u64(seed);
         let mut session = |name: String| self.session(name, load, endpoints, trace, random.next_u64());
         let mut tasks = vec![
-            self.runtime.spawn(operator::run(session("operator".into()), load.topics)),
+            self.runtime.spawn(operator::create_topics(session("operator".into()), load.topics)),
             self.runtime.spawn(offsets::run(session("committer".into()), load.topics)),
             self.runtime.spawn(table::run(session("clerk".into()), self.table.clone())),
         ];
@@ -111,6 +114,24 @@ impl Clients {
                 .spawn(mixed_group::steer(session("group-operator".into()), self.mixed_group.clone())),
         );
         self.tasks.lock().extend(tasks);
+    }
+
+    /// Starts the operator who moves replicas and leaders.
+    pub fn start_changes(&self, load: Load, cluster: &mut Cluster) {
+        self.keep(operator::run(self.session_in(cluster, "operator".into()), load.topics));
+    }
+
+    /// Starts a client that has a result.
+    pub fn spawn<T: Send + 'static>(
+        &self,
+        client: impl Future<Output = T> + Send + 'static,
+    ) -> JoinHandle<T> {
+        self.runtime.spawn(client)
+    }
+
+    /// Starts a client that runs until [`Self::stop`] at most.
+    pub fn keep(&self, client: impl Future<Output = ()> + Send + 'static) {
+        self.tasks.lock().push(self.spawn(client));
     }
 
     /// Ends all clients. What they have asked for may still happen.
@@ -187,6 +208,13 @@ impl Clients {
         self.runtime.block_on(client).expect("the last client does not panic")
     }
 
+    /// A session for a client that joins during the run.
+    pub fn session_in(&self, cluster: &mut Cluster, name: String) -> Session {
+        let load = Load { topics: 0, clients: 1, transactional: 0, rest: Duration::from_millis(500) };
+        let seed = cluster.draw(usize::MAX) as u64;
+        self.session(name, load, &cluster.endpoints, &cluster.trace, seed)
+    }
+
     fn session(&self, name: String, load: Load, endpoints: &Endpoints, trace: &Trace, seed: u64) -> Session {
         Session {
             name: name.into(),
@@ -199,6 +227,11 @@ impl Clients {
             rest: load.rest,
             asked: 0,
         }
+    }
+
+    /// For how long the clients have run.
+    pub fn now(&self) -> Duration {
+        self.ran_until - self.began
     }
 
     /// Runs the clients for `time`.

@@ -22,8 +22,8 @@ const PASSING: &str = "passing";
 /// The size beyond which the last of the topics loses its oldest records, in bytes.
 const RETENTION: &str = "200000";
 
-/// Works until the run ends.
-pub async fn run(mut session: Session, topics: usize) {
+/// Creates the topics of the producers and consumers.
+pub async fn create_topics(mut session: Session, topics: usize) {
     for n in 0..topics {
         let name = format!("topic-{n}");
         while session.topic(&name).await.is_none() {
@@ -31,6 +31,10 @@ pub async fn run(mut session: Session, topics: usize) {
             create(&mut session, &name, n + 1 == topics).await;
         }
     }
+}
+
+/// Works until the run ends.
+pub async fn run(mut session: Session, topics: usize) {
     loop {
         let pause = Duration::from_millis(session.random.random_range(1_000..30_000));
         tokio::time::sleep(pause).await;
@@ -198,7 +202,7 @@ async fn remove_node(session: &mut Session) {
 
 impl Session {
     /// So many of the nodes that serve, in any order.
-    fn some_nodes(&mut self, count: usize) -> Vec<i32> {
+    pub(super) fn some_nodes(&mut self, count: usize) -> Vec<i32> {
         let mut nodes: Vec<i32> = self.endpoints.lock().keys().copied().collect();
         nodes.shuffle(&mut self.random);
         nodes.truncate(count);

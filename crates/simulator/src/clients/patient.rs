@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use chronik_admin::Observe;
-use chronik_admin_types::v1::{HealthReport, Verdict};
+use chronik_admin_types::v1::{HealthReport, Severity, Verdict};
 use chronik_status::views;
 use tokio::time::{Instant, sleep};
 
@@ -13,13 +13,30 @@ use super::session::Session;
 const STEADILY: Duration = Duration::from_secs(10);
 
 /// Waits until the cluster is healthy. Returns, in whole sentences, what was still wrong when the time is over.
-pub async fn run(mut session: Session, patience: Duration) -> Vec<String> {
+pub async fn run(session: Session, patience: Duration) -> Vec<String> {
+    wait(session, patience, STEADILY, |report| report.verdict == Verdict::Healthy).await
+}
+
+/// Like [`run`], before a fault that loses no data. The object store may have any fault.
+pub async fn wait_for_nodes(session: Session, patience: Duration) -> Vec<String> {
+    let is_healthy = |report: &HealthReport| {
+        report.findings.iter().all(|it| it.severity == Severity::Info || it.code.starts_with("archive_"))
+    };
+    wait(session, patience, STEADILY / 2, is_healthy).await
+}
+
+async fn wait(
+    mut session: Session,
+    patience: Duration,
+    steadily: Duration,
+    is_healthy: fn(&HealthReport) -> bool,
+) -> Vec<String> {
     let began = Instant::now();
     let mut healthy_since = began;
-    while healthy_since.elapsed() < STEADILY {
+    while healthy_since.elapsed() < steadily {
         sleep(Duration::from_secs(1)).await;
         let report = ask(&mut session).await;
-        if report.as_ref().is_some_and(|report| report.verdict == Verdict::Healthy) {
+        if report.as_ref().is_some_and(is_healthy) {
             continue;
         }
         healthy_since = Instant::now();

@@ -110,15 +110,23 @@ async fn send_surely(
         producer: Some(name.clone()),
         offset: None,
     };
+    let mut may_be_there = session.random.random_ratio(1, 5);
+    if may_be_there {
+        tokio::spawn(send_duplicate(
+            session.fork(),
+            topic.clone(),
+            partition,
+            batch.clone(),
+            produced.clone(),
+        ));
+    }
     let begun = session.begin(produced);
     let given_up = session.now() + 120_000_000;
     let (mut outcome, mut offset) = (Outcome::Unknown, None);
-    let mut may_be_there = false;
     while session.now() < given_up {
         match send(session, topic.clone(), partition, batch.clone()).await {
             Told::Appended(at) => {
-                // For a batch that was appended long ago the node may not know the offset.
-                (outcome, offset) = (Outcome::Done, u64::try_from(at).ok());
+                (outcome, offset) = (Outcome::Done, Some(at as u64));
                 break;
             }
             Told::Refused if !may_be_there => {
@@ -136,6 +144,23 @@ async fn send_surely(
         Outcome::Unknown => *producer = None,
     }
     session.end(begun, outcome, |action| tell_offset(action, offset));
+}
+
+/// Sends a batch again without waiting for its response. The duplicate meets the original in the same
+/// proposal, in flight or in the log, and must get its offset.
+async fn send_duplicate(
+    mut session: Session,
+    topic: Arc<TopicInfo>,
+    partition: i32,
+    batch: Bytes,
+    mut produced: Action,
+) {
+    tokio::time::sleep(Duration::from_millis(session.random.random_range(0..40))).await;
+    let began = session.now();
+    if let Told::Appended(offset) = send(&mut session, topic, partition, batch).await {
+        tell_offset(&mut produced, Some(offset as u64));
+        session.note(began, Outcome::Done, produced);
+    }
 }
 
 fn tell_offset(produced: &mut Action, told: Option<u64>) {
@@ -164,7 +189,10 @@ pub async fn send(session: &mut Session, topic: Arc<TopicInfo>, partition: i32, 
         return Told::Perhaps;
     };
     match outcome.result {
-        Ok(appended) => Told::Appended(appended.base_offset),
+        Ok(appended) => {
+            assert!(appended.base_offset >= 0, "node {id} has acknowledged a batch without an offset");
+            Told::Appended(appended.base_offset)
+        }
         Err(failure) => match failure.error {
             ResponseError::NotEnoughReplicas
             | ResponseError::UnknownTopicOrPartition

@@ -9,8 +9,8 @@ use chronik_broker::Node;
 use chronik_checker::history::{Action, Name, Operation, Outcome};
 use chronik_kafka::Backend;
 use chronik_kafka::backend::{Identity, TopicInfo};
-use rand::RngExt;
 use rand::rngs::StdRng;
+use rand::{RngExt, SeedableRng};
 use tokio::time::Instant;
 
 use super::History;
@@ -47,6 +47,19 @@ impl Session {
     pub async fn rest(&mut self) {
         let rest = self.rest.mul_f64(self.random.random_range(0.0..2.0));
         tokio::time::sleep(rest).await;
+    }
+
+    /// The same client with connections of its own, for a concurrent request.
+    pub fn fork(&mut self) -> Self {
+        Self {
+            name: self.name.clone(),
+            endpoints: self.endpoints.clone(),
+            history: self.history.clone(),
+            trace: self.trace.clone(),
+            random: StdRng::from_rng(&mut self.random),
+            connections: BTreeMap::new(),
+            ..*self
+        }
     }
 
     /// Microseconds since the run began.

@@ -43,6 +43,11 @@ pub struct Written {
 /// What must be in the table, by partition and key.
 pub type Table = Arc<Mutex<BTreeMap<(i32, u8), Written>>>;
 
+/// Whether the table has an acknowledged value.
+pub fn has_values(table: &Table) -> bool {
+    table.lock().values().any(|written| written.last.is_some())
+}
+
 /// Writes until the run ends.
 pub async fn run(mut session: Session, table: Table) {
     let mut value = 0;

@@ -16,7 +16,8 @@ use super::{Access, Disk, DiskFile, DiskLock, DiskSpace, Metadata, unreadable};
 ///
 /// A [crash](Self::crash) loses any part of what was not synced: sectors and lengths of files, and changes of
 /// names. The simulation is more forgiving than some disks: a sector is written whole or not at all, written
-/// bytes stay intact unless they [rot](Self::rot), and it never fills up. Directories are durable at once.
+/// bytes stay intact unless they [rot](Self::rot), and only the lengths of files take space. Directories are
+/// durable at once.
 #[derive(Clone, Default)]
 pub struct MemoryDisk {
     names: Arc<Mutex<Names>>,
@@ -40,6 +41,8 @@ struct Names {
     /// What was changed since the directory was synced, oldest first.
     unsynced: Vec<Change>,
     locks: BTreeMap<PathBuf, Weak<()>>,
+    /// The most bytes that all files may have together; `None`: there is no limit.
+    capacity: Option<u64>,
 }
 
 #[derive(Debug)]
@@ -65,7 +68,13 @@ impl MemoryDisk {
         let files: Files = left.into_iter().map(crash).collect();
         let above = files.keys().flat_map(|path| path.ancestors().skip(1)).map(Path::to_path_buf);
         let directories = names.directories.iter().cloned().chain(above).collect();
-        Self::with(Names { directories, durable: files.clone(), files, ..Names::default() })
+        Self::with(Names {
+            directories,
+            durable: files.clone(),
+            files,
+            capacity: names.capacity,
+            ..Names::default()
+        })
     }
 
     /// Returns the disk as it is after only the process has crashed: nothing is lost yet. The disk itself is unchanged.
@@ -85,7 +94,14 @@ impl MemoryDisk {
         };
         let unsynced = names.unsynced.iter().map(copy_of_change).collect();
         let directories = names.directories.clone();
-        Self::with(Names { directories, files, durable, unsynced, ..Names::default() })
+        Self::with(Names {
+            directories,
+            files,
+            durable,
+            unsynced,
+            capacity: names.capacity,
+            ..Names::default()
+        })
     }
 
     fn with(names: Names) -> Self {
@@ -96,6 +112,18 @@ impl MemoryDisk {
     /// again.
     pub fn fail_after(&self, changes: u64) {
         *self.changes_left.lock() = Some(changes);
+    }
+
+    /// Fills the disk, as another process would, until `free` bytes are left. `None` removes the limit.
+    pub fn set_free_space(&self, free: Option<u64>) {
+        let mut names = self.names.lock();
+        names.capacity = free.map(|free| names.used() + free);
+    }
+
+    /// The number of bytes that are left; `None` if there is no limit.
+    pub fn free_space(&self) -> Option<u64> {
+        let names = self.names.lock();
+        names.capacity.map(|capacity| capacity.saturating_sub(names.used()))
     }
 
     /// Lets the next sync of a file fail, and nothing else.
@@ -151,6 +179,10 @@ fn apply(files: &mut Files, change: &Change) {
 }
 
 impl Names {
+    fn used(&self) -> u64 {
+        self.files.values().map(|file| file.lock().size()).sum()
+    }
+
     fn change(&mut self, change: Change) {
         apply(&mut self.files, &change);
         self.unsynced.push(change);
@@ -266,7 +298,16 @@ impl Disk for MemoryDisk {
     }
 
     fn space(&self, _: &Path) -> io::Result<DiskSpace> {
-        Ok(DiskSpace { free: u64::MAX, total: u64::MAX })
+        Ok(DiskSpace { free: self.free_space().unwrap_or(u64::MAX), total: u64::MAX })
+    }
+}
+
+impl MemoryFile {
+    /// Checks that the disk has the space for the file to grow to `size` bytes.
+    fn check_space(&self, size: u64) -> io::Result<()> {
+        let growth = size.saturating_sub(self.size()?);
+        let fits = self.disk.free_space().is_none_or(|free| growth <= free);
+        if fits { Ok(()) } else { Err(io::ErrorKind::StorageFull.into()) }
     }
 }
 
@@ -285,11 +326,13 @@ impl DiskFile for MemoryFile {
             bytes.extend_from_slice(slice);
             bytes
         });
+        self.check_space(offset + bytes.len() as u64)?;
         self.content.lock().write(&bytes, offset);
         Ok(bytes.len())
     }
 
     fn allocate(&self, size: u64) -> io::Result<()> {
+        self.check_space(size)?;
         self.set_size(size.max(self.size()?))
     }
 
@@ -340,6 +383,20 @@ mod tests {
         disk.remove_file(new).unwrap();
         assert!(disk.open(new, Access::Write).is_err());
         assert!(disk.crash(|| false).exists(new).unwrap());
+    }
+
+    #[test]
+    fn a_full_disk_accepts_only_writes_to_allocated_space() {
+        let (disk, path) = (MemoryDisk::default(), Path::new("/file"));
+        let file = disk.open(path, Access::Create).unwrap();
+        file.allocate(100).unwrap();
+        disk.set_free_space(Some(0));
+        let write = |offset| file.write_at(&[IoSlice::new(b"ab")], offset).map_err(|error| error.kind());
+        assert_eq!([write(98), write(99)], [Ok(2), Err(io::ErrorKind::StorageFull)]);
+        assert!(file.allocate(101).is_err());
+        assert_eq!([disk.kill(), disk.crash(|| true)].map(|disk| disk.free_space()), [Some(0); 2]);
+        disk.remove_file(path).unwrap();
+        assert_eq!(disk.space(path).unwrap().free, 100);
     }
 
     #[test]

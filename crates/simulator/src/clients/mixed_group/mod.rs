@@ -103,6 +103,11 @@ pub async fn audit(
 }
 
 impl Notes {
+    /// Whether any member has committed an offset.
+    pub fn has_commits(&self) -> bool {
+        self.tenures.iter().any(|tenure| tenure.until.is_some())
+    }
+
     /// Notes that the operator has set an offset; `None` if the outcome is unknown.
     fn end_reset(&mut self, index: usize, offset: Option<i64>) {
         self.resets[index] += 1;

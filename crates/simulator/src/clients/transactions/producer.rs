@@ -77,6 +77,20 @@ pub async fn run(mut session: Session, notes: SharedNotes, number: usize) {
     }
 }
 
+/// A request to commit an offset of a topic's first partition, in the group named like the transactional id.
+pub fn offset_request(id: &str, topic: &str, by: ProducerIdentity, offset: i64) -> TxnOffsetCommitRequest {
+    let partition = TxnOffsetCommitRequestPartition::default().with_committed_offset(offset);
+    let topic = TxnOffsetCommitRequestTopic::default()
+        .with_name(TopicName(text(topic)))
+        .with_partitions(vec![partition]);
+    TxnOffsetCommitRequest::default()
+        .with_transactional_id(TransactionalId(text(id)))
+        .with_group_id(GroupId(text(id)))
+        .with_producer_id(ProducerId(by.id))
+        .with_producer_epoch(by.epoch)
+        .with_topics(vec![topic])
+}
+
 impl Producer {
     async fn init(&mut self) -> Option<()> {
         let (id, timeout_ms) = (self.transaction.id.to_string(), TIMEOUT.as_millis() as i32);
@@ -189,16 +203,7 @@ impl Producer {
     }
 
     async fn commit_offset(&mut self, offset: i64) -> Option<()> {
-        let partition = TxnOffsetCommitRequestPartition::default().with_committed_offset(offset);
-        let topic = TxnOffsetCommitRequestTopic::default()
-            .with_name(TopicName(text(TOPIC)))
-            .with_partitions(vec![partition]);
-        let request = TxnOffsetCommitRequest::default()
-            .with_transactional_id(TransactionalId(text(&self.transaction.id)))
-            .with_group_id(GroupId(text(&self.transaction.id)))
-            .with_producer_id(ProducerId(self.me.id))
-            .with_producer_epoch(self.me.epoch)
-            .with_topics(vec![topic]);
+        let request = offset_request(&self.transaction.id, TOPIC, self.me, offset);
         let client = client(&self.session, if self.transaction.is_version_2 { 5 } else { 3 });
         let commit = move |node: Node, _| async move {
             let code = node.ask_coordinator(client, request).await.topics[0].partitions[0].error_code;
