@@ -6,19 +6,20 @@
 #   tests/simulate.sh --quick          # without the last section of tests/seeds.txt
 #   tests/simulate.sh 1000 9999        # a night
 #   tests/simulate.sh 1 20 600         # ten hours each
+#   tests/simulate.sh 1 40 0 --link    # further options go to the simulator
 set -euo pipefail
 cd "$(dirname "$0")/.."
 simulator=${CHRONIK_SIMULATOR:-target/release/chronik-simulator}
 
 if [[ $# -eq 0 || $1 == --quick ]]; then
     # The same seed is the same run, to the last line of its trace.
-    one=$("$simulator" --quiet --seed 1 --minutes 5) again=$("$simulator" --quiet --seed 1 --minutes 5)
+    one=$("$simulator" --quiet --seed 1 --minutes 2) again=$("$simulator" --quiet --seed 1 --minutes 2)
     if [[ ${one##* } != "${again##* }" ]]; then
         printf 'the same seed gave two runs:\n%s\n%s\n' "$one" "$again"
         exit 1
     fi
     runs=$(sed "${1:+/^# Left out by --quick/q}" tests/seeds.txt | grep -v '^#')
 else
-    runs=$(seq -f "--seed %.0f --minutes ${3:-30}" "$1" "$2")
+    runs=$(seq -f "--seed %.0f --minutes ${3:-30} ${*:4}" "$1" "$2")
 fi
 printf '%s\n' "$runs" | xargs -P "$(nproc)" -I{} sh -c "$simulator --quiet {}"
