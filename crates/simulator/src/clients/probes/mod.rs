@@ -11,11 +11,11 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use chronik_admin::Act;
-use chronik_admin_types::v1::AlterTopicRequest;
+use chronik_admin_types::v1::{AlterTopicRequest, DeleteTopicRequest};
 use chronik_broker::Node;
 use chronik_kafka::Backend;
 use chronik_kafka::backend::{
-    GroupApi, InTransaction, ProduceOptions, ProducerIdentity, ReadRequest, TransactionApi,
+    GroupApi, InTransaction, NewTopic, ProduceOptions, ProducerIdentity, ReadRequest, TransactionApi,
 };
 use chronik_log::{BatchBuilder, ProducerEpoch, batches};
 use kafka_protocol::error::ResponseError;
@@ -38,6 +38,9 @@ pub const BOUND: Duration = Duration::from_secs(5);
 const COPY_BOUND: Duration = Duration::from_secs(10);
 /// The number of partitions of the probes' topic.
 pub const PARTITIONS: i32 = 3;
+/// The topic that is created and deleted again and again, and the pause in between.
+const NEW_TOPIC: &str = "new";
+const NEW_TOPIC_PAUSE: Duration = Duration::from_secs(1);
 /// `transaction.timeout.ms`.
 const TRANSACTION_TIMEOUT_MS: i32 = 60_000;
 
@@ -71,6 +74,7 @@ impl Clients {
         self.keep(commit(probe("commit")));
         self.keep(transact(probe("transaction")));
         self.keep(change_metadata(probe("metadata")));
+        self.keep(use_new_topics(probe("new-topic")));
     }
 
     /// Links `target` to the topic of `source`, and starts the probes that read the copy.
@@ -223,6 +227,35 @@ async fn change_metadata(mut client: Client) {
         let alter = move |node: Node, _, _| async move { node.alter_topic(name.to_owned(), request).await };
         client.retry(Role::MetadataLeader, alter).await;
         client.complete_and_rest().await;
+    }
+}
+
+/// Creates a topic, writes to it and deletes it. Its first election may have a faulty candidate.
+async fn use_new_topics(mut client: Client) {
+    client.name = NEW_TOPIC;
+    let by = client.session.identity();
+    let create = move |node: Node, _, _| async move {
+        let (name, assignments, configs) = (NEW_TOPIC.to_owned(), Vec::new(), Vec::new());
+        let topic = NewTopic { name, partitions: Some(1), replication_factor: None, assignments, configs };
+        let failure = node.create_topics(by, vec![topic], false, PATIENCE).await.remove(0).err();
+        failure.filter(|it| it.error != ResponseError::TopicAlreadyExists).map_or(Ok(()), Err)
+    };
+    let delete = |node: Node, _, _| async move {
+        let request = DeleteTopicRequest { for_good: true, ..DeleteTopicRequest::default() };
+        let problem = node.delete_topic(NEW_TOPIC.to_owned(), request).await.err();
+        problem.filter(|it| it.status != 404).map_or(Ok(()), Err)
+    };
+    loop {
+        client.begin();
+        client.retry(Role::MetadataLeader, create.clone()).await;
+        client.complete_and_rest().await;
+        client.begin();
+        client.append(0, BatchBuilder::new(), None).await;
+        client.complete_and_rest().await;
+        client.begin();
+        client.retry(Role::MetadataLeader, delete).await;
+        client.complete_and_rest().await;
+        sleep(NEW_TOPIC_PAUSE).await;
     }
 }
 
