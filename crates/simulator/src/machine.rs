@@ -5,7 +5,7 @@
 
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use chronik_broker::last_lines::LastLines;
@@ -76,8 +76,6 @@ struct Life {
     ending: Mutex<Option<Ending>>,
     stop: Notify,
     is_frozen: AtomicBool,
-    /// When the process continued after it had stood still, in milliseconds since 1970.
-    woke_at: AtomicI64,
 }
 
 /// Why a process has ended by itself.
@@ -110,12 +108,6 @@ impl Endpoint {
     /// Whether this leads to the same process.
     pub fn is_same(&self, other: &Self) -> bool {
         Arc::ptr_eq(&self.life, &other.life)
-    }
-
-    /// Whether the process stood still until a moment ago, and may not have heard yet what has happened since.
-    pub fn has_just_woken(&self) -> bool {
-        const MOMENT: i64 = 2_000;
-        system::date_ms() - self.life.woke_at.load(Ordering::Relaxed) < MOMENT
     }
 
     /// Whether the process stands still.
@@ -330,7 +322,6 @@ impl Machine {
             process.runtime.block_on(async move { tokio::time::advance(missed).await });
             process.ran_until += missed;
             process.life.is_frozen.store(false, Ordering::Relaxed);
-            process.life.woke_at.store(system::date_ms(), Ordering::Relaxed);
         }
     }
 

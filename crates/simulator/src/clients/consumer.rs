@@ -13,10 +13,6 @@ use rand::RngExt;
 
 use super::session::{Session, name_of};
 
-/// How old the answer of a leader may be, in microseconds: one that is cut off from the others does not know it at once. What is
-/// promised about that is in `docs/guarantees.md`.
-const MAY_BE_OLD: u64 = 1_500_000;
-
 /// Reads until the run ends.
 pub async fn run(mut session: Session, topics: usize) {
     let mut positions: BTreeMap<(Name, i32), i64> = BTreeMap::new();
@@ -46,11 +42,10 @@ async fn list_offsets(session: &mut Session, topic: Arc<TopicInfo>, partition: i
         (Which::Earliest, OffsetSpec::Earliest)
     };
     let query = OffsetQuery { partition, spec, current_leader_epoch: None, read_committed: false };
-    let (began, name) = (session.now().saturating_sub(MAY_BE_OLD), name_of(&topic));
+    let (began, name) = (session.now(), name_of(&topic));
     let found =
         session.ask(&endpoint, async move |node| node.list_offset(&connection, topic, query).await).await;
     match found {
-        Some(Ok(_)) if endpoint.has_just_woken() => {}
         Some(Ok(found)) => {
             let (partition, offset) = (partition as u32, found.offset as u64);
             session.note(began, Outcome::Done, Action::ListOffsets { topic: name, partition, which, offset });
@@ -73,7 +68,12 @@ async fn fetch(session: &mut Session, topic: Arc<TopicInfo>, partition: i32, off
         return None;
     };
     if read.error == Some(ResponseError::OffsetOutOfRange) {
-        return Some(read.log_start_offset.max(0));
+        // A position follows committed records, so it can only be below the log start.
+        assert!(
+            offset < read.log_start_offset,
+            "node {id} reports that the valid offset {offset} of {name}-{partition} is out of range"
+        );
+        return Some(read.log_start_offset);
     }
     if read.error.is_some() {
         return None;

@@ -67,9 +67,6 @@ impl Session {
     ) -> Option<T> {
         let topic = self.topic(name).await.filter(|topic| id.is_none_or(|id| topic.id == id))?;
         let (_, endpoint, connection) = self.connect(Some(topic.partitions.first()?.leader?))?;
-        if endpoint.has_just_woken() {
-            return None;
-        }
         self.ask(&endpoint, move |node| question(node, connection, topic)).await
     }
 
