@@ -328,7 +328,7 @@ impl Cluster {
         Self::found(TIMING, start).await
     }
 
-    async fn found(
+    pub(crate) async fn found(
         timing: Timing,
         start: impl AsyncFn(RaftNodeId, PathBuf, Addresses, TcpListener, Timing) -> Node,
     ) -> Self {

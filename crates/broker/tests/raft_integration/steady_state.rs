@@ -3,14 +3,15 @@
 use std::cell::Cell;
 use std::time::Instant;
 
+use chronik_partition::AppendError;
 use chronik_raft::transport::{Class, PeerAddress};
-use chronik_raft::{Command, ProposeError, Reply};
+use chronik_raft::{Command, ProposeError, Reply, Timing};
 use futures::future::join_all;
 use tokio::sync::OwnedSemaphorePermit;
 
 use crate::changes::move_to;
 use crate::harness::{
-    Cluster, GROUP, Node, PATIENCE, answer, batch, open_partition, replica, until, wait_for, wake,
+    Cluster, GROUP, Node, PATIENCE, TIMING, answer, batch, open_partition, replica, until, wait_for, wake,
 };
 
 /// Appends without a pause until the condition holds, and checks that the offsets are consecutive.
@@ -51,6 +52,18 @@ fn connect(cluster: &Cluster, from: i32, to: i32) {
 /// Takes the whole byte budget of the leader's stream to the follower, until the result is dropped.
 async fn congest(leader: &Node, follower: i32) -> OwnedSemaphorePermit {
     leader.peers.link(follower, Class::Bulk).unwrap().reserve(usize::MAX).await.unwrap()
+}
+
+#[tokio::test]
+async fn a_leader_that_commits_nothing_for_an_unknown_cause_is_replaced() {
+    let cluster = Cluster::found(Timing { election: TIMING.election / 4, ..TIMING }, Node::start).await;
+    let (old, one, other) = cluster.roles().await;
+    // Pings need no budget, so the streams seem to work.
+    let _budgets = [congest(cluster.node(old), one).await, congest(cluster.node(old), other).await];
+    assert_eq!(cluster.node(old).append(&batch("stuck")).await, Err(AppendError::NotLeader));
+    let new = cluster.leader().await;
+    assert_ne!(new.id, old);
+    assert_eq!(new.append(&batch("b")).await, Ok(0));
 }
 
 #[tokio::test]
