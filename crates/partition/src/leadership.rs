@@ -5,11 +5,7 @@
 //!
 //! Must never: rely on a clock, or on a message that was sent before the call.
 
-use std::sync::Arc;
 use std::time::Duration;
-
-use chronik_raft::Group;
-use futures::FutureExt;
 
 use super::LivePartition;
 
@@ -23,7 +19,7 @@ impl LivePartition {
         let (group, term) = (self.group()?, self.ready_term()?);
         // Boxed to keep the futures of requests small that seldom get here.
         Box::pin(async move {
-            leads_a_majority(group.clone()).await.filter(|confirmed| *confirmed == term)?;
+            group.leads_a_majority().await.filter(|confirmed| *confirmed == term)?;
             // Followers serve fetches, and may apply an entry before their leader does.
             let committed = group.replication().and_then(|replication| replication.committed);
             tokio::time::timeout(APPLY_TIMEOUT, self.wait_until_applied(committed.unwrap_or(0)))
@@ -43,15 +39,5 @@ impl LivePartition {
             }
             applied.await;
         }
-    }
-}
-
-/// Waits for the followers in a task. Callers share the rounds of a group, so one that is not polled, like a request
-/// that waits for memory, would block the others.
-async fn leads_a_majority(group: Arc<Group>) -> Option<u64> {
-    let mut round = async move { group.leads_a_majority().await }.boxed();
-    match (&mut round).now_or_never() {
-        Some(term) => term,
-        None => tokio::spawn(round).await.ok()?,
     }
 }

@@ -5,6 +5,7 @@
 //!
 //! Must never: count a response to a request that was sent before the caller arrived.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use futures::stream::FuturesUnordered;
@@ -27,7 +28,16 @@ impl Group {
     /// Returns the term that this node leads, if a majority of the voters confirms after this call that it follows. The
     /// log of such a leader has every committed entry. A leader that was cut off may believe for a while that it still
     /// leads, and lack entries that a later leader has committed.
-    pub async fn leads_a_majority(&self) -> Option<u64> {
+    pub async fn leads_a_majority(self: &Arc<Self>) -> Option<u64> {
+        let mut round = self.clone().join_round().boxed();
+        match (&mut round).now_or_never() {
+            Some(term) => term,
+            // In a task, so that a caller which is not polled does not block those that share its rounds.
+            None => tokio::spawn(round).await.ok()?,
+        }
+    }
+
+    async fn join_round(self: Arc<Self>) -> Option<u64> {
         let Confirmations { started, last } = &self.confirmations;
         let earlier = started.load(Ordering::SeqCst);
         let mut last = last.lock().await;

@@ -1,4 +1,4 @@
-//! A leader's requests to its quorum: to commit a proposal, and to confirm that it still follows.
+//! A leader's requests to its quorum: to commit a proposal, and to renew its lease.
 //!
 //! Must never: answer a proposal before it is committed and applied here.
 
