@@ -134,6 +134,15 @@ impl<'a> Cluster<'a> {
         self.book(p);
     }
 
+    /// Makes one of a partition's replicas its preferred leader, unless it is that already.
+    pub fn prefer(&mut self, p: usize, leader: usize, why: Why) {
+        let mut replicas = self.partitions[p].replicas.clone();
+        if let Some(position @ 1..) = replicas.iter().position(|n| *n == leader) {
+            replicas.swap(0, position);
+            self.place(p, replicas, why);
+        }
+    }
+
     /// Records that the goal cannot be reached for a partition.
     pub fn block(&mut self, p: usize, reason: Reason) {
         self.blockers.push(Blocker { group: self.partitions[p].given.group, reason });

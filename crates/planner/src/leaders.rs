@@ -4,6 +4,9 @@
 //! many, it hands on one of its own, and so forth along a chain of brokers. If there is no such chain, no order of
 //! the replicas is more even. Brokers that are down, drained, being removed or short of disk space neither gain nor
 //! lose leaderships.
+//!
+//! Of the most even assignments, the result is one that moves the fewest partitions: a minimum-cost flow, found by
+//! successive shortest paths. Replanning therefore converges: after any `k` of `n` moves, a new plan has `n - k`.
 
 use std::collections::VecDeque;
 
@@ -11,101 +14,133 @@ use super::Why;
 use super::cluster::Cluster;
 use super::spread::scatter;
 
+/// What a handover adds to the number of moves: the partition returns to its original leader, has moved already, or
+/// leaves its original leader.
+const COSTS: [i32; 3] = [-1, 0, 1];
+/// A chain is used once for every so many leaderships by which its ends differ, which saves searches in large clusters.
+const GAP_PER_USE: u64 = 16;
+
 /// Reorders replicas until the brokers' leader counts are as even as they can be.
 pub(super) fn spread(cluster: &mut Cluster) {
-    let mut order: Vec<usize> = (0..cluster.partitions.len()).filter(|p| cluster.is_settled(*p)).collect();
-    order.sort_by_key(|p| scatter(cluster.partitions[*p].given.group));
-    let nodes = cluster.nodes.len();
-    let mut leaders = Leaders { cluster, offers: vec![Vec::new(); nodes * nodes] };
-    for p in order {
-        leaders.offer(p);
+    let mut assignment = Assignment::new(cluster);
+    while let Some(chain) = assignment.next_chain() {
+        assignment.apply(&chain);
     }
-    while let Some(chain) = leaders.chain_to_fewer() {
-        // From the end of the chain to its start: if a new plan is made half-way, what is left is still a valid
-        // chain.
-        for hop in chain.windows(2).rev() {
-            leaders.hand_over(hop[0], hop[1]);
-        }
+    let Assignment { leaders, changed, .. } = assignment;
+    for p in changed {
+        cluster.prefer(p, leaders[p], Why::Leaders);
     }
 }
 
-struct Leaders<'c, 'v> {
-    cluster: &'c mut Cluster<'v>,
-    /// At `x * nodes + y`, the partitions that x leads and y could lead. A partition that x has handed on is only
-    /// removed when a search comes across it.
-    offers: Vec<Vec<usize>>,
+/// One broker hands a leadership to another.
+#[derive(Clone, Copy)]
+struct Hop {
+    from: usize,
+    to: usize,
+    cost: i32,
 }
 
-impl Leaders<'_, '_> {
-    /// Enters a partition under every broker that could lead it in place of its preferred leader.
-    fn offer(&mut self, p: usize) {
-        let nodes = &self.cluster.nodes;
-        if let [leader, followers @ ..] = &*self.cluster.partitions[p].replicas
-            && nodes[*leader].may_lead()
-        {
-            for follower in followers.iter().filter(|n| nodes[**n].may_lead()) {
-                self.offers[leader * nodes.len() + follower].push(p);
-            }
+/// The preferred leaders while they are being chosen.
+struct Assignment<'c, 'v> {
+    /// The cluster with the original leaders.
+    cluster: &'c Cluster<'v>,
+    /// The leader of each partition that may move.
+    leaders: Vec<usize>,
+    /// The number of partitions that each node leads.
+    counts: Vec<u64>,
+    /// At `x * nodes + y`, for each of the [`COSTS`], the partitions that x leads and y could lead. A partition that x
+    /// has handed on is only removed when a search comes across it.
+    offers: Vec<[Vec<usize>; COSTS.len()]>,
+    /// The partition of each handover so far.
+    changed: Vec<usize>,
+}
+
+impl<'c, 'v> Assignment<'c, 'v> {
+    fn new(cluster: &'c Cluster<'v>) -> Self {
+        let mut assignment = Self {
+            cluster,
+            leaders: vec![0; cluster.partitions.len()],
+            counts: cluster.nodes.iter().map(|node| node.leaders).collect(),
+            offers: vec![Default::default(); cluster.nodes.len().pow(2)],
+            changed: Vec::new(),
+        };
+        let mut order: Vec<usize> =
+            (0..cluster.partitions.len()).filter(|p| cluster.is_settled(*p)).collect();
+        order.sort_by_key(|p| scatter(cluster.partitions[*p].given.group));
+        for p in order {
+            assignment.assign(p, cluster.partitions[p].replicas[0]);
+        }
+        assignment
+    }
+
+    /// Sets the leader of a partition, and offers the partition to its other replicas.
+    fn assign(&mut self, p: usize, leader: usize) {
+        self.leaders[p] = leader;
+        let replicas = &self.cluster.partitions[p].replicas;
+        for &follower in replicas.iter().filter(|n| **n != leader) {
+            let cost_index = 1 + usize::from(leader == replicas[0]) - usize::from(follower == replicas[0]);
+            self.offers[leader * self.counts.len() + follower][cost_index].push(p);
         }
     }
 
-    /// Whether `from` leads a partition that `to` could lead.
-    fn has_offer(&mut self, from: usize, to: usize) -> bool {
-        let offers = &mut self.offers[from * self.cluster.nodes.len() + to];
-        while offers.pop_if(|p| self.cluster.partitions[*p].replicas[0] != from).is_some() {}
-        !offers.is_empty()
+    /// Returns the partition that `from` can hand to `to` at the least cost, and that cost.
+    fn cheapest_offer(&mut self, from: usize, to: usize) -> Option<(usize, i32)> {
+        self.offers[from * self.counts.len() + to].iter_mut().zip(COSTS).find_map(|(offers, cost)| {
+            while offers.pop_if(|p| self.leaders[*p] != from).is_some() {}
+            Some((*offers.last()?, cost))
+        })
     }
 
-    /// Makes `to` the preferred leader of a partition that `from` leads.
-    fn hand_over(&mut self, from: usize, to: usize) {
-        if self.has_offer(from, to)
-            && let Some(p) = self.offers[from * self.cluster.nodes.len() + to].pop()
-        {
-            let mut replicas = self.cluster.partitions[p].replicas.clone();
-            if let Some(position) = replicas.iter().position(|n| *n == to) {
-                replicas.swap(0, position);
+    /// Hands leaderships along a chain, for as long as it remains a cheapest one and at most as [`GAP_PER_USE`] allows.
+    fn apply(&mut self, chain: &[Hop]) {
+        let (start, end) = (chain[chain.len() - 1].from, chain[0].to);
+        for _ in 0..(self.counts[start] - self.counts[end]).div_ceil(GAP_PER_USE) {
+            let offer =
+                |hop: &Hop| self.cheapest_offer(hop.from, hop.to).filter(|(_, cost)| *cost == hop.cost);
+            let Some(offers) = chain.iter().map(offer).collect::<Option<Vec<_>>>() else { return };
+            for (hop, (p, _)) in chain.iter().zip(offers) {
+                self.assign(p, hop.to);
+                self.changed.push(p);
             }
-            self.cluster.place(p, replicas, Why::Leaders);
-            self.offer(p);
+            self.counts[start] -= 1;
+            self.counts[end] += 1;
         }
     }
 
-    /// Finds a chain of brokers along which leaderships can be handed on. The first one leads at least two partitions
-    /// more than the last.
-    fn chain_to_fewer(&mut self) -> Option<Vec<usize>> {
+    /// Finds a chain that makes the counts more even, or keeps them as even and saves moves. Its last hop comes first.
+    fn next_chain(&mut self) -> Option<Vec<Hop>> {
         let mut open: Vec<usize> =
-            (0..self.cluster.nodes.len()).filter(|n| self.cluster.nodes[*n].may_lead()).collect();
-        open.sort_unstable_by_key(|n| (self.cluster.nodes[*n].leaders, self.cluster.nodes[*n].id));
-        open.iter().rev().find_map(|from| self.chain_from(*from, &open))
+            (0..self.counts.len()).filter(|n| self.cluster.nodes[*n].may_lead()).collect();
+        open.sort_unstable_by_key(|n| (self.counts[*n], *n));
+        open.iter().rev().find_map(|&start| {
+            let paths = self.cheapest_paths(start, &open);
+            let improves = |end: &&usize| {
+                paths[**end].is_some_and(|(cost, _)| (self.counts[**end] + 1, cost) < (self.counts[start], 0))
+            };
+            let hop_to = |n: usize| paths[n].map(|(_, hop)| hop);
+            let end = *open.iter().find(improves)?;
+            Some(std::iter::successors(hop_to(end), |hop| hop_to(hop.from)).collect())
+        })
     }
 
-    /// Finds the shortest chain from `start` to the broker that leads the fewest partitions of those it can reach.
-    /// `open` is ordered by that number.
-    fn chain_from(&mut self, start: usize, open: &[usize]) -> Option<Vec<usize>> {
-        let fewest = open.first().copied()?;
-        let mut before: Vec<Option<usize>> = vec![None; self.cluster.nodes.len()];
-        let mut reached = VecDeque::from([start]);
-        while before[fewest].is_none()
-            && let Some(from) = reached.pop_front()
-        {
-            for &to in open {
-                if to != start && before[to].is_none() && self.has_offer(from, to) {
-                    before[to] = Some(from);
-                    reached.push_back(to);
+    /// Returns the cost and the last hop of the cheapest path from `start` to each node (Bellman-Ford). No cycle has a
+    /// negative cost, because leaderships only ever move along cheapest paths.
+    fn cheapest_paths(&mut self, start: usize, open: &[usize]) -> Vec<Option<(i32, Hop)>> {
+        let mut paths: Vec<Option<(i32, Hop)>> = vec![None; self.counts.len()];
+        let mut queue = VecDeque::from([start]);
+        while let Some(from) = queue.pop_front() {
+            let so_far = paths[from].map_or(0, |(cost, _)| cost);
+            for &to in open.iter().filter(|to| **to != start) {
+                if let Some((_, cost)) = self.cheapest_offer(from, to)
+                    && paths[to].is_none_or(|(best, _)| so_far + cost < best)
+                {
+                    paths[to] = Some((so_far + cost, Hop { from, to, cost }));
+                    if !queue.contains(&to) {
+                        queue.push_back(to);
+                    }
                 }
             }
         }
-        let leaders = |n: usize| self.cluster.nodes[n].leaders;
-        let mut last = *open.iter().find(|n| before[**n].is_some())?;
-        if leaders(last) + 1 >= leaders(start) {
-            return None;
-        }
-        let mut chain = vec![last];
-        while let Some(from) = before[last] {
-            chain.push(from);
-            last = from;
-        }
-        chain.reverse();
-        Some(chain)
+        paths
     }
 }

@@ -231,11 +231,7 @@ impl<'c, 'v> Loads<'c, 'v> {
                     offers.remove(at);
                 }
             }
-            let mut replicas = self.cluster.partitions[p].replicas.clone();
-            if let Some(position) = replicas.iter().position(|n| *n == to) {
-                replicas.swap(0, position);
-            }
-            self.cluster.place(p, replicas, Why::Load);
+            self.cluster.prefer(p, to, Why::Load);
             for way in ways(self.cluster, p) {
                 let offers = &mut self.offers[way];
                 offers.insert(offers.partition_point(|offer| *offer < key), key);

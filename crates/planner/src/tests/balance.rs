@@ -174,6 +174,18 @@ fn leaderships_are_handed_on_along_a_chain() {
 }
 
 #[test]
+fn replanning_after_each_move_does_not_hand_a_leadership_back_and_forth() {
+    let replicas: [&[i32]; 5] = [&[3, 1, 5], &[3, 4], &[2, 1], &[2], &[3, 5, 4, 2]];
+    let mut view = View { brokers: brokers(5), partitions: partitions(&replicas) };
+    for left in [3, 2, 1, 0] {
+        let mut plan = plan(&view, LEADERS_ONLY);
+        assert_eq!(plan.moves.len(), left);
+        plan.moves.truncate(1);
+        view = carried_out(&view, &plan);
+    }
+}
+
+#[test]
 fn leaders_only_copies_nothing_however_uneven_the_replicas() {
     let view = View { brokers: brokers(9), partitions: vec![wanting(3, &[1, 2]), partition(2, &[1, 2])] };
     let plan = plan(&view, LEADERS_ONLY);

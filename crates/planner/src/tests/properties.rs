@@ -264,12 +264,25 @@ proptest! {
         prop_assert!(spreads(&after)[0] <= 1);
         prop_assert!(spreads(&after)[2] <= spreads(&view)[2]);
     }
-}
 
-proptest! {
-    // For rare views, plans that only move leaders go round in a circle. These views are fixed, so that the result
-    // depends on the planner alone.
-    #![proptest_config(ProptestConfig { rng_seed: proptest::test_runner::RngSeed::Fixed(1), ..ProptestConfig::default() })]
+    #[test]
+    fn any_part_of_a_plan_for_leaders_shortens_the_next_plan_by_as_many_moves(
+        mut view in prop_oneof![views(), healthy_views()],
+        is_skewed in any::<bool>(),
+        is_done in prop::collection::vec(any::<bool>(), 60),
+    ) {
+        for partition in &mut view.partitions {
+            partition.load = 0;
+            if is_skewed {
+                partition.replicas.sort_by_key(|replica| replica.broker);
+            }
+        }
+        let goal = Goal::Rebalance { leaders_only: true };
+        let (done, left): (Vec<_>, Vec<_>) =
+            plan(&view, goal).moves.into_iter().partition(|m| is_done[m.group as usize - 1]);
+        let view = carried_out(&view, &Plan { moves: done, blockers: Vec::new() });
+        prop_assert_eq!(plan(&view, goal).moves.len(), left.len());
+    }
 
     // Half an exchange that evens out bytes, or the load that brokers lead, can look like an opportunity for another one:
     // with different sizes or loads this holds for nearly all views only. Hence the advice at `Plan::moves`.
