@@ -49,7 +49,7 @@ def numbers_left_out(text):
 @session("demo")
 def test_a_person_kills_a_node_and_starts_it_again(folder):
     with Terminal(command(), environment(folder)) as terminal:
-        terminal.wait("records acknowledged", "K kill a node")
+        terminal.wait("records acknowledged", "K kill a node", " 1 of 3")
         terminal.press("K")
         terminal.wait("DOWN", "writes back after")
         terminal.press("K")

@@ -134,7 +134,7 @@ impl State {
             Cmd::Ask(wish) => return self.ask(wish),
             Cmd::Steer(steer) => self.steer(steer),
             Cmd::Strike if self.frozen() => self.notice = HELD.into(),
-            Cmd::Strike if self.scene() == Scene::Demo => return vec![Action::Strike(self.selected_node())],
+            Cmd::Strike if self.scene() == Scene::Demo => return self.strike(),
             Cmd::Strike => self.notice = "! this key kills nodes: see chronikctl demo".into(),
         }
         Vec::new()
@@ -174,10 +174,19 @@ impl State {
         self.with_cursor(|cursor, listed| cursor.put(row, listed));
     }
 
-    /// Returns the id of the selected node, if nodes are listed.
-    fn selected_node(&self) -> Option<i32> {
-        let index = self.selected_index().filter(|_| self.view == View::Nodes)?;
-        self.data().nodes().get(index).map(|node| node.node_id)
+    /// Kills or restarts the selected node. In the other views, the demonstration chooses the node.
+    fn strike(&mut self) -> Vec<Action> {
+        if self.view != View::Nodes {
+            return vec![Action::Strike(None)];
+        }
+        let Some(node) = self.selected_index().and_then(|index| self.data().nodes().get(index)) else {
+            self.notice = "! no node is selected".into();
+            return Vec::new();
+        };
+        let action = Action::Strike(Some(node.node_id));
+        // The rows are about to change places. The cursor follows this node, so that the next K acts on it again.
+        self.with_cursor(|cursor, listed| cursor.put(cursor.row(), listed));
+        vec![action]
     }
 
     pub(super) fn go(&mut self, rows: i32) {

@@ -1,6 +1,6 @@
 //! Tests of a demonstration's dashboard: its key, and its caption.
 
-use super::fixture::{connected, dashboard, types};
+use super::fixture::{connected, dashboard, snapshot, types};
 use super::screens::screen;
 use crate::event::Event;
 use crate::state::{Action, State};
@@ -18,6 +18,25 @@ fn the_node_that_is_selected_is_struck() {
     let first = state.data().nodes()[state.selected_index().unwrap()].node_id;
     assert_eq!(types(&mut state, "K"), [Action::Strike(Some(first))]);
     assert_ne!(types(&mut state, "jK"), [Action::Strike(Some(first))]);
+}
+
+#[test]
+fn the_cursor_stays_on_a_struck_node_when_another_one_looks_worse() {
+    let mut state = demo(View::Nodes);
+    assert_eq!(types(&mut state, "K"), [Action::Strike(Some(3))]);
+    let mut later = snapshot(8);
+    (later.nodes[0].alive, later.nodes[0].out_of_sync) = (false, 12);
+    state.on(Event::Tick(state.now_ms + 3_000));
+    state.on(Event::Snapshot(Box::new(later)));
+    assert_eq!(state.listed, [0, 2, 1]);
+    assert_eq!(types(&mut state, "K"), [Action::Strike(Some(3))]);
+}
+
+#[test]
+fn no_node_is_struck_before_the_nodes_view_has_rows() {
+    let mut state = State::of_demo(View::Nodes);
+    assert_eq!(types(&mut state, "K"), []);
+    assert_eq!(state.notice, "! no node is selected");
 }
 
 #[test]
