@@ -9,6 +9,8 @@
 mod configuration;
 mod groups;
 mod records;
+#[cfg(test)]
+mod tests;
 mod topology;
 
 use std::collections::BTreeMap;
@@ -17,10 +19,13 @@ use std::time::Duration;
 
 use chronik_client::{Broker, Caller, Dialer, Failure, Login, Security, Tls};
 use chronik_metadata::link::Connection;
+use futures::StreamExt;
+use futures::stream::FuturesUnordered;
 use kafka_protocol::error::ResponseError;
 use kafka_protocol::messages::TopicName;
 use kafka_protocol::protocol::{Request, StrBytes};
 use parking_lot::Mutex;
+use tokio::time::timeout;
 
 pub use configuration::Setting;
 pub use groups::{Offset, SourceGroup};
@@ -33,6 +38,8 @@ const CALLER: Caller =
     Caller { client_id: "chronik-link", patience: Duration::from_secs(10), longest_answer: 100 << 20 };
 /// The most idle connections to one broker.
 const MAX_IDLE: usize = 4;
+/// How long a connection attempt runs before the next address is tried as well.
+const ATTEMPT_DELAY: Duration = Duration::from_millis(250);
 
 /// Why the source did not answer. The message is safe to show.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -137,7 +144,8 @@ impl Source {
         let address = self.state.lock().brokers.get(&broker).cloned();
         let address =
             address.ok_or_else(|| SourceError::new(format_args!("the source's broker {broker} is down")))?;
-        self.ask_at(&address, &build).await.map_err(|failure| SourceError::failed(&address, &failure))
+        let response = self.ask_at(&address, self.take_idle(&address), &build).await;
+        response.map_err(|failure| SourceError::failed(&address, &failure))
     }
 
     /// Like [`Source::ask`], for the first broker that responds.
@@ -145,13 +153,22 @@ impl Source {
         let (mut addresses, first) = (self.bootstrap.clone(), self.state.lock().first);
         addresses
             .extend(self.state.lock().brokers.values().filter(|it| !self.bootstrap.contains(it)).cloned());
-        let mut error = None;
-        for at in (0..addresses.len()).map(|attempt| (first + attempt) % addresses.len()) {
+        let mut untried: Vec<usize> = (0..addresses.len()).map(|n| (first + n) % addresses.len()).collect();
+        // Only the first attempt uses an idle connection: if its broker is gone, it takes the whole timeout to fail.
+        let mut idle = untried.first().and_then(|&at| Some((at, self.take_idle(&addresses[at])?)));
+        let mut errors = Vec::new();
+        loop {
+            let connected = match idle.take() {
+                None => self.connect_any(&addresses, &mut untried, &mut errors).await,
+                idle => idle,
+            };
+            let Some((at, broker)) = connected else { break };
+            untried.retain(|other| *other != at);
             // If the caller gives up on a silent broker, the next call begins with another.
             self.state.lock().first = at + 1;
-            match self.ask_at(&addresses[at], &build).await {
+            match self.ask_at(&addresses[at], Some(broker), &build).await {
                 Err(failure) if !matches!(failure, Failure::Refused(_)) => {
-                    error.get_or_insert_with(|| SourceError::failed(&addresses[at], &failure));
+                    errors.push(SourceError::failed(&addresses[at], &failure));
                 }
                 answer => {
                     self.state.lock().first = at;
@@ -159,15 +176,44 @@ impl Source {
                 }
             }
         }
-        Err(error.unwrap_or_else(|| SourceError::new("the link has no address")))
+        Err(errors.into_iter().next().unwrap_or_else(|| SourceError::new("the link has no address")))
     }
 
+    /// Connects to the addresses whose indexes are `untried`, and returns the first connection with its index. The
+    /// attempts overlap, so the timeouts of silent addresses do not add up. Those that fail move to `errors`.
+    async fn connect_any(
+        &self,
+        addresses: &[String],
+        untried: &mut Vec<usize>,
+        errors: &mut Vec<SourceError>,
+    ) -> Option<(usize, Broker)> {
+        let connect =
+            |at: usize| async move { (at, Broker::greet(&addresses[at], &self.security, CALLER).await) };
+        let (mut waiting, mut attempts) = (untried.clone().into_iter(), FuturesUnordered::new());
+        loop {
+            attempts.extend(waiting.next().map(connect));
+            let Ok(ended) = timeout(ATTEMPT_DELAY, attempts.next()).await else { continue };
+            match ended? {
+                (at, Ok(broker)) => return Some((at, broker)),
+                (at, Err(failure)) => {
+                    untried.retain(|other| *other != at);
+                    errors.push(SourceError::failed(&addresses[at], &failure));
+                }
+            }
+        }
+    }
+
+    fn take_idle(&self, address: &str) -> Option<Broker> {
+        self.state.lock().idle.get_mut(address)?.pop()
+    }
+
+    /// Sends a request over the `idle` connection, or over a new one.
     async fn ask_at<R: Request>(
         &self,
         address: &str,
+        mut idle: Option<Broker>,
         build: &impl Fn(i16) -> (i16, R),
     ) -> Result<R::Response, Failure> {
-        let mut idle = self.state.lock().idle.get_mut(address).and_then(Vec::pop);
         loop {
             let was_idle = idle.is_some();
             let mut broker = match idle.take() {
