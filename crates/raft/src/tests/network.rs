@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::StreamExt;
+use futures::{FutureExt, StreamExt};
 use openraft::errors::RPCError;
 use openraft::network::{RPCOption, RaftNetworkV2};
 use openraft::raft::AppendEntriesRequest;
@@ -12,20 +12,38 @@ use super::{ME, PEER, lone_node};
 use crate::replica::network::{self, throttle::Throttle};
 use crate::transport::Class;
 use crate::types::Vote;
-use crate::{RaftNodeId, Runtimes};
+use crate::{GroupId, METADATA_GROUP, RaftNodeId, Runtimes};
+
+fn factory(group: GroupId, rate: u64) -> network::Factory {
+    let (peers, liveness) = lone_node(&Runtimes::current(1));
+    network::Factory {
+        group,
+        peers,
+        learners: Arc::default(),
+        throttle: Arc::new(Throttle::new(rate)),
+        liveness: Arc::new(liveness),
+        placeholders: Arc::default(),
+    }
+}
+
+#[tokio::test]
+async fn only_the_learners_of_partitions_wait_for_the_throttle() {
+    let peer = RaftNodeId::new(PEER, 1);
+    for (group, is_learner, waits) in [(7, true, true), (7, false, false), (METADATA_GROUP, true, false)] {
+        let factory = factory(group, 1);
+        factory.learners.write().extend(is_learner.then_some(peer.raw()));
+        factory.throttle.admit(1 << 20).await;
+        assert_eq!(
+            factory.admit(peer, 1).now_or_never().is_none(),
+            waits,
+            "group {group}, learner: {is_learner}"
+        );
+    }
+}
 
 #[tokio::test]
 async fn a_node_that_is_not_known_is_tried_no_faster_than_openraft_asks_for() {
-    let (peers, liveness) = lone_node(&Runtimes::current(1));
-    let factory = network::Factory {
-        group: 7,
-        peers,
-        learners: Arc::default(),
-        throttle: Arc::new(Throttle::new(0)),
-        liveness: Arc::new(liveness),
-        placeholders: Arc::default(),
-    };
-    let mut to_peer = factory.network(RaftNodeId::new(PEER, 1).raw(), Class::Bulk);
+    let mut to_peer = factory(7, 0).network(RaftNodeId::new(PEER, 1).raw(), Class::Bulk);
     let (messages, input) = futures::channel::mpsc::unbounded();
     let option = RPCOption::new(Duration::from_millis(100));
     let mut answers = to_peer.stream_append(input, option).await.unwrap();

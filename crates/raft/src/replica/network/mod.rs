@@ -44,7 +44,7 @@ const PIPELINE: usize = 64;
 pub(crate) struct Factory {
     pub(crate) group: GroupId,
     pub(crate) peers: Peers,
-    /// The group's learners: replication to them is throttled, except to read replicas that are in sync.
+    /// The group's learners, to which replication may be throttled.
     pub(crate) learners: Learners,
     pub(crate) throttle: Arc<Throttle>,
     /// Knows whose disk is full.
@@ -73,6 +73,15 @@ impl RaftNetworkFactory<TypeConfig> for Factory {
 }
 
 impl Factory {
+    /// Waits until `bytes` may be sent to a member. Only a partition's learners that catch up are throttled. The
+    /// metadata must not queue behind their data: it cancels their moves, and changes the rate.
+    pub(crate) async fn admit(&self, to: RaftNodeId, bytes: usize) {
+        let is_learner = self.group != METADATA_GROUP && self.learners.read().contains(&to.raw());
+        if is_learner && !self.liveness.is_read_replica_in_sync(self.group, to.broker()) {
+            self.throttle.admit(bytes).await;
+        }
+    }
+
     pub(crate) fn network(&self, target: u64, appends: Class) -> Network {
         Network { of: self.clone(), target: RaftNodeId::from_raw(target), appends }
     }
@@ -216,7 +225,7 @@ impl RaftNetworkV2<TypeConfig> for Network {
         let message = wire::Snapshot::decode(snapshot.snapshot)
             .map_err(|e| StreamingError::Network(NetworkError::new(&e)))?;
         let message = wire::Snapshot { vote: Some(vote_to_wire(&vote)), ..message };
-        self.of.throttle.admit(message.encoded_len()).await;
+        self.of.admit(self.target, message.encoded_len()).await;
         let answer = self.ask(self.appends, Body::Snapshot(message), &option);
         let answer = tokio::select! {
             answer = answer => answer.map_err(StreamingError::from)?,
@@ -307,7 +316,7 @@ fn send(
     mut rpc: AppendEntriesRequest<TypeConfig>,
 ) -> Pin<Box<dyn Future<Output = InFlight> + Send>> {
     Box::pin(async move {
-        let (Factory { group, learners, throttle, liveness, .. }, to, link) =
+        let (Factory { group, liveness, .. }, to, link) =
             (&destination.of, destination.to, &destination.link);
         let only_asks = placeholders::take_out(&mut rpc);
         let peer = RaftNodeId::from_raw(to).broker();
@@ -316,10 +325,7 @@ fn send(
         let last = rpc.entries.last().map(|e| e.log_id).or(prev);
         let message = append_to_wire(rpc);
         let size = message.encoded_len();
-        let is_learner = learners.read().contains(&to);
-        if is_learner && !liveness.is_read_replica_in_sync(*group, peer) {
-            throttle.admit(size).await;
-        }
+        destination.of.admit(RaftNodeId::from_raw(to), size).await;
         let budget = link.reserve(size).await;
         let answer = link.request(*group, to, Body::Append(message), budget);
         InFlight { prev, last, held_back, only_asks, answer }

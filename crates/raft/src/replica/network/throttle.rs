@@ -4,7 +4,7 @@
 //! This is a token bucket that goes into debt. A message of any size is let through when the bucket is not empty, and the next one
 //! waits until the debt is paid. So no message is too large, and the rate holds on average.
 //!
-//! Must never: delay a voter. Only learners are throttled ([`super`] asks which they are).
+//! Must never: delay a voter or the metadata. Only learners of partitions are throttled ([`super`] asks which they are).
 
 use std::time::Duration;
 
