@@ -3,6 +3,7 @@
 import http.client
 import json
 import re
+import time
 
 import checker
 import clients
@@ -14,6 +15,7 @@ from cluster import Refused, until
 PARTITIONS = 4
 FILLED = 24 << 20  # bytes, enough to watch a throttled move
 SLOW = {"replica_move_rate": 2 << 20}  # bytes per second
+HELD = {"replica_move_rate": 10_000}  # a move of a filled partition takes longer than any test
 
 pytestmark = [pytest.mark.kills, pytest.mark.timeout(300)]
 
@@ -23,6 +25,14 @@ def slow_four():
     """Four nodes that move replicas slowly enough to be watched, and interrupted."""
     with clusters.Cluster(4, settings=SLOW) as running:
         running.wait_settled()  # a node that is not heard of yet would be placed on last
+        yield running
+
+
+@pytest.fixture
+def held_four():
+    """Four nodes on which no move of a filled partition completes before it is cancelled, however slow the test is."""
+    with clusters.Cluster(4, settings=HELD) as running:
+        running.wait_settled()
         yield running
 
 
@@ -67,6 +77,11 @@ def alive(node):
 
 def placement(cluster, topic):
     return {index: entry.replicas for index, entry in cluster.partitions(topic).items()}
+
+
+def moving(node, topic):
+    """The partitions of the topic that are getting a new replica."""
+    return [view["partition"] for view in node.admin(f"/admin/v1/partitions?topic={topic}")["partitions"] if view.get("adding")]
 
 
 def holders(cluster):
@@ -217,12 +232,12 @@ def test_progress_is_visible_and_only_grows(slow_four, topic):
     assert kept["state"] == "done" and kept["finished_at_ms"] >= kept["started_at_ms"]
 
 
-def test_chronikctl_lists_shows_watches_and_cancels_operations(slow_four, topic):
-    filled(slow_four, topic)
-    asked = slow_four.node(1)
+def test_chronikctl_lists_shows_watches_and_cancels_operations(held_four, topic):
+    filled(held_four, topic)
+    asked = held_four.node(1)
     begun = asked.ctl("remove-node", 4, "--yes", "--no-wait", seconds=60)
     assert begun.returncode == 0, begun.stderr
-    operation = until(slow_four.running_operation, "the operation is known")
+    operation = until(held_four.running_operation, "the operation is known")
     number = str(operation["operation_id"])
     assert number in begun.stdout, "it says how to go on"
     for arguments in (("list",), ("show", number)):
@@ -231,7 +246,7 @@ def test_chronikctl_lists_shows_watches_and_cancels_operations(slow_four, topic)
         assert number in shown.stdout and "4" in shown.stdout
     cancelled = asked.ctl("operation", "cancel", number, seconds=60)
     assert cancelled.returncode == 0, cancelled.stderr
-    slow_four.wait_operation(operation, state="cancelled")
+    held_four.wait_operation(operation, state="cancelled")
     watched = asked.ctl("operation", "watch", number, seconds=60)
     assert "cancelled" in watched.stdout + watched.stderr
 
@@ -244,31 +259,32 @@ def test_a_command_that_waited_long_enough_says_that_the_operation_goes_on(slow_
     slow_four.finish_removal(slow_four.node(leaving), until(slow_four.running_operation, "the operation is known"))
 
 
-def test_a_cancelled_removal_leaves_the_node_in_full_service(slow_four, topic):
-    filled(slow_four, topic)
-    staying = slow_four.node(4)
-    operation = slow_four.begin_removal(staying)
-    wait_known(slow_four, operation)
-    cancelled = slow_four.request(f"/admin/v1/operations/{operation['operation_id']}/cancel", {})
+def test_a_cancelled_removal_leaves_the_node_in_full_service(held_four, topic):
+    filled(held_four, topic)
+    staying = held_four.node(4)
+    operation = held_four.begin_removal(staying)
+    wait_known(held_four, operation)
+    cancelled = held_four.request(f"/admin/v1/operations/{operation['operation_id']}/cancel", {})
     assert int(cancelled["bytes_total"]) > 0, f"it is told how far it came: {cancelled}"
-    slow_four.wait_operation(operation, state="cancelled")
+    held_four.wait_operation(operation, state="cancelled")
     progress = lambda view: {name: view[name] for name in ("percent", "partitions_total", "partitions_done", "bytes_total", "bytes_done")}
-    told = lambda: [progress(node.admin(f"/admin/v1/operations/{operation['operation_id']}")) for node in slow_four.nodes]
+    told = lambda: [progress(node.admin(f"/admin/v1/operations/{operation['operation_id']}")) for node in held_four.nodes]
     until(lambda: told() == [progress(cancelled)] * 4, lambda: f"every node tells how far it came, {progress(cancelled)}: {told()}")
-    slow_four.wait_settled()
+    held_four.wait_settled()
     assert staying.is_running()
-    everywhere = create(slow_four, f"{topic}-everywhere", replication=4)
-    assert all(sorted(entry.replicas) == [1, 2, 3, 4] for entry in slow_four.partitions(everywhere).values())
+    everywhere = create(held_four, f"{topic}-everywhere", replication=4)
+    assert all(sorted(entry.replicas) == [1, 2, 3, 4] for entry in held_four.partitions(everywhere).values())
     # And it can still be taken out later.
-    clients.CONFLUENT.run(slow_four, "delete", topic=everywhere)
-    until(lambda: not slow_four.partitions(everywhere), f"{everywhere} is gone")
-    slow_four.remove_node(staying)
+    clients.CONFLUENT.run(held_four, "delete", topic=everywhere)
+    until(lambda: not held_four.partitions(everywhere), f"{everywhere} is gone")
+    staying.admin("/admin/v1/settings", body={"settings": {"replica_move_rate": "0"}}, method="PATCH", timeout=30)
+    held_four.remove_node(staying)
 
 
 def test_a_removal_is_cancelled_at_a_node_that_has_not_heard_of_it_yet(topic):
     """Nor of what it moves: all of that goes back."""
-    # A completed move is not undone, so none may complete before the cancellation: at this rate one takes 12 s.
-    with clusters.Cluster(4, settings={"replica_move_rate": 512 << 10} | clusters.UNHURRIED) as four:
+    # A completed move is not undone, so none may complete before the cancellation.
+    with clusters.Cluster(4, settings=HELD | clusters.UNHURRIED) as four:
         four.wait_settled()
         filled(four, topic)
         here = placement(four, topic)
@@ -288,7 +304,24 @@ def test_a_removal_is_cancelled_at_a_node_that_has_not_heard_of_it_yet(topic):
             assert (answer.status, told.get("state")) == (200, "cancelled"), told
             connection.close()
             four.wait_settled()
+            until(lambda: not moving(leader, topic), "all moves are reverted")
             assert placement(four, topic) == here
+
+
+def test_no_move_starts_for_a_removal_that_was_cancelled_while_it_was_planned(topic):
+    with clusters.Cluster(4, settings=HELD | {"cluster.raft": {"election_timeout_ms": 8000}}) as four:
+        four.wait_settled()
+        filled(four, topic)
+        leader = four.metadata_leader()
+        silent, leaving = four.others(leader)[:2]
+        # The controller waits for this node's report before it plans.
+        silent.pause()
+        number = leader.post("/admin/remove-node", node_id=leaving.id)["operation_id"]
+        time.sleep(0.3)  # one tick of the controller, which nothing shows; the outcome must be the same at any timing
+        assert leader.post(f"/admin/v1/operations/{number}/cancel")["state"] == "cancelled"
+        silent.resume()
+        four.wait_settled()
+        until(lambda: not moving(leader, topic), "no move outlasts the cancellation")
 
 
 @pytest.mark.parametrize("asked", ["the leader itself", "another node"])
@@ -397,7 +430,7 @@ def test_a_replacement_for_a_dead_node(four, topic):
 
 
 def test_a_removal_supersedes_the_automatic_rebalance_which_resumes_afterwards(topic):
-    with clusters.Cluster(3, settings={"replica_move_rate": 10_000}) as growing:
+    with clusters.Cluster(3, settings=HELD) as growing:
         written = filled(growing, topic)
         growing.add_node()
         rebalance = until(growing.running_operation, "the new node gets its share")

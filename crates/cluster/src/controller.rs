@@ -46,7 +46,7 @@ use super::{MetadataLog, ProposalError, now_ms};
 use chronik_config::settings;
 use chronik_metadata::{
     Broker, BrokerId, Command, DeletedTopic, FIRST_INCARNATION, MetadataError, MetadataImage, MoveRequest,
-    Operation, OperationKind, OperationResult, Partition, Replica,
+    Operation, OperationKind, OperationResult, OperationState, Partition, Replica,
 };
 use chronik_planner::{Goal, MAX_METADATA_VOTERS, Plan};
 use chronik_raft::liveness::Liveness;
@@ -84,6 +84,8 @@ pub struct Controller {
     sound: Option<(u64, BTreeSet<BrokerId>)>,
     /// The metadata generation and the available brokers for which all read replicas were in place.
     read_replicas_placed: Option<(u64, BTreeSet<BrokerId>)>,
+    /// The id of the operation that was running at the last tick.
+    operation: Option<u64>,
     /// Since when the running operation has had nothing left to move.
     settled: Option<Instant>,
     /// The moves of the current rebalance plan that have not started yet, and the number of plans so far.
@@ -121,6 +123,7 @@ impl Controller {
             reports: None,
             sound: None,
             read_replicas_placed: None,
+            operation: None,
             settled: None,
             pending_moves: Vec::new(),
             plans: 0,
@@ -170,10 +173,14 @@ impl Controller {
         self.repair(&image, generation).await?;
         self.place_read_replicas(&image, generation).await?;
         self.purge_deleted_topics(&image).await?;
+        // An operation may be cancelled and the next one started between two ticks.
+        let running = image.running_operation().map(|operation| operation.id);
+        if std::mem::replace(&mut self.operation, running) != running {
+            self.forget_operation();
+        }
         if let Some(operation) = image.running_operation() {
             return self.advance_operation(&image, operation).await;
         }
-        self.forget_operation();
         self.rebalance_for_new_broker(&image, generation).await?;
         let upkeep = self.config.get().upkeep.clone();
         self.balance_schedule
@@ -286,7 +293,7 @@ impl Controller {
             let room = self.move_slots(image).others;
             let next: Vec<MoveRequest> =
                 self.pending_moves.drain(..room.min(self.pending_moves.len())).collect();
-            let started = self.start(next, room).await;
+            let started = self.start_for(operation, next, room).await;
             if let Err(e) = &started {
                 // The cluster has changed: what is left is replanned.
                 self.pending_moves.clear();
@@ -327,7 +334,7 @@ impl Controller {
         if image.replicas_on(node).next().is_some() {
             let plan = self.plan(image, Goal::RemoveNode(node), None).await;
             let room = self.move_slots(image).others;
-            return self.start(requests(image, plan.moves), room).await;
+            return self.start_for(operation, requests(image, plan.moves), room).await;
         }
         let members = self.groups.get(METADATA_GROUP).map(|g| g.members()).unwrap_or_default();
         if members.voters().iter().any(|v| v.broker() == node) {
@@ -419,6 +426,28 @@ impl Controller {
             return Ok(());
         }
         self.metadata.propose(Command::MoveReplicas { moves }, PROPOSAL_TIMEOUT).await.map(drop)
+    }
+
+    /// Starts moves of an operation, which may have been cancelled while they were planned.
+    ///
+    /// The node that cancels an operation reverts the moves that precede the cancellation in the log. The controller
+    /// reverts those that follow it.
+    async fn start_for(
+        &self,
+        operation: &Operation,
+        moves: Vec<MoveRequest>,
+        room: usize,
+    ) -> Result<(), ProposalError> {
+        let state = || self.metadata.image().operation(operation.id).map(|now| now.state.clone());
+        if moves.is_empty() || state() != Some(OperationState::Running) {
+            return Ok(());
+        }
+        let groups = moves.iter().map(|m| m.group).collect();
+        self.start(moves, room).await?;
+        if state() == Some(OperationState::Cancelled) {
+            self.metadata.propose(Command::CancelMoves { groups, asked: false }, PROPOSAL_TIMEOUT).await?;
+        }
+        Ok(())
     }
 
     async fn finish(&mut self, operation: &Operation, result: OperationResult) -> Result<(), ProposalError> {
