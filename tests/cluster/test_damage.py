@@ -188,3 +188,18 @@ def test_consumers_get_a_damaged_record_from_the_next_leader(small_files, topic)
         until(lambda: health(leader)[0] == 200, "the replica was made again")
         small_files.wait_moved(topic, 0, [1, 2, 3])
     checker.verify(load)
+
+
+def test_a_corrupt_metadata_entry_that_is_found_while_it_is_applied_names_the_remedy(topic):
+    with clusters.Cluster(1) as alone:
+        (node,) = alone.nodes
+        checker.create(alone, topic, replication=1)
+        # This start seals the file. The next one reads only its footer, and so quarantines nothing.
+        node.kill()
+        node.start()
+        alone.wait_in_sync(topic)
+        node.kill()
+        flip_a_bit_of(node, topic.encode())
+        node.start()
+        assert node.ended() == 1
+        assert "start with empty directories" in node.log_tail(3), node.log_tail()

@@ -44,7 +44,7 @@ pub enum StartError {
     Metadata(std::io::Error),
     /// This node's metadata log has lost something, perhaps a vote.
     #[error(
-        "the metadata log in {wal} is damaged (see \"WAL corruption\" above): this node cannot use it. If other nodes have its data, set {wal} and {data_dir} aside and start with empty directories, so that it joins again; delete the old ones when all partitions are served again"
+        "the metadata log in {wal} is damaged (see the WAL's errors above): this node cannot use it. If other nodes have its data, set {wal} and {data_dir} aside and start with empty directories, so that it joins again; delete the old ones when all partitions are served again"
     )]
     MetadataDamaged {
         /// The WAL's directory.

@@ -116,8 +116,9 @@ impl Member {
         let Self { identity, liveness, peers, groups, handlers, data_dir, announced, admission, .. } = self;
         let (founders, levels) = (founders(config, identity), known_levels(config));
         let started = start_metadata(groups, liveness, peers, &founders, identity, levels, None).await;
+        let log = groups.wal().group(METADATA_GROUP);
         let (metadata, group) = started.map_err(|e| match e {
-            StartError::Metadata(_) if groups.wal().group(METADATA_GROUP).is_quarantined() => {
+            StartError::Metadata(_) if log.is_quarantined() || log.damaged_entry().is_some() => {
                 StartError::MetadataDamaged { wal: config.wal_dir.clone(), data_dir: config.data_dir.clone() }
             }
             e => e,
