@@ -10,9 +10,10 @@ use std::time::Duration;
 
 use chronik_broker::last_lines::LastLines;
 use chronik_broker::{Host, Node, StartError, start};
+use chronik_cluster::identity::IdentityError;
 use chronik_config::{Advertised, Formation, NodeConfig, Peer};
 use chronik_util::{HostPort, clock};
-use chronik_wal::disk::{Access, Disk, MemoryDisk};
+use chronik_wal::disk::{Access, Disk, MemoryDisk, is_unreadable};
 use parking_lot::Mutex;
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
@@ -368,14 +369,20 @@ fn discard(disk: &MemoryDisk) {
     }
 }
 
+/// Whether stored data keeps the node from starting. After a failed write it only has to be started again.
+fn needs_empty_disk(error: &StartError) -> bool {
+    match error {
+        StartError::Identity(IdentityError::Io { source, .. }) => is_unreadable(source),
+        error => matches!(error, StartError::Identity(_) | StartError::MetadataDamaged { .. }),
+    }
+}
+
 /// What `chronik-server` does, from its start to its end.
 async fn run(config: NodeConfig, host: Host, life: Arc<Life>, uplink: Uplink) {
     let (network, address) = (host.network.clone(), config.advertise.kafka.clone());
     let ending = match start(config, host, LastLines::default()).await {
         Err(StartError::Retired(why)) => Ending::Retired(why),
-        Err(error @ (StartError::MetadataDamaged { .. } | StartError::Identity(_))) => {
-            Ending::Damaged(error.to_string())
-        }
+        Err(error) if needs_empty_disk(&error) => Ending::Damaged(error.to_string()),
         Err(error) => Ending::Failed(format!("it cannot start: {error}")),
         Ok(running) => {
             *life.node.lock() = Some(running.node.clone());
@@ -392,4 +399,18 @@ async fn run(config: NodeConfig, host: Host, life: Arc<Life>, uplink: Uplink) {
         }
     };
     life.ending.lock().get_or_insert(ending);
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_failed_write_of_the_identity_is_no_reason_to_replace_the_disk() {
+        let path = PathBuf::from("identity.json");
+        let failed = |source| StartError::from(IdentityError::Io { path: path.clone(), source });
+        assert!(!needs_empty_disk(&failed(std::io::ErrorKind::StorageFull.into())));
+        assert!(needs_empty_disk(&failed(chronik_wal::disk::unreadable())));
+        assert!(needs_empty_disk(&IdentityError::Damaged { path, reason: String::new() }.into()));
+    }
 }

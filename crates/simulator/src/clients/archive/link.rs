@@ -138,6 +138,10 @@ impl Workload {
                 let copy = detail.topics.iter().find(|copy| copy.topic == name).cloned();
                 seen = Some((copy.clone(), detail.errors));
                 let copy = copy?;
+                // The caller may have missed the promotion, after which the log start no longer follows the source's.
+                if matches!(copy.state, LinkedTopicState::Promoting | LinkedTopicState::Promoted) {
+                    return Some(Ok(()));
+                }
                 let problem = copy.partitions.first()?.problem.clone().unwrap_or_default();
                 if copy.state == LinkedTopicState::Stopped {
                     if problem.contains("truncated") && !topic.was_compacted {
