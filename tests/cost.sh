@@ -9,17 +9,26 @@ cd "$(dirname "$0")/.."
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-export COST_WORST=$work/worst
-mkdir "$COST_WORST"
-if [ "${1:-}" = --count ]; then export COST_ONLY=${2:-}; fi
 
 RUSTC_WORKSPACE_WRAPPER=$PWD/tests/rustc-wrapper.sh cargo build --profile checked --workspace --locked --bins --test cost \
     --message-format json-render-diagnostics >"$work/built"
 program=$(grep -o '"executable":"[^"]*/cost-[^"]*' "$work/built" | cut -d'"' -f4)
 
-COST_CALLGRIND_OUTPUT=$work/counts valgrind --quiet --tool=callgrind --callgrind-out-file="$work/counts" --dump-line=no \
-    --zero-before='*cost_meter_reset*' --dump-before='*cost_meter_dump*' "$program" --nocapture
-if [ "${1:-}" != --count ]; then
-    CHRONIK_SERVER=${CHRONIK_SERVER:-$(dirname "$program")/../chronik-server} \
-        tests/.venv/bin/pytest -c tests/pytest.ini -s tests/cluster/test_cost.py
+count() {
+    COST_CALLGRIND_OUTPUT=$1 valgrind --quiet --tool=callgrind --callgrind-out-file="$1" --dump-line=no \
+        --zero-before='*cost_meter_reset*' --dump-before='*cost_meter_dump*' "$program" --nocapture
+}
+
+if [ "${1:-}" = --count ]; then
+    COST_ONLY=${2:-} count "$work/counts"
+    exit
 fi
+
+export COST_WORST=$work/worst
+mkdir "$COST_WORST"
+# Callgrind uses one core, so two processes share the requests. Unlike background jobs, those of xargs end on Ctrl-C.
+export -f count
+export work program
+printf '%s\n' 1 2 | xargs -P 2 -I {} bash -c 'COST_HALF={} count "$work/counts{}"'
+CHRONIK_SERVER=${CHRONIK_SERVER:-$(dirname "$program")/../chronik-server} \
+    tests/.venv/bin/pytest -c tests/pytest.ini -s tests/cluster/test_cost.py

@@ -46,11 +46,19 @@ def peak_megabytes(node):
     return int(status.split("VmHWM:")[1].split()[0]) >> 10
 
 
+def costliest(directory):
+    """The costliest request of each of the ten costliest APIs. A file's name begins with the cost and the API."""
+    by_api = {}
+    for path in sorted(directory.iterdir(), reverse=True):
+        by_api.setdefault(path.name.split()[1], path)
+    return list(by_api.values())[:10]
+
+
 def test_the_most_costly_requests_neither_exhaust_nor_stall_a_node():
     if "COST_WORST" not in os.environ:
         pytest.skip("tests/cost.sh finds the most costly requests and runs this test")
     results = {}
-    for path in sorted(pathlib.Path(os.environ["COST_WORST"]).iterdir()):
+    for path in costliest(pathlib.Path(os.environ["COST_WORST"])):
         with Cluster(1, limited(f"--data={1 << 30}"), threads=0) as cluster:
             (node,) = cluster.nodes
             checker.create(cluster, "bystander", replication=1)

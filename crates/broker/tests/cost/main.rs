@@ -3,7 +3,8 @@
 //!
 //! The test counts allocated bytes. Under `tests/cost.sh` it also counts instructions, which finds quadratic loops that
 //! allocate nothing. `COST_SEED` chooses other random combinations, `COST_ONLY` the requests whose description contains
-//! that text, and `COST_WORST` a directory for the most costly Kafka requests in their largest size.
+//! that text, `COST_HALF` (1 or 2) half of the work, and `COST_WORST` a directory for the most costly Kafka requests in
+//! their largest size.
 
 #![allow(clippy::unwrap_used, clippy::panic, reason = "a test fails by panicking, in its helpers too")]
 
@@ -36,6 +37,11 @@ const JSON_INSTRUCTIONS: usize = 4;
 const STATE_BYTES: usize = 1_500_000;
 /// The admin API reads JSON, and its budget does not count elements: each byte of a request is charged this many times.
 const JSON_WEIGHT: usize = 32;
+/// One filter may delete many ACLs. Each of them counts as an array element, as it did in the request that created it.
+const DELETED_ACL_BYTES: usize = 320;
+/// Under callgrind, how often an array is repeated if each element is a proposal to the metadata log. The node's
+/// periodic tasks go through all topics meanwhile, so the time grows with the square of this number.
+const PROPOSALS: usize = 512;
 
 /// How much of its bounds a request has used; 1.0 is all.
 struct Usage {
@@ -51,10 +57,11 @@ impl Usage {
         what: String,
         charged: usize,
         is_json: bool,
-        Cost { counts, response_bytes, entries }: Cost,
+        Cost { counts, response_bytes, entries, deleted_acls }: Cost,
     ) -> Self {
+        let size = charged + response_bytes + deleted_acls * DELETED_ACL_BYTES;
         let part = |used: usize, Bound { per_byte, per_entry, once }| {
-            used as f64 / (per_byte * (charged + response_bytes) + per_entry * entries + once) as f64
+            used as f64 / (per_byte * size + per_entry * entries + once) as f64
         };
         if var("COST_ONLY").is_ok() {
             let meter::Counts { allocated, instructions } = counts;
@@ -80,6 +87,21 @@ impl Usage {
 
 fn is_chosen(what: &str) -> bool {
     var("COST_ONLY").map_or(true, |only| what.contains(&only))
+}
+
+/// Whether this process does that half of the work. The halves take about the same time.
+fn does_half(half: u8) -> bool {
+    var("COST_HALF").map_or(true, |chosen| chosen == half.to_string())
+}
+
+/// Whether the request, if it is allowed, makes a proposal to the metadata log for each element.
+fn proposes_each_element(inflation: &Inflation) -> bool {
+    let repeats = |how| inflation.to_string().contains(&format!(", topics {how}"));
+    match inflation.api() {
+        ApiKey::CreateTopics => repeats("Numbered") || repeats("SameId"),
+        ApiKey::AlterPartitionReassignments => repeats("Identical"),
+        _ => false,
+    }
 }
 
 /// Replaces values of the samples so that the requests get past the first checks.
@@ -127,14 +149,16 @@ struct Run {
     subject: Subject,
     /// How often an array is repeated.
     count: usize,
+    /// The same if each element is a proposal.
+    proposals: usize,
     usages: Vec<(Usage, Option<Inflation>)>,
 }
 
 impl Run {
-    async fn send(&mut self, inflation: &Inflation, fixture: &Fixture, note: &str) {
+    async fn send(&mut self, inflation: &Inflation, count: usize, fixture: &Fixture, note: &str) {
         let what = format!("{inflation}{note}");
         if is_chosen(&what) {
-            let frame = inflation.frame(self.count, fixture);
+            let frame = inflation.frame(count, fixture);
             let cost = self.subject.cost_of_kafka_request(&frame).await;
             // The metadata log stores each element of these requests as JSON.
             let is_json = matches!(
@@ -168,10 +192,13 @@ impl Run {
         all.sort_by_key(|inflation| stage(inflation.api()));
         let mut fixture = Fixture { topic_ids: self.subject.topic_ids.clone(), ..Fixture::default() };
         self.subject.permit("deny").await;
-        for inflation in &all {
-            self.send(inflation, &fixture, ", denied").await;
+        for inflation in all.iter().filter(|_| does_half(1)) {
+            self.send(inflation, self.count, &fixture, ", denied").await;
         }
         for of_api in all.chunk_by(|one, next| one.api() == next.api()) {
+            if !does_half(if stage(of_api[0].api()) == 0 { 2 } else { 1 }) {
+                continue;
+            }
             fixture = self::fixture(&self.subject, of_api[0].api()).await;
             for inflation in of_api {
                 if inflation.api() == ApiKey::Produce && inflation.to_string().contains("Numbered") {
@@ -185,32 +212,44 @@ impl Run {
                         ("member_epoch", epoch.to_be_bytes().into()),
                     ]);
                 }
-                self.send(inflation, &fixture, "").await;
+                let count = if proposes_each_element(inflation) { self.proposals } else { self.count };
+                self.send(inflation, count, &fixture, "").await;
             }
         }
-        // Metadata requests for many topics that cannot be created, because they were just deleted.
+        if does_half(1) {
+            self.deleted_topics(&all, fixture).await;
+        }
+    }
+
+    /// Sends Metadata requests for many topics that cannot be created, because they were just deleted.
+    async fn deleted_topics(&mut self, all: &[Inflation], mut fixture: Fixture) {
         let values =
             [("name", "new".into()), ("topic_names", "new".into()), ("allow_auto_topic_creation", vec![1])];
         fixture.values = values.into();
         for api in [ApiKey::DeleteTopics, ApiKey::Metadata] {
             let is_wanted = |one: &&Inflation| one.api() == api && one.to_string().ends_with("Numbered");
             for inflation in all.iter().filter(is_wanted) {
-                self.send(inflation, &fixture, ", of created topics").await;
+                self.send(inflation, self.proposals, &fixture, ", of created topics").await;
             }
         }
     }
 
     /// Writes the most costly request of each of the ten most costly APIs, with nearly as many elements as a node accepts.
+    /// The name of each file begins with the part of its bounds that the request has used.
     fn write_worst(&self, directory: &Path) {
         let mut apis = Vec::new();
-        for inflation in self.usages.iter().filter_map(|(_, inflation)| inflation.as_ref()) {
-            if apis.len() < 10 && !apis.contains(&inflation.api()) {
+        for (usage, inflation) in &self.usages {
+            if let Some(inflation) = inflation
+                && apis.len() < 10
+                && !apis.contains(&inflation.api())
+            {
                 apis.push(inflation.api());
-                let frames =
-                    [250_000, 80_000, 30_000].map(|count| inflation.frame(count, &Fixture::default()));
-                let largest =
-                    frames.iter().find(|frame| frame.len() < 100 << 20 && charged_bytes(frame).is_some());
-                std::fs::write(directory.join(inflation.to_string()), largest.unwrap()).unwrap();
+                let mut frames = [250_000, 80_000, 30_000]
+                    .into_iter()
+                    .map(|count| inflation.frame(count, &Fixture::default()));
+                let largest = frames.find(|frame| frame.len() < 100 << 20 && charged_bytes(frame).is_some());
+                let name = format!("{:.3} {inflation}", usage.greatest());
+                std::fs::write(directory.join(name), largest.unwrap()).unwrap();
             }
         }
     }
@@ -220,9 +259,11 @@ impl Run {
 async fn no_request_costs_out_of_proportion() {
     let seed = var("COST_SEED").map_or(1, |seed| seed.parse().unwrap());
     let counts_instructions = meter::callgrind_output().is_some();
-    let count = if counts_instructions { 4_096 } else { 1_024 };
-    let mut run = Run { subject: Subject::start(seed).await, count, usages: Vec::new() };
-    run.admin_routes().await;
+    let (count, proposals) = if counts_instructions { (4_096, PROPOSALS) } else { (1_024, 1_024) };
+    let mut run = Run { subject: Subject::start(seed).await, count, proposals, usages: Vec::new() };
+    if does_half(1) {
+        run.admin_routes().await;
+    }
     run.kafka_apis(seed).await;
 
     run.usages.sort_by(|(one, _), (other, _)| other.greatest().total_cmp(&one.greatest()));

@@ -14,8 +14,8 @@ use kafka_protocol::messages::offset_commit_request::{
     OffsetCommitRequestPartition, OffsetCommitRequestTopic,
 };
 use kafka_protocol::messages::{
-    ConsumerGroupHeartbeatRequest, CreateTopicsRequest, FindCoordinatorRequest, InitProducerIdRequest,
-    OffsetCommitRequest,
+    ConsumerGroupHeartbeatRequest, CreateTopicsRequest, DeleteAclsRequest, FindCoordinatorRequest,
+    InitProducerIdRequest, OffsetCommitRequest,
 };
 use kafka_protocol::protocol::{Decodable, HeaderVersion, Request, StrBytes};
 use serde_json::{Value, json};
@@ -38,6 +38,8 @@ pub struct Cost {
     pub response_bytes: usize,
     /// The entries that the node has appended to its WAL meanwhile.
     pub entries: usize,
+    /// The ACLs that the response lists as deleted.
+    pub deleted_acls: usize,
 }
 
 pub struct Subject {
@@ -175,9 +177,7 @@ impl Subject {
         request.encode(&mut frame, version).unwrap();
         let length = (frame.len() as u32 - 4).to_be_bytes();
         frame[..4].copy_from_slice(&length);
-        let mut response = self.exchange(&frame).await;
-        response.advance(4 + usize::from(R::Response::header_version(version) == 1));
-        R::Response::decode(&mut response, version).unwrap()
+        decode::<R>(self.exchange(&frame).await, version)
     }
 
     async fn exchange(&self, frame: &[u8]) -> Bytes {
@@ -212,21 +212,33 @@ impl Subject {
     }
 
     pub async fn cost_of_kafka_request(&self, frame: &[u8]) -> Cost {
-        self.cost(async { self.exchange(frame).await.len() }).await
+        let (mut cost, response) = self.cost(self.exchange(frame)).await;
+        let mut header = &frame[4..];
+        if header.get_i16() == DeleteAclsRequest::KEY {
+            let results = decode::<DeleteAclsRequest>(response, header.get_i16()).filter_results;
+            cost.deleted_acls = results.iter().map(|result| result.matching_acls.len()).sum();
+        }
+        cost
     }
 
     pub async fn cost_of_http_request(&self, request: &str) -> Cost {
-        self.cost(async { self.http_exchange(request).await.len() }).await
+        self.cost(async { self.http_exchange(request).await.into() }).await.0
     }
 
-    async fn cost(&self, exchange: impl Future<Output = usize>) -> Cost {
+    async fn cost(&self, exchange: impl Future<Output = Bytes>) -> (Cost, Bytes) {
         // What the last request has left to do is not counted for this one.
         tokio::time::sleep(Duration::from_millis(20)).await;
         let (before, meter) = (self.running.wal_stats().frames, Meter::start());
-        let response_bytes = exchange.await;
+        let response = exchange.await;
         let counts = meter.stop();
-        Cost { counts, response_bytes, entries: (self.running.wal_stats().frames - before) as usize }
+        let entries = (self.running.wal_stats().frames - before) as usize;
+        (Cost { counts, response_bytes: response.len(), entries, deleted_acls: 0 }, response)
     }
+}
+
+fn decode<R: Request>(mut response: Bytes, version: i16) -> R::Response {
+    response.advance(4 + usize::from(R::Response::header_version(version) == 1));
+    R::Response::decode(&mut response, version).unwrap()
 }
 
 /// Connects without yielding, since the clock would advance meanwhile.
