@@ -13,6 +13,7 @@ use uuid::Uuid;
 use crate::context::Context;
 use crate::group_config;
 use crate::partitions::Partitions;
+use chronik_cluster::read_index::ReadIndex;
 use chronik_cluster::{MetadataLog, now_ms};
 use chronik_coordinator::records::OffsetFormat;
 use chronik_coordinator::{
@@ -27,6 +28,7 @@ use chronik_partition::{AppendError, Appending, DeleteError, LivePartition, NewB
 pub struct StateTopic {
     name: &'static str,
     metadata: MetadataLog,
+    read_index: Arc<ReadIndex>,
     partitions: Partitions,
     group_defaults: GroupSettings,
 }
@@ -41,6 +43,7 @@ impl StateTopic {
         Self {
             name,
             metadata: context.metadata.clone(),
+            read_index: context.read_index.clone(),
             partitions: context.partitions.clone(),
             group_defaults: group_config::defaults(&context.config),
         }
@@ -109,6 +112,11 @@ impl Catalog for StateTopic {
 impl OffsetStore for StateTopic {
     fn has_consumer_protocol(&self) -> bool {
         self.metadata.image().level() >= CONSUMER_PROTOCOL_LEVEL
+    }
+
+    /// Without a metadata leader no topic changes, and consumers can still start.
+    async fn confirm_topics(&self) -> bool {
+        self.read_index.clone().confirm().await || self.metadata.leader().is_none()
     }
 
     fn can_return(&self, topic: Uuid) -> bool {

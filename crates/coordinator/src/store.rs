@@ -149,6 +149,9 @@ pub trait OffsetStore: StateLog + Catalog {
         false
     }
 
+    /// Brings the topics up to date. Returns `false` if this node may have missed a change.
+    fn confirm_topics(&self) -> impl Future<Output = bool> + Send;
+
     /// The format of new offset records, which every node must be able to read.
     fn offset_format(&self) -> OffsetFormat {
         OffsetFormat::Version3

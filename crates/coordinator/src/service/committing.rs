@@ -50,14 +50,17 @@ impl<S: OffsetStore> GroupRequest<S> for OffsetCommitRequest {
 impl<S: OffsetStore> GroupRequest<S> for OffsetFetchRequest {
     /// If `topics` is null, the client requests every offset that the group has.
     async fn answered_by(self, coordinator: &Coordinator<S>, client: Client<'_>) -> OffsetFetchResponse {
+        // The offsets of a deleted topic would make a consumer skip records of a new one with the same name.
+        let has_current_topics = coordinator.store.confirm_topics().await;
+        let current = has_current_topics.then_some(()).ok_or(ResponseError::CoordinatorNotAvailable);
         if client.api_version >= FETCHES_GROUPS {
-            return coordinator.fetch_groups(self).await;
+            return coordinator.fetch_groups(self, current).await;
         }
         let selection =
             self.topics.map(|topics| distinct(topics.into_iter().map(|t| (t.name, t.partition_indexes))));
         let (asked, topics) = (selection.clone(), coordinator.topics());
         let fetch = move |shard: &mut Shard, group: &StrBytes| {
-            Ok(shard.fetch(group, selection, self.require_stable, &topics))
+            current.map(|()| shard.fetch(group, selection, self.require_stable, &topics))
         };
         let result = coordinator.in_confirmed_group(&self.group_id, fetch).await;
         match result {
@@ -173,7 +176,11 @@ impl<S: OffsetStore> Coordinator<S> {
         self.call_shard(partition, move |shard, answer| shard.commit(&group, commit, answer)).await
     }
 
-    async fn fetch_groups(&self, request: OffsetFetchRequest) -> OffsetFetchResponse {
+    async fn fetch_groups(
+        &self,
+        request: OffsetFetchRequest,
+        current: Result<(), ResponseError>,
+    ) -> OffsetFetchResponse {
         let partitions = self.partitions_of(request.groups.iter().map(|group| &group.group_id));
         let confirmed = self.confirm_partitions(partitions).await;
         let mut groups = Vec::with_capacity(request.groups.len());
@@ -186,7 +193,7 @@ impl<S: OffsetStore> Coordinator<S> {
                 if let Some(consumer) = shard.group(id).and_then(|entry| entry.consumer.as_ref()) {
                     consumer.validate_fetch(group.member_id.as_ref(), group.member_epoch)?;
                 }
-                Ok(shard.fetch(id, selection, request.require_stable, &topics))
+                current.map(|()| shard.fetch(id, selection, request.require_stable, &topics))
             };
             let result = self.read_group(&confirmed, &group.group_id, fetch).await;
             let answer = OffsetFetchResponseGroup::default().with_group_id(group.group_id);

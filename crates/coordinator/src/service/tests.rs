@@ -146,6 +146,10 @@ impl OffsetStore for Node {
         self.log.kept_topics.lock().contains(&topic)
     }
 
+    async fn confirm_topics(&self) -> bool {
+        !self.is_cut_off.load(Ordering::SeqCst)
+    }
+
     async fn append_steps(&self, _: u32, _: u64, _: Vec<TransactionStep>) -> Vec<Result<Option<i64>, i16>> {
         unreachable!("transactions are tested with a shard and with whole nodes")
     }

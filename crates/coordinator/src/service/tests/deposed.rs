@@ -94,3 +94,15 @@ async fn it_does_not_deny_that_a_transactional_id_exists() {
     node.is_deposed.store(true, Ordering::SeqCst);
     assert_eq!(c.describe("t").await.err(), Some(ResponseError::NotCoordinator));
 }
+
+#[tokio::test]
+async fn a_leader_with_stale_metadata_reports_no_offsets() {
+    let (node, c) = single_node();
+    assert_eq!(commit_simple(&c, 8, 0, 42).await, 0);
+    node.is_cut_off.store(true, Ordering::SeqCst);
+    let codes = [
+        c.answer(7, OffsetFetchRequest::default().with_group_id(group("g"))).await.error_code,
+        c.answer(8, fetch_groups(["g".to_owned()])).await.groups[0].error_code,
+    ];
+    assert_eq!(codes, [ResponseError::CoordinatorNotAvailable.code(); 2]);
+}
