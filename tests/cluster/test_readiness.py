@@ -20,6 +20,7 @@ FAULTS = {
     "full": lambda _, node: faults.full_disk(node),
     "stalled": lambda _, node: faults.stalled_disks(node),
     "wal port": lambda cluster, node: faults.cut_port("wal", [(other, node) for other in cluster.others(node)]),
+    "raft port": lambda cluster, node: faults.cut_port("raft", [(other, node) for other in cluster.others(node)]),
 }
 
 
@@ -58,11 +59,12 @@ def slow_wal_port(node):
     hosts.run("tc", "qdisc", "del", "dev", device, "root")
 
 
-@pytest.mark.parametrize("fault", ["stalled", *(pytest.param(name, marks=pytest.mark.slow) for name in ("full", "wal port"))])
+@pytest.mark.parametrize("fault", ["stalled", *(pytest.param(name, marks=pytest.mark.slow) for name in list(FAULTS)[1:])])
 def test_a_follower_that_gets_no_entries_is_not_ready_and_keeps_no_consumers(topic, fault):
     with faults.cluster() as cluster:
         checker.create(cluster, topic)
         follower = cluster.node(cluster.partitions(topic)[0].replicas[-1])
+        healthy = cluster.others(follower)[0]
         follower.stop()
         follower.settings = merged(follower.settings, {"broker": {"rack": "near"}})
         follower.write_config(cluster.nodes)
@@ -70,7 +72,8 @@ def test_a_follower_that_gets_no_entries_is_not_ready_and_keeps_no_consumers(top
         wait_for("ready", *cluster.nodes)
 
         def preferred():
-            return fetch(cluster.leader(topic), topic, 0, "near")["preferred_read_replica"]
+            leader = cluster.node(until(lambda: max(cluster.partitions(topic, ask=healthy)[0].leader, 0), "a leader"))
+            return fetch(leader, topic, 0, "near")["preferred_read_replica"]
 
         until(lambda: preferred() == follower.id, "the leader sends consumers to the follower")
         with FAULTS[fault](cluster, follower):

@@ -59,6 +59,12 @@ fn fault(context: &Context) -> Option<&'static str> {
         (_, DiskSpaceLevel::Full) => Some("the disk is full"),
         // A partition accepts records only while a majority of its replicas has ample space.
         (_, DiskSpaceLevel::Low) => Some("the disk is nearly full"),
+        // Two nodes that still respond on their wal ports have not failed.
+        _ if !context.metadata.hears_a_majority()
+            && liveness.conditions().get(&me).is_some_and(|own| own.control_cuts.len() >= 2) =>
+        {
+            Some("this node is cut off on the raft port")
+        }
         (None | Some(Impairment::DiskSlow), DiskSpaceLevel::Ample) => {
             let mut peers = liveness.alive();
             peers.retain(|peer| *peer != me && liveness.is_reachable(*peer));
