@@ -237,6 +237,7 @@ def test_calls_pass_through_a_third_node_when_two_cannot_reach_each_other(topic)
             node.network.cut([(node, other), (other, node)]),
         ):
             until(lambda: named_by(third, "raft_port_unreachable"), "health reports the cut", pause=0.5)
+            until(lambda: cluster.metadata_leader() is third, "the node that reaches both leads the metadata")
             clients.wait_for_all()
 
 

@@ -69,6 +69,7 @@ impl Leaders {
                 }
                 continue;
             }
+            self.reconnect_metadata(&image).await;
             let rebalancing = image
                 .running_operation()
                 .is_some_and(|op| matches!(op.kind, OperationKind::Rebalance { .. }));
@@ -105,6 +106,27 @@ impl Leaders {
             }
         }
         false
+    }
+
+    /// Hands the metadata group to a voter that reaches all nodes, if this one leads it and does not. A node gets the
+    /// metadata only from its leader.
+    async fn reconnect_metadata(&self, image: &MetadataImage) {
+        let Some(group) = self.groups.get(METADATA_GROUP).filter(|group| group.leads().is_some()) else {
+            return;
+        };
+        let conditions = self.liveness.conditions();
+        let cuts = |broker| conditions.get(&broker).map(|condition| &*condition.control_cuts);
+        if !cuts(self.liveness.me()).unwrap_or_default().iter().any(|peer| self.liveness.is_alive(*peer)) {
+            return;
+        }
+        let mut targets = transfer_targets(&group, image, &self.liveness);
+        targets.retain(|target| {
+            cuts(target.broker()).is_some_and(<[_]>::is_empty)
+                && may_lead(image, &self.liveness, target.broker())
+        });
+        if !targets.is_empty() {
+            group.hand_over(&targets).await;
+        }
     }
 
     /// The partitions that this node leads in place of their preferred leader, if that is one of these brokers.
