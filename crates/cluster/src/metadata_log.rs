@@ -5,6 +5,7 @@
 //! Must never: write a command to the log that a registered broker may not know.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -52,6 +53,7 @@ pub struct MetadataLog {
     groups: Groups,
     liveness: Liveness,
     caller: Caller,
+    has_started: Arc<AtomicBool>,
 }
 
 /// A command that one node proposes through another, encoded as in the log.
@@ -88,12 +90,14 @@ impl Call for Proposal {
 }
 
 const STALL_CHECK_INTERVAL: Duration = Duration::from_millis(250);
+/// How long a request waits at a node that is cut off. The other nodes may be able to serve its client.
+const CUT_OFF_PATIENCE: Duration = Duration::from_secs(2);
 const RETRY_PAUSE: Duration = Duration::from_millis(20);
 
 impl MetadataLog {
     /// The log of a metadata group that `groups` runs with this state.
     pub fn new(state: Arc<MetadataState>, groups: Groups, liveness: Liveness, caller: Caller) -> Self {
-        Self { state, groups, liveness, caller }
+        Self { state, groups, liveness, caller, has_started: Arc::default() }
     }
 
     /// Returns the newest image.
@@ -104,6 +108,7 @@ impl MetadataLog {
     /// To be called once the node has read its log at the start: forgets the deletions in that log, which may be old.
     pub fn has_started(&self) {
         self.state.forget_deletions();
+        self.has_started.store(true, Ordering::Relaxed);
     }
 
     /// Whether a topic that is missing in the image was deleted in the last ten minutes, as far as this node knows.
@@ -150,14 +155,18 @@ impl MetadataLog {
     }
 
     /// Proposes a command through whichever node leads, and waits until the leader has applied it. This node may
-    /// apply it later: [`MetadataLog::wait_for`] waits for that.
+    /// apply it later: [`MetadataLog::wait_for`] waits for that. A node that hears no majority gives up early.
     ///
     /// A command may be applied twice if a response is lost; all commands tolerate that.
     pub async fn propose(&self, command: Command, timeout: Duration) -> Result<Outcome, ProposalError> {
         let deadline = Instant::now() + timeout;
         let body = write_json(&command).map_err(|reason| MetadataError::InvalidRequest { reason })?;
-        let mut was_proposed = false;
+        let (mut was_proposed, mut cut_off_since, mut waited) = (false, None, timeout);
         while Instant::now() < deadline {
+            if self.gives_up(&mut cut_off_since, !self.hears_a_majority()) {
+                waited = CUT_OFF_PATIENCE;
+                break;
+            }
             if let Some(leader) = self.leader() {
                 was_proposed = true;
                 let attempt = self.attempt(leader, body.clone());
@@ -167,7 +176,7 @@ impl MetadataLog {
             }
             tokio::time::sleep_until(deadline.min(Instant::now() + RETRY_PAUSE)).await;
         }
-        Err(if was_proposed { ProposalError::TimedOut(timeout) } else { ProposalError::NoLeader(timeout) })
+        Err(if was_proposed { ProposalError::TimedOut(waited) } else { ProposalError::NoLeader(waited) })
     }
 
     /// Proposes the command that `plan` makes of the newest image. Replans as long as the command is rejected
@@ -248,11 +257,16 @@ impl MetadataLog {
 
     /// Waits until `ready` holds for the image, at most until the deadline. Returns whether it holds. A stalled node
     /// gives up early if the metadata leader works: it will not apply the change soon, and its client can go elsewhere.
+    /// So does a node that is cut off from the leader.
     pub async fn wait_for(&self, deadline: Instant, ready: impl Fn(&MetadataImage) -> bool) -> bool {
-        let mut changes = self.changes();
+        let (mut changes, mut cut_off_since) = (self.changes(), None);
         loop {
             if ready(&self.image()) {
                 return true;
+            }
+            let misses_leader = self.leader().is_some_and(|leader| !self.liveness.is_reachable(leader));
+            if self.gives_up(&mut cut_off_since, misses_leader || !self.hears_a_majority()) {
+                return false;
             }
             let next_check = deadline.min(Instant::now() + STALL_CHECK_INTERVAL);
             match tokio::time::timeout_at(next_check, changes.changed()).await {
@@ -263,7 +277,16 @@ impl MetadataLog {
         }
     }
 
-    fn is_left_behind(&self) -> bool {
+    /// Tracks `since` when a request has found this node cut off, and returns whether that is too long. A
+    /// starting node has no clients, and keeps waiting.
+    fn gives_up(&self, since: &mut Option<Instant>, is_cut_off: bool) -> bool {
+        *since = is_cut_off.then(|| since.unwrap_or_else(Instant::now));
+        since.is_some_and(|since| since.elapsed() >= CUT_OFF_PATIENCE)
+            && self.has_started.load(Ordering::Relaxed)
+    }
+
+    /// Whether this node is stalled, and the metadata leader is not.
+    pub(crate) fn is_left_behind(&self) -> bool {
         let is_stalled = |node| self.liveness.impairment(node).is_some_and(Impairment::is_stall);
         is_stalled(self.liveness.me()) && self.leader().is_some_and(|leader| !is_stalled(leader))
     }

@@ -56,10 +56,12 @@ impl ReadIndex {
         !self.is_cut_off() && timeout(TIMEOUT, self.rounds.clone().join(|| self.round())).await == Ok(true)
     }
 
-    /// Whether this node is known to miss changes of the metadata: it hears no majority of the voters, or has
-    /// not received a committed entry in time.
+    /// Whether this node is known to miss changes of the metadata: it hears no majority of the voters, is
+    /// stalled, or has not received a committed entry in time.
     pub fn is_cut_off(&self) -> bool {
-        !self.metadata.hears_a_majority() || self.applied() < self.overdue.load(Ordering::Relaxed)
+        !self.metadata.hears_a_majority()
+            || self.metadata.is_left_behind()
+            || self.applied() < self.overdue.load(Ordering::Relaxed)
     }
 
     /// Responds to another node.

@@ -141,6 +141,10 @@ impl Client {
 async fn look_up(node: &Node, role: Role, name: &str) -> Option<Route> {
     let kind = match role {
         Role::PartitionLeader(index) => {
+            // As for a Metadata request.
+            if node.topic(name).is_none() {
+                node.confirm_metadata().await;
+            }
             let topic = node.topic(name)?;
             let partition = topic.partition(index)?;
             return Some((partition.leader?, Some(partition.leader_epoch)));
