@@ -15,6 +15,7 @@ mod steering;
 use std::sync::Arc;
 
 use kafka_protocol::error::ResponseError;
+use kafka_protocol::messages::delete_groups_response::DeletableGroupResult;
 use kafka_protocol::messages::{
     DeleteGroupsRequest, DeleteGroupsResponse, OffsetDeleteRequest, OffsetDeleteResponse,
 };
@@ -95,6 +96,14 @@ impl ConsumerGroups {
         let mut response = DeleteGroupsResponse::default();
         for id in request.groups_names {
             let mut note = self.audit.note(by, "group.delete", format!("group {}", id.as_str()), false);
+            // An unknown group takes one confirmed call to its shard, instead of the two below.
+            if matches!(self.coordinator.report_one(&id).await, Ok(None)) {
+                let error = ResponseError::GroupIdNotFound;
+                self.audit.end(note, Some(error));
+                let result = DeletableGroupResult::default().with_group_id(id);
+                response.results.push(result.with_error_code(error.code()));
+                continue;
+            }
             let before = self.before_deletion(&id, None).await;
             self.note_deletion(&mut note, &id, before, None);
             let one = DeleteGroupsRequest::default().with_groups_names(vec![id]);
