@@ -214,8 +214,10 @@ impl Subject {
     pub async fn cost_of_kafka_request(&self, frame: &[u8]) -> Cost {
         let (mut cost, response) = self.cost(self.exchange(frame)).await;
         let mut header = &frame[4..];
-        if header.get_i16() == DeleteAclsRequest::KEY {
-            let results = decode::<DeleteAclsRequest>(response, header.get_i16()).filter_results;
+        let (key, version) = (header.get_i16(), header.get_i16());
+        // kafka-protocol cannot decode version 0, which therefore has the stricter bound.
+        if key == DeleteAclsRequest::KEY && version > 0 {
+            let results = decode::<DeleteAclsRequest>(response, version).filter_results;
             cost.deleted_acls = results.iter().map(|result| result.matching_acls.len()).sum();
         }
         cost
