@@ -160,6 +160,10 @@ impl Liveness {
         let (heard, is_news) = self.inner.contacts.lock().say(Instant::now());
         for peer in peers.ids() {
             let Some(link) = peers.link(peer, Class::Control).filter(Link::is_up) else { continue };
+            // Gossip needs no responses, but votes and calls do. Without gossip, both nodes see the cut.
+            if self.inner.progress.loses_responses(peer) {
+                continue;
+            }
             let told = self.inner.contacts.lock().tell(peer, version, Instant::now());
             if told < version || is_news || even_if_nothing_new {
                 link.notify(METADATA_GROUP, Body::Gossip(self.gossip_to(peer, told, &heard)));

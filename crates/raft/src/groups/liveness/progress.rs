@@ -63,6 +63,11 @@ impl ProgressState {
         };
     }
 
+    /// See [`Monitor::loses_responses`].
+    pub(super) fn loses_responses(&self, peer: i32) -> bool {
+        self.monitor.lock().loses_responses(peer)
+    }
+
     /// The node's condition, for a gossip.
     pub(super) fn report_of(&self, node: i32) -> Option<wire::Condition> {
         self.conditions.load().of(node).map(Into::into)
@@ -171,13 +176,15 @@ impl Liveness {
                 runtime.spawn(async move { drop(probe) });
             }
             let reporting = sample.peers.iter().filter(|peer| peer.condition.is_some());
-            reporting.filter_map(|peer| peers.link(peer.id, Class::Bulk)).for_each(|link| link.ping());
+            let links = reporting
+                .flat_map(|peer| [Class::Bulk, Class::Control].map(|class| peers.link(peer.id, class)));
+            links.flatten().for_each(|link| link.ping());
         }
         self.publish(own, sample.peers)
     }
 
     fn sample_peer(&self, peers: &Peers, id: i32) -> Option<PeerSample> {
-        let link = peers.link(id, Class::Bulk)?;
+        let (link, control) = (peers.link(id, Class::Bulk)?, peers.link(id, Class::Control)?);
         let condition = self.inner.progress.reports.lock().get(&id).cloned();
         Some(PeerSample {
             id,
@@ -185,6 +192,7 @@ impl Liveness {
             is_alive: self.is_alive(id),
             awaits_ping: !link.is_up() || (condition.is_some() && link.awaits_ping()),
             has_responded: link.take_has_responded(),
+            awaits_control: !control.take_has_responded() && condition.is_some() && control.awaits_ping(),
             condition,
         })
     }

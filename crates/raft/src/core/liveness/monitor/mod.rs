@@ -47,6 +47,8 @@ pub(crate) struct PeerSample {
     pub(crate) awaits_ping: bool,
     /// Whether anything has arrived on the bulk stream.
     pub(crate) has_responded: bool,
+    /// Whether a ping waits on the control stream, and nothing has arrived there.
+    pub(crate) awaits_control: bool,
     /// The peer's last report; `None` if its version makes none. Such a peer gets no pings.
     pub(crate) condition: Option<Condition>,
 }
@@ -89,6 +91,7 @@ struct PeerStreams {
     pings: Waits,
     bulk_silence: Duration,
     control_silence: Duration,
+    control_wait: Duration,
 }
 
 /// The measurements of one node.
@@ -120,6 +123,11 @@ impl Monitor {
     /// Whether all recent pings to the peer were answered in time. They queue with the entries.
     pub(crate) fn is_prompt(&self, peer: i32) -> bool {
         self.peers.get(&peer).is_none_or(|streams| streams.pings.longest() <= self.probe_interval())
+    }
+
+    /// Whether the control stream to the peer has returned nothing for much longer than a round trip.
+    pub(crate) fn loses_responses(&self, peer: i32) -> bool {
+        self.peers.get(&peer).is_some_and(|streams| streams.control_wait > self.probe_interval() * 2)
     }
 
     /// Takes in a sample. Returns the node's condition, and what to probe before the next sample.
@@ -200,6 +208,8 @@ impl Monitor {
         for peer in &sample.peers {
             let (streams, condition) = (self.peers.entry(peer.id).or_default(), peer.condition.as_ref());
             streams.pings.advance(peer.awaits_ping, elapsed, self.timeout);
+            streams.control_wait =
+                if peer.awaits_control { streams.control_wait + elapsed } else { Duration::ZERO };
             // A stalled peer stops reading its bulk streams.
             let is_expected = peer.is_reachable && !condition.is_some_and(Condition::is_stalled);
             if !is_expected || !peer.awaits_ping || peer.has_responded {

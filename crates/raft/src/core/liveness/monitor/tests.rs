@@ -71,6 +71,17 @@ fn a_disk_is_slow_while_all_its_flushes_are_much_slower_than_the_peers() {
 }
 
 #[test]
+fn a_control_stream_loses_responses_until_one_arrives() {
+    let (mut monitor, waiting) = (monitor(), sample(|s| s.peers[0].awaits_control = true));
+    for (millis, sample, is_lost) in
+        [(500, &waiting, false), (100, &waiting, true), (100, &sample(|_| {}), false)]
+    {
+        monitor.after(millis, sample);
+        assert_eq!([2, 3].map(|peer| monitor.loses_responses(peer)), [is_lost, false]);
+    }
+}
+
+#[test]
 fn a_bulk_stream_is_cut_when_nothing_arrives_and_later_if_a_node_is_busy() {
     let samples_until_cut = |change: fn(&mut Sample)| {
         let (mut monitor, mut silent) = (monitor(), sample(change));
