@@ -63,13 +63,13 @@ impl Leaders {
             }
             let generations = (self.metadata.generation(), self.liveness.generation());
             let image = self.metadata.image();
+            self.reconnect_metadata(&image).await;
             if !may_lead(&image, &self.liveness, self.liveness.me()) {
                 if self.drain_leaderships(&image).await {
                     tick.reset_immediately();
                 }
                 continue;
             }
-            self.reconnect_metadata(&image).await;
             let rebalancing = image
                 .running_operation()
                 .is_some_and(|op| matches!(op.kind, OperationKind::Rebalance { .. }));
@@ -96,6 +96,9 @@ impl Leaders {
             let transfers = groups.into_iter().filter_map(|group| {
                 let mut transfer_targets = transfer_targets(&group, image, &self.liveness);
                 transfer_targets.retain(|target| may_lead(image, &self.liveness, target.broker()));
+                if group.id() == METADATA_GROUP && !self.misses_nodes(self.liveness.me()) {
+                    transfer_targets.retain(|target| !self.misses_nodes(target.broker()));
+                }
                 (!transfer_targets.is_empty())
                     .then_some(async move { group.hand_over(&transfer_targets).await })
             });
@@ -109,24 +112,27 @@ impl Leaders {
     }
 
     /// Hands the metadata group to a voter that reaches all nodes, if this one leads it and does not. A node gets the
-    /// metadata only from its leader.
+    /// metadata only from its leader, so a drained voter is chosen if there is no other.
     async fn reconnect_metadata(&self, image: &MetadataImage) {
         let Some(group) = self.groups.get(METADATA_GROUP).filter(|group| group.leads().is_some()) else {
             return;
         };
-        let conditions = self.liveness.conditions();
-        let cuts = |broker| conditions.get(&broker).map(|condition| &*condition.control_cuts);
-        if !cuts(self.liveness.me()).unwrap_or_default().iter().any(|peer| self.liveness.is_alive(*peer)) {
+        if !self.misses_nodes(self.liveness.me()) {
             return;
         }
         let mut targets = transfer_targets(&group, image, &self.liveness);
-        targets.retain(|target| {
-            cuts(target.broker()).is_some_and(<[_]>::is_empty)
-                && may_lead(image, &self.liveness, target.broker())
-        });
+        let conditions = self.liveness.conditions();
+        let reaches_all = |broker| conditions.get(&broker).is_some_and(|it| it.control_cuts.is_empty());
+        targets.retain(|target| reaches_all(target.broker()) && self.liveness.is_fit(target.broker()));
         if !targets.is_empty() {
             group.hand_over(&targets).await;
         }
+    }
+
+    /// Whether the broker reports that it is cut off from a node that is alive.
+    fn misses_nodes(&self, broker: BrokerId) -> bool {
+        let condition = self.liveness.conditions().remove(&broker).unwrap_or_default();
+        condition.control_cuts.iter().any(|peer| self.liveness.is_alive(*peer))
     }
 
     /// The partitions that this node leads in place of their preferred leader, if that is one of these brokers.

@@ -179,12 +179,23 @@ impl Topics {
     }
 
     /// Waits until this node knows the topic and every partition has a leader, so that a client can use the topic at once. The
-    /// topic exists even if this takes too long.
+    /// topic exists even if this takes too long, or if this node is cut off meanwhile.
     async fn wait_until_served(&self, topic: &Topic, timeout: Duration) {
         let deadline = Instant::now() + timeout.min(METADATA_TIMEOUT);
-        self.context.metadata.wait_for(deadline, |image| image.topic_by_id(&topic.id).is_some()).await;
-        for partition in &topic.partitions {
-            self.context.wait_for_leadership(partition.group, deadline, |_| true).await;
+        let metadata = &self.context.metadata;
+        if !metadata.wait_for(deadline, |image| image.topic_by_id(&topic.id).is_some()).await {
+            return;
+        }
+        let elected = async {
+            for partition in &topic.partitions {
+                self.context.wait_for_leadership(partition.group, deadline, |_| true).await;
+            }
+        };
+        tokio::select! {
+            biased;
+            () = elected => {}
+            // This also ends when the node is cut off.
+            _ = metadata.wait_for(deadline, |image| image.topic_by_id(&topic.id).is_none()) => {}
         }
     }
 
