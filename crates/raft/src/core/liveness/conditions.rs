@@ -58,6 +58,8 @@ pub struct Condition {
     pub has_stuck_groups: bool,
     /// The reachable peers that do not respond on the bulk stream from this node.
     pub bulk_cuts: Vec<i32>,
+    /// The same, including those whose response is merely late so far.
+    pub bulk_suspects: Vec<i32>,
     /// The peers that are running, but with which this node exchanges no gossip.
     pub control_cuts: Vec<i32>,
 }
@@ -166,12 +168,18 @@ impl Conditions {
                     && stall.is_none_or(|own| other.condition.flush_wait * STALL_FACTOR < own.flush_wait)
             })
         };
+        // Nodes notice a cut that they share at slightly different times.
+        let is_suspect = |from, to| {
+            quorum.uses_bulk && self.of(from).is_some_and(|other| other.bulk_suspects.contains(&to))
+        };
         let mut candidates = quorum
             .voter_sets
             .iter()
             .flatten()
             .filter(|voter| works(**voter) && self.can_commit(**voter, quorum));
-        candidates.any(|leader| quorum.is_met(|v| works(v) && self.replicates(*leader, v, quorum)))
+        candidates.any(|leader| {
+            quorum.is_met(|v| works(v) && self.replicates(*leader, v, quorum) && !is_suspect(*leader, v))
+        })
     }
 
     /// Whether the node should be given leaderships: it is not impaired, and most of its bulk streams work in
@@ -251,6 +259,13 @@ mod tests {
         assert_eq!(cluster().cut(1, &[2, 3]).cut(2, &[1]).cut(3, &[1]).yielding(ALL, true), [1]);
         assert_eq!(cluster().cut(1, &[2]).with(1, |n| n.hears = vec![2]).yielding(ALL, true), [1]);
         assert_eq!(cluster().cut(1, &[2, 3]).yielding(ALL, false), NONE);
+    }
+
+    #[test]
+    fn the_first_node_to_notice_a_cut_of_all_bulk_streams_does_not_yield() {
+        let suspects = |peer| move |node: &mut NodeState| node.condition.bulk_suspects = vec![1, peer];
+        let all_cut = cluster().cut(1, &[2, 3]).with(2, suspects(3)).with(3, suspects(2));
+        assert_eq!(all_cut.yielding(ALL, true), NONE);
     }
 
     #[test]

@@ -254,6 +254,7 @@ impl From<wire::Condition> for Condition {
             is_busy: report.is_busy,
             has_stuck_groups: report.has_stuck_groups,
             bulk_cuts: report.bulk_cuts,
+            bulk_suspects: report.bulk_suspects,
             control_cuts: report.control_cuts,
         }
     }
@@ -275,6 +276,7 @@ impl From<&Condition> for wire::Condition {
             is_busy: condition.is_busy,
             has_stuck_groups: condition.has_stuck_groups,
             bulk_cuts: condition.bulk_cuts.clone(),
+            bulk_suspects: condition.bulk_suspects.clone(),
             control_cuts: condition.control_cuts.clone(),
         }
     }

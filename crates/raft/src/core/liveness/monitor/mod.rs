@@ -152,8 +152,8 @@ impl Monitor {
         self.threads.advance(sample.awaits_thread, sample.elapsed, timeout);
         let are_threads_late = self.threads.longest() > interval;
         self.observe_streams(sample, are_threads_late);
-        let silent = |silence: fn(&PeerStreams) -> Duration| {
-            self.peers.iter().filter(|(_, streams)| silence(streams) >= timeout).map(|(id, _)| *id).collect()
+        let silent = |limit, silence: fn(&PeerStreams) -> Duration| {
+            self.peers.iter().filter(|(_, streams)| silence(streams) >= limit).map(|(id, _)| *id).collect()
         };
         let is_disk_late = self.flushes.longest() > interval;
         let condition = Condition {
@@ -164,8 +164,9 @@ impl Monitor {
                 || self.latencies.back().is_some_and(|latest| self.is_outlier(*latest, &others)),
             is_busy: are_threads_late || is_disk_late,
             has_stuck_groups: false,
-            bulk_cuts: silent(|streams| streams.bulk_silence),
-            control_cuts: silent(|streams| streams.control_silence),
+            bulk_cuts: silent(timeout, |streams| streams.bulk_silence),
+            bulk_suspects: silent(interval, |streams| streams.bulk_silence),
+            control_cuts: silent(timeout, |streams| streams.control_silence),
         };
         let is_compared = condition.suspects_disk || others.iter().any(|other| other.suspects_disk);
         let idle_limit = if is_compared { interval } else { IDLE_PROBE_INTERVAL };
