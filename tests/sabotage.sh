@@ -30,11 +30,12 @@ for name in "${names[@]}"; do
     (cd "$copy" && cargo build --quiet --profile quick --locked --bin chronik-simulator)
     began=$SECONDS found= options=(--minutes 15 --faults-every 5)
     if [[ $name == archive-* ]]; then options=(--archive --minutes 70); fi
+    if [[ $name == liveness-* ]]; then options=(--minutes 0); fi
     for seed in $(seq "$most_runs"); do
         if ! told=$("$CARGO_TARGET_DIR/quick/chronik-simulator" --seed "$seed" "${options[@]}" 2>&1); then
             found=yes
             printf '  found by run %d, after %d s: %s\n' "$seed" $((SECONDS - began)) \
-                "$(grep -m1 -v -e '^seed' -e 'Kill [0-9]' <<<"$told")"
+                "$(grep -m1 -v -e '^seed' -e 'Kill [0-9]' -e '^$' <<<"$told")"
             break
         fi
     done
