@@ -37,6 +37,10 @@ impl Catalog for Offsets {
 }
 
 impl OffsetStore for Offsets {
+    async fn confirm_topics(&self) -> bool {
+        true
+    }
+
     async fn append_steps(
         &self,
         _: u32,
@@ -70,6 +74,10 @@ impl StateLog for Offsets {
 
     async fn know_all_topics(&self) -> Result<(), i16> {
         Ok(())
+    }
+
+    async fn confirm_leadership(&self, partition: u32) -> Option<u64> {
+        self.leads(partition)
     }
 
     fn leads(&self, _: u32) -> Option<u64> {
