@@ -17,6 +17,7 @@ from confluent_kafka import KafkaError, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 from waiting import until
 
+KAFKA_STORAGE_ERROR = 56
 SECONDS = 90
 NOT_READY = DIFFERS = 10
 # Retention and compaction are looked at often.
@@ -196,7 +197,8 @@ def append(address: str, topic: str, batch: bytes) -> int:
 
     def attempt() -> Any:
         produced = connection.produce(topic, 0, batch)
-        assert produced.error in (0, wire.NOT_LEADER_OR_FOLLOWER), produced
+        # The leader may apply a promotion a moment after the node that reported it.
+        assert produced.error in (0, wire.NOT_LEADER_OR_FOLLOWER, KAFKA_STORAGE_ERROR), produced
         return None if produced.error else produced
 
     with wire.Connection(address) as connection:
