@@ -14,7 +14,7 @@ use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
 
-use crate::clients::probes::{PARTITIONS, Role, Topic, operator};
+use crate::clients::probes::{COPY_BOUND, PARTITIONS, Role, SILENT_COPY_BOUND, Topic, operator};
 use crate::clients::{Clients, patient};
 use crate::cluster::{Cluster, STEP};
 use crate::drive::STALLED;
@@ -36,7 +36,8 @@ const FAULTS: [(Fault, u32); 11] = [
 ];
 
 /// How long a fault lasts, with weights. In the longer time, leaderships would return to a preferred leader.
-const DURATIONS: [(Duration, u32); 2] = [(Duration::from_secs(12), 7), (Duration::from_secs(45), 1)];
+const DURATIONS: [(Duration, u32); 2] = [(Duration::from_secs(12), 7), (LONG, 1)];
+const LONG: Duration = Duration::from_secs(45);
 /// How long a cluster may take to become healthy, and its probes to begin.
 const PATIENCE: Duration = Duration::from_mins(5);
 /// The topics of the probes in the first cluster and in the second.
@@ -152,7 +153,11 @@ impl<'a> Check<'a> {
         let mut others = self.clusters[which].members();
         others.retain(|id| *id != faulty);
         let other = others[self.random.random_range(0..others.len())];
-        let (fault, time) = (self.choose(&FAULTS), self.choose(&DURATIONS));
+        let fault = self.choose(&FAULTS);
+        let is_source_silent =
+            which + 1 < self.clusters.len() && matches!(fault, Fault::Freeze | Fault::PowerCut);
+        let time = if is_source_silent { LONG } else { self.choose(&DURATIONS) };
+        self.clients.progress.set_copy_bound(if is_source_silent { SILENT_COPY_BOUND } else { COPY_BOUND });
         let what = nemesis.cause(self.clusters[which], fault, [faulty, other], time);
         self.situation =
             Some(format!("During {what} from {:?}, aimed at the {role:?} of {}", self.now(), topic.name));

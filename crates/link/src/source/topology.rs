@@ -107,6 +107,11 @@ impl Source {
             )
         };
         let response = self.ask_any(request).await?;
+        // A broker that is cut off from its cluster still responds, so the next request goes to another.
+        let mut partitions = response.topics.iter().flat_map(|topic| &topic.partitions);
+        if response.controller_id.0 < 0 || partitions.any(|partition| partition.leader_id.0 < 0) {
+            self.state.lock().first += 1;
+        }
         SourceError::check(response.error_code)?;
         let cluster = response.cluster_id.as_deref().map(shown);
         if let Some(expected) = self.cluster.as_ref().filter(|expected| cluster.as_ref() != Some(expected)) {

@@ -33,9 +33,12 @@ use super::{Clients, table};
 use crate::cluster::Cluster;
 
 /// The longest time that an operation may take.
-pub const BOUND: Duration = Duration::from_secs(5);
+const BOUND: Duration = Duration::from_secs(5);
 /// The longest time until an acknowledged record can be read from its copy in a linked cluster.
-const COPY_BOUND: Duration = Duration::from_secs(10);
+pub const COPY_BOUND: Duration = Duration::from_secs(10);
+/// The same while a node of the source is silent. The link is a Kafka client there: a fetch and then a Metadata
+/// request may each take its request timeout of 10 s.
+pub const SILENT_COPY_BOUND: Duration = Duration::from_secs(25);
 /// The number of partitions of the probes' topic.
 pub const PARTITIONS: i32 = 3;
 /// The topic that is created and deleted again and again, and the pause in between.
@@ -66,7 +69,7 @@ impl Clients {
     /// Starts the probes of a cluster.
     pub fn start_probes(&self, cluster: &mut Cluster, topic: &Topic) {
         self.keep(create_topic(self.session_in(cluster, "operator".into()), topic.name));
-        let mut probe = |kind: &str| self.probe(cluster, topic, kind, BOUND);
+        let mut probe = |kind: &str| self.probe(cluster, topic, kind);
         for partition in 0..PARTITIONS {
             self.keep(produce(probe(&format!("produce-{partition}")), topic.clone(), partition));
             self.keep(fetch(probe(&format!("fetch-{partition}")), topic.clone(), partition));
@@ -83,7 +86,8 @@ impl Clients {
         let bootstrap = source.members().into_iter().map(address).collect();
         self.keep(operator::create_link(self.operator_of(target, topic), bootstrap));
         for partition in 0..PARTITIONS {
-            let client = self.probe(target, topic, &format!("copy-{partition}"), COPY_BOUND);
+            let client = self.probe(target, topic, &format!("copy-{partition}"));
+            self.progress.mark_as_copy(&client.session);
             self.keep(fetch(client, topic.clone(), partition));
         }
     }
@@ -94,9 +98,9 @@ impl Clients {
         Client::new(session, topic.name, Progress::default())
     }
 
-    fn probe(&self, cluster: &mut Cluster, topic: &Topic, kind: &str, bound: Duration) -> Client {
+    fn probe(&self, cluster: &mut Cluster, topic: &Topic, kind: &str) -> Client {
         let session = self.session_in(cluster, format!("{}-{kind}", topic.name));
-        self.progress.register(&session, bound);
+        self.progress.register(&session, BOUND);
         Client::new(session, topic.name, self.progress.clone())
     }
 }

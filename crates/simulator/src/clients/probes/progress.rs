@@ -20,6 +20,8 @@ struct Probe {
     /// When the operation in flight began, in the time of the run.
     began: Option<Duration>,
     has_completed: bool,
+    /// Whether it reads the copy in a linked cluster.
+    is_copy: bool,
     /// What happened last, as the predicate of a sentence.
     status: String,
 }
@@ -27,6 +29,15 @@ struct Probe {
 impl Progress {
     pub(super) fn register(&self, session: &Session, bound: Duration) {
         self.0.lock().insert(session.name.clone(), Probe { bound, ..Probe::default() });
+    }
+
+    pub(super) fn mark_as_copy(&self, session: &Session) {
+        self.update(session, |probe| probe.is_copy = true);
+    }
+
+    /// Sets the bound of the probes that read a copy.
+    pub fn set_copy_bound(&self, bound: Duration) {
+        self.0.lock().values_mut().filter(|probe| probe.is_copy).for_each(|probe| probe.bound = bound);
     }
 
     pub(super) fn begin(&self, session: &Session) {
