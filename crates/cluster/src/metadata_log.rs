@@ -17,7 +17,7 @@ use tracing::error;
 use super::calls::{Call, Caller, Message, Method, read_json, write_json};
 use super::metadata_state::MetadataState;
 use chronik_metadata::{Command, MetadataError, MetadataImage, Outcome};
-use chronik_raft::liveness::{Impairment, Liveness};
+use chronik_raft::liveness::Liveness;
 use chronik_raft::{GroupId, Groups, METADATA_GROUP, ProposeError, RaftNodeId, Reply};
 use chronik_wal::Body;
 
@@ -285,10 +285,10 @@ impl MetadataLog {
             && self.has_started.load(Ordering::Relaxed)
     }
 
-    /// Whether this node is stalled, and the metadata leader is not.
+    /// Whether this node is stalled or very slow, and the metadata leader is not.
     pub(crate) fn is_left_behind(&self) -> bool {
-        let is_stalled = |node| self.liveness.impairment(node).is_some_and(Impairment::is_stall);
-        is_stalled(self.liveness.me()) && self.leader().is_some_and(|leader| !is_stalled(leader))
+        self.liveness.is_unresponsive(self.liveness.me())
+            && self.leader().is_some_and(|leader| !self.liveness.is_unresponsive(leader))
     }
 
     /// Returns the Raft group of partition `index` of the topic, if it exists.

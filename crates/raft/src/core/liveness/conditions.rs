@@ -75,6 +75,11 @@ impl Condition {
         self.impairment == Some(Impairment::DiskSlow) && self.is_busy
     }
 
+    /// Whether the node is stalled, or so slow that no client should wait for it.
+    pub(crate) fn is_unresponsive(&self) -> bool {
+        self.is_stalled() || self.is_too_slow_to_lead()
+    }
+
     /// Whether the node is stalled, or cannot send entries to a reachable peer.
     pub fn obstructs_replication(&self) -> bool {
         self.is_stalled() || !self.bulk_cuts.is_empty()
@@ -147,7 +152,7 @@ impl Conditions {
 
     /// Whether the node works at a usable speed, and replicates to a majority.
     pub(crate) fn can_commit(&self, node: i32, quorum: &Quorum) -> bool {
-        !self.of(node).is_some_and(|own| own.is_stalled() || own.is_too_slow_to_lead())
+        !self.of(node).is_some_and(Condition::is_unresponsive)
             && quorum.is_met(|voter| self.replicates(node, voter, quorum))
     }
 

@@ -91,6 +91,11 @@ impl Liveness {
         self.inner.progress.conditions.load().of(broker)?.impairment
     }
 
+    /// Whether this node, or a reachable one, is stalled or so slow that no client should wait for it.
+    pub fn is_unresponsive(&self, broker: i32) -> bool {
+        self.inner.progress.conditions.load().of(broker).is_some_and(Condition::is_unresponsive)
+    }
+
     /// Whether a partition's entries can get from one broker onto the disk of the other, as far as this node knows.
     /// Free disk space is not considered.
     pub fn can_replicate(&self, from: i32, to: i32) -> bool {
