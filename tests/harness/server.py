@@ -4,6 +4,7 @@ They speak Kafka's protocol, and it does not matter here how else they are: `nod
 with Apache Kafka's knows those.
 """
 
+import contextlib
 import os
 import pathlib
 import random
@@ -151,6 +152,16 @@ class Server:
     def pause(self):
         self.signal(signal.SIGSTOP)
         self.paused = True
+        # The other threads continue until the one that receives the signal is scheduled.
+        until(self.has_stopped, f"{self} stops", pause=0.001)
+
+    def has_stopped(self):
+        """Whether no thread can run. One that waits for the disk stops when it leaves the kernel."""
+        states = set()
+        for thread in pathlib.Path(f"/proc/{self.process.pid}/task").iterdir():
+            with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+                states.add((thread / "stat").read_text().rpartition(")")[2].split()[0].upper())
+        return "T" in states and not states & {"R", "S"}
 
     def resume(self):
         self.signal(signal.SIGCONT)
