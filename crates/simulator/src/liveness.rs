@@ -40,6 +40,8 @@ const DURATIONS: [(Duration, u32); 2] = [(Duration::from_secs(12), 7), (LONG, 1)
 const LONG: Duration = Duration::from_secs(45);
 /// How long a cluster may take to become healthy, and its probes to begin.
 const PATIENCE: Duration = Duration::from_mins(5);
+/// The most elections of one group in a round. The operators' transfers and drains are among them.
+const MAX_TERMS: i32 = 12;
 /// The topics of the probes in the first cluster and in the second.
 const TOPICS: [&str; 2] = ["probe", "target-probe"];
 
@@ -76,7 +78,7 @@ impl<'a> Check<'a> {
     /// This ends before the operator or the automatic rebalancing moves one.
     pub fn stall_all_disks(&mut self) -> Result<(), String> {
         self.pass(Duration::from_secs(6))?;
-        let before = self.leaders()?;
+        let before = self.leaders(0)?;
         let stall = Duration::from_millis(self.random.random_range(3_000..10_000));
         self.clusters[0].trace.line(self.now(), format_args!("all disks stall for {stall:?}"));
         for (flush_time, time) in [(STALLED, stall), (Duration::ZERO, Duration::from_secs(3))] {
@@ -87,7 +89,7 @@ impl<'a> Check<'a> {
             }
             self.pass(time)?;
         }
-        let after = self.leaders()?;
+        let after = self.leaders(0)?;
         match before.iter().find(|(group, leader)| after.get(*group) != Some(leader)) {
             Some((group, leader)) => Err(format!(
                 "A stall of all disks has changed the leader and epoch of {group} from {leader:?} to {:?}.",
@@ -112,11 +114,24 @@ impl<'a> Check<'a> {
                 Role::MetadataLeader,
             ];
             self.summary.rounds += 1;
+            let before = self.leaders(which)?;
             let served = self.round(&mut nemesis, which, &topics[which], roles[round % roles.len()]);
             nemesis.repair_everything(self.clusters[which]);
             served?;
             self.situation = self.situation.take().map(|it| it.replacen("During", "After", 1));
             self.wait_for_health(which)?;
+            self.check_elections(which, &before)?;
+        }
+        Ok(())
+    }
+
+    /// Fails if nodes have deposed each other in turn, also in a group that no probe uses.
+    fn check_elections(&mut self, which: usize, before: &operator::Leaders) -> Result<(), String> {
+        for (group, (_, epoch)) in self.leaders(which)? {
+            let terms = before.get(&group).map_or(0, |(_, before)| epoch - before);
+            if terms > MAX_TERMS {
+                return Err(self.finding(&format!("{group} has had {terms} elections")));
+            }
         }
         Ok(())
     }
@@ -171,8 +186,8 @@ impl<'a> Check<'a> {
         weighted.choose_weighted(&mut self.random, |(_, weight)| *weight).expect("weights are positive").0
     }
 
-    fn leaders(&mut self) -> Result<operator::Leaders, String> {
-        let session = self.clients.session_in(self.clusters[0], "operator".into());
+    fn leaders(&mut self, which: usize) -> Result<operator::Leaders, String> {
+        let session = self.clients.session_in(self.clusters[which], "operator".into());
         self.wait_for(operator::leaders(session))
     }
 

@@ -89,8 +89,9 @@ impl Liveness {
     /// Makes this node a candidate in a group without a leader, if it is its turn. Returns whether it did.
     fn run_if_due(&self, group: &Arc<Group>, reachable: &[i32], now: Instant) -> bool {
         let is_reachable = |broker| reachable.contains(&broker);
-        // A quiesced group is not woken for an election that it cannot win.
-        if group.is_quiesced() && !group.is_majority(|voter| is_reachable(voter.broker())) {
+        // Across a one-way cut this node could still collect votes. The voters would not learn of its leadership,
+        // nor it of theirs, and they would depose each other in turn.
+        if !group.is_majority(|voter| is_reachable(voter.broker())) {
             return false;
         }
         let (id, mut voters) = (group.id(), group.voters());
