@@ -17,6 +17,9 @@
 //! As a result, WAL files take at most twice the space of their live entries, plus the oldest file. A byte is moved out
 //! of a WAL file at most once, and only if it outlives the other bytes of the file.
 //!
+//! Each segment costs a sync, and a file may have entries of thousands of groups. If several files are due, a small
+//! segment therefore takes the group's entries from the later ones too. The more files are due, the less each costs.
+//!
 //! Four segments of about the same size are merged into one when the next segment of the group is written, up to a
 //! limit. So a group has a few segments for each fourfold growth of its data, and a byte is copied about once for each.
 //! Segments have dead bytes as well, when their first entries are purged: if all segments together have more dead bytes
@@ -70,6 +73,10 @@ impl FileUse {
     fn cost(&self) -> u64 {
         self.live + self.groups * SEGMENT_COST
     }
+
+    fn dead(&self) -> u64 {
+        self.bytes.saturating_sub(self.cost())
+    }
 }
 
 impl SegmentUse {
@@ -81,13 +88,14 @@ impl SegmentUse {
 /// Returns the next step for these sealed files, oldest first, and these segments. Segments may have `slack` more dead
 /// bytes than live ones.
 pub fn plan(files: &[FileUse], segments: &[SegmentUse], slack: u64) -> Option<Reclamation> {
-    empty(files).map(Reclamation::Empty).or_else(|| rewrite(segments, slack).map(Reclamation::Rewrite))
+    let oldest = due(files).next().map(|file| Reclamation::Empty(file.seq));
+    oldest.or_else(|| rewrite(segments, slack).map(Reclamation::Rewrite))
 }
 
 /// Returns the next step if the disk has little free space.
 pub fn plan_when_low(files: &[FileUse], segments: &[SegmentUse]) -> Option<Reclamation> {
     let is_worth_it = |dead: u64, bytes: u64| dead > bytes / 8;
-    let dead = files.iter().map(|file| file.bytes.saturating_sub(file.cost())).sum();
+    let dead = files.iter().map(FileUse::dead).sum();
     let oldest = files.first().filter(|_| is_worth_it(dead, files.iter().map(|file| file.bytes).sum()));
     let worst = segments.iter().filter(|segment| segment.movable).max_by_key(|segment| segment.dead());
     let worst = worst.filter(|segment| is_worth_it(segment.dead(), segment.bytes));
@@ -96,13 +104,28 @@ pub fn plan_when_low(files: &[FileUse], segments: &[SegmentUse]) -> Option<Recla
         .or_else(|| worst.map(|segment| Reclamation::Rewrite(segment.number)))
 }
 
-fn empty(files: &[FileUse]) -> Option<u64> {
-    let (oldest, behind) = files.split_first()?;
-    let sparse = oldest.cost() < oldest.bytes / 2;
-    let alive: u64 = files.iter().map(FileUse::cost).sum();
-    let held_back: u64 = behind.iter().map(|file| file.bytes.saturating_sub(file.cost())).sum();
-    let waits = !oldest.settled && held_back <= oldest.bytes;
-    (!waits && (sparse || held_back > alive)).then_some(oldest.seq)
+/// Returns the newest file whose entries may move together with those of the oldest. The files up to it are due,
+/// and have at most `budget` live bytes, all of them committed.
+pub fn horizon(files: &[FileUse], mut budget: u64) -> Option<u64> {
+    let affordable = due(files).map_while(|file| {
+        budget = budget.checked_sub(file.live)?;
+        file.settled.then_some(file.seq)
+    });
+    affordable.last()
+}
+
+/// The oldest files that are to be emptied, one after the other.
+fn due(files: &[FileUse]) -> impl Iterator<Item = &FileUse> {
+    let mut alive: u64 = files.iter().map(FileUse::cost).sum();
+    let mut held_back: u64 = files.iter().map(FileUse::dead).sum();
+    files.iter().take_while(move |oldest| {
+        held_back -= oldest.dead();
+        let sparse = oldest.cost() < oldest.bytes / 2;
+        let waits = !oldest.settled && held_back <= oldest.bytes;
+        let is_due = !waits && (sparse || held_back > alive);
+        alive -= oldest.cost();
+        is_due
+    })
 }
 
 fn rewrite(segments: &[SegmentUse], slack: u64) -> Option<u64> {
@@ -169,6 +192,17 @@ mod tests {
         assert_eq!(plan(&files, &[], 0), None);
         files.push(file(3, 0));
         assert_eq!(plan(&files, &[], 0), Some(Reclamation::Empty(1)));
+    }
+
+    #[test]
+    fn the_horizon_ends_before_a_file_that_is_not_due_not_committed_or_over_the_budget() {
+        let mut files = [file(1, 10), file(2, 10), file(3, 10), file(4, MIB), file(5, 10)];
+        assert_eq!(
+            [9, 10, 29, u64::MAX].map(|budget| horizon(&files, budget)),
+            [None, Some(1), Some(2), Some(3)]
+        );
+        files[1].settled = false;
+        assert_eq!(horizon(&files, u64::MAX), Some(1));
     }
 
     #[test]

@@ -5,7 +5,8 @@
 //! that is mostly dead):
 //!
 //! 1. F, and copies of its live entries under temporary names (`*.seg.new`): one file for each group, which also takes
-//!    in small segments of that group. Start-up deletes files with temporary names.
+//!    in small segments of that group, and its entries in later files that are due. Start-up deletes files with
+//!    temporary names.
 //! 2. The same files, and the copies are synced.
 //! 3. F, and the copies get their final names one after the other. F and the merged segments still hold the same
 //!    entries. If the process dies now, start-up finds two copies of an entry, and either is right: an entry in F is
@@ -47,7 +48,7 @@ use super::relocate::{Copied, Rewrite, Selection};
 use super::segment::{self, Segment};
 use super::space::Holder;
 use super::usage::Usage;
-use super::{DiskSpaceLevel, GroupId, Shared, WalError};
+use super::{DiskSpaceLevel, GroupId, Shared, WalError, disk_pressure};
 
 /// The longest sleep before the reclaimer checks again whether the WAL is being closed.
 const MAX_SLEEP: Duration = Duration::from_millis(100);
@@ -127,7 +128,10 @@ impl Reclaimer {
             None => Ok(false),
             Some(Reclamation::Empty(file) | Reclamation::Rewrite(file)) => {
                 let movable = usage.holders_of(file).iter().filter(|holder| !holder.quarantined);
-                self.relocate(file, &movable.copied().collect::<Vec<_>>())
+                // The later files stay until their own turn, so copies of their entries need free space.
+                let budget = disk_pressure::free(self.disk(), &self.dir).unwrap_or(0) / 4;
+                let horizon = policy::horizon(&files, budget).unwrap_or(file);
+                self.relocate(file, horizon, &movable.copied().collect::<Vec<_>>())
             }
         }
     }
@@ -249,10 +253,11 @@ impl Reclaimer {
         self.sync(aside)
     }
 
-    /// Moves the live entries of `file` to new segments. Returns false if not all of them could be moved.
-    fn relocate(&mut self, file: u64, holders: &[Holder]) -> Result<bool, WalError> {
+    /// Moves the live entries of `file` to new segments, with some of those up to the file `horizon`. Returns false if
+    /// not all entries of `file` could be moved.
+    fn relocate(&mut self, file: u64, horizon: u64, holders: &[Holder]) -> Result<bool, WalError> {
         let mut copied = Vec::new();
-        let copying = self.prepare().and_then(|()| self.copy_all(file, holders, &mut copied));
+        let copying = self.prepare().and_then(|()| self.copy_all(file, horizon, holders, &mut copied));
         let all = copied.len() == holders.len();
         Ok(self.install(copied, copying)? && all)
     }
@@ -308,7 +313,13 @@ impl Reclaimer {
         Ok(all)
     }
 
-    fn copy_all(&mut self, file: u64, holders: &[Holder], copied: &mut Vec<Copied>) -> Result<(), WalError> {
+    fn copy_all(
+        &mut self,
+        file: u64,
+        horizon: u64,
+        holders: &[Holder],
+        copied: &mut Vec<Copied>,
+    ) -> Result<(), WalError> {
         let merged_up_to = self.shared.options.clamped_file_size() / 8;
         let rate = self.shared.options.relocation_bytes_per_second;
         let clock = &self.shared.options.clock;
@@ -316,7 +327,7 @@ impl Reclaimer {
         let mut states = self.states_at_head(file, holders.iter().map(|holder| holder.group).collect());
         for holder in holders {
             let group = self.shared.live.read().get(&holder.group).cloned();
-            let selection = group.and_then(|group| Selection::of(&group, file, merged_up_to));
+            let selection = group.and_then(|group| Selection::of(&group, file, horizon, merged_up_to));
             let Some(selection) = selection else { continue };
             let mut pace = |bytes: u64| {
                 let left = pause(rate, written, clock.now().duration_since(begun));

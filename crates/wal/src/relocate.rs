@@ -65,23 +65,27 @@ pub struct Copied {
 
 impl Selection {
     /// Selects the entries that `group` has in `file`, and those of the small segments before them, which are merged
-    /// into the new segment. `None` if the group has no entries there, or if they may not be moved.
-    pub fn of(group: &Arc<Group>, file: u64, limit: u64) -> Option<Self> {
+    /// into the new segment. Those in later WAL files up to `horizon` follow, as far as `limit` bytes allow. `None` if
+    /// the group has no entries in `file`, or if they may not be moved.
+    pub fn of(group: &Arc<Group>, file: u64, horizon: u64, limit: u64) -> Option<Self> {
         let log = group.lock();
         let first = log.durable.state.first_index();
         let all: Vec<&Extent> = log.durable.index.extents().collect();
         let begin = all.iter().position(|extent| extent.file == file)?;
-        let end = all.iter().rposition(|extent| extent.file == file)? + 1;
+        let mut end = all.iter().rposition(|extent| extent.file == file)? + 1;
         let live = |extents: &[&Extent]| {
             extents.iter().map(|extent| extent.live_size(&(first..u64::MAX)).frames).sum::<u64>()
         };
+        let mut size = live(&all[begin..end]);
+        for later in all[end..].chunk_by(|one, other| one.file == other.file) {
+            if !(file..=horizon).contains(&later[0].file) || size + live(later) > limit {
+                break;
+            }
+            (end, size) = (end + later.len(), size + live(later));
+        }
         let before: Vec<&[&Extent]> = all[..begin].chunk_by(|one, other| one.file == other.file).collect();
         let sizes: Vec<u64> = before.iter().map(|segment| live(segment)).collect();
-        let absorbed = if segment::is_segment(file) {
-            0
-        } else {
-            policy::absorbed(&sizes, live(&all[begin..end]), limit)
-        };
+        let absorbed = if segment::is_segment(file) { 0 } else { policy::absorbed(&sizes, size, limit) };
         let begin = begin - before[before.len() - absorbed..].iter().map(|part| part.len()).sum::<usize>();
         let chosen = &all[begin..end];
         let consecutive = chosen.is_sorted_by(|one, next| one.next() == next.first);

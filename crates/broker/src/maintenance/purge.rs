@@ -13,8 +13,9 @@ use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use bytes::Bytes;
 use chronik_common::blocking;
-use futures::StreamExt;
+use futures::{StreamExt, stream};
 use tokio_util::sync::CancellationToken;
 use tracing::{debug, warn};
 
@@ -26,7 +27,7 @@ use chronik_wal::WalError;
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 /// How many logs are purged at the same time. Each purge waits for the disk, and after a start there may be thousands: concurrent
 /// ones share the writes.
-const AT_ONCE: usize = 16;
+const AT_ONCE: usize = 64;
 
 /// A log that could be purged up to the head of a file.
 struct Due {
@@ -36,6 +37,15 @@ struct Due {
 }
 
 impl Due {
+    async fn purge_up_to(self, state: Bytes) {
+        let Some(limit) = self.limit().await else { return };
+        match self.group.purge_up_to(&state, limit).await {
+            Ok(Some(index)) => debug!(group = self.group.id(), index, "purged"),
+            Ok(None) => {}
+            Err(e) => warn!("cannot purge a log: {e}"),
+        }
+    }
+
     /// The index of the last entry that may be purged. Reads the disk.
     async fn limit(&self) -> Option<u64> {
         let Some(log_start) = self.log_start else { return Some(u64::MAX) };
@@ -69,12 +79,13 @@ pub(crate) async fn run(maintenance: Arc<Maintenance>, stop: CancellationToken) 
             wal.end_file(wal.tail_file());
         }
         let due = maintenance.due_for_purge(&mut tried);
-        for (file, logs) in due {
-            if stop.is_cancelled() {
-                return;
-            }
-            maintenance.purge_to_head_of(file, logs).await;
-        }
+        // A log that begins in a segment has that file to itself, so the purges of different files are concurrent too.
+        stream::iter(due)
+            .then(|(file, logs)| maintenance.with_states_at_head(file, logs))
+            .flat_map(stream::iter)
+            .take_until(stop.cancelled())
+            .for_each_concurrent(AT_ONCE, |(due, state)| due.purge_up_to(state))
+            .await;
     }
 }
 
@@ -108,32 +119,23 @@ impl Maintenance {
         is_due.then(|| (log.file_with(log_start).unwrap_or(tail), Some(log_start)))
     }
 
-    async fn purge_to_head_of(&self, file: u64, logs: Vec<Due>) {
+    /// Pairs the logs with their states at the head of the file. A log without one is left out.
+    async fn with_states_at_head(&self, file: u64, logs: Vec<Due>) -> Vec<(Due, Bytes)> {
         let wal = self.context.groups.wal().clone();
         let ids: HashSet<GroupId> = logs.iter().map(|due| due.group.id()).collect();
-        let states = match blocking::run(move || wal.checkpointed_states(file, &ids)).await {
+        let mut states = match blocking::run(move || wal.checkpointed_states(file, &ids)).await {
             Some(Ok(states)) => states,
             // The file was deleted meanwhile: the next check finds another one.
-            Some(Err(WalError::NoSuchFile { .. })) | None => return,
+            Some(Err(WalError::NoSuchFile { .. })) | None => return Vec::new(),
             Some(Err(e)) => {
                 warn!(
                     file,
                     "cannot read the states at the head of a WAL file, nothing is purged up to it: {e}"
                 );
-                return;
+                return Vec::new();
             }
         };
-        let purge = async |due: Due| {
-            let Some(state) = states.get(&due.group.id()) else { return };
-            let Some(limit) = due.limit().await else { return };
-            let group = due.group;
-            match group.purge_up_to(state, limit).await {
-                Ok(Some(index)) => debug!(group = group.id(), index, "purged"),
-                Ok(None) => {}
-                Err(e) => warn!("cannot purge a log: {e}"),
-            }
-        };
-        futures::stream::iter(logs).for_each_concurrent(AT_ONCE, purge).await;
+        logs.into_iter().filter_map(|due| states.remove(&due.group.id()).map(|state| (due, state))).collect()
     }
 }
 

@@ -92,6 +92,36 @@ fn a_group_that_writes_a_little_to_every_file_has_few_segments() {
 }
 
 #[test]
+fn a_backlog_of_files_costs_one_segment_for_each_slow_group_and_survives_a_crash_at_every_step() {
+    let dir = scratch();
+    let crashes = Arc::new(Mutex::new(Vec::new()));
+    let watch = {
+        let (crashes, path) = (crashes.clone(), dir.path().to_owned());
+        move |step| crashes.lock().unwrap().push((step, copy_of(&path)))
+    };
+    let options = Options { threads: Threads::Writer, watch_reclaim: Some(Arc::new(watch)), ..tiny() };
+    let wal = Wal::open(dir.path(), options).unwrap().0;
+    for _ in 0..12 {
+        (1..=3).for_each(|slow| write(&wal.group(slow), 100));
+        churn(&wal.group(9), 1);
+    }
+    churn(&wal.group(9), 1);
+    purge_all_but(&wal.group(9), 0);
+    let expected = everything(&wal);
+    wal.reclaim().unwrap();
+    assert_eq!(wal.stats().files, 1);
+    let crashes = std::mem::take(&mut *crashes.lock().unwrap());
+    assert_eq!(crashes.iter().filter(|(step, _)| *step == Step::Copied).count(), 3);
+    for (step, dir) in crashes {
+        for _ in 0..2 {
+            let wal = manual_steps(dir.path());
+            assert_eq!(everything(&wal), expected, "after {step:?}");
+            wal.reclaim().unwrap();
+        }
+    }
+}
+
+#[test]
 fn what_is_not_committed_moves_once_it_holds_back_other_files() {
     let dir = scratch();
     let wal = manual_steps(dir.path());
