@@ -27,6 +27,7 @@ PARTITIONS = 3
 SETTINGS = {"leader_rebalance_after_ms": 500}
 FIND_COORDINATOR, GROUP, TRANSACTION = 10, 0, 1
 OVERLOAD_SECONDS = int(os.environ.get("CHRONIK_OVERLOAD_SECONDS", "60"))
+MAX_DISK_USE = 10 << 30
 
 
 def cut(port, inbound=False, outbound=False):
@@ -216,6 +217,22 @@ def test_clients_resume_within_five_seconds(fault, threads, topic):
         assert max(pauses_during(fault, cluster, topic).values()) < 5
 
 
+def test_a_node_with_a_full_disk_transfers_its_leaderships_to_drained_nodes(topic):
+    with faults.cluster(SETTINGS) as cluster:
+        create(cluster, topic)
+        node, *others = cluster.nodes
+
+        def leaders():
+            return {partition.leader for partition in cluster.partitions(topic).values()}
+
+        for other in others:
+            node.admin(f"/admin/v1/nodes/{other.id}/drain", body={})
+        until(lambda: leaders() == {node.id}, f"{node} leads every partition")
+        with faults.full_disk(node):
+            until(lambda: leaders() <= {other.id for other in others}, "the drained nodes lead")
+        until(lambda: leaders() == {node.id}, f"{node} leads again")
+
+
 def test_an_isolated_node_sends_clients_to_the_nodes_that_may_be_the_coordinator(topic):
     with hosts.cluster() as cluster:
         node, *others = cluster.nodes
@@ -239,6 +256,14 @@ def test_calls_pass_through_a_third_node_when_two_cannot_reach_each_other(topic)
             until(lambda: named_by(third, "raft_port_unreachable"), "health reports the cut", pause=0.5)
             until(lambda: cluster.metadata_leader() is third, "the node that reaches both leads the metadata")
             clients.wait_for_all()
+
+
+def bytes_on_disk(node):
+    total = 0
+    for path in node.data.rglob("*"):
+        with contextlib.suppress(FileNotFoundError):
+            total += path.stat().st_size
+    return total
 
 
 def terms(cluster):
@@ -280,12 +305,12 @@ def test_overload_changes_no_leader(threads, topic):
         for name, partitions, _ in loads:
             checker.create(cluster, name, partitions, config={"retention.bytes": (300 << 20) // partitions})
         cluster.wait_settled()
-        before, end = terms(cluster), time.monotonic() + OVERLOAD_SECONDS
+        before, end, stop = terms(cluster), time.monotonic() + OVERLOAD_SECONDS, threading.Event()
 
         def flood(name, partitions, size):
             limits = {"queue.buffering.max.kbytes": 256 << 10, "linger.ms": 0, "log_level": 2}
             producer, value, sent, waits = Producer({"bootstrap.servers": cluster.bootstrap, **limits}), bytes(size), 0, 0
-            while time.monotonic() < end:
+            while not stop.is_set():
                 try:
                     producer.produce(name, value, partition=sent % partitions)
                     sent += 1
@@ -296,7 +321,15 @@ def test_overload_changes_no_leader(threads, topic):
             return sent * size, waits
 
         with concurrent.futures.ThreadPoolExecutor() as producers:
-            sizes, waits = zip(*producers.map(lambda load: flood(*load), loads * 2), strict=True)
-        print(f"{sum(sizes) / OVERLOAD_SECONDS / 1e6:.0f} MB/s for {OVERLOAD_SECONDS} s")
+            floods, disk_use = producers.map(lambda load: flood(*load), loads * 2), 0
+            try:
+                while time.monotonic() < end and disk_use < MAX_DISK_USE:
+                    time.sleep(2)
+                    disk_use = max(disk_use, *map(bytes_on_disk, cluster.nodes))
+            finally:
+                stop.set()
+            sizes, waits = zip(*floods, strict=True)
+        print(f"{sum(sizes) / OVERLOAD_SECONDS / 1e6:.0f} MB/s for {OVERLOAD_SECONDS} s; at most {disk_use >> 20} MiB on a node")
+        assert disk_use < MAX_DISK_USE, "expired records leave the disk more slowly than new ones arrive"
         assert all(waits), "the cluster kept up with a producer"
         assert before.items() <= terms(cluster).items()

@@ -6,6 +6,7 @@
 //!
 //! [`Group::hand_over`]: chronik_raft::Group::hand_over
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -87,15 +88,16 @@ impl Leaders {
         }
     }
 
-    /// Hands over what this node leads although it should not, where a broker that may lead is in the ISR. Returns
+    /// Hands over what this node leads although it should not, where a more suitable broker is in the ISR. Returns
     /// whether anything was handed over; there may then be more.
     async fn drain_leaderships(&self, image: &MetadataImage) -> bool {
         let led = self.groups.all().into_iter().filter(|g| g.leads().is_some());
         let (metadata, partitions): (Vec<_>, Vec<_>) = led.partition(|g| g.id() == METADATA_GROUP);
+        let own = suitability(image, &self.liveness, self.liveness.me());
         for groups in [partitions, metadata] {
             let transfers = groups.into_iter().filter_map(|group| {
                 let mut transfer_targets = transfer_targets(&group, image, &self.liveness);
-                transfer_targets.retain(|target| may_lead(image, &self.liveness, target.broker()));
+                transfer_targets.retain(|target| suitability(image, &self.liveness, target.broker()) > own);
                 if group.id() == METADATA_GROUP && !self.misses_nodes(self.liveness.me()) {
                     transfer_targets.retain(|target| !self.misses_nodes(target.broker()));
                 }
@@ -206,7 +208,25 @@ pub fn is_drained(image: &MetadataImage, broker: BrokerId) -> bool {
 
 /// Whether the broker should lead: it is not drained, it is fit, and its disk has space for records.
 pub fn may_lead(image: &MetadataImage, liveness: &Liveness, broker: BrokerId) -> bool {
-    !is_drained(image, broker) && liveness.is_fit(broker) && liveness.room(broker) == DiskSpaceLevel::Ample
+    suitability(image, liveness, broker) == Suitability::Suitable
+}
+
+/// How suitable a broker is as a leader, the least suitable first. Clients can still use a drained leader.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Suitability {
+    Impaired,
+    Drained,
+    Suitable,
+}
+
+fn suitability(image: &MetadataImage, liveness: &Liveness, broker: BrokerId) -> Suitability {
+    if !liveness.is_fit(broker) || liveness.room(broker) != DiskSpaceLevel::Ample {
+        Suitability::Impaired
+    } else if is_drained(image, broker) {
+        Suitability::Drained
+    } else {
+        Suitability::Suitable
+    }
 }
 
 /// Returns the voters that can take over a group that this node leads: those in the ISR that are alive. The preferred
@@ -224,7 +244,7 @@ pub fn transfer_targets(group: &Group, image: &MetadataImage, liveness: &Livenes
         group.voters().into_iter().filter(|v| *v != group.me() && can_lead(v)).collect();
     transfer_targets.sort_by_key(|target| {
         let place = preferred.iter().position(|p| p == target).unwrap_or(usize::MAX);
-        (group.is_damaged(*target), !may_lead(image, liveness, target.broker()), place)
+        (group.is_damaged(*target), Reverse(suitability(image, liveness, target.broker())), place)
     });
     transfer_targets
 }
