@@ -47,8 +47,11 @@ pub const FIRST_LEVEL: Level = 1;
 /// settings ([`Command::AlterGroupConfig`]).
 /// 13: topics can have read replicas ([`Command::SetReadReplicas`]), and can be copied from another cluster over a link
 /// ([`Command::Link`]); the second replica varies among the new partitions of a leader.
-pub const LEVELS: VersionRange = VersionRange { oldest: FIRST_LEVEL, newest: 13 };
+/// 14: time limits hold at any write rate; deleted topics can be erased.
+pub const LEVELS: VersionRange = VersionRange { oldest: FIRST_LEVEL, newest: 14 };
 
+/// The level from which time limits hold at any write rate, and deleted topics can be erased.
+pub const EXPIRY_LEVEL: Level = 14;
 /// The level that introduced read replicas.
 const READ_REPLICA_LEVEL: Level = 13;
 /// The level from which on the second replica varies among the new partitions of a leader.
