@@ -100,6 +100,11 @@ impl Gauge {
         }
     }
 
+    /// Whether the next file is allocated.
+    pub fn has_next_file(&self) -> bool {
+        self.free.lock().next > 0
+    }
+
     /// Sets the number of bytes that are left in the file that is being written.
     pub fn tail(&self, left: u64) {
         self.update(|free| free.tail = left);

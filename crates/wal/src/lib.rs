@@ -46,6 +46,7 @@ mod corrupt_entries;
 mod digest;
 pub mod disk;
 mod disk_pressure;
+mod erasure;
 mod error;
 mod extent;
 mod failed_flush;
@@ -95,9 +96,10 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use bytes::Bytes;
-use parking_lot::RwLock;
+use parking_lot::{Mutex, RwLock};
 
 pub use disk_pressure::DiskSpaceLevel;
+pub use erasure::Erasure;
 pub use error::WalError;
 pub use handle::{GroupLog, MAX_BODY};
 pub use options::{Clock, OnFatal, Options, Threads};
@@ -150,6 +152,10 @@ struct Shared {
     slots: SlotCache,
     /// Triggers the reclaimer when entries may have been discarded, so that space can perhaps be freed.
     reclaim: Trigger,
+    /// The erasure that the reclaimer works on.
+    erasure: Mutex<Erasure>,
+    /// Held while a segment is deleted.
+    deleting: Mutex<()>,
     source: RwLock<Option<Arc<dyn CheckpointSource>>>,
     /// The corrupt entries that were found since the start.
     corrupt_entries: CorruptEntries,
@@ -267,6 +273,8 @@ impl Wal {
             files: RwLock::new(image.files),
             segments: RwLock::new(image.segments),
             reclaim: Trigger::default(),
+            erasure: Mutex::default(),
+            deleting: Mutex::default(),
             source: RwLock::default(),
             corrupt_entries: CorruptEntries::default(),
         });

@@ -60,6 +60,8 @@ const MAX_PAUSE: Duration = Duration::from_secs(1);
 
 /// The directory for files that could not be read. They may hold the only copy of entries, so the operator deletes them.
 pub const UNREADABLE: &str = "unreadable";
+/// The directory for files that quarantined groups may need.
+pub const ASIDE: &str = "aside";
 
 /// Frees disk space, step by step.
 pub struct Reclaimer {
@@ -124,7 +126,8 @@ impl Reclaimer {
             DiskSpaceLevel::Ample => policy::plan(&files, &segments, slack),
             DiskSpaceLevel::Low | DiskSpaceLevel::Full => policy::plan_when_low(&files, &segments),
         };
-        match plan {
+        let erasure = *self.shared.erasure.lock();
+        match plan.or_else(|| erasure.plan(&self.shared, &usage)) {
             None => Ok(false),
             Some(Reclamation::Empty(file) | Reclamation::Rewrite(file)) => {
                 let movable = usage.holders_of(file).iter().filter(|holder| !holder.quarantined);
@@ -177,6 +180,7 @@ impl Reclaimer {
         usage.segments = kept;
         self.unsettled |= !dead.is_empty();
         for segment in dead {
+            let _deleting = self.shared.deleting.lock();
             // Remove the segment from the map first: a read that does not find the file then knows that its entries
             // were moved.
             self.shared.segments.write().remove(&segment.name.number);
@@ -220,7 +224,7 @@ impl Reclaimer {
 
     /// The directory for files that quarantined groups may need.
     fn aside(&self) -> PathBuf {
-        self.dir.join("aside")
+        self.dir.join(ASIDE)
     }
 
     /// Deletes a file that no index refers to. Sets it aside instead if it may have the only copy of something.

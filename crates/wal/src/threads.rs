@@ -135,7 +135,8 @@ fn reclaim(shared: &Shared, reclaimer: &Mutex<Reclaimer>) {
     let work = || {
         while shared.reclaim.next() {
             // An error means that the WAL is closed or has failed; then there are no more runs.
-            let _ = reclaimer.lock().run();
+            // The lock is released between steps, so that a long erasure does not delay compaction.
+            while reclaimer.lock().step().unwrap_or(false) {}
             let pause = reclaimer.lock().pause();
             shared.reclaim.rest(pause);
         }

@@ -3,6 +3,7 @@
 mod basics;
 mod corruption;
 mod crashes;
+mod erasure;
 mod footers;
 mod holes;
 mod hostile;

@@ -1,0 +1,92 @@
+//! Erasure: removes dead bytes from the disk on request, however few they are.
+//!
+//! The [policy](super::policy) frees space only where that pays, and an idle node never fills its newest
+//! file. An erasure ends that file, moves the live entries of the old files to segments, and rewrites the
+//! segments that begin with purged entries. A request is not stored: the caller repeats it after a restart.
+//!
+//! Must never: report an erasure as complete while one of its files exists.
+
+use super::policy::Reclamation;
+use super::reclaim::{ASIDE, UNREADABLE};
+use super::segment::Segment;
+use super::usage::Usage;
+use super::{Shared, Wal};
+
+/// The files from which dead bytes are to be removed.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Erasure {
+    last_file: u64,
+    last_segment: u64,
+}
+
+impl Erasure {
+    /// The next relocation that this erasure needs.
+    pub(super) fn plan(self, shared: &Shared, usage: &Usage) -> Option<Reclamation> {
+        let oldest = usage.files.first().filter(|file| file.seq <= self.last_file);
+        oldest.map(|file| Reclamation::Empty(file.seq)).or_else(|| {
+            let mut movable = usage.segments.iter().filter(|it| !usage.quarantined.contains(&it.name.group));
+            movable.find(|it| self.includes(shared, it)).map(|it| Reclamation::Rewrite(it.name.number))
+        })
+    }
+
+    /// Whether the segment has to be deleted or rewritten.
+    fn includes(self, shared: &Shared, segment: &Segment) -> bool {
+        let group = shared.live.read().get(&segment.name.group).cloned();
+        group.is_none_or(|group| {
+            let durable = &group.lock().durable;
+            segment.name.number <= self.last_segment
+                && !durable.quarantined
+                && segment.name.first < durable.state.first_index()
+        })
+    }
+}
+
+impl Wal {
+    /// Describes an erasure of the bytes that are durably dead now, in all segments and in the WAL files up to
+    /// and including `last_file`.
+    pub fn erasure(&self, last_file: u64) -> Erasure {
+        let segments = &self.inner.shared.segments;
+        let last_segment = segments.read().last_key_value().map_or(0, |(number, _)| *number);
+        Erasure { last_file: last_file.min(self.tail_file()), last_segment }
+    }
+
+    /// Starts or continues an erasure, and returns whether it is complete. Does not wait: call it until it
+    /// returns true. The erasure copies all live entries of its WAL files, one file at a time.
+    pub fn erase(&self, erasure: Erasure) -> bool {
+        let shared = &self.inner.shared;
+        let has_files = shared.files.read().range(..=erasure.last_file).next().is_some();
+        let has_segments = || {
+            let segments: Vec<_> = shared.segments.read().values().cloned().collect();
+            segments.iter().any(|segment| erasure.includes(shared, segment))
+        };
+        let mut wanted = shared.erasure.lock();
+        if !has_files && !has_segments() {
+            if *wanted == erasure {
+                *wanted = Erasure::default();
+            }
+            // A segment leaves the map before its file is deleted.
+            return shared.deleting.try_lock().is_some() && !has_segments();
+        }
+        wanted.last_file = wanted.last_file.max(erasure.last_file);
+        wanted.last_segment = wanted.last_segment.max(erasure.last_segment);
+        drop(wanted);
+        // Without a prepared file, the writer would stop until the disk has space for one.
+        if self.tail_file() == erasure.last_file && shared.gauge.has_next_file() {
+            shared.queue.end_file(erasure.last_file);
+        }
+        shared.reclaim.want();
+        false
+    }
+
+    /// Whether files that were set aside because of corruption may exist. No erasure touches them. Reads the
+    /// disk.
+    pub fn has_files_set_aside(&self) -> bool {
+        let shared = &self.inner.shared;
+        let tail = shared.file(self.tail_file());
+        let Some(dir) = tail.as_ref().and_then(|file| file.path.parent()) else { return true };
+        [ASIDE, UNREADABLE].iter().any(|name| match shared.options.disk.list(&dir.join(name)) {
+            Ok(names) => !names.is_empty(),
+            Err(error) => error.kind() != std::io::ErrorKind::NotFound,
+        })
+    }
+}
