@@ -33,7 +33,7 @@ TOPICS = {
     "orders": {"retention.ms": "86400000"},
     "payments": {},
     "profiles": {"cleanup.policy": "compact"},
-    "readings": {"message.timestamp.type": "LogAppendTime", "segment.ms": "3600000"},
+    "readings": {"message.timestamp.type": "LogAppendTime", "segment.bytes": "3600000"},
 }
 VERDICTS = {"orders": "works", "payments": "works", "profiles": "works", "readings": "works"}
 

@@ -12,6 +12,7 @@ use futures::future::join_all;
 use tokio::time::Instant;
 use uuid::Uuid;
 
+use crate::expiry::ExpiryRule;
 use crate::partitions::Partitions;
 use crate::resources::Resources;
 use chronik_cluster::MetadataLog;
@@ -21,7 +22,7 @@ use chronik_cluster::read_index::ReadIndex;
 use chronik_log::Retention;
 use chronik_metadata::{
     BrokerId, DynamicDefaults, Replica, Topic, TopicDefaults, UNDELETE_RECORDS_LEVEL, is_tiered,
-    local_retention_bytes, local_retention_ms, retention_bytes, retention_ms,
+    local_retention_bytes, local_retention_ms,
 };
 use chronik_partition::LivePartition;
 use chronik_raft::liveness::{Leadership, Liveness};
@@ -116,8 +117,7 @@ impl Context {
 
     /// The retention that applies to the partitions of this topic that this node leads.
     pub(crate) fn retention(&self, topic: &Topic) -> Retention {
-        let defaults = &self.topic_defaults();
-        Retention { ms: retention_ms(topic, defaults), bytes: retention_bytes(topic, defaults) }
+        ExpiryRule::of(topic, &self.topic_defaults()).retention
     }
 
     /// What stays on the brokers' disks of a topic whose old records are in the object store alone; `None` for all others.

@@ -24,6 +24,7 @@ mod archive;
 mod audit;
 mod context;
 mod errors;
+mod expiry;
 mod failures;
 mod group_config;
 mod groups;

@@ -21,7 +21,8 @@ pub(super) const TEST_TIMEOUT: Duration = Duration::from_secs(10);
 /// The node and its data directory. Call [`Alone::stop`] at the end of a test.
 pub(super) struct TestNode {
     running: Running,
-    _dir: TempDir,
+    config: NodeConfig,
+    dir: TempDir,
 }
 
 impl TestNode {
@@ -42,7 +43,17 @@ impl TestNode {
         config.wal_file_size = 4 << 20;
         config.offsets_topic_partitions = 1;
         change(&mut config);
-        Self { running: start(config, host, LastLines::default()).await.unwrap(), _dir: dir }
+        Self { running: start(config.clone(), host, LastLines::default()).await.unwrap(), config, dir }
+    }
+
+    /// Stops the node, and starts it again on the same data.
+    pub(super) async fn restart(self) -> Self {
+        let Self { running, config, dir } = self;
+        running.stop().await;
+        // Tasks of the stopped node may still hold its closed WAL, and so the lock.
+        std::fs::remove_file(config.wal_dir.join("LOCK")).unwrap();
+        let host = Host::real(NonZeroUsize::MIN).unwrap();
+        Self { running: start(config.clone(), host, LastLines::default()).await.unwrap(), config, dir }
     }
 
     pub(super) async fn stop(self) {

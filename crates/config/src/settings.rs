@@ -184,4 +184,8 @@ declare! {
     /// of an existing topic, in ms; 0: deletion is immediate and permanent. They are purged earlier if a disk
     /// runs low.
     UNDELETE_WITHIN: Option<Duration> = ("undelete_within_ms", "CHRONIK_UNDELETE_WITHIN_MS", integer(0, 366 * DAY_MS, DAY_MS));
+
+    /// The time within which the bytes of permanently deleted records leave this node's files, in ms; 0: only
+    /// when that frees much space. Records that are kept for more than 70% of this time are copied once.
+    ERASE_WITHIN: Option<Duration> = ("erase_within_ms", "CHRONIK_ERASE_WITHIN_MS", integer(0, 366 * DAY_MS, 12 * DAY_MS));
 }

@@ -77,6 +77,12 @@ impl BatchHeader {
         Self::read(header.ok_or(BatchError::Truncated { have, need: HEADER_LEN })?, have)
     }
 
+    /// The greatest timestamp, or the first one if the producer has left that field unset; `None` if the
+    /// records have no timestamp.
+    pub fn timestamp(&self) -> Option<i64> {
+        [self.max_timestamp, self.base_timestamp].into_iter().find(|timestamp| *timestamp >= 0)
+    }
+
     /// Like [`Self::parse`], for a batch in two pieces: its [`patched_prefix`] and the rest.
     ///
     /// # Errors

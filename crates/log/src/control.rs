@@ -12,6 +12,8 @@ use bytes::{Buf, BufMut, Bytes, BytesMut};
 use thiserror::Error;
 
 use super::prefix::{CHUNK, Chunk};
+use super::retention::Retention;
+use super::write_times::Stamp;
 
 const LOG_START: u8 = 1;
 const FORGET_PRODUCERS: u8 = 2;
@@ -22,6 +24,9 @@ const FORGET_DELETED: u8 = 6;
 const CLEAN: u8 = 7;
 const VALIDATED: u8 = 8;
 const FORGET_COPIED: u8 = 10;
+const STAMP: u8 = 11;
+const RETAIN: u8 = 12;
+const UNDELETE_FROM: u8 = 13;
 
 /// The content of a control entry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -61,6 +66,19 @@ pub enum Control {
     /// Like [`Control::ForgetProducers`], and also forgets the open transactions whose records are all deleted. It has no
     /// effect unless the log ends at this offset, so a late one cannot forget a producer of this cluster.
     ForgetCopied(i64),
+    /// Dates records without a timestamp.
+    Stamp(Stamp),
+    /// Stores the partition's [baseline](super::state::PartitionState::baseline), and deletes expired records.
+    Retain {
+        /// The new baseline.
+        baseline: Retention,
+        /// The records below this offset are deleted.
+        below: i64,
+        /// If they can be undeleted for a while: the leader's time, in ms since the epoch.
+        set_aside_ms: Option<i64>,
+    },
+    /// The records that were set aside are restored from this offset on. The others stay set aside.
+    UndeleteFrom(i64),
 }
 
 /// Why a body is not a control entry that this version understands.
@@ -101,6 +119,22 @@ impl Control {
                 out.put_i64(below);
                 out.put_i64(at_ms);
             }
+            Self::UndeleteFrom(offset) => {
+                out.put_u8(UNDELETE_FROM);
+                out.put_i64(offset);
+            }
+            Self::Stamp(Stamp { from, end, at_ms }) => {
+                out.put_u8(STAMP);
+                for value in [from, end, at_ms] {
+                    out.put_i64(value);
+                }
+            }
+            Self::Retain { baseline, below, set_aside_ms } => {
+                out.put_u8(RETAIN);
+                for value in baseline.to_stored().into_iter().chain([below]).chain(set_aside_ms) {
+                    out.put_i64(value);
+                }
+            }
             Self::ForgetProducers => out.put_u8(FORGET_PRODUCERS),
             Self::Validated => out.put_u8(VALIDATED),
             Self::Chunk(chunk) => chunk.encode(&mut out),
@@ -123,11 +157,12 @@ impl Control {
     pub fn decode(body: &[u8]) -> Result<Self, ControlError> {
         let length = body.len();
         match body.split_first() {
-            Some((&kind @ (LOG_START | LOCAL_LOG_START | FORGET_COPIED), mut rest)) => {
+            Some((&kind @ (LOG_START | LOCAL_LOG_START | FORGET_COPIED | UNDELETE_FROM), mut rest)) => {
                 let offset = (rest.len() == 8).then(|| rest.get_i64()).filter(|offset| *offset >= 0);
                 let control = match kind {
                     LOG_START => Self::LogStart,
                     LOCAL_LOG_START => Self::LocalLogStart,
+                    UNDELETE_FROM => Self::UndeleteFrom,
                     _ => Self::ForgetCopied,
                 };
                 offset.map(control).ok_or(ControlError::Malformed { kind, length })
@@ -143,6 +178,20 @@ impl Control {
                 let values = values.filter(|(below, tombstones, _)| 0 <= *tombstones && tombstones <= below);
                 let control = |(below, tombstones, at_ms)| Self::Clean { below, tombstones, at_ms };
                 values.map(control).ok_or(ControlError::Malformed { kind, length })
+            }
+            Some((&kind @ STAMP, mut rest)) => {
+                let values = (rest.len() == 24).then(|| (rest.get_i64(), rest.get_i64(), rest.get_i64()));
+                let values = values.filter(|(from, end, _)| 0 <= *from && from <= end);
+                let control = |(from, end, at_ms)| Self::Stamp(Stamp { from, end, at_ms });
+                values.map(control).ok_or(ControlError::Malformed { kind, length })
+            }
+            Some((&kind @ RETAIN, mut rest)) => {
+                let values =
+                    matches!(rest.len(), 24 | 32).then(|| (rest.get_i64(), rest.get_i64(), rest.get_i64()));
+                let values = values.filter(|(ms, bytes, below)| *ms >= -1 && *bytes >= -1 && *below >= 0);
+                let (ms, bytes, below) = values.ok_or(ControlError::Malformed { kind, length })?;
+                let set_aside_ms = rest.has_remaining().then(|| rest.get_i64());
+                Ok(Self::Retain { baseline: Retention::from_stored(ms, bytes), below, set_aside_ms })
             }
             Some((&kind @ CHUNK, _)) => {
                 Chunk::decode(body).map(Self::Chunk).ok_or(ControlError::Malformed { kind, length })
@@ -175,6 +224,18 @@ mod tests {
             Control::ForgetCopied(7),
             Control::SetAside { below: 7, at_ms: -1 },
             Control::Undelete,
+            Control::UndeleteFrom(7),
+            Control::Stamp(Stamp { from: 1, end: 2, at_ms: 3 }),
+            Control::Retain {
+                baseline: Retention { ms: Some(0), bytes: None },
+                below: 7,
+                set_aside_ms: None,
+            },
+            Control::Retain {
+                baseline: Retention { ms: None, bytes: Some(5) },
+                below: 0,
+                set_aside_ms: Some(1),
+            },
             Control::ForgetDeleted,
             Control::Clean { below: 9, tombstones: 5, at_ms: 1 },
         ];

@@ -18,6 +18,7 @@
 //! | [`epochs`] | the end offset of each leader epoch (KIP-101, KIP-320) |
 //! | [`times`] | the time index |
 //! | [`retention`] | retention by age and by size |
+//! | [`write_times`] | the age of records without a timestamp |
 //! | [`cleaning`] | log compaction |
 //! | [`control`] | control entries |
 //! | [`state`] | the state machine: apply, snapshot, log start |
@@ -50,6 +51,7 @@ pub mod times;
 pub mod transactions;
 pub mod validate;
 mod wire;
+pub mod write_times;
 
 pub use batch::{BatchHeader, batches, patched_prefix};
 pub use builder::{BatchBuilder, gap};
@@ -71,3 +73,4 @@ pub use times::TimeIndex;
 pub use transactions::{Aborted, Participant, Transactions};
 pub use validate::{BatchSummary, Limits, greatest_timestamp, validate_produce};
 pub use wire::DecodeError;
+pub use write_times::{Stamp, WriteTimes};

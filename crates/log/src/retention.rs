@@ -1,8 +1,9 @@
 //! Retention: decides which of a partition's oldest records are deleted, by age and by size (Kafka's `retention.ms` and
 //! `retention.bytes`).
 //!
-//! Kafka deletes whole segment files. Chronik deletes whole intervals of the time index, of at least 64 KiB
-//! and at least about a thousandth of the partition. Otherwise the rules are Kafka's:
+//! Kafka deletes whole segment files. This module judges whole intervals of the time index, of at least 64 KiB
+//! and at least about a thousandth of the partition. From feature level 14, the leader refines the result by
+//! reading batch headers, and by the [write times](super::write_times). The rules are Kafka's:
 //!
 //! - By age, an interval is deleted when its newest record is older than `retention.ms` and all intervals
 //!   before it are deleted. So a record with a timestamp in the future keeps all later records until that
@@ -76,6 +77,22 @@ impl Retention {
         let is_less =
             |this: Option<u64>, other: Option<u64>| this.unwrap_or(u64::MAX) < other.unwrap_or(u64::MAX);
         is_less(self.ms, other.ms) || is_less(self.bytes, other.bytes)
+    }
+
+    /// The retention with the higher of each limit.
+    #[must_use]
+    pub fn longest(self, other: Self) -> Self {
+        let higher = |this: Option<u64>, other: Option<u64>| Some(this?.max(other?));
+        Self { ms: higher(self.ms, other.ms), bytes: higher(self.bytes, other.bytes) }
+    }
+
+    /// The limits as they are stored: −1 stands for none.
+    pub(super) fn to_stored(self) -> [i64; 2] {
+        [self.ms, self.bytes].map(|limit| limit.and_then(|limit| limit.try_into().ok()).unwrap_or(-1))
+    }
+
+    pub(super) fn from_stored(ms: i64, bytes: i64) -> Self {
+        Self { ms: ms.try_into().ok(), bytes: bytes.try_into().ok() }
     }
 
     fn is_old(&self, age_ms: i64) -> bool {

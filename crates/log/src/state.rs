@@ -18,9 +18,11 @@ use super::error::BatchError;
 use super::marker::Marker;
 use super::prefix::{Chunk, Prefix};
 use super::producers::Producers;
+use super::retention::Retention;
 use super::times::TimeIndex;
 use super::transactions::Transactions;
 use super::wire::{DecodeError, Reader, put_i64, put_u64};
+use super::write_times::{Stamp, WriteTimes};
 
 /// Version 1 has no sizes for the intervals of the time index.
 const VERSION: u8 = 2;
@@ -35,6 +37,12 @@ const WITH_TRANSACTIONS: u8 = 5;
 const WITH_VALIDATION: u8 = 6;
 /// Version 7 also has the chunks of the compacted prefix. It is written only if there are any.
 const WITH_PREFIX: u8 = 7;
+/// Version 8 also has the write times and the baseline. It is written only after a control entry that sets one of them.
+const WITH_EXPIRY: u8 = 8;
+
+/// The first stamp of a partition treats this many bytes at the end of the log as possibly without timestamps,
+/// so they are read once before they are deleted. Before them, only whole index intervals can lack timestamps.
+const FIRST_STAMP_BYTES: u64 = 64 << 20;
 
 /// The position of an entry in the Raft log. Only the term has a meaning here: it is the leader epoch.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -121,6 +129,8 @@ pub struct Deleted {
     pub until: i64,
     /// When they were deleted, in ms since the epoch.
     pub at_ms: i64,
+    /// Whether retention deleted them, rather than a client. Always false below feature level 14.
+    pub by_retention: bool,
 }
 
 /// The state of one partition on one replica.
@@ -143,6 +153,9 @@ pub struct PartitionState {
     transactions: Transactions,
     /// Begins with the first record that exists or can be undeleted.
     times: TimeIndex,
+    /// `None` until the first stamp.
+    write_times: Option<WriteTimes>,
+    baseline: Option<Retention>,
 }
 
 impl PartitionState {
@@ -239,6 +252,33 @@ impl PartitionState {
         &self.times
     }
 
+    /// The longest retention that the partition has had since retention last deleted from it, if a leader has
+    /// stored it. Records that a shorter one deletes are set aside.
+    pub fn baseline(&self) -> Option<Retention> {
+        self.baseline
+    }
+
+    /// The stamp that the leader should append at `now_ms`, if any.
+    pub fn due_stamp(&self, now_ms: i64) -> Option<Stamp> {
+        let offsets = if let Some(times) = &self.write_times {
+            times.unstamped()?
+        } else {
+            let log = Some(self.first_kept()..self.end).filter(|log| !log.is_empty())?;
+            let last = Retention { ms: None, bytes: Some(FIRST_STAMP_BYTES) };
+            last.log_start(&self.times, log.clone(), now_ms).unwrap_or(log.start)..log.end
+        };
+        Some(Stamp { from: offsets.start, end: offsets.end, at_ms: now_ms })
+    }
+
+    /// The write times, in which records that have no stamp yet count as written at `now_ms`.
+    pub fn write_times(&self, now_ms: i64) -> WriteTimes {
+        let mut times = self.write_times.clone().unwrap_or_default();
+        if let Some(stamp) = self.due_stamp(now_ms) {
+            times.add(stamp);
+        }
+        times
+    }
+
     /// Offset of the first record that exists or can be undeleted.
     pub fn first_kept(&self) -> i64 {
         self.deleted.map_or(self.log_start, |deleted| deleted.from)
@@ -270,23 +310,24 @@ impl PartitionState {
                 self.drop_unused_prefix();
             }
             Control::Chunk(chunk) => self.add_chunk(chunk, index),
-            Control::SetAside { below, at_ms } if below.min(self.end) > self.log_start => {
-                self.forget_deleted();
-                let (from, until) = (self.log_start, below.min(self.end));
-                self.deleted = Some(Deleted { from, until, at_ms });
-                self.advance_log_start(until);
+            Control::SetAside { below, at_ms } => self.set_aside(below, at_ms, false),
+            Control::Retain { baseline, below, set_aside_ms } => {
+                self.baseline = Some(baseline);
+                match set_aside_ms {
+                    Some(at_ms) => self.set_aside(below, at_ms, true),
+                    None => drop(self.advance_log_start(below)),
+                }
             }
-            Control::Undelete => {
-                self.log_start = self.first_kept();
-                self.deleted = None;
-            }
+            Control::Stamp(stamp) => self.stamp(stamp),
+            Control::Undelete => self.undelete(0),
+            Control::UndeleteFrom(offset) => self.undelete(offset),
             Control::ForgetDeleted => self.forget_deleted(),
             Control::ForgetProducers => self.forget_producers(),
             Control::ForgetCopied(end) if end == self.end => {
                 self.transactions.forget_open(self.first_kept());
                 self.forget_producers();
             }
-            Control::SetAside { .. } | Control::ForgetCopied(_) => {}
+            Control::ForgetCopied(_) => {}
             Control::Validated => self.validated_from = self.validated_from.or(Some(self.end)),
             Control::Clean { below, tombstones, at_ms } => {
                 let before = self.cleaning.unwrap_or_default();
@@ -297,6 +338,36 @@ impl PartitionState {
             }
         }
         Ok(())
+    }
+
+    fn set_aside(&mut self, below: i64, at_ms: i64, by_retention: bool) {
+        let (from, until) = (self.log_start, below.min(self.end));
+        if until > from {
+            self.forget_deleted();
+            self.deleted = Some(Deleted { from, until, at_ms, by_retention });
+            self.advance_log_start(until);
+        }
+    }
+
+    fn undelete(&mut self, offset: i64) {
+        let Some(deleted) = self.deleted.filter(|_| offset < self.log_start) else { return };
+        self.log_start = offset.max(deleted.from);
+        self.deleted =
+            (offset > deleted.from).then(|| Deleted { until: deleted.until.min(offset), ..deleted });
+        if deleted.by_retention {
+            // The baseline may be the retention that deleted these records. It must not delete them permanently.
+            self.baseline = None;
+        }
+    }
+
+    fn stamp(&mut self, stamp: Stamp) {
+        let times = self.write_times.get_or_insert_with(|| {
+            // Records may have arrived since the leader proposed the stamp.
+            let mut times = WriteTimes::default();
+            times.note_unstamped(0..self.end);
+            times
+        });
+        times.add(Stamp { end: stamp.end.min(self.end), ..stamp });
     }
 
     fn forget_producers(&mut self) {
@@ -350,7 +421,14 @@ impl PartitionState {
             {
                 out_of_sequence += 1;
             }
-            base += header.offsets().map_or(0, i64::from);
+            let next = base + header.offsets().map_or(0, i64::from);
+            if header.timestamp().is_none()
+                && header.count > 0
+                && let Some(times) = &mut self.write_times
+            {
+                times.note_unstamped(base..next);
+            }
+            base = next;
         }
         self.end = end;
         self.out_of_sequence = self.out_of_sequence.saturating_add(out_of_sequence.into());
@@ -407,6 +485,9 @@ impl PartitionState {
         let first = self.first_kept();
         self.local_log_start = self.local_log_start.max(first);
         self.times.truncate_prefix(first, self.end);
+        if let Some(times) = &mut self.write_times {
+            times.truncate_prefix(first);
+        }
         self.transactions.forget_aborted(first);
         self.drop_unused_prefix();
     }
@@ -422,7 +503,9 @@ impl PartitionState {
     pub fn encode(&self) -> Bytes {
         let mut out = BytesMut::new();
         let differs = self.local_log_start != self.log_start || self.deleted.is_some();
+        let by_retention = self.deleted.is_some_and(|deleted| deleted.by_retention);
         let version = match self.cleaning {
+            _ if self.write_times.is_some() || self.baseline.is_some() || by_retention => WITH_EXPIRY,
             _ if self.prefix.end() > 0 || self.next_prefix.end() > 0 => WITH_PREFIX,
             _ if self.validated_from.is_some() => WITH_VALIDATION,
             _ if !self.transactions.is_empty() => WITH_TRANSACTIONS,
@@ -437,8 +520,8 @@ impl PartitionState {
         put_i64(&mut out, self.log_start);
         if version >= WITH_DIFFERENCE {
             put_i64(&mut out, self.local_log_start);
-            let nothing = Deleted { from: self.log_start, until: self.log_start, at_ms: 0 };
-            let Deleted { from, until, at_ms } = self.deleted.unwrap_or(nothing);
+            let nothing = Deleted { from: self.log_start, until: self.log_start, at_ms: 0, by_retention };
+            let Deleted { from, until, at_ms, .. } = self.deleted.unwrap_or(nothing);
             for value in [from, until, at_ms] {
                 put_i64(&mut out, value);
             }
@@ -464,7 +547,28 @@ impl PartitionState {
             self.prefix.encode(&mut out);
             self.next_prefix.encode(&mut out);
         }
+        if version >= WITH_EXPIRY {
+            out.put_slice(&[by_retention, self.baseline.is_some(), self.write_times.is_some()].map(u8::from));
+            for limit in self.baseline.into_iter().flat_map(Retention::to_stored) {
+                put_i64(&mut out, limit);
+            }
+            if let Some(times) = &self.write_times {
+                times.encode(&mut out);
+            }
+        }
         out.freeze()
+    }
+
+    /// Reads the fields that version 8 adds.
+    fn decode_expiry(&mut self, reader: &mut Reader<'_>) -> Result<(), DecodeError> {
+        let [by_retention, has_baseline, has_times] =
+            [reader.u8()?, reader.u8()?, reader.u8()?].map(|flag| flag != 0);
+        self.deleted = self.deleted.map(|deleted| Deleted { by_retention, ..deleted });
+        if has_baseline {
+            self.baseline = Some(Retention::from_stored(reader.i64()?, reader.i64()?));
+        }
+        self.write_times = has_times.then(|| WriteTimes::decode(reader)).transpose()?;
+        Ok(())
     }
 
     /// Reads what [`PartitionState::encode`] wrote.
@@ -476,7 +580,7 @@ impl PartitionState {
         let version = reader.u8()?;
         let times = match version {
             1 => TimeIndex::decode_v1,
-            VERSION..=WITH_PREFIX => TimeIndex::decode,
+            VERSION..=WITH_EXPIRY => TimeIndex::decode,
             _ => return Err(DecodeError::Version(version)),
         };
         let applied = Position { term: reader.u64()?, leader: reader.u64()?, index: reader.u64()? };
@@ -484,7 +588,12 @@ impl PartitionState {
         let (mut local_log_start, mut deleted) = (log_start, None);
         if version >= WITH_DIFFERENCE {
             local_log_start = reader.i64()?;
-            let kept = Deleted { from: reader.i64()?, until: reader.i64()?, at_ms: reader.i64()? };
+            let kept = Deleted {
+                from: reader.i64()?,
+                until: reader.i64()?,
+                at_ms: reader.i64()?,
+                by_retention: false,
+            };
             deleted = Some(kept).filter(|kept| kept.from != log_start);
         }
         let is_cleaned = version == WITH_CLEANING || (version >= WITH_TRANSACTIONS && reader.u8()? != 0);
@@ -493,7 +602,7 @@ impl PartitionState {
         let end = reader.i64()?;
         reader.ensure(0 <= first && first <= log_start && log_start <= end)?;
         reader.ensure((first..=end).contains(&local_log_start))?;
-        let state = Self {
+        let mut state = Self {
             applied,
             log_start,
             deleted,
@@ -520,7 +629,12 @@ impl PartitionState {
                 .then(|| Prefix::decode(&mut reader))
                 .transpose()?
                 .unwrap_or_default(),
+            write_times: None,
+            baseline: None,
         };
+        if version >= WITH_EXPIRY {
+            state.decode_expiry(&mut reader)?;
+        }
         reader.ensure(state.validated_from.is_none_or(|offset| (0..=end).contains(&offset)))?;
         reader.ensure(state.prefix.end().max(state.next_prefix.end()) <= end)?;
         // Lookups by timestamp and by epoch, and retention, rely on this.

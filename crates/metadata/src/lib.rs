@@ -59,7 +59,7 @@ pub use topic_config::{
     Incoming, MAX_MESSAGE_BYTES_LIMIT, READ_REPLICA_RACKS, REMOTE_STORAGE_ENABLE, Synonym, THROTTLES,
     TopicDefaults, built_in, check_compaction_lags, compaction, deletes_records, describe, describe_defaults,
     effect, incoming, is_tiered, local_retention_bytes, local_retention_ms, max_message_bytes,
-    min_insync_replicas, read_racks, retention_bytes, retention_ms, tidy, validate_config,
+    min_insync_replicas, read_racks, retention_bytes, retention_ms, segment_ms, tidy, validate_config,
 };
 pub use topic_name::{CLUSTER_HISTORY, CONSUMER_OFFSETS, TRANSACTION_STATE, is_internal};
 pub use user::{HidingKey, MAX_USERS};

@@ -27,7 +27,7 @@ use serde::{Deserialize, Serialize};
 pub use self::brokers::THROTTLES;
 pub use self::brokers::{BrokerSettings, DynamicDefaults};
 pub(super) use self::compaction::is_compacted;
-pub use self::compaction::{Compaction, check_compaction_lags, compaction};
+pub use self::compaction::{Compaction, check_compaction_lags, compaction, segment_ms};
 pub(super) use self::definitions::{
     CLEANUP_POLICY, COMPRESSION_TYPE, CREATE_TIME, LOCAL_RETENTION_BYTES, LOCAL_RETENTION_MS,
     MAX_MESSAGE_BYTES, MAX_TIMESTAMP_AHEAD, PRODUCER, RETENTION_BYTES, TIMESTAMP_TYPE,

@@ -8,21 +8,26 @@
 //! clients of disk or CPU time: after each step it pauses for as long as the step took.
 
 use std::collections::HashSet;
-use std::ops::Range;
+use std::ops::{ControlFlow, Range};
 use std::sync::Arc;
+use std::time::Duration;
 
 use chronik_util::blocking;
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
 use super::{AppendError, LivePartition, ReadError};
-use chronik_log::{AbortedRecords, Chunk, Cleaning, Control, LastOffsets, RecordFilter, Retention, batches};
+use chronik_log::{
+    AbortedRecords, BatchHeader, Chunk, Cleaning, Control, LastOffsets, RecordFilter, Retention, batches,
+};
 use chronik_wal::{GroupLog, Wal, WalError};
 
 /// The maximum number of keys in memory, about 100 MB. With more keys, cleaning takes several passes.
 const MAX_KEYS: usize = 7 << 18;
 /// How many bytes of the log are read at once.
 const PIECE: usize = 4 << 20;
+/// How long the leader reads to find the first record that is too young to be cleaned.
+const READ_TIME: Duration = Duration::from_secs(30);
 
 /// How far a replica's log is clean.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -54,9 +59,23 @@ pub struct Cleanable {
     pub bytes: u64,
     /// How much of it was never cleaned, in bytes.
     pub dirty_bytes: u64,
-    /// When the oldest of these records were written, in ms since the epoch; `None` if they have no
-    /// timestamps.
+    /// When the oldest of these records were written, in ms since the epoch; `None` if that is unknown.
     pub since_ms: Option<i64>,
+}
+
+/// The settings that decide which records may be cleaned.
+#[derive(Debug, Clone, Copy)]
+pub struct CleaningLimits {
+    /// Records from this offset on stay.
+    pub at_most: i64,
+    /// The newest records stay until the first dirty one is this old, as in Kafka's active segment,
+    pub segment_ms: i64,
+    /// or until this many bytes follow them.
+    pub segment_bytes: u64,
+    /// Records stay until they are this old.
+    pub min_lag_ms: i64,
+    /// Once the first dirty record is this old, even the last record of the log replaces earlier ones.
+    pub max_lag_ms: i64,
 }
 
 /// What a replica needs to know to clean a part of its log.
@@ -84,37 +103,56 @@ impl LivePartition {
         self.state.lock().cleaning()
     }
 
-    /// How much of the log could be cleaned: what is older than `closed_ms` or has more than `closed_bytes`
-    /// after it, and is older than `settled_ms`, and before the offset `at_most`. `None` if nothing of that
-    /// is new.
-    pub fn cleanable(
+    /// How much of the log could be cleaned at `now_ms`; `None` if nothing of that is new, or if `is_due` rejects it.
+    pub async fn cleanable(
         &self,
-        at_most: i64,
-        closed_ms: i64,
-        closed_bytes: u64,
-        settled_ms: i64,
+        limits: CleaningLimits,
         now_ms: i64,
-    ) -> Option<Cleanable> {
-        let state = self.state.lock();
-        let first = state.log_start_offset().max(state.local_log_start_offset());
-        let (times, log) = (state.times(), first..state.high_watermark());
-        let older = |ms: i64, bytes| {
-            let retention = Retention { ms: Some(ms.unsigned_abs()), bytes };
-            retention.log_start(&times, log.clone(), now_ms)
+        is_due: impl Fn(&Cleanable) -> bool,
+    ) -> Result<Option<Cleanable>, ReadError> {
+        let (first, from, end, mut until) = {
+            let state = self.state.lock();
+            let (first, end) =
+                (state.log_start_offset().max(state.local_log_start_offset()), state.high_watermark());
+            let first_open = state.transactions().open().next().map_or(end, |(first, _)| first);
+            (
+                first,
+                state.cleaning().map_or(0, |order| order.below).max(first),
+                end,
+                first_open.min(limits.at_most),
+            )
         };
-        let until = older(closed_ms, Some(closed_bytes))?.min(older(settled_ms, None)?);
-        let first_open = state.transactions().open().next().map_or(log.end, |(first, _)| first);
-        let until = until.min(log.end - 1).min(at_most).min(first_open);
-        let from = state.cleaning().map_or(0, |cleaning| cleaning.below).max(log.start);
         if until <= from {
-            return None;
+            return Ok(None);
         }
-        let bytes = |offsets: Range<i64>| {
-            times.bytes_from(offsets.start, log.end) - times.bytes_from(offsets.end, log.end)
+        let since_ms = self.first_written_ms(from, now_ms).await?;
+        let waited_ms = since_ms.map_or(0, |since_ms| now_ms.saturating_sub(since_ms));
+        let is_overdue = waited_ms >= limits.max_lag_ms;
+        if !is_overdue && waited_ms < limits.segment_ms {
+            let closed =
+                Retention { ms: Some(limits.segment_ms.unsigned_abs()), bytes: Some(limits.segment_bytes) };
+            until = until.min(self.expired_from(first, closed, now_ms));
+        }
+        // Consumers wait for the last offset, so it must keep its record or its marker.
+        let stays = |header: &BatchHeader, _| ControlFlow::Break(!header.is_control());
+        if until == end && !(is_overdue && self.visit_batches(end - 1..end, stays).await? == Some(true)) {
+            until -= 1;
+        }
+        let due = |until| {
+            let state = self.state.lock();
+            let [all, dirty, rest] =
+                [first, from, until].map(|at| state.all_times().bytes_from(at, state.high_watermark()));
+            let (bytes, dirty_bytes) = (all.saturating_sub(rest), dirty.saturating_sub(rest));
+            Some(Cleanable { until, bytes, dirty_bytes, since_ms }).filter(|it| until > from && is_due(it))
         };
-        let since_ms = times.spans(log.end).find(|span| span.end > from).and_then(|span| span.newest);
-        let (bytes, dirty_bytes) = (bytes(log.start..until), bytes(from..until));
-        Some(Cleanable { until, bytes, dirty_bytes, since_ms })
+        if limits.min_lag_ms > 0 && due(until).is_some() {
+            let lag = Retention { ms: Some(limits.min_lag_ms.unsigned_abs()), bytes: None };
+            let delay_ms =
+                if is_overdue { 0 } else { limits.segment_ms.min(limits.min_lag_ms).unsigned_abs() };
+            until =
+                self.find_expired(from..until, lag, delay_ms, now_ms, Instant::now() + READ_TIME).await.below;
+        }
+        Ok(due(until))
     }
 
     /// Whether the record at `offset`, or a chunk of the prefix, is in the file that the WAL is writing, so that it cannot be cleaned yet.

@@ -51,6 +51,16 @@ impl LivePartition {
         append.await.unwrap_or(Err(AppendError::Unavailable))
     }
 
+    /// How long the source has not responded, counted from the first call after its last response.
+    pub fn source_silence(&self) -> std::time::Duration {
+        self.silent_since.lock().get_or_insert_with(tokio::time::Instant::now).elapsed()
+    }
+
+    /// Records that the source has responded, or that this node is not the one that fetches from it.
+    pub fn reset_source_silence(&self) {
+        *self.silent_since.lock() = None;
+    }
+
     /// Returns the end of the log once no copy is in flight, and the header of the last batch as the source has it. There is
     /// no header if that batch is no longer on the disk.
     pub async fn last_copied(&self) -> Result<(i64, Option<BatchHeader>), ReadError> {
@@ -71,6 +81,9 @@ impl LivePartition {
             return Err(AppendError::NotLeader);
         }
         let end = self.bounds().1;
+        if self.deleted().is_some() {
+            self.propose(term, Control::ForgetDeleted).await?;
+        }
         self.propose(term, Control::LogStart(end)).await?;
         self.propose(term, Control::ForgetCopied(end)).await
     }

@@ -56,20 +56,13 @@ impl From<AppendError> for DeleteError {
 }
 
 impl LivePartition {
-    /// The offset below which retention may delete all records at the time `now_ms` (ms since the epoch); `None` if
-    /// there are no such records.
-    pub fn expired(&self, retention: Retention, now_ms: i64) -> Option<i64> {
+    /// The end of the index intervals from `offset` on that have expired at `now_ms` (ms since the epoch); `offset`
+    /// if there are none. [`Self::find_expired`] is more precise.
+    pub fn expired_from(&self, offset: i64, retention: Retention, now_ms: i64) -> i64 {
         let state = self.state.lock();
-        let log = state.log_start_offset()..state.high_watermark();
-        retention.log_start(&state.times(), log, now_ms)
-    }
-
-    /// The offset below which the replicas need not keep the records on their disks; `None` if that is so already. `retention` is
-    /// the local one.
-    pub fn expired_locally(&self, retention: Retention, now_ms: i64) -> Option<i64> {
-        let state = self.state.lock();
-        let log = state.local_log_start_offset()..state.high_watermark();
-        retention.log_start(&state.times(), log, now_ms)
+        let (mut times, end) = (state.all_times().clone(), state.high_watermark());
+        times.truncate_prefix(offset, end);
+        retention.log_start(&times, offset..end, now_ms).unwrap_or(offset)
     }
 
     /// The size in bytes of the batches from `offset` on, as far as this replica knows.
@@ -88,6 +81,30 @@ impl LivePartition {
         let records = by_age.log_start(&times, log, until_ms)? - offset;
         let at_ms = by_age.expires(&times, end, offset)?;
         (records > 0).then_some(Expiring { records, at_ms })
+    }
+
+    /// Like [`Self::expiring`], if the record at `offset` has the timestamp `written_ms`. It can expire long before
+    /// the rest of its index interval; the count then assumes that the interval was written at an even rate.
+    pub fn expiring_since(
+        &self,
+        offset: i64,
+        written_ms: Option<i64>,
+        retention: Retention,
+        until_ms: i64,
+    ) -> Option<Expiring> {
+        self.expiring(offset, retention, until_ms).or_else(|| {
+            let oldest_kept = retention.oldest_kept(until_ms)?;
+            let written_ms = written_ms.filter(|ms| *ms < oldest_kept)?;
+            let state = self.state.lock();
+            let times = state.times();
+            let mut spans = times.spans(state.high_watermark());
+            let span =
+                spans.find(|span| span.newest >= Some(oldest_kept)).filter(|span| span.end > offset)?;
+            let later = i128::from(span.end - offset - 1) * i128::from(oldest_kept - 1 - written_ms)
+                / i128::from(span.newest? - written_ms);
+            let at_ms = written_ms.saturating_add_unsigned(retention.ms?).saturating_add(1);
+            Some(Expiring { records: 1 + i64::try_from(later).ok()?, at_ms })
+        })
     }
 
     /// Deletes the records below `offset`, where −1 stands for the high watermark. Returns the log start offset once a

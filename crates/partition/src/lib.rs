@@ -21,6 +21,7 @@ mod accumulator;
 mod cleaning;
 mod copying;
 mod deletion;
+mod expiry;
 mod leadership;
 mod machine;
 mod offsets;
@@ -52,8 +53,9 @@ use chronik_log::{PartitionState, Position};
 use chronik_raft::{Group, GroupId};
 
 pub use accumulator::{AppendError, AppendedAt, Appending, NewBatch};
-pub use cleaning::{Cleanable, CleanedLog};
+pub use cleaning::{Cleanable, CleanedLog, CleaningLimits};
 pub use deletion::{DeleteError, Expiring};
+pub use expiry::Expired;
 pub use machine::PartitionMachine;
 pub use offsets::Found;
 pub use prefix::PrefixError;
@@ -88,10 +90,16 @@ pub struct LivePartition {
     cleaned: Mutex<CleanedLog>,
     /// See [`LivePartition::try_lock_log`].
     log_lock: tokio::sync::Mutex<()>,
+    /// See [`LivePartition::lock_log_start`].
+    log_start_lock: tokio::sync::Mutex<()>,
+    /// The batches whose age was needed last, so that each check need not read them again.
+    heads: Mutex<Vec<expiry::Head>>,
+    /// See [`LivePartition::source_silence`].
+    silent_since: Mutex<Option<tokio::time::Instant>>,
     /// Held while batches of a linked cluster are appended. Whether that has ended permanently.
     is_sealed: tokio::sync::Mutex<bool>,
-    /// The offset up to which a rewrite of the prefix was last found not to be worthwhile.
-    prefix_considered: AtomicI64,
+    /// The offsets for which a rewrite of the prefix was last found not to be worthwhile.
+    prefix_considered: Mutex<(i64, i64)>,
     /// The end of the prefix for which the log was last purged.
     prefix_purged: AtomicI64,
     node: Arc<NodeWide>,
@@ -159,8 +167,11 @@ impl LivePartition {
             archived_below: AtomicI64::new(-1),
             cleaned: Mutex::default(),
             log_lock: tokio::sync::Mutex::default(),
+            log_start_lock: tokio::sync::Mutex::default(),
+            heads: Mutex::default(),
+            silent_since: Mutex::default(),
             is_sealed: tokio::sync::Mutex::default(),
-            prefix_considered: AtomicI64::new(0),
+            prefix_considered: Mutex::default(),
             prefix_purged: AtomicI64::new(0),
             node,
         })

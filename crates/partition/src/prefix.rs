@@ -5,7 +5,7 @@
 //! 2. Each replica that has applied the last chunk has all chunks on its disk. It saves the state before the first entry that is still
 //!    needed as its Raft snapshot, and then purges the log up to there.
 
-use std::ops::Range;
+use std::ops::{ControlFlow, Range};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -17,7 +17,8 @@ use tokio::sync::MutexGuard;
 use super::cleaning::run_blocking;
 use super::reader::Piece;
 use super::{AppendError, LivePartition, PartitionMachine, ReadError};
-use chronik_log::{AbortedRecords, Chunk, Condenser, Control, batches};
+use chronik_log::{AbortedRecords, BatchHeader, Chunk, Condenser, Control, batches};
+use chronik_raft::Group;
 use chronik_wal::{Body, GroupLog, Wal};
 
 /// The size from which batches make a chunk, in bytes.
@@ -26,6 +27,8 @@ const CHUNK_BYTES: usize = 1 << 20;
 const DEAD_ENTRY_BYTES: u64 = 139;
 /// Fewer entries than this are not worth a rewrite.
 const MIN_ENTRIES: u64 = 128;
+/// A log of up to this many bytes is rewritten even for a single old transaction marker.
+const SMALL_BYTES: u64 = 16 << 20;
 /// How long a purge may take to reach the WAL.
 const PURGED_WITHIN: Duration = Duration::from_secs(5);
 
@@ -84,25 +87,33 @@ impl LivePartition {
     }
 
     /// Rewrites the prefix up to `below` if the entries that it replaces are at least half as large as its
-    /// batches. This node must lead in `term`, and must have cleaned its log up to that offset.
+    /// batches, or if the log is small and has a transaction marker before `old_markers`.
+    ///
+    /// This node must lead in `term`, and must have cleaned its log up to that offset.
     /// `has_capacity` says whether another chunk may be appended.
     pub async fn rewrite_prefix(
         &self,
         term: u64,
         below: i64,
+        old_markers: i64,
         has_capacity: impl Fn() -> bool,
     ) -> Result<(), PrefixError> {
         let (mut next, prefix_end) = (self.first_kept(), self.state.lock().prefix().end());
         let from = next.max(prefix_end);
-        if below - from < MIN_ENTRIES as i64 || self.prefix_considered.load(Ordering::Relaxed) == below {
+        if below <= from || *self.prefix_considered.lock() == (below, old_markers) {
             return Ok(());
         }
         let group = self.group().ok_or(AppendError::NotLeader)?;
-        let count = move |log: &GroupLog| Ok(log.locate(from as u64)?.zip(log.locate(below as u64)?));
-        let entries = run_blocking(group.log(), count).await?.map_or(0, |(first, last)| last - first);
+        let count = move |log: &GroupLog| Ok(log.locate(from as u64)?.zip(log.locate(below as u64 - 1)?));
+        let entries = run_blocking(group.log(), count).await?.map_or(0, |(first, last)| last - first + 1);
         let bytes = self.bytes_from(next) - self.bytes_from(below).min(self.bytes_from(next));
-        if entries < MIN_ENTRIES || 2 * entries * DEAD_ENTRY_BYTES < bytes {
-            self.prefix_considered.store(below, Ordering::Relaxed);
+        let marker = |header: &BatchHeader, _| {
+            if header.is_control() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+        };
+        let is_due = (entries >= MIN_ENTRIES && 2 * entries * DEAD_ENTRY_BYTES >= bytes)
+            || (bytes <= SMALL_BYTES && self.visit_batches(from..old_markers, marker).await?.is_some());
+        if !is_due {
+            *self.prefix_considered.lock() = (below, old_markers);
             return Ok(());
         }
         while next < below && has_capacity() && self.cleaning().is_some_and(|order| order.below == below) {
@@ -127,25 +138,58 @@ impl LivePartition {
             return Ok(());
         };
         let log = group.log();
-        let first = run_blocking(log, move |log| log.locate(end as u64)).await?;
+        let first_needed = end.min(self.bounds().1 - 1);
+        let first = run_blocking(log, move |log| log.locate(first_needed as u64)).await?;
         // The entries must not be purged before the chunks are on this disk: a leader applies what others have stored.
         let last_chunk = self.state.lock().prefix().next_index().saturating_sub(1);
         if run_blocking(log, move |log| log.examine(last_chunk..last_chunk + 1, 1)).await?.is_empty() {
             return Ok(());
         }
         if let Some(first) = first.filter(|first| *first > log.state().first_index()) {
-            let scratch = Self::new(self.id, self.topic, self.index, Arc::default());
-            let purged = group.purge_through(first - 1, Arc::new(PartitionMachine(scratch))).await;
-            purged.map_err(|e| ReadError::Unavailable(e.to_string()))?;
-            let began = tokio::time::Instant::now();
-            while log.state().first_index() < first && began.elapsed() < PURGED_WITHIN {
-                tokio::time::sleep(Duration::from_millis(10)).await;
-            }
+            self.purge_before(&group, first).await?;
             // A segment is deleted only when all its entries are purged, so the live ones move to a new segment.
             let (wal, id) = (wal.clone(), self.id);
             run_blocking(log, move |_| wal.rewrite(id, first..first + 1, &mut |_, _| None)).await?;
         }
         self.prefix_purged.store(end, Ordering::Relaxed);
+        Ok(())
+    }
+
+    /// Purges all entries before the one with the local log start offset. This reads those entries.
+    pub async fn purge_deleted(&self) -> Result<(), ReadError> {
+        let (start, end, after_applied) = {
+            let state = self.state.lock();
+            (state.local_log_start_offset(), state.high_watermark(), state.applied().index)
+        };
+        let has_deleted = |group: &Arc<Group>| start as u64 > group.log().state().purged_base;
+        let Some(group) = self.group().filter(has_deleted) else { return Ok(()) };
+        let log = group.log();
+        let first = if start == end {
+            Some(after_applied)
+        } else {
+            run_blocking(log, move |log| log.locate(start as u64)).await?
+        };
+        let Some(first) = first.filter(|first| *first > log.state().first_index()) else { return Ok(()) };
+        // A leader applies what others have stored. The deletion must be on this disk before the purge.
+        let began = tokio::time::Instant::now();
+        while !log.is_durable(after_applied - 1) {
+            if began.elapsed() > PURGED_WITHIN {
+                return Err(ReadError::Unavailable("its disk is behind".to_owned()));
+            }
+            tokio::time::sleep(Duration::from_millis(10)).await;
+        }
+        self.purge_before(&group, first).await
+    }
+
+    /// Purges the entries before the Raft index `first`, and waits a while for that to reach the WAL.
+    async fn purge_before(&self, group: &Arc<Group>, first: u64) -> Result<(), ReadError> {
+        let scratch = Self::new(self.id, self.topic, self.index, Arc::default());
+        let purged = group.purge_through(first - 1, Arc::new(PartitionMachine(scratch))).await;
+        purged.map_err(|e| ReadError::Unavailable(e.to_string()))?;
+        let began = tokio::time::Instant::now();
+        while group.log().state().first_index() < first && began.elapsed() < PURGED_WITHIN {
+            tokio::time::sleep(Duration::from_millis(10)).await;
+        }
         Ok(())
     }
 

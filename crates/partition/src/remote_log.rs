@@ -30,6 +30,10 @@ pub trait RemoteLogReader: Send + Sync {
         offset: i64,
         max_bytes: usize,
     ) -> BoxFuture<'_, Result<Bytes, String>>;
+
+    /// The timestamp of the first batch of the remote segment that has `offset`, if it is available without a
+    /// download of the segment. No checksum covers it.
+    fn segment_timestamp(&self, topic: Uuid, partition: i32, offset: i64) -> BoxFuture<'_, Option<i64>>;
 }
 
 impl LivePartition {

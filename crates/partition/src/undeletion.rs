@@ -34,6 +34,36 @@ impl LivePartition {
         Ok(self.bounds().0)
     }
 
+    /// Like [`Self::undelete`], for the records from `offset` on. Needs feature level 14.
+    pub async fn undelete_from(&self, offset: i64) -> Result<i64, AppendError> {
+        let (_, term) = self.ready().await?;
+        self.propose(term, Control::UndeleteFrom(offset.max(0))).await?;
+        Ok(self.bounds().0)
+    }
+
+    /// Retention holds this lock from reading the topic's settings until its deletion has ended. An undeletion
+    /// that holds it is therefore not followed by a deletion under earlier settings.
+    pub async fn lock_log_start(&self) -> tokio::sync::MutexGuard<'_, ()> {
+        self.log_start_lock.lock().await
+    }
+
+    /// See [`PartitionState::baseline`](chronik_log::PartitionState::baseline).
+    pub fn baseline(&self) -> Option<Retention> {
+        self.state.lock().baseline()
+    }
+
+    /// Proposes a [`Control::Retain`], which needs feature level 14. Returns the log start offset.
+    pub async fn retain(
+        &self,
+        baseline: Retention,
+        below: i64,
+        set_aside_ms: Option<i64>,
+    ) -> Result<i64, DeleteError> {
+        let (_, term) = self.ready().await?;
+        self.propose(term, Control::Retain { baseline, below, set_aside_ms }).await?;
+        Ok(self.bounds().0)
+    }
+
     /// Permanently deletes the records that could be undeleted.
     pub async fn forget_deleted(&self) -> Result<(), AppendError> {
         let (_, term) = self.ready().await?;
@@ -50,13 +80,5 @@ impl LivePartition {
         let (all, later) = (bytes_from(from), bytes_from(until));
         later - bytes_from(state.log_start_offset().max(archived).min(state.high_watermark()))
             > all - later + MAX_EXTRA_BYTES
-    }
-
-    /// Whether retention would at once delete again all that could be undeleted.
-    pub fn would_expire_again(&self, retention: Retention, now_ms: i64) -> bool {
-        let state = self.state.lock();
-        let Some(Deleted { from, until, .. }) = state.deleted() else { return false };
-        let expired = retention.log_start(state.all_times(), from..state.high_watermark(), now_ms);
-        expired.is_some_and(|offset| offset >= until)
     }
 }

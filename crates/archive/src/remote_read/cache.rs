@@ -94,6 +94,10 @@ impl Cache {
         shrink(&mut self.slots.lock(), 0);
     }
 
+    pub(super) fn evict_unused(&self, time: Duration) {
+        self.slots.lock().retain(|_, slot| slot.last_use.elapsed() < time.max(IN_USE));
+    }
+
     pub(super) fn forget(&self) {
         self.slots.lock().clear();
     }

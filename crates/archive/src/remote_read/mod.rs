@@ -127,6 +127,11 @@ impl SegmentFetcher {
         self.cache.clear();
     }
 
+    /// Evicts the segments that were not requested for `time`, so that deleted records leave the cache.
+    pub fn evict_unused(&self, time: std::time::Duration) {
+        self.cache.evict_unused(time);
+    }
+
     /// Forgets all that was fetched and listed, as after a restart.
     pub fn forget(&self) {
         self.cache.forget();
@@ -161,6 +166,27 @@ impl SegmentFetcher {
             }
             fetched => fetched,
         }
+    }
+
+    /// Reads only the greatest timestamp of the first batch in the segment that has `offset`. `None` if there
+    /// is none, or after any error.
+    pub async fn first_timestamp(
+        &self,
+        store: &Store,
+        cluster: &str,
+        key: PartitionKey,
+        seen: Seen,
+        offset: i64,
+    ) -> Option<i64> {
+        /// The position of that field in a batch header.
+        const MAX_TIMESTAMP: Range<u64> = 35..43;
+        let mut log = self.list(store, cluster, key, seen, None).await.ok()?;
+        if log.find(offset).is_none() {
+            log = self.list(store, cluster, key, seen, Some((log, false))).await.ok()?;
+        }
+        let wanted = log.object(cluster, key, log.find(offset)?)?;
+        let field = store.read(&wanted.name, MAX_TIMESTAMP).await.ok()?;
+        Some(i64::from_be_bytes(*field.first_chunk()?)).filter(|timestamp| *timestamp >= 0)
     }
 
     async fn fetch_from(

@@ -43,6 +43,15 @@ impl RemoteLogReader for RemoteReader {
         };
         read.boxed()
     }
+
+    fn segment_timestamp(&self, topic: Uuid, partition: i32, offset: i64) -> BoxFuture<'_, Option<i64>> {
+        let read = async move {
+            let (store, key) = (self.lazy_store.store().await.ok()?, (topic, partition));
+            let (cluster, seen) = self.locate(key).ok()?;
+            self.segments.first_timestamp(&store, &cluster, key, seen, offset).await
+        };
+        read.boxed()
+    }
 }
 
 impl RemoteReader {
@@ -60,6 +69,12 @@ impl RemoteReader {
     /// Returns the segment that has a record, once it is in the cache.
     async fn fetch(&self, key: PartitionKey, offset: i64) -> Result<CachedSegment, StoreError> {
         let store = self.lazy_store.store().await?;
+        let (cluster, seen) = self.locate(key)?;
+        self.segments.fetch(&store, &cluster, key, seen, offset).await
+    }
+
+    /// The cluster id, and the state of the partition that decides which objects are read.
+    fn locate(&self, key: PartitionKey) -> Result<(String, Seen), StoreError> {
         let stopping = || StoreError::Refused("the node is stopping".to_owned());
         let context = self.context.upgrade().ok_or_else(stopping)?;
         let image = context.metadata.image();
@@ -70,6 +85,6 @@ impl RemoteReader {
             partition.and_then(|partition| context.partitions.get(partition.group)).ok_or_else(stopping)?;
         let (first_kept, local_start) = (live.first_kept(), live.local_log_start_offset());
         let seen = Seen { recovered_ms, first_kept, local_start, is_cleaned: live.cleaning().is_some() };
-        self.segments.fetch(&store, cluster, key, seen, offset).await
+        Ok((cluster.to_owned(), seen))
     }
 }

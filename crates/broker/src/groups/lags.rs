@@ -106,7 +106,7 @@ impl ConsumerGroups {
             else {
                 break;
             };
-            let expiring = self.expiring(&partition, first);
+            let expiring = self.expiring(&partition, first, written_ms);
             reports.push(Unread { group, offset, markers: first - from, written_ms, expiring });
         }
         reports
@@ -152,11 +152,17 @@ impl ConsumerGroups {
 
     /// The unread records that retention deletes soon. "Soon" is at most a quarter of the retention time, so that groups that
     /// read in time never cause a warning.
-    fn expiring(&self, partition: &LivePartition, offset: i64) -> Option<ExpiringRecords> {
+    fn expiring(
+        &self,
+        partition: &LivePartition,
+        offset: i64,
+        written_ms: Option<i64>,
+    ) -> Option<ExpiringRecords> {
         let image = self.context.metadata.image();
         let retention = self.context.retention(image.topic_by_id(&partition.topic())?);
         let ahead = i64::try_from((retention.ms? / 4).min(AHEAD_MS)).ok()?;
-        let found = partition.expiring(offset, retention, now_ms().saturating_add(ahead))?;
+        let found =
+            partition.expiring_since(offset, written_ms, retention, now_ms().saturating_add(ahead))?;
         Some(ExpiringRecords { records: found.records, at_ms: found.at_ms })
     }
 

@@ -31,6 +31,7 @@ pub(super) struct Append {
 impl Copier {
     pub(super) async fn append(&self, mut append: Append) {
         let led = append.led.clone();
+        led.partition.reset_source_silence();
         if let Err(error) = self.append_entries(&mut append).await {
             return self.fail(&led, error);
         }

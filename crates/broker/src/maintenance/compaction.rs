@@ -6,12 +6,12 @@
 //! 2. Each replica cleans its own log up to there, when it has time ([`chronik_partition::CleanedLog`]), one partition after the other.
 //! 3. Tombstones go with a later cleaning: after `delete.retention.ms`, and once every replica has removed what they delete. A replica
 //!    that is away, and would bring deleted records back, holds them up. Kafka would let them go.
-//! 4. When many entries are left with few records, the leader rewrites these as a [compacted prefix](chronik_log::prefix), and each
-//!    replica purges the entries.
+//! 4. When many entries are left with few records, or a small log has transaction markers older than `delete.retention.ms`, the leader
+//!    rewrites the records as a [compacted prefix](chronik_log::prefix), and each replica purges the entries.
 //!
 //! With an archive, only what is in it is cleaned, so that the archive has the state at every point in time.
 //!
-//! Must never: ask a clock which records go, on any node but the leader; or clean the newest record: consumers wait for its offset.
+//! Must never: ask a clock which records go, on any node but the leader; or remove the newest record: consumers wait for its offset.
 
 use std::future::{Ready, ready};
 use std::sync::Arc;
@@ -30,7 +30,7 @@ use chronik_cluster::now_ms;
 use chronik_cluster::view::{raft_id, replica};
 use chronik_log::Cleaning;
 use chronik_metadata::{Compaction, PREFIX_LEVEL, Replica, compaction};
-use chronik_partition::{Checked, Cleanable, CleanedLog, LivePartition, PrefixError};
+use chronik_partition::{Checked, Cleanable, CleanedLog, CleaningLimits, LivePartition, PrefixError};
 use chronik_raft::GroupId;
 use chronik_wal::DiskSpaceLevel;
 
@@ -134,7 +134,7 @@ impl Maintenance {
         for (partition, compaction) in self.compacted() {
             let Some(_lock) = partition.try_lock_log() else { continue };
             self.clean(&partition, &compaction).await;
-            if let Err(e) = self.remove_dead_entries(&partition).await {
+            if let Err(e) = self.remove_dead_entries(&partition, &compaction).await {
                 info!(group = partition.id(), "cannot remove the log entries of compacted records: {e}");
             }
         }
@@ -149,11 +149,12 @@ impl Maintenance {
         }
         let (id, now_ms) = (partition.id(), now_ms());
         let before = partition.cleaning().unwrap_or_default();
-        let closed_ms = compaction.segment_ms.min(compaction.max_lag_ms);
-        let archived = self.archive.may_delete(id, i64::MAX);
-        let cleanable =
-            partition.cleanable(archived, closed_ms, compaction.segment_bytes, compaction.min_lag_ms, now_ms);
-        let due = cleanable.filter(|cleanable| is_due(cleanable, compaction, now_ms));
+        let Compaction { segment_ms, segment_bytes, min_lag_ms, max_lag_ms, .. } = *compaction;
+        let at_most = self.archive.may_delete(id, i64::MAX);
+        let limits = CleaningLimits { at_most, segment_ms, segment_bytes, min_lag_ms, max_lag_ms };
+        let due =
+            partition.cleanable(limits, now_ms, |cleanable| is_due(cleanable, compaction, now_ms)).await;
+        let due = due.inspect_err(|error| self.warn_of_unknown_age(partition, error)).ok().flatten();
         let mut below = due.map_or(before.below, |due| due.until);
         if compaction.min_lag_ms > 0 {
             let dirty = before.below.max(partition.bounds().0)..below;
@@ -164,14 +165,15 @@ impl Maintenance {
                 below = offset;
             }
         }
+        let next_tombstones = before.next_tombstones.min(partition.bounds().1 - 1);
         let has_tombstones = || self.progress(partition).is_some_and(|log| log.tombstones > 0);
         // Records that are only in the archive cannot be cleaned, so the tombstones that delete them have to stay.
-        let may_go = before.next_tombstones > before.tombstones
+        let may_go = next_tombstones > before.tombstones
             && is_all_local(partition)
             && now_ms.saturating_sub(before.since_ms) >= compaction.tombstones_ms
-            && (below > before.below || has_tombstones())
+            && (below > before.next_tombstones || has_tombstones())
             && self.is_clean_everywhere(partition, before.next_tombstones).await;
-        let tombstones = if may_go { before.next_tombstones } else { before.tombstones };
+        let tombstones = if may_go { next_tombstones } else { before.tombstones };
         if (below, tombstones) == (before.below, before.tombstones) {
             return;
         }
@@ -222,7 +224,11 @@ impl Maintenance {
     }
 
     /// Rewrites the compacted prefix if this node leads and that is worthwhile, and purges what a prefix replaces.
-    async fn remove_dead_entries(&self, partition: &LivePartition) -> Result<(), PrefixError> {
+    async fn remove_dead_entries(
+        &self,
+        partition: &LivePartition,
+        compaction: &Compaction,
+    ) -> Result<(), PrefixError> {
         let is_possible = self.context.metadata.image().level() >= PREFIX_LEVEL && is_all_local(partition);
         let order = partition.cleaning().filter(|order| is_possible && partition.cleaned().fulfils(order));
         if let Some((order, term)) = order.zip(partition.ready_term()) {
@@ -231,7 +237,9 @@ impl Maintenance {
             let voters = partition.group().map(|group| group.voters()).unwrap_or_default();
             let all_have_space =
                 || self.context.has_room() && voters.iter().all(|voter| has_space(voter.broker()));
-            partition.rewrite_prefix(term, order.below, all_have_space).await?;
+            let has_waited = now_ms().saturating_sub(order.since_ms) >= compaction.tombstones_ms;
+            let old_markers = if has_waited { order.next_tombstones } else { order.tombstones };
+            partition.rewrite_prefix(term, order.below, old_markers, all_have_space).await?;
         }
         partition.purge_before_prefix(self.context.groups.wal()).await
     }

@@ -1,7 +1,7 @@
 //! Background maintenance of this node's replicas.
 //!
 //! - [`retention`]: deleting old records; [`undelete_expiry`]: permanently deleting those whose undelete
-//!   window has ended; [`purge`]: giving their disk space back;
+//!   window has ended; [`purge`]: giving their disk space back; [`erasure`]: removing their last bytes in time;
 //! - [`compaction`]: keeping the last record of each key, in compacted topics;
 //! - [`unvalidated`]: checking the age of records whose batch header may be wrong, before either of these removes them;
 //! - [`repair`]: replacing corrupt replicas; [`verification`]: making sure that another replica has what the
@@ -10,6 +10,7 @@
 //! - [`handover`]: handing leadership over before the node stops.
 
 mod compaction;
+mod erasure;
 mod handover;
 mod loads;
 mod purge;
@@ -21,7 +22,6 @@ mod undelete_expiry;
 mod unvalidated;
 mod verification;
 
-use std::collections::HashMap;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -33,7 +33,6 @@ use crate::archive::Archive;
 use crate::context::Context;
 use crate::history::History;
 use chronik_cluster::loads::Loads;
-use chronik_raft::GroupId;
 
 pub(crate) use scrub::ScrubStates;
 use state_file::StateFile;
@@ -45,8 +44,9 @@ pub(crate) struct Maintenance {
     loads: Loads,
     scrub_states: ScrubStates,
     archive: Arc<Archive>,
-    /// The retention by which each partition was looked at.
-    retentions: Mutex<HashMap<GroupId, retention::Applied>>,
+    baselines: Mutex<retention::Baselines>,
+    /// When WAL files were ended for their erasure, in ms since the epoch, by sequence number.
+    ended_files: Arc<StateFile<i64>>,
     /// How far the logs of compacted topics are clean.
     cleaned: Arc<StateFile<compaction::Progress>>,
 }
@@ -61,7 +61,9 @@ impl Maintenance {
         kept_in: Option<&Path>,
     ) -> Self {
         let cleaned = Arc::new(StateFile::open(kept_in, compaction::FILE));
-        Self { context, history, loads, scrub_states, archive, retentions: Mutex::default(), cleaned }
+        let baselines = Mutex::new(retention::Baselines::new(&context));
+        let ended_files = Arc::new(StateFile::open(kept_in, erasure::FILE));
+        Self { context, history, loads, scrub_states, archive, baselines, ended_files, cleaned }
     }
 
     /// How busy the partitions are that this node leads.
@@ -76,6 +78,7 @@ impl Maintenance {
         tasks.spawn(undelete_expiry::run(self.clone(), stop.clone()));
         tasks.spawn(compaction::run(self.clone(), stop.clone()));
         tasks.spawn(purge::run(self.clone(), stop.clone()));
+        tasks.spawn(erasure::run(self.clone(), stop.clone()));
         tasks.spawn(repair::run(self.clone(), stop.clone()));
         tasks.spawn(scrub::run(self.clone(), stop.clone()));
     }

@@ -7,6 +7,7 @@
 //! Must never: touch a topic whose records are not to be deleted (the coordinator's own, or compacted), or propose for thousands
 //! of partitions at once. With an archive: let go of what is not there yet.
 
+mod baselines;
 #[cfg(test)]
 mod tests;
 
@@ -14,13 +15,20 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::StreamExt;
+use tokio::sync::Notify;
+use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
 use tracing::{debug, warn};
 
 use super::Maintenance;
+use super::unvalidated::READ_TIME;
+use crate::expiry::ExpiryRule;
 use chronik_cluster::now_ms;
 use chronik_log::Retention;
-use chronik_partition::{Checked, DeleteError, LivePartition};
+use chronik_metadata::{EXPIRY_LEVEL, Topic};
+use chronik_partition::{DeleteError, LivePartition};
+
+pub(super) use baselines::Baselines;
 
 /// The most partitions whose log start offset is proposed at the same time.
 const AT_ONCE: usize = 16;
@@ -29,26 +37,6 @@ const AT_ONCE: usize = 16;
 const FIRST: Duration = Duration::from_secs(30);
 /// How long retention waits for a quorum; the next round tries again.
 const TIMEOUT: Duration = Duration::from_secs(30);
-
-/// The retention by which the records of a partition were deleted.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct Applied {
-    /// All of them.
-    to_all: Retention,
-    /// Some of them, because it was changed since.
-    in_part: Option<Retention>,
-}
-
-impl Applied {
-    fn all(retention: Retention) -> Self {
-        Self { to_all: retention, in_part: None }
-    }
-
-    /// Whether `retention` is shorter than before, and nothing was deleted by it yet.
-    fn is_first_by(&self, retention: Retention) -> bool {
-        retention.is_shorter_than(&self.to_all) && self.in_part != Some(retention)
-    }
-}
 
 /// Deletes what retention lets go, again and again, until the node stops.
 pub(crate) async fn run(maintenance: Arc<Maintenance>, stop: CancellationToken) {
@@ -60,7 +48,27 @@ pub(crate) async fn run(maintenance: Arc<Maintenance>, stop: CancellationToken) 
             tokio::time::sleep(interval).await;
         }
     };
+    let changed = Notify::new();
+    // This never waits for a quorum, so that it misses no value of a setting.
+    let observing = async {
+        let mut changes = maintenance.context.metadata.changes();
+        loop {
+            maintenance.baselines.lock().observe(&maintenance.context);
+            changed.notify_one();
+            if changes.changed().await.is_err() {
+                return;
+            }
+        }
+    };
+    let storing = async {
+        loop {
+            changed.notified().await;
+            maintenance.store_changed_baselines().await;
+        }
+    };
     tokio::select! {
+        () = observing => {}
+        () = storing => {}
         () = stop.cancelled() => {}
         () = rounds => {}
     }
@@ -73,11 +81,12 @@ impl Maintenance {
             // Most partitions have nothing to delete and never wait: a round over thousands of them would block the thread.
             tokio::task::yield_now().await;
             self.mark_validated(&partition).await;
+            self.stamp(&partition).await;
             self.delete_expired(&partition).await;
             self.free_disks(&partition).await;
         };
         partitions.for_each_concurrent(AT_ONCE, apply).await;
-        self.retentions.lock().retain(|group, _| self.context.partitions.get(*group).is_some());
+        self.baselines.lock().prune(&self.context);
         self.history.record_deletions();
     }
 
@@ -87,14 +96,20 @@ impl Maintenance {
         if partition.ready_term().is_none() || partition.deleted().is_some() {
             return;
         }
-        let Some(offset) = self.archived_alone(partition) else { return };
-        if offset <= partition.local_log_start_offset() {
-            return;
-        }
         let image = self.context.metadata.image();
         let Some(topic) = image.topic_by_id(&partition.topic()) else { return };
+        let Some(retention) = self.context.local_retention(topic) else { return };
+        let mut rule = ExpiryRule::of(topic, &self.context.topic_defaults());
+        rule.retention = retention;
+        let (start, deadline) = (partition.local_log_start_offset(), Instant::now() + READ_TIME);
+        let archived = start..self.archive.readable_below(partition);
+        let found = partition.find_expired(archived, retention, rule.delay_ms(), now_ms(), deadline).await;
+        let offset = found.below.max(self.archived_alone(partition).unwrap_or(0));
+        if offset <= start {
+            return;
+        }
         let (topic, index) = (&topic.name, partition.index());
-        match tokio::time::timeout(TIMEOUT, partition.propose_local_log_start(offset)).await {
+        match timeout(TIMEOUT, partition.propose_local_log_start(offset)).await {
             Ok(Ok(local_log_start)) => {
                 debug!(
                     topic,
@@ -119,60 +134,137 @@ impl Maintenance {
     pub(super) fn archived_alone(&self, partition: &LivePartition) -> Option<i64> {
         let image = self.context.metadata.image();
         let retention = self.context.local_retention(image.topic_by_id(&partition.topic())?)?;
-        Some(partition.expired_locally(retention, now_ms())?.min(self.archive.readable_below(partition)))
+        let expired = partition.expired_from(partition.bounds().0, retention, now_ms());
+        Some(expired.min(self.archive.readable_below(partition)))
     }
 
-    /// Returns the offset below which records may be deleted now, and whether that includes all expired records. It does not if
-    /// some are not archived yet, or if their age could not be checked.
-    async fn deletable(&self, partition: &LivePartition, retention: Retention) -> (i64, bool) {
-        let (now_ms, (first, _)) = (now_ms(), partition.bounds());
-        let Some(expired) = partition.expired(retention, now_ms) else { return (first, true) };
-        let archived = self.archive.may_delete(partition.id(), expired);
-        let Some(oldest_kept) = retention.oldest_kept(now_ms) else { return (archived, archived == expired) };
-        let surplus = partition.expired(Retention { ms: None, ..retention }, now_ms).unwrap_or(first);
-        match self.check_age(partition, surplus.min(archived)..archived, oldest_kept).await {
-            Checked::AllOlder => (archived, archived == expired),
-            Checked::NewerAt(offset) => (offset, true),
-            Checked::Below(offset) => (offset, false),
+    fn has_expiry_level(&self) -> bool {
+        self.context.metadata.image().level() >= EXPIRY_LEVEL
+    }
+
+    /// Whether this node leads the partition, and keeps write times and a baseline in its log.
+    fn stores_expiry(&self, partition: &LivePartition) -> bool {
+        let image = self.context.metadata.image();
+        let may_expire =
+            |topic: &Topic| !topic.internal || self.context.retention(topic) != Retention::default();
+        self.has_expiry_level()
+            && partition.ready_term().is_some()
+            && partition.bounds().1 > 0
+            && image.topic_by_id(&partition.topic()).is_some_and(|topic| may_expire(topic))
+    }
+
+    /// Dates the records without a timestamp. After a failure, the next round tries again.
+    async fn stamp(&self, partition: &LivePartition) {
+        if self.stores_expiry(partition) {
+            drop(timeout(TIMEOUT, partition.stamp(now_ms)).await);
         }
+    }
+
+    /// The partition's [baseline](baselines), if it is known. The caller holds the lock of the log start, and
+    /// stores the result.
+    fn take_baseline(&self, partition: &LivePartition) -> Option<Retention> {
+        let mut baselines = self.baselines.lock();
+        baselines.observe(&self.context);
+        let changed = baselines.changed.remove(&partition.id());
+        let baseline = partition.baseline().or_else(|| baselines.unstored.get(&partition.id()).copied())?;
+        Some(changed.map_or(baseline, |changed| baseline.longest(changed)))
+    }
+
+    /// Stores the baselines of the partitions whose retention has changed, without waiting for the next round.
+    async fn store_changed_baselines(&self) {
+        let mut partitions = Vec::new();
+        self.baselines.lock().changed.retain(|group, _| {
+            self.context.partitions.get(*group).map(|partition| partitions.push(partition)).is_some()
+        });
+        let store = async |partition: Arc<LivePartition>| {
+            let _lock = partition.lock_log_start().await;
+            let (baseline, image) = (self.take_baseline(&partition), self.context.metadata.image());
+            if let Some(topic) = image.topic_by_id(&partition.topic()) {
+                self.store_baseline(&partition, baseline, self.context.retention(topic)).await;
+            }
+        };
+        futures::stream::iter(partitions).for_each_concurrent(AT_ONCE, store).await;
+    }
+
+    /// Stores the baseline of a partition from which `retention` has not deleted anything just now.
+    async fn store_baseline(
+        &self,
+        partition: &LivePartition,
+        baseline: Option<Retention>,
+        retention: Retention,
+    ) {
+        if partition.ready_term().is_none() {
+            return;
+        }
+        // In an empty log, no record was written under the earlier retention.
+        let (start, end) = partition.bounds();
+        let baseline =
+            baseline.filter(|_| start < end).map_or(retention, |earlier| earlier.longest(retention));
+        if !self.stores_expiry(partition) {
+            self.baselines.lock().unstored.insert(partition.id(), baseline);
+        } else if partition.baseline() != Some(baseline) {
+            drop(timeout(TIMEOUT, partition.retain(baseline, 0, None)).await);
+        }
+    }
+
+    /// Deletes the records below `offset`, and makes `retention` the baseline.
+    async fn delete(
+        &self,
+        partition: &LivePartition,
+        offset: i64,
+        retention: Retention,
+        is_kept: bool,
+    ) -> Result<i64, DeleteError> {
+        if self.has_expiry_level() {
+            return partition.retain(retention, offset, is_kept.then(now_ms)).await;
+        }
+        let log_start = if is_kept {
+            partition.set_aside(offset, now_ms()).await?
+        } else {
+            partition.propose_log_start(offset).await?
+        };
+        self.baselines.lock().unstored.insert(partition.id(), retention);
+        Ok(log_start)
     }
 
     async fn delete_expired(&self, partition: &LivePartition) {
-        let image = self.context.metadata.image();
+        let (_lock, group) = (partition.lock_log_start().await, partition.id());
+        if partition.ready_term().is_none() {
+            partition.reset_source_silence();
+            if partition.deleted().is_some() {
+                // The leader may have applied a shorter retention already.
+                self.baselines.lock().unstored.remove(&group);
+            }
+            return;
+        }
+        let baseline = self.take_baseline(partition);
+        let (image, defaults) = (self.context.metadata.image(), self.context.topic_defaults());
         let Some(topic) = image.topic_by_id(&partition.topic()) else { return };
-        let (group, retention) = (partition.id(), self.context.retention(topic));
-        if partition.ready_term().is_none() || self.archive.follows_log_start(group) || image.is_linked(group)
-        {
-            // Its leader, or the cluster that this one follows, deletes what has expired.
-            self.retentions.lock().insert(group, Applied::all(retention));
+        let (rule, first) = (ExpiryRule::of(topic, &defaults), partition.bounds().0);
+        if self.archive.follows_log_start(group) || self.context.follows_source(partition, topic, &defaults) {
+            // The cluster that this one follows deletes what has expired.
             return;
         }
-        let (offset, is_done) = self.deletable(partition, retention).await;
+        let archived = first..self.archive.may_delete(group, i64::MAX);
+        let found = self.context.find_expired(partition, archived, rule, now_ms(), 2 * READ_TIME).await;
+        if let Some(error) = &found.error {
+            self.warn_of_unknown_age(partition, error);
+        }
+        if found.below <= first {
+            // An unknown baseline stays so while expired records wait for the archive or cannot be read.
+            if baseline.is_some() || partition.expired_from(first, rule.retention, now_ms()) == first {
+                self.store_baseline(partition, baseline, rule.retention).await;
+            }
+            return;
+        }
+        // Without a baseline the retention may have been shortened. If records are set aside already, a plain
+        // deletion adds to them.
+        let is_shortened =
+            baseline.map_or_else(|| partition.deleted().is_none(), |it| rule.retention.is_shorter_than(&it));
+        let is_kept = is_shortened && self.context.keeps_deleted_records(group);
         let (topic, index) = (&topic.name, partition.index());
-        let (first, _) = partition.bounds();
-        if offset <= first {
-            if is_done {
-                self.retentions.lock().insert(group, Applied::all(retention));
-            }
-            return;
-        }
-        let before = self.retentions.lock().get(&group).copied().unwrap_or(Applied::all(retention));
-        let is_kept = before.is_first_by(retention) && self.context.keeps_deleted_records(group);
-        let deletion = async {
-            if is_kept {
-                partition.set_aside(offset, now_ms()).await
-            } else {
-                partition.propose_log_start(offset).await
-            }
-        };
-        match tokio::time::timeout(TIMEOUT, deletion).await {
+        match timeout(TIMEOUT, self.delete(partition, found.below, rule.retention, is_kept)).await {
             Ok(Ok(log_start)) => {
-                let after = if is_done {
-                    Applied::all(retention)
-                } else {
-                    Applied { in_part: Some(retention), ..before }
-                };
-                self.retentions.lock().insert(group, after);
                 debug!(topic, partition = index, log_start, "retention deleted records");
                 self.history.note_deletion(topic, index, u64::try_from(log_start - first).unwrap_or(0));
             }

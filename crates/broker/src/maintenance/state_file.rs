@@ -1,4 +1,4 @@
-//! Notes on the groups of this node, in a file of its data directory.
+//! Notes on the groups or the WAL files of this node, in a file of its data directory.
 //!
 //! Must never: be relied on. What is not known is found out again.
 

@@ -14,7 +14,7 @@ use chronik_metadata::VALIDATION_LEVEL;
 use chronik_partition::{Checked, LivePartition, ReadError};
 
 /// How long one partition is read in one round of retention or compaction. The next round continues.
-const READ_TIME: Duration = Duration::from_secs(30);
+pub(super) const READ_TIME: Duration = Duration::from_secs(30);
 /// How long the leader waits for a quorum to have the mark.
 const MARK_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -47,11 +47,18 @@ impl Maintenance {
         let checked = partition.check_age(offsets, oldest_kept, Instant::now() + READ_TIME);
         let error = match timeout(2 * READ_TIME, checked).await {
             Ok(Ok(checked)) => return checked,
-            // A client has deleted the records meanwhile.
-            Ok(Err(ReadError::OutOfRange { .. })) => return none,
-            Ok(Err(error)) => error.to_string(),
-            Err(_) => "the read timed out".to_owned(),
+            Ok(Err(error)) => error,
+            Err(_) => ReadError::Unavailable("the read timed out".to_owned()),
         };
+        self.warn_of_unknown_age(partition, &error);
+        none
+    }
+
+    pub(super) fn warn_of_unknown_age(&self, partition: &LivePartition, error: &ReadError) {
+        // A client has deleted the records meanwhile.
+        if matches!(error, ReadError::OutOfRange { .. }) {
+            return;
+        }
         let image = self.context.metadata.image();
         let topic = image.topic_by_id(&partition.topic()).map(|topic| topic.name.as_str());
         warn!(
@@ -59,6 +66,5 @@ impl Maintenance {
             partition = partition.index(),
             "old records are kept because their age cannot be checked: {error}"
         );
-        none
     }
 }

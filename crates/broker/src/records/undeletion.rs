@@ -45,8 +45,11 @@ impl Records {
         else {
             return Err("a partition has moved: try again".to_owned());
         };
+        let _lock = partition.lock_log_start().await;
         let Some(deleted) = partition.deleted() else { return Ok(0) };
-        if partition.would_expire_again(self.context.retention(topic), now_ms()) {
+        if self.context.first_unexpired(&partition, topic, &self.context.topic_defaults(), now_ms()).await
+            >= deleted.until
+        {
             let what = "retention.ms or retention.bytes of the topic would delete the records again at once: change it first";
             return Err(what.to_owned());
         }

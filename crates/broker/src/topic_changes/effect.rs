@@ -236,18 +236,12 @@ impl TopicChanges {
     pub(super) async fn losses_here(&self, topic: Uuid, going: Removal) -> Vec<Loss> {
         let image = self.context.metadata.image();
         let Some(topic) = image.topic_by_id(&topic) else { return Vec::new() };
-        let retention = match &going {
+        let altered = match &going {
             Removal::All | Removal::Before(_) => None,
             Removal::Expired(config) => {
                 let (name, partitions) = (topic.name.clone(), Vec::new());
                 let Topic { id, internal, .. } = **topic;
-                Some(self.context.retention(&Topic {
-                    name,
-                    id,
-                    internal,
-                    partitions,
-                    config: config.clone(),
-                }))
+                Some(Topic { name, id, internal, partitions, config: config.clone() })
             }
         };
         let now = now_ms();
@@ -261,12 +255,12 @@ impl TopicChanges {
                 continue;
             };
             let (log_start, high_watermark) = led.bounds();
-            let until = match (&going, retention) {
+            let until = match (&going, &altered) {
                 (Removal::Before(offsets), _) => offsets
                     .get(&partition)
                     .map_or(log_start, |offset| high_watermark.min(*offset).max(log_start)),
                 (_, None) => high_watermark,
-                (_, Some(retention)) => led.expired(retention, now).unwrap_or(log_start),
+                (_, Some(altered)) => self.context.expired(&led, altered, now).await,
             };
             losses.push(Loss {
                 partition,

@@ -38,7 +38,7 @@ fn rich() -> Facts {
     let group = |id: &str, protocol| Group { id: id.into(), protocol };
     let mut topics: Vec<_> = (0..38).map(|number| topic(&format!("events-{number:02}"), &[])).collect();
     topics.extend([
-        topic("clicks", &[("segment.ms", "3600000"), ("retention.bytes", "1000000000")]),
+        topic("clicks", &[("segment.bytes", "3600000"), ("retention.bytes", "1000000000")]),
         topic("connect-configs", &[("cleanup.policy", "compact")]),
         topic("connect-offsets", &[("cleanup.policy", "compact"), ("compression.type", "zstd")]),
         topic("metrics", &[("message.timestamp.type", "LogAppendTime"), ("flush.ms", "1000")]),
@@ -114,9 +114,9 @@ fn only_what_would_change_something_for_programs_is_in_the_way() {
 #[test]
 fn a_topic_without_a_policy_has_that_of_the_brokers() {
     let compacted = settings(&[("cleanup.policy", "compact")]);
-    let said = topic("said", &[("cleanup.policy", "delete"), ("segment.ms", "3600000")]);
+    let said = topic("said", &[("cleanup.policy", "delete"), ("segment.bytes", "3600000")]);
     let silent = topic("silent", &[("segment.bytes", "1048576")]);
     let facts = Facts { defaults: compacted, topics: vec![said, silent], ..plain() };
     let page = render(&assess(&facts), None);
-    assert!(page.contains("ignores\n           settings: segment.ms\n"), "{page}");
+    assert!(page.contains("ignores\n           settings: segment.bytes\n"), "{page}");
 }

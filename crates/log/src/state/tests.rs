@@ -27,6 +27,44 @@ fn entry<B>(position: Position, base: i64, count: u64, body: &[B]) -> AppliedEnt
     AppliedEntry { position, base, count, body }
 }
 
+fn reopened(state: &PartitionState) -> PartitionState {
+    let reopened = PartitionState::decode(&state.encode()).unwrap();
+    assert_eq!(&reopened, state);
+    reopened
+}
+
+#[test]
+fn stored_records_without_a_timestamp_are_as_old_as_the_first_stamp() {
+    let mut state = PartitionState::new();
+    state.apply(&entry(at(1, 1), 0, 1, &[batch(&[-1], None)])).unwrap();
+    assert_eq!(state.encode()[0], VERSION, "older nodes can read the state until the first stamp");
+    let mut state = reopened(&state);
+    let first = state.due_stamp(500).unwrap();
+    state.apply(&entry(at(1, 2), 1, 1, &[batch(&[-1], None)])).unwrap();
+    state.control(at(1, 3), &Control::Stamp(first).encode()).unwrap();
+    let mut state = reopened(&state);
+    assert_eq!([0, 1].map(|offset| state.write_times(900).written_by(offset)), [Some(500), Some(900)]);
+
+    state.control(at(1, 4), &Control::Stamp(state.due_stamp(600).unwrap()).encode()).unwrap();
+    state.apply(&entry(at(1, 5), 2, 3, &[batch(&[7], None), crate::gap(2)])).unwrap();
+    assert_eq!(state.due_stamp(700), None, "neither timestamped records nor gaps need a stamp");
+    state.apply(&entry(at(1, 6), 5, 1, &[batch(&[-1], None)])).unwrap();
+    assert_eq!(reopened(&state).due_stamp(700), Some(Stamp { from: 5, end: 6, at_ms: 700 }));
+}
+
+#[test]
+fn records_that_retention_set_aside_can_be_undeleted_in_part() {
+    let (mut state, baseline) = (PartitionState::new(), Retention { ms: Some(5), bytes: None });
+    state.apply(&entry(at(1, 1), 0, 4, &[batch(&[1, 2, 3, 4], None)])).unwrap();
+    state.control(at(1, 2), &Control::Retain { baseline, below: 3, set_aside_ms: Some(9) }.encode()).unwrap();
+    assert_eq!((state.log_start_offset(), reopened(&state).baseline()), (3, Some(baseline)));
+    state.control(at(1, 3), &Control::UndeleteFrom(1).encode()).unwrap();
+    assert_eq!((state.log_start_offset(), state.baseline()), (1, None));
+    assert_eq!(reopened(&state).deleted(), Some(Deleted { from: 0, until: 1, at_ms: 9, by_retention: true }));
+    state.control(at(1, 4), &Control::UndeleteFrom(4).encode()).unwrap();
+    assert_eq!(state.log_start_offset(), 1, "an undeletion deletes nothing");
+}
+
 #[test]
 fn applying_an_entry_advances_everything() {
     let producer = Sequenced { producer_id: 5, epoch: 0, first: 0, last: 1 };
@@ -141,7 +179,7 @@ fn what_was_deleted_last_can_come_back_with_what_was_deleted_after_it() {
         (state.log_start_offset(), state.local_log_start_offset())
     };
     assert_eq!(control(&mut state, Control::SetAside { below: 2, at_ms: 7 }), (2, 0));
-    assert_eq!(state.deleted(), Some(Deleted { from: 0, until: 2, at_ms: 7 }));
+    assert_eq!(state.deleted(), Some(Deleted { from: 0, until: 2, at_ms: 7, by_retention: false }));
     assert_eq!(state.times().find(0, 6), Some(2..6), "nobody sees them");
     assert_eq!(control(&mut state, Control::LogStart(3)), (3, 0));
     assert_eq!(control(&mut state, Control::Undelete), (0, 0));
@@ -154,7 +192,7 @@ fn what_was_deleted_last_can_come_back_with_what_was_deleted_after_it() {
         "only the last deletion"
     );
     assert_eq!(control(&mut state, Control::SetAside { below: 4, at_ms: 10 }), (4, 1), "nothing is deleted");
-    assert_eq!(state.deleted(), Some(Deleted { from: 1, until: 4, at_ms: 9 }));
+    assert_eq!(state.deleted(), Some(Deleted { from: 1, until: 4, at_ms: 9, by_retention: false }));
     assert_eq!(control(&mut state, Control::ForgetDeleted), (4, 4));
     assert_eq!(control(&mut state, Control::Undelete), (4, 4), "it is too late");
     assert_eq!(state.times().find(0, 6), Some(4..6));

@@ -39,6 +39,13 @@ pub fn compaction(topic: &Topic, defaults: &TopicDefaults) -> Option<Compaction>
     })
 }
 
+/// The age in ms at which Kafka would close the topic's active segment: `segment.ms`, or the
+/// `max.compaction.lag.ms` of a compacted topic if that is less.
+pub fn segment_ms(topic: &Topic, defaults: &TopicDefaults) -> u64 {
+    let max_lag_ms = compaction(topic, defaults).map_or(i64::MAX, |compaction| compaction.max_lag_ms);
+    max_lag_ms.min(in_force(topic, defaults, SEGMENT_MS)).unsigned_abs()
+}
+
 /// Rejects a topic whose `min.compaction.lag.ms` is above its `max.compaction.lag.ms`.
 ///
 /// This is checked before a change is proposed, not when it is applied: the metadata log may have such topics already.

@@ -151,8 +151,7 @@ pub(super) const DEFINITIONS: [Definition; 37] = [
     Definition::long(RETENTION_MS, UNLIMITED_OR_MORE, "604800000")
         .of_brokers("log.retention.ms")
         .doc("The age in ms, by the records' timestamps, at which records are deleted; -1: no time limit. \
-               Records are deleted in steps of 64 KiB or about a thousandth of the partition, whichever is more, once the newest \
-               record of a step reaches that age."),
+               Records may stay longer by segment.ms or a tenth of this time, whichever is less."),
     // Kafka takes no less than 1 MiB today. Older versions did, and so do we.
     Definition::int(SEGMENT_BYTES, Accepts::Number { min: 14, max: I32_MAX }, "1073741824")
         .of_brokers("log.segment.bytes")
@@ -164,8 +163,8 @@ pub(super) const DEFINITIONS: [Definition; 37] = [
     Definition::long("segment.jitter.ms", FROM_0, "0").of_brokers_if_set("log.roll.jitter.ms").without_effect(ON_FILES),
     Definition::long(SEGMENT_MS, FROM_1, "604800000")
         .of_brokers_if_set("log.roll.ms")
-        .on_compacted("On compacted topics: the newest records are compacted once they reach this age in ms. Without \
-                       effect on others: there are no segment files."),
+        .doc("The longest time in ms that records wait for newer ones before they can be compacted, archived in a \
+               segment, or deleted after their expiry."),
     Definition::boolean("unclean.leader.election.enable")
         .of_brokers("unclean.leader.election.enable")
         .only_false("a replica that lacks acknowledged records is never elected; use 'false'")

@@ -151,12 +151,12 @@ async fn what_has_expired_is_named_until_it_is_deleted() {
     let size = node.partition.log_bytes();
     assert!(size > 128 << 10, "{size}");
     let retention = Retention { ms: Some(500), bytes: None };
-    assert_eq!(node.partition.expired(retention, 1_500), None);
-    assert_eq!(node.partition.expired(retention, 1_501), Some(2));
+    assert_eq!(node.partition.expired_from(0, retention, 1_500), 0);
+    assert_eq!(node.partition.expired_from(0, retention, 1_501), 2);
     assert_eq!(node.partition.propose_log_start(2).await, Ok(2));
-    assert_eq!(node.partition.expired(retention, 1_501), None);
+    assert_eq!(node.partition.expired_from(2, retention, 1_501), 2);
     assert_eq!(node.partition.log_bytes(), size / 2);
-    assert_eq!(node.partition.expired(retention, 2_501), Some(4));
+    assert_eq!(node.partition.expired_from(2, retention, 2_501), 4);
 }
 
 #[tokio::test]
@@ -198,6 +198,8 @@ async fn what_goes_by_its_age_is_known_beforehand() {
     // Both batches are in one interval of the time index, and expire with its newest record.
     assert_eq!(node.partition.expiring(1, retention, 1_120), None);
     assert_eq!(node.partition.expiring(1, retention, 1_121), Some(Expiring { records: 2, at_ms: 1_121 }));
+    let early = |until_ms| node.partition.expiring_since(1, Some(110), retention, until_ms);
+    assert_eq!((early(1_110), early(1_111)), (None, Some(Expiring { records: 1, at_ms: 1_111 })));
     assert_eq!(node.partition.expiring(3, retention, 9_999), None, "there is nothing to read");
     assert_eq!(node.partition.expiring(0, Retention::default(), i64::MAX), None, "it is kept for ever");
 }

@@ -58,7 +58,7 @@ impl Archive {
         let is_compacted =
             compaction(topic, &self.context.topic_defaults().at(&image, Some(self.context.id()))).is_some();
         // A copy must end where a segment ends. The cleaned offset may be in the middle of a batch.
-        if progress.needs_copy && progress.settled == order.below {
+        if progress.needs_copy && progress.settled == order.below && order.below < partition.bounds().1 {
             return None;
         }
         let local = partition.cleaned();
@@ -69,18 +69,16 @@ impl Archive {
         };
         let is_new = cleaned > start
             && progress.copy.is_none_or(|last| cleaned > last.cleaned || tombstones > last.tombstones);
+        // The last copy stays in the store until a newer one replaces it, with the records that were deleted since.
+        let has_deleted =
+            is_compacted && progress.copy.is_some_and(|last| last.start < start && start < last.end);
         let is_time = partition.local_log_start_offset() <= start
             && progress.copy.is_none_or(|last| (now_ms - last.ms).abs() >= millis(self.schedule.daily));
         let ms =
             now_ms.max(progress.copy.filter(|last| last.term == progress.term).map_or(0, |last| last.ms + 1));
-        (progress.needs_copy || (is_new && (is_time || !is_compacted))).then_some(CompactedCopy {
-            term: progress.term,
-            ms,
-            start,
-            end: progress.settled,
-            cleaned,
-            tombstones,
-        })
+        (progress.needs_copy || ((is_new || has_deleted) && (is_time || !is_compacted))).then_some(
+            CompactedCopy { term: progress.term, ms, start, end: progress.settled, cleaned, tombstones },
+        )
     }
 
     async fn write_copy(

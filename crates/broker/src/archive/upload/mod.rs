@@ -107,6 +107,7 @@ impl Archive {
     /// Archives what is new. `settings` are those that were archived last.
     pub(super) async fn round(&self, settings: &mut Option<ArchivedSettings>) -> Result<(), ArchiveError> {
         self.forget_verified();
+        self.remote_reader.segments.evict_unused(self.schedule.daily);
         if !self.context.has_room() {
             self.remote_reader.segments.free_disk();
         }

@@ -1,9 +1,10 @@
 //! Writes remote segments: objects with the records of one partition, which stay until these are deleted.
 //!
-//! Records become a segment as soon as there are many, and after a quarter of an hour at the latest.
-//! Retention waits for that.
+//! Records become a segment as soon as there are many, and after `segment.ms` or a quarter of an hour at the
+//! latest. Retention waits for that.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use futures::StreamExt;
 use tokio::time::Instant;
@@ -14,6 +15,7 @@ use crate::archive::{Archive, ArchiveError};
 use chronik_archive::schedule::millis;
 use chronik_archive::{MAX_OBJECT_BYTES, Store};
 use chronik_cluster::now_ms;
+use chronik_metadata::segment_ms;
 
 /// How many segments of up to [`MAX_OBJECT_BYTES`] bytes are written at the same time, and how many of less than
 /// [`MIN_SEGMENT_BYTES`] bytes.
@@ -68,8 +70,12 @@ impl Archive {
         // The moments know how long records have waited for earlier leaders, but they follow a clock that can be set back.
         let written_ms = || self.moments.lock().get(&partition.id())?.written_ms(progress.settled);
         let has_waited = || {
-            progress.unsettled_since.is_some_and(|since| since.elapsed() >= self.schedule.settles)
-                || written_ms().is_some_and(|written| now_ms() - written >= millis(self.schedule.settles))
+            let image = self.context.metadata.image();
+            let topic = image.topic_by_id(&partition.topic());
+            let ms = topic.map_or(u64::MAX, |topic| segment_ms(topic, &self.context.topic_defaults()));
+            let max_wait = Duration::from_millis(ms).max(UPLOAD_INTERVAL).min(self.schedule.settles);
+            progress.unsettled_since.is_some_and(|since| since.elapsed() >= max_wait)
+                || written_ms().is_some_and(|written| now_ms() - written >= millis(max_wait))
         };
         let is_needed_by_copy = || {
             progress.needs_copy && partition.cleaning().is_some_and(|order| order.below == progress.settled)

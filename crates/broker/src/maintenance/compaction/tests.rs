@@ -1,6 +1,8 @@
 //! Compaction on a node that runs alone.
 
-use chronik_log::{BatchBuilder, Limits, RecordSet, batches, validate_produce};
+use chronik_log::{
+    BatchBuilder, Limits, Marker, NewMarker, Outcome, ProducerEpoch, RecordSet, batches, validate_produce,
+};
 use chronik_partition::NewBatch;
 
 use super::*;
@@ -16,8 +18,12 @@ async fn alone() -> TestNode {
 
 /// Appends one record with this key, and a value if it is not a tombstone.
 async fn append(partition: &Arc<LivePartition>, key: u8, value: Option<u8>) {
+    append_at(partition, now_ms() - 1_000, key, value).await;
+}
+
+async fn append_at(partition: &Arc<LivePartition>, timestamp: i64, key: u8, value: Option<u8>) {
     let mut builder = BatchBuilder::new();
-    builder.push(now_ms() - 1_000, Some(&[key]), value.as_ref().map(std::slice::from_ref));
+    builder.push(timestamp, Some(&[key]), value.as_ref().map(std::slice::from_ref));
     let bytes = builder.finish().unwrap();
     let summary = validate_produce(&bytes, &Limits::default()).unwrap();
     let batch = NewBatch { bytes, summary, only_in_term: None, insists: false };
@@ -141,6 +147,53 @@ async fn what_is_young_or_alone_or_not_to_be_compacted_stays() {
         }
         compact(&alone).await;
         assert_eq!((read(&partition).await.len(), partition.cleaning()), (3, None));
+    }
+    alone.stop().await;
+}
+
+#[tokio::test]
+async fn a_trickle_is_compacted_after_the_maximum_lag_as_far_as_the_minimum_lag_allows() {
+    let alone = alone().await;
+    let settings = [COMPACTED[0], ("max.compaction.lag.ms", "7200000"), ("min.compaction.lag.ms", "3600000")];
+    let partition = alone.partition(alone.topic_with("table", &settings).await);
+    for minutes in [130, 70, 50, 0] {
+        append_at(&partition, now_ms() - minutes * 60_000, 1, Some(1)).await;
+    }
+    alone.node().maintenance.request_compactions().await;
+    assert_eq!(partition.cleaning().map(|order| order.below), Some(2));
+    alone.stop().await;
+}
+
+#[tokio::test]
+async fn the_last_record_deletes_its_key_after_the_maximum_lag_even_without_timestamps() {
+    let alone = alone().await;
+    let settings = [COMPACTED[0], ("max.compaction.lag.ms", "1"), ("delete.retention.ms", "0")];
+    let partition = alone.partition(alone.topic_with("table", &settings).await);
+    append_at(&partition, -1, 1, Some(1)).await;
+    append_at(&partition, -1, 1, None).await;
+    alone.node().maintenance.enforce_retention().await;
+    compact_until(&alone, &partition, &[(1, 1)]).await;
+    compact(&alone).await;
+    assert!(partition.cleaning().unwrap().tombstones <= 1, "the last offset keeps its record");
+    append(&partition, 2, Some(1)).await;
+    compact_until(&alone, &partition, &[(2, 2)]).await;
+    alone.stop().await;
+}
+
+#[tokio::test]
+async fn old_transaction_markers_leave_a_small_topic() {
+    let alone = alone().await;
+    for (ms, left) in [("0", &[(2, 1)][..]), ("3600000", &[(1, 0), (2, 1)])] {
+        let settings = [COMPACTED[0], ("max.compaction.lag.ms", "1"), ("delete.retention.ms", ms)];
+        let partition = alone.partition(alone.topic_with(ms, &settings).await);
+        append(&partition, 1, Some(1)).await;
+        let producer = ProducerEpoch { id: 9, epoch: 0 };
+        let marker = Marker { producer, outcome: Outcome::Commit, coordinator_epoch: 0, serial: 1 };
+        partition.append_marker(NewMarker::Decided { marker, epoch: 0 }, None).await.unwrap().unwrap();
+        append(&partition, 1, Some(2)).await;
+        compact_until(&alone, &partition, left).await;
+        compact(&alone).await;
+        assert_eq!(read(&partition).await, left);
     }
     alone.stop().await;
 }

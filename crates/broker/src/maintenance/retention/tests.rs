@@ -5,15 +5,16 @@ use std::time::Instant;
 use bytes::Bytes;
 use chronik_common::admin::v1::UndeleteTopicRequest;
 use kafka_protocol::error::ResponseError;
+use uuid::Uuid;
 
 use super::*;
 use crate::state_topic::StateTopic;
 use crate::test_node::{TEST_TIMEOUT, TestNode, one_record};
 use chronik_coordinator::{Logged, StateLog};
 use chronik_kafka::backend::Failure;
-use chronik_log::{BatchHeader, BatchSummary, Codec, Compression, Rules, prepare};
+use chronik_log::{BatchBuilder, BatchHeader, BatchSummary, Codec, Compression, Rules, prepare};
 use chronik_metadata::{CONSUMER_OFFSETS, Command};
-use chronik_partition::NewBatch;
+use chronik_partition::{Checked, NewBatch};
 
 async fn alone(retention_check_interval: Duration) -> TestNode {
     TestNode::start(|config| config.upkeep.retention_check_interval = retention_check_interval).await
@@ -213,5 +214,125 @@ async fn records_after_the_mark_are_not_read_until_a_restore_removes_the_mark() 
     assert_eq!(maintenance.check_age(&partition, 0..1, 2_000).await, Checked::AllOlder);
     partition.forget_producers(partition.ready_term().unwrap()).await.unwrap();
     assert_eq!(maintenance.check_age(&partition, 0..1, 2_000).await, Checked::NewerAt(0));
+    alone.stop().await;
+}
+
+const HOUR_MS: i64 = 3_600_000;
+
+/// Appends records that are so small that they share an interval of the time index.
+async fn trickle(partition: &Arc<LivePartition>, timestamps: &[i64]) {
+    for timestamp in timestamps {
+        let mut builder = BatchBuilder::new();
+        builder.push(*timestamp, None, Some(b"small"));
+        let (bytes, summary) = prepare(builder.finish().unwrap(), &Rules::default()).unwrap();
+        let batch = NewBatch { bytes, summary, only_in_term: None, insists: false };
+        partition.append(batch).await.unwrap().unwrap();
+    }
+}
+
+async fn preview(alone: &TestNode, topic: Uuid, at_ms: i64) -> i64 {
+    let context = &alone.node().context;
+    context
+        .expired(&alone.partition(topic), context.metadata.image().topic_by_id(&topic).unwrap(), at_ms)
+        .await
+}
+
+async fn set_retention(alone: &TestNode, topic: Uuid, ms: i64) {
+    let changes = [("retention.ms".to_owned(), Some(ms.to_string()))].into();
+    alone
+        .node()
+        .topics
+        .change(Command::AlterTopicConfig { topic, changes }, false, TEST_TIMEOUT)
+        .await
+        .unwrap();
+}
+
+async fn restarted(alone: TestNode, topic: Uuid) -> TestNode {
+    let (alone, deadline) = (Box::pin(alone.restart()).await, Instant::now() + TEST_TIMEOUT);
+    while alone.find(topic).is_none_or(|partition| partition.ready_term().is_none()) {
+        assert!(Instant::now() < deadline, "the partition has no leader");
+        tokio::time::sleep(Duration::from_millis(5)).await;
+    }
+    alone
+}
+
+#[tokio::test]
+async fn an_expired_record_waits_for_newer_ones_no_longer_than_the_stated_delay() {
+    let (alone, now) = (alone(Duration::from_hours(1)).await, now_ms());
+    for (segment_ms, delay_ms) in [("1000", 1_000), ("604800000", HOUR_MS / 10)] {
+        let topic =
+            alone.topic_with(segment_ms, &[("retention.ms", "3600000"), ("segment.ms", segment_ms)]).await;
+        let (partition, old) = (alone.partition(topic), now - 2 * HOUR_MS);
+        alone.node().maintenance.baselines.lock().observe(&alone.node().context);
+        trickle(&partition, &[old, old + delay_ms, old + delay_ms + 1, now, old]).await;
+        assert_eq!(preview(&alone, topic, old + HOUR_MS + delay_ms).await, 0);
+        assert_eq!(preview(&alone, topic, old + HOUR_MS + delay_ms + 1).await, 2);
+        assert_eq!(preview(&alone, topic, now).await, 3);
+        alone.node().maintenance.enforce_retention().await;
+        assert_eq!((partition.bounds(), partition.deleted()), ((3, 5), None));
+    }
+    alone.stop().await;
+}
+
+#[tokio::test]
+async fn records_without_a_timestamp_age_from_their_first_check_across_restarts() {
+    let alone = alone(Duration::from_hours(1)).await;
+    let (topic, before) = (alone.topic("orders", "3600000").await, now_ms());
+    trickle(&alone.partition(topic), &[1_000, -1, 1_000, -1]).await;
+    alone.node().maintenance.enforce_retention().await;
+    let after = now_ms();
+    assert_eq!(alone.partition(topic).bounds(), (1, 4), "old neighbours do not make them old");
+    let alone = restarted(alone, topic).await;
+    trickle(&alone.partition(topic), &[-1]).await;
+    assert_eq!(preview(&alone, topic, before + HOUR_MS).await, 1);
+    assert_eq!(preview(&alone, topic, after + HOUR_MS + 1).await, 4);
+    alone.stop().await;
+}
+
+#[tokio::test]
+async fn a_shortened_retention_sets_records_aside_in_young_topics_and_after_restarts() {
+    let mut alone = alone(Duration::from_hours(1)).await;
+    for (is_checked, restarts) in [(false, false), (false, true), (true, true)] {
+        let topic = alone.topic(&format!("{is_checked}-{restarts}"), "-1").await;
+        trickle(&alone.partition(topic), &[1_000, 2_000]).await;
+        if is_checked {
+            alone.node().maintenance.enforce_retention().await;
+        }
+        set_retention(&alone, topic, HOUR_MS).await;
+        if restarts {
+            alone = restarted(alone, topic).await;
+        }
+        alone.node().maintenance.enforce_retention().await;
+        let deleted = alone.partition(topic).deleted().unwrap();
+        assert_eq!((deleted.from, deleted.until, deleted.by_retention), (0, 2, true));
+
+        alone = restarted(alone, topic).await;
+        let partition = alone.partition(topic);
+        trickle(&partition, &[3_000]).await;
+        alone.node().maintenance.enforce_retention().await;
+        assert_eq!(
+            (partition.bounds(), partition.deleted()),
+            ((3, 3), Some(deleted)),
+            "the period continues"
+        );
+
+        set_retention(&alone, topic, -1).await;
+        assert_eq!(partition.undelete().await, Ok(0));
+        set_retention(&alone, topic, HOUR_MS).await;
+        alone.node().maintenance.enforce_retention().await;
+        assert_eq!((partition.bounds(), partition.first_kept()), ((3, 3), 0), "the same mistake again");
+    }
+    alone.stop().await;
+}
+
+#[tokio::test]
+async fn a_check_that_deletes_nothing_does_not_forget_that_retention_was_shortened() {
+    let alone = alone(Duration::from_hours(1)).await;
+    let topic = alone.topic("orders", "-1").await;
+    alone.node().maintenance.baselines.lock().observe(&alone.node().context);
+    trickle(&alone.partition(topic), &[now_ms()]).await;
+    set_retention(&alone, topic, HOUR_MS).await;
+    alone.node().maintenance.enforce_retention().await;
+    assert_eq!(alone.partition(topic).baseline(), Some(Retention::default()));
     alone.stop().await;
 }
