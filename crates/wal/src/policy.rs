@@ -17,8 +17,8 @@
 //! As a result, WAL files take at most twice the space of their live entries, plus the oldest file. A byte is moved out
 //! of a WAL file at most once, and only if it outlives the other bytes of the file.
 //!
-//! Each segment costs a sync, and a file may have entries of thousands of groups. If several files are due, a small
-//! segment therefore takes the group's entries from the later ones too. The more files are due, the less each costs.
+//! Each segment costs a sync, and a file may have entries of thousands of groups. If several files are due, one
+//! relocation therefore takes entries from all of them. The more files are due, the less each costs.
 //!
 //! Four segments of about the same size are merged into one when the next segment of the group is written, up to a
 //! limit. So a group has a few segments for each fourfold growth of its data, and a byte is copied about once for each.

@@ -100,7 +100,7 @@ impl Reclaimer {
         Ok(())
     }
 
-    /// Deletes dead files, then moves the live entries of at most one file. Returns false if no file had to be moved,
+    /// Deletes dead files, then writes at most one segment for each group. Returns false if no file had to be moved,
     /// or if not all of it could be.
     pub fn step(&mut self) -> Result<bool, WalError> {
         match self.delete_and_move() {
@@ -130,11 +130,10 @@ impl Reclaimer {
         match plan.or_else(|| erasure.plan(&self.shared, &usage)) {
             None => Ok(false),
             Some(Reclamation::Empty(file) | Reclamation::Rewrite(file)) => {
-                let movable = usage.holders_of(file).iter().filter(|holder| !holder.quarantined);
-                // The later files stay until their own turn, so copies of their entries need free space.
+                // No file is deleted before all copies exist.
                 let budget = disk_pressure::free(self.disk(), &self.dir).unwrap_or(0) / 4;
-                let horizon = policy::horizon(&files, budget).unwrap_or(file);
-                self.relocate(file, horizon, &movable.copied().collect::<Vec<_>>())
+                let horizon = policy::horizon(&files, budget).unwrap_or(file).max(file);
+                self.relocate(file, horizon, &usage)
             }
         }
     }
@@ -257,12 +256,18 @@ impl Reclaimer {
         self.sync(aside)
     }
 
-    /// Moves the live entries of `file` to new segments, with some of those up to the file `horizon`. Returns false if
-    /// not all entries of `file` could be moved.
-    fn relocate(&mut self, file: u64, horizon: u64, holders: &[Holder]) -> Result<bool, WalError> {
-        let mut copied = Vec::new();
-        let copying = self.prepare().and_then(|()| self.copy_all(file, horizon, holders, &mut copied));
-        let all = copied.len() == holders.len();
+    /// Writes one segment for each group with live entries in the files from `first` to `horizon`. That empties at
+    /// least the first of them. Returns false if some entries could not be moved.
+    fn relocate(&mut self, first: u64, horizon: u64, usage: &Usage) -> Result<bool, WalError> {
+        let (mut copied, mut groups) = (Vec::new(), HashSet::new());
+        let copying = self.prepare().and_then(|()| {
+            (first..=horizon).try_for_each(|file| {
+                let mut holders = usage.holders_of(file).to_vec();
+                holders.retain(|holder| !holder.quarantined && groups.insert(holder.group));
+                if holders.is_empty() { Ok(()) } else { self.copy_all(file, horizon, &holders, &mut copied) }
+            })
+        });
+        let all = copied.len() == groups.len();
         Ok(self.install(copied, copying)? && all)
     }
 

@@ -101,8 +101,8 @@ fn a_backlog_of_files_costs_one_segment_for_each_slow_group_and_survives_a_crash
     };
     let options = Options { threads: Threads::Writer, watch_reclaim: Some(Arc::new(watch)), ..tiny() };
     let wal = Wal::open(dir.path(), options).unwrap().0;
-    for _ in 0..12 {
-        (1..=3).for_each(|slow| write(&wal.group(slow), 100));
+    for round in 0..12 {
+        write(&wal.group(1 + round % 3), 100);
         churn(&wal.group(9), 1);
     }
     churn(&wal.group(9), 1);
@@ -111,7 +111,8 @@ fn a_backlog_of_files_costs_one_segment_for_each_slow_group_and_survives_a_crash
     wal.reclaim().unwrap();
     assert_eq!(wal.stats().files, 1);
     let crashes = std::mem::take(&mut *crashes.lock().unwrap());
-    assert_eq!(crashes.iter().filter(|(step, _)| *step == Step::Copied).count(), 3);
+    let count = |wanted| crashes.iter().filter(|(step, _)| *step == wanted).count();
+    assert_eq!((count(Step::Copied), count(Step::Installed)), (3, 1));
     for (step, dir) in crashes {
         for _ in 0..2 {
             let wal = manual_steps(dir.path());
