@@ -133,7 +133,9 @@ def test_a_topic_lives_and_dies_only_when_its_name_is_typed(shop, tmp_path):
         keep_soon("events", lambda: [followed, ask(terminal, asked, "events"), ask(watcher, asked, "events")], known)
 
         keep("topic alter", [terminal.run("chronikctl topic alter invoices --partitions 3")], known)
-        keep("config set", [terminal.run("chronikctl config set --topic invoices retention.ms=60000")], known)
+        terminal.begin("chronikctl config set --topic invoices retention.ms=60000")
+        terminal.answer("Continue? [y/N]", "y")
+        keep("config set", [terminal.shot()], known)
         shop.wait_in_sync("invoices")
 
         terminal.begin("chronikctl topic delete invoices")

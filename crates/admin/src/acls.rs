@@ -7,6 +7,7 @@ use axum::body::Body;
 use axum::extract::rejection::QueryRejection;
 use axum::extract::{Query, State};
 use axum::http::StatusCode;
+use axum::response::Response;
 use chronik_admin_types::v1::{AclEntry, AclFilter, Acls, ChangedAcls, CreateAclsRequest, DeleteAclsRequest};
 use chronik_history::Subject;
 use chronik_history::exact::{self, BySubject};
@@ -15,6 +16,7 @@ use super::Answer;
 use super::api_error::ApiError;
 use super::audit::Audit;
 use super::body::read;
+use super::dry_run::{self, Proposal};
 use super::route::{Backend, Route};
 
 /// Where the access control lists are stored.
@@ -47,7 +49,7 @@ pub(super) fn routes() -> Vec<Route> {
             .handler(list_acls),
         Route::json::<ChangedAcls>("acls", "post", "/admin/v1/acls")
             .summary("Create ACL entries.")
-            .body::<CreateAclsRequest>()
+            .body_with_dry_run::<CreateAclsRequest>()
             .statuses(&[201])
             .handler(create_acls),
         Route::json::<ChangedAcls>("acls", "delete", "/admin/v1/acls")
@@ -70,15 +72,17 @@ async fn list_acls(
     Ok(Json(backend.known_acls(filter)))
 }
 
-async fn create_acls(
-    State(backend): Backend,
-    body: Body,
-) -> Result<(StatusCode, Json<ChangedAcls>), ApiError> {
-    let CreateAclsRequest { mut acls, reason } = read(body).await?;
+async fn create_acls(State(backend): Backend, body: Body) -> Result<Response, ApiError> {
+    let (CreateAclsRequest { mut acls, reason }, dry_run) = dry_run::read(body).await?;
     acls.iter_mut().for_each(normalize);
-    let audits = audits("acl.create", &acls, false, reason.as_ref());
-    record_all(audits, &acls, backend.create_acls(acls.clone())).await?;
-    Ok((StatusCode::CREATED, Json(ChangedAcls { acls })))
+    let audits = audits("acl.create", &acls, dry_run, reason.as_ref());
+    let creation = if dry_run {
+        backend.validate(Proposal::CreateAcls(acls.clone()))
+    } else {
+        backend.create_acls(acls.clone())
+    };
+    record_all(audits, &acls, creation).await?;
+    Ok(dry_run::respond(dry_run, (StatusCode::CREATED, Json(ChangedAcls { acls }))))
 }
 
 /// Spells the principal's type and the address as clients have them: both are compared as text.

@@ -17,16 +17,16 @@ use axum::extract::rejection::QueryRejection;
 use axum::extract::{Query, State};
 use axum::http::{Method, Uri};
 use chronik_admin_types::OperationView;
-use chronik_admin_types::v1::{AuditEntry, AuditLog, ChangedValue};
-use chronik_history::{Entry, ExactChange, Note, exact};
+use chronik_admin_types::v1::{AuditEntry, AuditEntryWithHazards, AuditLogWithHazards, ChangedValue};
+use chronik_history::{Change, Entry, ExactChange, Note, destructive, exact};
 use serde::Deserialize;
 
 use super::Answer;
 use super::api_error::ApiError;
 use super::caller::{self, Caller, Principal};
+use super::change_headers;
 use super::forward::{Call, gather, is_forwarded};
 use super::route::{Backend, Route};
-use super::undo_header;
 
 /// Entries in a response if the request names no limit.
 const USUAL_LIMIT: usize = 100;
@@ -53,15 +53,13 @@ impl Audit {
 
     /// Ends the audit with the result: `ok`, or the code of a problem.
     pub(super) fn end(self, result: &str) {
-        self.0.end(result);
+        self.end_exact(result, None);
     }
 
     /// Like [`Self::end`], with the values from which the change can be undone.
     pub(super) fn end_exact(mut self, result: &str, exact: Option<ExactChange>) {
         self.0.set_exact(exact);
-        if let Some(id) = self.0.end_with_id(result) {
-            undo_header::add(id);
-        }
+        change_headers::add(self.0.hazards().clone(), self.0.end_with_id(result));
     }
 
     /// Notes a value whatever the result.
@@ -99,7 +97,8 @@ impl Audit {
     }
 
     async fn note<T>(mut self, answer: Answer<T>, tell: impl FnOnce(&mut Note, &T)) -> Result<T, ApiError> {
-        let (answer, mut exact) = exact::collect(answer).await;
+        let ((answer, mut exact), hazards) = destructive::collect(exact::collect(answer)).await;
+        self.0.add_hazards(hazards);
         let answer = answer.map_err(ApiError::from);
         if let Ok(answer) = &answer {
             tell(&mut self.0, answer);
@@ -133,7 +132,7 @@ impl Wanted {
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        Route::json::<AuditLog>("keys", "get", "/admin/v1/audit")
+        Route::json::<AuditLogWithHazards>("keys", "get", "/admin/v1/audit")
             .summary("Audit log: who requested each change, and its outcome.")
             .query(&[
                 ("limit", "at most 1,000; default 100"),
@@ -154,7 +153,7 @@ async fn audit(
     wanted: Result<Query<Wanted>, QueryRejection>,
     method: Method,
     uri: Uri,
-) -> Result<Json<AuditLog>, ApiError> {
+) -> Result<Json<AuditLogWithHazards>, ApiError> {
     let Query(wanted) = wanted.map_err(|rejection| {
         let hint = "the parameters are limit, since_ms, object";
         ApiError::invalid_request(rejection.status(), rejection.body_text(), hint)
@@ -162,30 +161,34 @@ async fn audit(
     let (limit, since_ms) = (wanted.limit(), wanted.since_ms);
     if is_forwarded() {
         let waiting = caller::current().map(|caller| caller.recorder.waiting(usize::MAX)).unwrap_or_default();
-        let entries =
-            waiting.into_iter().filter_map(Entry::into_change).filter(|entry| wanted.matches(entry));
-        return Ok(Json(AuditLog { entries: entries.collect(), missing_nodes: Vec::new() }));
+        let entries = waiting.into_iter().filter_map(with_hazards).filter(|it| wanted.matches(&it.entry));
+        return Ok(Json(AuditLogWithHazards { entries: entries.collect(), missing_nodes: Vec::new() }));
     }
-    let gathered = gather::<AuditLog>(&*backend, Call::new(&method, &uri)).await;
+    let gathered = gather::<AuditLogWithHazards>(&*backend, Call::new(&method, &uri)).await;
     let fits = move |entry: &Entry| matches!(entry, Entry::Change(change) if wanted.matches(change));
     let recalled = backend.recall(chronik_history::Wanted { since_ms, limit, fits: Box::new(fits) }).await;
     let waiting = gathered.answers.into_iter().flat_map(|(_, log)| log.entries);
-    let recorded = recalled.entries.into_iter().filter_map(Entry::into_change);
+    let recorded = recalled.entries.into_iter().filter_map(with_hazards);
     let mut entries = newest_first(recorded.chain(waiting));
     entries.truncate(limit);
     // If the topic can be read, it also has the entries of nodes that are down, so no node is missing.
     let missing_nodes = if recalled.end.is_some() { Vec::new() } else { gathered.missing };
-    Ok(Json(AuditLog { entries, missing_nodes }))
+    Ok(Json(AuditLogWithHazards { entries, missing_nodes }))
+}
+
+fn with_hazards(entry: Entry) -> Option<AuditEntryWithHazards> {
+    let Entry::Change(Change { entry, destructive, .. }) = entry else { return None };
+    Some(AuditEntryWithHazards { entry, destructive })
 }
 
 /// Sorts changes that are given in the order of their recording, and drops repetitions. Changes within one millisecond
 /// are sorted by that order.
-fn newest_first(changes: impl Iterator<Item = AuditEntry>) -> Vec<AuditEntry> {
+fn newest_first(changes: impl Iterator<Item = AuditEntryWithHazards>) -> Vec<AuditEntryWithHazards> {
     let mut ids = HashSet::new();
     // Nodes of earlier versions return everything that they remember, without ids.
     let mut changes: Vec<_> =
-        changes.filter(|change| change.id.is_empty() || ids.insert(change.id.clone())).collect();
-    changes.sort_by_key(|change| change.at_ms);
+        changes.filter(|change| change.entry.id.is_empty() || ids.insert(change.entry.id.clone())).collect();
+    changes.sort_by_key(|change| change.entry.at_ms);
     changes.reverse();
     changes
 }
@@ -198,9 +201,11 @@ mod tests {
     fn changes_within_one_millisecond_are_shown_newest_first_and_once() {
         let change = |(id, at_ms): (&str, i64)| AuditEntry { id: id.into(), at_ms, ..AuditEntry::default() };
         let recorded = [("b", 5), ("c", 5), ("a", 5), ("early", 4), ("c", 5)];
-        let shown = newest_first(recorded.into_iter().map(change));
+        let shown = newest_first(
+            recorded.into_iter().filter_map(|it| with_hazards(Entry::Change(change(it).into()))),
+        );
         assert_eq!(
-            shown.iter().map(|change| change.id.as_str()).collect::<Vec<_>>(),
+            shown.iter().map(|change| change.entry.id.as_str()).collect::<Vec<_>>(),
             ["a", "c", "b", "early"]
         );
     }

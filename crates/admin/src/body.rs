@@ -1,6 +1,6 @@
 //! Request bodies: JSON of bounded size. Unknown fields are rejected.
 
-use axum::body::{Body, to_bytes};
+use axum::body::{Body, Bytes, to_bytes};
 use axum::http::StatusCode;
 use chronik_admin_types::v1::{
     AlterQuotaRequest, CreateAclsRequest, CreateKeyWithRightsRequest, CreateUserRequest, DeleteAclsRequest,
@@ -77,11 +77,15 @@ impl RequestBody for DeleteAclsRequest {
 
 /// Reads a body. An empty body counts as `{}`.
 pub(super) async fn read<T: RequestBody>(body: Body) -> Result<T, ApiError> {
-    let Ok(bytes) = to_bytes(body, MAX_BODY).await else {
+    parse(&receive::<T>(body).await?)
+}
+
+/// Receives a body without parsing it.
+pub(super) async fn receive<T: RequestBody>(body: Body) -> Result<Bytes, ApiError> {
+    to_bytes(body, MAX_BODY).await.map_err(|_| {
         let detail = format!("the body was not received or is larger than {MAX_BODY} bytes");
-        return Err(ApiError::invalid_request(StatusCode::PAYLOAD_TOO_LARGE, detail, hint::<T>()));
-    };
-    parse(&bytes)
+        ApiError::invalid_request(StatusCode::PAYLOAD_TOO_LARGE, detail, hint::<T>())
+    })
 }
 
 /// Parses a body that has been received.

@@ -13,13 +13,14 @@ use chronik_admin_types::{
 use super::api_error::ApiError;
 use super::audit::Audit;
 use super::body::read;
+use super::dry_run::{self, Proposal};
 use super::route::{ACCEPTED_OR_DRY_RUN, Backend, Route};
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
         Route::json::<AddNodeAnswer>("nodes", "post", "/admin/add-node")
             .summary("Invite a node that has not started yet to join.")
-            .body::<AddNodeRequest>()
+            .body_with_dry_run::<AddNodeRequest>()
             .handler(add_node),
         Route::json::<OperationView>("nodes", "post", "/admin/remove-node")
             .summary("Decommission a node: move all its replicas away and remove it. 200 for a dry run.")
@@ -34,7 +35,7 @@ pub(super) fn routes() -> Vec<Route> {
             .handler(operation),
         Route::json::<OperationView>("operations", "post", "/admin/v1/operations/{id}/cancel")
             .summary("Cancel an operation; completed steps are not undone.")
-            .body::<CancelRequest>()
+            .body_with_dry_run::<CancelRequest>()
             .handler(cancel_operation),
         Route::json::<OperationView>("operations", "post", "/admin/rebalance")
             .summary("Spread replicas and leaders evenly. 200 for a dry run.")
@@ -44,10 +45,13 @@ pub(super) fn routes() -> Vec<Route> {
     ]
 }
 
-async fn add_node(State(backend): Backend, body: Body) -> Result<Json<AddNodeAnswer>, ApiError> {
-    let request: AddNodeRequest = read(body).await?;
-    let audit = Audit::new("add-node", format!("node {}", request.node_id), false, request.reason.as_ref());
-    audit.record(backend.add_node(request)).await.map(Json)
+async fn add_node(State(backend): Backend, body: Body) -> Result<Response, ApiError> {
+    let (request, dry_run) = dry_run::read::<AddNodeRequest>(body).await?;
+    let audit = Audit::new("add-node", format!("node {}", request.node_id), dry_run, request.reason.as_ref());
+    if dry_run {
+        return audit.record(backend.validate(Proposal::AddNode(request))).await.map(|()| dry_run::passed());
+    }
+    Ok(Json(audit.record(backend.add_node(request)).await?).into_response())
 }
 
 async fn remove_node(State(backend): Backend, body: Body) -> Result<Response, ApiError> {
@@ -74,11 +78,12 @@ async fn cancel_operation(
     State(backend): Backend,
     Path(id): Path<String>,
     body: Body,
-) -> Result<Json<OperationView>, ApiError> {
+) -> Result<Response, ApiError> {
     let id = operation_id(&id)?;
-    let request: CancelRequest = read(body).await?;
-    let audit = Audit::new("cancel", format!("operation {id}"), false, request.reason.as_ref());
-    audit.record(backend.cancel_operation(id)).await.map(Json)
+    let (request, dry_run) = dry_run::read::<CancelRequest>(body).await?;
+    let audit = Audit::new("cancel", format!("operation {id}"), dry_run, request.reason.as_ref());
+    let operation = if dry_run { backend.operation(id) } else { backend.cancel_operation(id) };
+    Ok(dry_run::respond(dry_run, Json(audit.record(operation).await?)))
 }
 
 /// Returns 202 for an operation that continues after the response, 200 for a dry run.

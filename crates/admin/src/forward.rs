@@ -40,7 +40,8 @@ use super::caller::{self, Principal};
 /// The header that names the node whose handler made the response.
 pub(super) const SERVED_BY: HeaderName = HeaderName::from_static("x-chronik-served-by");
 /// Headers that are copied from the other node's answer.
-const CARRIED: [HeaderName; 4] = [CONTENT_TYPE, ETAG, RETRY_AFTER, super::undo_header::UNDO];
+const CARRIED: [HeaderName; 5] =
+    [CONTENT_TYPE, ETAG, RETRY_AFTER, super::change_headers::UNDO, super::change_headers::DESTRUCTIVE];
 /// Longest wait for another node. It is shorter than the lifetime of the caller's connection.
 const PATIENCE: Duration = Duration::from_secs(10);
 /// Longest wait for each node when all are asked, because one slow node delays the responses of all others.

@@ -12,6 +12,7 @@ use std::collections::BTreeSet;
 use axum::body::Body;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
+use axum::response::{IntoResponse, Response};
 use axum::{Extension, Json};
 use chronik_admin_types::Problem;
 use chronik_admin_types::v1::{
@@ -26,8 +27,8 @@ use uuid::Uuid;
 
 use super::api_error::ApiError;
 use super::audit::Audit;
-use super::body::read;
 use super::caller::{self, BOOTSTRAP, Principal};
+use super::dry_run::{self, Proposal};
 use super::idempotency::Repeated;
 use super::route::{Backend, Route};
 use super::{AdminBackend, Answer};
@@ -127,12 +128,12 @@ pub(super) fn routes() -> Vec<Route> {
             .handler(list_keys),
         Route::json::<NewKeyWithRights>("keys", "post", "/admin/v1/keys")
             .summary("Create an API key; its secret is shown only once.")
-            .body::<CreateKeyWithRightsRequest>()
+            .body_with_dry_run::<CreateKeyWithRightsRequest>()
             .statuses(&[201])
             .handler(create_key),
         Route::json::<KeyView>("keys", "delete", "/admin/v1/keys/{id}")
             .summary("Revoke an API key.")
-            .body::<RevokeKeyRequest>()
+            .body_with_dry_run::<RevokeKeyRequest>()
             .handler(revoke_key),
     ]
 }
@@ -149,11 +150,8 @@ async fn list_keys(State(backend): Backend) -> Json<KeysWithRights> {
     Json(KeysWithRights { keys: keys.into_iter().map(with_rights).collect() })
 }
 
-async fn create_key(
-    State(backend): Backend,
-    body: Body,
-) -> Result<(StatusCode, Extension<Repeated>, Json<NewKeyWithRights>), ApiError> {
-    let request: CreateKeyWithRightsRequest = read(body).await?;
+async fn create_key(State(backend): Backend, body: Body) -> Result<Response, ApiError> {
+    let (request, dry_run) = dry_run::read::<CreateKeyWithRightsRequest>(body).await?;
     let (_, id) = Uuid::new_v4().as_u64_pair();
     let key = KeyView {
         id: format!("k{id:016x}"),
@@ -167,14 +165,18 @@ async fn create_key(
     // The role admin includes every right, so such a key needs no feature level.
     let granted = if key.role == Role::Admin { BTreeSet::new() } else { request.allow };
     let stored = StoredKey { view: key.clone(), allow: granted, hash: hash(&secret) };
-    let audit = Audit::new("key.create", format!("key {}", key.id), false, request.reason.as_ref());
+    let audit = Audit::new("key.create", format!("key {}", key.id), dry_run, request.reason.as_ref());
+    if dry_run {
+        return audit.record(backend.validate(Proposal::CreateKey(stored))).await.map(|()| dry_run::passed());
+    }
     audit.record(backend.create_key(stored)).await?;
     let secret = format!("{}.{secret}", key.id);
     Ok((
         StatusCode::CREATED,
         Extension(shown_once(&key.id)),
         Json(NewKeyWithRights { new: NewKey { key, secret }, allow }),
-    ))
+    )
+        .into_response())
 }
 
 fn shown_once(id: &str) -> Repeated {
@@ -191,9 +193,9 @@ async fn revoke_key(
     State(backend): Backend,
     Path(id): Path<String>,
     body: Body,
-) -> Result<Json<KeyView>, ApiError> {
-    let request: RevokeKeyRequest = read(body).await?;
-    let audit = Audit::new("key.revoke", format!("key {id}"), false, request.reason.as_ref());
+) -> Result<Response, ApiError> {
+    let (request, dry_run) = dry_run::read::<RevokeKeyRequest>(body).await?;
+    let audit = Audit::new("key.revoke", format!("key {id}"), dry_run, request.reason.as_ref());
     let answer = async move {
         let first = || backend.first_key().valid().map(|_| first_view());
         let key = if id == BOOTSTRAP { first() } else { backend.key(&id).map(|key| key.view) };
@@ -204,10 +206,12 @@ async fn revoke_key(
         if let Some(problem) = must_stay(&*backend, &key) {
             return Err(problem);
         }
-        backend.revoke_key(id).await?;
+        if !dry_run {
+            backend.revoke_key(id).await?;
+        }
         Ok(key)
     };
-    audit.record(Box::pin(answer)).await.map(Json)
+    Ok(dry_run::respond(dry_run, Json(audit.record(Box::pin(answer)).await?)))
 }
 
 /// Returns the reason why a key cannot be revoked, if there is one.

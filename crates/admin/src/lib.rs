@@ -18,9 +18,11 @@ mod auth;
 mod body;
 mod bundle;
 mod caller;
+mod change_headers;
 mod changes;
 mod config;
 mod connections;
+mod dry_run;
 mod forward;
 mod idempotency;
 mod keys;
@@ -41,7 +43,6 @@ mod status;
 #[cfg(test)]
 mod tests;
 mod unauthenticated;
-mod undo_header;
 mod users;
 mod v1;
 
@@ -55,6 +56,7 @@ use futures::future::BoxFuture;
 pub use acls::AclStore;
 pub use api::Api;
 pub use caller::Requester;
+pub use dry_run::{DryRun, Proposal};
 pub use forward::Neighbours;
 pub use keys::{FirstKey, KeyStore, StoredKey, key_with_secret};
 pub use metrics::{
@@ -63,7 +65,7 @@ pub use metrics::{
 };
 pub use probes::{Probe, READY, Readiness};
 pub use quotas::QuotaStore;
-pub use records::RecordStore;
+pub use records::{RecordClient, RecordStore};
 pub use settings::SettingsStore;
 pub use users::UserStore;
 pub use v1::{Act, Linking, Observe, Steering};
@@ -80,6 +82,7 @@ pub type Answer<T> = BoxFuture<'static, Result<T, Problem>>;
 pub trait AdminBackend:
     Act
     + Observe
+    + DryRun
     + Steering
     + Linking
     + RecordStore

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use axum::Json;
 use axum::body::Body;
 use axum::extract::State;
+use axum::response::{IntoResponse, Response};
 use chronik_admin_types::Problem;
 use chronik_admin_types::v1::{
     AlterQuotaRequest, DeleteQuotaRequest, QuotaEntity, QuotaView, Quotas, quota_entity_text,
@@ -13,7 +14,7 @@ use chronik_admin_types::v1::{
 use super::Answer;
 use super::api_error::ApiError;
 use super::audit::Audit;
-use super::body::read;
+use super::dry_run::{self, Proposal};
 use super::route::{Backend, Route};
 
 /// Where the quotas are stored.
@@ -32,11 +33,11 @@ pub(super) fn routes() -> Vec<Route> {
             .handler(list_quotas),
         Route::json::<QuotaView>("quotas", "patch", "/admin/v1/quotas")
             .summary("Set or remove quotas of a user, a client id, both together, or an address.")
-            .body::<AlterQuotaRequest>()
+            .body_with_dry_run::<AlterQuotaRequest>()
             .handler(alter_quota),
         Route::json::<QuotaView>("quotas", "delete", "/admin/v1/quotas")
             .summary("Remove all quotas of a user, a client id, both together, or an address.")
-            .body::<DeleteQuotaRequest>()
+            .body_with_dry_run::<DeleteQuotaRequest>()
             .handler(delete_quota),
     ]
 }
@@ -45,16 +46,22 @@ async fn list_quotas(State(backend): Backend) -> Json<Quotas> {
     Json(Quotas { quotas: backend.known_quotas() })
 }
 
-async fn alter_quota(State(backend): Backend, body: Body) -> Result<Json<QuotaView>, ApiError> {
-    let AlterQuotaRequest { entity, limits, reason } = read(body).await?;
-    let audit = Audit::new("quota.set", quota_entity_text(&entity), false, reason.as_ref());
-    audit.record(backend.alter_quota(entity, limits)).await.map(Json)
+async fn alter_quota(State(backend): Backend, body: Body) -> Result<Response, ApiError> {
+    let (AlterQuotaRequest { entity, limits, reason }, dry_run) = dry_run::read(body).await?;
+    let audit = Audit::new("quota.set", quota_entity_text(&entity), dry_run, reason.as_ref());
+    if dry_run {
+        return audit
+            .record(backend.validate(Proposal::AlterQuota(entity, limits)))
+            .await
+            .map(|()| dry_run::passed());
+    }
+    Ok(Json(audit.record(backend.alter_quota(entity, limits)).await?).into_response())
 }
 
 /// Returns the deleted quota.
-async fn delete_quota(State(backend): Backend, body: Body) -> Result<Json<QuotaView>, ApiError> {
-    let DeleteQuotaRequest { entity, reason } = read(body).await?;
-    let audit = Audit::new("quota.delete", quota_entity_text(&entity), false, reason.as_ref());
+async fn delete_quota(State(backend): Backend, body: Body) -> Result<Response, ApiError> {
+    let (DeleteQuotaRequest { entity, reason }, dry_run) = dry_run::read(body).await?;
+    let audit = Audit::new("quota.delete", quota_entity_text(&entity), dry_run, reason.as_ref());
     let answer = async move {
         // An empty change returns the present quota, in whichever way the entity is written: an address has several
         // forms.
@@ -63,10 +70,12 @@ async fn delete_quota(State(backend): Backend, body: Body) -> Result<Json<QuotaV
             return Err(unknown(&entity));
         }
         let limits = quota.limits.keys().map(|name| (name.clone(), None)).collect();
-        backend.alter_quota(entity, limits).await?;
+        if !dry_run {
+            backend.alter_quota(entity, limits).await?;
+        }
         Ok(quota)
     };
-    audit.record(Box::pin(answer)).await.map(Json)
+    Ok(dry_run::respond(dry_run, Json(audit.record(Box::pin(answer)).await?)))
 }
 
 fn unknown(entity: &QuotaEntity) -> Problem {

@@ -75,6 +75,8 @@ pub(super) struct Route {
     pub headers: &'static [(&'static str, &'static str)],
     /// The request body, and an example of it.
     pub request: Option<(SchemaType, &'static str)>,
+    /// Whether the handler reads its body with [`crate::dry_run::read`].
+    pub reads_dry_run: bool,
     pub response: Content,
     /// The statuses of successful responses.
     pub statuses: &'static [u16],
@@ -93,6 +95,7 @@ impl Route {
             query,
             headers,
             request: None,
+            reads_dry_run: false,
             response,
             statuses,
             handler: MethodRouter::new(),
@@ -129,6 +132,10 @@ impl Route {
 
     pub(super) fn body<T: RequestBody + ToSchema>(self) -> Self {
         Self { request: Some((SchemaType::of::<T>(), T::EXAMPLE)), ..self }
+    }
+
+    pub(super) fn body_with_dry_run<T: RequestBody + ToSchema>(self) -> Self {
+        Self { reads_dry_run: true, ..self.body::<T>() }
     }
 
     pub(super) fn statuses(self, statuses: &'static [u16]) -> Self {

@@ -52,7 +52,7 @@ pub(super) fn router(backend: Arc<dyn AdminBackend>, authenticator: Authenticato
     serving(confirmed)
         .route_layer(middleware::from_fn_with_state(backend.clone(), stale_metadata::confirm))
         .merge(serving(others))
-        .route_layer(middleware::from_fn(super::undo_header::set_header))
+        .route_layer(middleware::from_fn(super::change_headers::set))
         .route_layer(middleware::from_fn_with_state(Arc::default(), once))
         .route_layer(middleware::from_fn_with_state(authenticator, require_key))
         .merge(serving(open))

@@ -7,20 +7,21 @@ use std::time::Duration;
 use axum::body::Body;
 use axum::extract::State;
 use axum::http::StatusCode;
+use axum::response::Response;
 use axum::{Extension, Json};
 use chronik_admin_types::Problem;
 use chronik_admin_types::v1::{
     CreateUserRequest, DeleteUserRequest, NewPassword, SetPasswordRequest, UserView, Users,
 };
 
-use super::Answer;
 use super::api_error::ApiError;
 use super::audit::Audit;
-use super::body::read;
+use super::dry_run::{self, Proposal};
 use super::idempotency::Repeated;
 use super::keys::draw_secret;
 use super::name::Name;
 use super::route::{Backend, NAME, Route};
+use super::{AdminBackend, Answer};
 
 /// Where the users are stored.
 pub trait UserStore: Send + Sync + 'static {
@@ -42,18 +43,18 @@ pub(super) fn routes() -> Vec<Route> {
             .handler(list_users),
         Route::json::<NewPassword>("users", "post", "/admin/v1/users")
             .summary("Create a user; a generated password is shown only once.")
-            .body::<CreateUserRequest>()
+            .body_with_dry_run::<CreateUserRequest>()
             .statuses(&[201])
             .handler(create_user),
         Route::json::<NewPassword>("users", "put", "/admin/v1/users/{user}/password")
             .summary("Change a user's password; existing connections stay open.")
             .query(&[NAME])
-            .body::<SetPasswordRequest>()
+            .body_with_dry_run::<SetPasswordRequest>()
             .handler(change_password),
         Route::json::<UserView>("users", "delete", "/admin/v1/users/{user}")
             .summary("Delete a user; existing connections stay open.")
             .query(&[NAME])
-            .body::<DeleteUserRequest>()
+            .body_with_dry_run::<DeleteUserRequest>()
             .handler(delete_user),
     ]
 }
@@ -62,12 +63,9 @@ async fn list_users(State(backend): Backend) -> Json<Users> {
     Json(Users { users: backend.known_users() })
 }
 
-async fn create_user(
-    State(backend): Backend,
-    body: Body,
-) -> Result<(StatusCode, Extension<Repeated>, Json<NewPassword>), ApiError> {
-    let CreateUserRequest { name, password, reason } = read(body).await?;
-    let audit = Audit::new("user.create", format!("user {name}"), false, reason.as_ref());
+async fn create_user(State(backend): Backend, body: Body) -> Result<Response, ApiError> {
+    let (CreateUserRequest { name, password, reason }, dry_run) = dry_run::read(body).await?;
+    let audit = Audit::new("user.create", format!("user {name}"), dry_run, reason.as_ref());
     let answer = async move {
         if is_known(&*backend, &name) {
             let hint = "choose another name, or change the password: chronikctl user password";
@@ -79,44 +77,42 @@ async fn create_user(
                 hint,
             ));
         }
-        set_password(&*backend, name, password, Duration::ZERO).await
+        set_password(&*backend, name, password, Duration::ZERO, dry_run).await
     };
     let new = audit.record(Box::pin(answer)).await?;
-    Ok((StatusCode::CREATED, Extension(shown_once(&new.name)), Json(new)))
+    Ok(dry_run::respond(dry_run, (StatusCode::CREATED, Extension(shown_once(&new.name)), Json(new))))
 }
 
 async fn change_password(
     State(backend): Backend,
     Name(name): Name,
     body: Body,
-) -> Result<(Extension<Repeated>, Json<NewPassword>), ApiError> {
-    let SetPasswordRequest { password, keep_old_ms, reason } = read(body).await?;
-    let audit = Audit::new("user.password", format!("user {name}"), false, reason.as_ref());
+) -> Result<Response, ApiError> {
+    let (SetPasswordRequest { password, keep_old_ms, reason }, dry_run) = dry_run::read(body).await?;
+    let audit = Audit::new("user.password", format!("user {name}"), dry_run, reason.as_ref());
     let answer = async move {
         if !is_known(&*backend, &name) {
             return Err(unknown(&name));
         }
         let keep_old = Duration::from_millis(keep_old_ms.unwrap_or_default());
-        set_password(&*backend, name, password, keep_old).await
+        set_password(&*backend, name, password, keep_old, dry_run).await
     };
     let new = audit.record(Box::pin(answer)).await?;
-    Ok((Extension(shown_once(&new.name)), Json(new)))
+    Ok(dry_run::respond(dry_run, (Extension(shown_once(&new.name)), Json(new))))
 }
 
-async fn delete_user(
-    State(backend): Backend,
-    Name(name): Name,
-    body: Body,
-) -> Result<Json<UserView>, ApiError> {
-    let request: DeleteUserRequest = read(body).await?;
-    let audit = Audit::new("user.delete", format!("user {name}"), false, request.reason.as_ref());
+async fn delete_user(State(backend): Backend, Name(name): Name, body: Body) -> Result<Response, ApiError> {
+    let (request, dry_run) = dry_run::read::<DeleteUserRequest>(body).await?;
+    let audit = Audit::new("user.delete", format!("user {name}"), dry_run, request.reason.as_ref());
     let answer = async move {
         let known = backend.known_users().into_iter().find(|user| user.name == name);
         let user = known.ok_or_else(|| unknown(&name))?;
-        backend.delete_user(name).await?;
+        if !dry_run {
+            backend.delete_user(name).await?;
+        }
         Ok(user)
     };
-    audit.record(Box::pin(answer)).await.map(Json)
+    Ok(dry_run::respond(dry_run, Json(audit.record(Box::pin(answer)).await?)))
 }
 
 /// The response to a repeated request: a password that was drawn is not kept for that.
@@ -140,13 +136,19 @@ fn unknown(name: &str) -> Problem {
 }
 
 async fn set_password(
-    store: &(impl UserStore + ?Sized),
+    store: &dyn AdminBackend,
     name: String,
     password: Option<String>,
     keep_old: Duration,
+    dry_run: bool,
 ) -> Result<NewPassword, Problem> {
     let drawn = password.is_none().then(draw_secret);
     let password = password.or_else(|| drawn.clone()).unwrap_or_default();
-    let old_password_until_ms = store.set_password(name.clone(), password, keep_old).await?;
+    let old_password_until_ms = if dry_run {
+        store.validate(Proposal::SetPassword { name: name.clone(), password }).await?;
+        None
+    } else {
+        store.set_password(name.clone(), password, keep_old).await?
+    };
     Ok(NewPassword { name, password: drawn, old_password_until_ms })
 }

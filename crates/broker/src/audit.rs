@@ -18,7 +18,7 @@ use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
 use chronik_history::exact::{self, BySubject};
-use chronik_history::{Note, Recorder, Subject};
+use chronik_history::{Note, Recorder, Subject, destructive};
 use chronik_kafka::backend::{Failure, Identity};
 use chronik_kafka::{AuditCounter, AuditEvent, Counted};
 
@@ -114,7 +114,8 @@ impl Audit {
         if let Some(names) = names {
             note.sets(names);
         }
-        let (result, mut exact) = exact::collect(change).await;
+        let ((result, mut exact), hazards) = destructive::collect(exact::collect(change)).await;
+        note.add_hazards(hazards);
         note.set_exact(exact.pop());
         self.end(note, result.as_ref().err().map(|failure| failure.error));
         result

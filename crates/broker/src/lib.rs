@@ -12,7 +12,7 @@
 //!   [`undo`], [`topic_changes`], [`record_access`], [`groups`], [`topics`], [`history`], [`records`],
 //!   [`node_settings`] and [`access`]. Each owns a few fields and is given the services that it needs.
 //! - What services share: [`errors`] (their error type), [`audit`], [`tracking`] (the values that a change replaces),
-//!   [`transaction_registrar`], [`state_topic`] (where coordinators store
+//!   [`log_marks`] (the logs before a destructive change), [`transaction_registrar`], [`state_topic`] (where coordinators store
 //!   their state), [`ports`], [`context`], [`partitions`] (the local replicas) and [`failures`] (when failed
 //!   replicas restart).
 //!
@@ -31,6 +31,7 @@ mod groups;
 mod history;
 pub mod last_lines;
 mod link;
+mod log_marks;
 mod machine;
 mod maintenance;
 mod node;

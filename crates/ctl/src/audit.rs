@@ -2,7 +2,7 @@
 
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::units::grouped;
-use chronik_common::admin::v1::{AuditEntry, AuditLog};
+use chronik_common::admin::v1::{AuditEntry, AuditEntryWithHazards, AuditLogWithHazards};
 use clap::Args;
 
 use crate::call::{Call, answer, help_end};
@@ -36,9 +36,10 @@ impl AuditArgs {
         let mut query = vec![("limit", self.limit.to_string())];
         query.extend(self.since.map(|ms| ("since_ms", ms.to_string())));
         query.extend(self.object.map(|object| ("object", object)));
-        let log = client.audit(&query).await?;
+        let log = client.audit_with_hazards(&query).await?;
         call.warn_if_stale(&client);
-        let names = || log.entries.iter().map(|entry| format!("{} {}", entry.action, entry.object)).collect();
+        let names =
+            || log.entries.iter().map(|it| format!("{} {}", it.entry.action, it.entry.object)).collect();
         let table = |width| match &*log.entries {
             [] if log.missing_nodes.is_empty() => {
                 call.next("No matching changes. To see recent events", "events", &self.common)
@@ -61,11 +62,11 @@ const TABLE: [Column; 9] = [
     number("NODE", 5),
 ];
 
-fn table(log: &AuditLog, width: Option<u16>) -> String {
+fn table(log: &AuditLogWithHazards, width: Option<u16>) -> String {
     let rows: Vec<_> = log
         .entries
         .iter()
-        .map(|entry| {
+        .map(|AuditEntryWithHazards { entry, .. }| {
             vec![
                 known(Some(&entry.id).filter(|id| !id.is_empty()), Clone::clone),
                 time::moment(entry.at_ms),
@@ -109,7 +110,7 @@ mod tests {
 
     #[test]
     fn an_entry_tells_who_did_what_and_why() {
-        let log: AuditLog = serde_json::from_value(serde_json::json!({
+        let log: AuditLogWithHazards = serde_json::from_value(serde_json::json!({
             "entries": [
                 { "at_ms": 1_000, "node_id": 1, "key_id": "k7", "action": "topic.delete", "object": "topic orders",
                   "dry_run": true, "reason": "test is over", "result": "ok" },

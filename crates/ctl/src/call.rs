@@ -5,7 +5,7 @@ use chronik_common::admin::command::{CommandError, CommonArgs, HELP_END, Report,
 use serde::Serialize;
 
 use crate::contexts::InUse;
-use crate::guard::{self, ChangeArgs, IntentArgs, Risk};
+use crate::guard::{self, ChangeArgs, Risk};
 
 /// What a command gets from its caller.
 pub struct Call<'c> {
@@ -24,11 +24,6 @@ impl Call<'_> {
     /// Lets a change pass, or returns why not; see [`guard::pass`].
     pub fn pass(&self, change: &ChangeArgs, effect: &str, risk: Risk<'_>) -> Result<(), CommandError> {
         guard::pass(self.in_use, self.session.console, effect, risk, change.intent.yes, change.dry_run)
-    }
-
-    /// Lets a change pass that has no dry run, or returns why not.
-    pub fn confirm(&self, intent: &IntentArgs, effect: &str, risk: Risk<'_>) -> Result<(), CommandError> {
-        guard::pass(self.in_use, self.session.console, effect, risk, intent.yes, false)
     }
 
     /// Whether a user is present who has not confirmed the change yet. Such a user is shown what the change

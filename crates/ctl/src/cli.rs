@@ -4,8 +4,7 @@ use std::ffi::OsString;
 use std::process::ExitCode;
 
 use chronik_common::admin::command::{
-    CHRONIKCTL, ClusterCommand, CommandError, Console, EXIT_CODES, OperationCommand, Output, Report, Session,
-    Terminal, deliver,
+    CHRONIKCTL, CommandError, Console, EXIT_CODES, Output, Report, Session, Terminal, deliver,
 };
 use chronik_common::config::Environment;
 use clap::parser::ValueSource;
@@ -19,6 +18,7 @@ use crate::bundle::DebugCommand;
 use crate::call::Call;
 use crate::cert::CertCommand;
 use crate::client::ClientCommand;
+use crate::cluster::ClusterCommand;
 use crate::complete::{self, CompletionsArgs};
 use crate::config::ConfigCommand;
 use crate::context::{ContextCommand, SELECTION_HELP};
@@ -28,7 +28,6 @@ use crate::desired::{ApplyArgs, DiffArgs, ExportArgs};
 use crate::doctor::DoctorArgs;
 use crate::events::EventsArgs;
 use crate::group::GroupCommand;
-use crate::guard::{self, Risk};
 use crate::health::HealthArgs;
 use crate::input;
 use crate::key::KeyCommand;
@@ -248,7 +247,7 @@ impl Cli {
 impl Command {
     async fn answer(self, call: &Call<'_>) -> Result<Report, CommandError> {
         match self {
-            Self::Cluster(command) => run_cluster(command, call).await,
+            Self::Cluster(command) => command.run(call).await,
             Self::Health(args) => args.run(call).await,
             Self::Top(args) => args.run(call).await,
             Self::Demo(args) => args.run(call).await,
@@ -285,27 +284,4 @@ impl Command {
             Self::Completions(args) => Ok(args.run()),
         }
     }
-}
-
-/// Runs a command that `chronik-server cluster` has as well, if the context allows it.
-pub(crate) async fn run_cluster(command: ClusterCommand, call: &Call<'_>) -> Result<Report, CommandError> {
-    guard_cluster(&command, call)?;
-    command.answer(call.session).await
-}
-
-/// Commands that `chronik-server cluster` has as well run in scripts, so they are confirmed only if the context asks
-/// for it. For those without a flag `--yes`, `--context` on the command line is the confirmation.
-fn guard_cluster(command: &ClusterCommand, call: &Call<'_>) -> Result<(), CommandError> {
-    let (effect, yes, dry_run) = match command {
-        ClusterCommand::AddNode(args) => (format!("invite node {}", args.node_id), true, false),
-        ClusterCommand::RemoveNode(args) => {
-            (format!("remove node {}", args.node_id), args.yes, args.follow.dry_run)
-        }
-        ClusterCommand::Rebalance(args) => ("rebalance the cluster".to_owned(), true, args.follow.dry_run),
-        ClusterCommand::Operation { command: OperationCommand::Cancel(args) } => {
-            (format!("cancel operation {}", args.id), true, false)
-        }
-        ClusterCommand::Status(_) | ClusterCommand::Operation { .. } => return Ok(()),
-    };
-    guard::pass(call.in_use, call.session.console, &effect, Risk::Harmless, yes, dry_run)
 }

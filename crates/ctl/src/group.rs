@@ -275,6 +275,11 @@ struct Deleted {
 impl DeleteArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let client = call.client(&self.common)?;
+        if call.decides(&self.change) {
+            let plan =
+                client.delete_group(&self.group, &DeleteGroupRequest { dry_run: true, reason: None }).await?;
+            call.session.console.note(&chronik_common::screen::visible(&plan.message));
+        }
         let effect = format!("delete group {} and its offsets", self.group);
         call.pass(&self.change, &effect, Risk::Destructive)?;
         let dry_run = self.change.dry_run;

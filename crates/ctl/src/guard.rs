@@ -8,7 +8,7 @@ use clap::Args;
 
 use crate::contexts::InUse;
 
-/// The arguments of commands that change something and can show it before.
+/// The arguments of every command that changes the cluster.
 #[derive(Debug, Clone, Default, Args)]
 pub struct ChangeArgs {
     /// Show the plan and any blockers without changing anything
@@ -20,7 +20,7 @@ pub struct ChangeArgs {
     pub intent: IntentArgs,
 }
 
-/// The arguments of every command that changes something.
+/// The confirmation of a change, and its reason.
 #[derive(Debug, Clone, Default, Args)]
 pub struct IntentArgs {
     /// Do not ask for confirmation

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use chronik_common::admin::Proposal;
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::v1::{
     CreateKeyWithRightsRequest, KeyWithRights, KeysWithRights, NewKeyWithRights, RevokeKeyRequest, Right,
@@ -11,7 +12,8 @@ use clap::{Args, Subcommand, ValueEnum};
 use serde::Serialize;
 
 use crate::call::{Call, answer, help_end};
-use crate::guard::{IntentArgs, Risk};
+use crate::guard::{ChangeArgs, Risk};
+use crate::preview::validate;
 use crate::table::{Column, known, render, text, word};
 use crate::time;
 
@@ -54,9 +56,9 @@ pub struct CreateArgs {
     #[arg(long, value_enum, value_name = "RIGHT", value_delimiter = ',', ignore_case = true)]
     pub allow: Vec<RightArg>,
 
-    /// Confirmation and audit options.
+    /// Dry-run and confirmation options.
     #[command(flatten)]
-    pub intent: IntentArgs,
+    pub change: ChangeArgs,
 
     /// Connection and output options.
     #[command(flatten)]
@@ -70,9 +72,9 @@ pub struct RevokeArgs {
     /// Id of the key
     pub id: String,
 
-    /// Confirmation and audit options.
+    /// Dry-run and confirmation options.
     #[command(flatten)]
-    pub intent: IntentArgs,
+    pub change: ChangeArgs,
 
     /// Connection and output options.
     #[command(flatten)]
@@ -149,8 +151,12 @@ impl CreateArgs {
         let client = call.client(&self.common)?;
         let (role, allow) = (self.role.into(), self.allow.into_iter().map(Right::from).collect());
         let effect = format!("create a key of role {}", role_and_rights(role, &allow));
-        call.confirm(&self.intent, &effect, Risk::Harmless)?;
-        let request = CreateKeyWithRightsRequest { name: self.name, role, allow, reason: self.intent.reason };
+        call.pass(&self.change, &effect, Risk::Harmless)?;
+        let request =
+            CreateKeyWithRightsRequest { name: self.name, role, allow, reason: self.change.intent.reason };
+        if self.change.dry_run {
+            return validate(&client, &self.common, &effect, Proposal::CreateKey(&request)).await;
+        }
         let key = client.create_key_with_rights(&request).await?;
         answer(&self.common, "NewKey", &key, |_| created(&key), || vec![key.new.secret.clone()])
     }
@@ -166,8 +172,12 @@ impl RevokeArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let client = call.client(&self.common)?;
         let effect = format!("revoke key {}", self.id);
-        call.confirm(&self.intent, &effect, Risk::Destructive)?;
-        client.revoke_key(&self.id, &RevokeKeyRequest { reason: self.intent.reason }).await?;
+        call.pass(&self.change, &effect, Risk::Destructive)?;
+        let request = RevokeKeyRequest { reason: self.change.intent.reason };
+        if self.change.dry_run {
+            return validate(&client, &self.common, &effect, Proposal::RevokeKey(&self.id, &request)).await;
+        }
+        client.revoke_key(&self.id, &request).await?;
         let revoked = Revoked { id: self.id };
         let text = format!("Key {} is revoked.\n", revoked.id);
         answer(&self.common, "KeyRevoked", &revoked, |_| text, || vec![revoked.id.clone()])

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use chronik_common::admin::command::{
-    AddNodeArgs, ClusterCommand, CommandError, CommonArgs, RemoveNodeArgs, Report, node_id,
+    AddNodeArgs, CommandError, CommonArgs, RemoveNodeArgs, Report, node_id,
 };
 use chronik_common::admin::units::{bytes, count, duration, grouped};
 use chronik_common::admin::v1::{DrainAnswer, DrainRequest, NodeView};
@@ -16,7 +16,7 @@ use tokio::time::sleep;
 
 use crate::call::{Call, answer, help_end};
 use crate::can_stop::CanStopArgs;
-use crate::cli::run_cluster;
+use crate::cluster::{ClusterCommand, WithDryRun};
 use crate::complete;
 use crate::guard::{ChangeArgs, Risk};
 use crate::health::{INTERRUPTED, TIMED_OUT, deadline_in, until};
@@ -31,7 +31,7 @@ pub enum NodeCommand {
     /// Show everything about one node
     Describe(DescribeArgs),
     /// Invite a node that has not started yet; the same as add-node
-    Add(AddNodeArgs),
+    Add(WithDryRun<AddNodeArgs>),
     /// Decommission a node, and wait for completion; the same as remove-node
     Remove(RemoveNodeArgs),
     /// Check whether a node can be stopped now without interrupting clients, and if not, why
@@ -128,8 +128,8 @@ impl NodeCommand {
         match self {
             Self::List(args) => args.run(call).await,
             Self::Describe(args) => args.run(call).await,
-            Self::Add(args) => run_cluster(ClusterCommand::AddNode(args), call).await,
-            Self::Remove(args) => run_cluster(ClusterCommand::RemoveNode(args), call).await,
+            Self::Add(args) => ClusterCommand::AddNode(args).run(call).await,
+            Self::Remove(args) => ClusterCommand::RemoveNode(args).run(call).await,
             Self::CanStop(args) => args.run(call).await,
             Self::Drain(args) => args.run(call).await,
             Self::Undrain(args) => args.run(call).await,

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use chronik_common::admin::Proposal;
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::units::bytes;
 use chronik_common::admin::v1::{
@@ -10,8 +11,9 @@ use chronik_common::admin::v1::{
 use clap::{Args, Subcommand};
 
 use crate::call::{Call, answer, help_end};
-use crate::guard::{IntentArgs, Risk};
+use crate::guard::{ChangeArgs, Risk};
 use crate::input::quota_limit;
+use crate::preview::validate;
 use crate::table::{Column, number, render, text, whole};
 use crate::undo;
 
@@ -83,9 +85,9 @@ pub struct SetArgs {
     )]
     pub limits: Vec<(String, f64)>,
 
-    /// Confirmation and audit options.
+    /// Dry-run and confirmation options.
     #[command(flatten)]
-    pub intent: IntentArgs,
+    pub change: ChangeArgs,
 
     /// Connection and output options.
     #[command(flatten)]
@@ -104,9 +106,9 @@ pub struct DeleteArgs {
     #[arg(value_name = "LIMIT")]
     pub limits: Vec<String>,
 
-    /// Confirmation and audit options.
+    /// Dry-run and confirmation options.
     #[command(flatten)]
-    pub intent: IntentArgs,
+    pub change: ChangeArgs,
 
     /// Connection and output options.
     #[command(flatten)]
@@ -142,10 +144,13 @@ impl SetArgs {
         let client = call.client(&self.common)?;
         let entity = self.entity.into_entity();
         let effect = format!("set the quota for {}", quota_entity_text(&entity));
-        call.confirm(&self.intent, &effect, Risk::Harmless)?;
+        call.pass(&self.change, &effect, Risk::Harmless)?;
         let limits = self.limits.into_iter().map(|(name, limit)| (name, Some(limit))).collect();
-        let quota =
-            client.alter_quota(&AlterQuotaRequest { entity, limits, reason: self.intent.reason }).await?;
+        let request = AlterQuotaRequest { entity, limits, reason: self.change.intent.reason };
+        if self.change.dry_run {
+            return validate(&client, &self.common, &effect, Proposal::AlterQuota(&request)).await;
+        }
+        let quota = client.alter_quota(&request).await?;
         Ok(undo::with_hint(quota_report(&self.common, &quota, "")?, call, &client, &self.common))
     }
 }
@@ -156,10 +161,14 @@ impl DeleteArgs {
         let entity = self.entity.into_entity();
         let effect = format!("delete the quota for {}", quota_entity_text(&entity));
         // Clients that the quota has held back are not limited any more.
-        call.confirm(&self.intent, &effect, Risk::Destructive)?;
-        let reason = self.intent.reason;
+        call.pass(&self.change, &effect, Risk::Destructive)?;
+        let reason = self.change.intent.reason;
         if self.limits.is_empty() {
-            let quota = client.delete_quota(&DeleteQuotaRequest { entity, reason }).await?;
+            let request = DeleteQuotaRequest { entity, reason };
+            if self.change.dry_run {
+                return validate(&client, &self.common, &effect, Proposal::DeleteQuota(&request)).await;
+            }
+            let quota = client.delete_quota(&request).await?;
             return Ok(undo::with_hint(
                 quota_report(&self.common, &quota, "no longer ")?,
                 call,
@@ -168,7 +177,11 @@ impl DeleteArgs {
             ));
         }
         let limits = self.limits.into_iter().map(|name| (name, None)).collect();
-        let quota = client.alter_quota(&AlterQuotaRequest { entity, limits, reason }).await?;
+        let request = AlterQuotaRequest { entity, limits, reason };
+        if self.change.dry_run {
+            return validate(&client, &self.common, &effect, Proposal::AlterQuota(&request)).await;
+        }
+        let quota = client.alter_quota(&request).await?;
         Ok(undo::with_hint(quota_report(&self.common, &quota, "")?, call, &client, &self.common))
     }
 }

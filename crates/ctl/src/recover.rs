@@ -54,6 +54,9 @@ impl RecoverArgs {
         let mut found = client.recover(&request(true)).await?;
         let goes_on = self.accept_loss && !self.change.dry_run;
         if goes_on {
+            if call.decides(&self.change) && !found.partitions.is_empty() {
+                call.session.console.note(&table(&found.partitions, chronik_common::screen::width()));
+            }
             call.pass(&self.change, &effect(&self.lost, &found), Risk::Destructive)?;
             found = client.recover(&request(false)).await?;
         }

@@ -1,5 +1,6 @@
 //! `restore` and `promote`: restores topics from an object store, and promotes a standby cluster.
 
+use chronik_common::admin::Proposal;
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::units::{count, grouped};
 use chronik_common::admin::v1::{PromoteRequest, Promoted, RestoreAnswer, RestoreRequest};
@@ -9,7 +10,8 @@ use clap::Args;
 use crate::backup::BLOCKED;
 use crate::call::{Call, answer, help_end};
 use crate::complete;
-use crate::guard::{ChangeArgs, IntentArgs, Risk};
+use crate::guard::{ChangeArgs, Risk};
+use crate::preview::validate;
 use crate::table::{Column, number, prose, render, text};
 use crate::time;
 
@@ -23,7 +25,7 @@ pub struct PromoteArgs {
 
     /// Dry-run and confirmation options.
     #[command(flatten)]
-    pub intent: IntentArgs,
+    pub change: ChangeArgs,
 
     /// Connection and output options.
     #[command(flatten)]
@@ -33,10 +35,14 @@ pub struct PromoteArgs {
 impl PromoteArgs {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let client = call.client(&self.common)?;
-        call.confirm(&self.intent, "promote the standby", Risk::Destructive)?;
-        let promoted = client
-            .promote(&PromoteRequest { without_archive: self.without_archive, reason: self.intent.reason })
-            .await?;
+        let effect = "promote the standby";
+        call.pass(&self.change, effect, Risk::Destructive)?;
+        let request =
+            PromoteRequest { without_archive: self.without_archive, reason: self.change.intent.reason };
+        if self.change.dry_run {
+            return validate(&client, &self.common, effect, Proposal::Promote(&request)).await;
+        }
+        let promoted = client.promote(&request).await?;
         let shown = |width| render_promoted(&promoted, width);
         answer(&self.common, "Promoted", &promoted, shown, || vec![promoted.cluster.clone()])
     }

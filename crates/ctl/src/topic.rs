@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::ffi::OsString;
 
+use chronik_common::admin::AdminClient;
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::units::{bytes, grouped};
 use chronik_common::admin::v1::{
@@ -18,6 +19,7 @@ use crate::effect;
 use crate::guard::{ChangeArgs, Risk};
 use crate::input::topic_setting;
 use crate::partition;
+use crate::preview::{self, Preview, Warning};
 use crate::records::{ConsumeArgs, ProduceArgs, SearchArgs};
 use crate::table::{Column, facts, missing, number, quantity, render, text, whole};
 use crate::trim::TrimArgs;
@@ -292,7 +294,7 @@ impl AlterArgs {
     }
 }
 
-/// Changes a topic. If records would be lost, the user is told so and has to confirm.
+/// Changes a topic. If that is destructive, a user has to confirm, and a script gets a warning.
 pub(crate) async fn alter(
     call: &Call<'_>,
     common: &CommonArgs,
@@ -302,23 +304,22 @@ pub(crate) async fn alter(
     config: BTreeMap<String, Option<String>>,
 ) -> Result<Report, CommandError> {
     let client = call.client(common)?;
-    let (mut what, mut risk) = (format!("change topic {topic}"), Risk::Harmless);
-    // To add partitions deletes nothing.
-    let is_in_question = !config.is_empty() || call.is_protected();
+    let what = format!("change topic {topic}");
     let mut request =
         AlterTopicRequest { partitions, config, dry_run: true, reason: change.intent.reason.clone() };
-    if is_in_question && call.decides(&change) {
+    let dry_run = async |client: &AdminClient| {
         let plan = client.alter_topic(topic, &request).await?;
-        if effect::deletes(&plan) {
-            (what, risk) = (format!("change topic {topic} and delete records"), Risk::Destructive);
-        }
-        if risk == Risk::Destructive || call.is_protected() {
-            call.session.console.note(&effect::render_effect(&plan, width()));
-        }
-    }
-    call.pass(&change, &what, risk)?;
+        Ok(Preview { text: effect::render_effect(&plan, width()), deletes_records: effect::deletes(&plan) })
+    };
+    // To add partitions deletes nothing.
+    let warning = if request.config.is_empty() && !call.is_protected() {
+        call.pass(&change, &what, Risk::Harmless).map(|()| Warning::default())?
+    } else {
+        preview::review(call, &client, &change, &what, dry_run).await?
+    };
     request.dry_run = change.dry_run;
     let report = done(common, "TopicAltered", &client.alter_topic(topic, &request).await?)?;
+    warning.print(call);
     Ok(undo::with_hint(report, call, &client, common))
 }
 

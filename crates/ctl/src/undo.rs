@@ -3,12 +3,13 @@
 use chronik_common::admin::AdminClient;
 use chronik_common::admin::command::{CommandError, CommonArgs, Output, Report};
 use chronik_common::admin::units::{bytes, count};
-use chronik_common::admin::v1::{Effect, UndoAnswer, UndoRequest};
+use chronik_common::admin::v1::{Effect, UndoAnswer, UndoOutcome, UndoReport, UndoRequest};
 use chronik_common::screen::{hanging, line, paragraph, width};
 use clap::Args;
 
 use crate::call::{Call, answer, help_end};
 use crate::guard::{ChangeArgs, Risk};
+use crate::preview::{self, Preview, Warning};
 use crate::table::{Column, facts, known, prose, render, text};
 use crate::{complete, effect, time};
 
@@ -33,29 +34,39 @@ impl UndoArgs {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let client = call.client(&self.common)?;
         let mut request = UndoRequest { dry_run: true, reason: self.change.intent.reason.clone() };
-        let (mut what, mut risk) = (format!("undo change {}", self.id), Risk::Harmless);
+        let what = format!("undo change {}", self.id);
         // Only the node knows what the id stands for, and thus whether the undo needs a confirmation.
-        if !self.change.dry_run && !self.change.intent.yes {
-            let plan = client.undo(&self.id, &request).await?;
-            if plan.destructive || effect::starts_compaction(&plan.changes) {
-                risk = Risk::Destructive;
-                what += if plan.effect.is_some() { " and delete records" } else { "" };
-            }
-            if call.decides(&self.change) && (risk == Risk::Destructive || call.is_protected()) {
-                call.session.console.note(&describe(&plan, width()));
-            }
-        }
-        call.pass(&self.change, &what, risk)?;
-        request.dry_run = self.change.dry_run;
-        let undone = client.undo(&self.id, &request).await?;
-        let end = if undone.dry_run {
-            "\nNothing was changed: this was a dry run.\n"
+        let warning = if self.change.dry_run || self.change.intent.yes {
+            call.pass(&self.change, &what, Risk::Harmless).map(|()| Warning::default())?
         } else {
-            "\nThe change is undone.\n"
+            let (plan, hazards) =
+                client.with_hazards(async |client| client.undo(&self.id, &request).await).await?;
+            let needs_yes = plan.destructive || effect::starts_compaction(&plan.changes);
+            let preview = Preview {
+                text: describe(&plan, width()),
+                deletes_records: needs_yes && plan.effect.is_some(),
+            };
+            let risk = if needs_yes { Risk::Destructive } else { Risk::Harmless };
+            preview::confirm(call, &self.change, &what, preview, &hazards, risk)?
         };
-        let table = |width| describe(&undone, width) + end;
-        let report = answer(&self.common, "ChangeUndone", &undone, table, || vec![undone.object.clone()])?;
+        request.dry_run = self.change.dry_run;
+        let undone = client.undo_with_report(&self.id, &request).await?;
+        let table = |width| describe(&undone.answer, width) + verdict(&undone);
+        let report =
+            answer(&self.common, "ChangeUndone", &undone, table, || vec![undone.answer.object.clone()])?;
+        warning.print(call);
         Ok(with_hint(report, call, &client, &self.common))
+    }
+}
+
+fn verdict(report: &UndoReport) -> &'static str {
+    match report.outcome {
+        _ if report.answer.dry_run => preview::DRY_RUN,
+        UndoOutcome::Undone => "\nThe change is undone.\n",
+        UndoOutcome::Partial => {
+            "\nThe values are restored, but not everything is as it was before the change.\n"
+        }
+        UndoOutcome::Unknown => "\nThe values are restored. Whether records are missing is unknown.\n",
     }
 }
 
@@ -84,14 +95,17 @@ const TABLE: [Column; 3] = [text("VALUE", 0), prose("FROM", 0), prose("TO", 0)];
 
 fn describe(answer: &UndoAnswer, width: Option<u16>) -> String {
     let change = format!("{} at {} UTC", answer.action, time::moment(answer.at_ms));
-    let mut out = facts(&[("Change", change), ("Object", answer.object.clone())]) + "\n";
+    let mut out = facts(&[("Change", change), ("Object", answer.object.clone())]);
     let cell = |value: &Option<String>| known(value.clone(), |value| value);
     let rows: Vec<_> = answer
         .changes
         .iter()
         .map(|value| vec![value.name.clone(), cell(&value.old), cell(&value.new)])
         .collect();
-    out += &render(&TABLE, &rows, width);
+    if !rows.is_empty() {
+        out.push('\n');
+        out += &render(&TABLE, &rows, width);
+    }
     if answer.dry_run && effect::starts_compaction(&answer.changes) {
         out += effect::COMPACTION;
     }

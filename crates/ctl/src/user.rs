@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
+use chronik_common::admin::Proposal;
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::v1::{
     CreateUserRequest, DeleteUserRequest, NewPassword, SetPasswordRequest, Users,
@@ -11,8 +12,9 @@ use clap::{Args, Subcommand};
 use serde::Serialize;
 
 use crate::call::{Call, answer, help_end};
-use crate::guard::{IntentArgs, Risk};
+use crate::guard::{ChangeArgs, Risk};
 use crate::input::password_file;
+use crate::preview::validate;
 use crate::table::{Column, known, prose, render, text};
 use crate::time;
 
@@ -46,9 +48,9 @@ pub struct CreateArgs {
     #[command(flatten)]
     pub given: GivenArgs,
 
-    /// Confirmation and audit options.
+    /// Dry-run and confirmation options.
     #[command(flatten)]
-    pub intent: IntentArgs,
+    pub change: ChangeArgs,
 
     /// Connection and output options.
     #[command(flatten)]
@@ -81,9 +83,9 @@ pub struct PasswordArgs {
     #[arg(long, value_name = "TIME", value_parser = chronik_util::input::duration)]
     pub keep_old: Option<Duration>,
 
-    /// Confirmation and audit options.
+    /// Dry-run and confirmation options.
     #[command(flatten)]
-    pub intent: IntentArgs,
+    pub change: ChangeArgs,
 
     /// Connection and output options.
     #[command(flatten)]
@@ -97,9 +99,9 @@ pub struct DeleteArgs {
     /// Name of the user
     pub name: String,
 
-    /// Confirmation and audit options.
+    /// Dry-run and confirmation options.
     #[command(flatten)]
-    pub intent: IntentArgs,
+    pub change: ChangeArgs,
 
     /// Connection and output options.
     #[command(flatten)]
@@ -135,9 +137,13 @@ impl CreateArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let client = call.client(&self.common)?;
         let effect = format!("create user {}", self.given.name);
-        call.confirm(&self.intent, &effect, Risk::Harmless)?;
+        call.pass(&self.change, &effect, Risk::Harmless)?;
         let password = self.given.password()?;
-        let request = CreateUserRequest { name: self.given.name, password, reason: self.intent.reason };
+        let request =
+            CreateUserRequest { name: self.given.name, password, reason: self.change.intent.reason };
+        if self.change.dry_run {
+            return validate(&client, &self.common, &effect, Proposal::CreateUser(&request)).await;
+        }
         shown(&self.common, &client.create_user(&request).await?, "is created")
     }
 }
@@ -146,10 +152,19 @@ impl PasswordArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let client = call.client(&self.common)?;
         let effect = format!("change the password of {}", self.given.name);
-        call.confirm(&self.intent, &effect, Risk::Destructive)?;
+        call.pass(&self.change, &effect, Risk::Destructive)?;
         let password = self.given.password()?;
         let keep_old_ms = self.keep_old.map(|time| u64::try_from(time.as_millis()).unwrap_or(u64::MAX));
-        let request = SetPasswordRequest { password, keep_old_ms, reason: self.intent.reason };
+        let request = SetPasswordRequest { password, keep_old_ms, reason: self.change.intent.reason };
+        if self.change.dry_run {
+            return validate(
+                &client,
+                &self.common,
+                &effect,
+                Proposal::SetPassword(&self.given.name, &request),
+            )
+            .await;
+        }
         shown(&self.common, &client.set_password(&self.given.name, &request).await?, "has a new password")
     }
 }
@@ -180,8 +195,13 @@ impl DeleteArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let client = call.client(&self.common)?;
         let effect = format!("delete user {}", self.name);
-        call.confirm(&self.intent, &effect, Risk::Destructive)?;
-        client.delete_user(&self.name, &DeleteUserRequest { reason: self.intent.reason }).await?;
+        call.pass(&self.change, &effect, Risk::Destructive)?;
+        let request = DeleteUserRequest { reason: self.change.intent.reason };
+        if self.change.dry_run {
+            return validate(&client, &self.common, &effect, Proposal::DeleteUser(&self.name, &request))
+                .await;
+        }
+        client.delete_user(&self.name, &request).await?;
         let deleted = Deleted { name: self.name };
         let text = format!(
             "User {} is deleted. Open connections stay.\n",

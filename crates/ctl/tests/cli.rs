@@ -48,6 +48,31 @@ fn commands(command: &clap::Command) -> Vec<Vec<String>> {
         .collect()
 }
 
+/// The commands that change no cluster: they only read, or write local files.
+const NOT_CHANGING: &str = "\
+    acl list, assess, audit, backup list, backup status, backup verify, cert create, cert renew, client list, \
+    completions, config list, config view, context add, context list, context remove, context show, context use, \
+    debug bundle, demo, diff, doctor, events, export, group describe, group list, health, key list, link describe, \
+    link list, link verify, node can-stop, node describe, node list, operation list, operation show, \
+    operation watch, partition describe, partition list, quota list, raft describe, raft list, restart-plan, status, \
+    top, topic clients, topic consume, topic describe, topic list, topic search, transaction list, user list, why";
+
+#[test]
+fn every_changing_command_takes_dry_run_reason_and_yes() {
+    let root = Cli::command();
+    let mut exempt: std::collections::BTreeSet<_> = NOT_CHANGING.split(", ").collect();
+    for words in commands(&root) {
+        let command = words.iter().fold(&root, |command, word| command.find_subcommand(word).unwrap());
+        let name = words.join(" ");
+        let changes = !command.has_subcommands() && !exempt.remove(name.as_str());
+        for flag in ["dry-run", "reason", "yes"] {
+            let has_flag = command.get_arguments().any(|argument| argument.get_long() == Some(flag));
+            assert_eq!(has_flag, changes, "{name} --{flag}: flatten ChangeArgs, or list it in NOT_CHANGING");
+        }
+    }
+    assert!(exempt.is_empty(), "these commands do not exist: {exempt:?}");
+}
+
 #[test]
 fn wrong_usage_exits_with_2_and_prints_nothing_on_standard_output() {
     for arguments in [

@@ -148,6 +148,12 @@ config unset retention.ms --topic orders
 config list
 config set replica_move_rate=1MiB log_level=info,raft=debug --dry-run
 config unset log_level --node 2 --reason done
+add-node 4 --kafka h:1 --wal h:2 --raft h:3 --dry-run
+operation cancel 7 --dry-run
+rebalance --yes
+promote --dry-run
+key revoke 3f9a --dry-run
+user password alice --dry-run
 ";
 
 /// The node refuses everything, so each command ends with its first request and exit code 1.
@@ -208,6 +214,20 @@ fn what_people_type_is_sent_in_its_plain_form_and_conversions_are_shown() {
 fn a_conversion_does_not_spoil_an_error_in_json() {
     let (_, stderr) = rejected("topic create t --set retention.ms=7d -o json");
     serde_json::from_str::<serde_json::Value>(&stderr).unwrap();
+}
+
+#[test]
+fn a_warning_does_not_spoil_an_error_in_json() {
+    let plan = r#"{"topic":"t","partitions":1,"message":"7 go","effect":{"records":7,"bytes":9,"groups":[],"clients":[]}}"#;
+    let alter = ["topic", "alter", "t", "--set", "retention.ms=1", "-o", "json"];
+    let made = FakeNode::answering(&[(200, plan)]).ask(&alter);
+    let warning = String::from_utf8(made.stderr).unwrap();
+    assert!(
+        made.status.success() && warning.starts_with("warning: ") && warning.contains("7 go"),
+        "{warning}"
+    );
+    let failed = FakeNode::answering(&[(200, plan), (409, &problem(409, "no_way"))]).ask(&alter);
+    serde_json::from_slice::<serde_json::Value>(&failed.stderr).unwrap();
 }
 
 #[test]

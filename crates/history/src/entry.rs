@@ -5,7 +5,7 @@ use std::ops::{ControlFlow, Deref};
 use std::sync::Arc;
 
 use bytes::Bytes;
-use chronik_admin_types::v1::{AuditEntry, Event, EventKind};
+use chronik_admin_types::v1::{AuditEntry, Event, EventKind, Hazards};
 use chronik_log::{BatchBuilder, RecordSet, batches};
 use serde::{Deserialize, Serialize};
 
@@ -37,11 +37,14 @@ pub struct Change {
     /// The values from which the change can be undone. Older versions ignore this field.
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "lenient")]
     pub exact: Option<Arc<ExactChange>>,
+    /// How the change can remove records or offsets. Older versions ignore this field.
+    #[serde(default, skip_serializing_if = "Hazards::is_empty")]
+    pub destructive: Hazards,
 }
 
 impl From<AuditEntry> for Change {
     fn from(entry: AuditEntry) -> Self {
-        Self { entry, exact: None }
+        Self { entry, exact: None, destructive: Hazards::new() }
     }
 }
 

@@ -8,6 +8,7 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use chronik_admin_types::v1::Hazards;
 use chronik_metadata::{Revision, Subject};
 use serde::{Deserialize, Deserializer, Serialize};
 use uuid::Uuid;
@@ -18,6 +19,13 @@ use uuid::Uuid;
 pub enum ExactChange {
     /// Settings, a quota or an ACL.
     Metadata(Revision),
+    /// Settings that put records at risk. Recorded from feature level 14 on.
+    Destructive {
+        /// The settings.
+        revision: Revision,
+        /// The logs of the topics at risk, just before the change.
+        logs: BTreeMap<Uuid, TopicMarks>,
+    },
     /// The committed offsets of a group.
     Offsets(OffsetsRevision),
     /// The values were too large for the history.
@@ -31,7 +39,8 @@ impl ExactChange {
     pub fn undo_action(&self) -> Option<&'static str> {
         match self {
             Self::Metadata(Revision { values, .. }) if values.is_empty() => None,
-            Self::Metadata(Revision { subject, values }) => Some(match subject {
+            Self::Metadata(Revision { subject, values })
+            | Self::Destructive { revision: Revision { subject, values }, .. } => Some(match subject {
                 Subject::Topic { .. } => "topic.alter",
                 Subject::Brokers { .. } => "node.alter",
                 Subject::Nodes { .. } if values.iter().any(|value| value.old.is_some()) => "config.set",
@@ -44,6 +53,29 @@ impl ExactChange {
             Self::TooLarge | Self::Unknown => None,
         }
     }
+}
+
+/// The logs of a topic before a destructive change of its settings.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TopicMarks {
+    /// How the change puts this topic at risk.
+    pub hazards: Hazards,
+    /// By partition; `None` if its leader did not respond.
+    pub partitions: Vec<Option<LogMarks>>,
+}
+
+/// How far retention and compaction have come in a partition. The default is an untouched log.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct LogMarks {
+    /// The log start offset.
+    pub start: i64,
+    /// The offsets below which the leader has ordered the removal of superseded records, and of tombstones.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub cleaning: Option<(i64, i64)>,
+    /// Whether the leader has yet to execute that order.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_cleaning: bool,
 }
 
 /// A committed offset and its metadata string.
@@ -124,7 +156,7 @@ impl BySubject {
 
 #[cfg(test)]
 mod tests {
-    use chronik_admin_types::v1::AuditEntry;
+    use chronik_admin_types::v1::{AuditEntry, Hazard};
 
     use super::*;
     use crate::{Entry, Recorder, Values};
@@ -139,7 +171,7 @@ mod tests {
     fn recorded(principal: &str, exact: ExactChange) -> Entry {
         let recorder = Recorder::open(1, 7, None, |_| Values::default());
         let change = AuditEntry { principal: principal.into(), result: "ok".into(), ..AuditEntry::default() };
-        recorder.note_exact(change, Some(exact));
+        recorder.note_exact(change, Some(exact), [Hazard::OffsetReset].into());
         recorder.waiting(1).remove(0)
     }
 
@@ -164,6 +196,19 @@ mod tests {
 
         let newer = serde_json::from_str(&json.replace("\"offsets\"", "\"share_offsets\"")).unwrap();
         assert_eq!(exact_of(newer), ExactChange::Unknown);
+    }
+
+    #[test]
+    fn settings_are_recorded_without_log_marks_that_are_too_large() {
+        let revision = Revision { subject: Subject::Brokers { broker: None }, values: Vec::new() };
+        let with_marks = |count| {
+            let partitions = vec![Some(LogMarks { start: 1 << 30, ..LogMarks::default() }); count];
+            let logs = [(Uuid::from_u128(1), TopicMarks { partitions, ..TopicMarks::default() })].into();
+            ExactChange::Destructive { revision: revision.clone(), logs }
+        };
+        let stored = serde_json::to_string(&recorded("User:alice", with_marks(3_000))).unwrap();
+        assert_eq!(exact_of(serde_json::from_str(&stored).unwrap()), with_marks(3_000));
+        assert_eq!(exact_of(recorded("User:alice", with_marks(4_000))), ExactChange::Metadata(revision));
     }
 
     #[test]

@@ -2,10 +2,11 @@
 
 use std::sync::Arc;
 
-use chronik_admin_types::v1::{AuditEntry, ChangedValue};
+use chronik_admin_types::v1::{AuditEntry, ChangedValue, Hazard, Hazards};
 use chronik_util::now_ms;
 use tracing::field::debug;
 
+use super::destructive;
 use super::entry::{Outcome, outcome};
 use super::exact::ExactChange;
 use super::recorder::Recorder;
@@ -22,6 +23,7 @@ pub struct Note {
     /// at the same time.
     sets: Option<Vec<String>>,
     exact: Option<ExactChange>,
+    hazards: Hazards,
     recorder: Option<Arc<Recorder>>,
     /// Whether the note has been written or withdrawn.
     is_closed: bool,
@@ -36,7 +38,8 @@ impl Note {
     pub fn begin(recorder: Option<Arc<Recorder>>, change: AuditEntry) -> Self {
         let before = recorder.as_ref().map(|recorder| recorder.values(&change.object)).unwrap_or_default();
         let change = AuditEntry { result: "abandoned".into(), ..change };
-        Self { change, before, sets: None, exact: None, recorder, is_closed: false }
+        let hazards = destructive::of_action(&change.action).into_iter().collect();
+        Self { change, before, sets: None, exact: None, hazards, recorder, is_closed: false }
     }
 
     /// Names the values that the change sets.
@@ -58,6 +61,16 @@ impl Note {
     /// Sets the values from which the change can be undone.
     pub fn set_exact(&mut self, exact: Option<ExactChange>) {
         self.exact = exact;
+    }
+
+    /// Adds hazards to those that follow from the action.
+    pub fn add_hazards(&mut self, hazards: Hazards) {
+        self.hazards.extend(hazards);
+    }
+
+    /// How the change can remove records or offsets.
+    pub fn hazards(&self) -> &Hazards {
+        &self.hazards
     }
 
     /// Notes the operation that executes the change.
@@ -96,6 +109,10 @@ impl Note {
         let field = |text: &String| (!text.is_empty()).then(|| debug(text.clone()));
         let (key, principal, host) = (field(key_id), field(principal), field(host));
         let values = field(&change.values_text());
+        if outcome(result) == Outcome::Rejected {
+            self.hazards.clear();
+        }
+        let destructive = field(&Hazard::list(&self.hazards));
         tracing::info!(
             action,
             ?object,
@@ -107,12 +124,13 @@ impl Note {
             host,
             times,
             values,
+            destructive,
             "audit"
         );
         let recorder = self.recorder.as_ref().filter(|_| !change.dry_run)?;
         change.at_ms = now_ms();
         let exact = self.exact.take().filter(|_| outcome(&change.result) == Outcome::Made);
-        recorder.note_exact(change, exact)
+        recorder.note_exact(change, exact, std::mem::take(&mut self.hazards))
     }
 }
 

@@ -16,7 +16,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use chronik_admin_types::v1::AuditEntry;
+use chronik_admin_types::v1::{AuditEntry, Hazards};
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 
@@ -134,17 +134,22 @@ impl Recorder {
 
     /// Adds a change, whatever its result, and gives it its id and this node's.
     pub fn note(&self, change: AuditEntry) {
-        self.note_exact(change, None);
+        self.note_exact(change, None, Hazards::new());
     }
 
     /// Like [`Self::note`], with the change's exact values. Returns the entry's id if the change can be undone.
-    pub fn note_exact(&self, mut entry: AuditEntry, exact: Option<ExactChange>) -> Option<String> {
+    pub fn note_exact(
+        &self,
+        mut entry: AuditEntry,
+        exact: Option<ExactChange>,
+        destructive: Hazards,
+    ) -> Option<String> {
         entry.id = self.ids.next();
         entry.node_id = self.node_id;
         let limit = if entry.principal.is_empty() { MAX_EXACT } else { MAX_EXACT_OF_CLIENTS };
         let exact = exact.map(|exact| Arc::new(self.bounded(exact, limit)));
         let id = exact.as_ref().and_then(|exact| exact.undo_action()).map(|_| entry.id.clone());
-        self.record(Entry::Change(Change { entry, exact }));
+        self.record(Entry::Change(Change { entry, exact, destructive }));
         id
     }
 
@@ -157,7 +162,14 @@ impl Recorder {
             kept.exact_bytes = 0;
         }
         if bytes > limit || kept.exact_bytes + bytes > MAX_EXACT_WAITING {
-            return ExactChange::TooLarge;
+            drop(kept);
+            return match exact {
+                // The undo then restores the settings, and reports that the fate of the records is unknown.
+                ExactChange::Destructive { revision, .. } => {
+                    self.bounded(ExactChange::Metadata(revision), limit)
+                }
+                _ => ExactChange::TooLarge,
+            };
         }
         kept.exact_bytes += bytes;
         exact

@@ -104,6 +104,11 @@ impl Clients {
         }
     }
 
+    /// Records the use of a topic by a client that has no Kafka connection.
+    pub fn note_other(&self, topic: Uuid, client_id: String, by: Identity, does: Use, now: Instant) {
+        self.note(Key { topic, client_id, by }, does, now);
+    }
+
     fn note(&self, key: Key, does: Use, now: Instant) {
         let mut known = self.0.lock();
         if known.last.len() >= MAX_CLIENTS && !known.last.contains_key(&key) && !known.evict_inactive(now) {

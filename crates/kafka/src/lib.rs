@@ -43,7 +43,7 @@ mod tests;
 pub use api::MAX_CHANGES;
 pub use audit_counter::{AuditCounter, AuditEvent, Counted};
 pub use backend::Backend;
-pub use clients::{Clients, RecentClient, RecentClients};
+pub use clients::{Clients, RecentClient, RecentClients, Use};
 pub use connection_stats::ConnectionStats;
 pub use listener::{Limits, Listener, Server};
 pub use log_rate_limiter::LogRateLimiter;

@@ -14,6 +14,7 @@ mod consumer;
 mod debug;
 mod effect;
 mod event;
+mod hazard;
 mod health;
 mod link;
 mod node;
@@ -54,6 +55,7 @@ pub use effect::{Effect, GroupLoss, TopicClient, TopicClients};
 pub use event::{
     Event, EventKind, Events, Moment, PartitionChange, Timeline, numbers, partition_named, ranges,
 };
+pub use hazard::{AuditEntryWithHazards, AuditLogWithHazards, DESTRUCTIVE_HEADER, Hazard, Hazards};
 pub use health::{Finding, HealthReport, Severity, Verdict};
 pub use link::{
     AlterLinkRequest, ChangeLinkRequest, CreateLinkRequest, DifferingRange, LinkAnswer, LinkConnection,
@@ -89,6 +91,6 @@ pub use transaction::{
     UnfinishedTransactions,
 };
 pub use trim::{TrimTopicAnswer, TrimTopicRequest, TrimmedPartition};
-pub use undo::{UNDO_HEADER, UndoAnswer, UndoRequest};
+pub use undo::{UNDO_HEADER, UndoAnswer, UndoOutcome, UndoReport, UndoRequest, UndoneRecords};
 pub use user::{CreateUserRequest, DeleteUserRequest, NewPassword, SetPasswordRequest, UserView, Users};
 pub use watch::{Delta, Snapshot};

@@ -44,3 +44,51 @@ pub struct UndoAnswer {
     #[serde(default)]
     pub warnings: Vec<String>,
 }
+
+/// The response to an [`UndoRequest`], with what the undo restores and what it cannot.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct UndoReport {
+    /// The restored values.
+    #[serde(flatten)]
+    pub answer: UndoAnswer,
+    /// Whether everything is as before the change; for a dry run, whether it would be.
+    #[serde(default)]
+    pub outcome: UndoOutcome,
+    /// The topics that have lost records since the change, or may have.
+    #[serde(default)]
+    pub records: Vec<UndoneRecords>,
+}
+
+/// How much of a change is undone. The values are restored in every case.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum UndoOutcome {
+    /// No record or offset is missing because of the change.
+    Undone,
+    /// Records may be missing.
+    #[default]
+    Unknown,
+    /// Records are missing, or added partitions stay.
+    Partial,
+}
+
+/// The records that a topic has lost since a change. The numbers count offsets.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct UndoneRecords {
+    /// The topic.
+    pub topic: String,
+    /// Records that can be read again.
+    pub restored: u64,
+    /// Records that stay deleted, because the restored retention deletes them too.
+    pub expired: u64,
+    /// Records that stay deleted, because a separate request deleted them.
+    pub trimmed: u64,
+    /// Records that are deleted permanently.
+    pub lost: u64,
+    /// Partitions in which compaction may have removed records.
+    pub compacted_partitions: Vec<i32>,
+    /// Partitions that lack records, and whose log start offset before the change was not recorded.
+    pub unrecorded_partitions: Vec<i32>,
+    /// Partitions whose leader did not respond. The undo can be repeated for them.
+    pub unavailable_partitions: Vec<i32>,
+}

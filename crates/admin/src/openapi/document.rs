@@ -25,7 +25,8 @@ pub(crate) fn document(routes: &[Route]) -> Value {
             "version": env!("CARGO_PKG_VERSION"),
             "description": "Any node serves requests for the whole cluster. Fields are only ever added. Integers may \
                             exceed 2^53; until version 2.3 those were strings. Errors are problem details (RFC 9457) \
-                            with a code and a hint.",
+                            with a code and a hint. The response to a change that can remove records or offsets, and to its \
+                            dry run, has the header X-Chronik-Destructive.",
         },
         "paths": paths,
         "components": {
@@ -49,7 +50,12 @@ fn schemas(routes: &[Route]) -> BTreeMap<String, Value> {
     (SchemaType::of::<Delta>().collect)(&mut found);
     (SchemaType::of::<Past>().collect)(&mut found);
     (SchemaType::of::<Problem>().collect)(&mut found);
-    found.into_iter().map(|(name, schema)| (name, json!(schema))).collect()
+    let mut schemas: BTreeMap<_, _> = found.into_iter().map(|(name, schema)| (name, json!(schema))).collect();
+    for (request, _) in routes.iter().filter(|route| route.reads_dry_run).filter_map(|route| route.request) {
+        schemas.entry((request.name)()).or_default()["properties"]["dry_run"] =
+            json!({ "type": "boolean", "description": "Validate the request without applying it." });
+    }
+    schemas
 }
 
 fn operation(route: &Route) -> Value {
@@ -116,6 +122,9 @@ fn responses(route: &Route) -> Value {
     });
     for status in route.statuses {
         responses[status.to_string()] = json!({ "description": "the response", "content": content });
+    }
+    if route.reads_dry_run {
+        responses["204"] = json!({ "description": "the dry run found no problem" });
     }
     responses
 }

@@ -23,6 +23,7 @@ use chronik_admin_types::v1::{
     RecordPage, Right, Role, WriteRecordsRequest, WrittenRecords,
 };
 use chronik_history::entry::{READ_RECORDS, SEARCH_RECORDS, WRITE_RECORDS};
+use chronik_kafka::Use;
 use chronik_util::blocking;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::timeout;
@@ -31,7 +32,7 @@ use crate::Answer;
 use crate::api_error::ApiError;
 use crate::auth::allow;
 use crate::body::{RequestBody, parse, read};
-use crate::caller::Principal;
+use crate::caller::{self, Caller, Principal};
 use crate::route::{Backend, Route};
 
 pub(crate) use access_log::AccessLog;
@@ -57,6 +58,25 @@ pub trait RecordStore: Send + Sync + 'static {
     /// Appends one batch. Problems: `internal_topic`, `topic_read_only` (409), `invalid_records` (422),
     /// `partition_unavailable` (503), and `timed_out` (504), the only one after which it may have been appended.
     fn write_records(&self, topic: String, request: WriteRecordsRequest) -> Answer<WrittenRecords>;
+    /// Adds a caller to the recent clients of a topic.
+    fn note_client(&self, topic: &str, client: RecordClient);
+}
+
+/// A caller that has read or written records.
+#[derive(Debug)]
+pub struct RecordClient {
+    /// The id of its key.
+    pub key_id: String,
+    /// Its address.
+    pub host: String,
+    /// What it did.
+    pub does: Use,
+}
+
+fn note_caller(backend: &dyn crate::AdminBackend, topic: &str, does: Use) {
+    if let Some(Caller { principal, host, .. }) = caller::current() {
+        backend.note_client(topic, RecordClient { key_id: principal.key_id, host, does });
+    }
 }
 
 /// The state that the requests for records share.
@@ -161,6 +181,7 @@ async fn read_records(
     let access = shared.log.begin(action, &topic, None);
     let page = async {
         allow_topic(&*backend, &principal, &topic)?;
+        note_caller(&*backend, &topic, Use::Read);
         let permit = acquire(&shared.pages, 1).await?;
         Ok::<_, ApiError>((backend.read_records(topic, request).await?, permit))
     };
@@ -222,6 +243,7 @@ async fn write_records(
     let bytes = to_bytes(body, size).await.map_err(|_| too_large())?;
     let request = blocking::run(move || parse::<WriteRecordsRequest>(&bytes)).await.ok_or_else(busy)??;
     let access = shared.log.begin(WRITE_RECORDS, &topic, request.reason.as_deref());
+    note_caller(&*backend, &topic, Use::Write);
     let written = backend.write_records(topic, request).await;
     match &written {
         Ok(written) => access.succeed(written.partition, written.offset..written.end_offset),

@@ -9,7 +9,7 @@ use chronik_admin_types::v1::{
     UnfinishedTransactions, VerifiedLog,
 };
 use chronik_admin_types::v1::{
-    CopyOffsetsRequest, OffsetsAnswer, TrimTopicAnswer, TrimTopicRequest, UndoAnswer,
+    CopyOffsetsRequest, OffsetsAnswer, TrimTopicAnswer, TrimTopicRequest, UndoReport,
 };
 use chronik_history::ExactChange;
 
@@ -30,6 +30,12 @@ fn group(group: &str) -> GroupSummary {
         max_lag: None,
         first_unread_ms: None,
         stuck_on: None,
+    }
+}
+
+impl crate::DryRun for FakeNode {
+    fn validate(&self, _: crate::Proposal) -> Answer<()> {
+        Box::pin(async { Ok(()) })
     }
 }
 
@@ -139,8 +145,8 @@ impl Act for FakeNode {
         self.changes(request, name != "9", TrimTopicAnswer::default())
     }
 
-    fn undo(&self, object: String, change: Arc<ExactChange>, dry_run: bool) -> Answer<UndoAnswer> {
-        self.changes((object, change, dry_run), true, UndoAnswer::default())
+    fn undo(&self, object: String, change: Arc<ExactChange>, dry_run: bool) -> Answer<UndoReport> {
+        self.changes((object, change, dry_run), true, UndoReport::default())
     }
 
     fn delete_group(&self, name: String, request: DeleteGroupRequest) -> Answer<GroupAnswer> {

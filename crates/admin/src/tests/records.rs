@@ -28,6 +28,8 @@ impl RecordStore for FakeNode {
     fn write_records(&self, _: String, request: WriteRecordsRequest) -> Answer<WrittenRecords> {
         self.changes(request, true, WrittenRecords::default())
     }
+
+    fn note_client(&self, _: &str, _: crate::RecordClient) {}
 }
 
 const READ: &str = r#"{"partition": 0, "offset": 0}"#;

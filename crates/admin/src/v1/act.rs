@@ -11,7 +11,7 @@ use chronik_admin_types::v1::{
     TransferLeaderRequest, UndeleteTopicRequest, UnfinishedTransactions, VerifiedLog,
 };
 use chronik_admin_types::v1::{
-    CopyOffsetsRequest, OffsetsAnswer, TrimTopicAnswer, TrimTopicRequest, UndoAnswer,
+    CopyOffsetsRequest, OffsetsAnswer, TrimTopicAnswer, TrimTopicRequest, UndoReport,
 };
 use chronik_history::ExactChange;
 
@@ -83,7 +83,7 @@ pub trait Act {
     fn copy_offsets(&self, group: String, request: CopyOffsetsRequest) -> Answer<OffsetsAnswer>;
     /// Restores the values that a change of `object` replaced. Problems: `changed_since`, `already_undone` (409), and those
     /// of the equivalent change.
-    fn undo(&self, object: String, change: Arc<ExactChange>, dry_run: bool) -> Answer<UndoAnswer>;
+    fn undo(&self, object: String, change: Arc<ExactChange>, dry_run: bool) -> Answer<UndoReport>;
     /// Deletes a group without members, and its offsets. Problems: `group_not_empty` (409), `coordinator_unavailable`
     /// (503).
     fn delete_group(&self, group: String, request: DeleteGroupRequest) -> Answer<GroupAnswer>;

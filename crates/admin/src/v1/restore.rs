@@ -3,6 +3,7 @@
 use axum::body::Body;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
+use axum::response::{IntoResponse, Response};
 use axum::{Extension, Json};
 use chronik_admin_types::v1::{
     ArchivedClusters, PromoteRequest, Promoted, RestoreAnswer, RestoreRequest, Role, VerifiedLog,
@@ -14,6 +15,7 @@ use crate::audit::Audit;
 use crate::auth::allow;
 use crate::body::{RequestBody, read};
 use crate::caller::Principal;
+use crate::dry_run::{self, Proposal};
 use crate::route::{Backend, Route};
 
 impl RequestBody for RestoreRequest {
@@ -32,7 +34,7 @@ pub(super) fn routes() -> Vec<Route> {
             .body::<RestoreRequest>().handler(restore),
         Route::json::<Promoted>("partitions", "post", "/admin/v1/promote")
             .summary("Promote a standby, so that it accepts records.")
-            .body::<PromoteRequest>().handler(promote),
+            .body_with_dry_run::<PromoteRequest>().handler(promote),
     ]
 }
 
@@ -59,10 +61,13 @@ impl RequestBody for PromoteRequest {
     const EXAMPLE: &str = r#"{"reason": "the other region is lost"}"#;
 }
 
-async fn promote(State(backend): Backend, body: Body) -> Result<Json<Promoted>, ApiError> {
-    let request: PromoteRequest = read(body).await?;
-    let audit = Audit::new("cluster.promote", "the cluster".to_owned(), false, request.reason.as_ref());
-    audit.record(backend.promote(request)).await.map(Json)
+async fn promote(State(backend): Backend, body: Body) -> Result<Response, ApiError> {
+    let (request, dry_run) = dry_run::read::<PromoteRequest>(body).await?;
+    let audit = Audit::new("cluster.promote", "the cluster".to_owned(), dry_run, request.reason.as_ref());
+    if dry_run {
+        return audit.record(backend.validate(Proposal::Promote(request))).await.map(|()| dry_run::passed());
+    }
+    Ok(Json(audit.record(backend.promote(request)).await?).into_response())
 }
 
 async fn clusters(State(backend): Backend) -> Result<Json<ArchivedClusters>, ApiError> {

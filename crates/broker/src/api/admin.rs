@@ -15,7 +15,7 @@ use chronik_common::admin::v1::{
     VerifiedLog,
 };
 use chronik_common::admin::v1::{
-    CopyOffsetsRequest, OffsetsAnswer, TrimTopicAnswer, TrimTopicRequest, UndoAnswer,
+    CopyOffsetsRequest, OffsetsAnswer, TrimTopicAnswer, TrimTopicRequest, UndoReport,
 };
 use chronik_common::admin::{
     AddNodeAnswer, AddNodeRequest, Health, Members, OperationView, Operations, RebalanceRequest,
@@ -139,7 +139,7 @@ impl Act for Node {
         Box::pin(async move { groups.copy_offsets(group, request).await.map_err(problem) })
     }
 
-    fn undo(&self, object: String, change: Arc<ExactChange>, dry_run: bool) -> Answer<UndoAnswer> {
+    fn undo(&self, object: String, change: Arc<ExactChange>, dry_run: bool) -> Answer<UndoReport> {
         let undo = self.undo.clone();
         Box::pin(async move { undo.undo(&object, &change, dry_run).await.map_err(problem) })
     }

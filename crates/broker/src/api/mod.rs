@@ -3,10 +3,12 @@
 //! - [`kafka`], [`transactions`]: Kafka clients; [`admin`]: the admin API; [`peers`]: other nodes;
 //! - [`access`]: users, ACLs, quotas and API keys, for Kafka clients and the admin API;
 //! - [`records`]: reads and writes of records through the admin API;
+//! - [`dry_run`]: validates the changes that have no plan;
 //! - [`problem`]: the HTTP status of each error of a service.
 
 mod access;
 mod admin;
+mod dry_run;
 mod kafka;
 mod link;
 pub(crate) mod peers;

@@ -6,6 +6,7 @@ use chronik_cluster::read_index::ReadIndex;
 
 use super::admin::AdminRequest;
 use crate::Node;
+use crate::context::Context;
 use crate::groups::ConsumerGroups;
 use crate::history::History;
 use crate::link::Links;
@@ -16,11 +17,13 @@ use crate::records::Records;
 use crate::status::StatusService;
 use crate::topic_changes::TopicChanges;
 use crate::transactions::Transactions;
+use crate::undo::Undo;
 
 /// Lets the services answer calls from other nodes. Proposals to the metadata are answered already, and `serve_admin` adds those
 /// of the admin API.
 pub(crate) fn serve(node: &Node, handlers: &Handlers) {
     handlers.serve(&node.context.read_index, ReadIndex::respond);
+    handlers.serve(&node.context, Context::report_log_marks);
     handlers.serve(&node.records, Records::append_forwarded);
     handlers.serve(&node.records, Records::look_up_forwarded);
     handlers.serve(&node.records, Records::delete_forwarded);
@@ -36,6 +39,7 @@ pub(crate) fn serve(node: &Node, handlers: &Handlers) {
     handlers.serve(&node.transactions, Transactions::report_unfinished);
     handlers.serve(&node.transactions, Transactions::abort_here);
     handlers.serve(&node.topic_changes, TopicChanges::handle_topic_query);
+    handlers.serve(&node.undo, Undo::restore_for_peer);
     handlers.serve(&node.status, StatusService::report_status);
     handlers.serve(&node.status, StatusService::report_health_history);
     handlers.serve(&node.links, Links::answer_peer);

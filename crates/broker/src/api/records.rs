@@ -7,11 +7,20 @@ use chronik_common::admin::v1::{
 
 use super::problem::problem;
 use crate::Node;
-use chronik_admin::{Answer, RecordStore};
+use chronik_admin::{Answer, RecordClient, RecordStore};
+use chronik_kafka::backend::Identity;
+use tokio::time::Instant;
 
 impl RecordStore for Node {
     fn is_internal_topic(&self, topic: &str) -> bool {
         self.record_access.is_internal(topic)
+    }
+
+    fn note_client(&self, topic: &str, RecordClient { key_id, host, does }: RecordClient) {
+        if let Some(topic) = self.context.metadata.image().topic(topic) {
+            let by = Identity { principal: format!("Key:{key_id}").into(), host: host.into() };
+            self.clients.note_other(topic.id, "admin API".to_owned(), by, does, Instant::now());
+        }
     }
 
     fn record_offsets(&self, topic: String, request: RecordOffsetsRequest) -> Answer<RecordOffsets> {

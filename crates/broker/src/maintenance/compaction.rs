@@ -177,9 +177,17 @@ impl Maintenance {
         if (below, tombstones) == (before.below, before.tombstones) {
             return;
         }
-        match partition.propose_cleaning(below, tombstones, now_ms).await {
-            Ok(()) => debug!(group = id, below, tombstones, "requested log compaction"),
-            Err(e) => info!(group = id, "cannot request log compaction: {e}"),
+        // An undo reads the order under this lock, and must not be followed by one under the earlier settings.
+        let _lock = partition.lock_log_start().await;
+        let (image, defaults) = (self.context.metadata.image(), self.context.topic_defaults());
+        let topic = image.topic_by_id(&partition.topic());
+        if topic.and_then(|topic| chronik_metadata::compaction(topic, &defaults)) != Some(*compaction) {
+            return;
+        }
+        match tokio::time::timeout(TIMEOUT, partition.propose_cleaning(below, tombstones, now_ms)).await {
+            Ok(Ok(())) => debug!(group = id, below, tombstones, "requested log compaction"),
+            Ok(Err(e)) => info!(group = id, "cannot request log compaction: {e}"),
+            Err(_) => info!(group = id, "cannot request log compaction: no quorum is responding"),
         }
     }
 

@@ -12,6 +12,7 @@ use chronik_common::admin::v1::TopicClient;
 
 use chronik_coordinator::{GroupReport, MemberReport};
 use chronik_kafka::RecentClient;
+use chronik_metadata::{MetadataImage, Topic};
 
 /// A client that this node served lately.
 pub(crate) fn shown(client: RecentClient) -> TopicClient {
@@ -24,6 +25,26 @@ pub(crate) fn shown(client: RecentClient) -> TopicClient {
         write_age_ms: client.wrote.map(ms),
         read_age_ms: client.read.map(ms),
     }
+}
+
+/// The cluster link, restore or standby that fills a topic. The time of its last write is not known.
+pub(crate) fn internal_writer(image: &MetadataImage, topic: &Topic) -> Option<TopicClient> {
+    let link = image.linked(&topic.id).and_then(|linked| image.link(&linked.link));
+    let restoring = topic.partitions.iter().find_map(|partition| partition.restoring.as_ref());
+    let client_id = match (link, restoring) {
+        (Some(link), _) => format!("cluster link {}", link.name),
+        (None, Some(source)) => format!("restore from {}", source.cluster),
+        (None, None) => return None,
+    };
+    let (principal, host) = (String::new(), String::new());
+    Some(TopicClient {
+        client_id,
+        principal,
+        host,
+        groups: Vec::new(),
+        write_age_ms: None,
+        read_age_ms: None,
+    })
 }
 
 /// Merges the entries of clients that are connected to several nodes.

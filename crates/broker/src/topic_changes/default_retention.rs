@@ -85,12 +85,13 @@ impl TopicChanges {
                 continue;
             }
             let text = |limit: Option<u64>| limit.map_or_else(|| "-1".to_owned(), |limit| limit.to_string());
-            let config = [
+            let limits = [
                 ("cleanup.policy".to_owned(), "delete".to_owned()),
                 ("retention.ms".to_owned(), text(ms)),
                 ("retention.bytes".to_owned(), text(bytes)),
             ];
-            let mut losses = self.losses_here(topic.id, Removal::Expired(config.into())).await;
+            let config = topic.config.clone().into_iter().chain(limits).collect();
+            let mut losses = self.losses_here(topic.id, Removal::Expired(config)).await;
             losses.retain(|loss| loss.until > loss.log_start);
             if !losses.is_empty() {
                 found.push((topic.name.clone(), losses));

@@ -20,7 +20,7 @@ use tokio::time::Instant;
 use uuid::Uuid;
 
 use super::TopicChanges;
-use super::clients::{merged, with_groups};
+use super::clients::{internal_writer, merged, with_groups};
 use super::default_retention::Changes;
 use crate::errors::{ServiceError, topic_named};
 use crate::groups::unread;
@@ -189,6 +189,7 @@ impl TopicChanges {
             }
         }
         let reports: Vec<GroupReport> = reports.into_iter().map(|(_, report)| report).collect();
+        clients.extend(internal_writer(&image, topic));
         let clients = with_groups(merged(clients), &topic.name, &reports);
         (clients, reports, missing.into_iter().collect())
     }

@@ -14,9 +14,10 @@ use std::sync::Arc;
 use chronik_common::admin::units::{bytes, count};
 use chronik_common::admin::v1::{
     AlterTopicRequest, ChangedValue, CreateTopicRequest, DeleteTopicRequest, DeletedTopicView, DeletedTopics,
-    Effect, TopicAnswer, UndeleteTopicRequest,
+    Effect, Hazard, TopicAnswer, UndeleteTopicRequest,
 };
 use chronik_common::nearest;
+use futures::future::OptionFuture;
 use futures::{StreamExt, stream};
 
 use crate::context::Context;
@@ -97,6 +98,7 @@ impl TopicChanges {
             // Older nodes know this command as well.
             None => Command::AlterTopicConfig { topic: before.id, changes },
         };
+        let hazards = self.context.classify(&command).remove(&before.id).unwrap_or_default();
         let altered =
             self.topics.change(command, dry_run, TIMEOUT).await.map_err(|e| self.topic_error(&topic, e))?;
         let defaults = &self.context.topic_defaults();
@@ -107,7 +109,11 @@ impl TopicChanges {
             let kept = |topic| (retention_ms(topic, defaults), retention_bytes(topic, defaults));
             let keeps_other = kept(before) != kept(&altered);
             let going = keeps_other.then(|| Removal::Expired(altered.config.clone()));
-            let expected = self.effect(before, going).await;
+            let compactable =
+                hazards.contains(&Hazard::Compaction).then(|| self.effect(before, Some(Removal::All)));
+            let (expected, compactable) =
+                tokio::join!(self.effect(before, going), OptionFuture::from(compactable));
+            message.extend(compactable.as_ref().map(compactable_text));
             if keeps_other {
                 message += &expired_text(&expected);
             }
@@ -262,6 +268,21 @@ fn expired_text(effect: &Effect) -> String {
     };
     let unanswered = unanswered_text(effect.unknown_partitions.len());
     format!("; the next retention check deletes {known}{unanswered}")
+}
+
+/// The upper bound of what compaction deletes. The exact number would take reading every key.
+fn compactable_text(all: &Effect) -> String {
+    let unread = match &*all.groups {
+        [] => String::new(),
+        [first] => format!("; group {} has not read them all", shortened(&first.group)),
+        [first, others @ ..] => format!(
+            "; group {} and {} have not read them all",
+            shortened(&first.group),
+            count(others.len() as u64, "other")
+        ),
+    };
+    let unanswered = unanswered_text(all.unknown_partitions.len());
+    format!("; compaction applies to {} ({}){unanswered}{unread}", records(all.records), bytes(all.bytes))
 }
 
 fn unanswered_text(partitions: usize) -> String {

@@ -148,6 +148,7 @@ impl Topics {
     ) -> Result<Outcome, ProposalError> {
         self.check_compaction_lags(&command)?;
         if validate_only {
+            self.context.classify(&command);
             return Ok((*self.context.metadata.image()).clone().apply(command)?);
         }
         // A command is written to the metadata log before it is applied. A large one is tried here first, so that

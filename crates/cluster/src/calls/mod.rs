@@ -65,6 +65,10 @@ pub enum Method {
     Effect = 21,
     /// Bring back the records that were deleted last, at the partition's leader.
     UndeleteRecords = 22,
+    /// Report how far retention and compaction have come in partitions that the node leads.
+    LogMarks = 70,
+    /// Restore the records that a change of settings has deleted, at the leader of the partitions.
+    UndoDeletions = 71,
     /// Report the compaction progress of the node's replica of a partition.
     Cleaned = 23,
     /// Add partitions to a transaction, at its coordinator.
@@ -101,6 +105,8 @@ impl Method {
             | Self::ReadRecords
             | Self::DeleteRecords
             | Self::UndeleteRecords
+            | Self::LogMarks
+            | Self::UndoDeletions
             | Self::Report
             | Self::Groups
             | Self::Survey

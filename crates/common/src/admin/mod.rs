@@ -13,8 +13,8 @@ mod tests;
 pub use chronik_admin_types::*;
 pub(crate) use client::innermost;
 pub use client::{
-    AdminClient, AdminError, AdminUrl, Attempt, ClientTls, EventItem, NodeBundle, Query, REQUEST_TIMEOUT,
-    StreamEvent, Subscription, WatchItem,
+    AdminClient, AdminError, AdminUrl, Attempt, ClientTls, EventItem, NodeBundle, Proposal, Query,
+    REQUEST_TIMEOUT, StreamEvent, Subscription, WatchItem,
 };
 pub use render::{
     explain_stuck, human_bytes, human_duration, ids, problems, progress_line, render_added, render_operation,

@@ -5,6 +5,7 @@ mod entries;
 use std::collections::BTreeMap;
 
 use chronik_acl::{Operation, PatternType};
+use chronik_common::admin::Proposal;
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::units::grouped;
 use chronik_common::admin::v1::{AclEntry, Acls, ChangedAcls, CreateAclsRequest, DeleteAclsRequest};
@@ -13,7 +14,7 @@ use clap::{Args, Subcommand, ValueEnum};
 use serde::Serialize;
 
 use crate::call::{Call, answer, help_end};
-use crate::guard::{ChangeArgs, IntentArgs, Risk};
+use crate::guard::{ChangeArgs, Risk};
 use crate::table::{Column, prose, render, text, word};
 use crate::undo;
 use entries::{EntryArgs, ResourceArgs, principal};
@@ -63,9 +64,9 @@ pub struct CreateArgs {
     #[command(flatten)]
     pub entries: EntryArgs,
 
-    /// Confirmation and audit options.
+    /// Dry-run and confirmation options.
     #[command(flatten)]
-    pub intent: IntentArgs,
+    pub change: ChangeArgs,
 
     /// Connection and output options.
     #[command(flatten)]
@@ -149,8 +150,18 @@ impl CreateArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let acls = self.entries.to_create()?;
         let client = call.client(&self.common)?;
-        call.confirm(&self.intent, "create access control entries", Risk::Harmless)?;
-        let created = client.create_acls(&CreateAclsRequest { acls, reason: self.intent.reason }).await?;
+        call.pass(&self.change, "create access control entries", Risk::Harmless)?;
+        let request = CreateAclsRequest { acls, reason: self.change.intent.reason };
+        if self.change.dry_run {
+            client.dry_run(Proposal::CreateAcls(&request)).await?;
+            return changed(
+                &self.common,
+                "AclsPlanned",
+                &ChangedAcls { acls: request.acls },
+                "To be created",
+            );
+        }
+        let created = client.create_acls(&request).await?;
         Ok(undo::with_hint(
             changed(&self.common, "AclsCreated", &created, "Created")?,
             call,

@@ -49,13 +49,20 @@ impl Sender<'_> {
             }
             step => matches!(step, Step::AlterTopic { .. } | Step::DeleteTopic(_)),
         });
-        let send = |change: &Change| self.change_topic(change.step.clone(), true);
+        let send = |change: &Change| {
+            let (step, reason) = (change.step.clone(), self.reason.clone());
+            self.client
+                .with_hazards(async move |client| Sender { client, reason }.change_topic(step, true).await)
+        };
         let mut answers = stream::iter(changes)
             .map(|change| send(change).map(|answer| (change, answer)))
             .buffered(IN_FLIGHT);
         while let Some((change, answer)) = answers.next().await {
             match answer {
-                Ok(answer) => change.dry_run = answer.filter(|answer| answer.effect.is_some()),
+                Ok((answer, hazards)) => {
+                    change.dry_run = answer.filter(|answer| answer.effect.is_some());
+                    change.destructive = hazards;
+                }
                 Err(AdminError::Refused { problem, .. }) if problem.status < 500 => {
                     let message = format!("topic {}: {}; {}", change.name, problem.detail, problem.hint);
                     plan.blockers.push(file.at_topic(&change.name, "name", message));

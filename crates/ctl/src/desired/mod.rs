@@ -34,6 +34,7 @@ use self::state::{KIND, Section, Topic};
 use self::syntax::Format;
 use crate::call::{Call, answer, help_end};
 use crate::guard::{ChangeArgs, Risk};
+use crate::preview::{Warning, later_losses};
 
 /// How many requests are in flight at once. A node accepts 128 admin connections.
 const IN_FLIGHT: usize = 32;
@@ -178,9 +179,12 @@ impl ApplyArgs {
             console.note(&render::plan(&plan, width()));
         }
         let confirmation = plan.confirmation();
+        let has_hazards = plan.changes.iter().any(|change| !change.destructive.is_empty());
         let risk = match &confirmation.phrase {
             Some(phrase) => Risk::Final(phrase),
-            None if confirmation.is_destructive => Risk::Destructive,
+            None if confirmation.is_destructive || (has_hazards && call.decides(&change)) => {
+                Risk::Destructive
+            }
             None => Risk::Harmless,
         };
         call.pass(&change, &confirmation.effect, risk)?;
@@ -203,6 +207,14 @@ impl ApplyArgs {
         };
         let report = answer(&common, kind, &plan, |width| render::result(&plan, width), names)
             .inspect_err(|_| passwords.print_withheld())?;
+        if !change.intent.yes && !console.is_attended() {
+            let done =
+                plan.changes.iter().filter(|it| it.status == Status::Done && !it.destructive.is_empty());
+            let losses: Vec<_> = done
+                .map(|it| format!("{}: {}", render::title(it), later_losses(&it.destructive).trim()))
+                .collect();
+            Warning((!losses.is_empty()).then(|| losses.join("\n"))).print(call);
+        }
         Ok(Report { exit_code, ..report })
     }
 }

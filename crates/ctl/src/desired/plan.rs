@@ -9,7 +9,7 @@ use std::fmt::Display;
 use chronik_acl::{Binding, Permission, host_text};
 use chronik_common::CommandLine;
 use chronik_common::admin::units::count;
-use chronik_common::admin::v1::{ChangedValue, QuotaEntity, TopicAnswer, quota_entity_text};
+use chronik_common::admin::v1::{ChangedValue, Hazards, QuotaEntity, TopicAnswer, quota_entity_text};
 use chronik_metadata::is_internal;
 use serde::Serialize;
 
@@ -88,6 +88,9 @@ pub(super) struct Change {
     pub password: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub error: Option<String>,
+    /// The hazards that the node found in the dry run.
+    #[serde(skip_serializing_if = "Hazards::is_empty")]
+    pub destructive: Hazards,
     #[serde(skip)]
     pub step: Step,
 }
@@ -103,7 +106,18 @@ impl Change {
             Step::AlterQuota(entity, _) => ("quota", quota_entity_text(entity)),
         };
         let status = Status::Planned;
-        Self { action, object, name, values, status, dry_run: None, password: None, error: None, step }
+        Self {
+            action,
+            object,
+            name,
+            values,
+            status,
+            dry_run: None,
+            password: None,
+            error: None,
+            destructive: Hazards::new(),
+            step,
+        }
     }
 
     pub fn phase(&self) -> Phase {
@@ -122,7 +136,7 @@ impl Change {
         }
     }
 
-    /// Whether the equivalent single command asks for confirmation.
+    /// Whether the equivalent single command needs `--yes` in a script, or deletes records at once.
     fn is_destructive(&self) -> bool {
         match &self.step {
             Step::AlterQuota(_, limits) => limits.values().any(Option::is_none),

@@ -8,6 +8,7 @@ use chronik_common::screen::{hanging, line, paragraph};
 
 use super::plan::{Action, Change, Plan, Status};
 use crate::effect::render_effect;
+use crate::preview::later_losses;
 
 /// How many unlisted objects are named. A file may manage a small part of a large cluster.
 const UNLISTED_SHOWN: usize = 10;
@@ -23,6 +24,10 @@ pub(super) fn plan(plan: &Plan, width: Option<u16>) -> String {
                 if !text.is_empty() {
                     line(&mut out, format_args!("    {text}"));
                 }
+            }
+        } else {
+            for text in later_losses(&change.destructive).lines().filter(|text| !text.is_empty()) {
+                hanging(&mut out, "    ", text, width);
             }
         }
     }

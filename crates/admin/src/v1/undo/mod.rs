@@ -14,7 +14,7 @@ use axum::http::{Method, StatusCode, Uri};
 use axum::response::{IntoResponse, Response};
 use axum::{Extension, Json};
 use chronik_admin_types::Problem;
-use chronik_admin_types::v1::{ChangedValue, Role, UndoAnswer, UndoRequest};
+use chronik_admin_types::v1::{ChangedValue, Role, UndoAnswer, UndoOutcome, UndoReport, UndoRequest};
 use chronik_history::entry::is_made;
 use chronik_history::{Change, Entry, Ids, Wanted};
 
@@ -34,9 +34,10 @@ impl RequestBody for UndoRequest {
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        Route::json::<UndoAnswer>("cluster", "post", "/admin/v1/audit-entries/{id}/undo")
+        Route::json::<UndoReport>("cluster", "post", "/admin/v1/audit-entries/{id}/undo")
             .summary(
                 "Undo an audited change of settings, ACLs, quotas or group offsets, unless a value has changed since. \
+                 Records that a shorter retention deleted are restored if possible: see outcome. \
                  ACLs need the role admin. The response to such a change names its ids in the header X-Chronik-Undo.",
             )
             .body::<UndoRequest>()
@@ -83,15 +84,23 @@ async fn undo(
     let audit = Audit::new(action, change.object.clone(), request.dry_run, request.reason.as_ref())
         .sets(Vec::new())
         .with_value(ChangedValue { name: "undoes".into(), old: None, new: Some(id.clone()) });
-    let values = |answer: &UndoAnswer| answer.changes.iter().take(MAX_VALUES).cloned().collect();
     let undone = backend.undo(change.object.clone(), exact, request.dry_run);
-    let mut answer = audit.record_values(undone, values).await?;
+    let UndoReport { mut answer, mut outcome, records } = audit.record_values(undone, audited_values).await?;
     if blockers::adds_partitions(&change) {
+        outcome = UndoOutcome::Partial;
         answer.warnings.push("The added partitions stay, because partitions cannot be removed.".into());
     }
     let Change { entry, .. } = change;
     let (at_ms, action, object, dry_run) = (entry.at_ms, entry.action, entry.object, request.dry_run);
-    Ok(Json(UndoAnswer { audit_id: id, at_ms, action, object, dry_run, ..answer }).into_response())
+    let answer = UndoAnswer { audit_id: id, at_ms, action, object, dry_run, ..answer };
+    Ok(Json(UndoReport { answer, outcome, records }).into_response())
+}
+
+fn audited_values(report: &UndoReport) -> Vec<ChangedValue> {
+    let restored = report.records.iter().fold(0, |sum, topic| topic.restored.saturating_add(sum));
+    let records =
+        ChangedValue { name: "restored records".into(), old: None, new: Some(restored.to_string()) };
+    report.answer.changes.iter().take(MAX_VALUES).cloned().chain((restored > 0).then_some(records)).collect()
 }
 
 /// Finds an entry that the caller may see: a change that its events and timelines show, or one of its own.

@@ -19,17 +19,7 @@ impl KeyStore for Node {
     }
 
     fn create_key(&self, key: StoredKey) -> Answer<()> {
-        let StoredKey { view, allow, hash } = key;
-        let KeyView { id, name, role, created_at_ms, created_by } = view;
-        let key = AccessKey {
-            id,
-            name,
-            role,
-            allow,
-            hash,
-            created_at_ms: created_at_ms.unwrap_or_default(),
-            created_by: created_by.unwrap_or_default(),
-        };
+        let key = access_key(key);
         let (access, id) = (self.access.clone(), key.id.clone());
         let valid = move |image: &MetadataImage| image.keys().contains_key(&id);
         Box::pin(async move { access.change_keys(Command::CreateKey { key }, valid).await.map_err(problem) })
@@ -53,4 +43,10 @@ fn view(key: &AccessKey) -> KeyView {
         created_at_ms: Some(key.created_at_ms),
         created_by: Some(key.created_by.clone()),
     }
+}
+
+pub(in crate::api) fn access_key(StoredKey { view, allow, hash }: StoredKey) -> AccessKey {
+    let KeyView { id, name, role, created_at_ms, created_by } = view;
+    let (created_at_ms, created_by) = (created_at_ms.unwrap_or_default(), created_by.unwrap_or_default());
+    AccessKey { id, name, role, allow, hash, created_at_ms, created_by }
 }

@@ -1,6 +1,6 @@
 //! Users, ACLs, quotas and API keys: the adapters for Kafka clients and the admin API.
 
 mod acls;
-mod keys;
-mod quotas;
-mod users;
+pub(super) mod keys;
+pub(super) mod quotas;
+pub(super) mod users;

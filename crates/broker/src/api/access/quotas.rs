@@ -2,13 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use chronik_common::admin::Problem;
 use chronik_common::admin::v1::{QuotaEntity, QuotaView};
 use chronik_quota::{Entity, Limits, QuotaChange};
 
 use crate::Node;
 use crate::api::problem::problem;
-use crate::errors::invalid;
+use crate::errors::{ServiceError, invalid};
 use chronik_admin::{Answer, QuotaStore};
 
 impl QuotaStore for Node {
@@ -20,10 +19,7 @@ impl QuotaStore for Node {
     fn alter_quota(&self, entity: QuotaEntity, limits: BTreeMap<String, Option<f64>>) -> Answer<QuotaView> {
         let access = self.access.clone();
         Box::pin(async move {
-            let entity = Entity::new(entity).map_err(invalid_quota)?;
-            let change =
-                |(name, limit): (&String, &Option<f64>)| QuotaChange::new(entity.clone(), name, *limit);
-            let changes = limits.iter().map(change).collect::<Result<_, _>>().map_err(invalid_quota)?;
+            let (entity, changes) = quota_changes(entity, &limits).map_err(problem)?;
             access.change_quotas(changes, false).await.map_err(problem)?;
             let image = access.context.metadata.image();
             let left = image.quotas().iter().find(|(known, _)| **known == entity);
@@ -42,6 +38,16 @@ fn view(entity: &Entity, limits: &Limits) -> QuotaView {
     }
 }
 
-fn invalid_quota(error: impl std::error::Error) -> Problem {
-    problem(invalid("invalid_request", error.to_string(), "see chronikctl quota set --help"))
+pub(in crate::api) fn quota_changes(
+    entity: QuotaEntity,
+    limits: &BTreeMap<String, Option<f64>>,
+) -> Result<(Entity, Vec<QuotaChange>), ServiceError> {
+    let entity = Entity::new(entity).map_err(invalid_quota)?;
+    let changes = limits.iter().map(|(name, limit)| QuotaChange::new(entity.clone(), name, *limit));
+    let changes = changes.collect::<Result<_, _>>().map_err(invalid_quota)?;
+    Ok((entity, changes))
+}
+
+fn invalid_quota(error: impl std::error::Error) -> ServiceError {
+    invalid("invalid_request", error.to_string(), "see chronikctl quota set --help")
 }

@@ -9,7 +9,7 @@ use chronik_common::now_ms;
 use crate::Node;
 use crate::access::users::TIMEOUT;
 use crate::api::problem::problem;
-use crate::errors::{failure, invalid};
+use crate::errors::{ServiceError, failure, invalid};
 use chronik_admin::{Answer, UserStore, key_with_secret};
 use chronik_kafka::backend::{Failure, Identity, Users};
 use chronik_metadata::HidingKey;
@@ -92,16 +92,11 @@ impl UserStore for Node {
             }
             let now_ms = now_ms();
             let until_ms = now_ms.saturating_add(i64::try_from(keep_old.as_millis()).unwrap_or(i64::MAX));
-            let made = compute(move || match known {
+            let made = hashed(move || match known {
                 Some(known) => beside(&known, &password, now_ms, until_ms),
                 None => credentials(&password),
             });
-            let made = made.await.map_or_else(
-                || Err("the node is stopping".to_owned()),
-                |(made, _)| made.map_err(|error| error.to_string()),
-            );
-            let made = made
-                .map_err(|why| problem(invalid("invalid_request", why, "choose another name or password")))?;
+            let made = made.await.map_err(problem)?;
             let old_until_ms = old_password_until_ms(&made, now_ms);
             let set = |credential| UserChange::Set { user: name.clone(), credential };
             access.change_users(made.into_iter().map(set).collect()).await.map_err(problem)?;
@@ -116,8 +111,19 @@ impl UserStore for Node {
     }
 }
 
+/// Derives credentials on a thread that serves no requests.
+pub(in crate::api) async fn hashed(
+    derive: impl FnOnce() -> Result<Vec<ScramCredential>, CredentialError> + Send + 'static,
+) -> Result<Vec<ScramCredential>, ServiceError> {
+    let made = compute(derive).await.map_or_else(
+        || Err("the node is stopping".to_owned()),
+        |(made, _)| made.map_err(|error| error.to_string()),
+    );
+    made.map_err(|why| invalid("invalid_request", why, "choose another name or password"))
+}
+
 /// The stored credentials for a new password, one for each SCRAM mechanism.
-fn credentials(password: &str) -> Result<Vec<ScramCredential>, CredentialError> {
+pub(in crate::api) fn credentials(password: &str) -> Result<Vec<ScramCredential>, CredentialError> {
     let credential = |mechanism| {
         let salt = random_text(rand::random()).into_bytes();
         ScramCredential::from_password(mechanism, password, salt, MIN_ITERATIONS)

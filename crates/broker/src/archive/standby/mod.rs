@@ -45,18 +45,28 @@ impl Archive {
         self.promoting.answer(request.clone(), || archive.carry_out_promotion(request)).await
     }
 
-    async fn carry_out_promotion(self: Arc<Self>, request: PromoteRequest) -> Result<Promoted, ServiceError> {
-        let image = self.context.metadata.image();
-        let Some(cluster) = image.following().map(ToOwned::to_owned) else {
+    /// Checks that this cluster is a standby and, if the promotion needs the archive, that it can be read.
+    pub(crate) async fn check_promotion(&self, request: &PromoteRequest) -> Result<(), ServiceError> {
+        let cluster = self.followed_cluster()?;
+        if !request.without_archive {
+            let read = async { settings::read(&self.store().await?, &cluster, None).await };
+            read.await.map_err(|e| archive_lost(&e))?;
+        }
+        Ok(())
+    }
+
+    fn followed_cluster(&self) -> Result<String, ServiceError> {
+        self.context.metadata.image().following().map(ToOwned::to_owned).ok_or_else(|| {
             let hint = "chronikctl restore --all --follow makes a new cluster the standby of another one";
-            return Err(conflict("not_a_standby", "this cluster is not a standby", hint));
-        };
+            conflict("not_a_standby", "this cluster is not a standby", hint)
+        })
+    }
+
+    async fn carry_out_promotion(self: Arc<Self>, request: PromoteRequest) -> Result<Promoted, ServiceError> {
+        let cluster = self.followed_cluster()?;
         let (mut groups, mut obstacles) = (0, Vec::new());
         if !request.without_archive {
-            let lost = |e: StoreError| {
-                let hint = "if the object store is lost too: chronikctl promote --without-archive";
-                unavailable("archive_unavailable", e.to_string(), hint)
-            };
+            let lost = |e: StoreError| archive_lost(&e);
             obstacles = self.follow_topics(&cluster, &mut None).await.map_err(lost)?;
             groups = self.follow_offsets(&cluster).await.map_err(lost)?;
         }
@@ -113,6 +123,11 @@ impl Archive {
         }
         Ok(search.log(from.id, partition, Copies::Only(None)).await?.end().unwrap_or_default())
     }
+}
+
+fn archive_lost(error: &StoreError) -> ServiceError {
+    let hint = "if the object store is lost too: chronikctl promote --without-archive";
+    unavailable("archive_unavailable", error.to_string(), hint)
 }
 
 fn still_restored(image: &MetadataImage) -> u64 {

@@ -34,7 +34,11 @@ pub(crate) use progress::HighestProgress;
 use views::{name_of, unknown_operation};
 
 impl Placement {
-    pub(crate) async fn add_node(&self, request: AddNodeRequest) -> Result<AddNodeAnswer, ServiceError> {
+    /// Checks the id and the addresses. Returns the command that invites the node, and a remark for the operator.
+    pub(crate) async fn invitation(
+        &self,
+        request: AddNodeRequest,
+    ) -> Result<(Command, Option<String>), ServiceError> {
         if !NODE_IDS.contains(&i64::from(request.node_id)) {
             let detail = format!("{} is not a valid node id", request.node_id);
             let hint = "use an unused id from 1 to 255";
@@ -45,7 +49,12 @@ impl Placement {
             admin_addr.unwrap_or_else(|| raft_addr.with_port(self.context.config.admin_port_of(node_id)));
         let endpoints = Endpoints { kafka: kafka_addr, wal: wal_addr, raft: raft_addr, admin };
         let found = self.probe(node_id, &endpoints).await?;
-        let command = Command::InviteBroker { id: node_id, endpoints };
+        Ok((Command::InviteBroker { id: node_id, endpoints }, found))
+    }
+
+    pub(crate) async fn add_node(&self, request: AddNodeRequest) -> Result<AddNodeAnswer, ServiceError> {
+        let node_id = request.node_id;
+        let (command, found) = self.invitation(request).await?;
         self.context.metadata.propose(command, TIMEOUT).await?;
         let is_member = self.context.metadata.image().registered(node_id);
         Ok(if is_member {

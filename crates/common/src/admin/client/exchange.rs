@@ -3,13 +3,13 @@
 use std::pin::Pin;
 use std::time::Duration;
 
+use reqwest::header::HeaderMap;
 use reqwest::{RequestBuilder, StatusCode};
 use serde::de::DeserializeOwned;
 
 use super::error::{AdminError, Attempt};
 use super::tls::Trust;
 use crate::admin::Problem;
-use crate::admin::v1::UNDO_HEADER;
 
 /// How long a node may take for a whole response.
 pub const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
@@ -52,20 +52,20 @@ fn builder() -> reqwest::ClientBuilder {
         .user_agent(concat!("chronik/", env!("CARGO_PKG_VERSION")))
 }
 
-/// Sends a request. Returns its outcome, and the undo header of the response.
+/// Sends a request. Returns its outcome, and the headers of the response.
 pub(super) async fn exchange<T: DeserializeOwned>(
     url: String,
     request: RequestBuilder,
-) -> (Reply<T>, Option<String>) {
+) -> (Reply<T>, HeaderMap) {
     match transfer(request).await {
-        Ok((status, undo_header, body)) => (understand(url, status, &body), undo_header),
-        Err(Loss { sent: true, cause }) => (Reply::Lost(Attempt { url, cause }), None),
-        Err(Loss { sent: false, cause }) => (Reply::NotSent(Attempt { url, cause }), None),
+        Ok((status, headers, body)) => (understand(url, status, &body), headers),
+        Err(Loss { sent: true, cause }) => (Reply::Lost(Attempt { url, cause }), HeaderMap::new()),
+        Err(Loss { sent: false, cause }) => (Reply::NotSent(Attempt { url, cause }), HeaderMap::new()),
     }
 }
 
-/// The status, the undo header and the body of a response, whatever they say.
-type Transferred = Result<(StatusCode, Option<String>, Vec<u8>), Loss>;
+/// The status, the headers and the body of a response, whatever they say.
+type Transferred = Result<(StatusCode, HeaderMap, Vec<u8>), Loss>;
 
 /// A request that got no response.
 struct Loss {
@@ -83,10 +83,9 @@ fn transfer(request: RequestBuilder) -> Pin<Box<dyn Future<Output = Transferred>
             Loss { sent, cause: innermost(&error) }
         })?;
         let status = response.status();
-        let undo_header =
-            response.headers().get(UNDO_HEADER).and_then(|ids| Some(ids.to_str().ok()?.to_owned()));
+        let headers = response.headers().clone();
         let body = read(response).await.map_err(|cause| Loss { sent: true, cause })?;
-        Ok((status, undo_header, body))
+        Ok((status, headers, body))
     })
 }
 
@@ -120,7 +119,7 @@ async fn read(mut response: reqwest::Response) -> Result<Vec<u8>, String> {
 }
 
 fn understand<T: DeserializeOwned>(url: String, status: StatusCode, body: &[u8]) -> Reply<T> {
-    let parsed = serde_json::from_slice::<T>(body);
+    let parsed = serde_json::from_slice::<T>(if status == StatusCode::NO_CONTENT { b"null" } else { body });
     // An unhealthy node says so with 503 and a body of the expected type.
     if status.is_success() || (status == StatusCode::SERVICE_UNAVAILABLE && parsed.is_ok()) {
         return match parsed {

@@ -8,6 +8,7 @@
 //! under the rules of [`AdminClient::change`].
 
 mod connections;
+mod dry_run;
 mod error;
 mod exchange;
 mod link;
@@ -33,6 +34,7 @@ use self::exchange::{Reply, exchange, http_client, stream_client};
 use super::API_KEY_HEADER;
 use crate::admin::Problem;
 use crate::admin::StorageReport;
+use crate::admin::v1::{DESTRUCTIVE_HEADER, Hazards, UNDO_HEADER};
 use crate::admin::{
     AddNodeAnswer, AddNodeRequest, CancelRequest, OperationView, Operations, RebalanceRequest,
     RemoveNodeRequest,
@@ -40,6 +42,7 @@ use crate::admin::{
 use crate::admin::{Health, Members, Status};
 use crate::config::ApiKey;
 
+pub use dry_run::Proposal;
 pub use error::{AdminError, Attempt};
 pub use exchange::REQUEST_TIMEOUT;
 pub(crate) use exchange::innermost;
@@ -67,6 +70,8 @@ pub struct AdminClient {
     stale: Arc<AtomicBool>,
     /// See [`AdminClient::undoable`].
     undoable: Arc<Mutex<Vec<String>>>,
+    /// See [`AdminClient::with_hazards`].
+    hazards: Arc<Mutex<Hazards>>,
 }
 
 impl AdminClient {
@@ -93,6 +98,7 @@ impl AdminClient {
             first: Arc::default(),
             stale: Arc::default(),
             undoable: Arc::default(),
+            hazards: Arc::default(),
         })
     }
 
@@ -247,9 +253,13 @@ impl AdminClient {
         if let Some(key) = &self.key {
             request = request.header(API_KEY_HEADER, key.reveal());
         }
-        let (reply, undo_header) = exchange(name, request).await;
-        if let Some(header) = undo_header {
-            self.note_undoable(&header);
+        let (reply, headers) = exchange(name, request).await;
+        let header = |name| headers.get(name)?.to_str().ok();
+        if let Some(ids) = header(UNDO_HEADER) {
+            self.note_undoable(ids);
+        }
+        if let Some(hazards) = header(DESTRUCTIVE_HEADER) {
+            self.note_hazards(hazards);
         }
         reply
     }

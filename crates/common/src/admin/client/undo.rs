@@ -9,7 +9,7 @@ use super::v1::{escaped, named};
 use super::{AdminClient, AdminError};
 use crate::admin::v1::{
     CopyOffsetsRequest, OffsetsAnswer, ResetOffsetsRequest, TrimTopicAnswer, TrimTopicRequest, UndoAnswer,
-    UndoRequest,
+    UndoReport, UndoRequest,
 };
 
 /// How long a node may take. It may have to search the audit log, call every leader of a topic, or create
@@ -49,6 +49,11 @@ impl AdminClient {
 
     /// Undoes the change of an audit entry.
     pub async fn undo(&self, id: &str, request: &UndoRequest) -> Result<UndoAnswer, AdminError> {
+        Ok(self.undo_with_report(id, request).await?.answer)
+    }
+
+    /// Like [`AdminClient::undo`]; the response also says which records are restored, and which are not.
+    pub async fn undo_with_report(&self, id: &str, request: &UndoRequest) -> Result<UndoReport, AdminError> {
         let path = format!("admin/v1/audit-entries/{}/undo", escaped(id));
         self.change_within(TIMEOUT, Method::POST, &path, request).await
     }

@@ -41,16 +41,20 @@ pub struct AddNodeArgs {
 }
 
 impl AddNodeArgs {
-    pub(super) async fn run(self, session: &Session<'_>) -> Result<Report, CommandError> {
-        let request = AddNodeRequest {
+    /// The request that the command sends.
+    pub fn request(&self) -> AddNodeRequest {
+        AddNodeRequest {
             node_id: self.node_id,
-            kafka_addr: self.kafka,
-            wal_addr: self.wal,
-            raft_addr: self.raft,
-            admin_addr: self.admin_addr,
-            reason: self.reason,
-        };
-        let answer = self.common.client(session.environment)?.add_node(&request).await?;
+            kafka_addr: self.kafka.clone(),
+            wal_addr: self.wal.clone(),
+            raft_addr: self.raft.clone(),
+            admin_addr: self.admin_addr.clone(),
+            reason: self.reason.clone(),
+        }
+    }
+
+    pub(super) async fn run(self, session: &Session<'_>) -> Result<Report, CommandError> {
+        let answer = self.common.client(session.environment)?.add_node(&self.request()).await?;
         let text = present(
             self.common.output,
             "NodeAdded",

@@ -1,19 +1,30 @@
 //! Restores the values that an audited change replaced.
 //!
 //! For settings, ACLs and quotas, a single metadata command compares and restores the values. Group offsets are
-//! compared and restored at their coordinator.
+//! compared and restored at their coordinator. After settings, the partitions' leaders restore the deleted [`records`].
 //!
-//! Must never: skip a check that the equivalent change is subject to.
+//! Must never: skip a check that the equivalent change is subject to, or report a change as undone without
+//! evidence that no record is missing.
 
+mod records;
+mod report;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use chronik_common::admin::v1::{AlterSettingsRequest, AlterTopicRequest, ChangedValue, UndoAnswer};
-use chronik_history::ExactChange;
+use chronik_common::admin::v1::{
+    AlterSettingsRequest, AlterTopicRequest, ChangedValue, Hazard, UndoAnswer, UndoReport,
+};
+use chronik_history::exact::TopicMarks;
+use chronik_history::{ExactChange, destructive};
 use chronik_metadata::{Command, Revision, Subject};
 use tokio::time::Instant;
+use uuid::Uuid;
 
 use crate::context::Context;
-use crate::errors::{ServiceError, TIMEOUT, already_undone, conflict, topic_replaced};
+use crate::errors::{ServiceError, TIMEOUT, conflict, topic_replaced};
 use crate::groups::ConsumerGroups;
 use crate::node_settings;
 use crate::topic_changes::TopicChanges;
@@ -41,12 +52,18 @@ impl Undo {
         object: &str,
         change: &ExactChange,
         dry_run: bool,
-    ) -> Result<UndoAnswer, ServiceError> {
+    ) -> Result<UndoReport, ServiceError> {
         // The change may have been made through another node a moment ago.
         self.context.metadata.catch_up(TIMEOUT).await?;
         match change {
-            ExactChange::Metadata(revision) => self.revert(object, revision, dry_run).await,
-            ExactChange::Offsets(revision) => self.consumer_groups.revert_offsets(revision, dry_run).await,
+            ExactChange::Metadata(revision) => self.revert(object, revision, BTreeMap::new(), dry_run).await,
+            ExactChange::Destructive { revision, logs } => {
+                self.revert(object, revision, logs.clone(), dry_run).await
+            }
+            ExactChange::Offsets(revision) => {
+                let answer = self.consumer_groups.revert_offsets(revision, dry_run).await?;
+                Ok(report::build(answer, Vec::new(), dry_run))
+            }
             ExactChange::TooLarge | ExactChange::Unknown => Err(conflict(
                 "no_earlier_values",
                 "the earlier values are unknown",
@@ -59,8 +76,9 @@ impl Undo {
         &self,
         object: &str,
         revision: &Revision,
+        mut logs: BTreeMap<Uuid, TopicMarks>,
         dry_run: bool,
-    ) -> Result<UndoAnswer, ServiceError> {
+    ) -> Result<UndoReport, ServiceError> {
         let image = self.context.metadata.image();
         let topic = object.strip_prefix("topic ").unwrap_or(object);
         if let Subject::Topic { id } = revision.subject
@@ -69,18 +87,35 @@ impl Undo {
             return Err(topic_replaced(&image, topic));
         }
         let command = Command::Revert { revision: revision.clone() };
-        (*image).clone().apply(command.clone())?;
+        let mut reverted = (*image).clone();
+        reverted.apply(command.clone())?;
+        // The change may affect topics for which its entry has no marks, such as those that were created later.
+        let defaults = self.context.topic_defaults();
+        for (id, hazards) in destructive::between(&reverted, &image, &revision.subject, &defaults) {
+            logs.entry(id).or_default().hazards.extend(hazards);
+        }
+        let mut plan = UndoAnswer::default();
         if image.is_reverted(revision) {
-            return Err(already_undone(object));
+            // An undo that did not reach every leader can be repeated.
+            let records = self.restore_records(revision, &logs, true).await;
+            if records.iter().all(|topic| topic.restored == 0 && topic.unavailable_partitions.is_empty()) {
+                return Err(report::nothing_left(object, &records));
+            }
+        } else {
+            plan = self.plan(topic, revision).await?;
+            plan.destructive |=
+                self.context.classify(&command).values().any(|it| it.contains(&Hazard::Compaction));
         }
-        let plan = self.plan(topic, revision).await?;
-        if dry_run {
-            return Ok(plan);
+        if !dry_run {
+            self.context.propose_tracked(command, TIMEOUT).await?;
+            self.context
+                .metadata
+                .wait_for(Instant::now() + TIMEOUT, |image| image.is_reverted(revision))
+                .await;
+            self.context.live_config.refresh();
+            plan.effect = None;
         }
-        self.context.propose_tracked(command, TIMEOUT).await?;
-        self.context.metadata.wait_for(Instant::now() + TIMEOUT, |image| image.is_reverted(revision)).await;
-        self.context.live_config.refresh();
-        Ok(UndoAnswer { effect: None, ..plan })
+        Ok(report::build(plan, self.restore_records(revision, &logs, dry_run).await, dry_run))
     }
 
     /// Dry-runs the equivalent change. `topic` matters only for the settings of a topic.

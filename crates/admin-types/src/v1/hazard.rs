@@ -1,0 +1,85 @@
+//! The ways in which a change can be destructive.
+
+use std::collections::BTreeSet;
+
+use serde::de::IntoDeserializer;
+use serde::de::value::Error;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use super::AuditEntry;
+
+/// The response header that lists, separated by commas, the hazards of a destructive change or of its dry run.
+pub const DESTRUCTIVE_HEADER: &str = "x-chronik-destructive";
+
+/// The hazards of a change. A change is destructive if it has any.
+pub type Hazards = BTreeSet<Hazard>;
+
+/// A way in which a change can remove records or committed offsets, now or later.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum Hazard {
+    /// A topic is deleted.
+    TopicDeletion,
+    /// The log start offset of a partition is advanced.
+    RecordDeletion,
+    /// Retention keeps records for less time, or keeps fewer bytes.
+    ShorterRetention,
+    /// A topic becomes compacted.
+    Compaction,
+    /// A compacted topic keeps superseded records or tombstones for less time.
+    EarlierCompaction,
+    /// The records and offsets of an open transaction are discarded.
+    TransactionAbort,
+    /// A partition continues from a replica that may lack committed records.
+    UncleanRecovery,
+    /// Committed offsets are replaced.
+    OffsetReset,
+    /// Committed offsets are deleted.
+    OffsetDeletion,
+    /// A hazard that only a newer version knows.
+    #[serde(other)]
+    Other,
+}
+
+impl Hazard {
+    /// Reads the value of [`DESTRUCTIVE_HEADER`].
+    pub fn parse_list(list: &str) -> Hazards {
+        let parse = |name: &str| Self::deserialize(IntoDeserializer::<Error>::into_deserializer(name)).ok();
+        list.split(',').map(str::trim).filter(|name| !name.is_empty()).filter_map(parse).collect()
+    }
+
+    /// Writes the value of [`DESTRUCTIVE_HEADER`].
+    pub fn list(hazards: &Hazards) -> String {
+        hazards.iter().map(ToString::to_string).collect::<Vec<_>>().join(",")
+    }
+}
+
+impl std::fmt::Display for Hazard {
+    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        self.serialize(formatter)
+    }
+}
+
+/// `GET /admin/v1/audit`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct AuditLogWithHazards {
+    /// Newest first.
+    pub entries: Vec<AuditEntryWithHazards>,
+    /// Nodes that did not respond while the cluster's history is unavailable; the requests that they received
+    /// are missing.
+    #[serde(default)]
+    pub missing_nodes: Vec<i32>,
+}
+
+/// An entry of the audit log, and whether its change was destructive.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct AuditEntryWithHazards {
+    /// The entry.
+    #[serde(flatten)]
+    pub entry: AuditEntry,
+    /// How the change can remove records or committed offsets; absent if it cannot, or if an older version recorded it.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub destructive: BTreeSet<Hazard>,
+}
