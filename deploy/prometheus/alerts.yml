@@ -164,6 +164,24 @@ groups:
           summary: "{{ $labels.instance }} has a stalled or slow disk or a blocked thread, or cannot reach a port of another node"
           next: "chronikctl health"
 
+      - alert: ChronikLoginsFail
+        expr: max by (code) (chronik_health_finding{code=~"token_keys_missing|certificate_expired"}) > 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Clients cannot connect or log in to a node: {{ $labels.code }}"
+          next: "chronikctl health"
+
+      - alert: ChronikClientsAffected
+        expr: max by (code) (chronik_health_finding{code=~"listener_missing|token_keys_stale|certificate_unusable|stuck_groups"}) > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Some clients fail or make no progress, or soon will: {{ $labels.code }}"
+          next: "chronikctl health"
+
       - alert: ChronikNodeOverloaded
         expr: chronik_produce_overdue_batches > 0
         for: 2m

@@ -15,6 +15,8 @@ SELDOM = {"chronik_raft_snapshot_size_bytes", "chronik_admin_certificate_expiry_
 SELDOM |= {"chronik_kafka_unsupported_requests_total", "chronik_standby_lag_seconds", "chronik_standby_failing"}
 SELDOM |= {f"chronik_archive_{name}" for name in ("lag_seconds", "failing", "lost_records")}
 SELDOM |= {f"chronik_object_store_{name}_total" for name in ("requests", "failed_requests", "uploaded_bytes")}
+# A healthy cluster has no finding; see test_health.py.
+SELDOM |= {"chronik_health_finding"}
 # These need a cluster link; see test_link.py.
 SELDOM |= {f"chronik_link_{name}" for name in ("lag_records", "lag_seconds", "fetched_bytes_total")}
 SELDOM |= {f"chronik_link_{name}_partitions" for name in ("failing", "source_written")}

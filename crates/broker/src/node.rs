@@ -98,6 +98,7 @@ impl Node {
         ));
         let placement =
             Arc::new(Placement::new(context.clone(), audit.clone(), loads.clone(), archive.clone()));
+        let access = Arc::new(Access::new(context.clone(), audit.clone()));
         let (groups, moves) = (consumer_groups.clone(), placement.clone());
         let topic_changes = Arc::new(TopicChanges::new(
             context.clone(),
@@ -110,7 +111,7 @@ impl Node {
             record_access: Arc::new(RecordAccess::new(context.clone(), records.clone(), topics.clone())),
             undo: Arc::new(Undo::new(context.clone(), topic_changes.clone(), consumer_groups.clone())),
             topic_changes,
-            access: Arc::new(Access::new(context.clone(), audit.clone())),
+            access: access.clone(),
             status: Arc::new(StatusService::new(
                 context.clone(),
                 records.clone(),
@@ -121,6 +122,7 @@ impl Node {
                 scrub_states.clone(),
                 archive.clone(),
                 links.clone(),
+                access.tokens.clone(),
                 life,
             )),
             maintenance: Arc::new(Maintenance::new(

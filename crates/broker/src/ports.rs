@@ -15,6 +15,8 @@ pub(crate) struct Ports {
     pub(crate) traffic: Arc<Traffic>,
     /// Whether this node accepts Kafka clients.
     pub(crate) is_serving: AtomicBool,
+    /// Whether this node has begun to close its connections in order to stop.
+    pub(crate) is_closing: AtomicBool,
     /// What the readiness probe reports.
     pub(crate) readiness: Readiness,
     /// The certificates of all ports that speak TLS.

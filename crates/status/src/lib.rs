@@ -6,7 +6,8 @@
 //! compares two moments. [`views`] are the parts of a snapshot that the admin API shows, [`select`] filters,
 //! sorts and pages partitions, [`board`] caches the partitions for dashboards, and [`delta`] is the
 //! difference between two states of a dashboard. [`hour`] holds a node's measurements of the last hour, and
-//! [`since`] tracks when the cluster entered its current state.
+//! [`since`] tracks when the cluster entered its current state. [`elections`] distinguishes a change of
+//! leader from an outage.
 //!
 //! Everything here is pure. Must never: contact a node or read a clock; a snapshot contains all that is
 //! needed.
@@ -15,6 +16,7 @@
 
 pub mod board;
 pub mod delta;
+pub mod elections;
 pub mod hour;
 pub mod known;
 pub mod ledger;
@@ -28,12 +30,13 @@ pub mod snapshot;
 pub mod views;
 
 pub use board::Board;
+pub use elections::Elections;
 pub use hour::{Hour, Latencies, Percentiles, Reading};
 pub use known::{Known, NodeReports};
 pub use ledger::{Ledger, Seen};
 pub use messages::{
     ArchiveReport, CopyReport, DifferenceReport, ExpiringReport, FollowerReport, LinkReport, NodeReport,
-    NodeReportRequest, RaftGroupReport,
+    NodeReportRequest, RaftGroupReport, StuckGroupReport, TokenKeysReport,
 };
 pub use rates::Rates;
 pub use since::Since;

@@ -110,6 +110,15 @@ pub struct NodeReport {
     /// Produced batches that have waited at the node for more than [`OVERDUE`](crate::views::OVERDUE).
     #[prost(uint64, tag = "41")]
     pub overdue_batches: u64,
+    /// The stuck consumer groups that the node coordinates.
+    #[prost(message, repeated, tag = "50")]
+    pub stuck_groups: Vec<StuckGroupReport>,
+    /// Present if the node's last attempt to read the keys for tokens failed.
+    #[prost(message, optional, tag = "51")]
+    pub token_keys: Option<TokenKeysReport>,
+    /// What is wrong with the certificates of the node's ports, other than their expiry; each in words.
+    #[prost(string, repeated, tag = "52")]
+    pub certificate_problems: Vec<String>,
     /// The cluster links, as far as the node leads their partitions.
     #[prost(message, repeated, tag = "40")]
     pub links: Vec<LinkReport>,
@@ -128,6 +137,31 @@ pub struct NodeReport {
     /// The groups that the node ceased to lead after version `since`.
     #[prost(uint64, repeated, tag = "17")]
     pub gone: Vec<u64>,
+}
+
+/// A consumer group that has unread records and whose committed offset is not advancing.
+#[derive(Clone, PartialEq, Eq, Message)]
+pub struct StuckGroupReport {
+    /// The consumer group.
+    #[prost(string, tag = "1")]
+    pub group: String,
+    /// The partition, such as `orders-3`.
+    #[prost(string, tag = "2")]
+    pub partition: String,
+    /// Whether a member of the group should be reading the partition.
+    #[prost(bool, tag = "3")]
+    pub has_consumer: bool,
+}
+
+/// A failure to read the keys that verify OAUTHBEARER tokens.
+#[derive(Clone, PartialEq, Eq, Message)]
+pub struct TokenKeysReport {
+    /// The cause.
+    #[prost(string, tag = "1")]
+    pub error: String,
+    /// Whether the node has keys from an earlier attempt.
+    #[prost(bool, tag = "2")]
+    pub has_keys: bool,
 }
 
 /// A cluster link as a node sees it.

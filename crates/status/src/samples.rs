@@ -6,7 +6,7 @@
     reason = "a test fails by panicking, in its helpers too"
 )]
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -146,6 +146,7 @@ pub fn cluster_snapshot() -> ClusterSnapshot {
         conditions: BTreeMap::new(),
         wrong_answers: BTreeMap::new(),
         leaderships,
+        electing: HashSet::new(),
         reports,
         missing: vec![],
         rates: Arc::new(Rates::default()),

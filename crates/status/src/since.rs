@@ -69,6 +69,16 @@ impl Since {
         report
     }
 
+    /// Returns the code and severity of each current finding.
+    pub fn findings(&self) -> Vec<(String, Severity)> {
+        self.findings.iter().map(|(code, (_, severity))| (code.clone(), *severity)).collect()
+    }
+
+    /// Whether a node's report was missing or preliminary, so that the nodes should be polled again soon.
+    pub fn awaits_reports(&self) -> bool {
+        ["node_not_reporting", "node_starting"].iter().any(|code| self.findings.contains_key(*code))
+    }
+
     /// Returns the verdicts of the last hour, oldest first.
     pub fn verdicts(&self) -> Vec<VerdictFrom> {
         self.verdicts.iter().copied().collect()
@@ -80,9 +90,9 @@ mod tests {
     use chronik_admin_types::v1::Verdict;
 
     use super::*;
-    use crate::ArchiveReport;
     use crate::samples::{change_known, cluster_snapshot, without_node_3};
     use crate::views;
+    use crate::{ArchiveReport, StuckGroupReport, TokenKeysReport};
 
     fn health(snapshot: &ClusterSnapshot) -> HealthReport {
         views::health(snapshot, &views::nodes(snapshot), &views::partitions(snapshot), None)
@@ -200,6 +210,11 @@ mod tests {
                 report.disk_free = Some(if node == 1 { 1 << 30 } else { 10 << 30 });
                 report.open_ports = vec!["Kafka at 0.0.0.0:9092".into()];
                 report.certificate_expires_ms = Some(if node == 1 { 0 } else { 2_000_000 });
+                (report.rejects_offsets, report.is_starting) = (true, true);
+                report.token_keys = Some(TokenKeysReport { error: "timed out".into(), has_keys: node == 1 });
+                let (group, partition) = (format!("billing-{node}"), "orders-0".into());
+                report.stuck_groups = vec![StuckGroupReport { group, partition, has_consumer: node == 1 }];
+                report.certificate_problems = vec!["not valid yet".into()];
                 known.clock_offset_ms = 5_000;
             });
         }

@@ -1,6 +1,6 @@
 //! The cluster snapshot: everything that a node knows about the cluster at one moment.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -37,6 +37,8 @@ pub struct ClusterSnapshot {
     pub wrong_answers: BTreeMap<BrokerId, String>,
     /// The leaders of the groups. Groups without a live leader are omitted.
     pub leaderships: HashMap<GroupId, Leadership>,
+    /// The groups without a leader that have a quorum, and whose election is not overdue.
+    pub electing: HashSet<GroupId>,
     /// The reports of the nodes that answered.
     pub reports: NodeReports,
     /// Registered nodes that did not respond in time.

@@ -58,7 +58,8 @@ pub struct Finding {
     /// `offset_memory_full`, `read_replicas_behind`, `read_rack_empty`, `link`, `link_failing`, `link_stopped`,
     /// `link_overtaken`, `link_unverified`, `link_source_written`, `link_deleted`, `node_overloaded`,
     /// `disk_stalled`, `disk_slow`, `thread_blocked`, `wal_port_unreachable`, `raft_port_unreachable`,
-    /// `commits_stuck`, `blocked_partitions`.
+    /// `commits_stuck`, `blocked_partitions`, `listener_missing`, `token_keys_missing`, `token_keys_stale`,
+    /// `certificate_unusable`, `stuck_groups`, `inactive_groups`, `node_starting`, `node_not_reporting`.
     pub code: String,
     /// The severity.
     pub severity: Severity,

@@ -162,6 +162,8 @@ families! {
     CONSUMED: Counter "chronik_records_consumed_bytes_total" [], "Bytes of record batches that this node sent to consumers";
     IMPAIRED: Gauge "chronik_node_impaired" [],
         "1 if this node has a stalled or slow disk or a blocked thread, or cannot reach a port of a running node";
+    FINDING: Gauge "chronik_health_finding" ["code", "severity"],
+        "1 for each current finding of chronikctl health, as this node sees the cluster; other nodes are polled once a minute";
     OVERDUE: Gauge "chronik_produce_overdue_batches" [],
         "Produced batches that have waited at this node for more than 2 seconds for a quorum";
     THROTTLED: Counter "chronik_kafka_throttled_ms_total" [],

@@ -142,6 +142,9 @@ impl MetricsSnapshot {
         sheet.one(&table::APPENDED, self.appended_bytes)?;
         sheet.one(&table::CONSUMED, kafka.map(|k| k.records_bytes))?;
         sheet.one(&table::IMPAIRED, self.is_impaired.map(u64::from))?;
+        let findings =
+            self.findings.iter().map(|(code, severity)| ([code.clone(), (*severity).to_owned()], 1_u64));
+        sheet.each(&table::FINDING, findings)?;
         sheet.one(&table::OVERDUE, self.overdue_batches)?;
         sheet.one(&table::THROTTLED, kafka.map(|k| k.throttled_ms))?;
         let unsupported = kafka.into_iter().flat_map(|k| &k.unsupported).map(|counted| {

@@ -62,6 +62,8 @@ pub struct MetricsSnapshot {
     pub appended_bytes: Option<u64>,
     /// Whether this node has found a fault in its disk, its threads or its streams.
     pub is_impaired: Option<bool>,
+    /// The code and the severity of each current health finding.
+    pub findings: Vec<(String, &'static str)>,
     /// Produced batches that have waited too long at this node for a quorum.
     pub overdue_batches: Option<u64>,
     /// The requests and traffic of Kafka clients.

@@ -55,6 +55,7 @@ fn everything() -> MetricsSnapshot {
         disk_total_bytes: Some(26),
         appended_bytes: Some(45),
         is_impaired: Some(true),
+        findings: vec![("stuck_groups".into(), "warning")],
         overdue_batches: Some(7),
         kafka: Some(TrafficReport {
             connections: 31,
@@ -160,6 +161,7 @@ fn everything_measured_has_the_name_that_dashboards_know() {
         "chronik_kafka_sent_bytes_total 33",
         "chronik_records_appended_bytes_total 45",
         "chronik_node_impaired 1",
+        r#"chronik_health_finding{code="stuck_groups",severity="warning"} 1"#,
         "chronik_produce_overdue_batches 7",
         "chronik_records_consumed_bytes_total 44",
         "chronik_kafka_throttled_ms_total 38",

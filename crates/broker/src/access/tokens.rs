@@ -10,6 +10,7 @@ use chronik_common::config::OAuthBearerConfig;
 use chronik_common::{download, now_ms};
 use chronik_sasl::SaslError;
 use chronik_sasl::oauthbearer::{Holder, KeySet};
+use chronik_status::TokenKeysReport;
 use parking_lot::Mutex;
 use tokio::io::AsyncReadExt;
 use tokio::sync::{Notify, oneshot, watch};
@@ -39,6 +40,8 @@ pub(crate) struct Tokens {
     unknown: Notify,
     /// When the last successful attempt to read the keys began.
     refreshed: watch::Sender<Option<Instant>>,
+    /// Why the last attempt failed; `None` if it succeeded.
+    error: Mutex<Option<String>>,
 }
 
 impl Tokens {
@@ -50,7 +53,19 @@ impl Tokens {
                 config.keys
             );
         }
-        Self { config, keys: Mutex::default(), unknown: Notify::new(), refreshed: watch::Sender::new(None) }
+        Self {
+            config,
+            keys: Mutex::default(),
+            unknown: Notify::new(),
+            refreshed: watch::Sender::new(None),
+            error: Mutex::default(),
+        }
+    }
+
+    /// Reports the last attempt to read the keys, if it failed.
+    pub(crate) fn failure(&self) -> Option<TokenKeysReport> {
+        let error = self.error.lock().clone()?;
+        Some(TokenKeysReport { error, has_keys: self.keys.lock().is_some() })
     }
 
     /// Checks a token, and returns whose it is. The issuer may have rotated its keys, so a token with an unknown key
@@ -107,9 +122,15 @@ impl Tokens {
 
     /// Reads the keys again. `known` is the text that the current keys were parsed from.
     async fn renew(&self, known: &mut Vec<u8>) -> Result<(), String> {
+        let loaded = self.load(known).await;
+        *self.error.lock() = loaded.clone().err();
+        loaded
+    }
+
+    async fn load(&self, known: &mut Vec<u8>) -> Result<(), String> {
         let began = Instant::now();
         let text = read(&self.config.keys).await?;
-        if text != *known {
+        if known.is_empty() || text != *known {
             let keys = KeySet::parse(&text).map_err(|error| error.to_string())?;
             *self.keys.lock() = Some(Arc::new(keys));
             info!(url = %self.config.keys, "the keys for tokens have been read");
@@ -156,6 +177,9 @@ mod tests {
         let mut known = Vec::new();
         assert!(tokens.renew(&mut known).await.unwrap_err().starts_with("No such file"));
         assert_eq!(tokens.check(TOKEN), Err(SaslError::NoKeys));
+        std::fs::write(&path, "").unwrap();
+        let error = tokens.renew(&mut known).await.unwrap_err();
+        assert_eq!(tokens.failure(), Some(TokenKeysReport { error, has_keys: false }));
 
         std::fs::write(&path, KEYS).unwrap();
         assert_eq!(tokens.renew(&mut known).await, Ok(()));
@@ -164,12 +188,14 @@ mod tests {
         {
             std::fs::write(&path, text).unwrap();
             assert!(tokens.renew(&mut known).await.unwrap_err().starts_with(why));
+            assert!(tokens.failure().unwrap().has_keys);
             assert_eq!(tokens.check(TOKEN), Err(KNOWN));
         }
 
         std::fs::write(&path, KEYS.replace("f83OJ3D2", "f83OJ3D3")).unwrap();
         assert_eq!(tokens.renew(&mut known).await, Ok(()));
         assert_eq!(tokens.check(TOKEN), Err(SaslError::UnknownKey));
+        assert_eq!(tokens.failure(), None);
     }
 
     #[tokio::test]

@@ -163,7 +163,7 @@ impl Act for Node {
 impl Observe for Node {
     fn cluster_snapshot(&self) -> Answer<Arc<ClusterSnapshot>> {
         let status = self.status.clone();
-        Box::pin(async move { Ok(status.cluster_snapshot().await) })
+        Box::pin(async move { status.snapshot_for_operator().await.map_err(problem) })
     }
 
     fn remember(&self, report: HealthReport, cluster_snapshot: &ClusterSnapshot) -> HealthReport {

@@ -154,12 +154,12 @@ impl ConsumerGroups {
 
     /// The partitions in which the groups that this node coordinates have committed offsets, by group. `None` while they are not
     /// known: a group's partition may be loading.
-    pub(crate) async fn coordinated_partitions(&self) -> Option<Vec<(String, Vec<GroupPartition>)>> {
+    pub(crate) async fn coordinated_partitions(&self) -> Option<Vec<(GroupReport, Vec<GroupPartition>)>> {
         let image = self.context.metadata.image();
         let reports = self.coordinator.report().await.ok()?;
         let states = self.partition_states(&image, &reports).await;
-        let each = reports.iter().map(|report| (report.group.clone(), partitions(&image, report, &states)));
-        Some(each.collect())
+        let each: Vec<_> = reports.iter().map(|report| partitions(&image, report, &states)).collect();
+        Some(reports.into_iter().zip(each).collect())
     }
 
     pub(crate) async fn reset_offsets(

@@ -17,12 +17,15 @@ use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, timeout, timeout_at};
 
 use super::ConsumerGroups;
+use super::offsets::stuck_on;
+use super::steering::is_paused;
 use chronik_admin::GroupLag;
 use chronik_cluster::now_ms;
+use chronik_coordinator::GroupReport;
 use chronik_log::batches;
 use chronik_partition::LivePartition;
 use chronik_raft::GroupId;
-use chronik_status::ExpiringReport;
+use chronik_status::{ExpiringReport, StuckGroupReport};
 
 /// Answers of the leaders are used again while they are younger than this.
 const FRESH: Duration = Duration::from_secs(5);
@@ -89,6 +92,8 @@ pub(crate) struct TopicLag {
     /// The unread records that retention deletes soon; `partitions` are those that lose some.
     expiring: Option<ExpiringRecords>,
     partitions: Vec<i32>,
+    /// Where the group is stuck, in any of its topics. Only its first topic has this.
+    stuck: Option<StuckGroupReport>,
 }
 
 impl ConsumerGroups {
@@ -191,10 +196,44 @@ impl ConsumerGroups {
         }
         let groups = self.coordinated_partitions().await?;
         let known =
-            Arc::new(groups.iter().flat_map(|(group, partitions)| by_topic(group, partitions)).collect());
+            Arc::new(groups.iter().flat_map(|(group, partitions)| lags_of(group, partitions)).collect());
         *self.lags.last.lock() = Some((Instant::now(), Arc::clone(&known)));
         Some(known)
     }
+}
+
+fn lags_of(report: &GroupReport, partitions: &[GroupPartition]) -> Vec<TopicLag> {
+    let mut topics = by_topic(&report.group, partitions);
+    if let Some(first) = topics.first_mut() {
+        let awaits_assignment =
+            !report.members.is_empty() && report.members.iter().all(|member| member.assignment.is_empty());
+        let unpaused: Vec<_> =
+            partitions.iter().filter(|p| !is_paused(report, &p.topic, p.partition)).collect();
+        first.stuck = find_stuck(&report.group, &unpaused, awaits_assignment, now_ms());
+    }
+    topics
+}
+
+/// Finds the partition that a group is stuck on, preferably one with a consumer. All have one while the members
+/// await an assignment, so that an endless rebalance counts.
+fn find_stuck(
+    group: &str,
+    partitions: &[&GroupPartition],
+    awaits_assignment: bool,
+    now_ms: i64,
+) -> Option<StuckGroupReport> {
+    [true, false].into_iter().find_map(|has_consumer| {
+        let such = partitions.iter().filter(|p| (awaits_assignment || p.member_id.is_some()) == has_consumer);
+        let partition = stuck_on(such.copied(), now_ms)?;
+        Some(StuckGroupReport { group: group.to_owned(), partition, has_consumer })
+    })
+}
+
+/// The stuck groups, those with a consumer first.
+pub(crate) fn stuck_groups(topics: &[TopicLag]) -> Vec<StuckGroupReport> {
+    let mut reports: Vec<_> = topics.iter().filter_map(|topic| topic.stuck.as_ref()).collect();
+    reports.sort_by_key(|stuck| (!stuck.has_consumer, &stuck.group));
+    reports.into_iter().take(MAX_REPORTED).cloned().collect()
 }
 
 /// Sums up the partitions of a group by topic.
@@ -308,6 +347,24 @@ mod tests {
             (reports.len(), &reports[0].partitions[..], reports[0].records, reports[0].at_ms),
             (1, &[0, 2][..], 6, 80)
         );
+    }
+
+    #[test]
+    fn an_abandoned_topic_neither_counts_as_a_stuck_consumer_nor_hides_one() {
+        let unread = |topic, at_ms| GroupPartition {
+            committed_since_ms: Some(0),
+            ..partition(topic, 0, Some(1), Some(at_ms))
+        };
+        let abandoned = unread("old", 0);
+        let assigned = GroupPartition { member_id: Some("member".into()), ..unread("orders", 30_000) };
+        let stuck = |awaits_assignment, now_ms| {
+            find_stuck("billing", &[&abandoned, &assigned], awaits_assignment, now_ms)
+                .map(|stuck| (stuck.partition, stuck.has_consumer))
+        };
+        assert_eq!(stuck(false, 59_000), None);
+        assert_eq!(stuck(false, 60_000), Some(("old-0".into(), false)));
+        assert_eq!(stuck(true, 60_000), Some(("old-0".into(), true)));
+        assert_eq!(stuck(false, 90_000), Some(("orders-0".into(), true)));
     }
 
     #[tokio::test]

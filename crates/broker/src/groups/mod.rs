@@ -31,7 +31,7 @@ use chronik_kafka::backend::Identity;
 use chronik_metadata::CONSUMER_OFFSETS;
 
 use lags::Lags;
-pub(crate) use lags::{TopicLag, TopicLags, USABLE, expiring};
+pub(crate) use lags::{TopicLag, TopicLags, USABLE, expiring, stuck_groups};
 pub(crate) use offsets::unread;
 
 /// The service for consumer groups: this node's coordinator, and the way to the others.

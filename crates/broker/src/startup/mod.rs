@@ -120,6 +120,7 @@ impl Running {
         drop(self.readiness.await);
         self.node.ports.readiness.set_not_ready("stopping");
         self.node.maintenance.transfer_all_leaderships().await;
+        self.node.ports.is_closing.store(true, Ordering::Release);
         self.stop.cancel();
         self.tasks.close();
         if tokio::time::timeout(Duration::from_secs(10), self.tasks.wait()).await.is_err() {

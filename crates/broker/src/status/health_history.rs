@@ -18,12 +18,14 @@ use tokio_util::sync::CancellationToken;
 use super::StatusService;
 use crate::context::Context;
 use chronik_cluster::calls::{JsonCall, Method};
-use chronik_status::{ClusterSnapshot, Hour, Since, views};
+use chronik_status::{ClusterSnapshot, Elections, Hour, Since, views};
 
 /// The shortest time between two judgements.
 const CHECK_INTERVAL: Duration = Duration::from_secs(2);
 /// How often the other nodes are asked for reports. Only they know of their full disks and wrong clocks.
 const ASK: Duration = Duration::from_mins(1);
+/// The same while a node is starting or has not reported.
+const ASK_AGAIN: Duration = Duration::from_secs(5);
 /// Judging takes at most one part in this many of one core's CPU time.
 const SHARE: u32 = 200;
 /// How long to wait for another node's last hour.
@@ -36,6 +38,8 @@ pub(super) struct Memory {
     pub(super) hour: Mutex<Hour>,
     /// Since when the cluster has been as it is.
     pub(super) since: Mutex<Since>,
+    /// The groups without a leader.
+    pub(super) elections: Mutex<Elections>,
 }
 
 /// Asks a node for its last hour.
@@ -53,9 +57,10 @@ pub(crate) async fn judge(status: Arc<StatusService>, stop: CancellationToken) {
     while stop.run_until_cancelled(sleep(pause)).await.is_some() {
         let Context { metadata, liveness, .. } = &*status.context;
         let known = (metadata.generation(), liveness.generation(), metadata.leader());
-        let asks = asked.is_none_or(|at| at.elapsed() >= ASK);
+        let interval = if status.past.since.lock().awaits_reports() { ASK_AGAIN } else { ASK };
+        let asks = asked.is_none_or(|at| at.elapsed() >= interval);
         pause = CHECK_INTERVAL;
-        if asks || judged != Some(known) {
+        if asks || judged != Some(known) || status.past.elections.lock().is_pending() {
             judged = Some(known);
             asked = if asks { Some(Instant::now()) } else { asked };
             let Some(took) = stop.run_until_cancelled(status.judge_now(asks)).await else { return };

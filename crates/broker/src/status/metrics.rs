@@ -6,7 +6,7 @@ use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use chronik_common::admin::v1::PartitionState;
+use chronik_common::admin::v1::{PartitionState, Severity};
 use chronik_common::blocking;
 
 use super::StatusService;
@@ -87,6 +87,7 @@ impl StatusService {
             is_impaired: self.context.liveness.conditions().get(&self.context.id()).map(|own| {
                 own.impairment.is_some() || !own.bulk_cuts.is_empty() || !own.control_cuts.is_empty()
             }),
+            findings: self.finding_labels(),
             overdue_batches: Some(self.records.batches_older_than(views::OVERDUE) as u64),
             kafka: Some(self.ports.traffic.report()),
             certificate_expires: self.ports.certificate_expires_ms().map(|at| at / 1000),
@@ -95,6 +96,16 @@ impl StatusService {
             partitions,
             ..MetricsSnapshot::default()
         }
+    }
+
+    fn finding_labels(&self) -> Vec<(String, &'static str)> {
+        let label = |severity| match severity {
+            Severity::Info => "info",
+            Severity::Warning => "warning",
+            Severity::Critical => "critical",
+        };
+        let findings = self.past.since.lock().findings();
+        findings.into_iter().map(|(code, severity)| (code, label(severity))).collect()
     }
 
     fn rpc_metrics(&self) -> Vec<PeerRpc> {

@@ -16,7 +16,7 @@ mod quorum;
 mod storage;
 mod summary;
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -26,9 +26,11 @@ use futures::future::join_all;
 use prost::Message;
 use tokio::time::Instant;
 
+use crate::access::Tokens;
 use crate::archive::Archive;
 use crate::context::Context;
-use crate::groups::{ConsumerGroups, TopicLags, USABLE, expiring};
+use crate::errors::{ServiceError, unavailable};
+use crate::groups::{ConsumerGroups, TopicLags, USABLE, expiring, stuck_groups};
 use crate::link::Links;
 use crate::machine;
 use crate::maintenance::ScrubStates;
@@ -108,6 +110,7 @@ pub(crate) struct StatusService {
     scrub_states: ScrubStates,
     archive: Arc<Archive>,
     links: Arc<Links>,
+    tokens: Option<Arc<Tokens>>,
     last_look: LastLook,
     past: health_history::Memory,
 }
@@ -125,6 +128,7 @@ impl StatusService {
         scrub_states: ScrubStates,
         archive: Arc<Archive>,
         links: Arc<Links>,
+        tokens: Option<Arc<Tokens>>,
         life: u64,
     ) -> Self {
         let (last_look, past) = (LastLook::new(life), health_history::Memory::default());
@@ -138,6 +142,7 @@ impl StatusService {
             scrub_states,
             archive,
             links,
+            tokens,
             last_look,
             past,
         }
@@ -171,6 +176,21 @@ impl StatusService {
         Arc::new(self.compose(last.insert(asked)))
     }
 
+    /// Like [`Self::cluster_snapshot`], but fails on a stopping node, to which all others appear to be down.
+    pub(crate) async fn snapshot_for_operator(
+        self: &Arc<Self>,
+    ) -> Result<Arc<ClusterSnapshot>, ServiceError> {
+        let snapshot = self.cluster_snapshot().await;
+        if self.ports.is_closing.load(Ordering::Acquire) {
+            return Err(unavailable(
+                "unavailable",
+                "this node is stopping",
+                "send the request to another node",
+            ));
+        }
+        Ok(snapshot)
+    }
+
     /// The cluster as this node knows it without contacting other nodes.
     pub(crate) fn local_cluster_snapshot(&self) -> ClusterSnapshot {
         self.cluster_snapshot_from(NodeReports::new())
@@ -191,7 +211,7 @@ impl StatusService {
     fn compose(&self, asked: &CollectedReports) -> ClusterSnapshot {
         let image = self.context.metadata.image();
         let metadata = self.context.groups.get(METADATA_GROUP).map(|g| g.members()).unwrap_or_default();
-        ClusterSnapshot {
+        let snapshot = ClusterSnapshot {
             taken_at_ms: now_ms(),
             me: self.context.id(),
             leader: self.context.metadata.leader(),
@@ -202,12 +222,15 @@ impl StatusService {
             conditions: self.context.liveness.conditions(),
             wrong_answers: self.context.caller.wrong_answers(),
             leaderships: self.context.liveness.leaderships(),
+            electing: HashSet::new(),
             missing: image.brokers().keys().copied().filter(|b| !asked.reports.contains_key(b)).collect(),
             reports: asked.reports.clone(),
             rates: asked.rates.clone(),
             processor_time: asked.processor_time,
             image,
-        }
+        };
+        let electing = self.past.elections.lock().observe(&snapshot, self.last_look.started.elapsed());
+        ClusterSnapshot { electing, ..snapshot }
     }
 
     /// Asks all nodes that are alive, including this one, for what has changed since `before`. Nodes that do
@@ -305,6 +328,8 @@ impl StatusService {
             links: self.links.node_report(),
             open_ports: self.context.config.open_ports().iter().map(ToString::to_string).collect(),
             certificate_expires_ms: self.ports.certificate_expires_ms(),
+            token_keys: self.tokens.as_ref().and_then(|tokens| tokens.failure()),
+            stuck_groups: lags.as_ref().map(|lags| stuck_groups(lags)).unwrap_or_default(),
             expiring: lags.map(|lags| expiring(&lags)).unwrap_or_default(),
             held_back: self.transactions.held_back(),
             unsupported_requests: self.ports.recent_unsupported_requests(),

@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use chronik_admin::Observe;
-use chronik_admin_types::v1::{HealthReport, Severity, Verdict};
+use chronik_admin_types::v1::{Finding, HealthReport, Severity};
+use chronik_broker::Node;
 use chronik_status::views;
 use tokio::time::{Instant, sleep};
 
@@ -14,15 +15,21 @@ const STEADILY: Duration = Duration::from_secs(10);
 
 /// Waits until the cluster is healthy. Returns, in whole sentences, what was still wrong when the time is over.
 pub async fn run(session: Session, patience: Duration) -> Vec<String> {
-    wait(session, patience, STEADILY, |report| report.verdict == Verdict::Healthy).await
+    wait(session, patience, STEADILY, |report| report.findings.iter().all(is_harmless)).await
 }
 
 /// Like [`run`], before a fault that loses no data. The object store may have any fault.
 pub async fn wait_for_nodes(session: Session, patience: Duration) -> Vec<String> {
     let is_healthy = |report: &HealthReport| {
-        report.findings.iter().all(|it| it.severity == Severity::Info || it.code.starts_with("archive_"))
+        report.findings.iter().all(|it| is_harmless(it) || it.code.starts_with("archive_"))
     };
     wait(session, patience, STEADILY / 2, is_healthy).await
+}
+
+/// Whether a finding shows no fault of the cluster. The simulated groups commit arbitrary offsets, so they can
+/// be stuck.
+pub fn is_harmless(finding: &Finding) -> bool {
+    finding.severity == Severity::Info || finding.code == "stuck_groups"
 }
 
 async fn wait(
@@ -52,6 +59,11 @@ async fn wait(
 
 async fn ask(session: &mut Session) -> Option<HealthReport> {
     let (_, endpoint, _) = session.connect(None)?;
-    let snapshot = session.ask(&endpoint, async move |node| node.cluster_snapshot().await).await?.ok()?;
+    session.ask(&endpoint, health).await?
+}
+
+/// The health of the cluster as a node sees it.
+pub async fn health(node: Node) -> Option<HealthReport> {
+    let snapshot = node.cluster_snapshot().await.ok()?;
     Some(views::health(&snapshot, &views::nodes(&snapshot), &views::partitions(&snapshot), None))
 }

@@ -2,24 +2,26 @@
 
 use std::borrow::Borrow;
 
-use chronik_admin_types::units::{duration, seconds_between};
 use chronik_admin_types::v1::{
     Finding, HealthReport, NodeView, PartitionState, PartitionView, Severity, Verdict,
 };
 use chronik_admin_types::{NodeState, OperationView};
 use chronik_config::HealthLimits;
+use chronik_metadata::METADATA_GROUP;
 use chronik_util::CommandLine;
 
+use super::access::about_access;
 use super::backup::about_the_archive;
 use super::clients::about_clients;
 use super::differences::about_differences;
+use super::groups::about_groups;
 use super::links::about_links;
 use super::partitions::name;
 use super::progress::about_progress;
 use super::raft::METADATA_NAME;
 use super::read_replicas::about_read_replicas;
 use super::transactions::about_transactions;
-use crate::{ClusterSnapshot, ExpiringReport};
+use crate::ClusterSnapshot;
 
 /// Objects named in a finding.
 const NAMED: usize = 20;
@@ -39,21 +41,15 @@ pub fn health(
     running: Option<&OperationView>,
 ) -> HealthReport {
     let mut findings = Findings::default();
-    if snapshot.leader.is_none() {
-        findings.add(
-            "no_metadata_leader",
-            Severity::Critical,
-            vec![METADATA_NAME.to_owned()],
-            |_| "no metadata leader: a majority of the nodes must be up and reach each other".to_owned(),
-            "node list",
-        );
-    }
+    about_metadata(&mut findings, snapshot);
     about_progress(&mut findings, snapshot);
-    about_partitions(&mut findings, partitions);
+    about_partitions(&mut findings, snapshot, partitions);
     about_differences(&mut findings, snapshot, partitions);
     about_read_replicas(&mut findings, snapshot);
     about_losses(&mut findings, snapshot, partitions);
     about_nodes(&mut findings, snapshot, nodes);
+    about_missing_reports(&mut findings, snapshot);
+    about_access(&mut findings, snapshot);
     about_groups(&mut findings, snapshot);
     about_transactions(&mut findings, snapshot);
     about_clients(&mut findings, snapshot);
@@ -100,6 +96,7 @@ pub(crate) fn is_reported_by_nodes(code: &str) -> bool {
         "clock_skew",
         "certificate_expired",
         "certificate_expiring",
+        "certificate_unusable",
         "node_overloaded",
         "open_ports",
         "operation_blocked",
@@ -109,6 +106,13 @@ pub(crate) fn is_reported_by_nodes(code: &str) -> bool {
         "link_source_written",
         "long_transactions",
         "unsupported_requests",
+        "offset_memory_full",
+        "stuck_groups",
+        "inactive_groups",
+        "token_keys_missing",
+        "token_keys_stale",
+        "node_starting",
+        "node_not_reporting",
     ]
     .contains(&code)
 }
@@ -196,16 +200,57 @@ pub(super) fn describe(object: &str) -> String {
     }
 }
 
-fn about_partitions(findings: &mut Findings, partitions: &[impl Borrow<PartitionView>]) {
+fn about_metadata(findings: &mut Findings, snapshot: &ClusterSnapshot) {
+    if snapshot.leader.is_some() {
+        return;
+    }
+    let (severity, state) = if snapshot.electing.contains(&METADATA_GROUP) {
+        (Severity::Warning, "an election is in progress")
+    } else {
+        (Severity::Critical, "a majority of the nodes must be up and reach each other")
+    };
+    let message = |_: &str| format!("no metadata leader: {state}");
+    findings.add("no_metadata_leader", severity, vec![METADATA_NAME.to_owned()], message, "node list");
+}
+
+/// Without a node's report there is no evidence that it is healthy.
+fn about_missing_reports(findings: &mut Findings, snapshot: &ClusterSnapshot) {
+    let was_polled = !snapshot.reports.is_empty();
+    let silent = snapshot.missing.iter().filter(|node| was_polled && snapshot.alive.contains(node));
+    findings.add_listed(
+        "node_not_reporting",
+        Severity::Warning,
+        silent.map(|node| format!("node {node}")).collect(),
+        |n| {
+            format!(
+                "{n} alive but not reporting: the state of disks, certificates and groups there is unknown"
+            )
+        },
+        "node list",
+    );
+}
+
+fn about_partitions(
+    findings: &mut Findings,
+    snapshot: &ClusterSnapshot,
+    partitions: &[impl Borrow<PartitionView>],
+) {
     let in_state = |state: PartitionState| {
         let some = partitions.iter().map(Borrow::borrow).filter(|p: &&PartitionView| p.state == state);
         some.map(|p| name(&p.topic, p.partition)).collect::<Vec<_>>()
     };
+    let leaderless = in_state(PartitionState::Leaderless);
+    let electing = snapshot.electing.iter().filter(|group| **group != METADATA_GROUP).count();
+    let (severity, state) = if leaderless.len() == electing {
+        (Severity::Warning, "electing a leader: clients wait and retry")
+    } else {
+        (Severity::Critical, "without a leader: unavailable until a majority of the replicas is up")
+    };
     findings.add_listed(
         "leaderless_partitions",
-        Severity::Critical,
-        in_state(PartitionState::Leaderless),
-        |n| format!("{n} without a leader: unavailable until a majority of the replicas is up"),
+        severity,
+        leaderless,
+        |n| format!("{n} {state}"),
         "partition list --state leaderless",
     );
     findings.add_listed(
@@ -344,41 +389,6 @@ fn about_nodes(findings: &mut Findings, snapshot: &ClusterSnapshot, nodes: &[Nod
     let next = drained.first().map(|n| format!("node undrain {}", n.node_id)).unwrap_or_default();
     let message = |n: &str| format!("{n} drained: no partition leaders are placed there");
     findings.add("node_drained", Severity::Info, named(drained), message, &next);
-}
-
-/// Finds consumer groups that will soon lose unread records to retention.
-fn about_groups(findings: &mut Findings, snapshot: &ClusterSnapshot) {
-    let reported = snapshot.reports.values().flat_map(|known| &known.node.expiring);
-    let mut expiring: Vec<&ExpiringReport> = reported.collect();
-    expiring.sort_by_key(|one| one.at_ms);
-    let Some(first) = expiring.first() else { return };
-    let soon = |at_ms: i64| match seconds_between(snapshot.taken_at_ms, at_ms) / 60 {
-        0 => "now".to_owned(),
-        minutes => format!("in {}", duration(minutes * 60)),
-    };
-    let object = |one: &&ExpiringReport| {
-        let ExpiringReport { group, topic, partitions, records, at_ms } = one;
-        let partitions: Vec<String> = partitions.iter().map(|p| name(topic, *p)).collect();
-        format!("group {group}: {records} records of {} ({})", partitions.join(" and "), soon(*at_ms))
-    };
-    let records: i64 = expiring.iter().map(|one| one.records).sum();
-    findings.add(
-        "unread_records_expire",
-        Severity::Warning,
-        expiring.iter().map(object).collect(),
-        |_| {
-            let by = if let [one] = &*expiring {
-                format!("group {} has", one.group)
-            } else {
-                "groups have".into()
-            };
-            format!(
-                "retention will delete {records} records that {by} not read, the first {}",
-                soon(first.at_ms)
-            )
-        },
-        &CommandLine::new("group describe").operand(&first.group).to_string(),
-    );
 }
 
 fn about_disks(findings: &mut Findings, limits: HealthLimits, members: &[&NodeView]) {

@@ -1,8 +1,10 @@
 //! The views of a [`ClusterSnapshot`](super::ClusterSnapshot) that the admin API returns.
 
+mod access;
 mod backup;
 mod clients;
 mod differences;
+mod groups;
 mod health;
 mod links;
 mod nodes;

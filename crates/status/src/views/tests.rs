@@ -8,7 +8,10 @@ use chronik_metadata::{Command, MetadataImage, RecoverRequest, Replica};
 
 use super::*;
 use crate::ClusterSnapshot;
-use crate::messages::{CopyReport, DifferenceReport, ExpiringReport, NodeReport, RaftGroupReport};
+use crate::messages::{
+    CopyReport, DifferenceReport, ExpiringReport, NodeReport, RaftGroupReport, StuckGroupReport,
+    TokenKeysReport,
+};
 use crate::samples::{LAST, change_known, cluster_snapshot, groups, without_node_3};
 
 fn states(snapshot: &ClusterSnapshot) -> Vec<PartitionState> {
@@ -224,6 +227,10 @@ fn disks_clocks_corruption_and_the_metadata_are_checked() {
         with(&|p| change_node_report(p, 2, |s| s.certificate_expires_ms = at(-1))),
         ["certificate_expired"]
     );
+    assert_eq!(
+        with(&|p| change_node_report(p, 2, |s| s.certificate_problems = vec!["not valid yet".into()])),
+        ["certificate_unusable"]
+    );
     let never = HealthLimits { disk_low_percent: 0, disk_full_percent: 0 };
     let full_and_not_minded = |p: &mut ClusterSnapshot| {
         change_node_report(p, 2, |s| s.disk_free = Some(0));
@@ -326,4 +333,66 @@ fn a_partition_that_a_transaction_holds_back_is_named_once_unless_it_is_deleted(
     assert_eq!((finding.code.as_str(), finding.severity), ("long_transactions", Severity::Warning));
     assert_eq!(finding.objects, ["orders-0"]);
     assert_eq!(finding.next.as_deref(), Some("transaction list"));
+}
+
+/// The verdict, and each finding's code with its objects.
+fn outline(snapshot: &ClusterSnapshot) -> String {
+    let report = report(snapshot);
+    let findings = report.findings.iter().map(|f| format!("{} {}", f.code, f.objects.join(", ")));
+    [format!("{:?}", report.verdict)].into_iter().chain(findings).collect::<Vec<_>>().join("; ")
+}
+
+#[test]
+fn a_listener_is_missing_until_every_node_has_it() {
+    let mut snapshot = cluster_snapshot();
+    for (id, expected) in [
+        (1, "Degraded; listener_missing node 2: outside, node 3: outside"),
+        (2, "Degraded; listener_missing node 3: outside"),
+        (3, "Healthy"),
+    ] {
+        let listeners = [("outside".into(), chronik_util::HostPort::new(format!("public{id}"), 9094))].into();
+        let image = Arc::make_mut(&mut snapshot.image);
+        image.apply(Command::RaiseLevel { level: chronik_metadata::ACCESS_LEVEL }).unwrap();
+        image.apply(Command::SetListeners { id, listeners }).unwrap();
+        assert_eq!(outline(&snapshot), expected);
+    }
+}
+
+#[test]
+fn unreadable_token_keys_are_critical_unless_earlier_ones_are_known() {
+    for (has_keys, expected) in
+        [(false, "Critical; token_keys_missing"), (true, "Degraded; token_keys_stale")]
+    {
+        let mut snapshot = cluster_snapshot();
+        let failure = TokenKeysReport { error: "timed out".into(), has_keys };
+        change_node_report(&mut snapshot, 2, |report| report.token_keys = Some(failure));
+        assert_eq!(outline(&snapshot), format!("{expected} node 2: timed out"));
+    }
+}
+
+#[test]
+fn a_stuck_group_degrades_the_cluster_if_it_has_a_consumer() {
+    for (has_consumer, expected) in [(true, "Degraded; stuck_groups"), (false, "Healthy; inactive_groups")] {
+        let mut snapshot = cluster_snapshot();
+        let stuck = StuckGroupReport { group: "a: b".into(), partition: "orders-1".into(), has_consumer };
+        for coordinator in [1, 2] {
+            change_node_report(&mut snapshot, coordinator, |report| {
+                report.stuck_groups = vec![stuck.clone()];
+            });
+        }
+        assert_eq!(outline(&snapshot), format!("{expected} group a: b: orders-1"));
+        let finding = report(&snapshot).findings.remove(0);
+        assert!(finding.message.starts_with("group a: b "), "{finding:?}");
+        assert_eq!(finding.next.unwrap(), "group describe 'a: b'");
+    }
+}
+
+#[test]
+fn a_live_node_is_not_healthy_until_it_reports_that_it_serves() {
+    let mut snapshot = cluster_snapshot();
+    change_node_report(&mut snapshot, 2, |report| report.is_starting = true);
+    assert_eq!(outline(&snapshot), "Degraded; node_starting node 2");
+    snapshot.reports.remove(&2);
+    snapshot.missing = vec![2];
+    assert_eq!(outline(&snapshot), "Degraded; node_not_reporting node 2");
 }

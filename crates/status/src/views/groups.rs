@@ -1,0 +1,72 @@
+//! Findings about consumer groups.
+
+use chronik_admin_types::units::{duration, seconds_between};
+use chronik_admin_types::v1::Severity;
+use chronik_util::CommandLine;
+
+use super::health::Findings;
+use super::partitions::name;
+use crate::{ClusterSnapshot, ExpiringReport, StuckGroupReport};
+
+pub(super) fn about_groups(findings: &mut Findings, snapshot: &ClusterSnapshot) {
+    about_stuck(findings, snapshot);
+    about_expiring(findings, snapshot);
+}
+
+/// A group without a consumer does not change the verdict: every finished batch job leaves one behind.
+fn about_stuck(findings: &mut Findings, snapshot: &ClusterSnapshot) {
+    let mut all: Vec<&StuckGroupReport> =
+        snapshot.reports.values().flat_map(|known| &known.node.stuck_groups).collect();
+    // Two nodes report a group while its coordinator moves.
+    all.sort_by_key(|stuck| &stuck.group);
+    all.dedup_by(|a, b| a.group == b.group);
+    let (stuck, inactive): (Vec<_>, Vec<_>) = all.into_iter().partition(|stuck| stuck.has_consumer);
+    let mut add = |code, severity, groups: Vec<&StuckGroupReport>, state: &str| {
+        let (subject, next) = match &*groups {
+            [one] => (
+                format!("group {}", one.group),
+                CommandLine::new("group describe").operand(&one.group).to_string(),
+            ),
+            _ => (format!("{} groups", groups.len()), "group list".to_owned()),
+        };
+        let objects = groups.iter().map(|one| format!("group {}: {}", one.group, one.partition)).collect();
+        findings.add(code, severity, objects, |_| format!("{subject} {state}"), &next);
+    };
+    add("stuck_groups", Severity::Warning, stuck, "stuck: the committed offset is not advancing");
+    add("inactive_groups", Severity::Info, inactive, "with unread records and no member to read them");
+}
+
+/// Finds consumer groups that will soon lose unread records to retention.
+fn about_expiring(findings: &mut Findings, snapshot: &ClusterSnapshot) {
+    let reported = snapshot.reports.values().flat_map(|known| &known.node.expiring);
+    let mut expiring: Vec<&ExpiringReport> = reported.collect();
+    expiring.sort_by_key(|one| one.at_ms);
+    let Some(first) = expiring.first() else { return };
+    let soon = |at_ms: i64| match seconds_between(snapshot.taken_at_ms, at_ms) / 60 {
+        0 => "now".to_owned(),
+        minutes => format!("in {}", duration(minutes * 60)),
+    };
+    let object = |one: &&ExpiringReport| {
+        let ExpiringReport { group, topic, partitions, records, at_ms } = one;
+        let partitions: Vec<String> = partitions.iter().map(|p| name(topic, *p)).collect();
+        format!("group {group}: {records} records of {} ({})", partitions.join(" and "), soon(*at_ms))
+    };
+    let records: i64 = expiring.iter().map(|one| one.records).sum();
+    findings.add(
+        "unread_records_expire",
+        Severity::Warning,
+        expiring.iter().map(object).collect(),
+        |_| {
+            let by = if let [one] = &*expiring {
+                format!("group {} has", one.group)
+            } else {
+                "groups have".into()
+            };
+            format!(
+                "retention will delete {records} records that {by} not read, the first {}",
+                soon(first.at_ms)
+            )
+        },
+        &CommandLine::new("group describe").operand(&first.group).to_string(),
+    );
+}
