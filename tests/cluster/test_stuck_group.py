@@ -64,6 +64,8 @@ def test_only_the_group_whose_offset_does_not_advance_is_stuck(fresh_cluster):
 
         until(is_listed, lambda: f"billing is stuck: {stuck_on()}", 120)
         assert "stuck on orders-1" in row(terminal.wait("stuck groups 1", "stuck on orders-1"), "billing")
+        terminal.wait("DEGRADED", "group billing stuck")
+        until(lambda: "group billing: orders-1" in node.ctl("health").stdout, "health names the group")
         terminal.press("5")
         explanation = f"Stuck on orders-1: committed offset {POISON_OFFSET} has not advanced for 1 min"
         terminal.wait(explanation, "assigned to billing-app")

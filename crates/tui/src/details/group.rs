@@ -159,10 +159,9 @@ fn unread(detail: &GroupDetail, buffer: &mut Buffer, area: Rect) {
 
 fn lag(look: Look<'_>, group: &GroupSummary, buffer: &mut Buffer, area: Rect) {
     let data = look.data;
-    let window = (data.now_ms - charts::WINDOW_MS, data.now_ms);
-    let values = |parts| {
-        data.past.numbers.group(&group.group).map(|series| series.window(window, parts)).unwrap_or_default()
-    };
+    let series = data.past.numbers.group(&group.group);
+    let window = charts::recent(data, series);
+    let values = |parts| series.map(|series| series.window(window, parts)).unwrap_or_default();
     let frame = Frame {
         title: "lag (records)",
         window,

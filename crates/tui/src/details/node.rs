@@ -97,7 +97,10 @@ fn about(node: &NodeView) -> String {
 
 fn hour(look: Look<'_>, node: &NodeView, curve: Curved, buffer: &mut Buffer, area: Rect) {
     let data = look.data;
-    let window = look.state.hour();
+    // The four charts share one time axis.
+    let all = [Measure::Cpu, Measure::FsyncP99, Measure::DiskFree, Measure::BytesIn];
+    let all = all.into_iter().filter_map(|measure| data.past.numbers.node(node.node_id, measure));
+    let window = charts::known_part(look.state.hour(), all);
     let (measure, title, scale, at_least, unit) = match curve {
         Curved::Cpu => (Measure::Cpu, "cpu, %", 1.0, 100.0, Unit::Plain),
         Curved::Flush => (Measure::FsyncP99, "flush p99, ms", 0.001, 1.0, Unit::Plain),
@@ -110,7 +113,7 @@ fn hour(look: Look<'_>, node: &NodeView, curve: Curved, buffer: &mut Buffer, are
         values.unwrap_or_default().into_iter().map(|value| value.map(|value| value * scale)).collect()
     };
     let frame = Frame { title, window, mark: charts::mark(data), has_axis: true, at_least, unit };
-    // The last part of the curve stands for ten seconds or more, and has the largest value of that time, not the
+    // The last part of the curve can stand for ten seconds or more, and has the largest value of that time, not the
     // present one.
     let now = series.and_then(|series| series.at(data.now_ms)).map(|value| value * scale);
     chart(buffer, area, frame, &[Curve { now, ..Curve::of("", ACCENT, &values) }]);

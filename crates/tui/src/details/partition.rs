@@ -159,6 +159,7 @@ fn behind(data: Data<'_>, view: &PartitionView, buffer: &mut Buffer, area: Rect)
     if let Some(bytes) = view.max_lag_bytes {
         series.push(data.now_ms, bytes as f64);
     }
+    let window = charts::known_part(window, [&series]);
     let frame = Frame {
         title: "max follower lag",
         window,

@@ -162,9 +162,9 @@ fn either(mut nodes: Vec<i32>) -> String {
 /// Draws how long a proposal takes on the leader's node.
 fn commit(look: Look<'_>, group: &RaftView, buffer: &mut Buffer, area: Rect) {
     let data = look.data;
-    let window = (data.now_ms - charts::WINDOW_MS, data.now_ms);
+    let series = data.past.numbers.node(group.leader, Measure::CommitP99);
+    let window = charts::recent(data, series);
     let values = |parts| {
-        let series = data.past.numbers.node(group.leader, Measure::CommitP99);
         let values = series.map(|series| series.window(window, parts)).unwrap_or_default();
         values.into_iter().map(|value| value.map(|us| us / 1000.0)).collect()
     };

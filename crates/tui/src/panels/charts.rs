@@ -12,12 +12,12 @@ use crate::draw::text::put;
 use crate::draw::theme::{ACCENT, DIM, INK, SECOND};
 use crate::draw::unit::Unit;
 use crate::state::Data;
-use crate::state::past::Measure;
+use crate::state::past::{Measure, Series};
 
-/// The time that a chart shows, in milliseconds.
+/// The longest time that a chart shows, in milliseconds.
 pub(crate) const WINDOW_MS: i64 = 300_000;
-/// The time that the charts of a new cluster show, in milliseconds.
-const SHORTEST_MS: i64 = 60_000;
+/// The shortest time that a chart shows, in milliseconds.
+const SHORTEST_MS: i64 = 10_000;
 
 /// A chart of the whole cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -41,10 +41,25 @@ fn scaled(values: Vec<Option<f64>>, unit: f64) -> Vec<Option<f64>> {
     values.into_iter().map(|value| value.map(|value| value / unit)).collect()
 }
 
-/// Returns the last five minutes, or as much of them as is known.
+/// Returns the part of a window in which the series have values.
+pub(crate) fn known_part<'a>(
+    (from, to): (i64, i64),
+    series: impl IntoIterator<Item = &'a Series>,
+) -> (i64, i64) {
+    let first = series.into_iter().filter_map(Series::first_ms).min().unwrap_or(to);
+    (first.min(to - SHORTEST_MS).max(from), to)
+}
+
+/// Returns the last five minutes, or as much of them as the series cover.
+pub(crate) fn recent<'a>(data: Data<'_>, series: impl IntoIterator<Item = &'a Series>) -> (i64, i64) {
+    known_part((data.now_ms - WINDOW_MS, data.now_ms), series)
+}
+
 fn window(data: Data<'_>) -> (i64, i64) {
-    let known_ms = data.past.conditions().first().map_or(0, |(first, _)| data.now_ms.saturating_sub(*first));
-    (data.now_ms - known_ms.clamp(SHORTEST_MS, WINDOW_MS), data.now_ms)
+    recent(
+        data,
+        data.nodes().iter().filter_map(|node| data.past.numbers.node(node.node_id, Measure::BytesIn)),
+    )
 }
 
 /// Returns the nodes' current values of a measure. The end of a curve has the peak of several seconds instead.

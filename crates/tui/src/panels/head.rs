@@ -3,7 +3,7 @@
 //! Must never leave out the verdict or the time; names and counters that are 0 go first.
 
 use chronik_common::admin::units::{duration, grouped, seconds_between};
-use chronik_common::admin::v1::{PartitionState, Scrubbed, Verdict};
+use chronik_common::admin::v1::{PartitionState, Scrubbed, Severity, Verdict};
 use chronik_common::admin::{NodeState, human_bytes};
 use chronik_common::screen::visible;
 use ratatui::buffer::Buffer;
@@ -260,7 +260,7 @@ struct Counter {
     fault: Option<Style>,
 }
 
-/// Returns all counters.
+/// Returns all counters. Only those that affect the verdict have the colour of a warning.
 fn all(data: Data<'_>) -> Vec<Counter> {
     let partitions = data.model.partitions().len() as u64;
     let min_width = grouped(partitions).len().min(3);
@@ -274,7 +274,9 @@ fn all(data: Data<'_>) -> Vec<Counter> {
     let members = || data.nodes().iter().filter(|node| node.state != NodeState::Invited);
     let (up, nodes) = (members().filter(|node| node.alive).count(), members().count());
     let lacks: u64 = data.nodes().iter().map(|node| behind::lacks(data, node.node_id)).sum();
-    let stuck = data.groups().iter().filter(|group| group.stuck_on.is_some()).count();
+    let finding = |code: &str| data.findings().iter().find(|finding| finding.code == code);
+    let is_election = finding("leaderless_partitions").is_some_and(|it| it.severity < Severity::Critical);
+    let stuck = finding("stuck_groups").map_or(0, |finding| finding.count);
     let faulty = (0..data.groups().len()).filter(|index| View::Groups.rows().faulty(data, *index)).count();
     vec![
         Counter {
@@ -283,17 +285,21 @@ fn all(data: Data<'_>) -> Vec<Counter> {
             min_width: 0,
             fault: (up < nodes).then_some(WARNING_CHIP),
         },
-        count("leaderless", state(PartitionState::Leaderless), Some(BAD_CHIP)),
+        count(
+            "leaderless",
+            state(PartitionState::Leaderless),
+            Some(if is_election { WARNING_CHIP } else { BAD_CHIP }),
+        ),
         count("under min ISR", state(PartitionState::UnderMinIsr), Some(BAD_CHIP)),
         count("under-replicated", state(PartitionState::UnderReplicated), Some(WARNING_CHIP)),
-        count("stuck groups", stuck as u64, Some(WARNING_CHIP)),
-        count("lagging groups", (faulty - stuck) as u64, Some(WARNING_CHIP)),
+        count("stuck groups", stuck, Some(WARNING_CHIP)),
+        count("lagging groups", (faulty as u64).saturating_sub(stuck), Some(BOLD)),
         count("moving", state(PartitionState::Moving), None),
         Counter {
             name: "replica lag",
             value: human_bytes(lacks),
             min_width: 8,
-            fault: (lacks > 0).then_some(WARNING_CHIP),
+            fault: (lacks > 0).then_some(BOLD),
         },
         Counter { name: "scrubbed", value: scrubbed(data), min_width: 0, fault: None },
     ]

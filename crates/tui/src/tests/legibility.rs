@@ -2,10 +2,11 @@
 
 use std::sync::Arc;
 
-use chronik_common::admin::v1::{GroupSummary, PartitionState, PartitionView, Snapshot};
+use chronik_common::admin::v1::{Finding, GroupSummary, PartitionState, PartitionView, Severity, Snapshot};
 
 use super::fixture::{NOW, dashboard, group, snapshot, types};
 use super::screens::{SIZES, screen};
+use crate::draw::lines::clock;
 use crate::event::Event;
 use crate::state::State;
 use crate::views::View;
@@ -40,6 +41,15 @@ fn only_a_group_that_the_nodes_report_is_stuck() {
         let now = NOW + second * 1000;
         let mut cluster = with_internal(PartitionState::Healthy);
         cluster.taken_at_ms = now;
+        cluster.health.findings = vec![Finding {
+            code: "stuck_groups".into(),
+            severity: Severity::Warning,
+            message: "a group is stuck".into(),
+            objects: vec!["group analytics: orders-1".into()],
+            count: 1,
+            since_ms: None,
+            next: None,
+        }];
         cluster.groups = vec![
             GroupSummary { stuck_on: Some("orders-1".into()), ..group("analytics", second * 10, 1) },
             GroupSummary { first_unread_ms: Some(now - 3000), ..group("shipping", 30 + second, 1) },
@@ -97,5 +107,31 @@ fn a_new_cluster_shows_small_rates_and_no_unknown_hour() {
         let text = screen(&state, *width, *height).to_string();
         assert!(text.contains("in 45 KiB/s") && row(&text, "leaders").contains("replicas"), "{text}");
         assert!(!row(&text, "health since 08:00").contains('?'), "{text}");
+    }
+}
+
+#[test]
+fn a_group_that_health_does_not_call_stuck_is_not_counted() {
+    let mut cluster = with_internal(PartitionState::Healthy);
+    cluster.groups = vec![GroupSummary { stuck_on: Some("orders-1".into()), ..group("nightly", 10, 0) }];
+    let text = screen(&showing(cluster), 160, 45).to_string();
+    assert!(text.contains("stuck groups 0") && row(&text, "nightly").contains("no members"), "{text}");
+}
+
+#[test]
+fn charts_begin_where_the_history_begins() {
+    for view in [View::Overview, View::Nodes, View::Groups] {
+        let mut state = dashboard(view, false);
+        for now in (0..=30).map(|second| NOW + second * 1000) {
+            let mut cluster = Snapshot { taken_at_ms: now, ..snapshot(8) };
+            for node in &mut cluster.nodes {
+                node.bytes_in_per_second = Some(1000.0);
+            }
+            state.on(Event::Tick(now));
+            state.on(Event::Snapshot(Box::new(cluster)));
+        }
+        let text = screen(&state, 160, 45).to_string();
+        let is_axis = |line: &str| line.contains(&clock(NOW)) && line.contains(&clock(NOW + 30_000));
+        assert!(text.lines().any(is_axis), "{view:?}\n{text}");
     }
 }

@@ -15,9 +15,9 @@ fn the_pictures_in_docs_are_what_is_drawn() {
     let overview = |moment| story::at(View::Overview, moment);
     let mut partitions = overview(story::CATCHING_UP);
     types(&mut partitions, "3");
-    let mut group = overview(story::HEALTHY);
-    types(&mut group, "5jj");
-    story::stuck(&mut group, story::HEALTHY);
+    let mut group = overview(story::CATCHING_UP);
+    types(&mut group, "5");
+    story::stuck(&mut group, story::CATCHING_UP);
     for (name, title, state, (width, height)) in [
         ("healthy", "chronikctl top: a healthy cluster of six nodes", overview(story::HEALTHY), (160, 45)),
         ("node-dead", "The same cluster two minutes after node 5 died", overview(story::DEAD), (160, 45)),

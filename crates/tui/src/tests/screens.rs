@@ -174,11 +174,11 @@ fn every_view_at_every_size() {
 
 #[test]
 fn requested_details_are_shown() {
-    let mut state = story::at(View::Groups, story::HEALTHY);
+    let mut state = story::at(View::Groups, story::CATCHING_UP);
     types(&mut state, "/billing");
     state.on(Event::Key(Key::Enter));
     assert!(!screen(&state, 120, 36).to_string().contains("48 partitions"));
-    story::stuck(&mut state, story::HEALTHY);
+    story::stuck(&mut state, story::CATCHING_UP);
     insta::assert_snapshot!("group_that_is_stuck", screen(&state, 120, 36));
     let mut state = story::at(View::Nodes, story::HEALTHY);
     story::can_stop(&mut state);

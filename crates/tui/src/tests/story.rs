@@ -23,6 +23,8 @@ const TWO: i64 = 1_764_338_400_000;
 const OPENED: i64 = TWO + 120_000;
 pub(super) const DIED: i64 = TWO + 312_000;
 const BACK: i64 = TWO + 571_000;
+/// When the group `billing` counts as stuck.
+const STUCK: i64 = BACK + 10_000;
 /// How often such a large cluster sends news, in milliseconds.
 const STEP: i64 = 5_000;
 const NODES: i32 = 6;
@@ -270,7 +272,7 @@ fn groups(at_ms: i64) -> Vec<GroupSummary> {
         max_lag: Some(lag * 9 / 10),
         first_unread_ms: (lag > 0)
             .then(|| at_ms - if name == "billing" { 176_000 } else { 20_000 + lag * 2 }),
-        stuck_on: (name == "billing").then(|| "orders-17".into()),
+        stuck_on: (name == "billing" && at_ms >= STUCK).then(|| "orders-17".into()),
     };
     vec![
         group("billing", 4, &["orders"], 33_976 + 90 * seconds),
@@ -321,6 +323,13 @@ fn health(partitions: &[Arc<PartitionView>], at_ms: i64) -> HealthReport {
         behind,
         message,
         "partition list --state under_replicated",
+    );
+    add(
+        "stuck_groups",
+        Severity::Warning,
+        Vec::from_iter((at_ms >= STUCK).then(|| "group billing: orders-17".to_owned())),
+        "group billing stuck: the committed offset is not advancing".into(),
+        "group describe billing",
     );
     let verdict = match findings.first().map(|finding| finding.severity) {
         Some(Severity::Critical) => Verdict::Critical,

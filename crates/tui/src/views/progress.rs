@@ -29,7 +29,12 @@ pub(crate) enum Progress<'a> {
 impl<'a> Progress<'a> {
     pub(crate) fn of(data: Data<'_>, group: &'a GroupSummary) -> Self {
         if let Some(partition) = &group.stuck_on {
-            return Self::Stuck(partition);
+            // Health calls a group without members inactive.
+            return if group.members == 0 {
+                Self::Trend(Pace::First("no members"))
+            } else {
+                Self::Stuck(partition)
+            };
         }
         let Some(lag) = group.lag else { return Self::Trend(Pace::Unknown) };
         let trend = data.past.numbers.group(&group.group).and_then(|series| series.trend(data.now_ms));

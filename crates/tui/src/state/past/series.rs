@@ -63,6 +63,11 @@ impl Series {
         self.coarse.iter().filter(move |(at, _)| *at < fine).chain(&self.fine).copied()
     }
 
+    /// Returns the time of the oldest value.
+    pub fn first_ms(&self) -> Option<i64> {
+        self.values().next().map(|(at, _)| at)
+    }
+
     /// Returns the value at a moment; `None` if it is not known.
     pub fn at(&self, moment: i64) -> Option<f64> {
         let (at, value) = self.values().rev().find(|(at, _)| *at <= moment)?;
