@@ -31,6 +31,7 @@ for name in "${names[@]}"; do
     began=$SECONDS found= options=(--minutes 15 --faults-every 5)
     if [[ $name == archive-* ]]; then options=(--archive --minutes 70); fi
     if [[ $name == liveness-* ]]; then options=(--minutes 0); fi
+    if [[ $name == health-* ]]; then options=(--minutes 0 --liveness-rounds 0 --health-rounds 6); fi
     for seed in $(seq "$most_runs"); do
         if ! told=$("$CARGO_TARGET_DIR/quick/chronik-simulator" --seed "$seed" "${options[@]}" 2>&1); then
             found=yes

@@ -8,6 +8,7 @@
 //! - [`run`]: a run from its beginning to its judgement.
 //! - [`clients`]: what clients do, and the history that they write. [`nemesis`]: what breaks. [`judge`]: what must hold.
 //! - [`liveness`]: lasting faults of one node, during which the others must serve; [`drive`]: the speed of a disk.
+//! - [`health`]: compares the reported health with the outcome of client operations.
 //! - [`ambush`]: faults in the middle of each step of a transaction.
 //! - [`archive`]: a run of a cluster and its standby; [`store`]: their object store; [`link`]: a cluster link in
 //!   place of the standby.
@@ -21,6 +22,7 @@ mod clients;
 mod cluster;
 mod dns;
 mod drive;
+mod health;
 mod judge;
 mod link;
 mod liveness;
@@ -73,6 +75,9 @@ struct Args {
     /// The number of lasting faults of one node that follow, during which every operation must complete in time
     #[arg(long, default_value_t = 4)]
     liveness_rounds: usize,
+    /// The number of rolling restarts and faults that follow, during which health must agree with the clients
+    #[arg(long, default_value_t = 0, conflicts_with_all = ["archive", "link"])]
+    health_rounds: usize,
     /// In the end, lose two disks at once: more than the cluster promises to survive
     #[arg(long)]
     beyond: bool,
@@ -125,6 +130,7 @@ fn simulate(args: &Args) -> ExitCode {
         nodes: args.nodes,
         faults_every: Some(Duration::from_secs(args.faults_every)).filter(|pause| !pause.is_zero()),
         liveness_rounds: if args.faults_every == 0 { 0 } else { args.liveness_rounds },
+        health_rounds: args.health_rounds,
         beyond: args.beyond,
         ambush: args.ambush,
         transactional: args.transactional.into(),

@@ -12,6 +12,7 @@ use tokio::task::JoinHandle;
 use crate::ambush;
 use crate::clients::{Clients, Load};
 use crate::cluster::{Cluster, STEP};
+use crate::health;
 use crate::judge::Replicas;
 use crate::liveness::{Check, Summary};
 use crate::nemesis::{Fault, Nemesis};
@@ -38,6 +39,8 @@ pub struct Plan {
     pub faults_every: Option<Duration>,
     /// The number of rounds of the [liveness check](crate::liveness).
     pub liveness_rounds: usize,
+    /// The number of rounds of the [health check](crate::health).
+    pub health_rounds: usize,
     /// Whether two disks are lost at once in the end, which is more than the cluster promises to survive.
     /// Then it need not heal, and it must still never return a false response.
     pub beyond: bool,
@@ -99,6 +102,7 @@ pub fn run(plan: Plan, trace: &Trace) -> Outcome {
     let mut check = Check::new(&mut clients, vec![&mut cluster], plan.seed);
     findings.extend(check.run(plan.liveness_rounds).err());
     let liveness = check.summary;
+    findings.extend(health::run(&mut clients, &mut cluster, plan.seed, plan.health_rounds).err());
     findings.extend(wait_for_coverage(&mut clients, &mut cluster));
 
     if let Some(nemesis) = nemesis.as_mut().filter(|_| plan.beyond) {

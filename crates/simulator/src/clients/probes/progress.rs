@@ -63,6 +63,13 @@ impl Progress {
         idle.map(|(name, probe)| format!("{name} has completed nothing, and {}", probe.status)).collect()
     }
 
+    /// Returns when the oldest operation in flight began, and what happened to it last.
+    pub fn oldest(&self) -> Option<(Duration, String)> {
+        let probes = self.0.lock();
+        let in_flight = probes.iter().filter_map(|(name, probe)| Some((probe.began?, name, &probe.status)));
+        in_flight.min().map(|(began, name, status)| (began, format!("{name} {status}")))
+    }
+
     /// Forgets the completed operations.
     pub fn reset(&self) {
         self.0.lock().values_mut().for_each(|probe| probe.has_completed = false);
