@@ -33,6 +33,12 @@ impl Ports {
         recent.map(|counted| counted.request.to_string()).collect()
     }
 
+    /// Describes what is wrong with this node's certificates, other than their expiry.
+    pub(crate) fn certificate_problems(&self, now_ms: i64) -> Vec<String> {
+        let ports = self.tls.iter().filter_map(|tls| tls.problem(now_ms));
+        ports.chain(self.node_tls.iter().filter_map(|tls| tls.problem(now_ms))).collect()
+    }
+
     /// When the first of this node's certificates expires, in milliseconds since 1970.
     pub(crate) fn certificate_expires_ms(&self) -> Option<i64> {
         let ports = self.tls.iter().map(|tls| tls.expires_ms());

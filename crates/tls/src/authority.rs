@@ -190,7 +190,7 @@ mod tests {
         let holder = Holder { name: "alice", hosts: &[], side: Side::Client };
         let ends = |pem: &str| {
             let der = CertificateDer::from_pem_slice(pem.as_bytes()).unwrap();
-            crate::first_to_expire(&[der]).unwrap()
+            crate::Validity::of(&[der]).unwrap().expires_ms
         };
         let signed = authority.sign(&holder, &new_key().unwrap(), 36_500).unwrap();
         assert_eq!(ends(&signed), ends(authority.pem()));

@@ -8,14 +8,19 @@
 #[cfg(any(test, feature = "authority"))]
 pub mod authority;
 mod certificate;
+mod clients;
+mod formats;
 mod nodes;
 pub mod pem;
+mod rejection;
 mod renewal;
 mod subject;
 #[cfg(any(test, feature = "testing"))]
 pub mod testing;
 #[cfg(test)]
 mod tests;
+mod validity;
+mod version1;
 
 use std::io;
 use std::path::Path;
@@ -24,18 +29,19 @@ use std::sync::Arc;
 use crate::pem::PemError;
 use chronik_config::TlsFiles;
 use rustls::crypto::ring::default_provider;
-use rustls::pki_types::{CertificateDer, PrivateKeyDer};
-use rustls::server::{NoServerSessionStorage, WebPkiClientVerifier};
-use rustls::{InvalidMessage, RootCertStore, ServerConfig};
+use rustls::server::NoServerSessionStorage;
+use rustls::sign::{CertifiedKey, SingleCertAndKey};
+use rustls::{CertificateError, InvalidMessage, RootCertStore, ServerConfig};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
-use x509_cert::Certificate as Parsed;
-use x509_cert::der::{self, Decode};
 
 pub use certificate::{Certificate, hosts};
+use clients::ClientVerifier;
 pub use nodes::{NodeStream, NodeTls, shown};
 use renewal::Renewed;
+use validity::Validity;
+use version1::Version1;
 
 /// Why TLS is not possible with the configured files.
 #[derive(Debug, thiserror::Error)]
@@ -76,8 +82,7 @@ pub enum TlsError {
 
 /// TLS for the connections to a port.
 pub struct Tls {
-    /// The acceptor, and when the first certificate of the chain expires, in milliseconds since 1970.
-    served: Renewed<(TlsAcceptor, i64)>,
+    served: Renewed<(TlsAcceptor, Validity)>,
 }
 
 impl Tls {
@@ -113,7 +118,12 @@ impl Tls {
     /// Returns when the first certificate of the chain expires, in milliseconds since 1970. Reads the files again if
     /// they have changed.
     pub fn expires_ms(&self) -> i64 {
-        self.served.get().1
+        self.served.get().1.expires_ms
+    }
+
+    /// Describes rejected new files, or a certificate that is not valid yet.
+    pub fn problem(&self, now_ms: i64) -> Option<String> {
+        self.served.problem(self.served.get().1, now_ms)
     }
 }
 
@@ -122,51 +132,57 @@ pub fn client_certificate<S>(stream: &TlsStream<S>) -> Option<Certificate> {
     stream.get_ref().1.peer_certificates()?.first().map(Certificate::checked)
 }
 
-/// Names the most common mistake: the client does not speak TLS at all.
+/// Names the cause of a failed handshake. Most often the client does not use TLS at all.
 fn in_plain_words(error: io::Error) -> io::Error {
     let cause = error.get_ref().and_then(|cause| cause.downcast_ref::<rustls::Error>());
     match cause {
         Some(rustls::Error::InvalidMessage(InvalidMessage::InvalidContentType)) => {
             io::Error::new(error.kind(), "the client does not use TLS, but this port requires it")
         }
-        _ => error,
+        // A client withholds a certificate whose type of key the node has not offered to verify.
+        Some(rustls::Error::NoCertificatesPresented) => io::Error::new(
+            error.kind(),
+            format!(
+                "no certificate was presented: the client has none from a trusted CA, or its key is P-521, Ed448 \
+                 or DSA, which are unsupported; {}",
+                formats::NEW_KEY
+            ),
+        ),
+        // ring does not distinguish these causes.
+        Some(rustls::Error::InvalidCertificate(CertificateError::BadSignature)) => io::Error::new(
+            error.kind(),
+            "invalid signature: it is by an untrusted CA, the wrong key, or an RSA key of fewer than 2048 bits",
+        ),
+        Some(cause) => io::Error::new(error.kind(), rejection::explain(cause)),
+        None => error,
     }
 }
 
-/// Creates an acceptor from the files, and returns it with the time when the first certificate of the chain expires.
-fn read(files: &TlsFiles, protocols: &[&str]) -> Result<(TlsAcceptor, i64), TlsError> {
-    let (chain, key) = pem::pair(&files.cert_file, &files.key_file)?;
-    let expires_ms = first_to_expire(&chain).map_err(|cause| unusable(files, &cause))?;
-    Ok((acceptor(files, protocols, chain, key)?, expires_ms))
-}
-
-fn first_to_expire(chain: &[CertificateDer<'_>]) -> der::Result<i64> {
-    let expires = |certificate: &CertificateDer<'_>| -> der::Result<i64> {
-        let not_after = Parsed::from_der(certificate)?.tbs_certificate().validity().not_after;
-        Ok(i64::try_from(not_after.to_unix_duration().as_millis()).unwrap_or(i64::MAX))
-    };
-    chain.iter().map(expires).try_fold(i64::MAX, |first, at| Ok(first.min(at?)))
+/// Creates an acceptor from the files, and returns it with the validity of its chain.
+fn read(files: &TlsFiles, protocols: &[&str]) -> Result<(TlsAcceptor, Validity), TlsError> {
+    let identity = pem::server_identity(&files.cert_file, &files.key_file)?;
+    let validity = Validity::of(&identity.cert).map_err(|cause| unusable(files, &cause))?;
+    if identity.cert.first().and_then(Version1::parse).is_some() {
+        tracing::warn!("{}", formats::version_1(&files.cert_file, &files.key_file));
+    }
+    Ok((acceptor(files, protocols, identity)?, validity))
 }
 
 fn unusable(files: &TlsFiles, cause: &dyn std::error::Error) -> TlsError {
     TlsError::Certificate { path: files.cert_file.display().to_string(), cause: cause.to_string() }
 }
 
-fn acceptor(
-    files: &TlsFiles,
-    protocols: &[&str],
-    chain: Vec<CertificateDer<'static>>,
-    key: PrivateKeyDer<'static>,
-) -> Result<TlsAcceptor, TlsError> {
+fn acceptor(files: &TlsFiles, protocols: &[&str], identity: CertifiedKey) -> Result<TlsAcceptor, TlsError> {
     let unusable = |cause: rustls::Error| unusable(files, &cause);
     let builder = ServerConfig::builder_with_provider(Arc::new(default_provider()))
         .with_safe_default_protocol_versions()
         .map_err(unusable)?;
     let builder = match &files.client_ca_file {
-        Some(path) => builder.with_client_cert_verifier(verifier(path, files.client_cert_optional)?),
+        Some(path) => builder
+            .with_client_cert_verifier(Arc::new(ClientVerifier::open(path, files.client_cert_optional)?)),
         None => builder.with_no_client_auth(),
     };
-    let mut config = builder.with_single_cert(chain, key).map_err(unusable)?;
+    let mut config = builder.with_cert_resolver(Arc::new(SingleCertAndKey::from(identity)));
     if files.client_ca_file.is_some() {
         // Sessions are not resumed, so that every connection checks the certificate.
         config.session_storage = Arc::new(NoServerSessionStorage {});
@@ -174,20 +190,6 @@ fn acceptor(
     }
     config.alpn_protocols = protocols.iter().map(|name| name.as_bytes().to_vec()).collect();
     Ok(TlsAcceptor::from(Arc::new(config)))
-}
-
-/// Requires a certificate of one of the file's CAs. If certificates are optional, clients without one are
-/// accepted, but not clients with one of another CA.
-fn verifier(
-    path: &Path,
-    is_optional: bool,
-) -> Result<Arc<dyn rustls::server::danger::ClientCertVerifier>, TlsError> {
-    let (roots, provider) = (Arc::new(authorities(path)?), Arc::new(default_provider()));
-    let builder = WebPkiClientVerifier::builder_with_provider(roots, provider);
-    let builder = if is_optional { builder.allow_unauthenticated() } else { builder };
-    builder
-        .build()
-        .map_err(|error| TlsError::Ca { path: path.display().to_string(), cause: error.to_string() })
 }
 
 fn authorities(path: &Path) -> Result<RootCertStore, TlsError> {

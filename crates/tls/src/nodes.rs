@@ -19,7 +19,7 @@ use rustls::crypto::ring::default_provider;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
 use rustls::server::danger::ClientCertVerifier;
 use rustls::server::{NoServerSessionStorage, WebPkiClientVerifier};
-use rustls::{CertificateError, ClientConfig, InvalidMessage, RootCertStore, ServerConfig};
+use rustls::{ClientConfig, InvalidMessage, RootCertStore, ServerConfig};
 use tokio::io::BufReader;
 use tokio::net::TcpStream;
 use tokio_rustls::{TlsAcceptor, TlsConnector, TlsStream};
@@ -27,7 +27,9 @@ use tokio_util::either::Either;
 use x509_cert::Certificate as Parsed;
 use x509_cert::der::Decode;
 
+use super::rejection::explain;
 use super::renewal::Renewed;
+use super::validity::Validity;
 use super::{Certificate, TlsError, authorities};
 
 /// The application protocol between nodes (ALPN, RFC 9113).
@@ -55,7 +57,7 @@ pub struct NodeTls {
 struct Sides {
     acceptor: TlsAcceptor,
     connector: TlsConnector,
-    expires_ms: i64,
+    validity: Validity,
 }
 
 impl NodeTls {
@@ -74,7 +76,12 @@ impl NodeTls {
     /// Returns when the first certificate of the chain expires, in milliseconds since 1970. Reads the files again if
     /// they have changed.
     pub fn expires_ms(&self) -> i64 {
-        self.sides.get().expires_ms
+        self.sides.get().validity.expires_ms
+    }
+
+    /// Describes rejected new files, or a certificate that is not valid yet.
+    pub fn problem(&self, now_ms: i64) -> Option<String> {
+        self.sides.problem(self.sides.get().validity, now_ms)
     }
 
     /// Does the TLS handshake with a node that has connected, or accepts an unencrypted connection if that is
@@ -144,17 +151,17 @@ fn read(config: &NodeTlsConfig, hosts: &[String]) -> Result<Sides, TlsError> {
         cause: cause.to_string(),
     };
     let (chain, key) = pem::pair(cert_file, key_file)?;
-    let expires_ms = super::first_to_expire(&chain).map_err(|cause| unusable(&cause))?;
+    let validity = Validity::of(&chain).map_err(|cause| unusable(&cause))?;
     let (roots, provider) = (Arc::new(authorities(ca_file)?), Arc::new(default_provider()));
     let clients = WebPkiClientVerifier::builder_with_provider(roots.clone(), provider).build();
     let clients = clients.map_err(|cause| unusable(&cause))?;
     check(&chain, hosts, &roots, &*clients).map_err(|cause| TlsError::Refused {
         cert: cert_file.display().to_string(),
         ca: ca_file.display().to_string(),
-        cause: told(&cause),
+        cause: explain(&cause),
     })?;
     let (acceptor, connector) = sides(chain, key, roots, clients).map_err(|cause| unusable(&cause))?;
-    Ok(Sides { acceptor, connector, expires_ms })
+    Ok(Sides { acceptor, connector, validity })
 }
 
 /// Checks this node's own certificate as the other nodes will.
@@ -230,22 +237,8 @@ fn speaks_something_else(error: &io::Error) -> bool {
 
 fn in_plain_words(error: io::Error) -> io::Error {
     match cause(&error) {
-        Some(cause) => io::Error::new(error.kind(), told(cause)),
+        Some(cause) => io::Error::new(error.kind(), explain(cause)),
         None => error,
-    }
-}
-
-fn told(error: &rustls::Error) -> String {
-    match error {
-        // A bad signature comes from a CA that has the same name as a trusted one.
-        rustls::Error::InvalidCertificate(
-            CertificateError::UnknownIssuer | CertificateError::BadSignature,
-        ) => "the certificate is signed by an untrusted CA".into(),
-        rustls::Error::InvalidCertificate(CertificateError::NotValidForNameContext { expected, .. }) => {
-            format!("the certificate is not valid for {}", expected.to_str())
-        }
-        rustls::Error::NoCertificatesPresented => "no certificate was presented".into(),
-        other => other.to_string(),
     }
 }
 

@@ -3,12 +3,16 @@
 //! Must never: put what a file holds into an error.
 
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use chronik_util::text_file::{self, BOM};
 use rustls::crypto::ring::default_provider;
-use rustls::sign::CertifiedKey;
+use rustls::sign::{CertifiedKey, SigningKey};
 use rustls_pki_types::pem::{Error, PemObject};
 use rustls_pki_types::{CertificateDer, PrivateKeyDer};
+
+use crate::formats::{self, Content};
+use crate::version1::{Version1, parsable};
 
 /// The largest file that is read, in bytes. All CAs of the world would fit many times over.
 const LARGEST_FILE: u64 = 16 << 20;
@@ -16,7 +20,7 @@ const LARGEST_FILE: u64 = 16 << 20;
 /// Why a file gives no certificate or no key.
 #[derive(Debug, thiserror::Error)]
 pub enum PemError {
-    /// The file cannot be read.
+    /// The file cannot be read, or has an unsupported format.
     #[error("{} cannot be read: {cause}", path.display())]
     Unreadable {
         /// The file.
@@ -64,10 +68,41 @@ pub type Pair = (Vec<CertificateDer<'static>>, PrivateKeyDer<'static>);
 /// If a file cannot be used, or if the key does not belong to the certificate.
 pub fn pair(cert: &Path, key: &Path) -> Result<Pair, PemError> {
     let (chain, secret) = (certificates(cert)?, private_key(key)?);
-    CertifiedKey::from_der(chain.clone(), secret.clone_key(), &default_provider()).map_err(|error| {
-        PemError::Unfit { cert: cert.to_owned(), key: key.to_owned(), cause: error.to_string() }
-    })?;
+    signer(&chain[0], secret.clone_key(), cert, key)?;
+    if Version1::parse(&chain[0]).is_some() {
+        return Err(PemError::Unreadable { path: cert.to_owned(), cause: formats::version_1(cert, key) });
+    }
     Ok((chain, secret))
+}
+
+/// Like [`pair`], for a port that serves clients. Its certificate may have version 1.
+pub(crate) fn server_identity(cert: &Path, key: &Path) -> Result<CertifiedKey, PemError> {
+    let chain = certificates(cert)?;
+    let signer = signer(&chain[0], private_key(key)?, cert, key)?;
+    Ok(CertifiedKey::new(chain, signer))
+}
+
+/// Loads a private key, and checks that it belongs to the certificate. An error names the file at fault.
+fn signer(
+    own: &CertificateDer<'static>,
+    secret: PrivateKeyDer<'static>,
+    cert: &Path,
+    key: &Path,
+) -> Result<Arc<dyn SigningKey>, PemError> {
+    let signer = default_provider()
+        .key_provider
+        .load_private_key(secret)
+        .map_err(|_| PemError::Unreadable { path: key.to_owned(), cause: formats::unusable_key(own, key) })?;
+    match CertifiedKey::new(vec![parsable(own)], signer.clone()).keys_match() {
+        Ok(()) => Ok(signer),
+        Err(rustls::Error::InvalidCertificate(cause)) => Err(PemError::Unreadable {
+            path: cert.to_owned(),
+            cause: format!("the certificate is malformed or unsupported ({cause}); have it issued again"),
+        }),
+        Err(error) => {
+            Err(PemError::Unfit { cert: cert.to_owned(), key: key.to_owned(), cause: error.to_string() })
+        }
+    }
 }
 
 /// Reads all certificates of a file, in their order; there is at least one.
@@ -75,14 +110,10 @@ pub fn pair(cert: &Path, key: &Path) -> Result<Pair, PemError> {
 /// # Errors
 /// If the file cannot be read, is broken, or holds no certificate.
 pub fn certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, PemError> {
-    let wanted = "certificate";
     let text = read(path)?;
     let found: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(&text).collect();
-    let found = found.map_err(|error| described(&error, path, wanted))?;
-    if found.is_empty() {
-        return Err(PemError::Missing { path: path.to_owned(), wanted });
-    }
-    Ok(found)
+    let found = found.and_then(|found| if found.is_empty() { Err(Error::NoItemsFound) } else { Ok(found) });
+    found.map_err(|error| described(&error, &text, path, Content::Certificate))
 }
 
 /// Reads the first private key of a file.
@@ -90,7 +121,8 @@ pub fn certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, PemErro
 /// # Errors
 /// If the file cannot be read, is broken, or holds no private key.
 pub fn private_key(path: &Path) -> Result<PrivateKeyDer<'static>, PemError> {
-    PrivateKeyDer::from_pem_slice(&read(path)?).map_err(|error| described(&error, path, "private key"))
+    let text = read(path)?;
+    PrivateKeyDer::from_pem_slice(&text).map_err(|error| described(&error, &text, path, Content::Key))
 }
 
 /// Reads a PEM file without byte order marks. A bundle has one wherever a file with one was appended.
@@ -111,8 +143,15 @@ pub fn read(path: &Path) -> Result<Vec<u8>, PemError> {
     Ok(lines.map(|line| line.strip_prefix(BOM).unwrap_or(line)).collect::<Vec<_>>().concat())
 }
 
-fn described(error: &Error, path: &Path, wanted: &'static str) -> PemError {
+fn described(error: &Error, bytes: &[u8], path: &Path, content: Content) -> PemError {
     let path = path.to_owned();
+    if let Some(cause) = formats::explain(bytes, &path, content) {
+        return PemError::Unreadable { path, cause };
+    }
+    let wanted = match content {
+        Content::Certificate => "certificate",
+        Content::Key => "private key",
+    };
     match error {
         Error::NoItemsFound => PemError::Missing { path, wanted },
         _ => PemError::Malformed { path, wanted },
@@ -163,6 +202,19 @@ mod tests {
              check the path and its permissions"
         );
         assert!(matches!(private_key(folder.path()), Err(PemError::Unreadable { .. })));
+    }
+
+    #[test]
+    fn an_encrypted_key_is_reported_as_such() {
+        let legacy = "Proc-Type: 4,ENCRYPTED\nDEK-Info: AES-256-CBC,00\n\n";
+        for (label, headers) in [("ENCRYPTED PRIVATE KEY", ""), ("RSA PRIVATE KEY", legacy)] {
+            let file = file(&format!("-----BEGIN {label}-----\n{headers}AAAA\n-----END {label}-----\n"));
+            let error = private_key(file.path()).unwrap_err().to_string();
+            assert!(
+                error.contains("encrypted with a password; convert it with: openssl pkey -in "),
+                "{error}"
+            );
+        }
     }
 
     #[test]

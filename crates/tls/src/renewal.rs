@@ -9,6 +9,7 @@ use std::time::{Duration, Instant, SystemTime};
 use parking_lot::Mutex;
 
 use super::TlsError;
+use super::validity::Validity;
 
 /// Shortest time between two checks for changed files.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
@@ -27,6 +28,8 @@ pub(crate) struct Renewed<T> {
 
 struct Loaded<T> {
     value: T,
+    /// Why the present files cannot be used.
+    error: Option<String>,
     stamps: Stamps,
     looked_at: Instant,
 }
@@ -43,7 +46,7 @@ impl<T: Clone> Renewed<T> {
     ) -> Result<Self, TlsError> {
         // The stamps are taken before the files are read, so that a change in between is noticed by the next check.
         let stamps = stamps(&files);
-        let held = Loaded { value: read()?, stamps, looked_at: Instant::now() };
+        let held = Loaded { value: read()?, error: None, stamps, looked_at: Instant::now() };
         let (read, held) = (Box::new(read), Mutex::new(held));
         Ok(Self { port, files, read, look_interval: CHECK_INTERVAL, held })
     }
@@ -61,13 +64,23 @@ impl<T: Clone> Renewed<T> {
             held.stamps = stamps;
             match (self.read)() {
                 Ok(value) => {
-                    held.value = value;
+                    (held.value, held.error) = (value, None);
                     tracing::info!(port = self.port, "certificates reloaded");
                 }
-                Err(error) => tracing::error!(port = self.port, %error, "the old certificates stay in use"),
+                Err(error) => {
+                    tracing::error!(port = self.port, %error, "the old certificates stay in use");
+                    held.error = Some(error.to_string());
+                }
             }
         }
         held.value.clone()
+    }
+
+    /// Describes rejected new files, or else a served certificate whose `validity` has not begun.
+    pub fn problem(&self, validity: Validity, now_ms: i64) -> Option<String> {
+        let early = || (now_ms < validity.begins_ms).then(|| "the certificate is not valid yet".to_owned());
+        let cause = self.held.lock().error.clone().or_else(early)?;
+        Some(format!("{}: {cause}", self.port))
     }
 }
 

@@ -34,9 +34,12 @@ async fn a_renewed_certificate_is_used_and_a_broken_one_is_not() {
     let port = port(folder.node(&old));
     let broken = folder.write("node.pem", "renewal failed");
     assert!(serves(&port, &old).await);
+    assert!(port.problem(i64::MAX).unwrap().starts_with("a test: there is no certificate in "));
     assert_eq!(folder.node(&new).cert_file, broken);
     assert!(serves(&port, &new).await);
     assert!(!serves(&port, &old).await);
+    assert_eq!(port.problem(i64::MAX), None);
+    assert_eq!(port.problem(0).unwrap(), "a test: the certificate is not valid yet");
 }
 
 #[tokio::test]
@@ -77,4 +80,13 @@ fn files_that_cannot_be_used_are_told_at_the_start() {
         told(TlsFiles { client_ca_file: Some(empty), ..files }),
         "there is no certificate in DIR/empty.pem; check that it is the right file"
     );
+}
+
+#[tokio::test]
+async fn a_missing_client_certificate_may_be_one_with_an_unsupported_key() {
+    let (ca, folder) = (Authority::default(), Folder::default());
+    let port = port(TlsFiles { client_ca_file: Some(folder.write("ca.pem", &ca.pem())), ..folder.node(&ca) });
+    let (near, far) = duplex(1 << 16);
+    let error = tokio::join!(port.accept(far), ca.connect(near)).0.unwrap_err().to_string();
+    assert!(error.contains("P-521") && error.ends_with(formats::NEW_KEY), "{error}");
 }

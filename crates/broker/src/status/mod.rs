@@ -328,6 +328,7 @@ impl StatusService {
             links: self.links.node_report(),
             open_ports: self.context.config.open_ports().iter().map(ToString::to_string).collect(),
             certificate_expires_ms: self.ports.certificate_expires_ms(),
+            certificate_problems: self.ports.certificate_problems(now_ms()),
             token_keys: self.tokens.as_ref().and_then(|tokens| tokens.failure()),
             stuck_groups: lags.as_ref().map(|lags| stuck_groups(lags)).unwrap_or_default(),
             expiring: lags.map(|lags| expiring(&lags)).unwrap_or_default(),

@@ -57,7 +57,7 @@ pub enum AdminError {
 }
 
 /// Parts of the messages of rustls and hyper, each with what it means and what to do. The first match applies.
-const TLS_FAILURES: [(&[&str], &str, &str); 6] = [
+const TLS_FAILURES: [(&[&str], &str, &str); 7] = [
     (
         // A bad signature comes from a CA that has the same name as a trusted one.
         &["certificate: UnknownIssuer", "certificate: BadSignature"],
@@ -68,6 +68,11 @@ const TLS_FAILURES: [(&[&str], &str, &str); 6] = [
         &["not valid for name", "certificate: NotValidForName"],
         "the node's certificate is for another host",
         "use a host that the certificate names, or create one for this host",
+    ),
+    (
+        &["UnsupportedCertVersion", "CaUsedAsEndEntity"],
+        "the node's certificate has X.509 version 1 or is marked as a CA",
+        "give the admin API a server certificate with a subjectAltName, such as one from \"cert create\"",
     ),
     (
         &["invalid peer certificate"],
