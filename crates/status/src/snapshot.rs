@@ -37,7 +37,7 @@ pub struct ClusterSnapshot {
     pub wrong_answers: BTreeMap<BrokerId, String>,
     /// The leaders of the groups. Groups without a live leader are omitted.
     pub leaderships: HashMap<GroupId, Leadership>,
-    /// The groups without a leader that have a quorum, and whose election is not overdue.
+    /// The groups that lack a leader or a sufficient ISR, but have enough live replicas and are not overdue.
     pub electing: HashSet<GroupId>,
     /// The reports of the nodes that answered.
     pub reports: NodeReports,

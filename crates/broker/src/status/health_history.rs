@@ -38,7 +38,7 @@ pub(super) struct Memory {
     pub(super) hour: Mutex<Hour>,
     /// Since when the cluster has been as it is.
     pub(super) since: Mutex<Since>,
-    /// The groups without a leader.
+    /// The groups that are unavailable.
     pub(super) elections: Mutex<Elections>,
 }
 

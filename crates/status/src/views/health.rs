@@ -7,7 +7,7 @@ use chronik_admin_types::v1::{
 };
 use chronik_admin_types::{NodeState, OperationView};
 use chronik_config::HealthLimits;
-use chronik_metadata::METADATA_GROUP;
+use chronik_metadata::{GroupId, METADATA_GROUP};
 use chronik_util::CommandLine;
 
 use super::access::about_access;
@@ -240,8 +240,10 @@ fn about_partitions(
         some.map(|p| name(&p.topic, p.partition)).collect::<Vec<_>>()
     };
     let leaderless = in_state(PartitionState::Leaderless);
-    let electing = snapshot.electing.iter().filter(|group| **group != METADATA_GROUP).count();
-    let (severity, state) = if leaderless.len() == electing {
+    let (led, unled): (Vec<GroupId>, Vec<GroupId>) = (snapshot.electing.iter())
+        .filter(|group| **group != METADATA_GROUP)
+        .partition(|group| snapshot.leaderships.contains_key(*group));
+    let (severity, state) = if leaderless.len() == unled.len() {
         (Severity::Warning, "electing a leader: clients wait and retry")
     } else {
         (Severity::Critical, "without a leader: unavailable until a majority of the replicas is up")
@@ -253,10 +255,11 @@ fn about_partitions(
         |n| format!("{n} {state}"),
         "partition list --state leaderless",
     );
+    let under_min_isr = in_state(PartitionState::UnderMinIsr);
     findings.add_listed(
         "under_min_isr_partitions",
-        Severity::Critical,
-        in_state(PartitionState::UnderMinIsr),
+        if under_min_isr.len() == led.len() { Severity::Warning } else { Severity::Critical },
+        under_min_isr,
         |n| format!("{n} below min.insync.replicas: writes with acks=all are rejected"),
         "partition list --state under_min_isr",
     );

@@ -275,7 +275,10 @@ fn all(data: Data<'_>) -> Vec<Counter> {
     let (up, nodes) = (members().filter(|node| node.alive).count(), members().count());
     let lacks: u64 = data.nodes().iter().map(|node| behind::lacks(data, node.node_id)).sum();
     let finding = |code: &str| data.findings().iter().find(|finding| finding.code == code);
-    let is_election = finding("leaderless_partitions").is_some_and(|it| it.severity < Severity::Critical);
+    let chip = |code| match finding(code) {
+        Some(finding) if finding.severity < Severity::Critical => Some(WARNING_CHIP),
+        _ => Some(BAD_CHIP),
+    };
     let stuck = finding("stuck_groups").map_or(0, |finding| finding.count);
     let faulty = (0..data.groups().len()).filter(|index| View::Groups.rows().faulty(data, *index)).count();
     vec![
@@ -285,12 +288,8 @@ fn all(data: Data<'_>) -> Vec<Counter> {
             min_width: 0,
             fault: (up < nodes).then_some(WARNING_CHIP),
         },
-        count(
-            "leaderless",
-            state(PartitionState::Leaderless),
-            Some(if is_election { WARNING_CHIP } else { BAD_CHIP }),
-        ),
-        count("under min ISR", state(PartitionState::UnderMinIsr), Some(BAD_CHIP)),
+        count("leaderless", state(PartitionState::Leaderless), chip("leaderless_partitions")),
+        count("under min ISR", state(PartitionState::UnderMinIsr), chip("under_min_isr_partitions")),
         count("under-replicated", state(PartitionState::UnderReplicated), Some(WARNING_CHIP)),
         count("stuck groups", stuck, Some(WARNING_CHIP)),
         count("lagging groups", (faulty as u64).saturating_sub(stuck), Some(BOLD)),
