@@ -29,6 +29,7 @@ for name in "${names[@]}"; do
     fi
     (cd "$copy" && cargo build --quiet --profile quick --locked --bin chronik-simulator)
     began=$SECONDS found= options=(--minutes 15 --faults-every 5)
+    if [[ $name == expiry-* ]]; then options=(--expiry --minutes 6 --faults-every 8); fi
     if [[ $name == archive-* ]]; then options=(--archive --minutes 70); fi
     if [[ $name == liveness-* ]]; then options=(--minutes 0); fi
     if [[ $name == health-* ]]; then options=(--minutes 0 --liveness-rounds 0 --health-rounds 6); fi

@@ -27,6 +27,10 @@ use crate::trace::Trace;
 /// How long a step is. A message between machines arrives after the step in which it was sent.
 pub const STEP: Duration = Duration::from_millis(5);
 
+/// The settings `retention_check_interval_ms` of clusters with an object store, and `erase_within_ms` of all.
+pub const RETENTION_CHECK: Duration = Duration::from_secs(20);
+pub const ERASE_WITHIN: Duration = Duration::from_mins(8);
+
 /// The ways to the nodes that serve, for clients.
 pub type Endpoints = Arc<Mutex<BTreeMap<MachineId, Endpoint>>>;
 
@@ -116,7 +120,7 @@ impl Cluster {
                 ..ObjectStoreConfig::directory("memory".as_ref())
             });
             config.upkeep.undelete_within = Some(KEEP_DELETED);
-            config.upkeep.retention_check_interval = Duration::from_secs(20);
+            config.upkeep.retention_check_interval = RETENTION_CHECK;
         }
         let mut machine = Machine::new(id, config, self.network.clone(), self.random.next_u64());
         machine.store.clone_from(&self.store);
@@ -211,6 +215,7 @@ fn configuration(id: MachineId, formation: Formation, initial_voters: Option<Mac
             .or("CHRONIK_AUTO_JOIN", "true")
             .or("CHRONIK_JOIN_SECRET", "the secret of the simulation")
     });
+    let environment = environment.or("CHRONIK_ERASE_WITHIN_MS", ERASE_WITHIN.as_millis().to_string());
     let mut config = load(&Flags::default(), &environment).expect("the settings are consistent");
     config.node_id = id;
     config.rack = Some(format!("rack-{id}"));

@@ -12,6 +12,7 @@
 //! - [`ambush`]: faults in the middle of each step of a transaction.
 //! - [`archive`]: a run of a cluster and its standby; [`store`]: their object store; [`link`]: a cluster link in
 //!   place of the standby.
+//! - [`expiry`]: a run that checks when the records of slow topics, and their bytes, disappear.
 //! - [`system`]: the clock and the random numbers of everything else in this process.
 
 #![allow(clippy::expect_used, clippy::panic, reason = "whoever simulates wants to know at once")]
@@ -22,6 +23,7 @@ mod clients;
 mod cluster;
 mod dns;
 mod drive;
+mod expiry;
 mod health;
 mod judge;
 mod link;
@@ -90,6 +92,9 @@ struct Args {
     /// Run a cluster and another that copies it over a link, and check the copies and their promotion
     #[arg(long, conflicts_with_all = ["beyond", "ambush", "archive"])]
     link: bool,
+    /// Write a trickle of records, and check when they become unreadable and when their bytes are gone
+    #[arg(long, conflicts_with_all = ["beyond", "ambush", "archive", "link"])]
+    expiry: bool,
     /// The number of transactional producers
     #[arg(long, default_value_t = 2, value_parser = clap::value_parser!(u16).range(2..))]
     transactional: u16,
@@ -136,8 +141,9 @@ fn simulate(args: &Args) -> ExitCode {
         transactional: args.transactional.into(),
     };
     let trace = Trace::new(file);
-    let (line, details, is_good) = if args.archive || args.link {
-        let (line, findings) = archive::run(plan, &trace, args.link);
+    let (line, details, is_good) = if args.archive || args.link || args.expiry {
+        let (line, findings) =
+            if args.expiry { expiry::run(plan, &trace) } else { archive::run(plan, &trace, args.link) };
         (line, findings.join("\n"), findings.is_empty())
     } else {
         let outcome = run(plan, &trace);

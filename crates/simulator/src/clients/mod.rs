@@ -6,6 +6,7 @@
 pub mod archive;
 mod consumer;
 mod coverage;
+pub mod expiry;
 mod finale;
 mod member;
 mod mixed_group;

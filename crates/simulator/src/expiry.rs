@@ -1,0 +1,188 @@
+//! A run that checks the time limits of slow topics, with [these clients](crate::clients::expiry).
+//!
+//! Faults and calm alternate. In the end the cluster is idle, and the bytes of the expired records must leave
+//! all disks and the object store in time.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use chronik_archive::schedule::Schedule;
+use chronik_wal::disk::Disk;
+
+use crate::clients::expiry::{self, Due, KINDS, MARK, SharedModel};
+use crate::clients::{Clients, patient};
+use crate::cluster::{Cluster, ERASE_WITHIN, STEP};
+use crate::nemesis::{Fault, Nemesis};
+use crate::run::Plan;
+use crate::store::{KEEP_DELETED, SharedStore};
+use crate::system::date_ms;
+use crate::trace::Trace;
+
+const FAULTY: Duration = Duration::from_secs(40);
+/// Shorter than the retention time, so that an age that restarts with the node is found.
+const CALM: Duration = Duration::from_secs(100);
+const PATIENCE: Duration = Duration::from_mins(5);
+/// How often a condition is checked.
+const POLL: Duration = Duration::from_secs(10);
+/// The bounds assume true clocks, and exempt the files that are set aside because of corruption.
+const SPARED: [Fault; 4] = [Fault::DateJumps, Fault::DiskRots, Fault::DiskFails, Fault::Join];
+
+struct Run {
+    cluster: Cluster,
+    clients: Clients,
+    store: SharedStore,
+    model: SharedModel,
+}
+
+/// Runs the cluster. Returns a summary in one line, and what was wrong, in whole sentences.
+pub fn run(plan: Plan, trace: &Trace) -> (String, Vec<String>) {
+    let store = SharedStore::new(plan.seed);
+    // The fourth node has the read replicas.
+    let cluster = Cluster::new(plan.nodes.max(4), plan.seed, trace.clone(), Some(store.clone()));
+    let mut run = Run { cluster, clients: Clients::new(), store, model: SharedModel::default() };
+    for kind in KINDS {
+        let mut session = |role| run.clients.session_in(&mut run.cluster, format!("{kind:?}-{role}"));
+        run.clients.keep(expiry::write(session("writer"), kind, run.model.clone()));
+        run.clients.keep(expiry::watch(session("reader"), kind, run.model.clone()));
+    }
+    let mut nemesis = plan.faults_every.map(|pause| Nemesis::new(plan.seed, pause));
+    if let Some(nemesis) = &mut nemesis {
+        nemesis.spared.extend(SPARED);
+    }
+    let result = run.alternate(plan.time, nemesis.as_mut()).and_then(|()| run.check_erasure());
+    let findings: Vec<String> = result.err().into_iter().chain(run.cluster.findings.drain(..)).collect();
+    let line = format!(
+        "seed {}: {}, {} expired records and {} faults in {} virtual minutes, trace {:08x}",
+        plan.seed,
+        if findings.is_empty() { "good" } else { "BAD" },
+        run.model.lock().records.values().filter(|record| record.is_gone).count(),
+        nemesis.iter().flat_map(|nemesis| nemesis.caused().values()).sum::<u64>(),
+        run.cluster.now.as_secs() / 60,
+        trace.checksum()
+    );
+    (line, findings)
+}
+
+impl Run {
+    fn pass(&mut self, time: Duration, mut nemesis: Option<&mut Nemesis>) -> Result<(), String> {
+        let end = self.cluster.now + time;
+        while self.cluster.now < end {
+            self.clients.run(STEP);
+            self.cluster.step();
+            if let Some(nemesis) = &mut nemesis {
+                nemesis.act(&mut self.cluster);
+            }
+        }
+        self.model.lock().finding.take().map_or(Ok(()), Err)
+    }
+
+    fn complete<T: Send + 'static>(
+        &mut self,
+        client: impl Future<Output = T> + Send + 'static,
+    ) -> Result<T, String> {
+        let task = self.clients.spawn(client);
+        while !task.is_finished() {
+            self.pass(STEP, None)?;
+        }
+        Ok(self.clients.result(task))
+    }
+
+    fn alternate(&mut self, until: Duration, mut nemesis: Option<&mut Nemesis>) -> Result<(), String> {
+        loop {
+            self.model.lock().calm_since_ms.get_or_insert_with(date_ms);
+            self.pass(CALM, None)?;
+            if self.cluster.now >= until {
+                return Ok(());
+            }
+            let Some(nemesis) = nemesis.as_deref_mut() else { continue };
+            self.model.lock().calm_since_ms = None;
+            self.pass(FAULTY, Some(nemesis))?;
+            nemesis.withdraw(&mut self.cluster);
+            let session = self.clients.session_in(&mut self.cluster, "patient".into());
+            if let Some(finding) = self.complete(patient::run(session, PATIENCE))?.pop() {
+                return Err(finding);
+            }
+        }
+    }
+
+    fn check_erasure(&mut self) -> Result<(), String> {
+        self.model.lock().stops_writing = true;
+        self.wait_until_gone("the log", self.cluster.now + PATIENCE, |run| {
+            Ok(run
+                .model
+                .lock()
+                .records
+                .iter()
+                .filter(|(_, record)| !record.is_gone)
+                .map(|(id, _)| *id)
+                .collect())
+        })?;
+        self.clients.stop();
+        let has_expired = |kind| self.model.lock().records.values().any(|it| it.kind == kind && it.is_gone);
+        if let Some(kind) = KINDS.into_iter().find(|kind| !has_expired(*kind)) {
+            return Err(format!("No record of the topic {kind:?} has expired."));
+        }
+        let deleted = self.cluster.now;
+        self.wait_until_gone("a WAL", deleted + ERASE_WITHIN, |run| Ok(run.ids_on_disks()))?;
+        let in_archive = KEEP_DELETED + 2 * Schedule::of(KEEP_DELETED).daily;
+        self.wait_until_gone("the archive", deleted + in_archive, Self::ids_in_store)
+    }
+
+    /// Waits until `find` returns no record that is due.
+    fn wait_until_gone(
+        &mut self,
+        place: &str,
+        deadline: Duration,
+        find: impl Fn(&mut Self) -> Result<BTreeSet<u64>, String>,
+    ) -> Result<(), String> {
+        loop {
+            self.pass(POLL, None)?;
+            let (ids, model) = (find(self)?, self.model.lock());
+            match ids.iter().filter_map(|id| model.records.get(id)).find(|record| record.due != Due::Never) {
+                None if ids.is_empty() => {
+                    return Err(format!("The records that stay are not found in {place}."));
+                }
+                None => return Ok(()),
+                Some(record) if self.cluster.now >= deadline => {
+                    return Err(format!("{record:?} is still in {place}."));
+                }
+                Some(_) => {}
+            }
+        }
+    }
+
+    fn ids_on_disks(&self) -> BTreeSet<u64> {
+        let mut ids = BTreeSet::new();
+        for machine in self.cluster.machines.values() {
+            let (disk, mut paths) = (machine.disk(), vec![machine.config().data_dir.clone()]);
+            while let Some(path) = paths.pop() {
+                if disk.metadata(&path).is_ok_and(|found| found.is_dir) {
+                    paths.extend(
+                        disk.list(&path).expect("the disk is sound").iter().map(|name| path.join(name)),
+                    );
+                } else {
+                    ids.extend(ids_in(
+                        &disk.read_file(&path).expect("the disk is sound").unwrap_or_default(),
+                    ));
+                }
+            }
+        }
+        ids
+    }
+
+    fn ids_in_store(&mut self) -> Result<BTreeSet<u64>, String> {
+        let store = self.store.objects.clone();
+        self.complete(async move {
+            let mut ids = BTreeSet::new();
+            for object in store.list("").await.expect("the store is in memory") {
+                ids.extend(ids_in(&store.read_all(&object.name).await.unwrap_or_default()));
+            }
+            ids
+        })
+    }
+}
+
+fn ids_in(bytes: &[u8]) -> impl Iterator<Item = u64> {
+    let marked = bytes.windows(2 * MARK.len()).filter(|window| window.ends_with(MARK));
+    marked.filter_map(|window| window.first_chunk().copied().map(u64::from_be_bytes))
+}
