@@ -2,6 +2,7 @@
 
 import contextlib
 import time
+import types
 
 import checker
 import cluster as clusters
@@ -14,6 +15,19 @@ DAY_MS = 24 * 60 * 60 * 1000
 QUICK = clusters.merged(clusters.SMALL_FILES, clusters.UNHURRIED, {"retention_check_interval_ms": 200})
 
 pytestmark = [pytest.mark.kills, pytest.mark.timeout(300)]
+
+
+class Adjustable(clusters.Node):
+    """A node with further environment variables."""
+
+    extra = None
+
+    def environment(self):
+        return super().environment() | (self.extra or {})
+
+
+class BeforeUpgrade(Adjustable):
+    extra = types.MappingProxyType({"CHRONIK_NEWEST_FEATURE_LEVEL": "13"})
 
 
 def write(cluster, topic, value, age_ms=0):
@@ -37,6 +51,15 @@ def is_stored(node, value):
             return any(value in path.read_bytes() for path in sorted(node.data.rglob("*")) if not path.is_dir())
 
 
+def set_retention(cluster, topic, ms):
+    linking.ctl(cluster, "topic", "alter", topic, "--set", f"retention.ms={ms}", "--yes")
+
+
+def undelete(cluster, topic):
+    set_retention(cluster, topic, -1)
+    until(lambda: cluster.any_node().ctl("topic", "undelete", topic, "--records").returncode == 0, "the records are undeleted", 60, 0.5)
+
+
 def expire_one_of_two(cluster, topic):
     checker.create(cluster, topic, 1, 1, config={"retention.ms": DAY_MS})
     write(cluster, topic, b"the expired value", 2 * DAY_MS)
@@ -50,6 +73,36 @@ def test_expired_bytes_leave_an_idle_node(topic):
         until(lambda: not is_stored(one.nodes[0], b"the expired value"), "the bytes are erased", 60, 0.2)
         until(lambda: is_stored(one.nodes[0], b"the live value"), "the search finds the live record")
         assert linking.values(one, topic) == [(1, "the live value")]
+
+
+def test_an_upgrade_keeps_records_without_a_timestamp_and_sets_overdue_ones_aside(topic):
+    with clusters.Cluster(1, BeforeUpgrade, clusters.merged(QUICK, {"feature_level_after_ms": 0})) as one:
+        checker.create(one, topic, 1, 1, config={"retention.ms": -1})
+        write(one, topic, b"overdue", 2 * DAY_MS)
+        linking.append(one.bootstrap, topic, wire.record_batch([b"untimed"], -1))
+        write(one, topic, b"overdue", 2 * DAY_MS)
+        write(one, topic, b"new")
+        set_retention(one, topic, DAY_MS)
+        one.nodes[0].stop()
+        one.nodes[0].extra = None
+        one.start()
+        wait_bounds(one, topic, (1, 4))
+        undelete(one, topic)
+        wait_bounds(one, topic, (0, 4))
+
+
+@pytest.mark.slow
+def test_a_new_leader_continues_the_period_for_undeletion(topic):
+    with clusters.Cluster(3, settings=QUICK) as three:
+        checker.create(three, topic, config={"retention.ms": -1})
+        write(three, topic, b"first", 2 * DAY_MS)
+        set_retention(three, topic, DAY_MS)
+        wait_bounds(three, topic, (1, 1))
+        three.leader(topic).stop()
+        write(three, topic, b"second", 2 * DAY_MS)
+        wait_bounds(three, topic, (2, 2))
+        undelete(three, topic)
+        wait_bounds(three, topic, (0, 2))
 
 
 @pytest.mark.slow
@@ -69,18 +122,23 @@ def test_restarts_do_not_postpone_the_erasure(topic):
 
 @pytest.mark.slow
 def test_a_copy_applies_its_own_retention_if_that_is_shorter_or_the_link_is_paused(topic, tmp_path):
-    shortened, paused = f"{topic}-shortened", f"{topic}-paused"
-    with linking.running_source("chronik", tmp_path) as source, clusters.Cluster(1, settings=QUICK) as one:
+    shortened, paused, unset = f"{topic}-shortened", f"{topic}-paused", f"{topic}-unset"
+    with linking.running_source("chronik", tmp_path) as source, clusters.Cluster(1, Adjustable, QUICK) as one:
         source.create([shortened], config={"retention.ms": "-1"})
         source.create([paused], config={"retention.ms": "30000", "segment.ms": "1000"})
+        source.create([unset])
         with linking.Link(one, source, topic) as link:
-            for name in (shortened, paused):
+            for name in (unset, shortened, paused):
                 linking.append(source.bootstrap, name, wire.record_batch([b"value"]))
                 link.wait_copied(name)
-            linking.ctl(one, "topic", "alter", shortened, "--set", "retention.ms=1000", "--yes")
+            set_retention(one, shortened, 1000)
             wait_bounds(one, shortened, (1, 1))
             link("pause")
+            one.nodes[0].stop()
+            one.nodes[0].extra = {"CHRONIK_LOG_RETENTION_MS": "1000"}
+            one.start()
             wait_bounds(one, paused, (1, 1))
+            assert linking.values(one, unset) == [(0, "value")], "a lower default here deletes nothing"
             link("resume")
             linking.append(source.bootstrap, paused, wire.record_batch([b"later"]))
             wait_bounds(one, paused, (1, 2))

@@ -40,6 +40,28 @@ impl ExpiryRule {
 }
 
 impl Context {
+    /// The rule for one partition of `topic`.
+    pub(crate) fn expiry_rule(
+        &self,
+        partition: &LivePartition,
+        topic: &Topic,
+        defaults: &TopicDefaults,
+    ) -> ExpiryRule {
+        let mut rule = ExpiryRule::of(topic, defaults);
+        if self.metadata.image().is_linked(partition.id()) {
+            // A link leaves a limit unset if the default here equals the source's. That default may have been
+            // lowered since the link last copied the settings.
+            let longest = rule.retention.longest(partition.baseline().unwrap_or_default());
+            if !topic.config.contains_key("retention.ms") {
+                rule.retention.ms = longest.ms;
+            }
+            if !topic.config.contains_key("retention.bytes") {
+                rule.retention.bytes = longest.bytes;
+            }
+        }
+        rule
+    }
+
     /// The log start offset that retention sets at `now_ms` under the settings of `topic`.
     pub(crate) async fn expired(&self, partition: &LivePartition, topic: &Topic, now_ms: i64) -> i64 {
         self.expired_with(partition, topic, &self.topic_defaults(), now_ms).await
@@ -53,7 +75,7 @@ impl Context {
         defaults: &TopicDefaults,
         now_ms: i64,
     ) -> i64 {
-        let (rule, start) = (ExpiryRule::of(topic, defaults), partition.bounds().0);
+        let (rule, start) = (self.expiry_rule(partition, topic, defaults), partition.bounds().0);
         if self.follows_source(partition, topic, defaults) {
             return start;
         }
@@ -68,7 +90,7 @@ impl Context {
         defaults: &TopicDefaults,
         now_ms: i64,
     ) -> i64 {
-        let rule = ExpiryRule::of(topic, defaults);
+        let rule = self.expiry_rule(partition, topic, defaults);
         self.find_expired(partition, partition.first_kept()..i64::MAX, rule, now_ms, PREVIEW_TIME).await.below
     }
 

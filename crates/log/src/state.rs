@@ -343,7 +343,9 @@ impl PartitionState {
     fn set_aside(&mut self, below: i64, at_ms: i64, by_retention: bool) {
         let (from, until) = (self.log_start, below.min(self.end));
         if until > from {
-            self.forget_deleted();
+            // A retention that is shortened in steps can be restored as a whole.
+            let earlier = self.deleted.filter(|earlier| earlier.by_retention && by_retention);
+            let from = earlier.map_or(from, |earlier| earlier.from);
             self.deleted = Some(Deleted { from, until, at_ms, by_retention });
             self.advance_log_start(until);
         }

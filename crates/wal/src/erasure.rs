@@ -6,11 +6,14 @@
 //!
 //! Must never: report an erasure as complete while one of its files exists.
 
-use super::policy::Reclamation;
+use super::policy::{FileUse, Reclamation};
 use super::reclaim::{ASIDE, UNREADABLE};
 use super::segment::Segment;
 use super::usage::Usage;
 use super::{Shared, Wal};
+
+/// The most WAL files in one relocation, during which compaction waits.
+const FILES_AT_ONCE: usize = 8;
 
 /// The files from which dead bytes are to be removed.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -27,6 +30,15 @@ impl Erasure {
             let mut movable = usage.segments.iter().filter(|it| !usage.quarantined.contains(&it.name.group));
             movable.find(|it| self.includes(shared, it)).map(|it| Reclamation::Rewrite(it.name.number))
         })
+    }
+
+    /// Like [`policy::horizon`](super::policy::horizon), for the files of this erasure.
+    pub(super) fn horizon(self, files: &[FileUse], mut budget: u64) -> Option<u64> {
+        let affordable = files.iter().take(FILES_AT_ONCE).map_while(|file| {
+            budget = budget.checked_sub(file.live)?;
+            (file.settled && file.seq <= self.last_file).then_some(file.seq)
+        });
+        affordable.last()
     }
 
     /// Whether the segment has to be deleted or rewritten.

@@ -132,8 +132,8 @@ impl Reclaimer {
             Some(Reclamation::Empty(file) | Reclamation::Rewrite(file)) => {
                 // No file is deleted before all copies exist.
                 let budget = disk_pressure::free(self.disk(), &self.dir).unwrap_or(0) / 4;
-                let horizon = policy::horizon(&files, budget).unwrap_or(file).max(file);
-                self.relocate(file, horizon, &usage)
+                let horizon = policy::horizon(&files, budget).max(erasure.horizon(&files, budget));
+                self.relocate(file, horizon.unwrap_or(file).max(file), &usage)
             }
         }
     }

@@ -240,11 +240,11 @@ impl Maintenance {
         let baseline = self.take_baseline(partition);
         let (image, defaults) = (self.context.metadata.image(), self.context.topic_defaults());
         let Some(topic) = image.topic_by_id(&partition.topic()) else { return };
-        let (rule, first) = (ExpiryRule::of(topic, &defaults), partition.bounds().0);
         if self.archive.follows_log_start(group) || self.context.follows_source(partition, topic, &defaults) {
             // The cluster that this one follows deletes what has expired.
-            return;
+            return self.store_baseline(partition, baseline, self.context.retention(topic)).await;
         }
+        let (rule, first) = (self.context.expiry_rule(partition, topic, &defaults), partition.bounds().0);
         let archived = first..self.archive.may_delete(group, i64::MAX);
         let found = self.context.find_expired(partition, archived, rule, now_ms(), 2 * READ_TIME).await;
         if let Some(error) = &found.error {
@@ -261,7 +261,9 @@ impl Maintenance {
         // deletion adds to them.
         let is_shortened =
             baseline.map_or_else(|| partition.deleted().is_none(), |it| rule.retention.is_shorter_than(&it));
-        let is_kept = is_shortened && self.context.keeps_deleted_records(group);
+        // A linked topic may be the only copy that is left.
+        let may_be_last_copy = image.is_linked(group) && partition.deleted().is_none();
+        let is_kept = (is_shortened || may_be_last_copy) && self.context.keeps_deleted_records(group);
         let (topic, index) = (&topic.name, partition.index());
         match timeout(TIMEOUT, self.delete(partition, found.below, rule.retention, is_kept)).await {
             Ok(Ok(log_start)) => {

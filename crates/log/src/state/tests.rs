@@ -63,6 +63,16 @@ fn records_that_retention_set_aside_can_be_undeleted_in_part() {
     assert_eq!(reopened(&state).deleted(), Some(Deleted { from: 0, until: 1, at_ms: 9, by_retention: true }));
     state.control(at(1, 4), &Control::UndeleteFrom(4).encode()).unwrap();
     assert_eq!(state.log_start_offset(), 1, "an undeletion deletes nothing");
+
+    state
+        .control(at(1, 5), &Control::Retain { baseline, below: 2, set_aside_ms: Some(10) }.encode())
+        .unwrap();
+    assert_eq!(state.deleted(), Some(Deleted { from: 0, until: 2, at_ms: 10, by_retention: true }));
+    state.control(at(1, 6), &Control::SetAside { below: 3, at_ms: 11 }.encode()).unwrap();
+    assert_eq!(
+        reopened(&state).deleted(),
+        Some(Deleted { from: 2, until: 3, at_ms: 11, by_retention: false })
+    );
 }
 
 #[test]
