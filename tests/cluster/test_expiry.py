@@ -57,7 +57,7 @@ def set_retention(cluster, topic, ms):
 
 def undelete(cluster, topic):
     set_retention(cluster, topic, -1)
-    until(lambda: cluster.any_node().ctl("topic", "undelete", topic, "--records").returncode == 0, "the records are undeleted", 60, 0.5)
+    until(lambda: cluster.any_node().ctl("topic", "undelete", topic, "--records").returncode == 0, "the undeletion", 60, 0.5)
 
 
 def expire_one_of_two(cluster, topic):
@@ -91,7 +91,6 @@ def test_an_upgrade_keeps_records_without_a_timestamp_and_sets_overdue_ones_asid
         wait_bounds(one, topic, (0, 4))
 
 
-@pytest.mark.slow
 def test_a_new_leader_continues_the_period_for_undeletion(topic):
     with clusters.Cluster(3, settings=QUICK) as three:
         checker.create(three, topic, config={"retention.ms": -1})

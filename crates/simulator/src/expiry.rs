@@ -23,7 +23,7 @@ const FAULTY: Duration = Duration::from_secs(40);
 const CALM: Duration = Duration::from_secs(100);
 const PATIENCE: Duration = Duration::from_mins(5);
 /// How often a condition is checked.
-const POLL: Duration = Duration::from_secs(10);
+const POLL: Duration = Duration::from_mins(1);
 /// The bounds assume true clocks, and exempt the files that are set aside because of corruption.
 const SPARED: [Fault; 4] = [Fault::DateJumps, Fault::DiskRots, Fault::DiskFails, Fault::Join];
 
@@ -106,6 +106,9 @@ impl Run {
     }
 
     fn check_erasure(&mut self) -> Result<(), String> {
+        let session = self.clients.session_in(&mut self.cluster, "filler".into());
+        self.clients.keep(expiry::fill(session, self.model.clone()));
+        self.pass(CALM, None)?;
         self.model.lock().stops_writing = true;
         self.wait_until_gone("the log", self.cluster.now + PATIENCE, |run| {
             Ok(run

@@ -145,6 +145,20 @@ pub async fn write(mut session: Session, kind: Kind, model: SharedModel) {
     }
 }
 
+/// Writes records that stay, so that the WAL files are mostly live and only an erasure deletes them.
+pub async fn fill(mut session: Session, model: SharedModel) {
+    while !model.lock().stops_writing {
+        session.rest().await;
+        let Some(topic) = session.topic("kept").await else {
+            create(&mut session, "kept", 1, &[]).await;
+            continue;
+        };
+        let mut builder = BatchBuilder::new();
+        builder.push(date_ms(), None, Some(&[0; 10_000]));
+        send(&mut session, topic, 0, builder.finish().unwrap_or_default()).await;
+    }
+}
+
 /// Reads the whole topic again and again, from any replica.
 pub async fn watch(mut session: Session, kind: Kind, model: SharedModel) {
     loop {
