@@ -30,7 +30,7 @@ pub(crate) struct Warning(pub Option<String>);
 impl Warning {
     pub(crate) fn print(self, call: &Call<'_>) {
         if let Some(preview) = self.0 {
-            let head = "warning: this change can remove records; pass --yes to confirm such a change.";
+            let head = "warning: a change that can remove records was made without --yes. Its preview:";
             call.session.console.note(format!("{head}\n{preview}").trim_end());
         }
     }
@@ -57,9 +57,7 @@ pub(crate) async fn review(
         Ok((preview, hazards)) => confirm(call, change, what, preview, &hazards, Risk::Harmless),
         Err(error) if is_unavailable(&error) => Err(error.into()),
         // The change itself decides the exit code, and leaves an entry in the audit log if it is rejected.
-        Err(error) => {
-            Ok(Warning(Some(format!("Its effect is unknown, because its dry run failed: {error}"))))
-        }
+        Err(error) => Ok(Warning(Some(format!("The dry run failed: {error}")))),
     }
 }
 

@@ -282,14 +282,13 @@ impl ConsumerGroups {
     ) -> Result<GroupAnswer, ServiceError> {
         let (coordinator, report) = self.group_report(&group).await?;
         require_empty(&report)?;
-        let offsets = report.offsets.len();
+        let offsets = chronik_common::admin::units::count(report.offsets.len() as u64, "committed offset");
         if dry_run {
-            let message =
-                format!("group '{group}' and its {offsets} offsets would be deleted, nothing was done");
+            let message = format!("group '{group}' and its {offsets} would be deleted");
             return Ok(GroupAnswer { group, message });
         }
         self.remove_group(coordinator, &group).await?;
-        Ok(GroupAnswer { message: format!("group '{group}' and its {offsets} offsets were deleted"), group })
+        Ok(GroupAnswer { message: format!("group '{group}' and its {offsets} were deleted"), group })
     }
 
     /// Returns the group's coordinator, and what it knows of the group.

@@ -75,6 +75,9 @@ pub(crate) struct Loss {
     pub(crate) log_start: i64,
     pub(crate) until: i64,
     pub(crate) bytes: u64,
+    /// Records that can be undeleted now, and no longer after a deletion by a shorter retention.
+    #[serde(default)]
+    pub(crate) forfeited: i64,
 }
 
 /// The records of a topic that are deleted.
@@ -120,6 +123,11 @@ impl Losses {
 impl TopicChanges {
     /// The effect of a change of the topic that deletes the records in `going`.
     pub(crate) async fn effect(&self, topic: &Topic, going: Option<Removal>) -> Effect {
+        self.effect_and_forfeited(topic, going).await.0
+    }
+
+    /// Like [`Self::effect`], with the sum of [`Loss::forfeited`].
+    pub(super) async fn effect_and_forfeited(&self, topic: &Topic, going: Option<Removal>) -> (Effect, i64) {
         let losses = async {
             match going {
                 Some(going) => self.losses(topic, going).await,
@@ -127,14 +135,16 @@ impl TopicChanges {
             }
         };
         let (losses, (clients, reports, missing_nodes)) = tokio::join!(losses, self.users_of(topic));
-        Effect {
+        let forfeited = losses.known.iter().fold(0, |sum, loss| loss.forfeited.saturating_add(sum));
+        let effect = Effect {
             records: losses.records(),
             bytes: losses.bytes(),
             groups: losses.of_groups(&topic.name, &reports),
             unknown_partitions: losses.unknown,
             clients,
             missing_nodes,
-        }
+        };
+        (effect, forfeited)
     }
 
     /// Asks the leaders of the topic's partitions which records are deleted.
@@ -263,11 +273,13 @@ impl TopicChanges {
                 (_, None) => high_watermark,
                 (_, Some(altered)) => self.context.expired(&led, altered, now).await,
             };
+            let replaced = led.deleted().filter(|earlier| !earlier.by_retention && until > log_start);
             losses.push(Loss {
                 partition,
                 log_start,
                 until,
                 bytes: led.bytes_from(log_start).saturating_sub(led.bytes_from(until)),
+                forfeited: replaced.map_or(0, |earlier| log_start - earlier.from),
             });
         }
         losses
@@ -292,7 +304,8 @@ mod tests {
 
     #[test]
     fn a_group_loses_what_goes_and_it_has_not_read() {
-        let loss = |partition, log_start, until| Loss { partition, log_start, until, bytes: 10 };
+        let loss =
+            |partition, log_start, until| Loss { partition, log_start, until, bytes: 10, forfeited: 0 };
         let losses = Losses { known: vec![loss(0, 10, 100), loss(1, 0, 50)], unknown: vec![2] };
         assert_eq!((losses.records(), losses.bytes()), (140, 20));
         let groups = [

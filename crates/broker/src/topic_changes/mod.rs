@@ -111,11 +111,15 @@ impl TopicChanges {
             let going = keeps_other.then(|| Removal::Expired(altered.config.clone()));
             let compactable =
                 hazards.contains(&Hazard::Compaction).then(|| self.effect(before, Some(Removal::All)));
-            let (expected, compactable) =
-                tokio::join!(self.effect(before, going), OptionFuture::from(compactable));
+            let ((expected, forfeited), compactable) =
+                tokio::join!(self.effect_and_forfeited(before, going), OptionFuture::from(compactable));
             message.extend(compactable.as_ref().map(compactable_text));
             if keeps_other {
                 message += &expired_text(&expected);
+            }
+            if forfeited > 0 && hazards.contains(&Hazard::ShorterRetention) {
+                message =
+                    format!("{message}; the earlier deletion of {} becomes permanent", records(forfeited));
             }
             effect = Some(expected);
         }

@@ -149,10 +149,8 @@ fn before(topic: &TopicMarks, partition: i32) -> Option<LogMarks> {
     topic.partitions.get(partition as usize).copied().unwrap_or(added)
 }
 
-/// Compares the logs of a topic with their marks, in the respects in which the change put them at risk.
+/// Compares the logs of a topic with their marks. Log start offsets matter only if the change shortened retention.
 fn compare(topic: &TopicMarks, logs: impl IntoIterator<Item = Option<LogReport>>) -> UndoneRecords {
-    let compacts =
-        [Hazard::Compaction, Hazard::EarlierCompaction].iter().any(|it| topic.hazards.contains(it));
     let add = |sum: &mut u64, from: i64, until: i64| *sum = sum.saturating_add((until - from).max(0) as u64);
     let mut sum = UndoneRecords::default();
     for (index, log) in (0..).zip(logs) {
@@ -162,7 +160,8 @@ fn compare(topic: &TopicMarks, logs: impl IntoIterator<Item = Option<LogReport>>
         };
         let before = before(topic, index);
         let LogMarks { start, cleaning, is_cleaning } = before.unwrap_or_default();
-        if compacts && (is_cleaning || cleaning != log.marks.cleaning) {
+        // Whatever the change was: compaction also removes records that wait to be undeleted.
+        if is_cleaning || cleaning != log.marks.cleaning {
             sum.compacted_partitions.push(index);
         }
         if !topic.hazards.contains(&Hazard::ShorterRetention) {

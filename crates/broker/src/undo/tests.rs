@@ -253,11 +253,36 @@ async fn an_undo_restores_what_retention_deleted_and_names_what_it_cannot() {
     topic.alone.stop().await;
 }
 
+#[tokio::test]
+async fn records_that_were_compacted_while_deleted_are_not_reported_as_undone() {
+    let topic = Fixture::start().await;
+    topic.set("cleanup.policy", Some("compact,delete")).await;
+    let (change, ..) = topic.set("retention.ms", Some(RETENTIONS[2])).await;
+    assert_eq!(topic.expire(0).await, 4);
+    topic.compact().await;
+    assert_eq!(topic.undo(&change).await.unwrap().outcome, UndoOutcome::Unknown);
+    topic.alone.stop().await;
+}
+
+#[tokio::test]
+async fn a_preview_says_that_trimmed_records_can_no_longer_be_undeleted() {
+    let topic = Fixture::start().await;
+    topic.expire(0).await;
+    topic.trim(3).await;
+    let config = [("retention.ms".to_owned(), Some(RETENTIONS[2].to_owned()))].into();
+    let request = AlterTopicRequest { config, dry_run: true, ..AlterTopicRequest::default() };
+    let plan = topic.alone.node().topic_changes.alter_topic(topic.name.clone(), request).await.unwrap();
+    assert!(plan.message.ends_with("the earlier deletion of 3 records becomes permanent"), "{plan:?}");
+    topic.set("retention.ms", Some(RETENTIONS[2])).await;
+    assert_eq!((topic.expire(3).await, topic.alone.partition(topic.id).first_kept()), (1, 3));
+    topic.alone.stop().await;
+}
+
 /// A change, and what its undo has to restore.
 struct Made {
     change: ExactChange,
     hazards: Hazards,
-    /// The records before the change, less those that were since removed in a way that is not among its hazards.
+    /// The records before the change, less those that were since removed for an unrelated reason.
     records: Records,
     log_start: i64,
     committed: Option<i64>,
@@ -352,7 +377,9 @@ async fn run_sequence(seed: u64) -> Vec<UndoReport> {
             }
         }
         let left = topic.read().await;
-        for made in history.iter_mut().filter(|made| !made.hazards.contains(&cause)) {
+        let reports_cause =
+            |hazards: &Hazards| hazards.iter().any(|it| *it == cause || cause == Hazard::Compaction);
+        for made in history.iter_mut().filter(|made| !reports_cause(&made.hazards)) {
             made.records.retain(|record| left.contains(record) || !records.contains(record));
         }
     }
