@@ -12,7 +12,6 @@ use futures::future::join_all;
 use tokio::time::Instant;
 use uuid::Uuid;
 
-use crate::expiry::ExpiryRule;
 use crate::partitions::Partitions;
 use crate::resources::Resources;
 use chronik_cluster::MetadataLog;
@@ -113,11 +112,6 @@ impl Context {
     /// The values of the settings that a topic does not set itself.
     pub(crate) fn topic_defaults(&self) -> TopicDefaults {
         topic_defaults(&self.config).at(&self.metadata.image(), Some(self.id()))
-    }
-
-    /// The retention that applies to the partitions of this topic that this node leads.
-    pub(crate) fn retention(&self, topic: &Topic) -> Retention {
-        ExpiryRule::of(topic, &self.topic_defaults()).retention
     }
 
     /// What stays on the brokers' disks of a topic whose old records are in the object store alone; `None` for all others.

@@ -40,6 +40,11 @@ impl ExpiryRule {
 }
 
 impl Context {
+    /// The retention that applies to the partitions of this topic that this node leads.
+    pub(crate) fn retention(&self, topic: &Topic) -> Retention {
+        ExpiryRule::of(topic, &self.topic_defaults()).retention
+    }
+
     /// The rule for one partition of `topic`.
     pub(crate) fn expiry_rule(
         &self,
