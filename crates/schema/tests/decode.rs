@@ -114,6 +114,32 @@ async fn bytes_without_a_schema_id_cause_no_request() {
 }
 
 #[tokio::test]
+async fn every_avro_type_can_be_the_top_level_type() {
+    let decimal = json!({"type": "bytes", "logicalType": "decimal", "precision": 4, "scale": 2});
+    for (schema, payload, expected) in [
+        (json!("null"), &b""[..], "null"),
+        (json!("boolean"), b"\x01", "true"),
+        (json!("int"), b"\x03", "-2"),
+        (json!({"type": "long"}), b"\x80\x01", "64"),
+        (json!("float"), &1.5_f32.to_le_bytes(), "1.5"),
+        (json!("double"), &2.5_f64.to_le_bytes(), "2.5"),
+        (json!("string"), b"\x04ok", r#""ok""#),
+        (json!("bytes"), b"", r#""""#),
+        (json!("bytes"), b"abc", r#""YWJj""#),
+        (json!({"type": "bytes"}), b"\x04ok", r#""BG9r""#),
+        (decimal.clone(), b"\x02\x01", r#""5.13""#),
+        (record("R", &[decimal]), b"\x02\x01", r#"{"f0":"0.01"}"#),
+        (json!(["null", "bytes"]), b"\x02\x04ok", r#""b2s=""#),
+        (json!({"type": "fixed", "name": "F", "size": 2}), b"ok", r#""b2s=""#),
+        (json!({"type": "enum", "name": "E", "symbols": ["A", "B"]}), b"\x02", r#""B""#),
+        (json!({"type": "array", "items": "bytes"}), b"\x02\x04ok\0", r#"["b2s="]"#),
+        (json!({"type": "map", "values": "int"}), b"\x02\x02k\x02\0", r#"{"k":1}"#),
+    ] {
+        assert_eq!(Mock::avro(schema.clone()).decode(1, payload).await, expected, "{schema}");
+    }
+}
+
+#[tokio::test]
 async fn avro_payloads_are_limited() {
     let list = Mock::avro(record("List", &[json!(["null", "List"])]));
     assert_eq!(list.decode(1, &[2, 0]).await, r#"{"f0":{"f0":null}}"#);
@@ -123,7 +149,7 @@ async fn avro_payloads_are_limited() {
     list.rejects(&vec![0; 5 << 20], "larger than 4 MiB").await;
     Mock::avro(record("Endless", &[json!("Endless")])).rejects(&[], "levels deep").await;
     Mock::avro(json!({"type": "array", "items": "null"})).rejects(&varint(1 << 40), "needs more than").await;
-    Mock::avro(json!("bytes")).rejects(&varint(1 << 40), "needs more than").await;
+    Mock::avro(record("Blob", &[json!("bytes")])).rejects(&varint(1 << 40), "needs more than").await;
 
     // Each record holds the previous one twice, so an empty payload stands for 2^30 long names.
     let leaf = json!({"type": "record", "name": "R0", "fields": [{"name": "n".repeat(256), "type": "null"}]});
@@ -134,9 +160,9 @@ async fn avro_payloads_are_limited() {
     let decimal = |scale: u64| {
         Mock::avro(json!({"type": "bytes", "logicalType": "decimal", "precision": scale, "scale": scale}))
     };
-    assert_eq!(decimal(3).decode(1, &[2, 0xfb]).await, r#""-0.005""#);
-    assert_eq!(decimal(1 << 40).decode(1, &[2, 5]).await, r#""5E-1099511627776""#);
-    decimal(3).rejects(&[varint(200_000), vec![1; 100_000]].concat(), "more than 8192 bits").await;
+    assert_eq!(decimal(3).decode(1, &[0xfb]).await, r#""-0.005""#);
+    assert_eq!(decimal(1 << 40).decode(1, &[5]).await, r#""5E-1099511627776""#);
+    decimal(3).rejects(&vec![1; 100_000], "more than 8192 bits").await;
     let timestamp = Mock::avro(json!({"type": "long", "logicalType": "timestamp-millis"}));
     assert_eq!(timestamp.decode(1, &varint(usize::MAX)).await, i64::MIN.to_string());
 }

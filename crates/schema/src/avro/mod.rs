@@ -22,6 +22,8 @@ const MAX_RECURSION: usize = 3 * MAX_DEPTH;
 
 pub(crate) struct Avro {
     compiled: Compiled,
+    /// Whether the top-level type is `bytes`, which Confluent's serializers write without a length.
+    omits_length: bool,
     pub bytes: usize,
 }
 
@@ -52,12 +54,24 @@ impl Avro {
             simplifier.simplify(&mut schema, 1)?;
             fields.push(json!({"name": format!("source{index}"), "type": schema}));
         }
+        let omits_length = fields.last().is_some_and(is_bytes);
         let sources = Schema::parse(json!({"type": "record", "name": "__sources", "fields": fields}));
         let compiled = Compiled::try_new(sources.map_err(describe)?, |sources| Reader::new(sources))?;
-        Ok(Self { compiled, bytes: simplifier.bytes() })
+        Ok(Self { compiled, omits_length, bytes: simplifier.bytes() })
     }
 
-    pub fn decode(&self, mut payload: &[u8], json: &mut Json) -> Outcome {
+    pub fn decode(&self, payload: &[u8], json: &mut Json) -> Outcome {
+        if !self.omits_length {
+            return self.decode_datum(payload, json);
+        }
+        let mut datum = Vec::new();
+        // Avro's zigzag encoding doubles a number that is not negative.
+        prost::encoding::encode_varint(2 * payload.len() as u64, &mut datum);
+        datum.extend(payload);
+        self.decode_datum(&datum, json)
+    }
+
+    fn decode_datum(&self, mut payload: &[u8], json: &mut Json) -> Outcome {
         let Reader { root, resolved, datum } = self.compiled.borrow_reader();
         let value = datum.read_value(&mut payload).map_err(describe)?;
         if !payload.is_empty() {
@@ -78,6 +92,11 @@ impl<'s> Reader<'s> {
         let datum = GenericDatumReader::builder(root).resolved_writer_schemata(resolve()?).build();
         Ok(Self { root, resolved: resolve()?, datum: datum.map_err(describe)? })
     }
+}
+
+/// Whether a type or a field is `bytes`, with or without a logical type.
+fn is_bytes(schema: &Value) -> bool {
+    schema == "bytes" || schema.get("type").is_some_and(is_bytes)
 }
 
 /// The library's own text for its limits recommends calling its functions.
