@@ -248,6 +248,33 @@ def test_a_key_is_found_where_each_client_puts_it(cluster, topic):
         assert len(values(cluster, "search", topic, "--key", "order-17", *wider)) == 5
 
 
+def test_a_filter_is_understood_or_rejected(cluster, topic):
+    create(cluster, topic)
+    order = '{"items": [{"sku": "A"}, {"sku": "B*"}]}'
+    run(cluster, "produce", topic, stdin=f"{order}\nplain text\n".encode())
+    assert values(cluster, "search", topic, "--field", "items[1].sku=B*") == [order]
+    assert values(cluster, "search", topic, "--field", "items[1].sku=A") == []
+    for field, cause in [("items[-1].sku=A", b"an index from 0"), ("items.sku==A", b"a single ="), ("items.sku=A*", b"wildcards")]:
+        assert cause in run(cluster, "search", topic, "--field", field, code=USAGE).stderr
+    assert b"not JSON" not in run(cluster, "search", topic, "--field", "id=1").stderr
+    assert b"not JSON" in run(cluster, "search", topic, "--field", "id=1", "--offset", 1).stderr
+
+
+def test_produce_warns_of_expired_records_and_asks_on_a_terminal(cluster, topic, tmp_path):
+    create(cluster, topic, 1, "retention.ms=1h")
+    file = tmp_path / "old.jsonl"
+    file.write_text('{"value": "new"}\n' + 2 * (json.dumps({"value": "old", "timestamp_ms": NOON}) + "\n"))
+    with prompt(cluster, tmp_path, 300) as terminal:
+        terminal.begin(f"chronikctl topic produce {topic} --format json --file {file}")
+        terminal.answer("Continue?", "n")
+        assert "Lines not written: 1 and all after it" in terminal.shot()
+    assert values(cluster, "consume", topic) == []
+    for flags in (["--dry-run"], []):
+        done = run(cluster, "produce", topic, "--format", "json", "-o", "json", *flags, stdin=file.read_bytes())
+        assert "line 2 has already expired" in json.loads(done.stderr)["message"]
+        assert [json.loads(done.stdout)[name] for name in ("records", "expired_records")] == [3, 2]
+
+
 def test_a_search_by_text_header_and_field_says_where_it_stopped(cluster, topic):
     create(cluster, topic)
     order = lambda n: json.dumps({"id": n, "customer": {"name": "Zoë" if n % 1000 == 7 else "Al"}, "note": "." * 1000})  # noqa: E731

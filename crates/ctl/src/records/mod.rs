@@ -1,14 +1,16 @@
 //! `topic consume`, `search` and `produce`: records through the admin API.
 //!
 //! - [`consume`] and [`search`] select a [`range`], which [`scan`] reads page by page. [`print`] renders one record,
-//!   and [`summary`] reports what was not read.
+//!   and [`summary`] reports what was not read. [`conditions`] reads what a search looks for.
 //! - [`produce`] splits its input into [`lines`], turns each into a record ([`parse`]), and passes them to the
-//!   [`writer`].
+//!   [`writer`]. [`expiry`] finds those that retention would delete at once.
 //! - [`decode`] turns keys and values that have a schema into JSON.
 //! - [`partitioner`] maps keys to partitions as Kafka's clients do.
 
+mod conditions;
 mod consume;
 mod decode;
+mod expiry;
 mod lines;
 mod parse;
 mod partitioner;
@@ -24,6 +26,7 @@ mod writer;
 use std::time::Duration;
 
 use chronik_common::admin::AdminError;
+use chronik_common::admin::command::Console;
 use chronik_common::admin::v1::RecordHeader;
 
 pub use consume::ConsumeArgs;
@@ -42,6 +45,15 @@ fn header(text: &str) -> RecordHeader {
     match text.split_once('=') {
         Some((key, value)) => RecordHeader { key: key.into(), value: Some(value.into()) },
         None => RecordHeader { key: text.into(), value: None },
+    }
+}
+
+/// Writes a message to standard error, as JSON if programs read it.
+fn notify(console: &dyn Console, is_structured: bool, message: &str) {
+    if is_structured {
+        console.note(&serde_json::json!({ "kind": "Notice", "version": 2, "message": message }).to_string());
+    } else {
+        console.note(message);
     }
 }
 

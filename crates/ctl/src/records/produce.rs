@@ -10,19 +10,20 @@ use std::path::PathBuf;
 use std::pin::pin;
 use std::time::Duration;
 
-use chronik_common::admin::AdminError;
-use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::command::{CommandError, CommonArgs, Output, Report};
 use chronik_common::admin::units::{count, grouped};
 use chronik_common::admin::v1::{NewRecord, ProducerInfo, ProducerRequest, RecordBytes};
+use chronik_common::admin::{AdminClient, AdminError};
 use chronik_common::now_ms;
 use chronik_util::input;
 use clap::{Args, value_parser};
 use serde::Serialize;
 
+use super::expiry::Retention;
 use super::lines::{Lines, Next};
-use super::parse::{LineArgs, Parser};
+use super::parse::{LineArgs, LineFormat, Parser};
 use super::writer::{Chunk, Incomplete, Writer, Written};
-use super::{INTERRUPTED, cause, partitioner};
+use super::{INTERRUPTED, cause, notify, partitioner};
 use crate::call::{Call, answer, help_end};
 use crate::complete;
 use crate::guard::{ChangeArgs, Risk};
@@ -83,6 +84,9 @@ struct Produced {
     topic: String,
     dry_run: bool,
     records: u64,
+    /// How many of them are older than the retention of the topic; absent if none is.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    expired_records: Option<u64>,
     partitions: Vec<Written>,
     /// Present if the command stopped before the end of its input.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -172,6 +176,7 @@ impl ProduceArgs {
             check_partition(partition, &producer).map_err(CommandError::Usage)?;
         }
 
+        let mut expiry = ExpiryCheck::new(call, &self, &client).await;
         let stop = Cell::new(false);
         let mut writer = Writer {
             client: &client,
@@ -188,7 +193,7 @@ impl ProduceArgs {
         let lines = file.map_or_else(|| Lines::new(io::stdin()), Lines::new);
         let mut input =
             Input { args: &self, producer: &producer, parser, lines, held: None, sticky: now_ms() as u64 };
-        let failure = copy(&mut input, &mut writer, console.interrupted()).await.err();
+        let failure = copy(&mut input, &mut writer, &mut expiry, console.interrupted()).await.err();
 
         let partitions: Vec<_> = writer.written.into_values().collect();
         let records = partitions.iter().map(|written| written.records).sum();
@@ -196,6 +201,7 @@ impl ProduceArgs {
             topic: self.topic.clone(),
             dry_run: self.change.dry_run,
             records,
+            expired_records: Some(expiry.written).filter(|records| *records > 0),
             partitions,
             failure,
         };
@@ -214,6 +220,7 @@ impl ProduceArgs {
 async fn copy(
     input: &mut Input<'_>,
     writer: &mut Writer<'_>,
+    expiry: &mut ExpiryCheck<'_>,
     interrupted: impl Future<Output = ()>,
 ) -> Result<(), Failure> {
     let (mut interrupted, stop) = (pin!(interrupted), writer.stop);
@@ -224,6 +231,7 @@ async fn copy(
             () = &mut interrupted => return Err(Failure::interrupted(next_line)),
             read = input.chunk() => read,
         };
+        let mut expired = expiry.check(&chunk, next_line)?;
         let mut write = pin!(writer.write(chunk));
         let written = tokio::select! {
             biased;
@@ -234,6 +242,10 @@ async fn copy(
                 write.await
             }
         };
+        if let Err(Incomplete { not_written, unknown, .. }) = &written {
+            expired.retain(|line| !not_written.contains(line) && !unknown.contains(line));
+        }
+        expiry.written += expired.len() as u64;
         let next_line = match &end {
             Some(Err(failure)) => failure.next_line,
             _ => input.next_line(),
@@ -244,6 +256,58 @@ async fn copy(
             None if stop.get() => return Err(Failure::interrupted(next_line)),
             None => {}
         }
+    }
+}
+
+/// Warns before the first expired record is written, and asks if the user is at a terminal.
+struct ExpiryCheck<'a> {
+    call: &'a Call<'a>,
+    args: &'a ProduceArgs,
+    retention: Option<Retention>,
+    /// The number of expired records that were written.
+    written: u64,
+}
+
+impl<'a> ExpiryCheck<'a> {
+    async fn new(call: &'a Call<'a>, args: &'a ProduceArgs, client: &AdminClient) -> Self {
+        let mut check = Self { call, args, retention: None, written: 0 };
+        // Only JSON lines have timestamps.
+        if args.lines.format == LineFormat::Json {
+            match client.topic(&args.topic).await {
+                Ok(topic) => check.retention = Retention::of(&topic.config),
+                Err(error) => check.warn(&format!(
+                    "Warning: the topic's retention is unknown, so expired records are not detected: {}.",
+                    cause(&error)
+                )),
+            }
+        }
+        check
+    }
+
+    /// Returns the expired lines of a chunk that begins at `next_line`, unless the user declines to write them.
+    fn check(&self, chunk: &Chunk, next_line: u64) -> Result<Vec<u64>, Failure> {
+        let Some(retention) = self.retention else { return Ok(Vec::new()) };
+        let lines = retention.expired_lines(chunk, now_ms());
+        let Some(first) = lines.iter().min().filter(|_| self.written == 0) else { return Ok(lines) };
+        self.warn(&retention.warning(*first));
+        let ProduceArgs { topic, file, change, .. } = self.args;
+        // Without a file, the reply would be read as a record.
+        if self.call.decides(change) && file.as_ref().is_some_and(|path| path.as_os_str() != "-") {
+            let effect = format!("write expired records to topic {topic}");
+            self.call.pass(change, &effect, Risk::Destructive).map_err(|error| Failure {
+                code: "not_confirmed".into(),
+                message: "writing expired records was not confirmed".into(),
+                next_line,
+                exit_code: error.exit_code(),
+                ..Failure::default()
+            })?;
+        }
+        Ok(lines)
+    }
+
+    fn warn(&self, message: &str) {
+        let is_structured = matches!(self.args.common.output, Output::Json | Output::Yaml);
+        notify(self.call.session.console, is_structured, message);
     }
 }
 
@@ -342,6 +406,9 @@ const TABLE: [Column; 4] =
 fn describe(produced: &Produced, width: Option<u16>) -> String {
     let verb = if produced.dry_run { "Would write" } else { "Wrote" };
     let mut text = format!("{verb} {} to topic {}.\n", count(produced.records, "record"), produced.topic);
+    if let Some(expired) = produced.expired_records {
+        text = format!("{text}Already expired: {}.\n", count(expired, "record"));
+    }
     let row = |written: &Written| {
         let offset = |offset| known(offset, |offset: i64| offset.to_string());
         let Written { partition, records, first_offset, last_offset } = *written;

@@ -5,6 +5,7 @@ use chronik_common::admin::v1::{JsonField, RecordBytes, SearchFilter};
 use clap::builder::NonEmptyStringValueParser;
 use clap::{ArgGroup, Args, value_parser};
 
+use super::conditions::field;
 use super::print::PrintArgs;
 use super::range::RangeArgs;
 use super::scan::{Choose, Scan};
@@ -42,7 +43,7 @@ pub struct SearchArgs {
     #[arg(short = 'H', long, value_name = "NAME[=VALUE]", group = "conditions")]
     pub header: Vec<String>,
 
-    /// The value is JSON with this field, such as items.0.sku=A7; write \. for a dot in a name; may be repeated
+    /// The value is JSON with this field, such as items[0].sku=A7; write \. for a dot in a name; may be repeated
     #[arg(long, value_name = "PATH=VALUE", group = "conditions", value_parser = field)]
     pub field: Vec<JsonField>,
 
@@ -100,37 +101,9 @@ fn from_hex(text: &str) -> Result<RecordBytes, String> {
     }
 }
 
-/// Reads `PATH=VALUE`. A backslash makes the next character of the path part of a name.
-fn field(text: &str) -> Result<JsonField, String> {
-    let (mut path, mut name) = (Vec::new(), String::new());
-    let mut letters = text.strip_prefix("$.").or(text.strip_prefix('.')).unwrap_or(text).chars();
-    while let Some(letter) = letters.next() {
-        match letter {
-            '\\' => name.extend(letters.next()),
-            '.' | '=' if name.is_empty() => break,
-            '.' => path.push(std::mem::take(&mut name)),
-            '=' => {
-                path.push(name);
-                return Ok(JsonField { path, value: letters.collect() });
-            }
-            _ => name.push(letter),
-        }
-    }
-    Err("use PATH=VALUE, such as customer.id=42".into())
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn a_field_is_a_path_and_a_value() {
-        let parsed = field(r".a\.b.0.c=x=y").unwrap();
-        assert_eq!((parsed.path, parsed.value), (vec!["a.b".into(), "0".into(), "c".into()], "x=y".into()));
-        for text in ["a", "=1", "a..b=1", r"a\=1"] {
-            assert!(field(text).is_err(), "{text}");
-        }
-    }
 
     #[test]
     fn hexadecimal_digits_come_in_pairs() {

@@ -23,7 +23,7 @@ use super::decode::{Parts, RecordDecoder};
 use super::print::{PrintArgs, Printer};
 use super::range::RangeArgs;
 use super::summary::{self, NotRead, Summary, not_read_lines};
-use super::{INTERRUPTED, PARALLEL_REQUESTS, PAUSE, stdout};
+use super::{INTERRUPTED, PARALLEL_REQUESTS, PAUSE, conditions, notify, stdout};
 use crate::call::Call;
 
 /// The exit code if a fault kept records from being read.
@@ -34,6 +34,8 @@ const REPORT_AFTER: Duration = Duration::from_secs(3);
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(5);
 /// How much output is collected before it is written, in bytes. Decoding can make a page many times larger.
 const OUTPUT_BUFFER: usize = 1 << 20;
+/// How many records are read to find out whether a topic has JSON values.
+const SAMPLE: u64 = 20;
 
 /// Chooses the partitions to read, given their number.
 pub(super) type Choose<'a> = &'a dyn Fn(i32) -> BTreeSet<i32>;
@@ -161,6 +163,10 @@ impl<'a> Scan<'a> {
             Err(Stop::Limit) | Ok(()) => {}
         }
         self.report()?;
+        let unmatched = self.filter.as_ref().filter(|_| exit_code == 0 && self.summary.records == 0);
+        if let Some(ambiguity) = unmatched.and_then(conditions::ambiguity) {
+            return Err(CommandError::Usage(ambiguity));
+        }
         Ok(Report { text: String::new(), exit_code })
     }
 
@@ -174,6 +180,7 @@ impl<'a> Scan<'a> {
             self.resolve(known.take()).await?;
             let has_read = self.read_to_ends().await?;
             if !self.range.follow && !self.retries_remain() {
+                self.warn_unless_json().await;
                 return Ok(());
             }
             if !has_read {
@@ -469,11 +476,27 @@ impl<'a> Scan<'a> {
     }
 
     fn notify(&self, message: &str) {
-        if self.is_structured {
-            self.console
-                .note(&serde_json::json!({ "kind": "Notice", "version": 2, "message": message }).to_string());
-        } else {
-            self.console.note(message);
+        notify(self.console, self.is_structured, message);
+    }
+
+    /// Warns if a search by field has found nothing in records that seem not to be JSON.
+    async fn warn_unless_json(&self) {
+        // Programs read standard error as a single summary.
+        if self.is_structured
+            || self.summary.records > 0
+            || self.filter.as_ref().is_none_or(|filter| filter.fields.is_empty())
+        {
+            return;
+        }
+        let Some((partition, read)) = self.cursors.iter().find(|(_, at)| at.start < at.next) else { return };
+        let Ok(page) = self.source.page(*partition, read.start..read.next, Some(SAMPLE), None).await else {
+            return;
+        };
+        let mut values = page.records.iter().filter_map(|record| record.value.as_deref()).peekable();
+        if values.peek().is_some() && !values.any(conditions::is_json) {
+            self.notify(&format!(
+                "Warning: --field matches only JSON, and the first values of partition {partition} are not JSON; use --text."
+            ));
         }
     }
 
