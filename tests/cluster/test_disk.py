@@ -24,9 +24,9 @@ pytestmark = [pytest.mark.kills, pytest.mark.skipif(os.getuid() != 0, reason="on
 
 
 @contextlib.contextmanager
-def small_disks():
+def small_disks(*settings):
     """Three nodes, each with its data on a file system of its own."""
-    running = clusters.Cluster(3, settings=SMALL)
+    running = clusters.Cluster(3, settings=clusters.merged(SMALL, *settings))
     with contextlib.ExitStack() as undone:
         undone.callback(shutil.rmtree, running.directory, ignore_errors=True)
         for node in running.nodes:

@@ -266,7 +266,7 @@ def test_produce_warns_of_expired_records_and_asks_on_a_terminal(cluster, topic,
     file.write_text('{"value": "new"}\n' + 2 * (json.dumps({"value": "old", "timestamp_ms": NOON}) + "\n"))
     with prompt(cluster, tmp_path, 300) as terminal:
         terminal.begin(f"chronikctl topic produce {topic} --format json --file {file}")
-        terminal.answer("Continue?", "n")
+        terminal.answer("Continue? [y/N]", "n")
         assert "Lines not written: 1 and all after it" in terminal.shot()
     assert values(cluster, "consume", topic) == []
     for flags in (["--dry-run"], []):

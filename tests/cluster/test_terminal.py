@@ -14,8 +14,10 @@ import test_client_list  # noqa: F401
 import test_demo  # noqa: F401
 import test_desired_state  # noqa: F401
 import test_live_settings  # noqa: F401
+import test_purge  # noqa: F401
 import test_records  # noqa: F401
 import test_recover  # noqa: F401
+import test_replace  # noqa: F401
 import test_steering  # noqa: F401
 import test_terminal_link  # noqa: F401
 import test_terminal_shape  # noqa: F401

@@ -31,8 +31,14 @@ use super::rejected_requests::RejectedRequests;
 use super::unauthenticated::ConnectionHandle;
 
 /// Routes that only the role `admin` may use.
-const FOR_ADMINS: [&str; 5] =
-    ["/admin/v1/keys", "/admin/v1/users", "/admin/v1/acls", "/admin/v1/audit", "/admin/v1/debug"];
+const FOR_ADMINS: [&str; 6] = [
+    "/admin/v1/keys",
+    "/admin/v1/users",
+    "/admin/v1/acls",
+    "/admin/v1/audit",
+    "/admin/v1/debug",
+    "/admin/v1/erasures",
+];
 
 /// The address that a request comes from. It is one of the request's extensions.
 #[derive(Debug, Clone, Copy)]

@@ -6,6 +6,7 @@
 //!
 //! Must never: return records whose checksum is wrong.
 
+use std::collections::BTreeSet;
 use std::ops::Range;
 
 use bytes::{BufMut, Bytes, BytesMut};
@@ -96,6 +97,34 @@ pub struct Footer {
     pub histories: Vec<History>,
 }
 
+impl Footer {
+    /// The footer with its trailer.
+    fn encode(&self) -> Bytes {
+        let footer = serde_json::to_vec(self).unwrap_or_default();
+        let mut end = BytesMut::with_capacity(footer.len() + TRAILER);
+        end.put_slice(&footer);
+        end.put_u32_le(footer.len() as u32);
+        end.put_u32_le(crc32c::crc32c(&footer));
+        end.put_slice(MAGIC);
+        end.freeze()
+    }
+}
+
+/// Returns an object with zeros in place of the runs of these topics. Its size and the positions of the other runs stay
+/// the same, because readers remember them.
+pub(crate) fn without_topics(mut object: Vec<u8>, topics: &BTreeSet<Uuid>) -> Result<Bytes, FooterError> {
+    let size = object.len();
+    let mut footer = read_footer(&object, size as u64)?;
+    for run in footer.runs.extract_if(.., |run| topics.contains(&run.topic)) {
+        object.get_mut(run.at as usize..run.range().end as usize).ok_or(FooterError::Corrupt)?.fill(0);
+    }
+    object.truncate(footer.runs.iter().map(|run| run.range().end as usize).max().unwrap_or(0));
+    let end = footer.encode();
+    object.resize(size.saturating_sub(end.len()).max(object.len()), 0);
+    object.extend_from_slice(&end);
+    Ok(object.into())
+}
+
 /// Builds an object.
 #[derive(Debug, Default)]
 pub struct ObjectBuilder {
@@ -132,13 +161,7 @@ impl ObjectBuilder {
 
     /// Returns the object in pieces, and its runs.
     pub fn finish(mut self) -> (Vec<Bytes>, Vec<Run>) {
-        let footer = serde_json::to_vec(&self.footer).unwrap_or_default();
-        let mut end = BytesMut::with_capacity(footer.len() + TRAILER);
-        end.put_slice(&footer);
-        end.put_u32_le(footer.len() as u32);
-        end.put_u32_le(crc32c::crc32c(&footer));
-        end.put_slice(MAGIC);
-        self.pieces.push(end.freeze());
+        self.pieces.push(self.footer.encode());
         (self.pieces, self.footer.runs)
     }
 }

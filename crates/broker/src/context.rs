@@ -12,6 +12,7 @@ use futures::future::join_all;
 use tokio::time::Instant;
 use uuid::Uuid;
 
+use crate::errors::{ServiceError, unavailable};
 use crate::partitions::Partitions;
 use crate::resources::Resources;
 use chronik_cluster::MetadataLog;
@@ -20,8 +21,8 @@ use chronik_cluster::live_config::LiveConfig;
 use chronik_cluster::read_index::ReadIndex;
 use chronik_log::Retention;
 use chronik_metadata::{
-    BrokerId, DynamicDefaults, Replica, Topic, TopicDefaults, UNDELETE_RECORDS_LEVEL, is_tiered,
-    local_retention_bytes, local_retention_ms,
+    BrokerId, DynamicDefaults, MetadataImage, Replica, Topic, TopicDefaults, UNDELETE_RECORDS_LEVEL,
+    is_tiered, local_retention_bytes, local_retention_ms,
 };
 use chronik_partition::LivePartition;
 use chronik_raft::liveness::{Leadership, Liveness};
@@ -55,6 +56,15 @@ impl Context {
     /// This node's broker id.
     pub(crate) fn id(&self) -> BrokerId {
         self.caller.me()
+    }
+
+    /// Returns an image with every change that was committed before the call.
+    pub(crate) async fn current_image(&self) -> Result<Arc<MetadataImage>, ServiceError> {
+        if self.read_index.clone().confirm().await {
+            return Ok(self.metadata.image());
+        }
+        let message = "no metadata leader confirms that this node's metadata is current";
+        Err(unavailable("no_leader", message, "see chronikctl health"))
     }
 
     /// The group's leader, as far as this node knows.

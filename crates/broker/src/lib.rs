@@ -8,7 +8,7 @@
 //!
 //! - [`startup`]: starts and stops a node. No service imports it.
 //! - [`api`]: the adapters for Kafka clients, the admin API and other nodes. [`node`]: connects the services.
-//! - The services: [`status`], [`maintenance`], [`placement`], [`link`], [`archive`], [`transactions`],
+//! - The services: [`status`], [`maintenance`], [`erasure`], [`placement`], [`link`], [`archive`], [`transactions`],
 //!   [`undo`], [`topic_changes`], [`record_access`], [`groups`], [`topics`], [`history`], [`records`],
 //!   [`node_settings`] and [`access`]. Each owns a few fields and is given the services that it needs.
 //! - What services share: [`errors`] (their error type), [`audit`], [`tracking`] (the values that a change replaces),
@@ -23,6 +23,7 @@ mod api;
 mod archive;
 mod audit;
 mod context;
+mod erasure;
 mod errors;
 mod expiry;
 mod failures;

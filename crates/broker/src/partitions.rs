@@ -10,6 +10,7 @@ use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use parking_lot::RwLock;
 use tokio::time::Instant;
+use tokio_util::task::TaskTracker;
 use tracing::{debug, error, info};
 use uuid::Uuid;
 
@@ -36,6 +37,8 @@ pub struct Partitions {
     /// Groups whose topic was deleted and can be brought back: their logs are kept, and block nothing if they
     /// are corrupt.
     kept: Arc<RwLock<Arc<BTreeSet<GroupId>>>>,
+    /// The removals of logs that are not durable yet.
+    removals: TaskTracker,
     shared: Arc<NodeWide>,
 }
 
@@ -43,7 +46,7 @@ impl Partitions {
     /// Starts with no partitions: [`Partitions::reconcile`] adds them.
     pub fn new(me: BrokerId, groups: Groups) -> Self {
         let (running, failures, kept) = (Arc::default(), Arc::default(), Arc::default());
-        Self { me, groups, running, failures, kept, shared: Arc::default() }
+        Self { me, groups, running, failures, kept, removals: TaskTracker::new(), shared: Arc::default() }
     }
 
     /// Says where the records are that the disks no longer have.
@@ -298,7 +301,13 @@ impl Partitions {
         self.groups.stop(group).await;
     }
 
+    /// Whether the removal of a log has begun and is not durable yet.
+    pub fn is_removing(&self) -> bool {
+        !self.removals.is_empty()
+    }
+
     async fn remove(&self, group: GroupId, why: &str) {
+        let _removal = self.removals.token();
         self.stop(group).await;
         match self.groups.remove(group).await {
             Ok(()) => debug!(group, "removed a replica: {why}"),

@@ -20,6 +20,7 @@ use crate::cluster::{ClusterCommand, WithDryRun};
 use crate::complete;
 use crate::guard::{ChangeArgs, Risk};
 use crate::health::{INTERRUPTED, TIMED_OUT, deadline_in, until};
+use crate::replace::ReplaceArgs;
 use crate::scale_down::ScaleDownArgs;
 use crate::table::{Column, facts, known, number, quantity, render, text, whole, word};
 
@@ -34,6 +35,12 @@ pub enum NodeCommand {
     Add(WithDryRun<AddNodeArgs>),
     /// Decommission a node, and wait for completion; the same as remove-node
     Remove(RemoveNodeArgs),
+    /// Replace a node that has lost its disk, and wait until its replicas are rebuilt
+    ///
+    /// Start the node with an empty data directory, before or after this command. With --with, start the new node
+    /// instead: the command invites it, and removes the old node once the new one has joined. Exits with 10 if a
+    /// partition has no majority without the lost disk.
+    Replace(ReplaceArgs),
     /// Check whether a node can be stopped now without interrupting clients, and if not, why
     ///
     /// Exits with 0 if it can be stopped, and with 10 if it cannot or the result is unknown. A node that is
@@ -131,6 +138,7 @@ impl NodeCommand {
             Self::Add(args) => ClusterCommand::AddNode(args).run(call).await,
             Self::Remove(args) => ClusterCommand::RemoveNode(args).run(call).await,
             Self::CanStop(args) => args.run(call).await,
+            Self::Replace(args) => args.run(call).await,
             Self::Drain(args) => args.run(call).await,
             Self::Undrain(args) => args.run(call).await,
             Self::ScaleDown(args) => args.run(call).await,

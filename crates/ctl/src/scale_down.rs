@@ -12,10 +12,9 @@ use tokio::time::{Instant, sleep};
 use crate::call::{Call, answer, help_end};
 use crate::guard::{ChangeArgs, Risk};
 use crate::health::{INTERRUPTED, TIMED_OUT};
+use crate::waiting::retried;
 
 const RETRY_PAUSE: Duration = Duration::from_millis(500);
-/// How long a request is repeated while no node responds, or none has a metadata leader.
-const RETRY_FOR: Duration = Duration::from_secs(30);
 
 /// The arguments of `node scale-down`.
 #[derive(Debug, Clone, Args)]
@@ -100,19 +99,6 @@ impl ScaleDownArgs {
                 }
                 started => return Ok((started?, true)),
             }
-        }
-    }
-}
-
-/// Repeats a request that fails while the cluster elects a leader, as it may after each removal.
-async fn retried<T, F: Future<Output = Result<T, AdminError>>>(
-    request: impl Fn() -> F,
-) -> Result<T, AdminError> {
-    let started = Instant::now();
-    loop {
-        match request().await {
-            Err(error) if error.is_passing() && started.elapsed() < RETRY_FOR => sleep(RETRY_PAUSE).await,
-            response => return response,
         }
     }
 }

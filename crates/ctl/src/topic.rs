@@ -20,6 +20,7 @@ use crate::guard::{ChangeArgs, Risk};
 use crate::input::topic_setting;
 use crate::partition;
 use crate::preview::{self, Preview, Warning};
+use crate::purge::PurgeArgs;
 use crate::records::{ConsumeArgs, ProduceArgs, SearchArgs};
 use crate::table::{Column, facts, missing, number, quantity, render, text, whole};
 use crate::trim::TrimArgs;
@@ -55,6 +56,11 @@ pub enum TopicCommand {
     Delete(DeleteArgs),
     /// Restore a deleted topic and its records
     Undelete(UndeleteArgs),
+    /// Erase a deleted topic from all disks and the archive now; needs the role admin
+    ///
+    /// Waits until every node and the archive have confirmed the erasure. A node that is down erases its disk when it
+    /// returns. Exits with 10 if records may be left somewhere.
+    Purge(PurgeArgs),
 }
 
 /// The arguments of `topic list`.
@@ -229,6 +235,7 @@ impl TopicCommand {
             Self::Alter(args) => args.run(call).await,
             Self::Trim(args) => args.run(call).await,
             Self::Delete(args) => args.run(call).await,
+            Self::Purge(args) => args.run(call).await,
             Self::Undelete(args) => args.run(call).await,
         }
     }

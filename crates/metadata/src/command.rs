@@ -208,6 +208,20 @@ pub enum Command {
         /// By id, each with the time at which it was soft-deleted.
         topics: BTreeMap<Uuid, i64>,
     },
+    /// Starts the erasure of deleted topics. Soft-deleted ones can no longer be undeleted.
+    EraseTopics {
+        /// Their names by id. The image need not know them any more.
+        topics: BTreeMap<Uuid, String>,
+    },
+    /// Records that a broker's disk, or the archive, no longer has the records of these topics.
+    ConfirmErasure {
+        /// Their ids.
+        topics: BTreeSet<Uuid>,
+        /// The broker; `None` for the archive.
+        broker: Option<BrokerId>,
+        /// What could not be erased there, in words.
+        unverified: Option<String>,
+    },
     /// Undeletes a soft-deleted topic.
     UndeleteTopic {
         /// Which one.
@@ -477,6 +491,8 @@ pub enum Outcome {
     TopicDeleted(Topic),
     /// The topics cannot be undeleted any more; their groups are to be destroyed.
     TopicsForgotten,
+    /// Erasures have started or advanced.
+    ErasureChanged,
     /// The partition takes records from producers (again).
     PartitionRestored,
     /// The standby's source cluster has changed.

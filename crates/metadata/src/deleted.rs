@@ -53,8 +53,9 @@ impl MetadataImage {
         all.insert(deleted.topic.id, Arc::new(deleted));
         while all.values().map(|deleted| deleted.topic.partitions.len()).sum::<usize>() > MAX_PARTITIONS {
             let oldest = all.values().min_by_key(|deleted| (deleted.at_ms, deleted.topic.id));
-            let Some(oldest) = oldest.map(|deleted| deleted.topic.id) else { break };
-            all.remove(&oldest);
+            let Some(oldest) = oldest.cloned() else { break };
+            all.remove(&oldest.topic.id);
+            self.add_tombstone(oldest.topic.id, oldest.topic.name.clone(), None);
         }
         self.set_deleted(all);
     }
@@ -62,7 +63,9 @@ impl MetadataImage {
     /// Lets go of those of these topics that were soft-deleted at these times.
     pub(super) fn forget_topics(&mut self, topics: &BTreeMap<Uuid, i64>) -> Outcome {
         let mut all = BTreeMap::clone(&self.deleted);
-        all.retain(|id, deleted| topics.get(id) != Some(&deleted.at_ms));
+        for (id, deleted) in all.extract_if(.., |id, deleted| topics.get(id) == Some(&deleted.at_ms)) {
+            self.add_tombstone(id, deleted.topic.name.clone(), None);
+        }
         self.set_deleted(all);
         Outcome::TopicsForgotten
     }

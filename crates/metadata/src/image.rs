@@ -14,6 +14,7 @@ use uuid::Uuid;
 use super::broker::{Broker, BrokerId, Endpoints, FIRST_INCARNATION};
 use super::change_log::ChangeLog;
 use super::deleted::DeletedTopic;
+use super::erasure::TopicTombstone;
 use super::group_config::GroupConfigs;
 use super::key::AccessKey;
 use super::level::{FIRST_LEVEL, Level};
@@ -121,6 +122,7 @@ pub struct MetadataImage {
     pub(super) following: Option<String>,
     pub(super) links: Arc<Links>,
     pub(super) deleted: Arc<BTreeMap<Uuid, Arc<DeletedTopic>>>,
+    pub(super) tombstones: Arc<Vec<TopicTombstone>>,
     pub(super) kept_groups: Arc<BTreeSet<GroupId>>,
     topics: RedBlackTreeMapSync<Uuid, Arc<Topic>>,
     names: RedBlackTreeMapSync<String, Uuid>,
@@ -522,6 +524,7 @@ impl PartialEq for MetadataImage {
             && self.recovered_from == other.recovered_from
             && self.links == other.links
             && self.deleted == other.deleted
+            && self.tombstones == other.tombstones
             && self.loads_in_use() == other.loads_in_use()
             && self.topics().eq(other.topics())
     }

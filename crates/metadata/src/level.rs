@@ -47,7 +47,8 @@ pub const FIRST_LEVEL: Level = 1;
 /// settings ([`Command::AlterGroupConfig`]).
 /// 13: topics can have read replicas ([`Command::SetReadReplicas`]), and can be copied from another cluster over a link
 /// ([`Command::Link`]); the second replica varies among the new partitions of a leader.
-/// 14: time limits hold at any write rate; deleted topics can be erased.
+/// 14: time limits hold at any write rate; an undo brings deleted records back; permanently deleted topics are
+/// remembered, and can be erased ([`Command::EraseTopics`]).
 pub const LEVELS: VersionRange = VersionRange { oldest: FIRST_LEVEL, newest: 14 };
 
 /// The level from which time limits hold at any write rate, and deleted topics can be erased.
@@ -186,6 +187,8 @@ pub fn level_of(command: &Command) -> Level {
         }
         Command::FinishMove { read_replicas, .. } if !read_replicas.is_empty() => READ_REPLICA_LEVEL,
         Command::SetReadReplicas { changes: _ } => READ_REPLICA_LEVEL,
+        Command::EraseTopics { topics: _ }
+        | Command::ConfirmErasure { topics: _, broker: _, unverified: _ } => EXPIRY_LEVEL,
         Command::Link { change: _ } => LINK_LEVEL,
         Command::Follow { cluster: _ } => STANDBY_LEVEL,
         Command::FinishRestore { group: _ } => RESTORE_LEVEL,

@@ -14,6 +14,7 @@ use uuid::Uuid;
 
 use super::broker::{Broker, BrokerId, Endpoints, FIRST_INCARNATION};
 use super::deleted::DeletedTopic;
+use super::erasure::TopicTombstone;
 use super::group_config::GroupConfigs;
 use super::image::{AdminKey, MetadataImage, Topic};
 use super::key::AccessKey;
@@ -63,6 +64,8 @@ struct SerializeView<'a> {
     topics: Vec<&'a Topic>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     deleted: Vec<&'a DeletedTopic>,
+    #[serde(skip_serializing_if = "<[_]>::is_empty")]
+    tombstones: &'a [TopicTombstone],
 }
 
 /// The snapshot as it is read. What has a default is missing in snapshots of versions that could not change
@@ -111,6 +114,8 @@ struct Read {
     topics: Vec<Topic>,
     #[serde(default)]
     deleted: Vec<DeletedTopic>,
+    #[serde(default)]
+    tombstones: Vec<TopicTombstone>,
 }
 
 /// Returns the feature level of a snapshot without reading the rest. A build must not read a snapshot of a newer
@@ -161,6 +166,7 @@ impl Serialize for MetadataImage {
             following: self.following(),
             links: &self.links,
             topics: self.topics().map(AsRef::as_ref).collect(),
+            tombstones: &self.tombstones,
             deleted: self.deleted.values().map(AsRef::as_ref).collect(),
         }
         .serialize(serializer)
@@ -201,6 +207,7 @@ impl TryFrom<Read> for MetadataImage {
         image.invited = Arc::new(read.invited);
         image.retired = Arc::new(read.retired);
         image.operations = Arc::new(read.operations.into_iter().map(|o| (o.id, o)).collect());
+        image.tombstones = Arc::new(read.tombstones);
         image.set_deleted(
             read.deleted.into_iter().map(|deleted| (deleted.topic.id, Arc::new(deleted))).collect(),
         );

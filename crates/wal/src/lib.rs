@@ -307,6 +307,13 @@ impl Wal {
         self.inner.shared.groups.read().contains_key(&id)
     }
 
+    /// Returns the log of a group, if [`Self::groups`] has it.
+    pub fn existing_group(&self, id: GroupId) -> Option<GroupLog> {
+        let shared = &self.inner.shared;
+        let group = shared.groups.read().get(&id).cloned()?;
+        Some(GroupLog::new(shared.clone(), group))
+    }
+
     /// Returns the log of a group. A group that does not exist yet has a new, empty log.
     pub fn group(&self, id: GroupId) -> GroupLog {
         let shared = &self.inner.shared;

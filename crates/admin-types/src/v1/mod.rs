@@ -13,6 +13,7 @@ mod connection;
 mod consumer;
 mod debug;
 mod effect;
+mod erasure;
 mod event;
 mod hazard;
 mod health;
@@ -25,6 +26,7 @@ mod quota;
 mod record;
 mod record_bytes;
 mod recovery;
+mod replacement;
 mod right;
 mod scrub;
 mod settings;
@@ -52,6 +54,7 @@ pub use consumer::{
 };
 pub use debug::DebugBundle;
 pub use effect::{Effect, GroupLoss, TopicClient, TopicClients};
+pub use erasure::{EraseTopicRequest, ErasureState, TopicErasure, TopicErasures};
 pub use event::{
     Event, EventKind, Events, Moment, PartitionChange, Timeline, numbers, partition_named, ranges,
 };
@@ -77,6 +80,7 @@ pub use record::{
 };
 pub use record_bytes::RecordBytes;
 pub use recovery::{LogCondition, PartitionRecovery, RecoveryAnswer, RecoveryRequest, ReplicaLog};
+pub use replacement::{NodeReplacement, ReplaceNodeRequest, ReplacementState};
 pub use right::{CreateKeyWithRightsRequest, KeyWithRights, KeysWithRights, NewKeyWithRights, Right};
 pub use scrub::{Difference, Scrubbed};
 pub use settings::{AlterSettingsRequest, AlteredSettings, LiveSetting, LiveSettings, settings_scope};

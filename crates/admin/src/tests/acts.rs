@@ -2,11 +2,11 @@
 
 use chronik_admin_types::v1::{
     AbortTransactionRequest, AbortedTransaction, AlterTopicRequest, ArchivedClusters, CreateTopicRequest,
-    DeleteGroupRequest, DeleteTopicRequest, DeletedTopics, DrainAnswer, DrainRequest, GroupAnswer,
-    GroupDetail, GroupSummary, Groups, LeadershipMove, MoveReplicasRequest, PromoteRequest, Promoted,
-    RecoveryAnswer, RecoveryRequest, ResetOffsetsRequest, ResetTo, RestoreAnswer, RestoreRequest,
-    TopicAnswer, TopicClients, TransferLeaderAnswer, TransferLeaderRequest, UndeleteTopicRequest,
-    UnfinishedTransactions, VerifiedLog,
+    DeleteGroupRequest, DeleteTopicRequest, DeletedTopics, DrainAnswer, DrainRequest, EraseTopicRequest,
+    GroupAnswer, GroupDetail, GroupSummary, Groups, LeadershipMove, MoveReplicasRequest, NodeReplacement,
+    PromoteRequest, Promoted, RecoveryAnswer, RecoveryRequest, ResetOffsetsRequest, ResetTo, RestoreAnswer,
+    RestoreRequest, TopicAnswer, TopicClients, TopicErasures, TransferLeaderAnswer, TransferLeaderRequest,
+    UndeleteTopicRequest, UnfinishedTransactions, VerifiedLog,
 };
 use chronik_admin_types::v1::{
     CopyOffsetsRequest, OffsetsAnswer, TrimTopicAnswer, TrimTopicRequest, UndoReport,
@@ -139,6 +139,18 @@ impl Act for FakeNode {
 
     fn copy_offsets(&self, name: String, request: CopyOffsetsRequest) -> Answer<OffsetsAnswer> {
         self.changes(request, name != "9", OffsetsAnswer::default())
+    }
+
+    fn erase_topic(&self, topic: String, request: EraseTopicRequest) -> Answer<TopicErasures> {
+        self.changes(request, topic != "9", TopicErasures::default())
+    }
+
+    fn topic_erasures(&self, topic: String) -> Answer<TopicErasures> {
+        self.changes((), topic != "9", TopicErasures::default())
+    }
+
+    fn node_replacement(&self, node: i32, successor: Option<i32>) -> Answer<NodeReplacement> {
+        self.changes(successor, node != 9, NodeReplacement::default())
     }
 
     fn trim_topic(&self, name: String, request: TrimTopicRequest) -> Answer<TrimTopicAnswer> {

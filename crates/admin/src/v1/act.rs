@@ -5,10 +5,11 @@ use std::sync::Arc;
 use chronik_admin_types::OperationView;
 use chronik_admin_types::v1::{
     AbortTransactionRequest, AbortedTransaction, AlterTopicRequest, ArchivedClusters, CreateTopicRequest,
-    DeleteGroupRequest, DeleteTopicRequest, DeletedTopics, DrainAnswer, DrainRequest, GroupAnswer,
-    GroupDetail, Groups, MoveReplicasRequest, PromoteRequest, Promoted, RecoveryAnswer, RecoveryRequest,
-    ResetOffsetsRequest, RestoreAnswer, RestoreRequest, TopicAnswer, TopicClients, TransferLeaderAnswer,
-    TransferLeaderRequest, UndeleteTopicRequest, UnfinishedTransactions, VerifiedLog,
+    DeleteGroupRequest, DeleteTopicRequest, DeletedTopics, DrainAnswer, DrainRequest, EraseTopicRequest,
+    GroupAnswer, GroupDetail, Groups, MoveReplicasRequest, NodeReplacement, PromoteRequest, Promoted,
+    RecoveryAnswer, RecoveryRequest, ResetOffsetsRequest, RestoreAnswer, RestoreRequest, TopicAnswer,
+    TopicClients, TopicErasures, TransferLeaderAnswer, TransferLeaderRequest, UndeleteTopicRequest,
+    UnfinishedTransactions, VerifiedLog,
 };
 use chronik_admin_types::v1::{
     CopyOffsetsRequest, OffsetsAnswer, TrimTopicAnswer, TrimTopicRequest, UndoReport,
@@ -32,6 +33,12 @@ pub trait Act {
     /// Deletes the oldest records of a topic. Problems: `invalid_request`, `offset_out_of_range` (422), `internal_topic`,
     /// `policy_violation`, `restoring` (409), `leaderless` (503).
     fn trim_topic(&self, topic: String, request: TrimTopicRequest) -> Answer<TrimTopicAnswer>;
+    /// Starts to erase deleted topics. Problems: `topic_exists`, `feature_level_too_low` (409), `archive_unavailable` (503).
+    fn erase_topic(&self, topic: String, request: EraseTopicRequest) -> Answer<TopicErasures>;
+    /// The progress of [`Act::erase_topic`].
+    fn topic_erasures(&self, topic: String) -> Answer<TopicErasures>;
+    /// The state of a node's replacement. Problems: `node_running` (409) if it has a successor.
+    fn node_replacement(&self, node: i32, successor: Option<i32>) -> Answer<NodeReplacement>;
     /// The deleted topics that can be brought back.
     fn deleted_topics(&self) -> Answer<DeletedTopics>;
     /// Brings a deleted topic back. Problems: `topic_exists` (409) if another one has the name.

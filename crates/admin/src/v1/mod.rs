@@ -5,10 +5,12 @@
 mod act;
 mod consumer;
 mod drain;
+mod erasure;
 mod link;
 mod observe;
 mod partition;
 mod recovery;
+mod replacement;
 mod restore;
 mod steering;
 mod topic;
@@ -32,11 +34,13 @@ pub(super) fn routes() -> Vec<Route> {
         observe::routes,
         topic::routes,
         trim::routes,
+        erasure::routes,
         partition::routes,
         recovery::routes,
         restore::routes,
         link::routes,
         drain::routes,
+        replacement::routes,
         consumer::routes,
         steering::routes,
         undo::routes,

@@ -7,7 +7,7 @@
 //!
 //! Must never: delete the only copy, or touch what another cluster has written.
 
-use std::collections::{BTreeMap, HashMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
 use bytes::Bytes;
 use uuid::Uuid;
@@ -52,9 +52,9 @@ pub async fn sweep(
         }
     });
     noted.await?;
-    let mut done = Vec::new();
+    let (mut done, erased) = (Vec::new(), image.erased_topics());
     for tail in old {
-        match sweep.take(&tail).await {
+        match sweep.take(&tail, &erased).await {
             Ok(()) => done.push(tail.name),
             // Corrupt objects are kept: parts of them may still be recoverable.
             Err(StoreError::Missing(_) | StoreError::Corrupt(_)) => {}
@@ -90,9 +90,10 @@ struct Sweep<'s> {
 }
 
 impl Sweep<'_> {
-    /// Takes over all that is only in this tail.
-    async fn take(&mut self, tail: &Object) -> Result<(), StoreError> {
-        let Footer { runs, histories } = self.store.footer(tail).await?;
+    /// Takes over all that is only in this tail, except the records of the `erased` topics.
+    async fn take(&mut self, tail: &Object, erased: &BTreeSet<Uuid>) -> Result<(), StoreError> {
+        let Footer { mut runs, histories } = self.store.footer(tail).await?;
+        runs.retain(|run| !erased.contains(&run.topic));
         for history in histories {
             self.history(history.key()).starts.extend(history.starts);
         }

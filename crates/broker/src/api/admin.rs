@@ -9,10 +9,10 @@ use bytes::Bytes;
 use chronik_common::admin::v1::{
     AbortTransactionRequest, AbortedTransaction, AlterTopicRequest, ArchivedClusters, ConfigView,
     CreateTopicRequest, DeleteGroupRequest, DeleteTopicRequest, DeletedTopics, DrainAnswer, DrainRequest,
-    GroupAnswer, GroupDetail, Groups, HealthReport, MoveReplicasRequest, Past, PromoteRequest, Promoted,
-    RecoveryAnswer, RecoveryRequest, ResetOffsetsRequest, RestoreAnswer, RestoreRequest, TopicAnswer,
-    TopicClients, TransferLeaderAnswer, TransferLeaderRequest, UndeleteTopicRequest, UnfinishedTransactions,
-    VerifiedLog,
+    EraseTopicRequest, GroupAnswer, GroupDetail, Groups, HealthReport, MoveReplicasRequest, NodeReplacement,
+    Past, PromoteRequest, Promoted, RecoveryAnswer, RecoveryRequest, ResetOffsetsRequest, RestoreAnswer,
+    RestoreRequest, TopicAnswer, TopicClients, TopicErasures, TransferLeaderAnswer, TransferLeaderRequest,
+    UndeleteTopicRequest, UnfinishedTransactions, VerifiedLog,
 };
 use chronik_common::admin::v1::{
     CopyOffsetsRequest, OffsetsAnswer, TrimTopicAnswer, TrimTopicRequest, UndoReport,
@@ -25,6 +25,7 @@ use futures::future::BoxFuture;
 
 use super::problem::problem;
 use crate::Node;
+use crate::erasure::request as erasure;
 use chronik_admin::{Act, AdminBackend, Answer, FirstKey, MetricsSnapshot, Neighbours, Observe};
 use chronik_cluster::calls::{Call, Message, Method};
 use chronik_history::{ExactChange, Page, Recalled, Wanted};
@@ -49,6 +50,23 @@ impl Act for Node {
     fn trim_topic(&self, topic: String, request: TrimTopicRequest) -> Answer<TrimTopicAnswer> {
         let topics = self.topic_changes.clone();
         Box::pin(async move { topics.trim_topic(topic, request).await.map_err(problem) })
+    }
+
+    fn erase_topic(&self, topic: String, request: EraseTopicRequest) -> Answer<TopicErasures> {
+        let (context, archive) = (self.context.clone(), self.archive.clone());
+        Box::pin(
+            async move { erasure::erase(&context, &archive, &topic, request.dry_run).await.map_err(problem) },
+        )
+    }
+
+    fn topic_erasures(&self, topic: String) -> Answer<TopicErasures> {
+        let context = self.context.clone();
+        Box::pin(async move { erasure::progress(&context, &topic).await.map_err(problem) })
+    }
+
+    fn node_replacement(&self, node: i32, successor: Option<i32>) -> Answer<NodeReplacement> {
+        let placement = self.placement.clone();
+        Box::pin(async move { placement.replacement(node, successor).await.map_err(problem) })
     }
 
     fn deleted_topics(&self) -> Answer<DeletedTopics> {

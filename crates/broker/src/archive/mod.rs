@@ -4,6 +4,7 @@
 //!   compacted logs;
 //! - [`settings`]: topics, users, access control lists and quotas, archived by the leader of the metadata;
 //! - [`gc`]: deleting expired objects and superseded tails (objects shared by many partitions);
+//! - [`erase`]: erasing deleted topics on request, after the [`writes`] that are in flight;
 //! - [`identity`]: whether all nodes use the same store;
 //! - [`standby`]: a standby cluster;
 //! - [`recovery`]: what is there of partitions that have lost their disks;
@@ -19,6 +20,7 @@
 //!
 //! Must never: keep a producer waiting, or hold more than some 300 MB of records: what is uploaded, fetched and restored at the same time.
 
+mod erase;
 mod gc;
 mod identity;
 mod in_flight;
@@ -32,6 +34,7 @@ mod status;
 mod tests;
 mod upload;
 mod verify;
+mod writes;
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::path::PathBuf;
@@ -65,6 +68,7 @@ pub(crate) struct Archive {
     lazy_store: Arc<LazyStore>,
     remote_reader: Arc<RemoteReader>,
     schedule: Schedule,
+    writes: writes::Writes,
     identity: Mutex<identity::Identity>,
     /// Where the logs on this node began recently, whether it leads them or not.
     starts: Mutex<HashMap<GroupId, Starts>>,
@@ -119,6 +123,7 @@ impl Archive {
             lazy_store,
             remote_reader,
             schedule,
+            writes: writes::Writes::default(),
             identity: Mutex::default(),
             starts: Mutex::default(),
             verified: Mutex::default(),

@@ -3,6 +3,7 @@
 //! - [`operations`]: adding and removing nodes, rebalancing, and the progress of these operations;
 //! - [`moves`]: moving the replicas of one partition for an operator; [`reassignment`]: the same for Kafka clients;
 //! - [`leadership`]: transferring the leadership of a partition; [`drain`]: keeping leaderships away from a node;
+//! - [`replacement`]: checking and following the replacement of a node that has lost its disk;
 //! - [`recovery`]: continuing partitions that have lost a majority permanently, with what is left of their
 //!   [`logs`].
 
@@ -13,6 +14,7 @@ mod moves;
 mod operations;
 mod reassignment;
 mod recovery;
+mod replacement;
 #[cfg(test)]
 pub(crate) mod samples;
 #[cfg(test)]

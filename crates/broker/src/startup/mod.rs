@@ -265,6 +265,7 @@ fn begin(node: &Node, serving: &Handle, stop: &CancellationToken, tasks: &TaskTr
     tasks.spawn(status::judge(node.status.clone(), stop.clone()));
     tasks.spawn(crate::transactions::watch(node.transactions.clone(), stop.clone()));
     node.archive.begin(stop, tasks);
+    crate::erasure::begin(node.context.clone(), node.archive.clone(), stop, tasks);
     node.links.begin(stop, tasks);
     node.maintenance.begin(stop, tasks);
 }

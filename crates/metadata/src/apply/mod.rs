@@ -73,6 +73,10 @@ impl MetadataImage {
             Command::ForgetTopics { topics } => {
                 Ok(self.forget_topics(&topics)).inspect(|_| self.unlink_deleted())
             }
+            Command::EraseTopics { topics } => self.erase_topics(topics).inspect(|_| self.unlink_deleted()),
+            Command::ConfirmErasure { topics, broker, unverified } => {
+                Ok(self.confirm_erasure(&topics, broker, unverified.as_deref()))
+            }
             Command::UndeleteTopic { id, name } => self.undelete_topic(id, name),
             Command::RestoreTopic { name, id, replication_factor, config, partitions, unavailable } => {
                 self.restore_topic(name, id, replication_factor, config, partitions, &unavailable)

@@ -38,7 +38,7 @@ impl MetadataImage {
                 Err(MetadataError::TopicIdTaken { id, owner: same.name.clone() })
             };
         }
-        if self.deleted.contains_key(&id) {
+        if self.deleted.contains_key(&id) || self.erased_topics().contains(&id) {
             // The proposal is repeated, and the topic was deleted meanwhile.
             return Err(MetadataError::TopicIdTaken { id, owner: name });
         }
@@ -67,6 +67,7 @@ impl MetadataImage {
 
     pub(super) fn delete_topic(&mut self, id: Uuid) -> Applied {
         let topic = self.remove_topic(&id).ok_or(MetadataError::UnknownTopic { id })?;
+        self.add_tombstone(id, topic.name.clone(), None);
         Ok(Outcome::TopicDeleted(Arc::unwrap_or_clone(topic)))
     }
 

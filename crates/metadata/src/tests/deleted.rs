@@ -115,3 +115,69 @@ fn the_oldest_make_room_when_there_are_too_many() {
     }
     assert_eq!(image.deleted_topics().keys().copied().collect::<Vec<_>>(), [id(2), id(3)]);
 }
+
+fn erase(topic: u128) -> Command {
+    Command::EraseTopics { topics: BTreeMap::from([(id(topic), "a".into())]) }
+}
+
+/// Confirms the erasure of topic 1, and returns its state.
+fn confirm(image: &mut MetadataImage, broker: Option<BrokerId>) -> crate::Erasure {
+    image.apply(Command::ConfirmErasure { topics: [id(1)].into(), broker, unverified: None }).unwrap();
+    image.tombstones()[0].erasure.clone().unwrap()
+}
+
+#[test]
+fn an_erasure_is_finished_when_every_broker_and_then_the_archive_is_confirmed() {
+    let mut image = with_topic();
+    assert!(image.apply(erase(1)).is_err(), "the topic exists");
+    image.apply(set_aside(1, 5)).unwrap();
+    image.apply(erase(1)).unwrap();
+    assert!(image.was_deleted(1) && image.apply(undelete(1, "a")).is_err());
+    assert!(image.apply(create("a", 1, 2, 3)).is_err(), "a late proposal must not reuse the id");
+
+    confirm(&mut image, Some(1));
+    image.apply(erase(1)).unwrap();
+    assert_eq!(confirm(&mut image, Some(2)).brokers, [3].into());
+    assert!(!confirm(&mut image, None).is_finished);
+    let snapshot: MetadataImage = serde_json::from_slice(&serde_json::to_vec(&image).unwrap()).unwrap();
+    assert_eq!(snapshot.tombstones(), image.tombstones());
+    assert!(!confirm(&mut image, Some(3)).is_finished);
+    assert_eq!(confirm(&mut image, None), crate::Erasure { is_finished: true, ..Default::default() });
+}
+
+#[test]
+fn the_disk_of_a_broker_that_is_removed_meanwhile_is_not_called_erased() {
+    let mut image = with_topic();
+    image.apply(set_aside(1, 5)).unwrap();
+    image.apply(erase(1)).unwrap();
+    let kind = crate::OperationKind::RemoveNode { node: 3, force: true };
+    image.apply(Command::StartOperation { kind, now_ms: 0, partitions: 0, asked: true }).unwrap();
+    let [.., erasure] = [Some(1), Some(2), None].map(|broker| confirm(&mut image, broker));
+    assert!(erasure.is_finished && erasure.unverified.first().unwrap().starts_with("node 3 left"));
+}
+
+#[test]
+fn tombstones_are_bounded_and_displace_no_unfinished_erasure() {
+    let mut image = with_topic();
+    image.apply(set_aside(1, 5)).unwrap();
+    image.apply(forget(1, 5)).unwrap();
+    assert_eq!(image.tombstones()[0].name, "a");
+    image.apply(erase(1)).unwrap();
+    for topic in (2..).take(crate::erasure::MAX_TOMBSTONES) {
+        image.apply(create("a", topic, 1, 1)).unwrap();
+        image.apply(Command::DeleteTopic { id: id(topic) }).unwrap();
+    }
+    assert_eq!([image.tombstones()[0].id, image.tombstones()[1].id], [id(1), id(3)]);
+}
+
+#[test]
+fn below_the_level_of_erasure_the_snapshot_has_no_tombstones() {
+    let mut image = cluster(3);
+    image.apply(Command::RaiseLevel { level: crate::EXPIRY_LEVEL - 1 }).unwrap();
+    image.apply(create("a", 1, 1, 1)).unwrap();
+    image.apply(Command::DeleteTopic { id: id(1) }).unwrap();
+    assert!(image.apply(erase(1)).is_err());
+    let snapshot = serde_json::to_string(&image).unwrap();
+    assert!(!snapshot.contains("tombstones"));
+    assert_eq!(serde_json::from_str::<MetadataImage>(&snapshot).unwrap(), image);
+}

@@ -64,6 +64,13 @@ fn topic_steps() -> impl Strategy<Value = Step> {
         (id.clone(), 0i64..3).prop_map(|(id, at_ms)| Command::ForgetTopics {
             topics: BTreeMap::from([(Uuid::from_u128(id), at_ms)])
         }),
+        (id.clone(), 0i32..6).prop_map(|(id, step)| match (Uuid::from_u128(id), step) {
+            (id, 0) => Command::EraseTopics { topics: [(id, "a".into())].into() },
+            (id, _) => {
+                let broker = Some(step).filter(|broker| *broker < 5);
+                Command::ConfirmErasure { topics: [id].into(), broker, unverified: None }
+            }
+        }),
         (id.clone(), prop::sample::select(vec!["a", "b"]))
             .prop_map(|(id, name)| Command::UndeleteTopic { id: Uuid::from_u128(id), name: name.into() }),
         (id.clone(), -1i32..9).prop_map(|(i, total)| grow(i, total)),

@@ -95,6 +95,7 @@ fn alternative(change: &Change) -> Option<&'static str> {
         "group.alter" => "use kafka-configs --entity-type groups",
         "topic.delete" => "use chronikctl topic undelete",
         "records.delete" => "use chronikctl topic undelete --records",
+        "topic.purge" => "erased records cannot be brought back",
         "topic.create" => "use chronikctl topic delete",
         "topic.undelete" => "use chronikctl topic delete, or chronikctl topic trim for records",
         "node.drain" => "use chronikctl node undrain",

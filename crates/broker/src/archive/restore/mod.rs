@@ -198,6 +198,9 @@ impl Archive {
         keeps_all: bool,
         dry_run: bool,
     ) -> Result<Option<String>, ServiceError> {
+        if self.context.metadata.image().erased_topics().contains(&from.id) {
+            return Ok(Some("its records were erased by chronikctl topic purge".to_owned()));
+        }
         let nodes = self.context.metadata.image().brokers().len() as i16;
         let mut config = from.config.clone();
         // An operator who compacted all topics by mistake wants their earlier records back.

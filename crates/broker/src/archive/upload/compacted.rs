@@ -30,6 +30,7 @@ pub(in crate::archive) async fn run(archive: Arc<Archive>, stop: CancellationTok
 impl Archive {
     /// Writes the copies that are due, one after the other.
     pub(in crate::archive) async fn copy_due(&self) -> Result<(), ArchiveError> {
+        let _write = self.writes.begin();
         let mut result = Ok(());
         for LedPartition { partition, progress } in self.with_progress() {
             if partition.cleaning().is_none()

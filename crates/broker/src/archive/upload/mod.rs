@@ -106,6 +106,7 @@ impl Archive {
 
     /// Archives what is new. `settings` are those that were archived last.
     pub(super) async fn round(&self, settings: &mut Option<ArchivedSettings>) -> Result<(), ArchiveError> {
+        let _write = self.writes.begin();
         self.forget_verified();
         self.remote_reader.segments.evict_unused(self.schedule.daily);
         if !self.context.has_room() {

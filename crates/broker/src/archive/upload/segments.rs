@@ -44,6 +44,7 @@ impl Archive {
     /// Writes segments that are due, those that have waited longest first. It begins none after the time of a
     /// round, so that a partition with many records does not wait for thousands with few.
     async fn write_due_segments(&self) -> Result<(), ArchiveError> {
+        let _write = self.writes.begin();
         let image = self.context.metadata.image();
         let mut due = self.with_progress();
         due.retain(|led| self.is_due(led));

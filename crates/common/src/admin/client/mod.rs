@@ -9,10 +9,12 @@
 
 mod connections;
 mod dry_run;
+mod erasure;
 mod error;
 mod exchange;
 mod link;
 mod records;
+mod replacement;
 mod settings;
 mod sse;
 mod steering;

@@ -1,0 +1,25 @@
+//! The calls for the replacement of a node that has lost its disk.
+
+use super::settings::too_old_for;
+use super::{AdminClient, AdminError};
+use crate::admin::v1::{NodeReplacement, ReplaceNodeRequest};
+
+impl AdminClient {
+    /// Checks that a node can be replaced, and records the replacement in the audit log.
+    pub async fn replace_node(
+        &self,
+        node: i32,
+        request: &ReplaceNodeRequest,
+    ) -> Result<NodeReplacement, AdminError> {
+        self.change(&path(node), request).await.map_err(too_old_for("node replace"))
+    }
+
+    /// How far the replicas of a node are rebuilt.
+    pub async fn node_replacement(&self, node: i32) -> Result<NodeReplacement, AdminError> {
+        self.question(&path(node)).await.map_err(too_old_for("node replace"))
+    }
+}
+
+fn path(node: i32) -> String {
+    format!("admin/v1/nodes/{node}/replacement")
+}

@@ -1,0 +1,141 @@
+"""`chronikctl topic purge`: no file of a node or of the archive has the records of a deleted topic afterwards."""
+
+import os
+import shutil
+
+import checker
+import cluster as clusters
+import pytest
+import s3
+from cluster import until
+from sessions import keep, literals, prompt, session
+from test_chronikctl import ctl, ctl_json
+from test_disk import MIB, delete, others_fill, refusing, small_disks
+from test_records import create, run, values
+from upgrading import Level11Node
+
+pytestmark = pytest.mark.timeout(240)
+
+SECRET, PUBLIC = b"record-to-erase", b"record-to-keep"
+DENIED, TIMED_OUT = 4, 11
+needs_root = pytest.mark.skipif(os.getuid() != 0, reason="only root can mount a small disk")
+
+
+def is_on_disk(node):
+    while True:
+        try:
+            return any(SECRET in path.read_bytes() for path in node.data.rglob("*") if path.is_file())
+        except FileNotFoundError:
+            continue  # Its records may have moved to a new file.
+
+
+def is_archived(store, value):
+    return any(value in body for body, _ in list(store.objects.values()))
+
+
+@session("topic purge")
+def test_a_deleted_topic_leaves_the_archive_and_every_disk_also_of_a_node_that_was_down(tmp_path):
+    with s3.Store() as store, clusters.Cluster(3, settings=clusters.merged(clusters.SMALL_FILES, store.settings)) as cluster:
+        first, second, down = cluster.nodes
+        for topic, value in [("people", SECRET), ("orders", PUBLIC)]:
+            create(cluster, topic)
+            run(cluster, "produce", topic, stdin=value)
+        assert b"is not deleted" in run(cluster, "purge", "people", "--yes", code=1).stderr
+        operator = ctl(first, "key create robot --role operator -o name").strip()
+        until(lambda: is_archived(store, SECRET) and all(map(is_on_disk, cluster.nodes)), "the record is everywhere")
+        ctl(first, "topic delete people --yes")
+        create(cluster, "people")
+        run(cluster, "produce", "people", stdin=PUBLIC)
+        run(cluster, "purge", "people", "--yes", key=operator, code=DENIED)
+        ctl(first, "topic purge people --dry-run")
+        assert ctl(first, "topic list --deleted -o name") == "people\n"
+
+        down.stop()
+        cluster.metadata_leader()
+        assert "not erased yet" in ctl(first, "topic purge people --yes --timeout 1", TIMED_OUT)
+        until(lambda: first.admin("/admin/v1/erasures/people")["topics"][0]["pending_nodes"] == [down.id], "the others confirm")
+        assert [is_on_disk(node) for node in (first, second, down)] == [False, False, True]
+        until(lambda: not is_archived(store, SECRET), "the archive does not wait for the node")
+
+        cluster.start()
+        assert ctl_json(first, "topic purge people --yes")["topics"][0]["state"] == "erased"
+        assert not is_on_disk(down) and not is_archived(store, SECRET)
+        assert values(cluster, "consume", "orders") == values(cluster, "consume", "people") == [PUBLIC.decode()]
+
+        ctl(first, "topic delete orders --permanent --yes")
+        with prompt(cluster, tmp_path) as terminal:
+            terminal.begin("chronikctl topic purge orders")
+            terminal.answer("Type orders to confirm:", "orders")
+            keep("topic purge", [terminal.shot(), terminal.run("chronikctl topic purge order")], literals(cluster, tmp_path))
+
+
+@pytest.mark.slow
+def test_a_topic_that_was_deleted_before_the_upgrade_is_found_in_the_archive():
+    with s3.Store() as store, clusters.Cluster(1, Level11Node, store.settings | {"feature_level_after_ms": 0}) as cluster:
+        (node,) = cluster.nodes
+        create(cluster, "people")
+        run(cluster, "produce", "people", stdin=SECRET)
+        until(lambda: is_archived(store, SECRET) and is_archived(store, b'"name":"people"'), "the topic is archived")
+        ctl(node, "topic delete people --permanent --yes")
+        assert b"feature level 14" in run(cluster, "purge", "people", "--yes", code=1).stderr
+        node.stop()
+        node.is_upgraded = True
+        cluster.start()
+        until(lambda: node.admin("/admin/status")["feature_level"] >= 14, "the level rises")
+        ctl(node, "topic purge people --yes")
+        assert not is_on_disk(node) and not is_archived(store, SECRET)
+
+
+@needs_root
+@pytest.mark.slow
+def test_a_topic_is_erased_from_the_disks_that_it_has_filled():
+    with small_disks() as cluster:
+        create(cluster, "people")
+        create(cluster, "orders")
+        run(cluster, "produce", "orders", stdin=PUBLIC)
+        flood = cluster.directory / "flood"
+        flood.write_bytes((SECRET * 10_000 + b"\n") * 900)
+        assert cluster.node(1).ctl("topic", "produce", "people", "--file", flood, "--timeout", 2).returncode
+        until(lambda: refusing(cluster), "the disks are full")
+        delete(cluster, "people")
+        ctl(cluster.node(1), "topic purge people --yes")
+        assert not any(map(is_on_disk, cluster.nodes))
+        run(cluster, "produce", "orders", stdin=PUBLIC)
+        assert len(values(cluster, "consume", "orders")) == 2
+
+
+@needs_root
+@pytest.mark.slow
+def test_an_erasure_waits_for_two_files_of_space_if_another_program_has_taken_the_last_byte():
+    with small_disks() as cluster:
+        create(cluster, "people")
+        create(cluster, "orders")
+        for _ in range(20):
+            run(cluster, "produce", "people", stdin=(SECRET * 10_000 + b"\n") * 12)
+            run(cluster, "produce", "orders", stdin=PUBLIC * 10_000)
+        with others_fill(*cluster.nodes):
+            until(lambda: len(refusing(cluster)) == 3, "all nodes reject records")
+            delete(cluster, "people")
+            waiting = ctl_json(cluster.node(1), "topic purge people --yes --timeout 2", TIMED_OUT)
+            assert 1 in waiting["full_nodes"] and 1 in waiting["topics"][0]["pending_nodes"]
+            for foreign in (node.data / "foreign" for node in cluster.nodes):
+                os.truncate(foreign, foreign.stat().st_size - 8 * MIB)
+            ctl(cluster.node(1), "topic purge people --yes")
+            assert not any(map(is_on_disk, cluster.nodes))
+            assert all(shutil.disk_usage(node.data).free > 20 * MIB for node in cluster.nodes)
+            assert len(values(cluster, "consume", "orders")) == 20
+
+
+@needs_root
+@pytest.mark.slow
+def test_a_low_disk_gives_up_a_large_deleted_topic_and_keeps_a_small_one():
+    with small_disks({"health": {"disk_low_percent": 99}}) as cluster:
+        node = cluster.node(1)
+        create(cluster, "small")
+        create(cluster, "large")
+        checker.filled(cluster, "large", 1, 24 * MIB)
+        before = shutil.disk_usage(node.data).free
+        delete(cluster, "small")
+        delete(cluster, "large")
+        until(lambda: shutil.disk_usage(node.data).free > before + 12 * MIB, "the space is free", 60)
+        assert ctl(node, "topic list --deleted -o name") == "small\n"
