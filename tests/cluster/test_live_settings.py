@@ -10,6 +10,7 @@ import wire
 from cluster import until
 from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewTopic
 from sessions import ask, keep, literals, prompt, session
+from test_records import create, run
 from upgrading import Level11Node
 
 pytestmark = pytest.mark.timeout(180)
@@ -156,6 +157,39 @@ def test_kafka_clients_see_live_values_and_their_throttles_change_none(live, top
     for altered in admin.incremental_alter_configs([ConfigResource("broker", "1", incremental_configs=[throttle])]).values():
         altered.result(SECONDS)
     wait_in_force(node, "replica_move_rate", str(100 * MIB), "file")
+
+
+def test_topic_defaults_are_shared_with_kafka_clients_previewed_and_undone(live, topic):
+    node, name, day = live.nodes[0], "log.retention.ms", 86_400_000
+    admin, broker = AdminClient({"bootstrap.servers": node.address}), ConfigResource("broker", "1")
+    create(live, topic)
+    old = {"value": "old", "timestamp_ms": int(time.time() * 1000) - 3 * day}
+    run(live, "produce", topic, "--format", "json", stdin=json.dumps(old).encode())
+
+    def retention():
+        return int(next(one["value"] for one in ctl(live, "topic", "describe", topic)["config"] if one["name"] == "retention.ms"))
+
+    assert ctl(live, "config", "set", f"{name}=2d", "--dry-run")["effect"]["records"] >= 1
+    for settings, cause in [
+        ([f"{name}=5d", "log_level=debug"], "separate request"),
+        ([f"{name}=5d", "log.cleanup.policy=shred"], "cannot be 'shred'"),
+        (["log.retention.hours=1"], f"did you mean {name}?"),
+    ]:
+        assert cause in node.ctl("config", "set", *settings).stderr
+    assert retention() == 7 * day
+
+    done = node.ctl("config", "set", f"{name}=5d")
+    assert done.returncode == 0 and "can remove records" in done.stderr, done.stderr
+    assert retention() == int(admin.describe_configs([broker])[broker].result(SECONDS)[name].value) == 5 * day
+    entry = next(one for one in ctl(live, "audit")["entries"] if name in str(one.get("values")) and not one.get("dry_run"))
+    assert entry["values"] == [{"name": name, "new": str(5 * day)}]
+    ctl(live, "undo", entry["id"], "--yes")
+    until(lambda: retention() == 7 * day, "the built-in default is back")
+
+    own = ConfigEntry(name, str(9 * day), incremental_operation=AlterConfigOpType.SET)
+    for altered in admin.incremental_alter_configs([ConfigResource("broker", "1", incremental_configs=[own])]).values():
+        altered.result(SECONDS)
+    assert ctl(live, "config", "list")["settings"] == [{"name": name, "node_id": 1, "value": str(9 * day)}]
 
 
 def test_scrubbing_can_be_switched_on(live, topic):

@@ -3,7 +3,9 @@
 use axum::Json;
 use axum::body::Body;
 use axum::extract::State;
-use chronik_admin_types::v1::{AlterSettingsRequest, AlteredSettings, LiveSettings, settings_scope};
+use chronik_admin_types::v1::{
+    AlterSettingsRequest, AlteredSettingsWithEffect, LiveSettings, settings_scope,
+};
 
 use super::Answer;
 use super::api_error::ApiError;
@@ -17,7 +19,7 @@ pub trait SettingsStore: Send + Sync + 'static {
     fn live_settings(&self) -> LiveSettings;
     /// Sets and removes values. Problems: `unknown_node` (404), `feature_level_too_low` (409), `unknown_setting`,
     /// `restart_required`, `invalid_config` (422), `no_leader` (503).
-    fn alter_settings(&self, request: AlterSettingsRequest) -> Answer<AlteredSettings>;
+    fn alter_settings(&self, request: AlterSettingsRequest) -> Answer<AlteredSettingsWithEffect>;
 }
 
 impl RequestBody for AlterSettingsRequest {
@@ -27,10 +29,10 @@ impl RequestBody for AlterSettingsRequest {
 pub(super) fn routes() -> Vec<Route> {
     vec![
         Route::json::<LiveSettings>("nodes", "get", "/admin/v1/settings")
-            .summary("List the node settings that are set at run time.")
+            .summary("List the node settings and topic defaults that are set at run time.")
             .handler(list_settings),
-        Route::json::<AlteredSettings>("nodes", "patch", "/admin/v1/settings")
-            .summary("Set or remove run-time values of node settings, for one node or all.")
+        Route::json::<AlteredSettingsWithEffect>("nodes", "patch", "/admin/v1/settings")
+            .summary("Set or remove run-time values of node settings or topic defaults, for one node or all.")
             .body::<AlterSettingsRequest>()
             .handler(alter_settings),
     ]
@@ -40,11 +42,17 @@ async fn list_settings(State(backend): Backend) -> Json<LiveSettings> {
     Json(backend.live_settings())
 }
 
-async fn alter_settings(State(backend): Backend, body: Body) -> Result<Json<AlteredSettings>, ApiError> {
+async fn alter_settings(
+    State(backend): Backend,
+    body: Body,
+) -> Result<Json<AlteredSettingsWithEffect>, ApiError> {
     let request: AlterSettingsRequest = read(body).await?;
     let action = if request.settings.values().any(Option::is_some) { "config.set" } else { "config.unset" };
     let audit = Audit::new(action, settings_scope(request.node_id), request.dry_run, request.reason.as_ref());
     // The response has the exact values, so other changes of the same node are left out of the entry.
     let audit = audit.sets(Vec::new());
-    audit.record_values(backend.alter_settings(request), |altered| altered.changes.clone()).await.map(Json)
+    audit
+        .record_values(backend.alter_settings(request), |answer| answer.altered.changes.clone())
+        .await
+        .map(Json)
 }

@@ -20,11 +20,11 @@ use crate::topic::{alter, setting};
 pub enum ConfigCommand {
     /// Show the configuration of a node, or of chronikctl itself if no node is given
     View(ViewArgs),
-    /// List the node settings that are set at run time, and those that can be
+    /// List the node settings and topic defaults that are set at run time, and those that can be
     List(ListArgs),
-    /// Change node settings without a restart, or the settings of a topic
+    /// Change node settings without a restart, topic defaults, or the settings of a topic
     #[command(
-        long_about = "Change node settings without a restart, or the settings of a topic.\n\nA node setting applies to all nodes, including those that are down or join later, unless --node is given. It is stored in the cluster and survives restarts. A node's own value takes precedence over the value for all nodes, and both over flags, variables and the file. \"config list\" names the settings that can be changed; the others need a restart."
+        long_about = "Change node settings without a restart, topic defaults, or the settings of a topic.\n\nA node setting applies to all nodes, including those that are down or join later, unless --node is given. It is stored in the cluster and survives restarts. A node's own value takes precedence over the value for all nodes, and both over flags, variables and the file. \"config list\" names the settings that can be changed; the others need a restart.\n\nTopic defaults have Kafka's broker setting names, such as log.retention.ms. They apply to all existing and new topics without a value of their own."
     )]
     Set(SetArgs),
     /// Remove values that were set with "config set"
@@ -99,6 +99,7 @@ pub struct UnsetArgs {
 #[command(after_help = help_end(&[
     "config set replica_move_rate=100MiB",
     "config set log_level=info,coordinator=debug --node 2",
+    "config set log.retention.ms=3d --dry-run",
     "config set --topic orders retention.ms=86400000",
 ]))]
 pub struct SetArgs {

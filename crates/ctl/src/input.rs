@@ -5,7 +5,7 @@
 use std::path::Path;
 
 use chronik_common::admin::units;
-use chronik_metadata::built_in;
+use chronik_metadata::{built_in, defaulted_by};
 use chronik_util::{input, text_file};
 use clap::ArgMatches;
 
@@ -18,7 +18,7 @@ pub fn topic_setting(name: &str, value: &str) -> Result<String, String> {
     if text.is_empty() || text.parse::<i64>().is_ok() && !is_boolean(name) {
         return Ok(value.to_owned());
     }
-    let converted = match (name, name.rsplit('.').next()) {
+    let converted = match (defaulted_by(name).unwrap_or(name), name.rsplit('.').next()) {
         (_, Some("ms")) => input::milliseconds(text).map(|ms| ms.to_string()),
         (_, Some("bytes")) => input::bytes(text).map(|bytes| bytes.to_string()),
         // `kafka-configs` puts a list in brackets.
@@ -40,7 +40,7 @@ pub fn topic_setting(name: &str, value: &str) -> Result<String, String> {
 }
 
 fn is_boolean(setting: &str) -> bool {
-    matches!(built_in(setting), Some("true" | "false"))
+    matches!(built_in(defaulted_by(setting).unwrap_or(setting)), Some("true" | "false"))
 }
 
 /// Reads a rate per second: a number, or a size such as `10MB` or `10 MiB/s`.

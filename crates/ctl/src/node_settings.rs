@@ -1,26 +1,29 @@
-//! `config list`, `config set` and `config unset` for the settings of nodes.
+//! `config list`, `config set` and `config unset` for the settings of nodes and the defaults of topics.
 
 use std::collections::BTreeMap;
 
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
-use chronik_common::admin::units;
 use chronik_common::admin::v1::{
-    AlterSettingsRequest, AlteredSettings, ChangedValue, LiveSettings, settings_scope,
+    AlterSettingsRequest, AlteredSettingsWithEffect, ChangedValue, LiveSettings, settings_scope,
 };
+use chronik_common::admin::{AdminClient, units};
 use chronik_common::config::live;
 use chronik_common::screen::{hanging, width};
+use chronik_metadata::{built_in, default_names, defaulted_by};
 use clap_complete::engine::{ArgValueCandidates, CompletionCandidate};
 
 use crate::call::{Call, answer};
 use crate::guard::{ChangeArgs, Risk};
+use crate::preview::{self, Preview, Warning};
 use crate::table::{Column, prose, render, text};
-use crate::undo;
+use crate::{effect, undo};
 
 /// Completes the names of the settings, each followed by `suffix`.
 pub(crate) fn candidates(suffix: &'static str) -> ArgValueCandidates {
     ArgValueCandidates::new(move || {
         live::names()
             .into_iter()
+            .chain(default_names().map(|(_, name)| name))
             .map(|name| CompletionCandidate::new(format!("{name}{suffix}")))
             .collect::<Vec<_>>()
     })
@@ -39,20 +42,36 @@ pub(crate) async fn alter(
     node_id: Option<i32>,
     settings: BTreeMap<String, Option<String>>,
 ) -> Result<Report, CommandError> {
-    if let Some(name) = settings.keys().find(|name| chronik_metadata::built_in(name).is_some()) {
-        return Err(CommandError::Usage(format!("{name} is a topic setting; name the topic with --topic")));
+    if let Some(name) = settings.keys().find(|name| built_in(name).is_some() && defaulted_by(name).is_none())
+    {
+        let default = default_names().find(|(of_topics, _)| of_topics == name);
+        let default = default.map(|(_, default)| format!(", or use {default} for the default of all topics"));
+        return Err(CommandError::Usage(format!(
+            "{name} is a topic setting; name the topic with --topic{}",
+            default.unwrap_or_default()
+        )));
     }
+    let has_defaults = settings.keys().any(|name| defaulted_by(name).is_some());
     let client = call.client(common)?;
     let reason = change.intent.reason.clone();
     let mut request = AlterSettingsRequest { node_id, settings, dry_run: true, reason };
-    if call.is_protected() && call.decides(&change) {
-        call.session.console.note(&render_change(&client.alter_settings(&request).await?, width()));
-    }
-    call.pass(&change, &format!("change the settings of {}", settings_scope(node_id)), Risk::Harmless)?;
+    let what = format!("change the settings of {}", settings_scope(node_id));
+    let dry_run = async |client: &AdminClient| {
+        let plan = client.alter_settings_with_effect(&request).await?;
+        let deletes_records = plan.effect.as_ref().is_some_and(|effect| effect.records > 0)
+            || effect::starts_compaction(&plan.altered.changes);
+        Ok(Preview { text: render_change(&plan, width()), deletes_records })
+    };
+    let warning = if has_defaults || call.is_protected() {
+        preview::review(call, &client, &change, &what, dry_run).await?
+    } else {
+        call.pass(&change, &what, Risk::Harmless).map(|()| Warning::default())?
+    };
     request.dry_run = change.dry_run;
-    let altered = client.alter_settings(&request).await?;
-    let names = || altered.changes.iter().map(|value| value.name.clone()).collect();
-    let report = answer(common, "AlteredSettings", &altered, |width| render_change(&altered, width), names)?;
+    let done = client.alter_settings_with_effect(&request).await?;
+    warning.print(call);
+    let names = || done.altered.changes.iter().map(|value| value.name.clone()).collect();
+    let report = answer(common, "AlteredSettings", &done, |width| render_change(&done, width), names)?;
     Ok(undo::with_hint(report, call, &client, common))
 }
 
@@ -70,11 +89,22 @@ fn render_list(live: &LiveSettings, width: Option<u16>) -> String {
         render(&LIST, &rows, width)
     };
     out.push('\n');
-    hanging(&mut out, "", &format!("\"config set\" can change: {}.", live.changeable.join(", ")), width);
+    let (defaults, own): (Vec<_>, Vec<_>) =
+        live.changeable.iter().map(String::as_str).partition(|name| defaulted_by(name).is_some());
+    hanging(&mut out, "", &format!("\"config set\" can change: {}.", own.join(", ")), width);
+    if !defaults.is_empty() {
+        hanging(
+            &mut out,
+            "",
+            "It also sets topic defaults, such as log.retention.ms; -o json lists them.",
+            width,
+        );
+    }
     out
 }
 
-fn render_change(altered: &AlteredSettings, width: Option<u16>) -> String {
+fn render_change(change: &AlteredSettingsWithEffect, width: Option<u16>) -> String {
+    let altered = &change.altered;
     let scope = settings_scope(altered.node_id);
     let mut out = match (altered.changes.is_empty(), altered.dry_run) {
         (true, _) => format!("Nothing to change for {scope}.\n"),
@@ -86,16 +116,33 @@ fn render_change(altered: &AlteredSettings, width: Option<u16>) -> String {
             [old, new].map(|value| value.as_ref().map_or("not set".into(), |v| with_unit(name, v)));
         hanging(&mut out, "  ", &format!("{name}: {old} → {new}"), width);
     }
+    if altered.changes.iter().any(|value| defaulted_by(&value.name).is_some()) {
+        hanging(
+            &mut out,
+            "",
+            "A default applies to all existing and new topics without a value of their own.",
+            width,
+        );
+    }
     for own in &altered.overridden_by {
         let (node, value) = (settings_scope(own.node_id), with_unit(&own.name, &own.value));
         hanging(&mut out, "Note: ", &format!("{node} keeps its own {}: {value}", own.name), width);
+    }
+    if let Some(effect) = &change.effect {
+        let (records, bytes) =
+            (units::count(effect.records.unsigned_abs(), "record"), units::bytes(effect.bytes));
+        hanging(&mut out, "", &format!("The next retention check deletes {records} ({bytes})."), width);
+        out += &effect::details(None, effect, width);
+    }
+    if altered.dry_run && effect::starts_compaction(&altered.changes) {
+        out += effect::COMPACTION;
     }
     out
 }
 
 /// Adds the readable form of a rate or a duration: `1048576 (1.0 MiB/s)`.
 fn with_unit(name: &str, value: &str) -> String {
-    match (name.rsplit('_').next(), value.parse()) {
+    match (name.rsplit(['_', '.']).next(), value.parse()) {
         (Some("rate"), Ok(0)) => "0 (no limit)".to_owned(),
         (Some("rate"), Ok(bytes)) => format!("{value} ({}/s)", units::bytes(bytes)),
         (Some("ms"), Ok(ms @ 1000..)) => format!("{value} ({})", units::duration(ms / 1000)),

@@ -59,9 +59,10 @@ pub use snapshot::level_of_snapshot;
 pub use topic_config::{
     BrokerSettings, Compaction, ConfigEntry, ConfigError, ConfigSource, ConfigType, DynamicDefaults, Effect,
     Incoming, MAX_MESSAGE_BYTES_LIMIT, READ_REPLICA_RACKS, REMOTE_STORAGE_ENABLE, Synonym, THROTTLES,
-    TopicDefaults, built_in, check_compaction_lags, compaction, deletes_records, describe, describe_defaults,
-    effect, incoming, is_tiered, local_retention_bytes, local_retention_ms, max_message_bytes,
-    min_insync_replicas, read_racks, retention_bytes, retention_ms, segment_ms, tidy, validate_config,
+    TopicDefaults, built_in, check_compaction_lags, compaction, default_names, defaulted_by, deletes_records,
+    describe, describe_defaults, effect, incoming, is_tiered, local_retention_bytes, local_retention_ms,
+    max_message_bytes, min_insync_replicas, read_racks, retention_bytes, retention_ms, segment_ms, tidy,
+    validate_config,
 };
 pub use topic_name::{CLUSTER_HISTORY, CONSUMER_OFFSETS, TRANSACTION_STATE, is_internal};
 pub use user::{HidingKey, MAX_USERS};

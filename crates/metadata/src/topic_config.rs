@@ -136,6 +136,16 @@ pub fn built_in(name: &str) -> Option<&'static str> {
     definition(name).map(|definition| definition.default)
 }
 
+/// The topic settings that have a cluster-wide default, each with the broker setting that holds it.
+pub fn default_names() -> impl Iterator<Item = (&'static str, &'static str)> {
+    DEFINITIONS.iter().filter_map(|definition| Some((definition.name, definition.of_brokers?)))
+}
+
+/// Returns the topic setting whose default this broker setting holds: `retention.ms` for `log.retention.ms`.
+pub fn defaulted_by(broker_setting: &str) -> Option<&'static str> {
+    default_names().find(|(_, name)| *name == broker_setting).map(|(of_topics, _)| of_topics)
+}
+
 /// Writes a value as topics have it. As in Kafka, blanks around it do not count, nor does the case of true and false.
 pub fn tidy(name: &str, value: &mut String) {
     if value.trim().len() != value.len() {

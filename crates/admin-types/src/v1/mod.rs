@@ -83,7 +83,10 @@ pub use recovery::{LogCondition, PartitionRecovery, RecoveryAnswer, RecoveryRequ
 pub use replacement::{NodeReplacement, ReplaceNodeRequest, ReplacementState};
 pub use right::{CreateKeyWithRightsRequest, KeyWithRights, KeysWithRights, NewKeyWithRights, Right};
 pub use scrub::{Difference, Scrubbed};
-pub use settings::{AlterSettingsRequest, AlteredSettings, LiveSetting, LiveSettings, settings_scope};
+pub use settings::{
+    AlterSettingsRequest, AlteredSettings, AlteredSettingsWithEffect, LiveSetting, LiveSettings,
+    settings_scope,
+};
 pub use steering::{GroupPause, PARTLY_PAUSED, PAUSED, PauseGroupRequest, SkipRequest};
 pub use stopping::CanStop;
 pub use topic::{

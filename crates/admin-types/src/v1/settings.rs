@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::ChangedValue;
+use super::{ChangedValue, Effect};
 
 /// `GET /admin/v1/settings`: the node settings that are set at run time.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -19,7 +19,7 @@ pub struct LiveSettings {
 /// A value that overrides the configuration that nodes were started with.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema)]
 pub struct LiveSetting {
-    /// The setting's name in the configuration file.
+    /// The setting's name in the configuration file, or Kafka's name of a topic default.
     pub name: String,
     /// The node; absent for all nodes. A node's own value takes precedence.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -35,7 +35,8 @@ pub struct AlterSettingsRequest {
     /// The node; absent for all nodes, including those that join later.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub node_id: Option<i32>,
-    /// Values by name, with or without a unit; `null` removes a value.
+    /// Values by name, with or without a unit; `null` removes a value. They are either node settings, or topic
+    /// defaults such as `log.retention.ms`, which take no unit.
     pub settings: BTreeMap<String, Option<String>>,
     /// Only validate the change.
     #[serde(default)]
@@ -57,6 +58,17 @@ pub struct AlteredSettings {
     pub changes: Vec<ChangedValue>,
     /// After a change for all nodes: the nodes' own values of the same settings, which take precedence.
     pub overridden_by: Vec<LiveSetting>,
+}
+
+/// [`AlteredSettings`] with the effect on records.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct AlteredSettingsWithEffect {
+    /// The changed values.
+    #[serde(flatten)]
+    pub altered: AlteredSettings,
+    /// For a dry run that changes the default retention: the records that it deletes in all topics.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub effect: Option<Effect>,
 }
 
 /// Names the scope of a setting as the audit log does: `node 2` or `all nodes`.

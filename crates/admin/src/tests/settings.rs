@@ -1,6 +1,8 @@
 //! The routes for node settings.
 
-use chronik_admin_types::v1::{AlterSettingsRequest, AlteredSettings, AuditLog, ChangedValue, LiveSettings};
+use chronik_admin_types::v1::{
+    AlterSettingsRequest, AlteredSettings, AlteredSettingsWithEffect, AuditLog, ChangedValue, LiveSettings,
+};
 
 use super::*;
 
@@ -10,10 +12,11 @@ impl SettingsStore for FakeNode {
         LiveSettings::default()
     }
 
-    fn alter_settings(&self, request: AlterSettingsRequest) -> Answer<AlteredSettings> {
+    fn alter_settings(&self, request: AlterSettingsRequest) -> Answer<AlteredSettingsWithEffect> {
         let changed = |(name, new)| ChangedValue { name, old: Some("1".into()), new };
         let changes = request.settings.clone().into_iter().map(changed).collect();
-        self.changes(request, true, AlteredSettings { changes, ..AlteredSettings::default() })
+        let altered = AlteredSettings { changes, ..AlteredSettings::default() };
+        self.changes(request, true, AlteredSettingsWithEffect { altered, effect: None })
     }
 }
 

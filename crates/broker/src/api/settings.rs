@@ -1,7 +1,7 @@
 //! Node settings, as the admin API changes them.
 
 use chronik_admin::{Answer, SettingsStore};
-use chronik_common::admin::v1::{AlterSettingsRequest, AlteredSettings, LiveSettings};
+use chronik_common::admin::v1::{AlterSettingsRequest, AlteredSettingsWithEffect, LiveSettings};
 
 use super::problem::problem;
 use crate::{Node, node_settings};
@@ -11,8 +11,18 @@ impl SettingsStore for Node {
         node_settings::list(&self.context)
     }
 
-    fn alter_settings(&self, request: AlterSettingsRequest) -> Answer<AlteredSettings> {
-        let context = self.context.clone();
-        Box::pin(async move { node_settings::alter(&context, request).await.map_err(problem) })
+    fn alter_settings(&self, request: AlterSettingsRequest) -> Answer<AlteredSettingsWithEffect> {
+        let (context, topics) = (self.context.clone(), self.topic_changes.clone());
+        Box::pin(async move {
+            let altered = node_settings::alter(&context, request).await.map_err(problem)?;
+            let changes =
+                altered.changes.iter().map(|value| (value.name.clone(), value.new.clone())).collect();
+            let effect = if altered.dry_run {
+                topics.effect_of_defaults(altered.node_id, changes).await
+            } else {
+                None
+            };
+            Ok(AlteredSettingsWithEffect { altered, effect })
+        })
     }
 }

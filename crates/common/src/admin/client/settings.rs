@@ -3,7 +3,7 @@
 use reqwest::Method;
 
 use super::{AdminClient, AdminError};
-use crate::admin::v1::{AlterSettingsRequest, AlteredSettings, LiveSettings};
+use crate::admin::v1::{AlterSettingsRequest, AlteredSettings, AlteredSettingsWithEffect, LiveSettings};
 
 impl AdminClient {
     /// The node settings that are set at run time.
@@ -16,6 +16,14 @@ impl AdminClient {
         &self,
         request: &AlterSettingsRequest,
     ) -> Result<AlteredSettings, AdminError> {
+        Ok(self.alter_settings_with_effect(request).await?.altered)
+    }
+
+    /// Like [`AdminClient::alter_settings`]; the dry run of topic defaults also counts the records that they delete.
+    pub async fn alter_settings_with_effect(
+        &self,
+        request: &AlterSettingsRequest,
+    ) -> Result<AlteredSettingsWithEffect, AdminError> {
         let altered = self.change_by(Method::PATCH, "admin/v1/settings", request).await;
         altered.map_err(too_old_for("changing settings at run time"))
     }
