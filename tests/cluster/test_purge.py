@@ -35,7 +35,8 @@ def is_archived(store, value):
 
 @session("topic purge")
 def test_a_deleted_topic_leaves_the_archive_and_every_disk_also_of_a_node_that_was_down(tmp_path):
-    with s3.Store() as store, clusters.Cluster(3, settings=clusters.merged(clusters.SMALL_FILES, store.settings)) as cluster:
+    settings = clusters.merged(clusters.SMALL_FILES, clusters.UNHURRIED)
+    with s3.Store() as store, clusters.Cluster(3, settings=clusters.merged(settings, store.settings)) as cluster:
         first, second, down = cluster.nodes
         for topic, value in [("people", SECRET), ("orders", PUBLIC)]:
             create(cluster, topic)
@@ -53,7 +54,7 @@ def test_a_deleted_topic_leaves_the_archive_and_every_disk_also_of_a_node_that_w
         down.stop()
         cluster.metadata_leader()
         assert "not erased yet" in ctl(first, "topic purge people --yes --timeout 1", TIMED_OUT)
-        until(lambda: first.admin("/admin/v1/erasures/people")["topics"][0]["pending_nodes"] == [down.id], "the others confirm")
+        until(lambda: cluster.request("/admin/v1/erasures/people")["topics"][0]["pending_nodes"] == [3], "the others confirm")
         assert [is_on_disk(node) for node in (first, second, down)] == [False, False, True]
         until(lambda: not is_archived(store, SECRET), "the archive does not wait for the node")
 

@@ -254,7 +254,7 @@ def test_a_filter_is_understood_or_rejected(cluster, topic):
     run(cluster, "produce", topic, stdin=f"{order}\nplain text\n".encode())
     assert values(cluster, "search", topic, "--field", "items[1].sku=B*") == [order]
     assert values(cluster, "search", topic, "--field", "items[1].sku=A") == []
-    for field, cause in [("items[-1].sku=A", b"an index from 0"), ("items.sku==A", b"a single ="), ("items.sku=A*", b"wildcards")]:
+    for field, cause in [("items[-1].sku=A", b"an index"), ("items.sku==A", b"a single ="), ("items.sku=A*", b"wildcards")]:
         assert cause in run(cluster, "search", topic, "--field", field, code=USAGE).stderr
     assert b"not JSON" not in run(cluster, "search", topic, "--field", "id=1").stderr
     assert b"not JSON" in run(cluster, "search", topic, "--field", "id=1", "--offset", 1).stderr

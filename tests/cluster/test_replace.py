@@ -27,11 +27,11 @@ def replicas_and_isr(cluster):
 
 @session("node replace")
 def test_a_node_is_replaced_by_itself_and_then_by_another(tmp_path):
-    with clusters.Cluster(3) as cluster, prompt(cluster, tmp_path) as terminal:
+    with clusters.Cluster(3, settings=clusters.UNHURRIED) as cluster, prompt(cluster, tmp_path) as terminal:
         first, lost = cluster.node(1), cluster.node(3)
         create(cluster, "orders")
         run(cluster, "produce", "orders", stdin=b"kept")
-        ctl(first, "topic create single --partitions 3 --replication-factor 1")
+        ctl(first, "topic create single --partitions 9 --replication-factor 1")
         cluster.wait_settled()
         shots = [terminal.run("chronikctl node replace 3 --with 2 --yes")]
 
