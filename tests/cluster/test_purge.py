@@ -45,6 +45,7 @@ def test_a_deleted_topic_leaves_the_archive_and_every_disk_also_of_a_node_that_w
         operator = ctl(first, "key create robot --role operator -o name").strip()
         until(lambda: is_archived(store, SECRET) and all(map(is_on_disk, cluster.nodes)), "the record is everywhere")
         ctl(first, "topic delete people --yes")
+        assert b"topic purge people" in run(cluster, "delete", "people", "--permanent", "--yes", code=1).stderr
         create(cluster, "people")
         run(cluster, "produce", "people", stdin=PUBLIC)
         run(cluster, "purge", "people", "--yes", key=operator, code=DENIED)

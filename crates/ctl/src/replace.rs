@@ -8,7 +8,7 @@ use chronik_common::HostPort;
 use chronik_common::admin::command::{CommandError, CommonArgs, Report, node_id};
 use chronik_common::admin::units::count;
 use chronik_common::admin::v1::{NodeReplacement, ReplaceNodeRequest, ReplacementState};
-use chronik_common::admin::{AddNodeRequest, AdminClient, NodeState, RemoveNodeRequest};
+use chronik_common::admin::{AddNodeRequest, AdminClient, NodeState, Proposal, RemoveNodeRequest};
 use chronik_common::screen::{hanging, width};
 use chronik_util::input::seconds;
 use clap::Args;
@@ -107,7 +107,9 @@ impl ReplaceArgs {
     async fn check(&self, client: &AdminClient) -> Result<NodeReplacement, CommandError> {
         let request = self.request(true);
         let plan = retried(|| client.replace_node(self.node_id, &request)).await?;
-        self.invitation(client).await?;
+        if let Some(invitation) = self.invitation(client).await? {
+            retried(|| client.dry_run(Proposal::AddNode(&invitation))).await?;
+        }
         Ok(plan)
     }
 

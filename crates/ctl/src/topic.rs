@@ -177,7 +177,7 @@ pub struct DeleteArgs {
     #[arg(add = complete::topics())]
     pub topic: String,
 
-    /// Delete the topic permanently and free its disk space immediately; it cannot be undeleted
+    /// Delete the topic permanently, so that it cannot be undeleted; "topic purge" then erases its bytes at once
     #[arg(long, visible_alias = "for-good")]
     pub permanent: bool,
 

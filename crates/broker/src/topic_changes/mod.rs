@@ -16,7 +16,7 @@ use chronik_common::admin::v1::{
     AlterTopicRequest, ChangedValue, CreateTopicRequest, DeleteTopicRequest, DeletedTopicView, DeletedTopics,
     Effect, Hazard, TopicAnswer, UndeleteTopicRequest,
 };
-use chronik_common::nearest;
+use chronik_common::{CommandLine, nearest};
 use futures::future::OptionFuture;
 use futures::{StreamExt, stream};
 
@@ -133,7 +133,13 @@ impl TopicChanges {
     ) -> Result<TopicAnswer, ServiceError> {
         let DeleteTopicRequest { dry_run, for_good, .. } = request;
         let image = self.context.metadata.image();
-        let found = topic_named(&image, &topic)?;
+        let found = topic_named(&image, &topic).map_err(|mut error| {
+            if for_good && image.deleted_topic(&topic).is_some() {
+                let purge = CommandLine::new("topic purge").operand(&topic);
+                error.remedy = format!("it is already deleted; to erase it: chronikctl {purge}");
+            }
+            error
+        })?;
         check_deletion(found)?;
         let partitions = found.partitions.len() as u64;
         let mut changes = Vec::new();
