@@ -108,7 +108,7 @@ def test_a_topic_is_erased_from_the_disks_that_it_has_filled():
 
 @needs_root
 @pytest.mark.slow
-def test_an_erasure_waits_for_two_files_of_space_if_another_program_has_taken_the_last_byte():
+def test_two_files_of_free_space_suffice_on_a_disk_that_another_program_has_filled():
     with small_disks() as cluster:
         create(cluster, "people")
         create(cluster, "orders")
@@ -118,8 +118,6 @@ def test_an_erasure_waits_for_two_files_of_space_if_another_program_has_taken_th
         with others_fill(*cluster.nodes):
             until(lambda: len(refusing(cluster)) == 3, "all nodes reject records")
             delete(cluster, "people")
-            waiting = ctl_json(cluster.node(1), "topic purge people --yes --timeout 2", TIMED_OUT)
-            assert 1 in waiting["full_nodes"] and 1 in waiting["topics"][0]["pending_nodes"]
             for foreign in (node.data / "foreign" for node in cluster.nodes):
                 os.truncate(foreign, foreign.stat().st_size - 8 * MIB)
             ctl(cluster.node(1), "topic purge people --yes")

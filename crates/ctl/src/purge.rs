@@ -120,14 +120,21 @@ mod tests {
         let text = |state, pending_nodes, unverified| {
             let topic =
                 TopicErasure { topic: "a".into(), topic_id: "1".into(), state, pending_nodes, unverified };
-            let (topics, down_nodes) = (vec![topic], vec![3]);
-            describe(&TopicErasures { topics, has_archive: true, down_nodes, ..Default::default() }, None)
+            let (topics, down_nodes, full_nodes) = (vec![topic], vec![3], vec![4]);
+            describe(
+                &TopicErasures { topics, has_archive: true, down_nodes, full_nodes, ..Default::default() },
+                None,
+            )
         };
         assert!(
             text(ErasureState::Erased, vec![], vec![]).contains("is erased from all nodes and the archive")
         );
-        let waiting = text(ErasureState::Erasing, vec![2, 3], vec![]);
-        assert!(waiting.contains("not erased yet: the cluster waits for node 2, node 3 (down)"), "{waiting}");
+        let waiting = text(ErasureState::Erasing, vec![2, 3, 4], vec![]);
+        assert!(
+            waiting
+                .contains("not erased yet: the cluster waits for node 2, node 3 (down), node 4 (disk full"),
+            "{waiting}"
+        );
         assert_eq!(
             text(ErasureState::Unverified, vec![], vec!["a corrupt file".into()]),
             "The deleted topic a may not be erased completely.\n  Id: 1\n  Not erased: a corrupt file\n"

@@ -72,7 +72,7 @@ mod tests {
     use super::*;
     use crate::gc::tails::sweep;
     use crate::schedule::Schedule;
-    use crate::{ObjectBuilder, Run};
+    use crate::{Moment, ObjectBuilder, Run};
 
     const ERASED: Uuid = Uuid::from_u128(1);
     const OTHER: Uuid = Uuid::from_u128(2);
@@ -85,7 +85,7 @@ mod tests {
             first: 0,
             end: 1,
             log_start: 0,
-            moments: vec![(1, 1)],
+            moments: vec![Moment(1, 1)],
             at: 0,
             bytes: 0,
             crc: 0,
