@@ -179,23 +179,29 @@ def test_a_leader_goes_and_comes_back(shop, tmp_path):
         keep("partition transfer-leader", [away, back], known)
 
 
+def without_inactive_groups(text):
+    """Removes the finding that health has once the group has left its records unread for a minute."""
+    return re.sub(r"\n\ninfo  inactive_groups: .*(?:\n  .*)*", "", text)
+
+
 @session("node drain", "node undrain", "health")
 def test_a_node_is_drained_while_somebody_watches(shop, tmp_path):
     known = literals(shop, tmp_path)
     put_right(shop)
     with prompt(shop, tmp_path) as terminal, prompt(shop, tmp_path) as watcher:
-        once = terminal.run("chronikctl health")
+        once = without_inactive_groups(terminal.run("chronikctl health"))
         watcher.begin("chronikctl health --watch")
         watcher.wait("The cluster is healthy")
         plan = terminal.run("chronikctl node drain 3 --dry-run")
         keep("node drain", [plan, terminal.run("chronikctl node drain 3")], known)
         watcher.wait("node_drained", "next: chronikctl node undrain 3")
-        keep_soon("health", lambda: [once, terminal.run("chronikctl health")], known)
+        keep_soon("health", lambda: [once, without_inactive_groups(terminal.run("chronikctl health"))], known)
         # A drained node looks once a second for what it leads. What has gone to another by now, and is in sync there, comes back.
         until(lambda: leaders(shop) == {1, 2}, lambda: f"all is led by the others: {leaders(shop)}")
         shop.wait_in_sync("orders")
         keep("node undrain", [terminal.run("chronikctl node undrain 3")], known)
-        until(lambda: watcher.history().endswith("as node 1 sees it."), "nothing is told of it any more")
+        last_line = "as node 1 sees it."
+        until(lambda: without_inactive_groups(watcher.history()).endswith(last_line), "nothing is told of it any more")
         watcher.press("C-c")
         assert watcher.shot().endswith("[130]")
 
