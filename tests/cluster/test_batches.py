@@ -147,6 +147,6 @@ def test_retention_and_searches_go_by_the_records_and_not_by_the_header():
                 assert produce(connection, topic, new)["base_offset"] == 2
                 assert connection.list_offset(topic, 0, NOW + 15) == 3
                 assert node.ctl("config", "set", f"retention.ms={7 * DAY_MS}", "--topic", topic, "--yes").returncode == 0
-                until(lambda topic=topic: connection.bounds(topic, 0)[0] > 0, "retention deletes the first batch")
-                assert connection.bounds(topic, 0) == (1, 5)
-            assert len(clients.KCAT.consume(cluster, topic, 4)) == 4
+                until(lambda topic=topic: connection.bounds(topic, 0)[0] > 0, "retention deletes the expired batches")
+                assert connection.bounds(topic, 0) == (2, 5)
+            assert len(clients.KCAT.consume(cluster, topic, 3)) == 3
