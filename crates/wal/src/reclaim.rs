@@ -37,7 +37,7 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 
@@ -57,6 +57,8 @@ const MAX_SLEEP: Duration = Duration::from_millis(100);
 /// purge triggers a run, and each run goes through all groups.
 const PAUSE_FACTOR: u32 = 20;
 const MAX_PAUSE: Duration = Duration::from_secs(1);
+/// On a full disk, several runs fail each second.
+const WARNING_INTERVAL: Duration = Duration::from_mins(1);
 
 /// The directory for files that could not be read. They may hold the only copy of entries, so the operator deletes them.
 pub const UNREADABLE: &str = "unreadable";
@@ -77,6 +79,7 @@ pub struct Reclaimer {
     /// files.
     begun: u64,
     usage_took: Duration,
+    warned_at: Option<Instant>,
 }
 
 impl Reclaimer {
@@ -86,7 +89,16 @@ impl Reclaimer {
         let next_number = newest.map_or(FIRST_SEGMENT, |newest| newest + 1);
         let (dir, directory) = (dir.to_path_buf(), segment::directory(dir));
         let begun = shared.files.read().last_key_value().map_or(0, |(seq, _)| *seq);
-        Self { shared, dir, directory, next_number, unsettled: true, begun, usage_took: Duration::ZERO }
+        Self {
+            shared,
+            dir,
+            directory,
+            next_number,
+            unsettled: true,
+            begun,
+            usage_took: Duration::ZERO,
+            warned_at: None,
+        }
     }
 
     /// How long the next run should wait.
@@ -105,7 +117,11 @@ impl Reclaimer {
     pub fn step(&mut self) -> Result<bool, WalError> {
         match self.delete_and_move() {
             Err(error) if !matches!(error, WalError::Closed) => {
-                tracing::warn!(%error, "WAL: cannot reclaim space now; will retry");
+                let now = self.shared.options.clock.now();
+                if self.warned_at.is_none_or(|at| now.duration_since(at) >= WARNING_INTERVAL) {
+                    self.warned_at = Some(now);
+                    tracing::warn!(%error, "WAL: cannot reclaim space now; will retry");
+                }
                 Ok(false)
             }
             done => done,

@@ -53,7 +53,7 @@ pub(super) async fn erase_wal(context: &Context) {
     until(|| wal.erase(erasure)).await;
 }
 
-/// The pauses grow, because each check of an erasure that has no disk space makes the WAL try again and log a warning.
+/// The pauses grow, because each check of an erasure that has no disk space makes the WAL try again.
 async fn until(condition: impl Fn() -> bool) {
     let mut pause = POLL;
     while !condition() {
