@@ -5,6 +5,8 @@
 //!
 //! With a link, the second cluster copies the first over the Kafka protocol, and is promoted before the first is lost.
 
+use std::sync::atomic::Ordering::Relaxed;
+
 use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
 
@@ -46,6 +48,10 @@ impl Region {
         &mut self.cluster
     }
 
+    fn has_had(&self, fault: Fault) -> bool {
+        self.nemesis.as_ref().is_some_and(|nemesis| nemesis.caused().contains_key(&fault))
+    }
+
     fn faults(&self) -> u64 {
         self.nemesis.iter().flat_map(|nemesis| nemesis.caused().values()).sum()
     }
@@ -70,6 +76,7 @@ pub fn run(plan: Plan, trace: &Trace, has_link: bool) -> (String, Vec<String>) {
     let mut clients = Clients::new();
     let (mut primary, mut standby) = (found(std::time::Duration::ZERO), found(std::time::Duration::ZERO));
     let mut workload = Workload::new(plan.seed, store.objects.clone(), has_true_clocks, plan.time);
+    let standby_was_full = workload.standby_was_full.clone();
     let (mut findings, mut faults) = (Vec::new(), 0);
     let mut cuts = Cuts::new(StdRng::seed_from_u64(plan.seed));
     loop {
@@ -94,6 +101,7 @@ pub fn run(plan: Plan, trace: &Trace, has_link: bool) -> (String, Vec<String>) {
             }
             primary.step();
             standby.step();
+            standby_was_full.store(standby.has_had(Fault::DiskIsFull), Relaxed);
         }
         let result;
         (workload, result) = clients.result(task);

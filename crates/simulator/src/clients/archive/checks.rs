@@ -6,6 +6,7 @@
 //! 4. Old objects exist only for records that the cluster still has, and not for replaced records of the table.
 
 use std::collections::BTreeMap;
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use chronik_admin::Act;
@@ -110,7 +111,9 @@ impl Workload {
                     (primary.offsets(name, Some(topic.id)).await?, standby.offsets(name, None).await);
                 let following = standby.backup().await.and_then(|backup| backup.following);
                 let asks_for_deletion = |trouble: &str| {
-                    trouble.contains(&format!("{name}-0: ")) && trouble.contains("were compacted")
+                    let gave_up = trouble.contains("were undeleted") && self.standby_was_full.load(Relaxed);
+                    trouble.contains(&format!("{name}-0: "))
+                        && (gave_up || trouble.contains("were compacted"))
                 };
                 if following
                     .iter()

@@ -10,6 +10,8 @@ mod model;
 mod requests;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use chronik_admin::Act;
@@ -64,6 +66,8 @@ pub struct Workload {
     random: StdRng,
     store: Store,
     has_true_clocks: bool,
+    /// Whether a disk of the standby has been full, so that it may have given up records that can be undeleted.
+    pub standby_was_full: Arc<AtomicBool>,
     /// When the run ends, in microseconds since its start.
     ends_at: u64,
     /// The id of the cluster that takes records.
@@ -86,6 +90,7 @@ impl Workload {
             random: StdRng::seed_from_u64(seed),
             store,
             has_true_clocks,
+            standby_was_full: Arc::default(),
             ends_at: time.as_micros() as u64,
             cluster: String::new(),
             topics: BTreeMap::new(),
