@@ -74,6 +74,8 @@ def convert(node, certificate, key, cause):
     [
         ("rsa:2048", "", True),
         ("ed25519", "", True),
+        ("ec -pkeyopt ec_paramgen_curve:P-521", "", True),
+        (P256, "", True),
         ("rsa:1024", "", False),
         (P256, "-sha1", False),
     ],

@@ -143,7 +143,7 @@ fn in_plain_words(error: io::Error) -> io::Error {
         Some(rustls::Error::NoCertificatesPresented) => io::Error::new(
             error.kind(),
             format!(
-                "no certificate was presented: the client has none from a trusted CA, or its key is P-521, Ed448 \
+                "no certificate was presented: the client has none from a trusted CA, or its key is Ed448 \
                  or DSA, which are unsupported; {}",
                 formats::NEW_KEY
             ),

@@ -2,7 +2,7 @@
 
 use rustls::{CertificateError, Error};
 
-const ALGORITHM: &str = "the certificate uses an unsupported algorithm, such as SHA-1, DSA or P-521; sign it \
+const ALGORITHM: &str = "the certificate uses an unsupported algorithm, such as SHA-1 or DSA; sign it \
                          again with openssl x509 -sha256, using RSA, P-256, P-384 or Ed25519 keys";
 
 /// Returns the cause of a failed handshake, with its remedy where there is one.

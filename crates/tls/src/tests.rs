@@ -88,5 +88,5 @@ async fn a_missing_client_certificate_may_be_one_with_an_unsupported_key() {
     let port = port(TlsFiles { client_ca_file: Some(folder.write("ca.pem", &ca.pem())), ..folder.node(&ca) });
     let (near, far) = duplex(1 << 16);
     let error = tokio::join!(port.accept(far), ca.connect(near)).0.unwrap_err().to_string();
-    assert!(error.contains("P-521") && error.ends_with(formats::NEW_KEY), "{error}");
+    assert!(error.contains("Ed448") && error.ends_with(formats::NEW_KEY), "{error}");
 }

@@ -3,6 +3,7 @@
 //!
 //! Must never: accept an expired certificate, or a client that has not proved that it has the private key.
 
+mod algorithms;
 #[cfg(test)]
 mod tests;
 
@@ -10,7 +11,6 @@ use std::path::Path;
 use std::sync::Arc;
 
 use rustls::client::danger::HandshakeSignatureValid;
-use rustls::crypto::ring::default_provider;
 use rustls::pki_types::{CertificateDer, SignatureVerificationAlgorithm, UnixTime};
 use rustls::server::WebPkiClientVerifier;
 use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
@@ -34,7 +34,7 @@ impl ClientVerifier {
     /// Trusts the certificates of a file. If certificates are optional, clients without one are accepted, but
     /// not clients with an untrusted one.
     pub fn open(path: &Path, is_optional: bool) -> Result<Self, TlsError> {
-        let (roots, provider) = (Arc::new(authorities(path)?), Arc::new(default_provider()));
+        let (roots, provider) = (Arc::new(authorities(path)?), Arc::new(algorithms::provider()));
         let algorithms = provider.signature_verification_algorithms.all;
         let builder = WebPkiClientVerifier::builder_with_provider(roots.clone(), provider);
         let builder = if is_optional { builder.allow_unauthenticated() } else { builder };
