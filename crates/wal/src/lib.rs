@@ -63,6 +63,7 @@ mod lookup;
 mod mark;
 mod options;
 mod pages;
+mod parallel;
 mod policy;
 mod preallocator;
 mod queue;

@@ -36,6 +36,7 @@ use std::io;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant};
 
@@ -48,7 +49,7 @@ use super::relocate::{Copied, Rewrite, Selection};
 use super::segment::{self, Segment};
 use super::space::Holder;
 use super::usage::Usage;
-use super::{DiskSpaceLevel, GroupId, Shared, WalError, disk_pressure};
+use super::{DiskSpaceLevel, GroupId, Shared, Threads, WalError, disk_pressure, parallel};
 
 /// The longest sleep before the reclaimer checks again whether the WAL is being closed.
 const MAX_SLEEP: Duration = Duration::from_millis(100);
@@ -64,6 +65,19 @@ const WARNING_INTERVAL: Duration = Duration::from_mins(1);
 pub const UNREADABLE: &str = "unreadable";
 /// The directory for files that quarantined groups may need.
 pub const ASIDE: &str = "aside";
+
+/// A small segment takes many short reads and a sync, each of which waits behind the writer on a busy disk. While
+/// several files are due, several threads therefore write segments.
+const MAX_THREADS: usize = 8;
+const GROUPS_PER_THREAD: usize = 16;
+
+/// A segment that is to be written.
+struct CopyJob {
+    selection: Selection,
+    /// The state at the head of the file in which the entries begin, if it has been read already.
+    state: Option<Bytes>,
+    number: u64,
+}
 
 /// Frees disk space, step by step.
 pub struct Reclaimer {
@@ -275,14 +289,18 @@ impl Reclaimer {
     /// Writes one segment for each group with live entries in the files from `first` to `horizon`. That empties at
     /// least the first of them. Returns false if some entries could not be moved.
     fn relocate(&mut self, first: u64, horizon: u64, usage: &Usage) -> Result<bool, WalError> {
-        let (mut copied, mut groups) = (Vec::new(), HashSet::new());
-        let copying = self.prepare().and_then(|()| {
-            (first..=horizon).try_for_each(|file| {
-                let mut holders = usage.holders_of(file).to_vec();
-                holders.retain(|holder| !holder.quarantined && groups.insert(holder.group));
-                if holders.is_empty() { Ok(()) } else { self.copy_all(file, horizon, &holders, &mut copied) }
-            })
-        });
+        self.prepare()?;
+        let (mut jobs, mut groups) = (Vec::new(), HashSet::new());
+        for file in first..=horizon {
+            let mut holders = usage.holders_of(file).to_vec();
+            holders.retain(|holder| !holder.quarantined && groups.insert(holder.group));
+            if !holders.is_empty() {
+                jobs.extend(self.select(file, horizon, &holders));
+            }
+        }
+        let is_behind = horizon > first && self.shared.options.threads == Threads::All;
+        let threads = if is_behind { jobs.len().div_ceil(GROUPS_PER_THREAD).min(MAX_THREADS) } else { 1 };
+        let (copied, copying) = self.copy_all(jobs, threads);
         let all = copied.len() == groups.len();
         Ok(self.install(copied, copying)? && all)
     }
@@ -302,8 +320,8 @@ impl Reclaimer {
         let Some(selection) = selection else { return Ok(None) };
         let next = selection.next();
         self.prepare()?;
-        let copied = self.copy(selection, None, &mut |_| Ok(()), Some(rewrite));
-        self.next_number += 1;
+        let job = self.job(selection, None);
+        let copied = self.copy(job, &mut |_| Ok(()), Some(rewrite));
         let (copied, copying) = copied.map_or_else(|e| (vec![], Err(e)), |copied| (vec![copied], Ok(())));
         // If all of it was purged meanwhile, that is no reason to stop here.
         self.install(copied, copying)?;
@@ -338,47 +356,46 @@ impl Reclaimer {
         Ok(all)
     }
 
-    fn copy_all(
-        &mut self,
-        file: u64,
-        horizon: u64,
-        holders: &[Holder],
-        copied: &mut Vec<Copied>,
-    ) -> Result<(), WalError> {
+    /// Plans a segment for each holder of `file`.
+    fn select(&mut self, file: u64, horizon: u64, holders: &[Holder]) -> Vec<CopyJob> {
         let merged_up_to = self.shared.options.clamped_file_size() / 8;
-        let rate = self.shared.options.relocation_bytes_per_second;
-        let clock = &self.shared.options.clock;
-        let (begun, mut written) = (clock.now(), 0);
         let mut states = self.states_at_head(file, holders.iter().map(|holder| holder.group).collect());
-        for holder in holders {
-            let group = self.shared.live.read().get(&holder.group).cloned();
-            let selection = group.and_then(|group| Selection::of(&group, file, horizon, merged_up_to));
-            let Some(selection) = selection else { continue };
-            let mut pace = |bytes: u64| {
-                let left = pause(rate, written, clock.now().duration_since(begun));
-                written += bytes;
-                self.rest(left)
-            };
+        let jobs = holders.iter().filter_map(|holder| {
+            let group = self.shared.live.read().get(&holder.group).cloned()?;
+            let selection = Selection::of(&group, file, horizon, merged_up_to)?;
             let state = states.remove(&holder.group).filter(|_| selection.head() == Some(file));
-            copied.push(self.copy(selection, state, &mut pace, None)?);
-            self.next_number += 1;
-        }
-        Ok(())
+            Some(self.job(selection, state))
+        });
+        jobs.collect()
     }
 
-    /// Copies the selection to the next segment. `state` is the one at the head of the file that it begins
-    /// in, if that is available.
+    fn job(&mut self, selection: Selection, state: Option<Bytes>) -> CopyJob {
+        self.next_number += 1;
+        CopyJob { selection, state, number: self.next_number - 1 }
+    }
+
+    fn copy_all(&self, jobs: Vec<CopyJob>, threads: usize) -> (Vec<Copied>, Result<(), WalError>) {
+        let rate = self.shared.options.relocation_bytes_per_second;
+        let clock = &self.shared.options.clock;
+        let (begun, written) = (clock.now(), AtomicU64::new(0));
+        parallel::run(jobs, threads, |job| {
+            let mut pace = |bytes| {
+                self.rest(pause(rate, written.fetch_add(bytes, Relaxed), clock.now().duration_since(begun)))
+            };
+            self.copy(job, &mut pace, None)
+        })
+    }
+
     fn copy(
         &self,
-        selection: Selection,
-        state: Option<Bytes>,
+        CopyJob { selection, state, number }: CopyJob,
         pace: &mut dyn FnMut(u64) -> Result<(), WalError>,
         rewrite: Option<&mut Rewrite<'_>>,
     ) -> Result<Copied, WalError> {
         let group = selection.group();
         let read = |head| self.states_at_head(head, [group].into()).remove(&group);
         let state = state.or_else(|| selection.head().and_then(read));
-        let copied = selection.copy(&self.shared, state, &self.directory, self.next_number, pace, rewrite)?;
+        let copied = selection.copy(&self.shared, state, &self.directory, number, pace, rewrite)?;
         self.passed(Step::Copied);
         Ok(copied)
     }

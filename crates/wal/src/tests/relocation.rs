@@ -123,6 +123,24 @@ fn a_backlog_of_files_costs_one_segment_for_each_slow_group_and_survives_a_crash
 }
 
 #[test]
+fn several_threads_move_a_backlog_of_many_groups() {
+    let dir = scratch();
+    let wal = manual_steps(dir.path());
+    for _ in 0..3 {
+        (1..=40).for_each(|slow| write(&wal.group(slow), 100));
+    }
+    churn(&wal.group(99), 12);
+    let expected = everything(&wal);
+    drop(wal);
+    for _ in 0..2 {
+        let wal = open_sound(dir.path());
+        wal.reclaim().unwrap();
+        assert!((1..=40).all(|slow| is_segment(wal.group(slow).file_of(0).unwrap())));
+        assert_eq!(everything(&wal), expected);
+    }
+}
+
+#[test]
 fn what_is_not_committed_moves_once_it_holds_back_other_files() {
     let dir = scratch();
     let wal = manual_steps(dir.path());
