@@ -64,6 +64,10 @@ def test_a_leader_is_moved_only_after_the_plan_and_a_yes(unhurried_cluster, topi
     until(lambda: unhurried_cluster.partitions(topic)[0].leader == heir, f"node {heir} leads")
     with top(unhurried_cluster, "--view", "partitions", "--rw") as terminal:
         terminal.wait(f"{topic[:20]}", "ARMED")
+        # An internal topic that is still electing its first leader would be the first row.
+        terminal.type(f"/{topic[:20]}")
+        terminal.press("Enter")
+        terminal.wait(f"▌{topic[:20]}", f"node {heir}  leader")
         terminal.press("t")
         told = terminal.wait("> Cancel <", "same as  chronikctl partition transfer-leader", "leader: node")
         terminal.press("Enter")
