@@ -7,7 +7,7 @@ use kafka_protocol::error::ResponseError;
 use tokio::time::{Instant, sleep};
 
 use super::ConsumerGroups;
-use super::admin::{GroupQuery, GroupReply, is_retriable};
+use super::queries::{GroupQuery, GroupReply, is_retriable};
 use super::revisions::Offset;
 use crate::context::LEADERSHIP_POLL;
 

@@ -1,14 +1,20 @@
 //! Consumer groups: those that this node coordinates, and where the coordinators of the others are.
 //!
-//! - [`admin`]: all groups of the cluster; [`offsets`]: where a reset takes their offsets;
+//! - [`queries`]: the call to other nodes; [`reports`]: all groups of the cluster; [`bounds`]: the logs that they read;
+//! - [`reset`], [`offsets`]: where a reset takes their offsets; [`steering`]: changes to running groups;
+//! - [`restore`], [`linked`]: offsets from a backup or a link;
 //! - [`offset_changes`]: operators' changes of offsets; [`revisions`]: their execution at the coordinator;
 //! - [`lags`]: how far they are behind.
 
-mod admin;
+mod bounds;
 mod lags;
 mod linked;
 mod offset_changes;
 mod offsets;
+mod queries;
+mod reports;
+mod reset;
+mod restore;
 mod revisions;
 mod steering;
 

@@ -4,7 +4,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use chronik_common::admin::units::count;
-use chronik_common::admin::v1::{ChangedValue, CopyOffsetsRequest, OffsetChange, OffsetsAnswer, UndoAnswer};
+use chronik_common::admin::v1::{
+    ChangedValue, CopyOffsetsRequest, GroupAnswer, OffsetChange, OffsetsAnswer, UndoAnswer,
+};
 use chronik_history::ExactChange;
 use chronik_history::exact::{self, Committed, OffsetsRevision};
 use chronik_metadata::{BrokerId, CONSUMER_OFFSETS, MetadataImage, REVISION_LEVEL};
@@ -12,8 +14,9 @@ use kafka_protocol::error::ResponseError;
 use tokio::time::{Instant, sleep};
 
 use super::ConsumerGroups;
-use super::admin::{GroupQuery, GroupReply, TIMEOUT, no_coordinator, not_empty, raft_group, require_empty};
+use super::bounds::raft_group;
 use super::offsets::{Bounds, unread};
+use super::queries::{GroupQuery, GroupReply, TIMEOUT, no_coordinator, not_empty, require_empty};
 use super::revisions::{Offset, OffsetsCall, OffsetsReply};
 use crate::context::LEADERSHIP_POLL;
 use crate::errors::{
@@ -21,6 +24,22 @@ use crate::errors::{
 };
 
 impl ConsumerGroups {
+    pub(crate) async fn delete_group(
+        &self,
+        group: String,
+        dry_run: bool,
+    ) -> Result<GroupAnswer, ServiceError> {
+        let (coordinator, report) = self.group_report(&group).await?;
+        require_empty(&report)?;
+        let offsets = chronik_common::admin::units::count(report.offsets.len() as u64, "committed offset");
+        if dry_run {
+            let message = format!("group '{group}' and its {offsets} would be deleted");
+            return Ok(GroupAnswer { group, message });
+        }
+        self.remove_group(coordinator, &group).await?;
+        Ok(GroupAnswer { message: format!("group '{group}' and its {offsets} were deleted"), group })
+    }
+
     /// The committed offsets of a group that is about to get new ones; `None` if it does not exist and may be created.
     pub(super) async fn offsets_to_replace(
         &self,

@@ -13,7 +13,8 @@ use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, sleep};
 
 use super::ConsumerGroups;
-use super::admin::{GroupQuery, GroupReply, TIMEOUT, no_coordinator, selection};
+use super::queries::{GroupQuery, GroupReply, TIMEOUT, no_coordinator};
+use super::reset::selection;
 use crate::errors::{ServiceError, conflict, invalid, shortened, unavailable};
 use crate::record_access::RecordAccess;
 
