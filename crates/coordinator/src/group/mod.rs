@@ -235,6 +235,8 @@ pub struct Group {
     new_member_added: bool,
     join_timer: Option<(u64, JoinTimer)>,
     sync_deadline: Option<u64>,
+    /// The session, from its last request to its timeout, of the member that was last removed for missing a rebalance.
+    evicted_session: Option<std::ops::Range<u64>>,
     /// When the group is to be woken: never later than the earliest deadline, and exact after [`Group::tick`].
     wake_at: Option<u64>,
 }
@@ -257,6 +259,7 @@ impl Group {
             new_member_added: false,
             join_timer: None,
             sync_deadline: None,
+            evicted_session: None,
             wake_at: None,
         }
     }

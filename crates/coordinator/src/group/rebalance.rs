@@ -133,8 +133,17 @@ impl Group {
         } else if self.all_here() {
             self.complete_join(now, effects);
         } else {
-            self.start_join_timer(self.members.rebalance_timeout_ms(), JoinTimer::Rebalance, now);
+            self.start_join_timer(self.join_timeout_ms(now), JoinTimer::Rebalance, now);
         }
+    }
+
+    /// How long a rebalance waits for the members. If their heartbeats are further apart than their rebalance timeout,
+    /// each evicted member would return at its next heartbeat and evict the others. So while an evicted member may
+    /// return, a rebalance lasts at least as long as that member has been silent, which covers one heartbeat interval.
+    fn join_timeout_ms(&self, now: Now) -> u64 {
+        let session = self.evicted_session.as_ref().filter(|session| session.contains(&now.monotonic_ms));
+        let silence_ms = session.map_or(0, |session| now.monotonic_ms - session.start);
+        self.members.rebalance_timeout_ms().max(silence_ms)
     }
 
     fn all_here(&self) -> bool {
@@ -163,6 +172,13 @@ impl Group {
             .filter(|m| m.awaiting_join.is_none() && m.instance_id.is_none())
             .map(|m| m.id.clone())
             .collect();
+        let sessions = absent.iter().filter_map(|id| {
+            let member = self.members.get(id)?;
+            member.session_deadline.map(|end| end.saturating_sub(member.session_timeout_ms)..end)
+        });
+        if let Some(session) = sessions.min_by_key(|session| session.start) {
+            self.evicted_session = Some(session);
+        }
         for id in &absent {
             self.drop_member(id, effects);
         }

@@ -469,3 +469,25 @@ fn unused_ids_are_bounded_and_forgotten() {
     assert!(script.group.is_blank());
     assert_eq!(script.group.wake_at(), None);
 }
+
+#[test]
+fn members_whose_heartbeats_are_rarer_than_their_rebalance_timeout_do_not_evict_each_other_in_turn() {
+    Script::new(0, 100).run(
+        "join new a rebalance=1000
+         wait 0
+         -> #1 joined as a, generation 1, range, leader a, sees a=
+         wait 200
+         join new b rebalance=1000
+         wait 1000
+         -> #2 joined as b, generation 2, range, leader b, sees b=
+         sync b 2 b=p0
+         -> stores generation 2: b=p0
+         stored
+         -> #3 assigned p0
+         wait 1800
+         join new a2 rebalance=1000
+         wait 1200
+         state
+         -> PreparingRebalance a2 b",
+    );
+}
