@@ -19,7 +19,7 @@ KNOWN: dict[str, list[str]] = {
     ],
     "offset-order": [r"^OffsetFetch v\d+ random\d+: .*\.committed_offset: "],
     "stable-offset": [r"^Fetch v\d+ random\d+: .*\.last_stable_offset: Kafka 0, Chronik 2$"],
-    "heartbeat-interval": [r"^ConsumerGroupHeartbeat .*\.heartbeat_interval_ms: Kafka 5000, Chronik 500$"],
+    "repeated-assignment": [r"^ConsumerGroupHeartbeat .*\.assignment: Kafka None, "],
     "former-member": [r"^ConsumerGroupHeartbeat .*epoch of a classic group \.error_code: Kafka 69, Chronik 25$"],
     "group-settings": [r"^IncrementalAlterConfigs .*short session .*\.error_code: Kafka 40, Chronik 0$"],
     "offsets-in-zookeeper": [r"^Offset(Commit|Fetch) v0 .*\.error_code: Kafka 35, "],

@@ -53,6 +53,13 @@ impl StateTopic {
         let group = self.metadata.group_of(self.name, i32::try_from(index).ok()?)?;
         self.partitions.get(group)
     }
+
+    fn restored_partition(&self, index: u32) -> Option<Arc<LivePartition>> {
+        let (partition, image) = (self.partition(index)?, self.metadata.image());
+        // After a recovery the end of the log may still be coming from the archive, with decisions and offsets in it.
+        let (_, _, assigned) = image.partition(partition.id())?;
+        assigned.restoring.is_none().then_some(partition)
+    }
 }
 
 fn not_coordinator() -> i16 {
@@ -121,6 +128,10 @@ impl OffsetStore for StateTopic {
 
     fn can_return(&self, topic: Uuid) -> bool {
         self.metadata.image().deleted_topics().contains_key(&topic)
+    }
+
+    fn elected_term(&self, partition: u32) -> Option<u64> {
+        self.restored_partition(partition)?.group()?.leads()
     }
 
     fn offset_format(&self) -> OffsetFormat {
@@ -215,10 +226,7 @@ impl StateLog for StateTopic {
     }
 
     fn leads(&self, partition: u32) -> Option<u64> {
-        let (partition, image) = (self.partition(partition)?, self.metadata.image());
-        // After a recovery the end of the log may still be coming from the archive, with decisions and offsets in it.
-        let (_, _, assigned) = image.partition(partition.id())?;
-        partition.ready_term().filter(|_| assigned.restoring.is_none())
+        self.restored_partition(partition)?.ready_term()
     }
 }
 

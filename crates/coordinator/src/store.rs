@@ -149,6 +149,17 @@ pub trait OffsetStore: StateLog + Catalog {
         false
     }
 
+    /// Whether the topic exists or can be brought back.
+    fn keeps_topic(&self, topic: Uuid) -> bool {
+        // Checked twice, because the topic may be brought back between the first two calls.
+        self.topic_name(topic).is_some() || self.can_return(topic) || self.topic_name(topic).is_some()
+    }
+
+    /// Like [`StateLog::leads`], but from the election on, when other nodes begin to name this one as the coordinator.
+    fn elected_term(&self, partition: u32) -> Option<u64> {
+        self.leads(partition)
+    }
+
     /// Brings the topics up to date. Returns `false` if this node may have missed a change.
     fn confirm_topics(&self) -> impl Future<Output = bool> + Send;
 

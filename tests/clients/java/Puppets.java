@@ -1,4 +1,4 @@
-// Kafka's Java client on strings: each connection to this program is a transactional producer or a read_committed consumer.
+// Kafka's Java client on strings: each connection to this program is a transactional producer or a consumer, or both.
 //
 // java Puppets.java PORT
 // A line is one call of the client, and is answered by a line: "ok" and what was read, or the exception. When the connection ends
@@ -13,6 +13,7 @@ import java.net.ServerSocket;
 import java.net.Socket;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Future;
@@ -57,6 +58,10 @@ public class Puppets {
         if (consumer != null) consumer.close();
     }
 
+    static Map<TopicPartition, OffsetAndMetadata> firstPartitionAt(String topic, String offset) {
+        return Map.of(new TopicPartition(topic, 0), new OffsetAndMetadata(Long.parseLong(offset)));
+    }
+
     @SuppressWarnings("removal") // Without a consumer, there is no other way to name a group.
     String call(String[] words) throws Exception {
         var read = new StringBuilder();
@@ -88,6 +93,14 @@ public class Puppets {
                 consumer.assign(IntStream.range(0, Integer.parseInt(words[3])).mapToObj(n -> new TopicPartition(words[2], n)).toList());
                 consumer.assignment().forEach(partition -> consumer.seek(partition, 0));
             }
+            case "subscribe" -> {
+                var settings = new HashMap<String, Object>();
+                for (var setting : List.of(words).subList(2, words.length)) settings.put(setting.split("=")[0], setting.split("=")[1]);
+                consumer = new KafkaConsumer<>(settings, new StringDeserializer(), new StringDeserializer());
+                consumer.subscribe(List.of(words[1]));
+            }
+            case "commitSync" -> consumer.commitSync(firstPartitionAt(words[1], words[2]));
+            case "memberOffset" -> producer.sendOffsetsToTransaction(firstPartitionAt(words[1], words[2]), consumer.groupMetadata());
             case "poll" -> consumer.poll(Duration.ofMillis(100)).forEach(
                     record -> read.append(" " + record.partition() + ":" + record.offset() + ":" + record.key() + ":" + record.value()));
             default -> throw new IllegalArgumentException(words[0]);

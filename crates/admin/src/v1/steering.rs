@@ -22,9 +22,11 @@ pub trait Steering: Send + Sync + 'static {
     fn group_pause(&self, group: String) -> Answer<GroupPause>;
     /// Pauses or resumes a group. Problem: `group_paused` (409).
     fn pause_group(&self, group: String, request: PauseGroupRequest, pauses: bool) -> Answer<GroupPause>;
-    /// Moves the group past a record. Problems: `not_stuck`, `nothing_to_skip`, `offset_moved` (409), `unstable_offsets` (503).
+    /// Moves the group past a record. Problems: `not_stuck`, `nothing_to_skip`, `nothing_committed`, `offset_moved`,
+    /// `unsteerable_client` (409), `unstable_offsets` (503).
     fn skip_records(&self, group: String, request: SkipRequest) -> Answer<OffsetsAnswer>;
-    /// Sets offsets of a group that may have members. Problems: as for a reset, `offset_moved` (409), `unstable_offsets` (503).
+    /// Sets offsets of a group that may have members. Problems: as for a reset, `offset_moved`, `unsteerable_client` (409),
+    /// `unstable_offsets` (503).
     fn reset_live_offsets(&self, group: String, request: ResetOffsetsRequest) -> Answer<OffsetsAnswer>;
 }
 

@@ -7,6 +7,7 @@ use chronik_common::admin::v1::{
     GroupPause, IsolationLevel, OffsetChange, OffsetsAnswer, PARTLY_PAUSED, PAUSED, PauseGroupRequest,
     ReadRecordsRequest, ResetOffsetsRequest, ResetTo, SkipRequest,
 };
+use chronik_coordinator::consumer::SteeringObstacle;
 use chronik_coordinator::{GroupReport, LiveOffset, SteeringError};
 use chronik_metadata::BrokerId;
 use serde::{Deserialize, Serialize};
@@ -15,7 +16,7 @@ use tokio::time::{Instant, sleep};
 use super::ConsumerGroups;
 use super::queries::{GroupQuery, GroupReply, TIMEOUT, no_coordinator};
 use super::reset::selection;
-use crate::errors::{ServiceError, conflict, invalid, shortened, unavailable};
+use crate::errors::{ServiceError, conflict, invalid, partition_named, shortened, unavailable};
 use crate::record_access::RecordAccess;
 
 /// The time between two attempts while a transaction has one of the offsets.
@@ -139,7 +140,11 @@ impl ConsumerGroups {
             }
         };
         let committed = report.offsets.iter().find(|(name, index, _)| (name, *index) == (&topic, partition));
-        let from = committed.map_or(0, |(_, _, offset)| *offset).max(0);
+        let from = committed.map_or(-1, |(_, _, offset)| *offset);
+        if request.through.is_none() {
+            self.check_position_is_known(&group, &topic, partition, from).await?;
+        }
+        let from = from.max(0);
         let nothing = |why: String| {
             conflict("nothing_to_skip", format!("{topic}-{partition} {why}"), "see chronikctl group describe")
         };
@@ -163,6 +168,30 @@ impl ConsumerGroups {
             self.apply(coordinator, &report, &changes, true).await?;
         }
         Ok(OffsetsAnswer { group, changes, creates_group: false })
+    }
+
+    /// Without a committed offset in the log, a group reads where its `auto.offset.reset` has put it, which may be the end.
+    async fn check_position_is_known(
+        &self,
+        group: &str,
+        topic: &str,
+        partition: i32,
+        committed: i64,
+    ) -> Result<(), ServiceError> {
+        let raft_group = partition_named(&self.context.metadata.image(), topic, partition)?.group;
+        let Some(bounds) = self.confirmed_bounds(&[raft_group]).await.remove(&raft_group) else {
+            let detail = format!("the leader of {topic}-{partition} is not responding");
+            return Err(unavailable("leaderless", detail, "see chronikctl health, and try again"));
+        };
+        if committed >= bounds.log_start {
+            return Ok(());
+        }
+        let cause = if committed < 0 { "no committed offset for" } else { "an offset before the start of" };
+        let detail = format!(
+            "group '{}' has {cause} {topic}-{partition}, so its next record is unknown",
+            shortened(group)
+        );
+        Err(conflict("nothing_committed", detail, "name the record's offset with --through"))
     }
 
     async fn stuck_partition(&self, group: &str) -> Result<(String, i32), ServiceError> {
@@ -201,7 +230,7 @@ impl ConsumerGroups {
             topic: change.topic.clone(),
             partition: change.partition,
             offset: change.to,
-            expected: change.from.filter(|_| relative),
+            expected: relative.then_some(change.from.unwrap_or(-1)),
         };
         self.steer(coordinator, &report.group, SteeringCall::SetOffsets(changes.iter().map(live).collect()))
             .await
@@ -264,11 +293,22 @@ async fn first_record(
 }
 
 fn check_offsets_can_change(report: &GroupReport) -> Result<(), ServiceError> {
-    if report.is_consumer_group || report.members.is_empty() {
-        Ok(())
-    } else {
-        Err(rejection(&report.group, SteeringError::ClassicGroup))
+    if !report.is_consumer_group && !report.members.is_empty() {
+        return Err(rejection(&report.group, SteeringError::ClassicGroup));
     }
+    let (cause, remedy) = match &report.steering_obstacle {
+        None => return Ok(()),
+        Some(SteeringObstacle::OwnPositions(client)) => (
+            format!("client '{}' commits offsets but has never fetched one", shortened(client)),
+            "stop its consumers first; if the application stores its own positions, change them there",
+        ),
+        Some(SteeringObstacle::AnonymousTransactions) => (
+            "its transactions name no member, so old positions cannot be fenced".to_owned(),
+            "stop its consumers first, or pass the consumer's group metadata to sendOffsetsToTransaction",
+        ),
+    };
+    let detail = format!("group '{}' cannot be moved while it runs: {cause}", shortened(&report.group));
+    Err(conflict("unsteerable_client", detail, remedy))
 }
 
 fn unconfirmed() -> ServiceError {

@@ -9,6 +9,7 @@ use bytes::Bytes;
 use kafka_protocol::ResponseError;
 use kafka_protocol::protocol::StrBytes;
 
+use super::delivery::Delivery;
 use super::embedded::{CONSUMER, NamedPartitions, decode_subscription, encode_assignment};
 use super::member::distinct;
 use super::{
@@ -72,9 +73,10 @@ impl ConsumerGroup {
         self.update_assignment(env);
         let owned: Vec<_> = with_ids(&subscription.owned, env.catalog).into_iter().collect();
         self.reconcile(&id, Some(&owned));
+        self.schedule_fences(env.now);
 
         let member = self.members.get_mut(&id).ok_or_else(|| reject(ResponseError::UnknownMemberId))?;
-        member.needs_assignment = false;
+        member.delivery = Delivery::default();
         member.rebalance_deadline = Some(env.now.after(join.rebalance_timeout_ms));
         let generation = member.epoch;
         self.restart_session(&id, env);

@@ -3,6 +3,7 @@
 use kafka_protocol::ResponseError;
 use kafka_protocol::protocol::StrBytes;
 
+use super::fences::PositionSource;
 use super::member::distinct;
 use super::{Assignor, ConsumerGroup, Environment, Member, MemberState, Partition, Profile, Resolution};
 
@@ -10,8 +11,6 @@ use super::{Assignor, ConsumerGroup, Environment, Member, MemberState, Partition
 pub const LEAVE: i32 = -1;
 /// The epoch with which a static member leaves and keeps its partitions until its session expires.
 pub const LEAVE_TEMPORARILY: i32 = -2;
-/// The longest heartbeat interval of a member that waits for partitions, in milliseconds.
-const WAITING_INTERVAL_MS: u64 = 500;
 
 /// A heartbeat. Fields that are `None` are unchanged.
 #[derive(Debug, Clone, Default)]
@@ -47,9 +46,9 @@ pub struct Heartbeat {
 pub struct HeartbeatReply {
     /// The member epoch.
     pub epoch: i32,
-    /// When the next heartbeat is due, in milliseconds.
+    /// When the next heartbeat is due, in milliseconds. librdkafka also uses it as the timeout of that request.
     pub interval_ms: u64,
-    /// The partitions that the member may read, sorted; `None` if they are unchanged.
+    /// The partitions that the member may read, sorted; `None` if it has acknowledged them.
     pub assignment: Option<Vec<Partition>>,
 }
 
@@ -138,7 +137,8 @@ impl ConsumerGroup {
     /// Handles a heartbeat. `admits` says whether the node has memory for so many more bytes.
     ///
     /// # Errors
-    /// As in Kafka. A rejected heartbeat changes nothing.
+    /// As in Kafka, and `COORDINATOR_NOT_AVAILABLE` to make the client send all fields. A rejected heartbeat changes
+    /// no record.
     pub fn heartbeat(
         &mut self,
         mut heartbeat: Heartbeat,
@@ -151,6 +151,14 @@ impl ConsumerGroup {
         let (id, resolved) = (heartbeat.member_id.clone(), heartbeat.resolved.take());
         let replaced =
             if heartbeat.epoch == 0 { self.check_join(&heartbeat)? } else { self.check_epoch(&heartbeat)? };
+        if heartbeat.owned.is_none()
+            && self.members.get_mut(&id).is_some_and(|member| member.is_report_due(env))
+        {
+            self.restart_session(&id, env);
+            let message =
+                "The coordinator needs a full heartbeat to learn which partitions the member holds.";
+            return Err(Rejection::new(ResponseError::CoordinatorNotAvailable, message));
+        }
         let known = self.members.get(&replaced).map(|member| &member.profile);
         let is_same = |profile: &Profile| id == replaced && known == Some(profile);
         let profile = (id != replaced || known.is_none_or(|known| heartbeat.may_change(known)))
@@ -168,10 +176,18 @@ impl ConsumerGroup {
             self.admit(&id, &replaced, profile, env);
         }
         self.update_assignment(env);
-        let has_changed = self.reconcile(&id, heartbeat.owned.as_deref());
-
-        let is_assigning = self.epoch > self.assignment_epoch;
         let member = self.members.get_mut(&id).ok_or(ResponseError::UnknownMemberId)?;
+        if member.epoch == 0 {
+            member.position_source = PositionSource::Undecided;
+        }
+        member.note_heartbeat(&heartbeat);
+        let has_changed = self.reconcile(&id, heartbeat.owned.as_deref());
+        self.schedule_fences(env.now);
+
+        let member = self.members.get_mut(&id).ok_or(ResponseError::UnknownMemberId)?;
+        if has_changed && let Some(owned) = &heartbeat.owned {
+            member.note_report(owned);
+        }
         if heartbeat.epoch != member.epoch && heartbeat.epoch != member.previous_epoch {
             // The member may repeat this epoch however many responses are lost.
             member.previous_epoch = heartbeat.epoch;
@@ -180,13 +196,10 @@ impl ConsumerGroup {
         if member.state == MemberState::Revoking {
             member.rebalance_deadline.get_or_insert(env.now.after(member.profile.rebalance_timeout_ms));
         }
-        let sends_assignment =
-            std::mem::take(&mut member.needs_assignment) || has_changed || heartbeat.is_full();
-        let is_waiting = is_assigning || member.state == MemberState::Waiting;
-        let interval_ms = env.settings.heartbeat_interval_ms;
+        let sends_assignment = member.delivery.is_pending() || has_changed || heartbeat.is_full();
         let reply = HeartbeatReply {
             epoch: member.epoch,
-            interval_ms: if is_waiting { interval_ms.min(WAITING_INTERVAL_MS) } else { interval_ms },
+            interval_ms: env.settings.heartbeat_interval_ms,
             assignment: sends_assignment.then(|| member.assigned.keys().copied().collect()),
         };
         self.restart_session(&id, env);
@@ -218,10 +231,9 @@ impl ConsumerGroup {
     /// Checks the heartbeat of a known member, and returns its id.
     fn check_epoch(&self, heartbeat: &Heartbeat) -> Result<StrBytes, Rejection> {
         let member = self.member(&heartbeat.member_id, heartbeat.instance_id.as_ref())?;
-        let owns_no_more = |owned: &Vec<Partition>| owned.iter().all(|p| member.assigned.contains_key(p));
-        let missed_response = heartbeat.epoch == member.previous_epoch
-            && heartbeat.epoch < member.epoch
-            && heartbeat.owned.as_ref().is_some_and(owns_no_more);
+        // A member gets a new epoch only after it has given up partitions, so one that reports no change holds no more.
+        let missed_response = (member.previous_epoch..member.epoch).contains(&heartbeat.epoch)
+            && heartbeat.owned.iter().flatten().all(|partition| member.holds(partition));
         if heartbeat.epoch == member.epoch || missed_response {
             return Ok(member.id.clone());
         }

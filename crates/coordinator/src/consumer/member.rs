@@ -4,6 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use kafka_protocol::protocol::StrBytes;
 
+use super::delivery::Delivery;
+use super::fences::PositionSource;
 use super::{Assignor, Partition};
 use crate::group::{Protocol, size_of_protocols};
 
@@ -84,7 +86,7 @@ pub struct Member {
     pub profile: Profile,
     /// The member epoch; for a classic member, its generation.
     pub epoch: i32,
-    /// The epoch before, which the member still has if the last response was lost.
+    /// The earliest epoch that the member may still have, if responses were lost.
     pub previous_epoch: i32,
     /// How far the member has come towards `target`.
     pub state: MemberState,
@@ -97,8 +99,8 @@ pub struct Member {
     pub(super) session_deadline: u64,
     /// When the member is removed unless it has given up `revoking`, or has rejoined or synchronised.
     pub(super) rebalance_deadline: Option<u64>,
-    /// Whether the member may not know `assigned`, so that the next response must contain it.
-    pub(super) needs_assignment: bool,
+    pub(super) delivery: Delivery,
+    pub(super) position_source: PositionSource,
 }
 
 impl Member {
@@ -110,6 +112,10 @@ impl Member {
     /// The partitions that no other member may get.
     pub fn held(&self) -> impl Iterator<Item = &Partition> {
         self.assigned.keys().chain(self.revoking.keys())
+    }
+
+    pub(super) fn holds(&self, partition: &Partition) -> bool {
+        self.assigned.contains_key(partition) || self.revoking.contains_key(partition)
     }
 
     pub(super) fn has_reached(&self, assignment_epoch: i32) -> bool {

@@ -12,7 +12,9 @@ mod assignment;
 mod assignors;
 mod classic;
 mod conversion;
+mod delivery;
 mod embedded;
+mod fences;
 mod heartbeat;
 mod member;
 mod offsets;
@@ -32,6 +34,7 @@ use uuid::Uuid;
 pub use assignment::Resolution;
 pub use assignors::Assignor;
 pub use embedded::CONSUMER;
+pub use fences::{Fetcher, SteeringObstacle};
 pub use heartbeat::{Heartbeat, HeartbeatReply, LEAVE, LEAVE_TEMPORARILY, Rejection};
 pub use member::{ClassicMetadata, Member, MemberState, Profile, Subscription};
 pub use offsets::Committer;
@@ -39,6 +42,7 @@ pub use steering::Paused;
 pub use storage::{RecordChanges, StoredRecords};
 
 use self::assignment::ResolvedRegex;
+use self::fences::Fences;
 use self::storage::Outdated;
 use crate::group::{GroupLimits, Now};
 use crate::{Catalog, GroupSettings, KnownTopic};
@@ -123,6 +127,9 @@ pub struct ConsumerGroup {
     paused: Paused,
     /// The partitions whose offset an operator has set, and that have not been assigned since.
     repositioned: BTreeSet<Partition>,
+    fences: Fences,
+    /// Whether the last transactional commit named no member, although the group had members.
+    has_anonymous_transactions: bool,
     outdated: Outdated,
     wake_at: Option<u64>,
 }
@@ -151,6 +158,8 @@ impl ConsumerGroup {
             regex_bytes: 0,
             paused: Paused::default(),
             repositioned: BTreeSet::new(),
+            fences: Fences::default(),
+            has_anonymous_transactions: false,
             outdated: Outdated::everything(),
             wake_at: None,
         }
@@ -201,18 +210,20 @@ impl ConsumerGroup {
 
     /// Returns the approximate size of the group and of its stored records, in bytes.
     pub fn bytes(&self) -> usize {
-        let partitions = 2 * self.holders.len() + self.paused.len() + self.repositioned.len();
+        let steered = self.paused.len() + self.repositioned.len() + self.fences.fetched.len();
+        let partitions = 2 * self.holders.len() + steered;
         let fixed = GROUP_BYTES + self.id.len();
         fixed + self.profile_bytes + self.regex_bytes + self.topics_bytes + partitions * PARTITION_BYTES
     }
 
     /// When [`ConsumerGroup::tick`] is due, on the monotonic clock. May be too early, never too late.
     pub fn wake_at(&self) -> Option<u64> {
-        self.wake_at
+        self.wake_at.into_iter().chain(self.fences.deadline).min()
     }
 
-    /// Removes the members whose session or rebalance timeout has expired.
+    /// Removes the members whose session or rebalance timeout has expired, and ends the fences that are due.
     pub fn tick(&mut self, now: Now) {
+        self.expire_fences(now);
         let expired = self.members().filter(|member| member.deadline() <= now.monotonic_ms);
         let expired: Vec<_> = expired.map(|member| (member.id.clone(), member.session_deadline)).collect();
         for (id, session_deadline) in expired {
@@ -249,6 +260,7 @@ impl ConsumerGroup {
             (self.next_assignment_ms, self.topics_bytes) = (0, 0);
             self.topics.clear();
             self.repositioned.clear();
+            (self.fences, self.has_anonymous_transactions) = (Fences::default(), false);
             self.forget_unused_regexes();
         }
     }

@@ -52,6 +52,19 @@ impl ConsumerGroup {
         }
     }
 
+    /// Returns the error of a commit for a [fenced](Self::is_fenced) partition. Clients report each of these as a failed
+    /// commit, and keep their other partitions. After `STALE_MEMBER_EPOCH` they would retry an automatic commit, and
+    /// not give up the partition meanwhile.
+    pub fn fence_error(&self, by: Committer<'_>) -> ResponseError {
+        if by.in_transaction {
+            ResponseError::IllegalGeneration
+        } else if self.members.get(by.member_id).is_some_and(Member::is_classic) {
+            ResponseError::RebalanceInProgress
+        } else {
+            ResponseError::UnknownMemberId
+        }
+    }
+
     /// Whether a member with this epoch may fetch offsets. Clients that name no member always may.
     ///
     /// # Errors

@@ -94,6 +94,9 @@ impl ConsumerGroup {
         let lost: BTreeMap<_, _> =
             member.assigned.extract_if(.., |partition, _| !is_wanted(partition)).collect();
         let mut has_changed = !lost.is_empty();
+        if has_changed {
+            member.delivery.revoked();
+        }
         if still_owns(&lost) {
             (member.state, member.revoking) = (MemberState::Revoking, lost);
         } else {
@@ -107,14 +110,24 @@ impl ConsumerGroup {
                     continue;
                 }
                 // A member must see an assignment without a repositioned partition, or it would keep its position.
-                let is_early = member.needs_assignment && revoked.contains_key(partition);
+                let is_fenced =
+                    self.repositioned.contains(partition) || self.fences.fetched.contains_key(partition);
+                let is_early = is_fenced && !member.delivery.has_dropped_positions();
                 if is_early || self.holders.contains_key(partition) {
                     member.state = MemberState::Waiting;
                     continue;
                 }
                 self.holders.insert(*partition, 1);
                 member.assigned.insert(*partition, member.epoch);
-                self.outdated.epochs |= self.repositioned.remove(partition);
+                member.delivery.assigned();
+                if self.repositioned.remove(partition) {
+                    self.fences.deadline = None;
+                }
+                if is_fenced {
+                    // A classic member rejoins between two batches, so its generation proves where a position is from.
+                    self.fences.fetched.insert(*partition, member.is_classic());
+                    self.outdated.epochs = true;
+                }
                 has_changed = true;
             }
         }

@@ -1,5 +1,5 @@
 //! The records of a consumer group in `__consumer_offsets`, in the formats of Kafka 4.3: keys 3, 5 to 8 and 16, each with
-//! value version 0. What operators have changed is in a tagged field of key 3, which other readers skip.
+//! value version 0. What operators have changed is in tagged fields of key 3, which other readers skip.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,6 +17,8 @@ use crate::wire::{Reader, WireError, Writer};
 
 /// The tag of Chronik's own field in `ConsumerGroupMetadataValue`, far from those that Kafka assigns.
 const STEERING_TAG: u32 = 10_000;
+/// The tag of the fenced partitions: first those whose holder has yet to fetch the offset, then the others.
+const FENCES_TAG: u32 = 10_001;
 
 /// The key of a record, without its group id.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -72,6 +74,7 @@ pub(super) struct EpochRecord {
     pub topics_hash: i64,
     pub paused: Paused,
     pub repositioned: BTreeSet<Partition>,
+    pub fences: BTreeMap<Partition, bool>,
 }
 
 /// Begins a nested, flexible struct.
@@ -161,7 +164,7 @@ impl EpochRecord {
     pub(super) fn encode(&self) -> Result<Bytes, RecordError> {
         let (mut writer, hash) = (value(), self.topics_hash.to_be_bytes());
         writer.i32(self.epoch);
-        if self.paused.is_empty() && self.repositioned.is_empty() {
+        if self.paused.is_empty() && self.repositioned.is_empty() && self.fences.is_empty() {
             writer.tags(&[(0, &hash)]);
             return Ok(writer.finish());
         }
@@ -174,7 +177,12 @@ impl EpochRecord {
             }
         }
         write_partitions(&mut steering, &self.repositioned, None)?;
-        writer.tags(&[(0, &hash), (STEERING_TAG, &steering.finish())]);
+        let mut fences = compact();
+        for has_fetched in [false, true] {
+            let partitions = self.fences.iter().filter(|(_, fetched)| **fetched == has_fetched);
+            write_partitions(&mut fences, partitions.map(|(partition, _)| partition), None)?;
+        }
+        writer.tags(&[(0, &hash), (STEERING_TAG, &steering.finish()), (FENCES_TAG, &fences.finish())]);
         Ok(writer.finish())
     }
 
@@ -182,8 +190,20 @@ impl EpochRecord {
         let mut reader = open(bytes)?;
         let epoch = reader.i32("epoch")?;
         let topics_hash = tagged_i64(&mut reader.clone(), "metadataHash")?;
-        let mut record =
-            Self { epoch, topics_hash, paused: Paused::default(), repositioned: BTreeSet::new() };
+        let mut record = Self {
+            epoch,
+            topics_hash,
+            paused: Paused::default(),
+            repositioned: BTreeSet::new(),
+            fences: BTreeMap::new(),
+        };
+        if let Some(mut fences) = reader.clone().tagged(Some(FENCES_TAG), "fences")?.map(nested) {
+            for has_fetched in [false, true] {
+                record
+                    .fences
+                    .extend(read_set(&mut fences)?.into_iter().map(|partition| (partition, has_fetched)));
+            }
+        }
         if let Some(mut steering) = reader.tagged(Some(STEERING_TAG), "steering")?.map(nested) {
             let is_all = steering.i8("allPaused")? != 0;
             record.paused = if is_all { Paused::All } else { Paused::Partitions(read_set(&mut steering)?) };
@@ -318,4 +338,29 @@ pub(super) fn decode_resolution(bytes: &Bytes) -> Result<Resolution, RecordError
         version: reader.i64("version")? as u64,
         resolved_at_ms: reader.i64("timestamp")?,
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::consumer::tests::A;
+
+    #[test]
+    fn fences_extend_the_record_of_feature_level_13() {
+        let steering = [b"\x90\x4e\x19\0\x01\x02", &A.as_bytes()[..], b"\x02\0\0\0\x01\0"].concat();
+        let old = Bytes::from([b"\0\0\0\0\0\x07\x02\0\x08\0\0\0\0\0\0\0\x09", &steering[..]].concat());
+        let mut record = EpochRecord {
+            epoch: 7,
+            topics_hash: 9,
+            paused: Paused::default(),
+            repositioned: [(A, 1)].into(),
+            fences: BTreeMap::new(),
+        };
+        assert_eq!(EpochRecord::decode(&old).unwrap(), record);
+
+        record.fences = [((A, 0), true), ((A, 2), false)].into();
+        let new = record.encode().unwrap();
+        assert!(new[7..].starts_with(&old[7..]), "an old node finds its fields unchanged");
+        assert_eq!(EpochRecord::decode(&new).unwrap(), record);
+    }
 }

@@ -5,6 +5,8 @@
 
 use std::collections::BTreeSet;
 
+use uuid::Uuid;
+
 use super::{ConsumerGroup, Environment, MemberState, Partition};
 
 /// The partitions that no member may read.
@@ -36,6 +38,13 @@ impl Paused {
         matches!(self, Self::Partitions(partitions) if partitions.is_empty())
     }
 
+    /// Returns the pause without the partitions of topics that are not kept; `None` if it has no such partition.
+    pub fn without_deleted(&self, is_kept: &dyn Fn(Uuid) -> bool) -> Option<Self> {
+        let Self::Partitions(partitions) = self else { return None };
+        let kept: BTreeSet<_> = partitions.iter().copied().filter(|(topic, _)| is_kept(*topic)).collect();
+        (kept.len() < partitions.len()).then_some(Self::Partitions(kept))
+    }
+
     /// How many partitions are listed.
     pub(super) fn len(&self) -> usize {
         match self {
@@ -60,8 +69,7 @@ impl ConsumerGroup {
         }
     }
 
-    /// Revokes partitions whose offsets the caller sets. They are assigned again in a new epoch, so that no commit of
-    /// their present readers is accepted after that.
+    /// Revokes partitions whose offsets the caller sets. They are assigned again in a new epoch, and fenced.
     pub fn reposition(&mut self, partitions: &BTreeSet<Partition>, env: &Environment<'_>) {
         if self.is_empty() {
             return;
@@ -72,18 +80,13 @@ impl ConsumerGroup {
                 .revoking
                 .extend(member.assigned.extract_if(.., |partition, _| partitions.contains(partition)));
             if member.revoking.len() > before {
-                (member.state, member.needs_assignment) = (MemberState::Revoking, true);
+                member.state = MemberState::Revoking;
+                member.delivery.revoked();
                 self.outdated.members.insert(member.id.clone());
             }
         }
         self.repositioned.extend(partitions);
         self.increment_epoch();
         self.assign(env);
-    }
-
-    /// Whether an operator has set the offset of a partition that has not been assigned since. A commit for it comes
-    /// from a reader that does not know the new offset, and must be dropped.
-    pub fn is_repositioned(&self, partition: &Partition) -> bool {
-        self.repositioned.contains(partition)
     }
 }

@@ -9,8 +9,9 @@ use bytes::Bytes;
 use kafka_protocol::protocol::StrBytes;
 
 use super::assignment::ResolvedRegex;
+use super::delivery::Delivery;
 use super::records::{self, ConsumerKey, EpochRecord};
-use super::{ConsumerGroup, Environment, Member, MemberState};
+use super::{ConsumerGroup, Environment, Member};
 use crate::group::GroupLimits;
 use crate::records::RecordError;
 
@@ -56,8 +57,13 @@ impl ConsumerGroup {
         }
         if outdated.epochs {
             let (paused, repositioned) = (self.paused.clone(), self.repositioned.clone());
-            let epoch =
-                EpochRecord { epoch: self.epoch, topics_hash: self.topics_hash, paused, repositioned };
+            let epoch = EpochRecord {
+                epoch: self.epoch,
+                topics_hash: self.topics_hash,
+                paused,
+                repositioned,
+                fences: self.fences.fetched.clone(),
+            };
             changes.insert(ConsumerKey::Epoch, Some(epoch.encode()?));
             let assignment_epoch =
                 records::encode_assignment_epoch(self.assignment_epoch, self.assigned_at_ms);
@@ -84,13 +90,6 @@ impl ConsumerGroup {
         self.outdated.all = true;
     }
 
-    /// Notes that a member got an error in place of its response.
-    pub fn response_failed(&mut self, id: &StrBytes) {
-        if let Some(member) = self.members.get_mut(id) {
-            member.needs_assignment = true;
-        }
-    }
-
     /// Restores a group. Every member has a full session timeout from now on to show up.
     ///
     /// # Errors
@@ -108,6 +107,7 @@ impl ConsumerGroup {
                     let record = EpochRecord::decode(value)?;
                     (group.epoch, group.topics_hash) = (record.epoch, record.topics_hash);
                     (group.paused, group.repositioned) = (record.paused, record.repositioned);
+                    group.fences.fetched = record.fences;
                 }
                 ConsumerKey::AssignmentEpoch => {
                     (group.assignment_epoch, group.assigned_at_ms) = records::decode_assignment_epoch(value)?;
@@ -123,6 +123,7 @@ impl ConsumerGroup {
                 ConsumerKey::Target(_) | ConsumerKey::Assignment(_) => {}
             }
         }
+        group.schedule_fences(env.now);
         group.outdated = Outdated::default();
         Ok(group)
     }
@@ -137,6 +138,6 @@ fn restore_member(id: &StrBytes, profile: &Bytes, stored: &StoredRecords) -> Res
     if let Some(assignment) = stored.get(&ConsumerKey::Assignment(id.clone())) {
         records::decode_assignment(assignment, &mut member)?;
     }
-    member.needs_assignment = member.state == MemberState::Revoking;
+    member.delivery = Delivery::unknown();
     Ok(member)
 }

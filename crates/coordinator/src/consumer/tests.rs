@@ -41,6 +41,8 @@ impl Catalog for Topics {
     }
 }
 
+const FENCED: Result<(), ResponseError> = Err(ResponseError::UnknownMemberId);
+
 struct Script {
     group: ConsumerGroup,
     topics: Topics,
@@ -70,6 +72,7 @@ impl Script {
     fn revoking() -> Self {
         let mut script = Self::new();
         assert_eq!(script.send(join("x")), Ok((2, Some(vec![0, 1, 2, 3]))));
+        assert_eq!(script.send(beat("x", 2, Some(&[0, 1, 2, 3]))), Ok((2, None)));
         script.wait(1_000);
         assert_eq!(script.send(join("y")), Ok((3, Some(vec![]))));
         assert_eq!(script.send(beat("x", 2, None)), Ok((2, Some(vec![0, 1]))));
@@ -100,7 +103,34 @@ impl Script {
 
     fn commit(&self, member: &str, epoch: i32, partition: i32) -> Result<(), ResponseError> {
         let by = Committer { member_id: &text(member), epoch, in_transaction: false, knows_epochs: true };
-        self.group.validate_commit(by, [(A, partition)].into_iter())
+        self.group.validate_commit(by, [(A, partition)].into_iter())?;
+        if self.group.is_fenced(by, &(A, partition)) { Err(self.group.fence_error(by)) } else { Ok(()) }
+    }
+
+    fn fetch(&mut self, member: Option<&str>, client_id: &str, partition: i32) {
+        let by = Fetcher { member_id: member.map(text), client_id: text(client_id) };
+        self.group.note_fetch(&by, [(A, partition)].into_iter());
+    }
+
+    /// Replaces the group with the one that the next coordinator loads.
+    fn fail_over(&mut self) {
+        let changes = self.group.take_changes(&StoredRecords::new()).unwrap();
+        let stored = changes.into_iter().filter_map(|(key, value)| Some((key, value?))).collect();
+        self.group =
+            self.with(|group, env| ConsumerGroup::restore(text("g"), group.limits, &stored, env)).unwrap();
+    }
+
+    /// A group in which `x` has given up the repositioned partition 1, and has got it back in epoch 3.
+    fn repositioned() -> Self {
+        let mut script = Self::new();
+        script.send(join("x")).unwrap();
+        script.send(beat("x", 2, Some(&[0, 1, 2, 3]))).unwrap();
+        script.with(|group, env| group.reposition(&[(A, 1)].into(), env));
+        script.fetch(Some("x"), "", 1);
+        assert_eq!(script.commit("x", 2, 1), FENCED);
+        assert_eq!(script.send(beat("x", 2, None)), Ok((2, Some(vec![0, 2, 3]))));
+        assert_eq!(script.send(beat("x", 2, Some(&[0, 2, 3]))), Ok((3, Some(vec![0, 1, 2, 3]))));
+        script
     }
 }
 
@@ -108,7 +138,7 @@ impl Script {
 fn a_partition_moves_only_after_its_holder_has_given_it_up() {
     let mut script = Script::revoking();
     assert_eq!(script.send(beat("y", 3, None)), Ok((3, None)));
-    assert_eq!(script.send(beat("x", 2, Some(&[0, 1, 2]))), Ok((2, None)));
+    assert_eq!(script.send(beat("x", 2, Some(&[0, 1, 2]))), Ok((2, Some(vec![0, 1]))));
     assert_eq!(script.send(beat("y", 3, None)), Ok((3, None)));
     assert_eq!(script.send(beat("x", 2, Some(&[0, 1]))), Ok((3, None)));
     assert_eq!(script.group.state(), State::Reconciling);
@@ -142,10 +172,12 @@ fn a_member_that_keeps_its_partitions_too_long_is_removed_despite_its_heartbeats
 fn the_previous_epoch_is_accepted_only_from_a_member_that_owns_no_more_than_it_should() {
     let mut script = Script::revoking();
     script.send(beat("x", 2, Some(&[0, 1]))).unwrap();
-    for (epoch, owned) in [(2, None), (2, Some(&[0, 1, 2][..])), (1, Some(&[0])), (4, Some(&[0]))] {
+    for (epoch, owned) in [(2, Some(&[0, 1, 2][..])), (1, Some(&[0])), (4, Some(&[0]))] {
         assert_eq!(script.send(beat("x", epoch, owned)), Err(ResponseError::FencedMemberEpoch));
     }
-    assert_eq!(script.send(beat("x", 2, Some(&[0, 1]))), Ok((3, None)));
+    for owned in [Some(&[0, 1][..]), None] {
+        assert_eq!(script.send(beat("x", 2, owned)), Ok((3, Some(vec![0, 1]))));
+    }
 }
 
 #[test]
@@ -172,11 +204,11 @@ fn a_static_member_returns_to_its_partitions_without_a_rebalance() {
 }
 
 #[test]
-fn assignments_are_a_second_apart_and_members_ask_again_soon() {
+fn assignments_are_a_second_apart_and_the_heartbeat_interval_stays() {
     let mut script = Script::new();
     script.send(join("x")).unwrap();
     let reply = script.with(|group, env| group.heartbeat(join("y"), env, &|_| true)).unwrap();
-    assert_eq!((reply.epoch, reply.interval_ms, script.group.state()), (2, 500, State::Assigning));
+    assert_eq!((reply.epoch, reply.interval_ms, script.group.state()), (2, 5_000, State::Assigning));
     script.wait(1_000);
     assert_eq!(script.send(beat("y", 2, None)), Ok((3, None)));
 }
@@ -240,10 +272,78 @@ fn a_repositioned_partition_is_missing_from_one_assignment_and_returns_in_a_new_
     script.with(|group, env| group.reposition(&[(A, 1)].into(), env));
     // The member has not reported the partition yet, but may be about to read it.
     assert_eq!(script.send(beat("x", 2, Some(&[]))), Ok((3, Some(vec![0, 2, 3]))));
-    assert!(script.group.is_repositioned(&(A, 1)));
+    assert_eq!(script.send(beat("x", 2, Some(&[]))), Ok((3, Some(vec![0, 2, 3]))), "the response was lost");
     assert_eq!(script.send(beat("x", 3, None)), Ok((3, Some(vec![0, 1, 2, 3]))));
     assert_eq!(
         (script.commit("x", 2, 0), script.commit("x", 2, 1)),
         (Ok(()), Err(ResponseError::StaleMemberEpoch))
     );
+}
+
+#[test]
+fn an_assignment_is_repeated_until_it_is_acknowledged() {
+    let mut script = Script::revoking();
+    script.send(beat("x", 2, Some(&[0, 1]))).unwrap();
+    for _ in 0..2 {
+        assert_eq!(script.send(beat("y", 3, None)), Ok((3, Some(vec![2, 3]))));
+    }
+    script.fail_over();
+    assert_eq!(script.send(beat("y", 3, None)), Ok((3, Some(vec![2, 3]))));
+    assert_eq!(script.send(beat("y", 3, Some(&[3, 2]))), Ok((3, None)));
+    assert_eq!(script.send(beat("y", 3, None)), Ok((3, None)));
+}
+
+#[test]
+fn a_member_that_may_never_have_received_a_revoked_partition_is_made_to_report() {
+    let mut script = Script::revoking();
+    script.send(beat("x", 2, Some(&[0, 1]))).unwrap();
+    script.send(beat("y", 3, None)).unwrap();
+    script.with(|group, env| group.set_paused(Paused::All, env));
+    for _ in 0..3 {
+        assert_eq!(script.send(beat("y", 3, None)), Ok((3, Some(vec![]))));
+        script.wait(5_000);
+    }
+    assert_eq!(script.send(beat("y", 3, None)), Err(ResponseError::CoordinatorNotAvailable));
+    assert_eq!(script.send(Heartbeat { epoch: 3, ..join("y") }), Ok((4, Some(vec![]))));
+}
+
+#[test]
+fn only_a_holder_that_has_fetched_the_new_offset_commits() {
+    for (member, client_id) in [(Some("x"), "any"), (None, "")] {
+        let mut script = Script::repositioned();
+        let (other_epoch, _) = script.send(join("y")).unwrap();
+        script.fetch(Some("y"), "", 1);
+        script.fetch(None, "monitor", 1);
+        script.fetch(member, client_id, 0);
+        script.fail_over();
+        assert_eq!((script.commit("x", 3, 0), script.commit("x", 3, 1)), (Ok(()), FENCED));
+        script.fetch(member, client_id, 1);
+        script.fail_over();
+        assert_eq!((script.commit("x", 3, 1), script.commit("y", other_epoch, 1)), (Ok(()), FENCED));
+    }
+}
+
+#[test]
+fn a_fence_ends_after_the_rebalance_timeout() {
+    let mut script = Script::repositioned();
+    script.wait(19_999);
+    assert_eq!(script.commit("x", 3, 1), FENCED);
+    script.wait(1);
+    assert_eq!(script.commit("x", 3, 1), Ok(()));
+}
+
+#[test]
+fn clients_that_cannot_be_steered_are_recognised() {
+    let mut script = Script::new();
+    script.send(Heartbeat { client_id: text("sink"), ..join("x") }).unwrap();
+    let by = Committer { member_id: &text("x"), epoch: 2, in_transaction: true, knows_epochs: true };
+    script.group.note_commit(by);
+    assert_eq!(script.group.steering_obstacle(), Some(SteeringObstacle::OwnPositions("sink".into())));
+    script.fetch(None, "sink", 0);
+    script.group.note_commit(by);
+    assert_eq!(script.group.steering_obstacle(), None);
+    script.group.note_commit(Committer { member_id: &text(""), epoch: -1, ..by });
+    assert_eq!(script.group.steering_obstacle(), Some(SteeringObstacle::AnonymousTransactions));
+    script.send(beat("x", LEAVE, None)).unwrap();
+    assert_eq!(script.group.steering_obstacle(), None);
 }

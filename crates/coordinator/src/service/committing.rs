@@ -25,9 +25,10 @@ use kafka_protocol::protocol::StrBytes;
 use tokio::sync::oneshot;
 
 use super::{Client, Coordinator, GroupRequest, code, detached, detached_option};
+use crate::consumer::Fetcher;
 use crate::offsets::TopicPartition;
 use crate::records::CommittedOffset;
-use crate::shard::{Commit, FetchedTopic, Shard, visible_epoch};
+use crate::shard::{Commit, FencedOffsets, FetchedTopic, Shard, visible_epoch};
 use crate::{KnownTopic, OffsetStore};
 
 /// The first version of `OffsetFetch` that requests several groups.
@@ -39,7 +40,7 @@ impl<S: OffsetStore> GroupRequest<S> for OffsetCommitRequest {
     async fn answered_by(self, coordinator: &Coordinator<S>, client: Client<'_>) -> OffsetCommitResponse {
         let (answers, offsets) = coordinator.check_offsets(&self.topics);
         let result = if are_all_unknown(&answers) {
-            Ok(())
+            Ok(FencedOffsets::new())
         } else {
             coordinator.commit_offsets(client.api_version, &self, offsets).await
         };
@@ -53,16 +54,21 @@ impl<S: OffsetStore> GroupRequest<S> for OffsetFetchRequest {
         // The offsets of a deleted topic would make a consumer skip records of a new one with the same name.
         let has_current_topics = coordinator.store.confirm_topics().await;
         let current = has_current_topics.then_some(()).ok_or(ResponseError::CoordinatorNotAvailable);
+        let client_id = StrBytes::from_string(client.id.to_owned());
         if client.api_version >= FETCHES_GROUPS {
-            return coordinator.fetch_groups(self, current).await;
+            return coordinator.fetch_groups(self, client_id, current).await;
         }
         let selection =
             self.topics.map(|topics| distinct(topics.into_iter().map(|t| (t.name, t.partition_indexes))));
         let (asked, topics) = (selection.clone(), coordinator.topics());
+        let (stored, is_stored) = oneshot::channel();
         let fetch = move |shard: &mut Shard, group: &StrBytes| {
-            current.map(|()| shard.fetch(group, selection, self.require_stable, &topics))
+            current?;
+            shard.note_fetch(group, &Fetcher { member_id: None, client_id }, &selection, stored);
+            Ok(shard.fetch(group, selection, self.require_stable, &topics))
         };
-        let result = coordinator.in_confirmed_group(&self.group_id, fetch).await;
+        let result =
+            once_stored(coordinator.in_confirmed_group(&self.group_id, fetch).await, is_stored).await;
         match result {
             Ok(topics) => OffsetFetchResponse::default().with_topics(fetched_topics(topics)),
             // Version 1 only has the error codes of the partitions.
@@ -125,7 +131,7 @@ impl<S: OffsetStore> Coordinator<S> {
         api_version: i16,
         request: &OffsetCommitRequest,
         offsets: Vec<((StrBytes, i32), CommittedOffset)>,
-    ) -> Result<(), ResponseError> {
+    ) -> Result<FencedOffsets, ResponseError> {
         let partition = self.partition_of(&request.group_id)?;
         let group = detached(&request.group_id);
         let commit = Commit {
@@ -137,7 +143,12 @@ impl<S: OffsetStore> Coordinator<S> {
             retention_ms: request.retention_time_ms,
             is_limited: true,
         };
-        self.call_shard(partition, move |shard, answer| shard.commit(&group, commit, answer)).await
+        let (sender, fenced) = oneshot::channel();
+        self.call_shard(partition, move |shard, answer| {
+            drop(sender.send(shard.commit(&group, commit, answer)));
+        })
+        .await?;
+        fenced.await.map_err(|_| ResponseError::NotCoordinator)
     }
 
     /// Sets offsets (topic, partition, offset) of a group without members, for an operator. Returns when they are
@@ -173,12 +184,13 @@ impl<S: OffsetStore> Coordinator<S> {
             is_limited: false,
         };
         let partition = self.partition_of(&group)?;
-        self.call_shard(partition, move |shard, answer| shard.commit(&group, commit, answer)).await
+        self.call_shard(partition, move |shard, answer| drop(shard.commit(&group, commit, answer))).await
     }
 
     async fn fetch_groups(
         &self,
         request: OffsetFetchRequest,
+        client_id: StrBytes,
         current: Result<(), ResponseError>,
     ) -> OffsetFetchResponse {
         let partitions = self.partitions_of(request.groups.iter().map(|group| &group.group_id));
@@ -188,14 +200,18 @@ impl<S: OffsetStore> Coordinator<S> {
             let selection = group
                 .topics
                 .map(|topics| distinct(topics.into_iter().map(|t| (t.name, t.partition_indexes))));
-            let topics = self.topics();
+            let (topics, (stored, is_stored)) = (self.topics(), oneshot::channel());
+            let by = Fetcher { member_id: group.member_id, client_id: client_id.clone() };
             let fetch = move |shard: &mut Shard, id: &StrBytes| {
                 if let Some(consumer) = shard.group(id).and_then(|entry| entry.consumer.as_ref()) {
-                    consumer.validate_fetch(group.member_id.as_ref(), group.member_epoch)?;
+                    consumer.validate_fetch(by.member_id.as_ref(), group.member_epoch)?;
                 }
-                current.map(|()| shard.fetch(id, selection, request.require_stable, &topics))
+                current?;
+                shard.note_fetch(id, &by, &selection, stored);
+                Ok(shard.fetch(id, selection, request.require_stable, &topics))
             };
-            let result = self.read_group(&confirmed, &group.group_id, fetch).await;
+            let result =
+                once_stored(self.read_group(&confirmed, &group.group_id, fetch).await, is_stored).await;
             let answer = OffsetFetchResponseGroup::default().with_group_id(group.group_id);
             groups.push(match result {
                 Ok(topics) => answer.with_topics(topics.into_iter().map(fetched_topic_of_group).collect()),
@@ -245,6 +261,15 @@ impl<S: OffsetStore> Coordinator<S> {
     }
 }
 
+/// Returns a successful result once the change that it depends on is stored.
+async fn once_stored<T>(
+    result: Result<T, ResponseError>,
+    is_stored: oneshot::Receiver<Result<(), ResponseError>>,
+) -> Result<T, ResponseError> {
+    let value = result?;
+    is_stored.await.unwrap_or(Err(ResponseError::NotCoordinator)).map(|()| value)
+}
+
 /// Keeps the first mention of each partition: its offset may have 4 KiB of metadata.
 fn distinct(topics: impl Iterator<Item = (TopicName, Vec<i32>)>) -> Vec<(StrBytes, Vec<i32>)> {
     let mut seen: HashMap<TopicName, HashSet<i32>> = HashMap::new();
@@ -267,21 +292,22 @@ pub(super) fn are_all_unknown(answers: &CommitResults) -> bool {
 /// Builds the response. An error of the group is the error of every partition that exists.
 pub(super) fn commit_response(
     answers: CommitResults,
-    result: Result<(), ResponseError>,
+    result: Result<FencedOffsets, ResponseError>,
 ) -> OffsetCommitResponse {
+    let (failure, fenced) = (result.as_ref().err().copied(), result.unwrap_or_default());
     let topics = answers.into_iter().map(|(name, partitions)| {
         let answer = |(index, rejection): (i32, Option<ResponseError>)| {
             let outcome = match rejection {
                 Some(ResponseError::UnknownTopicOrPartition) => rejection,
-                _ => result.err().or(rejection),
+                _ => failure.or(rejection).or_else(|| fenced.get(&(name.0.clone(), index)).copied()),
             };
             OffsetCommitResponsePartition::default()
                 .with_partition_index(index)
                 .with_error_code(code(outcome.map_or(Ok(()), Err)))
         };
         OffsetCommitResponseTopic::default()
-            .with_name(name)
             .with_partitions(partitions.into_iter().map(answer).collect())
+            .with_name(name)
     });
     OffsetCommitResponse::default().with_topics(topics.collect())
 }

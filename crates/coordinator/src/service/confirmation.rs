@@ -28,8 +28,19 @@ impl ConfirmedPartitions {
 
 impl<S: OffsetStore> Coordinator<S> {
     pub(super) async fn confirm_partitions(&self, partitions: BTreeSet<u32>) -> ConfirmedPartitions {
-        let confirm =
-            |partition| async move { self.store.confirm_leadership(partition).await.map(|_| partition) };
+        let confirm = |partition| async move {
+            if self.store.leads(partition).is_none() {
+                // The shard of a leader that has just been elected responds once that leader is ready.
+                self.shard(partition)
+                    .ok()?
+                    .call(|_, answer| {
+                        let _ = answer.send(Ok(()));
+                    })
+                    .await
+                    .ok()?;
+            }
+            self.store.confirm_leadership(partition).await.map(|_| partition)
+        };
         ConfirmedPartitions(
             join_all(partitions.into_iter().map(confirm)).await.into_iter().flatten().collect(),
         )

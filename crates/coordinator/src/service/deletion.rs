@@ -1,4 +1,4 @@
-//! Deletes the committed offsets of deleted topics.
+//! Deletes the committed offsets and the pauses of deleted topics.
 
 use kafka_protocol::ResponseError;
 
@@ -15,10 +15,11 @@ impl<S: OffsetStore> Coordinator<S> {
     /// call, or when the partition is loaded; until then no client gets them.
     pub async fn forget_deleted_topics(&self) -> Result<(), ResponseError> {
         let mut affected = Vec::new();
-        for partition in 0..self.store.partitions() {
-            let is_kept = self.is_kept();
+        for partition in self.led_partitions() {
+            let (is_kept, store) = (self.is_kept(), self.store.clone());
             let has_orphans = self.call_shard(partition, move |shard, answer| {
-                let _ = answer.send(Ok(shard.has_orphans(&is_kept)));
+                let pauses = shard.orphaned_pauses(&|topic| store.keeps_topic(topic));
+                let _ = answer.send(Ok(shard.has_orphans(&is_kept) || !pauses.is_empty()));
             });
             // A partition that is being loaded looks for such offsets itself.
             if has_orphans.await == Ok(true) {
@@ -30,9 +31,10 @@ impl<S: OffsetStore> Coordinator<S> {
         }
         self.store.know_all_topics().await.map_err(coordinator_error)?;
         for partition in affected {
-            let is_kept = self.is_kept();
+            let (is_kept, store) = (self.is_kept(), self.store.clone());
             let forgotten = self.call_shard(partition, move |shard, answer| {
                 shard.forget_orphans(&is_kept);
+                shard.forget_orphaned_pauses(&|topic| store.keeps_topic(topic));
                 let _ = answer.send(Ok(()));
             });
             // If another node leads the partition by now, it looks for such offsets when it loads the partition.

@@ -136,7 +136,7 @@ impl<S: OffsetStore> Coordinator<S> {
     /// Returns the way to the shard's task of the current term, and starts the task if need be.
     fn shard(&self, partition: u32) -> Result<Handle, ResponseError> {
         let mut shards = self.shards.lock();
-        let Some(term) = self.store.leads(partition) else {
+        let Some(term) = self.store.elected_term(partition) else {
             // Closing the channel ends the task, which responds to all clients that wait for it.
             shards.remove(&partition);
             return Err(ResponseError::NotCoordinator);
@@ -153,6 +153,11 @@ impl<S: OffsetStore> Coordinator<S> {
         let handle = Handle { term, operations };
         shards.insert(partition, handle.clone());
         Ok(handle)
+    }
+
+    /// The partitions that this node leads and is ready to serve.
+    fn led_partitions(&self) -> Vec<u32> {
+        (0..self.store.partitions()).filter(|partition| self.store.leads(*partition).is_some()).collect()
     }
 
     fn partition_of(&self, group_id: &StrBytes) -> Result<u32, ResponseError> {

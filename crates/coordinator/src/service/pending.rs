@@ -15,7 +15,7 @@ use kafka_protocol::messages::{TxnOffsetCommitRequest, TxnOffsetCommitResponse};
 use super::committing::{are_all_unknown, commit_response};
 use super::{Coordinator, detached, detached_option};
 use crate::OffsetStore;
-use crate::shard::Commit;
+use crate::shard::{Commit, FencedOffsets};
 
 impl<S: OffsetStore> Coordinator<S> {
     /// Handles `TxnOffsetCommit`, and responds when the offsets are stored. `register` makes sure that the
@@ -39,7 +39,7 @@ impl<S: OffsetStore> Coordinator<S> {
         };
         let store = async {
             let (partition, group) = (self.partition_of(&request.group_id)?, detached(&request.group_id));
-            self.store.leads(partition).ok_or(ResponseError::NotCoordinator)?;
+            self.store.elected_term(partition).ok_or(ResponseError::NotCoordinator)?;
             let producer = ProducerEpoch { id: request.producer_id.0, epoch: request.producer_epoch };
             let registered = register(partition, producer).await?;
             self.call_shard(partition, move |shard, answer| {
@@ -48,7 +48,7 @@ impl<S: OffsetStore> Coordinator<S> {
             .await
         };
         let result = if are_all_unknown(&answers) { Ok(()) } else { store.await };
-        let topics = commit_response(answers, result).topics;
+        let topics = commit_response(answers, result.map(|()| FencedOffsets::new())).topics;
         TxnOffsetCommitResponse::default().with_topics(topics.into_iter().map(as_transactional).collect())
     }
 

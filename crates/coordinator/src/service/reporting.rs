@@ -6,7 +6,7 @@ use kafka_protocol::protocol::StrBytes;
 use serde::{Deserialize, Serialize};
 
 use super::Coordinator;
-use crate::consumer::{self, ConsumerGroup, Partition, Paused};
+use crate::consumer::{self, ConsumerGroup, Partition, Paused, SteeringObstacle};
 use crate::group::{Group, Member};
 use crate::offsets::Topics;
 use crate::records::assigned_partitions;
@@ -42,6 +42,9 @@ pub struct GroupReport {
     /// The partitions that members must give up and have not released yet.
     #[serde(default)]
     pub revoking: Vec<(String, i32)>,
+    /// Why offsets must not be set while the present members run.
+    #[serde(default)]
+    pub steering_obstacle: Option<SteeringObstacle>,
 }
 
 /// A member of a group.
@@ -70,7 +73,7 @@ impl<S: OffsetStore> Coordinator<S> {
             self.leadership_changed(partition);
         }
         let mut groups = Vec::new();
-        for partition in 0..self.store.partitions() {
+        for partition in self.led_partitions() {
             let store = self.store.clone();
             let of_shard = self.call_shard(partition, move |shard, answer| {
                 let groups = shard.groups().map(|entry| reported(entry, &*store));
@@ -142,6 +145,7 @@ fn consumer_group(group: &ConsumerGroup, catalog: &dyn Catalog) -> GroupReport {
             Paused::All => Vec::new(),
             Paused::Partitions(partitions) => named(partitions.iter(), catalog),
         },
+        steering_obstacle: group.steering_obstacle(),
         revoking: named(group.members().flat_map(|member| member.revoking.keys()), catalog),
         ..GroupReport::default()
     }

@@ -37,6 +37,7 @@ mod deposed;
 mod expiry;
 mod membership;
 mod offsets;
+mod steering;
 mod takeover;
 
 /// `__consumer_offsets` with one log that several coordinators can share, as nodes do.
@@ -61,6 +62,8 @@ struct Node {
     log: Arc<Log>,
     /// The leader term; 0 while the node does not lead.
     term: AtomicU64,
+    /// The term in which the node is elected but not ready; 0 if there is none.
+    elected_term: AtomicU64,
     /// Appends and replays wait for a permit.
     appends: Semaphore,
     replays: Semaphore,
@@ -85,6 +88,7 @@ impl Node {
             me: me.clone(),
             log: log.clone(),
             term: AtomicU64::new(term),
+            elected_term: AtomicU64::new(0),
             appends: Semaphore::new(1_000_000),
             replays: Semaphore::new(1_000_000),
             append_error: Mutex::new(None),
@@ -144,6 +148,10 @@ impl Catalog for Node {
 impl OffsetStore for Node {
     fn can_return(&self, topic: Uuid) -> bool {
         self.log.kept_topics.lock().contains(&topic)
+    }
+
+    fn elected_term(&self, partition: u32) -> Option<u64> {
+        self.leads(partition).or(Some(self.elected_term.load(Ordering::SeqCst)).filter(|term| *term > 0))
     }
 
     async fn confirm_topics(&self) -> bool {

@@ -194,6 +194,10 @@ pub async fn load<S: OffsetStore>(
         // A node that is behind would revoke these partitions. That is safe, so a failure does not stop the load.
         let _ = store.know_all_topics().await;
     }
+    let keeps_topic = |topic| store.keeps_topic(topic);
+    if !shard.orphaned_pauses(&keeps_topic).is_empty() && store.know_all_topics().await.is_ok() {
+        shard.forget_orphaned_pauses(&keeps_topic);
+    }
     shard.forget_orphans(&is_kept);
     tracing::debug!(partition, groups = shard.groups.len(), records, "loaded consumer groups");
     Ok(shard)

@@ -42,7 +42,7 @@ use super::records::{Key, OffsetFormat};
 use crate::{Catalog, CoordinatorConfig, StateRecord};
 pub use consumers::HeartbeatOutcome;
 pub use copied::{COPIED_AT_PROMOTION, COPIED_EARLIER, visible_epoch};
-pub use offsets::{Commit, FetchedTopic};
+pub use offsets::{Commit, FencedOffsets, FetchedTopic};
 pub use steering::{LiveOffset, SteeringError};
 pub use task::{Operation, coordinator_error, run};
 
@@ -386,9 +386,6 @@ impl Shard {
     /// to be deleted. The requests that wait behind the append fail permanently.
     fn append_is_late(&mut self) {
         let error = as_coordinator_error(ResponseError::RequestTimedOut);
-        for (group, member) in self.queue.heartbeats_in_flight() {
-            self.with_consumer(&group, |consumer, _, _| consumer.response_failed(&member));
-        }
         for (group, then) in self.queue.reject_in_flight(error) {
             self.appended(&group, then, Err(error));
         }
@@ -401,12 +398,7 @@ impl Shard {
         let result = stored.map(|_| ());
         match then {
             OnStored::Consumer { waiter: None, .. } => {}
-            OnStored::Consumer { group, waiter: Some(waiter) } => {
-                if let (Err(_), Some(member)) = (result, &waiter.member) {
-                    self.with_consumer(&group, |consumer, _, _| consumer.response_failed(member));
-                }
-                (waiter.respond)(result);
-            }
+            OnStored::Consumer { waiter: Some(waiter), .. } => waiter(result),
             OnStored::Part => self.rewriting.part_ended(stored.ok().map(|at| self.pending.first_needed(at))),
             OnStored::Pending { group, producer_id, changes, reply } => {
                 if let Ok(at) = stored {

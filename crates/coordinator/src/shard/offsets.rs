@@ -1,7 +1,7 @@
 //! The offsets of the groups of one partition: committing, fetching and deleting them. Also deletes groups, together
 //! with their offsets.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use kafka_protocol::ResponseError;
 use kafka_protocol::protocol::StrBytes;
@@ -9,7 +9,7 @@ use kafka_protocol::protocol::StrBytes;
 use super::queue::{OffsetChange, OnStored};
 use super::{Responder, Shard};
 use crate::StateRecord;
-use crate::consumer::{CONSUMER, Committer};
+use crate::consumer::{CONSUMER, Committer, Fetcher};
 use crate::group::{Group, State};
 use crate::offsets::{Offsets, TopicPartition, Topics};
 use crate::records::{CommittedOffset, Key, OffsetFormat, RecordError, subscribed_topics};
@@ -38,21 +38,28 @@ const ORDINARY_ID_BYTES: usize = 255;
 /// rewrite of the group holds that much in memory.
 const MAX_REPEATED_ID_BYTES: usize = 2 << 20;
 
+/// The partitions of a commit that were rejected because an operator has set their offsets, each with its error.
+pub type FencedOffsets = BTreeMap<TopicPartition, ResponseError>;
 /// The partitions that an `OffsetFetch` requests; `None`: all that have an offset.
 pub type Selection = Option<Vec<(StrBytes, Vec<i32>)>>;
 /// A topic's partitions with their offsets; `None`: nothing is committed.
 pub type FetchedTopic = (StrBytes, Vec<(i32, Result<Option<CommittedOffset>, ResponseError>)>);
 
 impl Shard {
-    /// Handles `OffsetCommit`, and responds once the offsets are stored.
-    pub fn commit(&mut self, group: &StrBytes, commit: Commit, answer: Responder<()>) {
-        match self.prepare_commit(group, commit, false) {
+    /// Handles `OffsetCommit`. Returns the fenced offsets at once, and responds once the others are stored.
+    pub fn commit(&mut self, group: &StrBytes, commit: Commit, answer: Responder<()>) -> FencedOffsets {
+        let fenced = match self.prepare_commit(group, commit, false) {
             Err(error) => {
                 let _ = answer.send(Err(error));
+                FencedOffsets::new()
             }
-            Ok(changes) => self.change_offsets(group, changes, answer),
-        }
+            Ok((changes, fenced)) => {
+                self.change_offsets(group, changes, answer);
+                fenced
+            }
+        };
         self.reschedule(group);
+        fenced
     }
 
     pub(super) fn prepare_commit(
@@ -60,7 +67,7 @@ impl Shard {
         group: &StrBytes,
         mut commit: Commit,
         in_transaction: bool,
-    ) -> Result<Vec<OffsetChange>, ResponseError> {
+    ) -> Result<(Vec<OffsetChange>, FencedOffsets), ResponseError> {
         if !self.groups.contains_key(group) && commit.generation >= 0 {
             return Err(if commit.knows_group_id_not_found {
                 ResponseError::GroupIdNotFound
@@ -76,31 +83,34 @@ impl Shard {
             self.check_size(group, &commit.offsets, in_transaction)?;
         }
         let entry = self.entry(group);
-        if entry.consumer.is_some() && entry.group.state() != State::Dead {
-            self.validate_consumer_commit(group, &mut commit, in_transaction)?;
+        let fenced = if entry.consumer.is_some() && entry.group.state() != State::Dead {
+            self.validate_consumer_commit(group, &mut commit, in_transaction)?
         } else {
             let validate =
                 if in_transaction { Group::validate_pending_commit } else { Group::validate_commit };
             validate(&entry.group, &commit.member_id, commit.instance_id.as_ref(), commit.generation)?;
             entry.group.committed(&commit.member_id, now);
-        }
+            FencedOffsets::new()
+        };
         let expire_timestamp_ms =
             (commit.retention_ms >= 0).then(|| now.unix_ms.saturating_add(commit.retention_ms));
         let stamped =
             |offset| CommittedOffset { commit_timestamp_ms: now.unix_ms, expire_timestamp_ms, ..offset };
-        Ok(commit.offsets.into_iter().map(|(partition, offset)| (partition, Some(stamped(offset)))).collect())
+        let changes =
+            commit.offsets.into_iter().map(|(partition, offset)| (partition, Some(stamped(offset))));
+        Ok((changes.collect(), fenced))
     }
 
-    /// Validates a commit to a consumer group, and drops the offsets that an operator's have superseded. These succeed
-    /// without effect, as if they had come just before the operator's: an error would end many consumers.
+    /// Validates a commit to a consumer group, and takes the fenced offsets out of it. A transaction's commit fails as a
+    /// whole, so that its output is aborted.
     fn validate_consumer_commit(
-        &self,
+        &mut self,
         group: &StrBytes,
         commit: &mut Commit,
         in_transaction: bool,
-    ) -> Result<(), ResponseError> {
-        let Some(consumer) = self.groups.get(group).and_then(|entry| entry.consumer.as_ref()) else {
-            return Ok(());
+    ) -> Result<FencedOffsets, ResponseError> {
+        let Some(consumer) = self.groups.get_mut(group).and_then(|entry| entry.consumer.as_mut()) else {
+            return Ok(FencedOffsets::new());
         };
         let by = Committer {
             member_id: &commit.member_id,
@@ -111,14 +121,14 @@ impl Shard {
         let with_id =
             |((_, partition), offset): &(TopicPartition, CommittedOffset)| (offset.topic_id, *partition);
         consumer.validate_commit(by, commit.offsets.iter().map(with_id))?;
-        let superseded = commit.offsets.extract_if(.., |offset| consumer.is_repositioned(&with_id(offset)));
-        let superseded: BTreeSet<TopicPartition> = superseded.map(|(partition, _)| partition).collect();
-        if !superseded.is_empty() && self.queue.partitions_of(group).iter().any(|at| superseded.contains(at))
-        {
-            // The operator's offset is not stored yet. Clients retry after this error.
-            return Err(ResponseError::CoordinatorLoadInProgress);
+        let fenced = commit.offsets.extract_if(.., |offset| consumer.is_fenced(by, &with_id(offset)));
+        let fenced: FencedOffsets =
+            fenced.map(|(partition, _)| (partition, consumer.fence_error(by))).collect();
+        if !fenced.is_empty() && (in_transaction || commit.offsets.is_empty()) {
+            return Err(consumer.fence_error(by));
         }
-        Ok(())
+        consumer.note_commit(by);
+        Ok(fenced)
     }
 
     /// Rejects a commit that makes the group, or the offsets of all groups, too large. A commit that only moves
@@ -166,6 +176,34 @@ impl Shard {
             Err(error) => {
                 let _ = answer.send(Err(error));
             }
+        }
+    }
+
+    /// Notes that a client fetches offsets, which lets a member commit for fenced partitions. `stored` gets the result
+    /// of storing that.
+    pub fn note_fetch(
+        &mut self,
+        group: &StrBytes,
+        by: &Fetcher,
+        selection: &Selection,
+        stored: Responder<()>,
+    ) {
+        // Consumers name their partitions. A request for all of them comes from a tool.
+        let must_wait = selection.as_ref().and_then(|selected| {
+            self.with_consumer(group, |consumer, env, _| {
+                let known = selected
+                    .iter()
+                    .filter_map(|(name, indexes)| Some((env.catalog.topic(name)?.id, indexes)));
+                consumer.note_fetch(
+                    by,
+                    known.flat_map(|(id, indexes)| indexes.iter().map(move |index| (id, *index))),
+                )
+            })
+        });
+        if must_wait == Some(true) {
+            self.respond_when_stored(group, 0, stored, ());
+        } else {
+            let _ = stored.send(Ok(()));
         }
     }
 

@@ -90,7 +90,7 @@ impl Shard {
         registered: i64,
         reply: Responder<()>,
     ) {
-        let changes = self.prepare_commit(group, commit, true);
+        let changes = self.prepare_commit(group, commit, true).map(|(changes, _)| changes);
         match changes.and_then(|changes| Ok((records_of(group, &changes, self.offset_format)?, changes))) {
             Ok((records, changes)) if !changes.is_empty() => {
                 let then =

@@ -22,13 +22,8 @@ pub type OffsetChange = (TopicPartition, Option<CommittedOffset>);
 /// Receives whether the records were stored.
 pub type Reply = oneshot::Sender<Result<(), ResponseError>>;
 
-/// A response that waits until a consumer group is stored.
-pub struct Waiter {
-    /// The member of the consumer protocol that it is for.
-    pub member: Option<StrBytes>,
-    /// Sends the response, or the error in its place.
-    pub respond: Box<dyn FnOnce(Result<(), ResponseError>) + Send>,
-}
+/// Sends a response that has waited until a consumer group is stored, or the error in its place.
+pub type Waiter = Box<dyn FnOnce(Result<(), ResponseError>) + Send>;
 
 /// What takes effect once its records are stored.
 pub enum OnStored {
@@ -104,7 +99,7 @@ impl OnStored {
             Self::Part | Self::Group { .. } => {}
             Self::Consumer { waiter, .. } => {
                 if let Some(waiter) = waiter.take() {
-                    (waiter.respond)(Err(error));
+                    waiter(Err(error));
                 }
             }
             Self::Offsets { reply, .. }
@@ -245,15 +240,6 @@ impl AppendQueue {
             }
         }
         steps
-    }
-
-    /// Returns the group and member of each heartbeat that waits for the append in flight.
-    pub fn heartbeats_in_flight(&self) -> Vec<(StrBytes, StrBytes)> {
-        let heartbeat = |then: &OnStored| match then {
-            OnStored::Consumer { group, waiter } => Some((group.clone(), waiter.as_ref()?.member.clone()?)),
-            _ => None,
-        };
-        self.in_flight.iter().filter_map(heartbeat).collect()
     }
 
     /// Returns what takes effect, or fails, because the append in flight has ended.

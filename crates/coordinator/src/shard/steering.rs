@@ -1,13 +1,14 @@
 //! Pauses partitions of a running consumer group, and sets its offsets.
 //!
-//! New offsets are stored in one batch with the revocation of their partitions. From then on commits for these partitions
-//! are dropped until they are assigned again, and commits of earlier epochs are rejected after that.
+//! New offsets are stored in one batch with the revocation of their partitions. From then on, commits of earlier
+//! positions are rejected (`consumer/fences`).
 
 use std::collections::{BTreeSet, HashMap};
 
 use kafka_protocol::ResponseError;
 use kafka_protocol::protocol::StrBytes;
 use serde::{Deserialize, Serialize};
+use uuid::Uuid;
 
 use super::{Responder, Shard};
 use crate::consumer::{ConsumerGroup, Partition, Paused};
@@ -24,7 +25,7 @@ pub struct LiveOffset {
     pub partition: i32,
     /// The offset at which the group continues.
     pub offset: i64,
-    /// The committed offset from which `offset` was computed, if it was.
+    /// The committed offset from which `offset` was computed, if it was; -1 if the group had none.
     pub expected: Option<i64>,
 }
 
@@ -85,14 +86,28 @@ impl Shard {
             (Paused::All, Some(_)) if !pauses => return Err(SteeringError::AllPaused),
             (_, None) | (Paused::All, _) => Paused::All,
             (Paused::Partitions(before), Some(selected)) => {
-                let mut after = if pauses { before | &selected } else { before - &selected };
-                after.retain(|(topic, _)| self.catalog.topic_name(*topic).is_some());
-                Paused::Partitions(after)
+                Paused::Partitions(if pauses { before | &selected } else { before - &selected })
             }
         };
         self.with_consumer(group, |consumer, env, _| consumer.set_paused(paused, env));
-        self.respond_when_stored(group, None, 0, stored, ());
+        self.respond_when_stored(group, 0, stored, ());
         Ok(())
+    }
+
+    /// Returns the groups that have paused partitions of topics that are not kept, each with the rest of its pause.
+    pub fn orphaned_pauses(&self, is_kept: &dyn Fn(Uuid) -> bool) -> Vec<(StrBytes, Paused)> {
+        let consumers = self.groups().filter_map(|entry| entry.consumer.as_deref());
+        consumers
+            .filter_map(|group| Some((group.id().clone(), group.paused().without_deleted(is_kept)?)))
+            .collect()
+    }
+
+    /// Ends the pauses of topics that are not kept. The caller makes sure that this node knows all topics.
+    pub fn forget_orphaned_pauses(&mut self, is_kept: &dyn Fn(Uuid) -> bool) {
+        for (group, paused) in self.orphaned_pauses(is_kept) {
+            self.with_consumer(&group, |consumer, env, _| consumer.set_paused(paused, env));
+            self.store_changes(&group);
+        }
     }
 
     /// Sets offsets, and makes the members continue there. `stored` gets the result of storing that.
@@ -117,8 +132,10 @@ impl Shard {
             let committed = queued
                 .get(&at)
                 .copied()
-                .unwrap_or_else(|| self.groups.get(group)?.offsets.get(&at.0, partition));
-            if expected.is_some() && committed.map(|committed| committed.offset) != expected {
+                .unwrap_or_else(|| self.groups.get(group)?.offsets.get(&at.0, partition))
+                .filter(|committed| committed.is_of(topic_id))
+                .map_or(-1, |committed| committed.offset);
+            if expected.is_some_and(|expected| expected != committed) {
                 return Err(SteeringError::OffsetMoved(topic, partition));
             }
             partitions.insert((topic_id, partition));

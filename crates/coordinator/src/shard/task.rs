@@ -30,6 +30,9 @@ enum Appended {
 
 /// How often the task checks that it still leads while clients wait for it.
 const LEADERSHIP_CHECK: Duration = Duration::from_millis(500);
+/// How long requests wait for an elected leader to commit the first entry of its term, and how often that is checked.
+const READINESS_TIMEOUT: Duration = Duration::from_secs(2);
+const READINESS_POLL: Duration = Duration::from_millis(10);
 
 /// Runs the partition until leadership under `term` is lost or `operations` is closed.
 pub async fn run<S: OffsetStore>(
@@ -41,6 +44,14 @@ pub async fn run<S: OffsetStore>(
     mut operations: mpsc::Receiver<Operation>,
 ) {
     let leads = || store.leads(partition) == Some(term);
+    // Requests wait in the channel, which keeps a client's commits in order.
+    let deadline = Instant::now() + READINESS_TIMEOUT;
+    while !leads() {
+        if store.elected_term(partition) != Some(term) || Instant::now() >= deadline {
+            return reject_all(&mut operations, ResponseError::NotCoordinator);
+        }
+        tokio::time::sleep(READINESS_POLL).await;
+    }
     let mut shard = match load_while_rejecting(&store, partition, &config, &memory, &mut operations).await {
         Ok(shard) => shard,
         Err(error) => {

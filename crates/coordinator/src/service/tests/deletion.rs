@@ -6,7 +6,7 @@ use crate::records::Key;
 impl Node {
     /// Deletes topic "t"; with a number other than 0, another topic of this name takes its place. This node hears of
     /// it.
-    fn replace_topic(&self, number: u128) {
+    pub(super) fn replace_topic(&self, number: u128) {
         self.log.topics.lock().insert("t".into(), number);
         self.topics.lock().insert("t".into(), number);
     }

@@ -164,3 +164,18 @@ async fn no_acknowledged_offset_is_lost_while_leadership_moves() {
         assert!(found >= acknowledged, "consumer {consumer}: {acknowledged} acknowledged, {found} stored");
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn commits_wait_in_order_for_an_elected_leader_to_be_ready() {
+    let node = Node::leading(&Arc::default(), 0);
+    let c = coordinator(&node);
+    node.elected_term.store(1, Ordering::SeqCst);
+    assert_eq!(commit_simple(&c, 8, 0, 1).await, ResponseError::NotCoordinator.code(), "the wait is bounded");
+    let ready = async {
+        tokio::time::sleep(Duration::from_secs(1)).await;
+        node.set_term(1);
+        commit_simple(&c, 8, 0, 3).await
+    };
+    assert_eq!(tokio::join!(commit_simple(&c, 8, 0, 2), ready), (0, 0));
+    assert_eq!(committed(&c).await, [(0, 3)]);
+}

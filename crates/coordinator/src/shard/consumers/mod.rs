@@ -39,8 +39,7 @@ impl Shard {
         heartbeat: Heartbeat,
         answer: Responder<HeartbeatOutcome>,
     ) {
-        let (member, epoch, has_fields) =
-            (heartbeat.member_id.clone(), heartbeat.epoch, heartbeat.has_optional_fields());
+        let (epoch, has_fields) = (heartbeat.epoch, heartbeat.has_optional_fields());
         let entry = self.groups.get(group);
         let outcome = if entry.is_some_and(|entry| entry.group.state() == State::Dead)
             || (has_fields && self.is_congested())
@@ -59,7 +58,7 @@ impl Shard {
                 if has_fields || epoch < 0 || reply.epoch != epoch || reply.assignment.is_some() =>
             {
                 let bytes = reply.assignment.as_deref().map_or(0, size_of_val);
-                self.respond_when_stored(group, Some(member), bytes, answer, outcome);
+                self.respond_when_stored(group, bytes, answer, outcome);
             }
             _ => {
                 let _ = answer.send(Ok(outcome));
@@ -151,7 +150,7 @@ impl Shard {
             return;
         }
         match self.with_consumer(group, |consumer, env, admits| consumer.classic_join(join, env, admits)) {
-            Some(Ok(joined)) => self.respond_when_stored(group, None, 0, answer, Ok(joined)),
+            Some(Ok(joined)) => self.respond_when_stored(group, 0, answer, Ok(joined)),
             rejected => drop(answer.send(rejected.ok_or(ResponseError::UnknownMemberId))),
         }
     }
@@ -159,7 +158,7 @@ impl Shard {
     pub(super) fn sync_consumer_group(&mut self, group: &StrBytes, sync: &Sync, answer: Responder<Synced>) {
         match self.with_consumer(group, |consumer, env, _| consumer.classic_sync(sync, env)) {
             Some(Ok(synced)) => {
-                self.respond_when_stored(group, None, synced.assignment.len(), answer, synced);
+                self.respond_when_stored(group, synced.assignment.len(), answer, synced);
             }
             rejected => {
                 let _ = answer.send(rejected.unwrap_or(Err(ResponseError::UnknownMemberId)));
@@ -184,14 +183,12 @@ impl Shard {
     pub(super) fn respond_when_stored<T: Send + 'static>(
         &mut self,
         group: &StrBytes,
-        member: Option<StrBytes>,
         bytes: usize,
         answer: Responder<T>,
         response: T,
     ) {
-        let respond =
-            Box::new(move |stored: Result<(), ResponseError>| drop(answer.send(stored.map(|()| response))));
-        let waiter = Some(Waiter { member, respond });
+        let waiter: Option<Waiter> =
+            Some(Box::new(move |stored| drop(answer.send(stored.map(|()| response)))));
         self.queue.push_waiting(bytes, OnStored::Consumer { group: group.clone(), waiter });
         self.reschedule(group);
     }
