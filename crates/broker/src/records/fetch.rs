@@ -22,8 +22,8 @@ use chronik_metadata::is_tiered;
 use chronik_partition::{Isolation, LivePartition, ReadError, Slice, Waiter, Waiting};
 use chronik_raft::GroupId;
 
-/// How long a follower waits for the log start offset of its leader.
-const LOG_START_TIMEOUT: Duration = Duration::from_secs(2);
+/// How long a follower waits for an offset of its leader.
+const LEADER_OFFSET_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// An offset look-up that is passed on to the partition's leader.
 #[derive(Debug, Serialize, Deserialize)]
@@ -55,6 +55,11 @@ impl Records {
         let outcome = Box::pin(self.read_here(topic, request)).await;
         let group = self.context.group_of(&topic.id, request.partition);
         match group {
+            Some(group) if is_ahead(&request, &outcome) => {
+                let end = self.offset_at_leader(group, OffsetSpec::Latest).await;
+                let error = end.filter(|end| request.offset > *end).map(|_| ResponseError::OffsetOutOfRange);
+                ReadOutcome { error, ..outcome }
+            }
             _ if !outcome.moves_consumer() => outcome,
             None => ReadOutcome::failed(ResponseError::UnknownTopicOrPartition),
             Some(group) if self.context.confirmed_leader(group).await.is_some() => {
@@ -71,7 +76,8 @@ impl Records {
 
     /// See [`chronik_kafka::Backend::try_read`].
     pub(crate) async fn try_read(&self, topic: &TopicInfo, request: ReadRequest) -> Option<ReadOutcome> {
-        Some(self.read_here(topic, request).await).filter(|outcome| !outcome.moves_consumer())
+        Some(self.read_here(topic, request).await)
+            .filter(|outcome| !outcome.moves_consumer() && !is_ahead(&request, outcome))
     }
 
     async fn read_here(&self, topic: &TopicInfo, request: ReadRequest) -> ReadOutcome {
@@ -111,12 +117,17 @@ impl Records {
     /// Whether another node leads, and its log starts after `offset`. A follower's own log start offset proves
     /// nothing, because deleted records can be undeleted.
     async fn is_deleted_at_leader(&self, group: GroupId, offset: i64) -> bool {
+        self.offset_at_leader(group, OffsetSpec::Earliest).await.is_some_and(|log_start| offset < log_start)
+    }
+
+    /// Looks up an offset at another node that confirms its leadership.
+    async fn offset_at_leader(&self, group: GroupId, spec: OffsetSpec) -> Option<i64> {
         let leader = self.context.leadership(group).map(|known| known.leader);
-        let Some(leader) = leader.filter(|leader| self.reaches(*leader)) else { return false };
-        let timestamp = to_timestamp(OffsetSpec::Earliest);
+        let leader = leader.filter(|leader| self.reaches(*leader))?;
+        let timestamp = to_timestamp(spec);
         let lookup = ForwardedLookup { group, timestamp, current_leader_epoch: None, read_committed: false };
-        let found = self.context.caller.call_within(LOG_START_TIMEOUT, leader, lookup).await;
-        matches!(found, Some(Ok((_, log_start, _))) if offset < log_start)
+        let found = self.context.caller.call_within(LEADER_OFFSET_TIMEOUT, leader, lookup).await;
+        found?.ok().map(|(_, offset, _)| offset)
     }
 
     /// Whether this replica receives nothing new: its leader cannot replicate to it or, if no leader is known, it
@@ -296,6 +307,12 @@ impl Records {
     }
 }
 
+/// Whether the consumer is ahead of this replica. Only the leader knows if the replica lags or the offset is out
+/// of range.
+fn is_ahead(request: &ReadRequest, outcome: &ReadOutcome) -> bool {
+    outcome.error.is_none() && outcome.diverging.is_none() && request.offset > outcome.high_watermark
+}
+
 /// Reads records. If they have to come from the object store and that takes longer than the client waits, it gets none this time.
 async fn read_in_time(partition: &Arc<LivePartition>, request: &ReadRequest) -> Result<Slice, ReadError> {
     let isolation =
@@ -325,7 +342,7 @@ fn outcome(slice: Slice) -> ReadOutcome {
 fn read_failure(partition: &LivePartition, offset: i64, e: &ReadError) -> ReadOutcome {
     match e {
         // A follower, or a leader that is just taking over, may not know yet how much is committed. An error would send the
-        // consumer to another offset, so it gets an empty answer and waits.
+        // consumer to another offset, so it waits unless the leader confirms the error: see `is_ahead`.
         ReadError::OutOfRange { log_start_offset, high_watermark, .. }
             if offset > *high_watermark && partition.ready_term().is_none() =>
         {
