@@ -47,7 +47,7 @@ pub(crate) fn defaults(config: &NodeConfig) -> GroupSettings {
     GroupSettings {
         session_timeout_ms: config.get(&settings::GROUP_CONSUMER_SESSION_TIMEOUT_MS),
         heartbeat_interval_ms: config.get(&settings::GROUP_CONSUMER_HEARTBEAT_INTERVAL_MS),
-        ..GroupSettings::default()
+        assignment_interval_ms: config.get(&settings::GROUP_CONSUMER_ASSIGNMENT_INTERVAL_MS),
     }
 }
 

@@ -28,6 +28,7 @@ pub(super) fn resolve(layer: Layer) -> Result<NodeConfig> {
     let (kafka_protection, further_listeners) = listener::listeners(&layer, &advertise.kafka)?;
     check_listeners(&layer, &bind, &further_listeners, &formation)?;
     check_advertised(&layer, &advertise)?;
+    check_session_timeouts(&layer)?;
     let message_max_bytes = layer.declared.get(&settings::MESSAGE_MAX_BYTES);
     let wal_file_size = wal_file_size(&layer, message_max_bytes)?;
     let data_dir = value(&layer.data_dir, PathBuf::from("./data"));
@@ -259,6 +260,19 @@ fn timing(layer: &Layer) -> Result<(Duration, Duration)> {
         return contradiction(origin, problem, "make the timeout at least three times the interval");
     }
     Ok((Duration::from_millis(election), Duration::from_millis(heartbeat)))
+}
+
+fn check_session_timeouts(layer: &Layer) -> Result<()> {
+    let keys = [&settings::GROUP_MIN_SESSION_TIMEOUT, &settings::GROUP_MAX_SESSION_TIMEOUT];
+    let [min, max] = keys.map(|key| layer.declared.get(key).as_millis());
+    match keys.into_iter().find_map(|key| layer.declared.origin(key)) {
+        Some(origin) if min > max => contradiction(
+            origin,
+            format!("the minimum session timeout of {min} ms exceeds the maximum of {max} ms"),
+            "lower broker.group_min_session_timeout_ms, or raise broker.group_max_session_timeout_ms",
+        ),
+        _ => Ok(()),
+    }
 }
 
 fn wal_file_size(layer: &Layer, message_max_bytes: i32) -> Result<u64> {

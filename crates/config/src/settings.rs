@@ -108,11 +108,37 @@ declare! {
     /// `read_committed` consumers for this long.
     TRANSACTION_MAX_TIMEOUT_MS: i32 = ("broker.transaction_max_timeout_ms", "CHRONIK_TRANSACTION_MAX_TIMEOUT_MS", integer(1, INT_MAX, 900_000));
 
+    /// How long a transactional id without an open transaction is kept after its last use, in ms.
+    TRANSACTIONAL_ID_EXPIRATION: Duration = ("broker.transactional_id_expiration_ms", "CHRONIK_TRANSACTIONAL_ID_EXPIRATION_MS", integer(1, INT_MAX, 7 * DAY_MS));
+
+    /// How long a partition remembers the sequence numbers of an idle producer, in ms. Keep it above the producers'
+    /// `delivery.timeout.ms`: a batch that is sent again after this time is stored twice.
+    PRODUCER_ID_EXPIRATION: Duration = ("broker.producer_id_expiration_ms", "CHRONIK_PRODUCER_ID_EXPIRATION_MS", integer(1, DAY_MS, DAY_MS));
+
+    /// Maximum size of the metadata of a committed offset, in bytes.
+    OFFSET_METADATA_MAX_BYTES: usize = ("broker.offset_metadata_max_bytes", "CHRONIK_OFFSET_METADATA_MAX_BYTES", integer(0, 32_767, 4_096));
+
     /// Partitions of `__consumer_offsets` and of `__transaction_state` when they are created.
     OFFSETS_TOPIC_PARTITIONS: i32 = ("broker.offsets_topic_num_partitions", "CHRONIK_OFFSETS_TOPIC_NUM_PARTITIONS", integer(1, 1_000, 50));
 
     /// How long an empty group waits for more members before its first rebalance, in ms.
     GROUP_INITIAL_REBALANCE_DELAY: Duration = ("broker.group_initial_rebalance_delay_ms", "CHRONIK_GROUP_INITIAL_REBALANCE_DELAY_MS", integer(0, 600_000, 3_000));
+
+    /// The minimum `session.timeout.ms` of a member that uses the classic protocol, in ms.
+    GROUP_MIN_SESSION_TIMEOUT: Duration = ("broker.group_min_session_timeout_ms", "CHRONIK_GROUP_MIN_SESSION_TIMEOUT_MS", integer(0, INT_MAX, 6_000));
+
+    /// The maximum `session.timeout.ms` of a member that uses the classic protocol, in ms.
+    GROUP_MAX_SESSION_TIMEOUT: Duration = ("broker.group_max_session_timeout_ms", "CHRONIK_GROUP_MAX_SESSION_TIMEOUT_MS", integer(1, INT_MAX, 1_800_000));
+
+    /// Maximum number of members in a group that uses the classic protocol.
+    GROUP_MAX_SIZE: usize = ("broker.group_max_size", "CHRONIK_GROUP_MAX_SIZE", integer(1, 10_000, 10_000));
+
+    /// Maximum number of members in a group that uses the consumer protocol.
+    GROUP_CONSUMER_MAX_SIZE: usize = ("broker.group_consumer_max_size", "CHRONIK_GROUP_CONSUMER_MAX_SIZE", integer(1, 10_000, 10_000));
+
+    /// Minimum time between two assignments of such a group, in ms. A group can override it with
+    /// `consumer.assignment.interval.ms`.
+    GROUP_CONSUMER_ASSIGNMENT_INTERVAL_MS: u64 = ("broker.group_consumer_assignment_interval_ms", "CHRONIK_GROUP_CONSUMER_ASSIGNMENT_INTERVAL_MS", integer(0, 15_000, 1_000));
 
     /// How long a member that uses the consumer protocol may be silent before it is removed, in ms. A group can override
     /// it with `consumer.session.timeout.ms`.

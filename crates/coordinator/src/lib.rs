@@ -47,6 +47,8 @@ pub struct CoordinatorConfig {
     pub max_session_timeout: Duration,
     /// `group.max.size`. Kafka's default is no limit; here a group is always bounded.
     pub group_max_size: usize,
+    /// `group.consumer.max.size`: the same for groups of the consumer protocol.
+    pub consumer_group_max_size: usize,
     /// The most bytes that the members of one group may hold together, and that the group's record may have. Kafka
     /// limits the record to the message size of `__consumer_offsets`, 1 MiB by default.
     pub group_max_bytes: usize,
@@ -81,6 +83,7 @@ impl Default for CoordinatorConfig {
             min_session_timeout: Duration::from_secs(6),
             max_session_timeout: Duration::from_mins(30),
             group_max_size: 10_000,
+            consumer_group_max_size: 10_000,
             group_max_bytes: 32 << 20,
             members_max_bytes: 256 << 20,
             offsets_max_bytes: 256 << 20,
@@ -102,6 +105,7 @@ impl CoordinatorConfig {
         group::GroupLimits {
             initial_rebalance_delay_ms: ms(self.initial_rebalance_delay),
             max_size: self.group_max_size.max(1),
+            consumer_max_size: self.consumer_group_max_size.max(1),
             max_bytes: self.group_max_bytes,
             new_member_join_timeout_ms: ms(self.new_member_join_timeout),
         }

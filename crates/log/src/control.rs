@@ -27,6 +27,7 @@ const FORGET_COPIED: u8 = 10;
 const STAMP: u8 = 11;
 const RETAIN: u8 = 12;
 const UNDELETE_FROM: u8 = 13;
+const EXPIRE_PRODUCERS: u8 = 20;
 
 /// The content of a control entry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -66,6 +67,8 @@ pub enum Control {
     /// Like [`Control::ForgetProducers`], and also forgets the open transactions whose records are all deleted. It has no
     /// effect unless the log ends at this offset, so a late one cannot forget a producer of this cluster.
     ForgetCopied(i64),
+    /// Forgets the sequence numbers of the producers that have no open transaction, and no batch from this offset on.
+    ExpireProducers(i64),
     /// Dates records without a timestamp.
     Stamp(Stamp),
     /// Stores the partition's [baseline](super::state::PartitionState::baseline), and deletes expired records.
@@ -114,6 +117,10 @@ impl Control {
                 out.put_u8(FORGET_COPIED);
                 out.put_i64(end);
             }
+            Self::ExpireProducers(offset) => {
+                out.put_u8(EXPIRE_PRODUCERS);
+                out.put_i64(offset);
+            }
             Self::SetAside { below, at_ms } => {
                 out.put_u8(SET_ASIDE);
                 out.put_i64(below);
@@ -157,12 +164,16 @@ impl Control {
     pub fn decode(body: &[u8]) -> Result<Self, ControlError> {
         let length = body.len();
         match body.split_first() {
-            Some((&kind @ (LOG_START | LOCAL_LOG_START | FORGET_COPIED | UNDELETE_FROM), mut rest)) => {
+            Some((
+                &kind @ (LOG_START | LOCAL_LOG_START | FORGET_COPIED | UNDELETE_FROM | EXPIRE_PRODUCERS),
+                mut rest,
+            )) => {
                 let offset = (rest.len() == 8).then(|| rest.get_i64()).filter(|offset| *offset >= 0);
                 let control = match kind {
                     LOG_START => Self::LogStart,
                     LOCAL_LOG_START => Self::LocalLogStart,
                     UNDELETE_FROM => Self::UndeleteFrom,
+                    EXPIRE_PRODUCERS => Self::ExpireProducers,
                     _ => Self::ForgetCopied,
                 };
                 offset.map(control).ok_or(ControlError::Malformed { kind, length })
@@ -222,6 +233,7 @@ mod tests {
             Control::ForgetProducers,
             Control::LocalLogStart(7),
             Control::ForgetCopied(7),
+            Control::ExpireProducers(7),
             Control::SetAside { below: 7, at_ms: -1 },
             Control::Undelete,
             Control::UndeleteFrom(7),

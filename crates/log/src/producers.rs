@@ -23,7 +23,7 @@ use std::collections::HashMap;
 use bytes::BytesMut;
 
 use super::batch::advance_sequence;
-use super::transactions::Transactions;
+use super::transactions::{Participant, Transactions};
 use super::wire::{DecodeError, Reader, put_i64, put_u64};
 
 /// The number of batches remembered per producer, which is as many as a client may have in flight
@@ -37,7 +37,7 @@ pub const MAX_PRODUCERS: usize = 4096;
 const EVICTED_AT_ONCE: usize = MAX_PRODUCERS / 8;
 /// How many producers are left after that. With this many, an unknown producer was probably known once and dropped.
 const KEPT_AFTER_EVICTION: usize = MAX_PRODUCERS - EVICTED_AT_ONCE;
-/// `producer.id.expiration.ms`, Kafka's default: 24 hours.
+/// The default and maximum of `producer.id.expiration.ms`. The leader enforces a shorter time with control entries.
 pub const EXPIRATION_MS: i64 = 24 * 60 * 60 * 1000;
 
 /// The most that one batch may advance the time of the log. Timestamps come from producers: a single one from a wrong
@@ -135,6 +135,10 @@ impl Producer {
         self.batches().last()
     }
 
+    fn is_idle_since(&self, offset: i64, participant: Participant) -> bool {
+        participant.open_since.is_none() && self.last().is_none_or(|last| last.base_offset < offset)
+    }
+
     fn push(&mut self, batch: Remembered) {
         if usize::from(self.kept) == REMEMBERED_BATCHES {
             self.batches.rotate_left(1);
@@ -224,6 +228,16 @@ impl Producers {
         producer.push(Remembered { first: batch.first, last: batch.last, base_offset, timestamp });
         self.evict_if_full(is_spared);
         matches!(verdict, Verdict::Accept | Verdict::UnknownProducer)
+    }
+
+    /// Whether a producer has neither an open transaction nor a batch from `offset` on.
+    pub fn any_idle_since(&self, offset: i64, transactions: &Transactions) -> bool {
+        self.iter().any(|(id, producer)| producer.is_idle_since(offset, transactions.of(id)))
+    }
+
+    /// Forgets all such producers.
+    pub(super) fn expire(&mut self, offset: i64, transactions: &Transactions) {
+        self.known.retain(|id, producer| !producer.is_idle_since(offset, transactions.of(*id)));
     }
 
     /// The base offsets of the batches that may be sent again.

@@ -48,11 +48,13 @@ pub const FIRST_LEVEL: Level = 1;
 /// 13: topics can have read replicas ([`Command::SetReadReplicas`]), and can be copied from another cluster over a link
 /// ([`Command::Link`]); the second replica varies among the new partitions of a leader.
 /// 14: time limits hold at any write rate; an undo brings deleted records back; permanently deleted topics are
-/// remembered, and can be erased ([`Command::EraseTopics`]).
+/// remembered, and can be erased ([`Command::EraseTopics`]); leaders can expire idle producers.
 pub const LEVELS: VersionRange = VersionRange { oldest: FIRST_LEVEL, newest: 14 };
 
 /// The level from which time limits hold at any write rate, and deleted topics can be erased.
 pub const EXPIRY_LEVEL: Level = 14;
+/// The level from which a leader can expire idle producers.
+pub const PRODUCER_EXPIRY_LEVEL: Level = 14;
 /// The level that introduced read replicas.
 const READ_REPLICA_LEVEL: Level = 13;
 /// The level from which on the second replica varies among the new partitions of a leader.

@@ -7,8 +7,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::accumulator::Item;
-use super::{Appending, LivePartition, NewBatch};
-use chronik_log::{NewMarker, ProducerEpoch};
+use super::{AppendError, Appending, LivePartition, NewBatch};
+use chronik_log::{Control, NewMarker, ProducerEpoch};
 
 /// A transaction that has records in the partition, and no marker yet.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -78,6 +78,19 @@ impl LivePartition {
             }
         };
         state.transactions().open().map(open).collect()
+    }
+
+    /// Proposes [`Control::ExpireProducers`], unless that would change nothing.
+    pub async fn expire_producers(&self, idle_since: i64) -> Result<(), AppendError> {
+        let has_effect = {
+            let state = self.state.lock();
+            state.producers().any_idle_since(idle_since, state.transactions())
+        };
+        if !has_effect {
+            return Ok(());
+        }
+        let (_, term) = self.ready().await?;
+        self.propose(term, Control::ExpireProducers(idle_since)).await
     }
 
     /// The producers that the partition remembers, by id.

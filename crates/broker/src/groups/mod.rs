@@ -32,6 +32,7 @@ use crate::context::Context;
 use crate::records::Records;
 use crate::state_topic::StateTopic;
 use crate::topics::Topics;
+use chronik_common::config::settings;
 use chronik_coordinator::{Coordinator, CoordinatorConfig};
 use chronik_kafka::backend::Identity;
 use chronik_metadata::CONSUMER_OFFSETS;
@@ -62,6 +63,11 @@ impl ConsumerGroups {
     ) -> Self {
         let config = CoordinatorConfig {
             initial_rebalance_delay: context.config.group_initial_rebalance_delay,
+            min_session_timeout: context.config.get(&settings::GROUP_MIN_SESSION_TIMEOUT),
+            max_session_timeout: context.config.get(&settings::GROUP_MAX_SESSION_TIMEOUT),
+            group_max_size: context.config.get(&settings::GROUP_MAX_SIZE),
+            consumer_group_max_size: context.config.get(&settings::GROUP_CONSUMER_MAX_SIZE),
+            offset_metadata_max_bytes: context.config.get(&settings::OFFSET_METADATA_MAX_BYTES),
             offsets_retention: context.config.offsets_retention,
             members_max_bytes: context.resources.group_members(),
             offsets_max_bytes: context.resources.committed_offsets(),

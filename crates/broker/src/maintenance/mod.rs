@@ -6,6 +6,7 @@
 //! - [`unvalidated`]: checking the age of records whose batch header may be wrong, before either of these removes them;
 //! - [`repair`]: replacing corrupt replicas; [`verification`]: making sure that another replica has what the
 //!   corrupt one has lost; [`scrub`]: finding corruption and differences before a client reads them;
+//! - [`producers`]: expiring idle producers;
 //! - [`loads`]: measuring how busy partitions are;
 //! - [`handover`]: handing leadership over before the node stops.
 
@@ -13,6 +14,7 @@ mod compaction;
 mod erasure;
 mod handover;
 mod loads;
+mod producers;
 mod purge;
 mod repair;
 mod retention;
@@ -77,6 +79,7 @@ impl Maintenance {
         tasks.spawn(retention::run(self.clone(), stop.clone()));
         tasks.spawn(undelete_expiry::run(self.clone(), stop.clone()));
         tasks.spawn(compaction::run(self.clone(), stop.clone()));
+        tasks.spawn(producers::run(self.clone(), stop.clone()));
         tasks.spawn(purge::run(self.clone(), stop.clone()));
         tasks.spawn(erasure::run(self.clone(), stop.clone()));
         tasks.spawn(repair::run(self.clone(), stop.clone()));

@@ -1,7 +1,9 @@
 //! The settings in a node's configuration, under the names that a Kafka broker has for them.
 
+use std::time::Duration;
+
 use chronik_common::HostPort;
-use chronik_common::config::{KafkaListener, NodeConfig};
+use chronik_common::config::{KafkaListener, Key, NodeConfig, settings};
 use chronik_kafka::backend::ConfigKind::{Boolean, Int, List, Long};
 use chronik_kafka::backend::{ConfigEntry, ConfigKind, ConfigSource};
 use chronik_metadata::{BrokerId, CONSUMER_OFFSETS, MetadataImage, TRANSACTION_STATE};
@@ -20,6 +22,7 @@ pub(super) fn static_configs(
     // Rounded up, so that no tool reports that records are not kept at all.
     let hours = retention_ms.map_or(-1, |ms| i32::try_from(ms.div_ceil(3_600_000)).unwrap_or(i32::MAX));
     let (upkeep, groups) = (&config.upkeep, crate::group_config::defaults(config));
+    let millis = |key: &Key<Duration>| config.get(key).as_millis().to_string();
     let entries = [
         ("advertised.listeners", list(|listener| url(listener, &listener.advertise)), List),
         ("auto.create.topics.enable", config.auto_create_topics.to_string(), Boolean),
@@ -31,8 +34,14 @@ pub(super) fn static_configs(
             Long,
         ),
         ("default.replication.factor", config.replication_factor.to_string(), Int),
+        ("group.consumer.assignment.interval.ms", groups.assignment_interval_ms.to_string(), Int),
         ("group.consumer.heartbeat.interval.ms", groups.heartbeat_interval_ms.to_string(), Int),
+        ("group.consumer.max.size", config.get(&settings::GROUP_CONSUMER_MAX_SIZE).to_string(), Int),
         ("group.consumer.session.timeout.ms", groups.session_timeout_ms.to_string(), Int),
+        ("group.initial.rebalance.delay.ms", millis(&settings::GROUP_INITIAL_REBALANCE_DELAY), Int),
+        ("group.max.session.timeout.ms", millis(&settings::GROUP_MAX_SESSION_TIMEOUT), Int),
+        ("group.max.size", config.get(&settings::GROUP_MAX_SIZE).to_string(), Int),
+        ("group.min.session.timeout.ms", millis(&settings::GROUP_MIN_SESSION_TIMEOUT), Int),
         (
             "listener.security.protocol.map",
             list(|listener| format!("{}:{}", listener.name.to_uppercase(), protocol(listener))),
@@ -44,14 +53,17 @@ pub(super) fn static_configs(
         ("log.retention.hours", hours.to_string(), Int),
         ("node.id", id.to_string(), Int),
         ("num.partitions", config.num_partitions.to_string(), Int),
+        ("offset.metadata.max.bytes", config.get(&settings::OFFSET_METADATA_MAX_BYTES).to_string(), Int),
         ("offsets.retention.minutes", (config.offsets_retention.as_secs() / 60).to_string(), Int),
         ("offsets.topic.num.partitions", config.offsets_topic_partitions.to_string(), Int),
         ("offsets.topic.replication.factor", replicas(CONSUMER_OFFSETS).to_string(), Int),
         // Every node serves clients and has a replica of the metadata.
         ("process.roles", "broker,controller".to_owned(), List),
+        ("producer.id.expiration.ms", millis(&settings::PRODUCER_ID_EXPIRATION), Int),
         ("replica.lag.time.max.ms", config.replica_lag_time_max.as_millis().to_string(), Long),
         ("transaction.max.timeout.ms", config.transaction_max_timeout_ms.to_string(), Int),
         ("transaction.state.log.replication.factor", replicas(TRANSACTION_STATE).to_string(), Int),
+        ("transactional.id.expiration.ms", millis(&settings::TRANSACTIONAL_ID_EXPIRATION), Int),
     ];
     let rack_source = if config.rack.is_some() { ConfigSource::StaticBroker } else { ConfigSource::Default };
     let others = [

@@ -22,6 +22,7 @@ use crate::context::Context;
 use crate::groups::ConsumerGroups;
 use crate::state_topic::StateTopic;
 use crate::topics::Topics;
+use chronik_common::config::settings;
 use chronik_coordinator::transactions::{Partitions, TransactionCoordinator};
 use chronik_metadata::TRANSACTION_STATE;
 use chronik_raft::GroupId;
@@ -53,6 +54,7 @@ impl Transactions {
             log,
             markers.clone(),
             context.config.transaction_max_timeout_ms,
+            context.config.get(&settings::TRANSACTIONAL_ID_EXPIRATION),
             context.resources.transactions(),
         );
         let service =

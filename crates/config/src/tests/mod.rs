@@ -187,6 +187,14 @@ fn broker_settings_have_kafkas_names_and_defaults() {
 }
 
 #[test]
+fn the_range_of_session_timeouts_must_not_be_empty() {
+    let error = refusal("[broker]\ngroup_max_session_timeout_ms = 5999\n");
+    assert!(error.contains("6000 ms exceeds the maximum of 5999 ms"), "{error}");
+    let config = from_file("[broker]\ngroup_max_session_timeout_ms = 6000\n");
+    assert_eq!(config.get(&crate::settings::GROUP_MAX_SESSION_TIMEOUT), Duration::from_secs(6));
+}
+
+#[test]
 fn a_node_keeps_records_for_a_week_and_balances_by_itself_unless_told_otherwise() {
     let usual = Upkeep {
         log_retention_ms: Some(604_800_000),

@@ -20,8 +20,9 @@ impl ConsumerGroup {
         admits: &dyn Fn(usize) -> bool,
     ) -> Result<(), Rejection> {
         let before = self.members.get(replaced).map(|member| self.bytes_of(&member.id, &member.profile));
-        if before.is_none() && self.members.len() >= self.limits.max_size {
-            let message = format!("The group has reached its limit of {} members.", self.limits.max_size);
+        if before.is_none() && self.members.len() >= self.limits.consumer_max_size {
+            let message =
+                format!("The group has reached its limit of {} members.", self.limits.consumer_max_size);
             return Err(Rejection::new(ResponseError::GroupMaxSizeReached, message));
         }
         let more = bytes.saturating_sub(before.unwrap_or(0));

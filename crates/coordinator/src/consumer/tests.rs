@@ -251,7 +251,7 @@ fn a_regular_expression_is_evaluated_again_ten_seconds_after_topics_change_and_a
 #[test]
 fn limits_reject_a_member_and_leave_the_group_as_it_is() {
     let mut script = Script::new();
-    (script.group.limits.max_size, script.group.limits.max_bytes) = (1, 10_000);
+    (script.group.limits.consumer_max_size, script.group.limits.max_bytes) = (1, 10_000);
     script.send(join("x")).unwrap();
     let (before, many) = (script.group.bytes(), (0..200).map(|n| text(&n.to_string())).collect());
     assert_eq!(script.send(join("y")), Err(ResponseError::GroupMaxSizeReached));

@@ -19,8 +19,6 @@ use crate::StateRecord;
 use crate::memory_budget::{MemoryBudget, Share};
 use crate::records::RecordError;
 
-/// `transactional.id.expiration.ms`, Kafka's default: an id that is unused for a week expires.
-const EXPIRATION_MS: i64 = 7 * 24 * 60 * 60 * 1000;
 /// How many records may be out of date, however few ids there are.
 const SUPERSEDED_RECORDS: usize = 20_000;
 /// The size in bytes from which on a flush takes no further record.
@@ -192,11 +190,9 @@ impl Ledger {
         over.filter_map(|(id, _)| Some((id.clone(), self.ids.get(id)?.transaction.serial))).collect()
     }
 
-    /// Removes the ids that have expired.
-    pub fn forget_expired(&mut self, now_ms: i64) {
-        for id in
-            self.ids_where(|one| one.is_at_rest() && now_ms.saturating_sub(one.updated_ms) >= EXPIRATION_MS)
-        {
+    /// Removes the ids without an open transaction that were last used at `last_use_ms` or before.
+    pub fn forget_expired(&mut self, last_use_ms: i64, now_ms: i64) {
+        for id in self.ids_where(|one| one.is_at_rest() && one.updated_ms <= last_use_ms) {
             self.ids.remove(&id);
             self.note_change(&id, now_ms);
         }
@@ -328,15 +324,15 @@ mod tests {
     }
 
     #[test]
-    fn an_id_expires_after_a_week_unless_it_is_open() {
+    fn an_unused_id_expires_unless_it_is_open() {
         let mut kept = Fixture::new();
         kept.set("open", 1);
         kept.set("resting", 2);
         kept.ledger.get_mut("open").unwrap().phase = Phase::Ongoing;
         kept.flush();
-        kept.ledger.forget_expired(EXPIRATION_MS - 1);
+        kept.ledger.forget_expired(-1, 999);
         assert_eq!(kept.ledger.iter().count(), 2);
-        kept.ledger.forget_expired(EXPIRATION_MS);
+        kept.ledger.forget_expired(0, 1_000);
         kept.flush();
         assert_eq!(kept.ledger.ids_where(|_| true), ["open"]);
         assert!(kept.log_says_all());

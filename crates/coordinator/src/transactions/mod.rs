@@ -56,15 +56,29 @@ pub struct TransactionCoordinator<L, C> {
     log: Arc<L>,
     cluster: Arc<C>,
     max_timeout_ms: i32,
+    id_expiration: Duration,
     budget: Arc<MemoryBudget>,
     shards: Mutex<HashMap<u32, Arc<Shard<C>>>>,
 }
 
 impl<L: StateLog, C: Cluster> TransactionCoordinator<L, C> {
-    /// Creates a coordinator. `max_timeout_ms` is Kafka's `transaction.max.timeout.ms`. All transactional ids of the
-    /// node may take `max_bytes` together.
-    pub fn new(log: Arc<L>, cluster: Arc<C>, max_timeout_ms: i32, max_bytes: usize) -> Self {
-        Self { log, cluster, max_timeout_ms, budget: MemoryBudget::new(max_bytes), shards: Mutex::default() }
+    /// Creates a coordinator. `max_timeout_ms` is Kafka's `transaction.max.timeout.ms`, and `id_expiration` its
+    /// `transactional.id.expiration.ms`. All transactional ids of the node may take `max_bytes` together.
+    pub fn new(
+        log: Arc<L>,
+        cluster: Arc<C>,
+        max_timeout_ms: i32,
+        id_expiration: Duration,
+        max_bytes: usize,
+    ) -> Self {
+        Self {
+            log,
+            cluster,
+            max_timeout_ms,
+            id_expiration,
+            budget: MemoryBudget::new(max_bytes),
+            shards: Mutex::default(),
+        }
     }
 
     /// Takes over the partitions that this node has come to lead, and lets go of the others. Returns those that it leads.
@@ -221,8 +235,14 @@ impl<L: StateLog, C: Cluster> TransactionCoordinator<L, C> {
             None => {}
         }
         let term = term.ok_or(ResponseError::NotCoordinator)?;
-        let shard =
-            Shard::start(self.log.clone(), self.cluster.clone(), self.budget.clone(), partition, term);
+        let shard = Shard::start(
+            self.log.clone(),
+            self.cluster.clone(),
+            self.budget.clone(),
+            self.id_expiration,
+            partition,
+            term,
+        );
         shards.insert(partition, shard.clone());
         Ok(shard)
     }

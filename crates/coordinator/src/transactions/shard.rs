@@ -28,13 +28,14 @@ use crate::{Logged, StateLog};
 
 /// How often open transactions are looked at.
 const TICK: Duration = Duration::from_secs(1);
-/// The interval between checks for expired ids.
+/// The longest interval between checks for expired ids.
 const EXPIRY_CHECK: Duration = Duration::from_hours(1);
 
 /// The coordinator of one partition.
 pub struct Shard<C> {
     pub(super) term: u64,
     cluster: Arc<C>,
+    id_expiration: Duration,
     /// The ledger, or why there is none yet or any more.
     ledger: Mutex<Result<Ledger, ResponseError>>,
     /// Wakes the task when there is something to store.
@@ -50,12 +51,13 @@ impl<C: Cluster> Shard<C> {
         log: Arc<impl StateLog>,
         cluster: Arc<C>,
         budget: Arc<MemoryBudget>,
+        id_expiration: Duration,
         partition: u32,
         term: u64,
     ) -> Arc<Self> {
         let ledger = Mutex::new(Err(ResponseError::CoordinatorLoadInProgress));
         let (changed, progressed, has_ended) = Default::default();
-        let shard = Arc::new(Self { term, cluster, ledger, changed, progressed, has_ended });
+        let shard = Arc::new(Self { term, cluster, id_expiration, ledger, changed, progressed, has_ended });
         let running = shard.clone();
         tokio::spawn(async move {
             let Err(error) = running.run(&*log, budget, partition).await;
@@ -222,8 +224,10 @@ impl<C: Cluster> Shard<C> {
 
     async fn forget_expired(&self) -> Result<Infallible, ResponseError> {
         loop {
-            sleep(EXPIRY_CHECK).await;
-            self.with(|ledger| ledger.forget_expired(now_ms()))?;
+            sleep((self.id_expiration / 10).clamp(TICK, EXPIRY_CHECK)).await;
+            let now = now_ms();
+            let last_use = now.saturating_sub(self.id_expiration.as_millis() as i64);
+            self.with(|ledger| ledger.forget_expired(last_use, now))?;
             self.changed.notify_one();
         }
     }

@@ -95,6 +95,18 @@ fn producers_expire_by_the_time_of_the_log() {
 }
 
 #[test]
+fn a_later_batch_or_an_open_transaction_keeps_a_producer_from_expiring() {
+    let (none, mut open) = (Transactions::default(), Transactions::default());
+    open.record_batch(crate::ProducerEpoch { id: 1, epoch: 0 }, 100);
+    for (offset, transactions, expires) in [(101, &none, false), (102, &open, false), (102, &none, true)] {
+        let mut producers = after(&[batch(0, 0, 0), batch(0, 1, 1)]);
+        assert_eq!(producers.any_idle_since(offset, transactions), expires);
+        producers.expire(offset, transactions);
+        assert_eq!(producers.is_empty(), expires);
+    }
+}
+
+#[test]
 fn one_timestamp_from_a_broken_clock_expires_no_producer() {
     let mut producers = after(&[batch(0, 0, 0)]);
     pass(&mut producers, [i64::MAX, i64::MIN, -1, 0].into_iter());

@@ -89,7 +89,8 @@ async fn it_does_not_deny_that_a_transactional_id_exists() {
     }
 
     let node = Node::leading(&Arc::default(), 1);
-    let c = TransactionCoordinator::new(node.clone(), Arc::new(Unused), 1000, 1 << 20);
+    let c =
+        TransactionCoordinator::new(node.clone(), Arc::new(Unused), 1000, Duration::from_hours(1), 1 << 20);
     assert_eq!(c.describe("t").await.err(), Some(ResponseError::TransactionalIdNotFound));
     node.is_deposed.store(true, Ordering::SeqCst);
     assert_eq!(c.describe("t").await.err(), Some(ResponseError::NotCoordinator));
