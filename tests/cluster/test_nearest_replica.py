@@ -5,6 +5,7 @@ import re
 import checker
 import cluster as clusters
 import pytest
+import wire
 from cluster import until
 from members import QUICK, Feed, JavaMember, Member
 from node import Node
@@ -49,3 +50,11 @@ def test_consumers_read_in_their_rack_and_return_to_the_leader_when_that_replica
             assert consumed(leader) > 0
         for member in (java, librdkafka):
             assert {offset for _, offset in member.read} == set(range(member.read[-1][1] + 1))
+
+
+def test_a_follower_reports_only_offsets_beyond_the_end_of_the_leader_as_out_of_range(cluster, topic):
+    checker.create(cluster, topic)
+    follower = cluster.others(cluster.leader(topic))[0]
+    with wire.Connection(follower.address) as connection:
+        until(lambda: connection.fetch(topic, 0, 1).error == wire.OFFSET_OUT_OF_RANGE, "offset 1 of an empty log is out of range")
+        assert connection.fetch(topic, 0, 0).error != wire.OFFSET_OUT_OF_RANGE
