@@ -16,6 +16,7 @@ pub mod checksums;
 pub mod comparison;
 pub mod cursor;
 pub mod entries;
+pub mod epochs;
 pub mod progress;
 pub mod promotion;
 pub mod quotas;

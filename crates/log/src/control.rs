@@ -27,6 +27,7 @@ const FORGET_COPIED: u8 = 10;
 const STAMP: u8 = 11;
 const RETAIN: u8 = 12;
 const UNDELETE_FROM: u8 = 13;
+const SEAL: u8 = 14;
 const EXPIRE_PRODUCERS: u8 = 20;
 
 /// The content of a control entry.
@@ -82,6 +83,9 @@ pub enum Control {
     },
     /// The records that were set aside are restored from this offset on. The others stay set aside.
     UndeleteFrom(i64),
+    /// Like [`Control::ForgetCopied`], and also stores that the records below this offset were copied from a
+    /// cluster with other leader epochs.
+    Seal(i64),
 }
 
 /// Why a body is not a control entry that this version understands.
@@ -120,6 +124,10 @@ impl Control {
             Self::ExpireProducers(offset) => {
                 out.put_u8(EXPIRE_PRODUCERS);
                 out.put_i64(offset);
+            }
+            Self::Seal(end) => {
+                out.put_u8(SEAL);
+                out.put_i64(end);
             }
             Self::SetAside { below, at_ms } => {
                 out.put_u8(SET_ASIDE);
@@ -165,7 +173,8 @@ impl Control {
         let length = body.len();
         match body.split_first() {
             Some((
-                &kind @ (LOG_START | LOCAL_LOG_START | FORGET_COPIED | UNDELETE_FROM | EXPIRE_PRODUCERS),
+                &kind @ (LOG_START | LOCAL_LOG_START | FORGET_COPIED | UNDELETE_FROM | SEAL
+                | EXPIRE_PRODUCERS),
                 mut rest,
             )) => {
                 let offset = (rest.len() == 8).then(|| rest.get_i64()).filter(|offset| *offset >= 0);
@@ -174,6 +183,7 @@ impl Control {
                     LOCAL_LOG_START => Self::LocalLogStart,
                     UNDELETE_FROM => Self::UndeleteFrom,
                     EXPIRE_PRODUCERS => Self::ExpireProducers,
+                    SEAL => Self::Seal,
                     _ => Self::ForgetCopied,
                 };
                 offset.map(control).ok_or(ControlError::Malformed { kind, length })
@@ -234,6 +244,7 @@ mod tests {
             Control::LocalLogStart(7),
             Control::ForgetCopied(7),
             Control::ExpireProducers(7),
+            Control::Seal(7),
             Control::SetAside { below: 7, at_ms: -1 },
             Control::Undelete,
             Control::UndeleteFrom(7),

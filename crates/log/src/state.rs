@@ -37,7 +37,8 @@ const WITH_TRANSACTIONS: u8 = 5;
 const WITH_VALIDATION: u8 = 6;
 /// Version 7 also has the chunks of the compacted prefix. It is written only if there are any.
 const WITH_PREFIX: u8 = 7;
-/// Version 8 also has the write times and the baseline. It is written only after a control entry that sets one of them.
+/// Version 8 also has the write times, the baseline and the end of the copied records. It is written only after
+/// a control entry that sets one of them.
 const WITH_EXPIRY: u8 = 8;
 
 /// The first stamp of a partition treats this many bytes at the end of the log as possibly without timestamps,
@@ -156,6 +157,8 @@ pub struct PartitionState {
     /// `None` until the first stamp.
     write_times: Option<WriteTimes>,
     baseline: Option<Retention>,
+    /// Where the log ended when its linked topic was promoted.
+    copied_end: Option<i64>,
 }
 
 impl PartitionState {
@@ -231,6 +234,11 @@ impl PartitionState {
     /// The leader epochs.
     pub fn epochs(&self) -> &EpochTable {
         &self.epochs
+    }
+
+    /// The offset after the records that a link copied, once the partition is sealed.
+    pub fn copied_end(&self) -> Option<i64> {
+        self.copied_end
     }
 
     /// The idempotent producers.
@@ -323,11 +331,14 @@ impl PartitionState {
             Control::UndeleteFrom(offset) => self.undelete(offset),
             Control::ForgetDeleted => self.forget_deleted(),
             Control::ForgetProducers => self.forget_producers(),
-            Control::ForgetCopied(end) if end == self.end => {
+            Control::ForgetCopied(end) | Control::Seal(end) if end == self.end => {
+                if matches!(control, Control::Seal(_)) {
+                    self.copied_end = Some(end);
+                }
                 self.transactions.forget_open(self.first_kept());
                 self.forget_producers();
             }
-            Control::ForgetCopied(_) => {}
+            Control::ForgetCopied(_) | Control::Seal(_) => {}
             Control::ExpireProducers(below) => self.producers.expire(below, &self.transactions),
             Control::Validated => self.validated_from = self.validated_from.or(Some(self.end)),
             Control::Clean { below, tombstones, at_ms } => {
@@ -507,8 +518,9 @@ impl PartitionState {
         let mut out = BytesMut::new();
         let differs = self.local_log_start != self.log_start || self.deleted.is_some();
         let by_retention = self.deleted.is_some_and(|deleted| deleted.by_retention);
+        let has_expiry = self.write_times.is_some() || self.baseline.is_some() || by_retention;
         let version = match self.cleaning {
-            _ if self.write_times.is_some() || self.baseline.is_some() || by_retention => WITH_EXPIRY,
+            _ if has_expiry || self.copied_end.is_some() => WITH_EXPIRY,
             _ if self.prefix.end() > 0 || self.next_prefix.end() > 0 => WITH_PREFIX,
             _ if self.validated_from.is_some() => WITH_VALIDATION,
             _ if !self.transactions.is_empty() => WITH_TRANSACTIONS,
@@ -558,6 +570,7 @@ impl PartitionState {
             if let Some(times) = &self.write_times {
                 times.encode(&mut out);
             }
+            put_i64(&mut out, self.copied_end.unwrap_or(-1));
         }
         out.freeze()
     }
@@ -571,7 +584,8 @@ impl PartitionState {
             self.baseline = Some(Retention::from_stored(reader.i64()?, reader.i64()?));
         }
         self.write_times = has_times.then(|| WriteTimes::decode(reader)).transpose()?;
-        Ok(())
+        self.copied_end = Some(reader.i64()?).filter(|offset| *offset != -1);
+        reader.ensure(self.copied_end.is_none_or(|offset| (0..=self.end).contains(&offset)))
     }
 
     /// Reads what [`PartitionState::encode`] wrote.
@@ -634,6 +648,7 @@ impl PartitionState {
                 .unwrap_or_default(),
             write_times: None,
             baseline: None,
+            copied_end: None,
         };
         if version >= WITH_EXPIRY {
             state.decode_expiry(&mut reader)?;

@@ -49,6 +49,7 @@ pub const FIRST_LEVEL: Level = 1;
 /// ([`Command::Link`]); the second replica varies among the new partitions of a leader.
 /// 14: time limits hold at any write rate; an undo brings deleted records back; permanently deleted topics are
 /// remembered, and can be erased ([`Command::EraseTopics`]); leaders can expire idle producers.
+/// Linked topics stay linked in a restore, and promoted ones can be attached again.
 pub const LEVELS: VersionRange = VersionRange { oldest: FIRST_LEVEL, newest: 14 };
 
 /// The level from which time limits hold at any write rate, and deleted topics can be erased.
@@ -59,6 +60,8 @@ pub const PRODUCER_EXPIRY_LEVEL: Level = 14;
 const READ_REPLICA_LEVEL: Level = 13;
 /// The level from which on the second replica varies among the new partitions of a leader.
 pub(crate) const SUCCESSOR_LEVEL: Level = 13;
+/// The level from which linked topics can be restored, resumed by another link and attached again.
+pub const RELINK_LEVEL: Level = 14;
 /// The level that introduced cluster links.
 pub const LINK_LEVEL: Level = 13;
 /// The level that introduced the rights of API keys, and the calls that read records for the admin API.

@@ -8,13 +8,18 @@
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use std::time::Duration;
 
 use bytes::Bytes;
 use futures::future::join_all;
 
 use super::{AppendError, LivePartition, ReadError};
+use chronik_log::epochs::leader_epoch;
 use chronik_log::{BatchHeader, Control, batches};
 use chronik_wal::Body;
+
+/// How long an election for a higher leader epoch is waited for.
+const ELECTED_WITHIN: Duration = Duration::from_secs(1);
 
 /// Whether these batches come from another log, where compaction may have left gaps in their sequence numbers.
 /// Producers send the base offset 0.
@@ -51,8 +56,35 @@ impl LivePartition {
         append.await.unwrap_or(Err(AppendError::Unavailable))
     }
 
+    /// Holds an election that makes the leader epoch greater than `epoch`, and waits a moment for its result.
+    pub async fn raise_leader_epoch(&self, epoch: u64) {
+        let Some(group) = self.group() else { return };
+        group.skip_to_term(epoch);
+        let elected = async {
+            loop {
+                let applied = self.applied.notified();
+                if self.applied_term() > epoch {
+                    return;
+                }
+                applied.await;
+            }
+        };
+        drop(tokio::time::timeout(ELECTED_WITHIN, elected).await);
+    }
+
+    /// Like [`Self::end_offset_for`], for a consumer whose epoch may be one of a link's source. Every epoch
+    /// reaches at least to the end of the copied records, so the consumer keeps a position among them.
+    pub fn end_offset_for_consumer(&self, epoch: i32, is_linked: bool) -> Option<(i32, i64)> {
+        let own = self.end_offset_for(epoch);
+        let state = self.state.lock();
+        let copied_end = if is_linked { Some(state.high_watermark()) } else { state.copied_end() };
+        let Some(copied_end) = copied_end.filter(|_| epoch >= 0) else { return own };
+        let (epoch, end) = own.unwrap_or((leader_epoch(state.applied().term), copied_end));
+        Some((epoch, end.max(copied_end)))
+    }
+
     /// How long the source has not responded, counted from the first call after its last response.
-    pub fn source_silence(&self) -> std::time::Duration {
+    pub fn source_silence(&self) -> Duration {
         self.silent_since.lock().get_or_insert_with(tokio::time::Instant::now).elapsed()
     }
 
@@ -91,9 +123,11 @@ impl LivePartition {
     /// Ends the copying: aborts the open transactions, and forgets the source's producers. On return a quorum has that.
     ///
     /// `is_read_only` says whether this node still rejects producers. If it does not, an earlier leader has done the work.
+    /// `stores_end` needs feature level 14.
     pub async fn seal(
         self: &Arc<Self>,
         term: u64,
+        stores_end: bool,
         is_read_only: impl Fn() -> bool,
     ) -> Result<(), AppendError> {
         *self.is_sealed.lock().await = true;
@@ -109,6 +143,7 @@ impl LivePartition {
             }
         }
         let end = self.bounds().1;
-        if is_read_only() { self.propose(term, Control::ForgetCopied(end)).await } else { Ok(()) }
+        let control = if stores_end { Control::Seal(end) } else { Control::ForgetCopied(end) };
+        if is_read_only() { self.propose(term, control).await } else { Ok(()) }
     }
 }

@@ -11,12 +11,14 @@ use std::time::Duration;
 use chronik_cluster::now_ms;
 use chronik_link::cursor::Cursor;
 use chronik_link::entries::Rejected;
+use chronik_link::epochs;
 use chronik_link::progress::Progress;
 use chronik_link::settings::Cleanup;
 use chronik_link::source::{Place, SourceError, Unplaced, Which};
 use chronik_metadata::link::{Fault, FaultKind, Link, LinkChange};
 use chronik_partition::LivePartition;
 use chronik_raft::GroupId;
+use futures::{StreamExt, stream};
 use parking_lot::Mutex;
 use tokio::time::{Instant, sleep};
 use tokio_util::task::AbortOnDropHandle;
@@ -30,6 +32,8 @@ use crate::errors::TIMEOUT;
 const CHECK_INTERVAL: Duration = Duration::from_millis(200);
 /// How long a partition waits after an error.
 const RETRY_AFTER: Duration = Duration::from_millis(400);
+/// How many cursors are opened at the same time. Each may need an election, or a read from the archive.
+const OPENED_AT_ONCE: usize = 64;
 
 /// Copies the partitions of one link that this node leads.
 pub(super) struct Copier {
@@ -171,7 +175,7 @@ impl Copier {
         for led in &due {
             match topology.place(&led.topic, led.source_id, led.partition.index()) {
                 Ok(place) => {
-                    placed.push(led);
+                    placed.push(led.clone());
                     places.push(place);
                 }
                 Err(Unplaced::Recreated) => self.suspect(led, FaultKind::Recreated, 0),
@@ -180,11 +184,17 @@ impl Copier {
         }
         let starts = source.offsets(&places, Which::Start).await;
         let ends = source.offsets(&places, Which::End).await;
-        for ((led, place), (start, end)) in placed.into_iter().zip(places).zip(starts.into_iter().zip(ends)) {
-            if let Err(error) = self.open_cursor(led, place, start, end).await {
-                self.fail(led, error);
-            }
-        }
+        let found: Vec<_> = placed.into_iter().zip(places).zip(starts.into_iter().zip(ends)).collect();
+        stream::iter(found)
+            .for_each_concurrent(OPENED_AT_ONCE, |((led, place), (start, end))| async move {
+                if let Some(epoch) = epochs::required(led.term, place.leader.epoch) {
+                    // The new term gets a slot of its own.
+                    led.partition.raise_leader_epoch(epoch).await;
+                } else if let Err(error) = self.open_cursor(&led, place, start, end).await {
+                    self.fail(&led, error);
+                }
+            })
+            .await;
     }
 
     async fn open_cursor(

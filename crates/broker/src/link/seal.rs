@@ -6,6 +6,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use chronik_metadata::RELINK_LEVEL;
 use chronik_metadata::link::LinkChange;
 use chronik_raft::GroupId;
 use futures::{StreamExt, stream};
@@ -47,8 +48,12 @@ impl Links {
     /// Seals a partition if this node leads it, and returns its group then.
     async fn seal(&self, group: GroupId) -> Option<GroupId> {
         let partition = self.context.partitions.get(group)?;
-        let sealing =
-            partition.seal(partition.ready_term()?, || self.context.metadata.image().is_linked(group));
+        let image = self.context.metadata.image();
+        // A recovery may still append the source's records from the archive.
+        image.partition(group).filter(|(_, _, assigned)| assigned.restoring.is_none())?;
+        let stores_end = image.level() >= RELINK_LEVEL;
+        let sealing = partition
+            .seal(partition.ready_term()?, stores_end, || self.context.metadata.image().is_linked(group));
         timeout(TIMEOUT, sealing).await.ok()?.ok().map(|()| group)
     }
 }

@@ -16,7 +16,7 @@ use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use bytes::Bytes;
-use openraft::raft::TransferLeaderRequest;
+use openraft::raft::{TransferLeaderRequest, VoteRequest};
 use parking_lot::Mutex;
 use tokio::runtime::Handle;
 use tokio::sync::watch;
@@ -35,7 +35,7 @@ use crate::core::membership::Members;
 use crate::storage::flushes::Flushes;
 use crate::storage::machine::Machine;
 use crate::transport::{Class, Link};
-use crate::types::{GroupId, RaftNodeId, StoredMembership, Vote};
+use crate::types::{GroupId, RaftNodeId, StoredMembership, Vote, log_id};
 use chronik_wal::{GroupLog, Vote as DurableVote};
 
 /// The vote that this node last made durable while running.
@@ -334,6 +334,27 @@ impl Group {
         let from = vote_of(vote.term, vote.leader, true);
         let request = TransferLeaderRequest::new(from, self.me.raw(), None);
         self.tell(|raft| async move { drop(raft.handle_transfer_leader(request).await) });
+    }
+
+    /// Makes this leader stand for election in the term after `term`, unless it has reached `term` already.
+    ///
+    /// openraft counts terms one by one, so the replica first votes in `term` for a candidate that does not
+    /// exist, and then takes over from it. This is safe: Raft allows terms without a leader, and the election
+    /// is an ordinary one.
+    pub fn skip_to_term(self: &Arc<Self>, term: u64) {
+        if self.leads().is_none_or(|led| led >= term) || !self.voters().contains(&self.me) {
+            return;
+        }
+        // Incarnations are counted from 1.
+        let vote = vote_of(term, RaftNodeId::new(self.me.broker(), 0).raw(), false);
+        let mut request = VoteRequest::new(vote, Some(log_id(term, 0)));
+        request.leadership_transfer = true;
+        let transfer = TransferLeaderRequest::new(vote, self.me.raw(), None);
+        self.tell(|raft| async move {
+            if raft.vote(request).await.is_ok_and(|response| response.vote_granted) {
+                drop(raft.handle_transfer_leader(transfer).await);
+            }
+        });
     }
 
     /// Resumes replication to a broker that can be reached again, without waiting for the end of openraft's backoff.
