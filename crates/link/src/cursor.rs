@@ -79,7 +79,12 @@ impl Cursor {
         }
         if let Some(last) = self.unchecked {
             match batches(&fetched.records).flatten().next() {
-                Some((found, _)) if is_same(&last, &found, is_compacted) => self.unchecked = None,
+                Some((found, _)) if is_same(&last, &found, is_compacted) => {
+                    self.unchecked = None;
+                    if self.epoch < 0 && found.count > 0 && found.base_offset == last.base_offset {
+                        self.epoch = found.leader_epoch;
+                    }
+                }
                 Some(_) => return Err(Rejected::Diverged),
                 None => {}
             }
@@ -163,5 +168,13 @@ mod tests {
         assert_eq!((entries.first, entries.end, entries.compacted, cursor.skips()), (0, 103, None, false));
         let mut cursor = Cursor::open(0, None, 50..50).unwrap();
         assert_eq!(cursor.advance(&fetched(50, &[]), false).unwrap().end, 50, "an empty log has an end too");
+    }
+
+    #[test]
+    fn a_last_batch_from_the_archive_gets_its_epoch_from_the_source() {
+        let last = BatchHeader { leader_epoch: -1, ..BatchHeader::parse(&batch(8, "ab")).unwrap() };
+        let mut cursor = Cursor::open(10, Some(last), 0..10).unwrap();
+        cursor.advance(&fetched(10, &[batch(8, "ab")]), false).unwrap();
+        assert_eq!(cursor.position().last_epoch, 3);
     }
 }

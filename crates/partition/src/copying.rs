@@ -93,17 +93,20 @@ impl LivePartition {
         *self.silent_since.lock() = None;
     }
 
-    /// Returns the end of the log once no copy is in flight, and the header of the last batch as the source has it. There is
-    /// no header if that batch is no longer on the disk.
+    /// Returns the end of the log once no copy is in flight, and the header of the last batch as the source has
+    /// it. There is no header if that batch is deleted permanently. Its leader epoch is −1 if it is unknown.
     pub async fn last_copied(&self) -> Result<(i64, Option<BatchHeader>), ReadError> {
         let _no_copy = self.is_sealed.lock().await;
-        let (start, end) = self.bounds();
-        if start.max(self.local_log_start_offset()) >= end {
+        let end = self.bounds().1;
+        if self.first_kept() >= end {
             return Ok((end, None));
         }
         let last = self.pieces(end - 1..end, 1).await?.into_iter().find(|piece| piece.end == end);
         let last = last.and_then(|piece| Some(batches(piece.body.chunks().last()?).flatten().last()?.0));
-        Ok((end, last))
+        // The archive and the compacted prefix have this cluster's epochs.
+        let state = self.state.lock();
+        let is_rewritten = state.local_log_start_offset().max(state.prefix().end()) >= end;
+        Ok((end, last.map(|last| if is_rewritten { BatchHeader { leader_epoch: -1, ..last } } else { last })))
     }
 
     /// Deletes all records, and forgets their open transactions. The source has deleted what follows, and perhaps the markers.

@@ -8,6 +8,7 @@ use chronik_cluster::now_ms;
 use chronik_link::entries::Entries;
 use chronik_link::settings::Cleanup;
 use chronik_metadata::link::{Fault, FaultKind, LinkChange};
+use chronik_partition::DeleteError;
 use tracing::warn;
 
 use super::copier::{Copier, Led};
@@ -35,16 +36,10 @@ impl Copier {
         if let Err(error) = self.append_entries(&mut append).await {
             return self.fail(&led, error);
         }
-        let (start, end) = led.partition.bounds();
-        let mut wanted = append.log_start.min(end);
-        if wanted > start && !append.skips {
-            wanted = self.links.archive.may_delete(led.partition.id(), wanted);
-        }
-        if wanted > start
-            && let Err(error) = led.partition.propose_log_start(wanted).await
-        {
+        if let Err(error) = self.follow_log_start(&append).await {
             return self.fail(&led, error.to_string());
         }
+        let end = led.partition.bounds().1;
         self.links.track(led.partition.id(), led.term, |progress| {
             progress.note_timestamp(append.entries.last.map_or(-1, |last| last.max_timestamp), now_ms());
             progress.reach(end);
@@ -58,6 +53,28 @@ impl Copier {
         {
             self.stop_if_certain(&led, FaultKind::MarkerLost, open.first);
         }
+    }
+
+    /// Deletes the records that the source has deleted. Those that the backup still needs are set aside until
+    /// they are in a remote segment, so consumers lose them at once.
+    async fn follow_log_start(&self, append: &Append) -> Result<(), DeleteError> {
+        let partition = &append.led.partition;
+        let (start, end) = partition.bounds();
+        let (group, wanted) = (partition.id(), append.log_start.min(end));
+        let is_archived = || self.links.archive.may_delete(group, wanted) == wanted;
+        if wanted > start {
+            // A plain deletion adds to the records that are set aside already.
+            let is_plain = append.skips || partition.deleted().is_some() || is_archived();
+            if is_plain || !self.links.context.keeps_deleted_records(group) {
+                partition.propose_log_start(wanted).await?;
+            } else {
+                partition.set_aside(wanted, now_ms()).await?;
+            }
+        }
+        if wanted >= start && partition.deleted().is_some_and(|it| !it.by_retention) && is_archived() {
+            partition.forget_deleted().await?;
+        }
+        Ok(())
     }
 
     async fn append_entries(&self, append: &mut Append) -> Result<(), String> {

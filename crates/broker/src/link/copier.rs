@@ -15,12 +15,14 @@ use chronik_link::epochs;
 use chronik_link::progress::Progress;
 use chronik_link::settings::Cleanup;
 use chronik_link::source::{Place, SourceError, Unplaced, Which};
+use chronik_log::BatchHeader;
+use chronik_metadata::is_tiered;
 use chronik_metadata::link::{Fault, FaultKind, Link, LinkChange};
 use chronik_partition::LivePartition;
 use chronik_raft::GroupId;
 use futures::{StreamExt, stream};
 use parking_lot::Mutex;
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, timeout};
 use tokio_util::task::AbortOnDropHandle;
 use tracing::{debug, warn};
 use uuid::Uuid;
@@ -34,6 +36,12 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(200);
 const RETRY_AFTER: Duration = Duration::from_millis(400);
 /// How many cursors are opened at the same time. Each may need an election, or a read from the archive.
 const OPENED_AT_ONCE: usize = 64;
+/// How long the other partitions wait while a last batch is read from the archive. The download continues.
+const DOWNLOAD_WAIT: Duration = Duration::from_millis(500);
+/// The most bytes of tiered partitions that wait for their upload on a node, and the least for each partition.
+/// The second is enough for a remote segment.
+const MAX_UNARCHIVED: u64 = 256 << 20;
+const MIN_UNARCHIVED: u64 = 16 << 20;
 
 /// Copies the partitions of one link that this node leads.
 pub(super) struct Copier {
@@ -60,6 +68,8 @@ pub(super) struct Slot {
     pub(super) cleanup: Cleanup,
     /// `None` at first, and after an error.
     pub(super) open: Option<Open>,
+    /// Whether it is left out of fetches until more of it is archived.
+    pub(super) awaits_upload: bool,
     retry_at: Instant,
 }
 
@@ -71,6 +81,27 @@ pub(super) struct Led {
     source_id: Uuid,
     /// When the copying of its topic began, in ms since the epoch.
     pub(super) since_ms: i64,
+    /// The last result of [`Led::last_copied`].
+    last: Mutex<Option<(i64, Option<BatchHeader>)>>,
+}
+
+impl Led {
+    /// See [`LivePartition::last_copied`]. A batch that is only in the archive is read once in a term.
+    async fn last_copied(&self) -> Result<(i64, Option<BatchHeader>), String> {
+        let end = self.partition.bounds().1;
+        let read =
+            if (self.partition.first_kept() + 1..=self.partition.local_log_start_offset()).contains(&end) {
+                // If a copy is in flight, the log rejects what this cursor fetches, and it is opened again.
+                if let Some(known) = self.last.lock().filter(|(known_end, _)| *known_end == end) {
+                    return Ok(known);
+                }
+                let read = timeout(DOWNLOAD_WAIT, self.partition.last_copied()).await;
+                read.map_err(|_| "the last copied batch is being read from the object store")?
+            } else {
+                self.partition.last_copied().await
+            };
+        Ok(*self.last.lock().insert(read.map_err(|error| error.to_string())?))
+    }
 }
 
 /// A cursor, and where it is fetched.
@@ -91,6 +122,7 @@ pub(super) async fn run(links: Arc<Links>, link: Arc<Link>) {
     let mut fetchers: BTreeMap<i32, AbortOnDropHandle<()>> = BTreeMap::new();
     loop {
         copier.update_slots().await;
+        copier.limit_unarchived();
         copier.open_cursors().await;
         fetchers.retain(|_, fetcher| !fetcher.is_finished());
         for broker in copier.source_brokers() {
@@ -148,12 +180,36 @@ impl Copier {
             };
             if linked.unsealed.is_none() && !linked.is_stopped(partition.index()) {
                 let (topic, source_id, since_ms) = (topic.name.clone(), linked.source_id, linked.since_ms);
-                let led = Arc::new(Led { partition, term, topic, source_id, since_ms });
+                let led =
+                    Arc::new(Led { partition, term, topic, source_id, since_ms, last: Mutex::default() });
                 self.links.track(group, term, Progress::restart);
-                self.state
-                    .lock()
-                    .slots
-                    .insert(group, Slot { led, cleanup, open: None, retry_at: Instant::now() });
+                self.state.lock().slots.insert(
+                    group,
+                    Slot { led, cleanup, open: None, awaits_upload: false, retry_at: Instant::now() },
+                );
+            }
+        }
+    }
+
+    /// Holds back tiered partitions whose upload lags, so that they do not fill the disks.
+    fn limit_unarchived(&self) {
+        let (context, mut state) = (&self.links.context, self.state.lock());
+        let (image, mut tiered) = (context.metadata.image(), Vec::new());
+        for slot in state.slots.values_mut() {
+            slot.awaits_upload = false;
+            if image.topic_by_id(&slot.led.partition.topic()).is_some_and(|topic| is_tiered(topic)) {
+                tiered.push(slot);
+            }
+        }
+        let limit = (MAX_UNARCHIVED / tiered.len().max(1) as u64).max(MIN_UNARCHIVED);
+        for Slot { led, awaits_upload, .. } in tiered {
+            let Led { partition, term, .. } = &**led;
+            let archived = self.links.archive.may_delete(partition.id(), partition.bounds().1);
+            *awaits_upload = partition.bytes_from(archived.max(partition.local_log_start_offset())) > limit;
+            if *awaits_upload {
+                let error = "copying waits for the upload to the object store; see chronikctl backup status";
+                self.links
+                    .track(partition.id(), *term, |progress| progress.fail(error.into(), Instant::now()));
             }
         }
     }
@@ -205,7 +261,7 @@ impl Copier {
         end: Result<i64, SourceError>,
     ) -> Result<(), String> {
         let source = start.map_err(|error| error.message)?..end.map_err(|error| error.message)?;
-        let (end, last) = led.partition.last_copied().await.map_err(|error| error.to_string())?;
+        let (end, last) = led.last_copied().await?;
         self.links.track(led.partition.id(), led.term, |progress| {
             progress.observe(source.end, Instant::now(), now_ms());
             progress.note_timestamp(last.map_or(-1, |last| last.max_timestamp), now_ms());

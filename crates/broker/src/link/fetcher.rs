@@ -70,7 +70,8 @@ impl Copier {
     /// What to fetch from a broker, and the most bytes. Partitions that got records last come last, so that none is starved.
     fn positions(&self, broker: i32) -> (Vec<Asked>, Vec<(Place, Position)>, usize) {
         let state = self.state.lock();
-        let open = state.slots.values().filter_map(|slot| Some((&slot.led, slot.open.as_ref()?)));
+        let open = state.slots.values().filter(|slot| !slot.awaits_upload);
+        let open = open.filter_map(|slot| Some((&slot.led, slot.open.as_ref()?)));
         let mut open: Vec<_> = open.filter(|(_, open)| open.place.leader.broker == broker).collect();
         open.sort_by_key(|(_, open)| open.served);
         let max_bytes = self.remote.throttle.lock().limit((MAX_BYTES / state.brokers.max(1)).max(MIN_BYTES));

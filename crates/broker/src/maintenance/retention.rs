@@ -35,6 +35,9 @@ const AT_ONCE: usize = 16;
 /// The first round begins at the latest this long after a start, as in Kafka, so that a restart does not delay deletions by a
 /// whole interval.
 const FIRST: Duration = Duration::from_secs(30);
+/// How often local retention runs for partitions that a link or a restore fills. They can outgrow the disks
+/// between two rounds.
+const WHILE_FILLED: Duration = Duration::from_secs(2);
 /// How long retention waits for a quorum; the next round tries again.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -66,7 +69,14 @@ pub(crate) async fn run(maintenance: Arc<Maintenance>, stop: CancellationToken) 
             maintenance.store_changed_baselines().await;
         }
     };
+    let freeing = async {
+        loop {
+            tokio::time::sleep(maintenance.context.partitions.pace(WHILE_FILLED)).await;
+            maintenance.free_disks_of_copies().await;
+        }
+    };
     tokio::select! {
+        () = freeing, if maintenance.context.config.object_store.is_some() => {}
         () = observing => {}
         () = storing => {}
         () = stop.cancelled() => {}
@@ -88,6 +98,20 @@ impl Maintenance {
         partitions.for_each_concurrent(AT_ONCE, apply).await;
         self.baselines.lock().prune(&self.context);
         self.history.record_deletions();
+    }
+
+    async fn free_disks_of_copies(&self) {
+        let image = self.context.metadata.image();
+        let linked = image.linked_topics().flat_map(|(topic, _)| &topic.partitions).map(|it| it.group);
+        let due: Vec<_> = linked
+            .chain(image.restores())
+            .filter_map(|group| self.context.partitions.get(group))
+            .filter(|it| {
+                it.ready_term().is_some() && self.archived_alone(it) > Some(it.local_log_start_offset())
+            })
+            .collect();
+        let free = async |partition: Arc<LivePartition>| self.free_disks(&partition).await;
+        futures::stream::iter(due).for_each_concurrent(AT_ONCE, free).await;
     }
 
     /// Lets the replicas drop what is old enough to be in the object store alone.
