@@ -10,6 +10,7 @@ use uuid::Uuid;
 use crate::{Store, StoreError, names};
 use chronik_acl::Binding;
 use chronik_metadata::MetadataImage;
+use chronik_metadata::link::Origin;
 use chronik_quota::Quotas;
 use chronik_sasl::Credentials;
 
@@ -41,6 +42,9 @@ pub struct TopicSettings {
     pub replication_factor: i16,
     /// With what the topic has from all brokers: another cluster must not delete records that this one keeps.
     pub config: BTreeMap<String, String>,
+    /// Where it is copied from, if it is a linked topic.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub origin: Option<Origin>,
 }
 
 impl Settings {
@@ -53,6 +57,7 @@ impl Settings {
             partitions: topic.partitions.len() as i32,
             replication_factor: topic.replication_factor(),
             config: image.broker_settings().with_inherited(topic),
+            origin: image.linked(&topic.id).and_then(|linked| linked.origin()),
         });
         Self {
             topics: topics.collect(),

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use uuid::Uuid;
 
 use crate::settings::TopicSettings;
+use chronik_metadata::link::LinkChange;
 use chronik_metadata::{Command, MetadataImage, Topic};
 
 /// The topics that follow, by the id that they have in the cluster that is followed.
@@ -28,4 +29,10 @@ pub fn alteration(own: &Topic, theirs: &TopicSettings) -> Option<Command> {
     let is_same = changes.is_empty() && total as usize <= own.partitions.len();
     let total = total.max(own.partitions.len() as i32);
     (!is_same).then(|| Command::AlterTopic { topic: own.id, total, changes, unavailable: BTreeSet::new() })
+}
+
+/// What gives a linked topic the origin of the one that it follows; `None` if it has that, or is not linked.
+pub fn origin_change(image: &MetadataImage, own: &Topic, theirs: &TopicSettings) -> Option<Command> {
+    (image.linked(&own.id)?.origin() != theirs.origin)
+        .then(|| LinkChange::FollowOrigin(own.id, theirs.origin.clone()).into())
 }

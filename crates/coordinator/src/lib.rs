@@ -31,7 +31,7 @@ mod wire;
 use std::time::Duration;
 
 pub use service::{Client, Coordinator, GroupReport, GroupRequest, MayDescribe, MemberReport, partition_for};
-pub use shard::{LiveOffset, SteeringError};
+pub use shard::{LiveOffset, SteeringError, is_copy};
 pub use store::{
     Catalog, GroupSettings, KnownTopic, Logged, OffsetStore, StateLog, StateRecord, TransactionStep,
 };

@@ -3,7 +3,7 @@
 //! Must never: report a partition as ready unless the source has been seen to have nothing that the copy lacks.
 
 use chronik_admin_types::units::count;
-use chronik_metadata::link::{FaultKind, LinkedTopic};
+use chronik_metadata::link::LinkedTopic;
 
 use crate::progress::PartitionReport;
 
@@ -39,7 +39,7 @@ pub fn blocker(
     if let Some(fault) = linked.faults_of(partition).find(|fault| fault.kind.stops()) {
         return lasting(format!("{fault}; delete the topic here to copy it again"));
     }
-    if let Some(fault) = linked.faults_of(partition).find(|fault| fault.kind == FaultKind::Unverified) {
+    if let Some(fault) = linked.faults_of(partition).find(|fault| fault.kind.needs_verification()) {
         return lasting(format!("{fault}; run link verify"));
     }
     let Some(here) = here else { return passing("it has no leader here".into()) };
@@ -83,7 +83,7 @@ pub fn blocker(
 
 #[cfg(test)]
 mod tests {
-    use chronik_metadata::link::Fault;
+    use chronik_metadata::link::{Fault, FaultKind};
 
     use super::*;
 

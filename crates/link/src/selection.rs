@@ -1,6 +1,6 @@
 //! Which topics and groups a link copies.
 //!
-//! Must never: select a topic that exists here, or one that the link has promoted.
+//! Must never: select an ordinary topic that exists here, or one that the link has promoted.
 
 use chronik_admin_types::v1::NotCopied;
 use chronik_metadata::link::Link;
@@ -22,7 +22,7 @@ fn matches_one(pattern: &str, name: &str) -> bool {
     rest.is_some_and(|rest| rest.ends_with(last))
 }
 
-/// Returns the source's topics that the link has yet to create, and the selected ones that it cannot.
+/// Returns the source's topics that the link has yet to create or resume, and the selected ones that it cannot.
 pub fn new_topics(image: &MetadataImage, link: &Link, source: &Topology) -> (Vec<String>, Vec<NotCopied>) {
     let (mut new, mut left_out) = (Vec::new(), Vec::new());
     for (name, topic) in &source.topics {
@@ -34,6 +34,7 @@ pub fn new_topics(image: &MetadataImage, link: &Link, source: &Topology) -> (Vec
             None if topic.leaders.is_empty() => {}
             None => new.push(name.clone()),
             Some(own) if own.name == *name && image.linked(&own.id).is_some_and(|it| it.link == link.id) => {}
+            Some(own) if own.name == *name && image.can_resume(&own.id, topic.id) => new.push(name.clone()),
             Some(own) => left_out.push(not_copied(
                 format_args!("topic {name}"),
                 format_args!(

@@ -291,8 +291,11 @@ impl RecordFilter<'_> {
 }
 
 fn close_gap(out: &mut BytesMut, offsets: &mut u32) {
-    if *offsets > 0 {
-        out.extend_from_slice(&gap(std::mem::take(offsets)));
+    while *offsets > 0 {
+        // An entry can span twice as many offsets as a batch.
+        let width = (*offsets).min(1 << 31);
+        out.extend_from_slice(&gap(width));
+        *offsets -= width;
     }
 }
 

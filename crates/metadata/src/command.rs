@@ -13,7 +13,7 @@ use super::broker::{BrokerId, Endpoints, Standing};
 use super::image::{AdminKey, Topic};
 use super::key::AccessKey;
 use super::level::{Level, first_level, first_level_only};
-use super::link::LinkChange;
+use super::link::{LinkChange, Origin};
 use super::operation::{Operation, OperationKind, OperationResult, Progress};
 use super::partition::{GroupId, Partition, Replica, Restoring};
 use super::read_replicas::ReadReplicaRequest;
@@ -273,6 +273,9 @@ pub enum Command {
         config: BTreeMap<String, String>,
         /// What each partition gets.
         partitions: Vec<Restoring>,
+        /// Makes it a read-only copy, unless its link has promoted a topic of this name.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        origin: Option<Box<Origin>>,
         /// Brokers that the proposer believes to be down. They are chosen last.
         unavailable: BTreeSet<BrokerId>,
     },

@@ -171,8 +171,11 @@ pub fn level_of(command: &Command) -> Level {
         Command::SetTopicAside { id: _, now_ms: _ }
         | Command::ForgetTopics { topics: _ }
         | Command::UndeleteTopic { id: _, name: _ } => UNDELETE_LEVEL,
+        Command::RestoreTopic { origin: Some(_), .. } => RELINK_LEVEL,
+        Command::Link { change } if change.needs_relink_level() => RELINK_LEVEL,
         Command::RestoreTopic {
             config,
+            origin: None,
             partitions,
             name: _,
             id: _,

@@ -15,6 +15,7 @@ use uuid::Uuid;
 use super::broker::BrokerId;
 use super::command::Command;
 use super::image::{MetadataImage, Topic};
+use super::level::RELINK_LEVEL;
 use super::partition::GroupId;
 
 /// The most links of a cluster. Each holds fetched records in memory.
@@ -132,7 +133,28 @@ pub struct LinkedTopic {
     pub unsealed: Option<BTreeSet<GroupId>>,
 }
 
+/// What a backup keeps of a [`LinkedTopic`], whose fields these are.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Origin {
+    pub(crate) link: Uuid,
+    pub(crate) source_id: Uuid,
+    pub(crate) since_ms: i64,
+    pub(crate) settings: BTreeMap<String, String>,
+}
+
+impl From<Origin> for LinkedTopic {
+    fn from(Origin { link, source_id, since_ms, settings }: Origin) -> Self {
+        Self { link, source_id, since_ms, settings, ..Self::default() }
+    }
+}
+
 impl LinkedTopic {
+    /// What a backup keeps; `None` once the promotion has begun.
+    pub fn origin(&self) -> Option<Origin> {
+        let Self { link, source_id, since_ms, .. } = *self;
+        self.unsealed.is_none().then(|| Origin { link, source_id, since_ms, settings: self.settings.clone() })
+    }
+
     /// The faults of one partition.
     pub fn faults_of(&self, partition: i32) -> impl Iterator<Item = &Fault> {
         self.faults.iter().filter(move |fault| fault.partition == partition)
@@ -172,12 +194,19 @@ pub enum FaultKind {
     Overtaken,
     /// The source may have compacted tombstones or markers below the offset before they were copied.
     Unverified,
+    /// The records below the offset come from an archive, which may lack some.
+    Restored,
 }
 
 impl FaultKind {
     /// Whether the partition is no longer copied.
     pub fn stops(self) -> bool {
-        !matches!(self, Self::Overtaken | Self::Unverified)
+        !matches!(self, Self::Overtaken | Self::Unverified | Self::Restored)
+    }
+
+    /// Whether the fault blocks the promotion until a verification has passed.
+    pub fn needs_verification(self) -> bool {
+        matches!(self, Self::Unverified | Self::Restored)
     }
 }
 
@@ -196,6 +225,7 @@ impl fmt::Display for Fault {
                     "the source compacted the marker of the transaction at offset {offset} before it was copied"
                 )
             }
+            FaultKind::Restored => write!(f, "the records below offset {offset} were restored from a backup"),
             FaultKind::Overtaken => {
                 write!(f, "the source deleted records from offset {offset} on before they were copied")
             }
@@ -219,7 +249,7 @@ pub enum LinkChange {
     Alter(Uuid, Option<Connection>, Option<Options>),
     /// Pauses a link.
     Pause(Uuid),
-    /// Resumes a link, and clears its faults except [`FaultKind::Unverified`].
+    /// Resumes a link, and clears its faults except those that need a verification.
     Resume(Uuid),
     /// Deletes a link. Its topics stay read-only.
     Delete(Uuid),
@@ -261,6 +291,24 @@ pub enum LinkChange {
     Promote(Vec<(Uuid, Vec<i64>)>),
     /// Records that partitions are sealed. A topic accepts writes once all its partitions are.
     Sealed(Vec<GroupId>),
+    /// Lets a link (the first id) continue the copy of a topic, if that [can be resumed](MetadataImage::can_resume).
+    Adopt(Uuid, Uuid),
+    /// On a standby: gives a linked topic the origin that it has in the followed cluster. `None`: it was
+    /// promoted there.
+    FollowOrigin(Uuid, Option<Origin>),
+    /// Lets a link copy the topics of these names again. No effect on a promoted topic that still exists.
+    ForgetPromoted(Uuid, Vec<String>),
+}
+
+impl LinkChange {
+    /// Whether the change needs [`RELINK_LEVEL`].
+    pub(crate) fn needs_relink_level(&self) -> bool {
+        match self {
+            Self::Adopt(..) | Self::FollowOrigin(..) | Self::ForgetPromoted(..) => true,
+            Self::AddFaults(faults) => faults.iter().any(|(_, fault)| fault.kind == FaultKind::Restored),
+            _ => false,
+        }
+    }
 }
 
 impl From<LinkChange> for Command {
@@ -288,6 +336,17 @@ impl MetadataImage {
     /// What makes the topic with this id read-only; `None` for an ordinary topic.
     pub fn linked(&self, topic: &Uuid) -> Option<&Arc<LinkedTopic>> {
         self.links.topics.get(topic)
+    }
+
+    /// Whether a topic is a copy of the source's topic with this id, and its link was deleted or belonged to a
+    /// lost cluster. An undeleted copy is never resumed, because the source may have deleted its records.
+    pub fn can_resume(&self, topic: &Uuid, source_id: Uuid) -> bool {
+        let has_lost_link = |it: &LinkedTopic| !it.link.is_nil() && self.link(&it.link).is_none();
+        self.level() >= RELINK_LEVEL
+            && !source_id.is_nil()
+            && self
+                .linked(topic)
+                .is_some_and(|it| it.source_id == source_id && it.unsealed.is_none() && has_lost_link(it))
     }
 
     /// Whether the partition belongs to a linked topic.

@@ -56,7 +56,7 @@ pub struct Finding {
     /// `wrong_answer`, `records_refused`, `archive_behind`, `restoring`, `standby`, `open_ports`, `unread_records_expire`,
     /// `replicas_differ`, `long_transactions`, `unsupported_requests`, `archive_incomplete`, `archive_split`,
     /// `offset_memory_full`, `read_replicas_behind`, `read_rack_empty`, `link`, `link_failing`, `link_stopped`,
-    /// `link_overtaken`, `link_unverified`, `link_source_written`, `link_deleted`, `node_overloaded`,
+    /// `link_overtaken`, `link_unverified`, `link_restored`, `link_source_written`, `link_deleted`, `node_overloaded`,
     /// `disk_stalled`, `disk_slow`, `thread_blocked`, `wal_port_unreachable`, `raft_port_unreachable`,
     /// `commits_stuck`, `blocked_partitions`, `listener_missing`, `token_keys_missing`, `token_keys_stale`,
     /// `certificate_unusable`, `stuck_groups`, `inactive_groups`, `node_starting`, `node_not_reporting`.

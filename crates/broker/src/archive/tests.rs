@@ -500,3 +500,25 @@ async fn a_lost_segment_is_archived_again_from_the_disk() {
     until("it is there again", async || extent(&alone, topic, None).await == Some(all(2))).await;
     alone.stop().await;
 }
+
+#[tokio::test]
+async fn a_gap_of_more_offsets_than_an_entry_can_count_is_restored() {
+    let dir = tempfile::tempdir().unwrap();
+    let alone = TestNode::start(archived_in(dir.path())).await;
+    let (node, topic) = (alone.node(), alone.topic("orders", "-1").await);
+    alone.append(topic, 1).await;
+    let partition = alone.partition(topic);
+    partition.skip_to(partition.ready_term().unwrap(), 1 << 33).await.unwrap();
+    alone.append(topic, 2).await;
+    let is_archived =
+        async || archive(&alone).await && extent(&alone, topic, None).await == Some(all((1 << 33) + 1));
+    until("the log is archived", is_archived).await;
+
+    let (from, new_name) = (Some("orders".into()), Some("copy".into()));
+    let request = RestoreRequest { topic: from, new_name, ..RestoreRequest::default() };
+    node.archive.clone().restore(request, chronik_admin::Requester::default()).await.unwrap();
+    let copy = || node.context.metadata.image().topic("copy").cloned();
+    until("it is restored", async || copy().is_some_and(|it| it.partitions[0].restoring.is_none())).await;
+    assert_eq!(content(&alone, copy().unwrap().id).await, content(&alone, topic).await);
+    alone.stop().await;
+}

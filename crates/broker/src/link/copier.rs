@@ -148,7 +148,8 @@ impl Copier {
                 if self.link.options.rate.is_some() {
                     leaders.extend(context.leadership(assigned.group).map(|led| led.leader));
                 }
-                if let Some(partition) = context.partitions.get(assigned.group)
+                if assigned.restoring.is_none()
+                    && let Some(partition) = context.partitions.get(assigned.group)
                     && let Some(term) = partition.ready_term()
                 {
                     wanted.insert(assigned.group, (partition, term, cleanup));
@@ -178,7 +179,8 @@ impl Copier {
             else {
                 continue;
             };
-            if linked.unsealed.is_none() && !linked.is_stopped(partition.index()) {
+            let is_complete = image.partition(group).is_some_and(|(_, _, it)| it.restoring.is_none());
+            if is_complete && linked.unsealed.is_none() && !linked.is_stopped(partition.index()) {
                 let (topic, source_id, since_ms) = (topic.name.clone(), linked.source_id, linked.since_ms);
                 let led =
                     Arc::new(Led { partition, term, topic, source_id, since_ms, last: Mutex::default() });

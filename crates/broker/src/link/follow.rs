@@ -159,6 +159,9 @@ impl Links {
                 unavailable: self.context.unavailable(),
             });
         };
+        if image.can_resume(&own.id, theirs.id) {
+            return Some(LinkChange::Adopt(link.id, own.id));
+        }
         let linked =
             image.linked(&own.id).filter(|linked| linked.link == link.id && theirs.is(linked.source_id))?;
         let settings = settings.unwrap_or_else(|| linked.settings.clone());
@@ -273,6 +276,7 @@ async fn watch_promoted(
     }
     let mut known: BTreeMap<_, _> =
         written.drain(..).map(|(topic, partition, end)| ((topic, partition), end)).collect();
+    known.retain(|(topic, _), _| link.promoted.contains_key(topic));
     for ((place, end), found) in places.iter().zip(ends).zip(source.offsets(&places, Which::End).await) {
         if let Some(found) = found.ok().filter(|found| *found > end) {
             known.insert((place.topic.to_string(), place.partition), found);

@@ -15,7 +15,7 @@ use chronik_link::comparison::{Comparison, Side};
 use chronik_link::source::{FetchOptions, Place, Position, Source, Which};
 use chronik_log::batch::PREFIX_LEN;
 use chronik_log::{BatchError, BatchHeader, batches};
-use chronik_metadata::link::{FaultKind, Link, LinkChange};
+use chronik_metadata::link::{Link, LinkChange};
 use chronik_metadata::{MetadataImage, Topic, compaction};
 use chronik_partition::{Isolation, LivePartition, ReadError};
 use chronik_raft::GroupId;
@@ -173,8 +173,7 @@ impl Links {
             self.verifications.waiting.lock().insert(result.run.clone(), (Instant::now(), run));
         } else if result.differing_records + result.unchecked_records == 0 {
             let linked = self.context.metadata.image().linked(&run.partition.topic()).cloned();
-            if linked
-                .is_some_and(|it| it.faults_of(result.partition).any(|it| it.kind == FaultKind::Unverified))
+            if linked.is_some_and(|it| it.faults_of(result.partition).any(|it| it.kind.needs_verification()))
             {
                 self.propose(LinkChange::Verified(group, run.end)).await.map_err(|error| error.message)?;
             }

@@ -18,7 +18,8 @@ pub const COPIED_EARLIER: i32 = i32::MIN;
 /// The stored leader epoch of the last copy. A periodic one that was read before it may arrive after it.
 pub const COPIED_AT_PROMOTION: i32 = i32::MIN + 1;
 
-fn is_copy(offset: &CommittedOffset) -> bool {
+/// Whether a link has copied the offset.
+pub fn is_copy(offset: &CommittedOffset) -> bool {
     offset.leader_epoch <= COPIED_AT_PROMOTION
 }
 

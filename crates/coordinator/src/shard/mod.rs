@@ -41,7 +41,7 @@ use super::offsets::Offsets;
 use super::records::{Key, OffsetFormat};
 use crate::{Catalog, CoordinatorConfig, StateRecord};
 pub use consumers::HeartbeatOutcome;
-pub use copied::{COPIED_AT_PROMOTION, COPIED_EARLIER, visible_epoch};
+pub use copied::{COPIED_AT_PROMOTION, COPIED_EARLIER, is_copy, visible_epoch};
 pub use offsets::{Commit, FencedOffsets, FetchedTopic};
 pub use steering::{LiveOffset, SteeringError};
 pub use task::{Operation, coordinator_error, run};

@@ -185,3 +185,12 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn an_entry_keeps_its_offsets_if_its_gap_is_wider_than_a_batch() {
+    let (last, remembered) = (&LastOffsets::default(), &HashSet::new());
+    let filter = RecordFilter { last, first: 0, below: i64::MAX, tombstones: 0, remembered };
+    let body = filter.clean(&[gap(5), gap(1 << 31)].concat(), 0).body.unwrap();
+    let offsets: u32 = batches(&body).flatten().map(|(header, _)| header.offsets().unwrap()).sum();
+    assert_eq!(offsets, (1 << 31) + 5);
+}

@@ -9,7 +9,8 @@ use crate::broker::BrokerId;
 use crate::command::{Assignment, Command};
 use crate::error::MetadataError;
 use crate::image::MetadataImage;
-use crate::link::{Fault, FaultKind, Link, LinkChange, LinkedTopic, MAX_LINKS, PromotedTopic};
+use crate::level::RELINK_LEVEL;
+use crate::link::{Fault, Link, LinkChange, LinkedTopic, MAX_LINKS, Origin, PromotedTopic};
 use crate::partition::GroupId;
 use crate::topic_name::is_internal;
 
@@ -36,7 +37,7 @@ impl MetadataImage {
             LinkChange::Resume(id) => {
                 self.link_mut(id)?.is_paused = false;
                 for linked in Arc::make_mut(&mut self.links).topics.values_mut().filter(|it| it.link == id) {
-                    Arc::make_mut(linked).faults.retain(|fault| fault.kind == FaultKind::Unverified);
+                    Arc::make_mut(linked).faults.retain(|fault| fault.kind.needs_verification());
                 }
             }
             LinkChange::Delete(id) => drop(Arc::make_mut(&mut self.links).by_id.remove(&id)),
@@ -56,8 +57,8 @@ impl MetadataImage {
                 if let Some(at) = self.partition_of_group(group)
                     && let Some(linked) = self.linked_mut(at.topic)
                 {
-                    let verified = (at.index, FaultKind::Unverified);
-                    linked.faults.retain(|it| (it.partition, it.kind) != verified || it.offset > below);
+                    let is_verified = |it: &Fault| it.partition == at.index && it.kind.needs_verification();
+                    linked.faults.retain(|it| !is_verified(it) || it.offset > below);
                 }
             }
             LinkChange::CopyAcls(id, mut bindings) => {
@@ -74,6 +75,9 @@ impl MetadataImage {
                     copied.make(change);
                 }
             }
+            LinkChange::Adopt(link, topic) => self.adopt(link, topic)?,
+            LinkChange::FollowOrigin(topic, origin) => self.follow_origin(topic, origin),
+            LinkChange::ForgetPromoted(link, names) => self.forget_promoted(link, names)?,
             LinkChange::Promote(topics) => self.promote(topics)?,
             LinkChange::Sealed(groups) => {
                 for group in groups {
@@ -111,6 +115,43 @@ impl MetadataImage {
                 linked.link = Uuid::nil();
             }
         }
+    }
+
+    pub(super) fn link_restored(&mut self, id: Uuid, origin: Option<Box<Origin>>) {
+        let Some((topic, origin)) = self.topic_by_id(&id).zip(origin) else { return };
+        if self.link(&origin.link).is_none_or(|link| !link.promoted.contains_key(&topic.name)) {
+            Arc::make_mut(&mut self.links).topics.insert(id, Arc::new((*origin).into()));
+        }
+    }
+
+    fn adopt(&mut self, link: Uuid, topic: Uuid) -> Changed {
+        self.existing_link(link)?;
+        if self.linked(&topic).is_some_and(|linked| self.can_resume(&topic, linked.source_id))
+            && let Some(linked) = self.linked_mut(topic)
+        {
+            linked.link = link;
+        }
+        Ok(())
+    }
+
+    fn follow_origin(&mut self, topic: Uuid, origin: Option<Origin>) {
+        if self.following().is_some() && self.linked(&topic).is_some() {
+            let topics = &mut Arc::make_mut(&mut self.links).topics;
+            match origin {
+                Some(origin) => topics.insert(topic, Arc::new(origin.into())),
+                None => topics.remove(&topic),
+            };
+        }
+    }
+
+    fn forget_promoted(&mut self, id: Uuid, mut names: Vec<String>) -> Changed {
+        self.existing_link(id)?;
+        names.retain(|name| self.topic(name).is_none());
+        let link = self.link_mut(id)?;
+        for name in names {
+            link.promoted.remove(&name);
+        }
+        Ok(())
     }
 
     fn existing_link(&self, id: Uuid) -> Result<&Arc<Link>, MetadataError> {
@@ -192,6 +233,13 @@ impl MetadataImage {
     fn promote(&mut self, topics: Vec<(Uuid, Vec<i64>)>) -> Changed {
         for (id, ends) in &topics {
             let topic = self.topic_by_id(id).ok_or(MetadataError::UnknownTopic { id: *id })?;
+            let is_restored = topic.partitions.iter().any(|partition| partition.restoring.is_some());
+            if self.level() >= RELINK_LEVEL && self.linked(id).is_some() && is_restored {
+                return Err(rejected(format!(
+                    "topic '{}' still gets records from the archive: wait for the restore, or promote the standby first",
+                    topic.name
+                )));
+            }
             if self.linked(id).is_some() && topic.partitions.len() != ends.len() {
                 return Err(rejected(format!(
                     "topic '{}' has just got more partitions; try again",

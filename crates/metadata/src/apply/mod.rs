@@ -78,8 +78,18 @@ impl MetadataImage {
                 Ok(self.confirm_erasure(&topics, broker, unverified.as_deref()))
             }
             Command::UndeleteTopic { id, name } => self.undelete_topic(id, name),
-            Command::RestoreTopic { name, id, replication_factor, config, partitions, unavailable } => {
+            Command::RestoreTopic {
+                name,
+                id,
+                replication_factor,
+                config,
+                partitions,
+                origin,
+                unavailable,
+            } => {
+                let origin = origin.filter(|_| self.topic_by_id(&id).is_none());
                 self.restore_topic(name, id, replication_factor, config, partitions, &unavailable)
+                    .inspect(|_| self.link_restored(id, origin))
             }
             Command::Link { change } => self.change_link(*change).map(|()| Outcome::LinkChanged),
             Command::FinishRestore { group } => Ok(self.finish_restore(group)),

@@ -119,3 +119,74 @@ fn resuming_clears_all_faults_but_the_one_that_takes_a_verification() {
     change(&mut image, LinkChange::Verified(1, 10));
     assert_eq!(image.linked(&TOPIC).unwrap().faults, []);
 }
+
+const SOURCE: Uuid = Uuid::from_u128(200);
+
+/// Restores the topic `sales`, which `link` had copied.
+fn restore(link: Uuid) -> Command {
+    let (cluster, topic) = ("lost".to_owned(), Uuid::from_u128(9));
+    let from = Restoring {
+        cluster,
+        topic,
+        partition: 0,
+        start: 0,
+        end: 5,
+        copy_ms: None,
+        missing: 0,
+        follows: false,
+    };
+    Command::RestoreTopic {
+        name: "sales".into(),
+        id: Uuid::from_u128(2),
+        replication_factor: 1,
+        config: BTreeMap::new(),
+        partitions: vec![from],
+        origin: LinkedTopic { link, source_id: SOURCE, ..Default::default() }.origin().map(Box::new),
+        unavailable: BTreeSet::new(),
+    }
+}
+
+#[test]
+fn a_restored_copy_is_read_only_and_a_link_to_the_same_topic_resumes_it() {
+    let (mut image, sales, lost_link) = (linked(), Uuid::from_u128(2), Uuid::from_u128(101));
+    assert_eq!(level_of(&restore(lost_link)), 14);
+    change(&mut image, Command::RaiseLevel { level: RELINK_LEVEL });
+    change(&mut image, restore(lost_link));
+    let promote = LinkChange::Promote(vec![(sales, vec![5])]);
+    assert!(text(&mut image, promote.clone().into()).contains("wait for the restore"));
+    assert_eq!([SOURCE, TOPIC, Uuid::nil()].map(|id| image.can_resume(&sales, id)), [true, false, false]);
+    change(&mut image, LinkChange::Adopt(LINK, sales));
+    assert_eq!((image.copied_by(LINK).count(), image.can_resume(&sales, SOURCE)), (2, false));
+
+    let group = image.topic("sales").unwrap().partitions[0].group;
+    change(&mut image, Command::FinishRestore { group });
+    change(&mut image, promote);
+    change(&mut image, LinkChange::Sealed(vec![group]));
+    change(&mut image, restore(lost_link));
+    assert!(image.linked(&sales).is_none(), "a repeated restore leaves the promoted topic writable");
+}
+
+#[test]
+fn only_a_standby_follows_the_promotion_in_another_cluster() {
+    let mut image = linked();
+    change(&mut image, Command::RaiseLevel { level: RELINK_LEVEL });
+    change(&mut image, LinkChange::FollowOrigin(TOPIC, None));
+    assert!(image.linked(&TOPIC).is_some());
+    change(&mut image, Command::Follow { cluster: Some("primary".into()) });
+    change(&mut image, LinkChange::FollowOrigin(TOPIC, None));
+    assert!(image.linked(&TOPIC).is_none());
+}
+
+#[test]
+fn a_promotion_is_forgotten_only_after_the_deletion_of_its_topic() {
+    let (mut image, forget) = (linked(), LinkChange::ForgetPromoted(LINK, vec!["orders".into()]));
+    assert_eq!(level_of(&forget.clone().into()), 14);
+    change(&mut image, Command::RaiseLevel { level: RELINK_LEVEL });
+    change(&mut image, LinkChange::Promote(vec![(TOPIC, vec![0, 0])]));
+    change(&mut image, forget.clone());
+    change(&mut image, Command::DeleteTopic { id: TOPIC });
+    assert!(text(&mut image, add("orders", 2)).contains("was promoted"));
+    change(&mut image, forget);
+    change(&mut image, add("orders", 2));
+    assert_eq!(image.copied_by(LINK).count(), 1);
+}

@@ -9,6 +9,7 @@ fn restore(name: &str, id: u128, bounds: &[(i64, i64)]) -> Command {
         Restoring { cluster, topic, partition, start, end, copy_ms: None, missing: 0, follows: false }
     };
     Command::RestoreTopic {
+        origin: None,
         name: name.into(),
         id: Uuid::from_u128(id),
         replication_factor: 2,
@@ -62,13 +63,14 @@ fn nothing_is_restored_over_a_topic_or_with_impossible_offsets() {
 fn the_topics_of_a_standby_follow_with_all_partitions_that_they_ever_get() {
     let mut image = newest();
     image.apply(Command::Follow { cluster: Some("lost".into()) }).unwrap();
-    let Command::RestoreTopic { name, id, replication_factor, config, mut partitions, unavailable } =
+    let Command::RestoreTopic { name, id, replication_factor, config, mut partitions, origin, unavailable } =
         restore("a", 1, &[(5, 9)])
     else {
         panic!("not a restored topic")
     };
     partitions[0].follows = true;
-    let command = Command::RestoreTopic { name, id, replication_factor, config, partitions, unavailable };
+    let command =
+        Command::RestoreTopic { name, id, replication_factor, config, partitions, origin, unavailable };
     assert_eq!(level_of(&command), 9);
     image.apply(command).unwrap();
     image.apply(alter(1, 2, "retention.ms", Some("5"))).unwrap();

@@ -68,6 +68,13 @@ fn about_faults(findings: &mut Findings, snapshot: &ClusterSnapshot, link: &Link
         describe,
     );
     findings.add(
+        "link_restored",
+        Severity::Warning,
+        with(|kind| kind == FaultKind::Restored),
+        |n| format!("link {link} continues {n} from a backup, which may lack records"),
+        &CommandLine::new("link verify").operand(link).to_string(),
+    );
+    findings.add(
         "link_overtaken",
         Severity::Warning,
         with(|kind| kind == FaultKind::Overtaken),

@@ -26,8 +26,10 @@ use chronik_archive::search::{Copies, Extent, Search};
 use chronik_archive::settings::{self, Settings, TopicSettings};
 use chronik_archive::{Store, StoreError};
 use chronik_cluster::ProposalError;
-use chronik_metadata::{COMPACTED_COPY_LEVEL, CONSUMER_OFFSETS, Command, MetadataError, Restoring};
-use offsets::{Committed, committed};
+use chronik_metadata::{
+    COMPACTED_COPY_LEVEL, CONSUMER_OFFSETS, Command, MetadataError, RELINK_LEVEL, Restoring,
+};
+use offsets::{Committed, are_copies, committed};
 
 /// How long the metadata may take for each topic.
 const TIMEOUT: Duration = Duration::from_secs(10);
@@ -210,12 +212,15 @@ impl Archive {
         if keeps_all {
             config.extend(RETENTION.map(|name| (name.to_owned(), "-1".to_owned())));
         }
+        // Under another name it is an ordinary topic, which no link could continue.
+        let stays_linked = name == from.name && self.context.metadata.image().level() >= RELINK_LEVEL;
         let command = Command::RestoreTopic {
             name: name.to_owned(),
             id,
             replication_factor: from.replication_factor.min(nodes),
             config,
             partitions,
+            origin: from.origin.clone().filter(|_| stays_linked).map(Box::new),
             unavailable: self.context.unavailable(),
         };
         let result = if dry_run {
@@ -261,16 +266,15 @@ impl Archive {
     ) -> Vec<&'g str> {
         let mut set = Vec::new();
         for (group, offsets) in groups {
+            let are_copies = are_copies(offsets);
             let here = offsets.iter().filter(|((name, _), _)| name == from);
             let end = |partition: i32| ends.get(partition as usize).copied().unwrap_or(i64::MAX);
             let offsets: Vec<_> = here
-                .map(|((_, partition), (offset, metadata))| {
+                .map(|((_, partition), (offset, metadata, _))| {
                     (topic.to_owned(), *partition, end(*partition).min(*offset), metadata.clone())
                 })
                 .collect();
-            if !offsets.is_empty()
-                && (dry_run || self.consumer_groups.put_offsets(group, offsets, false).await)
-            {
+            if !offsets.is_empty() && (dry_run || self.put_offsets(group, offsets, are_copies, false).await) {
                 set.push(group.as_str());
             }
         }

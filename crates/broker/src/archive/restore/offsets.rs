@@ -1,18 +1,63 @@
 //! The offsets that consumer groups had committed, from the archived log of `__consumer_offsets`.
 
 use std::collections::{BTreeMap, HashMap};
+use std::time::Duration;
 
 use chronik_archive::StoreError;
 use chronik_archive::search::{Copies, Search};
 use chronik_archive::settings::TopicSettings;
 use chronik_coordinator::records::{CommittedOffset, Key};
-use chronik_coordinator::{Logged, StateRecord};
+use chronik_coordinator::{Logged, StateRecord, is_copy};
 use chronik_log::Outcome;
+use chronik_metadata::LINK_LEVEL;
+use tokio::time::{Instant, sleep};
+use tracing::warn;
 
+use crate::archive::Archive;
+use crate::context::LEADERSHIP_POLL;
 use crate::state_topic::visit_batch;
 
-/// Offsets with their metadata strings: by group, and by topic and partition there.
-pub(in crate::archive) type Committed = BTreeMap<String, BTreeMap<(String, i32), (i64, String)>>;
+/// How long a coordinator may take to be elected, and to learn of a restored topic.
+const STORED_WITHIN: Duration = Duration::from_secs(10);
+
+/// The offsets of each group.
+pub(in crate::archive) type Committed = BTreeMap<String, GroupOffsets>;
+/// By topic and partition: the offset, its metadata string, and whether a link had copied it.
+type GroupOffsets = BTreeMap<(String, i32), (i64, String, bool)>;
+
+/// Whether a link had copied all of these offsets.
+pub(in crate::archive) fn are_copies(offsets: &GroupOffsets) -> bool {
+    offsets.values().all(|(.., is_copy)| *is_copy)
+}
+
+impl Archive {
+    /// Stores restored offsets, and returns whether that succeeded. Copies stay copies, because a link leaves
+    /// a group alone that has any other offset.
+    pub(in crate::archive) async fn put_offsets(
+        &self,
+        group: &str,
+        offsets: Vec<(String, i32, i64, String)>,
+        are_copies: bool,
+        replaces: bool,
+    ) -> bool {
+        if are_copies && self.context.metadata.image().level() >= LINK_LEVEL {
+            let deadline = Instant::now() + STORED_WITHIN;
+            loop {
+                match self.consumer_groups.store_linked_offsets(group, offsets.clone(), false).await {
+                    Ok(true) => return true,
+                    // The group has begun here.
+                    Ok(false) => break,
+                    Err(_) if Instant::now() < deadline => sleep(LEADERSHIP_POLL).await,
+                    Err(error) => {
+                        warn!(group, "cannot set its offsets: {error}");
+                        return false;
+                    }
+                }
+            }
+        }
+        self.consumer_groups.put_offsets(group, offsets, replaces).await
+    }
+}
 
 /// Reads what groups had committed for these topics, at the time of the search.
 pub(in crate::archive) async fn committed(
@@ -31,7 +76,7 @@ pub(in crate::archive) async fn committed(
             Some(Ok(committed)) if committed.is_of(wanted.id) => {
                 all.entry(group.to_string())
                     .or_default()
-                    .insert(at, (committed.offset, committed.metadata.to_string()));
+                    .insert(at, (committed.offset, committed.metadata.to_string(), is_copy(&committed)));
             }
             // What was committed for an earlier topic of this name says nothing of this one.
             Some(_) => {}

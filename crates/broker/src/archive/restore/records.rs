@@ -22,7 +22,9 @@ use crate::archive::standby::log_start::follow_start;
 use crate::archive::standby::records::{Followed, compacted_log};
 use chronik_archive::search::{ArchivedLog, Copies, Search};
 use chronik_archive::{Store, StoreError};
-use chronik_metadata::{Command, Restoring};
+use chronik_log::{BatchHeader, patched_prefix};
+use chronik_metadata::link::{Fault, FaultKind, LinkChange};
+use chronik_metadata::{Command, RELINK_LEVEL, Restoring};
 use chronik_partition::{AppendError, DeleteError, LivePartition};
 
 /// How often partitions without their records are looked for.
@@ -35,6 +37,8 @@ const LAST_RECORDS_WITHIN: Duration = Duration::from_secs(20);
 const AT_ONCE: usize = 3;
 /// The size from which on batches make an entry of the log.
 const ENTRY_BYTES: usize = 1 << 20;
+/// The same in offsets, which an entry counts in 32 bits. A linked topic can have gaps of any size.
+const ENTRY_OFFSETS: i64 = 1 << 30;
 /// How long the metadata may take to note that a partition is complete.
 const TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -228,7 +232,7 @@ impl Archive {
                 return Err(RestoreError::Over);
             }
             self.context.check_disk_space(partition.id()).map_err(RestoreError::DiskSpaceLevel)?;
-            let mut entry = Entry::default();
+            let (mut entry, is_linked) = (Entry::default(), image.is_linked(partition.id()));
             let first = partition.bounds().1;
             for (header, batch) in found.batches().into_iter().filter(|(header, _)| header.base_offset < end)
             {
@@ -239,15 +243,15 @@ impl Archive {
                         .await?;
                     continue;
                 }
-                if entry.bytes >= ENTRY_BYTES || entry.end != header.base_offset {
-                    std::mem::take(&mut entry).append_to(partition, *term).await?;
+                if entry.is_full() || entry.end != header.base_offset {
+                    std::mem::take(&mut entry).append_to(partition, *term, is_linked).await?;
                     (entry.first, entry.end) = (header.base_offset, header.base_offset);
                 }
                 entry.end += header.offsets().map_or(0, i64::from);
                 entry.bytes += batch.len();
                 entry.batches.push(batch);
             }
-            entry.append_to(partition, *term).await?;
+            entry.append_to(partition, *term, is_linked).await?;
             at = found.offsets.end;
         }
         Ok(partition.bounds().1)
@@ -285,7 +289,7 @@ impl Archive {
         Ok(())
     }
 
-    /// Lets a complete partition accept writes, unless the cluster is a standby.
+    /// Lets a complete partition accept writes, or its link continue, unless the cluster is a standby.
     async fn finish(
         &self,
         LedPartition { partition, term, from, .. }: &LedPartition,
@@ -293,16 +297,21 @@ impl Archive {
         if from.follows && self.context.metadata.image().following().is_some() {
             return Ok(());
         }
-        if from.topic != partition.topic() {
+        let propose = async |command: Command| {
+            let proposed = self.context.metadata.propose(command, TIMEOUT).await;
+            proposed.map(drop).map_err(|e| RestoreError::Metadata(e.to_string()))
+        };
+        let (image, (start, end)) = (self.context.metadata.image(), partition.bounds());
+        if image.is_linked(partition.id()) {
+            // Open transactions stay open: their markers come from the source.
+            if start < end && image.level() >= RELINK_LEVEL {
+                let fault = Fault { partition: partition.index(), kind: FaultKind::Restored, offset: end };
+                propose(LinkChange::AddFaults(vec![(partition.topic(), fault)]).into()).await?;
+            }
+        } else if from.topic != partition.topic() {
             partition.forget_producers(*term).await?;
         }
-        let finish = Command::FinishRestore { group: partition.id() };
-        self.context
-            .metadata
-            .propose(finish, TIMEOUT)
-            .await
-            .map(drop)
-            .map_err(|e| RestoreError::Metadata(e.to_string()))
+        propose(Command::FinishRestore { group: partition.id() }).await
     }
 }
 
@@ -316,7 +325,23 @@ struct Entry {
 }
 
 impl Entry {
-    async fn append_to(self, partition: &Arc<LivePartition>, term: u64) -> Result<(), RestoreError> {
+    fn is_full(&self) -> bool {
+        self.bytes >= ENTRY_BYTES || self.end - self.first >= ENTRY_OFFSETS
+    }
+
+    async fn append_to(
+        mut self,
+        partition: &Arc<LivePartition>,
+        term: u64,
+        is_linked: bool,
+    ) -> Result<(), RestoreError> {
+        // A link takes the leader epoch of the log's last batch for the source's, which the archive lacks.
+        if let Some(last) = self.batches.last_mut().filter(|_| is_linked)
+            && let Ok(prefix) =
+                BatchHeader::parse(last).and_then(|it| patched_prefix(last, it.base_offset, -1))
+        {
+            *last = [&prefix[..], &last[prefix.len()..]].concat().into();
+        }
         if self.batches.is_empty() || partition.restore(term, self.first, self.batches).await? == self.end {
             Ok(())
         } else {

@@ -24,7 +24,7 @@ use tokio::time::Instant;
 use tracing::info;
 
 use super::Archive;
-use super::restore::offsets::committed;
+use super::restore::offsets::{are_copies, committed};
 use crate::errors::{ServiceError, conflict, unavailable};
 use chronik_archive::StoreError;
 use chronik_archive::search::{Copies, Search};
@@ -94,8 +94,8 @@ impl Archive {
         let search = Search::begin(store, cluster, &[offsets.id].into(), None).await?;
         let (mut ends, mut count) = (HashMap::new(), 0);
         for (group, offsets) in committed(&search, offsets, &topics).await? {
-            let mut here = Vec::new();
-            for ((topic, partition), (offset, metadata)) in offsets {
+            let (mut here, are_copies) = (Vec::new(), are_copies(&offsets));
+            for ((topic, partition), (offset, metadata, _)) in offsets {
                 let Some(from) = topics.iter().find(|from| from.name == topic) else { continue };
                 let key = (from.id, partition);
                 if let Entry::Vacant(unknown) = ends.entry(key) {
@@ -107,7 +107,7 @@ impl Archive {
             if !self.follows(cluster) {
                 break;
             }
-            count += u64::from(self.consumer_groups.put_offsets(&group, here, true).await);
+            count += u64::from(self.put_offsets(&group, here, are_copies, true).await);
         }
         Ok(count)
     }

@@ -14,7 +14,7 @@ use crate::archive::upload::UPLOAD_INTERVAL;
 use chronik_archive::access::{self, Way};
 use chronik_archive::search::Search;
 use chronik_archive::settings::{self, TopicSettings};
-use chronik_archive::standby::{alteration, followed};
+use chronik_archive::standby::{alteration, followed, origin_change};
 use chronik_archive::{Store, StoreError};
 use chronik_cluster::now_ms;
 use chronik_common::admin::v1::AuditEntry;
@@ -92,7 +92,9 @@ impl Archive {
         // First those that go: a new one may have the name.
         let mut commands = access::changes(&image, &theirs, Way::Mirror);
         for (id, topic) in followed {
-            commands.extend(match theirs.topics.iter().find(|theirs| theirs.id == id) {
+            let theirs = theirs.topics.iter().find(|theirs| theirs.id == id);
+            commands.extend(theirs.and_then(|theirs| origin_change(&image, topic, theirs)));
+            commands.extend(match theirs {
                 Some(theirs) => alteration(topic, theirs),
                 None => Some(Command::SetTopicAside { id: topic.id, now_ms: now_ms() }),
             });
