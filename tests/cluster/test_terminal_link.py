@@ -3,10 +3,11 @@
 import checker
 import cluster as clusters
 import linking
+import wire
 from sessions import ask, keep, keep_soon, literals, prompt, session
 from waiting import until
 
-COMMANDS = ("create", "list", "describe", "alter", "pause", "resume", "verify", "promote", "delete")
+COMMANDS = ("create", "list", "describe", "alter", "pause", "resume", "verify", "promote", "reattach", "delete")
 
 
 @session(*(f"link {command}" for command in COMMANDS))
@@ -48,4 +49,8 @@ def test_a_migration_at_the_terminal(tmp_path):
         until(is_ready, "the link has resumed", linking.SECONDS)
         promoted = [terminal.run(f"chronikctl link promote orders {flag}") for flag in ("--dry-run", "--yes")]
         keep("link promote", [refused, *promoted], known)
+        linking.append(cluster.bootstrap, "orders", wire.record_batch([b"rehearsal"]))
+        type_in("reattach", "old payments --yes", "old orders --yes")
+        until(is_ready, "the topic is copied again", linking.SECONDS)
+        linking.ctl(cluster, "link", "promote", "orders", "--yes")
         type_in("delete", "old --yes")

@@ -121,6 +121,7 @@ link list
 link describe old
 link pause old
 link resume old
+link reattach old orders --yes
 link promote orders sales --idle 2s --yes
 link promote --link old --force --dry-run
 link delete old --yes

@@ -20,7 +20,7 @@ use uuid::Uuid;
 /// the offsets that a group has.
 pub fn of_action(action: &str) -> Option<Hazard> {
     Some(match action {
-        "topic.delete" | "topic.purge" => Hazard::TopicDeletion,
+        "topic.delete" | "topic.purge" | "link.reattach" => Hazard::TopicDeletion,
         "records.delete" => Hazard::RecordDeletion,
         "transaction.abort" => Hazard::TransactionAbort,
         "partitions.recover" => Hazard::UncleanRecovery,

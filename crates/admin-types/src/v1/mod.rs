@@ -23,6 +23,7 @@ mod offsets;
 mod partition;
 mod past;
 mod quota;
+mod reattach;
 mod record;
 mod record_bytes;
 mod recovery;
@@ -73,6 +74,7 @@ pub use partition::{
 };
 pub use past::{NodePast, Past, VerdictFrom};
 pub use quota::{AlterQuotaRequest, DeleteQuotaRequest, QuotaEntity, QuotaView, Quotas, quota_entity_text};
+pub use reattach::{ReattachRequest, ReattachedTopic, Reattachment};
 pub use record::{
     IsolationLevel, JsonField, MAX_WRITE_BODY, NewRecord, PartitionOffsets, ProducerInfo, ProducerRequest,
     ProducerSequence, ReadRecordsRequest, RecordHeader, RecordOffsets, RecordOffsetsRequest, RecordPage,

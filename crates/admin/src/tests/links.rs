@@ -2,7 +2,7 @@
 
 use chronik_admin_types::v1::{
     AlterLinkRequest, ChangeLinkRequest, CreateLinkRequest, LinkAnswer, LinkDetail, LinkPromotion,
-    LinkVerification, Links, PromoteLinkedRequest, VerifyLinkRequest,
+    LinkVerification, Links, PromoteLinkedRequest, ReattachRequest, Reattachment, VerifyLinkRequest,
 };
 use futures::future::ready;
 
@@ -31,6 +31,10 @@ impl Linking for FakeNode {
     }
 
     fn pause_link(&self, _: String, _: ChangeLinkRequest, _: bool) -> Answer<LinkAnswer> {
+        empty()
+    }
+
+    fn reattach(&self, _: String, _: ReattachRequest) -> Answer<Reattachment> {
         empty()
     }
 

@@ -6,7 +6,7 @@ use axum::extract::{Path, State};
 use axum::{Extension, Json};
 use chronik_admin_types::v1::{
     AlterLinkRequest, ChangeLinkRequest, CreateLinkRequest, LinkAnswer, LinkDetail, LinkPromotion,
-    LinkVerification, Links, PromoteLinkedRequest, Role, VerifyLinkRequest,
+    LinkVerification, Links, PromoteLinkedRequest, ReattachRequest, Reattachment, Role, VerifyLinkRequest,
 };
 
 use crate::Answer;
@@ -32,6 +32,9 @@ pub trait Linking: Send + Sync + 'static {
     fn alter_link(&self, name: String, request: AlterLinkRequest) -> Answer<LinkAnswer>;
     /// Pauses or resumes a link.
     fn pause_link(&self, name: String, request: ChangeLinkRequest, pauses: bool) -> Answer<LinkAnswer>;
+    /// Deletes promoted topics, so that the link copies them again. Problems: `not_promoted`, `not_at_source`,
+    /// `link_paused`, `feature_level_too_low` (409), `source_unavailable` (422), `leaderless` (503).
+    fn reattach(&self, name: String, request: ReattachRequest) -> Answer<Reattachment>;
     /// Deletes a link, and keeps its topics.
     fn delete_link(&self, name: String, request: ChangeLinkRequest) -> Answer<LinkAnswer>;
     /// Promotes linked topics, or reports the blockers. Problems: `unknown_topic` (404), `not_linked` (409).
@@ -47,6 +50,10 @@ impl RequestBody for CreateLinkRequest {
 
 impl RequestBody for AlterLinkRequest {
     const EXAMPLE: &str = r#"{"rate": 52428800}"#;
+}
+
+impl RequestBody for ReattachRequest {
+    const EXAMPLE: &str = r#"{"topics": ["orders"], "dry_run": true}"#;
 }
 
 impl RequestBody for ChangeLinkRequest {
@@ -80,6 +87,10 @@ pub(super) fn routes() -> Vec<Route> {
             .summary("Delete a link. Its topics stay read-only until they are promoted or deleted.")
             .body::<ChangeLinkRequest>()
             .handler(delete),
+        Route::json::<Reattachment>(TAG, "post", "/admin/v1/links/{link}/reattach")
+            .summary("Delete promoted topics with what was written to them, and let the link copy them again.")
+            .body::<ReattachRequest>()
+            .handler(reattach),
         Route::json::<LinkAnswer>(TAG, "post", "/admin/v1/links/{link}/pause")
             .summary("Stop reading from a link's source.")
             .body::<ChangeLinkRequest>()
@@ -159,6 +170,20 @@ async fn delete(
     let request: ChangeLinkRequest = read(body).await?;
     let audit = Audit::new("link.delete", format!("link {name}"), request.dry_run, request.reason.as_ref());
     audit.record(backend.delete_link(name, request)).await.map(Json)
+}
+
+async fn reattach(
+    State(backend): Backend,
+    Path(name): Path<String>,
+    body: Body,
+) -> Result<Json<Reattachment>, ApiError> {
+    let request: ReattachRequest = read(body).await?;
+    let mut objects = vec![format!("link {name}")];
+    objects.extend(request.topics.iter().take(MAX_NAMED).map(|topic| format!("topic {topic}")));
+    objects.extend((request.topics.len() > MAX_NAMED).then(|| "further topics".to_owned()));
+    objects.extend(request.all.then(|| "all promoted topics".to_owned()));
+    let audit = Audit::new("link.reattach", objects.join(", "), request.dry_run, request.reason.as_ref());
+    audit.record(backend.reattach(name, request)).await.map(Json)
 }
 
 async fn pause(

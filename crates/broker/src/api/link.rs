@@ -3,7 +3,7 @@
 use chronik_admin::{Answer, Linking};
 use chronik_common::admin::v1::{
     AlterLinkRequest, ChangeLinkRequest, CreateLinkRequest, LinkAnswer, LinkDetail, LinkPromotion,
-    LinkVerification, Links, PromoteLinkedRequest, VerifyLinkRequest,
+    LinkVerification, Links, PromoteLinkedRequest, ReattachRequest, Reattachment, VerifyLinkRequest,
 };
 
 use super::problem::problem;
@@ -33,6 +33,11 @@ impl Linking for Node {
     fn pause_link(&self, name: String, request: ChangeLinkRequest, pauses: bool) -> Answer<LinkAnswer> {
         let links = self.links.clone();
         Box::pin(async move { links.pause(&name, pauses, request.dry_run).await.map_err(problem) })
+    }
+
+    fn reattach(&self, name: String, request: ReattachRequest) -> Answer<Reattachment> {
+        let (links, topics) = (self.links.clone(), self.topic_changes.clone());
+        Box::pin(async move { links.reattach(&topics, &name, request).await.map_err(problem) })
     }
 
     fn delete_link(&self, name: String, request: ChangeLinkRequest) -> Answer<LinkAnswer> {

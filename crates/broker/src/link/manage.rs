@@ -198,7 +198,7 @@ impl Links {
     }
 
     /// Connects to the source as the link would.
-    async fn probe(&self, link: &Link) -> Result<(Source, Topology), ServiceError> {
+    pub(super) async fn probe(&self, link: &Link) -> Result<(Source, Topology), ServiceError> {
         let source = Source::new(&link.connection, link.cluster.clone(), self.dialer.clone()).map_err(bad)?;
         let (message, remedy) = match timeout(PROBE_TIMEOUT, source.topology(None)).await {
             Ok(Ok(topology)) => return Ok((source, topology)),

@@ -3,7 +3,8 @@
 //!
 //! - [`copier`], [`fetcher`], [`append`]: the leader of each partition copies its batches;
 //! - [`follow`], [`offsets`]: the metadata leader copies topics, settings, ACLs, quotas and group offsets;
-//! - [`manage`], [`promote`], [`seal`], [`verify`]: the operator's requests; [`status`]: lag, health and metrics.
+//! - [`manage`], [`promote`], [`seal`], [`reattach`], [`verify`]: the operator's requests;
+//! - [`status`]: lag, health and metrics.
 //!
 //! Must never: write to a source, or log its credentials.
 
@@ -14,6 +15,7 @@ mod follow;
 mod manage;
 mod offsets;
 mod promote;
+mod reattach;
 mod seal;
 mod status;
 mod verify;

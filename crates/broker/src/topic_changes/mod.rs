@@ -32,7 +32,7 @@ use chronik_cluster::ProposalError;
 use chronik_history::values_of_topic;
 use chronik_kafka::Clients;
 use chronik_metadata::{Command, MetadataError, Topic, TopicDefaults, retention_bytes, retention_ms};
-use effect::Removal;
+pub(crate) use effect::Removal;
 
 /// How many partitions get their records back at the same time.
 const UNDELETED_AT_ONCE: usize = 16;

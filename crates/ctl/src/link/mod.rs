@@ -4,6 +4,7 @@
 
 mod define;
 mod promote;
+mod reattach;
 mod render;
 mod source;
 mod verify;
@@ -39,6 +40,8 @@ pub enum LinkCommand {
     Verify(verify::VerifyArgs),
     /// Open linked topics for writes; exit with 10 if they are not ready
     Promote(promote::PromoteArgs),
+    /// End a rehearsal: delete promoted topics here, and copy them again
+    Reattach(reattach::ReattachArgs),
     /// Delete a link; its topics stay read-only until they are promoted or deleted
     #[command(after_help = help_end(&["link delete old --dry-run", "link delete old --yes"]))]
     Delete(NamedArgs),
@@ -80,6 +83,7 @@ impl LinkCommand {
             Self::Alter(args) => args.run(call).await,
             Self::Verify(args) => args.run(call).await,
             Self::Promote(args) => args.run(call).await,
+            Self::Reattach(args) => args.run(call).await,
             Self::Pause(args) => args.pause(call, true).await,
             Self::Resume(args) => args.pause(call, false).await,
             Self::Delete(args) => args.delete(call).await,

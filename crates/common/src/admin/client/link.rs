@@ -8,7 +8,7 @@ use super::v1::escaped;
 use super::{AdminClient, AdminError};
 use crate::admin::v1::{
     AlterLinkRequest, ChangeLinkRequest, CreateLinkRequest, LinkAnswer, LinkDetail, LinkPromotion,
-    LinkVerification, Links, PromoteLinkedRequest, VerifyLinkRequest,
+    LinkVerification, Links, PromoteLinkedRequest, ReattachRequest, Reattachment, VerifyLinkRequest,
 };
 
 /// How long a node may take. It may have to wait for the source.
@@ -49,6 +49,11 @@ impl AdminClient {
     ) -> Result<LinkAnswer, AdminError> {
         let path = path(link, if pauses { "/pause" } else { "/resume" });
         self.change_within(TIMEOUT, Method::POST, &path, request).await
+    }
+
+    /// Deletes promoted topics, so that their link copies them again.
+    pub async fn reattach(&self, link: &str, request: &ReattachRequest) -> Result<Reattachment, AdminError> {
+        self.change_within(TIMEOUT, Method::POST, &path(link, "/reattach"), request).await
     }
 
     /// Deletes a link.

@@ -1,0 +1,47 @@
+//! Attaching promoted topics to their link again, which ends a rehearsal.
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use super::Effect;
+
+/// `POST /admin/v1/links/{link}/reattach`: deletes promoted topics here, so that the link copies them again.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ReattachRequest {
+    /// The topics.
+    #[serde(default)]
+    pub topics: Vec<String>,
+    /// All topics that the link has promoted.
+    #[serde(default)]
+    pub all: bool,
+    /// Only report what would be discarded.
+    #[serde(default)]
+    pub dry_run: bool,
+    /// Reason to record in the audit log.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reason: Option<String>,
+}
+
+/// The response to a [`ReattachRequest`].
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct Reattachment {
+    /// In the order of their names.
+    pub topics: Vec<ReattachedTopic>,
+    /// Whether this was a dry run.
+    pub dry_run: bool,
+}
+
+/// What is discarded of one topic. The counts are of offsets, so they include markers and compacted records.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct ReattachedTopic {
+    /// Its name.
+    pub topic: String,
+    /// The records that were written here since the promotion.
+    pub written_here: i64,
+    /// The copied records that the source no longer has.
+    pub deleted_at_source: i64,
+    /// The effect of deleting the topic. Reported only for a dry run, and if the topic exists.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub effect: Option<Effect>,
+}
