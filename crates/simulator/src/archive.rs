@@ -58,7 +58,7 @@ impl Region {
 }
 
 /// Runs the clusters. Returns a summary in one line, and what was wrong, in whole sentences.
-pub fn run(plan: Plan, trace: &Trace, has_link: bool) -> (String, Vec<String>) {
+pub fn run(plan: Plan, trace: &Trace, has_link: bool, restores_copies: bool) -> (String, Vec<String>) {
     let (began, mut random) = (processor_time(), StdRng::seed_from_u64(plan.seed));
     let store = SharedStore::new(random.next_u64());
     // A restore to a time goes by the clocks of the nodes. So runs in which dates jump restore only the latest state.
@@ -76,6 +76,7 @@ pub fn run(plan: Plan, trace: &Trace, has_link: bool) -> (String, Vec<String>) {
     let mut clients = Clients::new();
     let (mut primary, mut standby) = (found(std::time::Duration::ZERO), found(std::time::Duration::ZERO));
     let mut workload = Workload::new(plan.seed, store.objects.clone(), has_true_clocks, plan.time);
+    workload.restores_copies = restores_copies;
     let standby_was_full = workload.standby_was_full.clone();
     let (mut findings, mut faults) = (Vec::new(), 0);
     let mut cuts = Cuts::new(StdRng::seed_from_u64(plan.seed));
@@ -128,14 +129,22 @@ pub fn run(plan: Plan, trace: &Trace, has_link: bool) -> (String, Vec<String>) {
         findings.extend(check.run(plan.liveness_rounds).err());
         liveness = check.summary;
         findings.append(&mut primary.cluster.findings);
-        let (kind, count) =
-            if has_link { ("comparison", workload.comparisons) } else { ("restore", workload.restores) };
+        let (kind, count) = if has_link && !restores_copies {
+            ("comparison", workload.comparisons)
+        } else {
+            ("restore", workload.restores)
+        };
         findings.extend((count == 0).then(|| format!("The run has completed no {kind}.")));
     }
     findings.append(&mut standby.cluster.findings);
     let (virtually, really) =
         (primary.cluster.now.as_secs_f64(), processor_time().saturating_sub(began).as_secs_f64());
-    let checks = if has_link {
+    let checks = if restores_copies {
+        let Workload { comparisons, restores, resumed_copies, tiered_copies, .. } = workload;
+        format!(
+            "{comparisons} comparisons, {tiered_copies} tiered and {resumed_copies} resumed copies, {restores} restores"
+        )
+    } else if has_link {
         format!("{} comparisons, {} topics copied again", workload.comparisons, workload.copied_again)
     } else {
         format!("{} restores", workload.restores)

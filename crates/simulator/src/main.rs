@@ -92,6 +92,9 @@ struct Args {
     /// Run a cluster and another that copies it over a link, and check the copies and their promotion
     #[arg(long, conflicts_with_all = ["beyond", "ambush", "archive"])]
     link: bool,
+    /// With --link: also tier the copies, and restore them from the archive
+    #[arg(long, requires = "link")]
+    restores: bool,
     /// Write a trickle of records, and check when they become unreadable and when their bytes are gone
     #[arg(long, conflicts_with_all = ["beyond", "ambush", "archive", "link"])]
     expiry: bool,
@@ -142,8 +145,11 @@ fn simulate(args: &Args) -> ExitCode {
     };
     let trace = Trace::new(file);
     let (line, details, is_good) = if args.archive || args.link || args.expiry {
-        let (line, findings) =
-            if args.expiry { expiry::run(plan, &trace) } else { archive::run(plan, &trace, args.link) };
+        let (line, findings) = if args.expiry {
+            expiry::run(plan, &trace)
+        } else {
+            archive::run(plan, &trace, args.link, args.restores)
+        };
         (line, findings.join("\n"), findings.is_empty())
     } else {
         let outcome = run(plan, &trace);

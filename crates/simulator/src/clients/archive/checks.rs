@@ -25,7 +25,7 @@ use crate::store::KEEP_DELETED;
 use crate::system::date_ms;
 
 /// How long the cluster must report that all is archived. It is longer than a round of the archive.
-const STEADILY: Duration = Duration::from_secs(7);
+pub(super) const STEADILY: Duration = Duration::from_secs(7);
 /// The precision of a restore to a time.
 const PRECISION: Duration = Duration::from_secs(3);
 /// The age of the oldest checkpoint that is restored, in milliseconds.
@@ -344,7 +344,7 @@ impl Workload {
 }
 
 /// Asks for the restore of one topic until there is an answer.
-async fn restore(session: &mut Session, request: RestoreRequest) -> Result<RestoredTopic, String> {
+pub(super) async fn restore(session: &mut Session, request: RestoreRequest) -> Result<RestoredTopic, String> {
     let told = until!(format!("{request:?} is answered"), {
         let request = request.clone();
         let told = session

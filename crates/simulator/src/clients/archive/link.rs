@@ -1,9 +1,11 @@
 //! The workload on the source of a link, and the rules for its copies.
 //!
-//! 1. A copy that has caught up has the source's committed records at their offsets, unless the link reports a problem with it.
+//! 1. A copy that has caught up has the source's committed records at their offsets, and none that the source has
+//!    deleted, unless the link reports a problem with it.
 //! 2. `link verify` finds every copy that breaks rule 1, and objects to no copy of a topic that was never compacted.
 //! 3. No partition is stopped as truncated unless its topic has been compacted: Raft never truncates.
 //! 4. A promoted topic ends where its source does, has its group's offset, and accepts the source's producers.
+//! 5. A consumer that has read the source to its end keeps its position in the promoted topic.
 
 use std::time::Duration;
 
@@ -14,11 +16,13 @@ use chronik_admin_types::v1::{
     VerifyLinkRequest,
 };
 use chronik_broker::Node;
+use chronik_kafka::Backend;
 use kafka_protocol::error::ResponseError;
 use rand::RngExt;
 use tokio::time::sleep;
 
 use super::super::session::Session;
+use super::linked_archive::RESTORED;
 use super::requests::{batch, until};
 use super::{TABLE, Workload};
 use crate::dns::Dns;
@@ -54,6 +58,18 @@ impl Clusters<'_> {
             self.target.ask_any(async move |node: Node| node.alter_link(LINK.into(), request).await).await;
         }
         Some(detail)
+    }
+
+    /// Moves the group to the end of the table at the source, and returns that offset.
+    async fn commit(&mut self) -> Result<i64, String> {
+        let committed = until!("the group commits", {
+            let (topics, to) = (Some(vec![TABLE.to_owned()]), ResetTo::Latest);
+            let request = ResetOffsetsRequest { topics, partitions: None, to, dry_run: false, reason: None };
+            let reset =
+                self.source.ask_any(move |node: Node| node.reset_offsets(GROUP.into(), request)).await?;
+            Some(reset.ok()?.changes.first()?.to)
+        });
+        Ok(committed)
     }
 
     async fn pause(&mut self, pauses: bool) -> Result<(), String> {
@@ -120,13 +136,35 @@ impl Workload {
                 both.pause(false).await?;
             }
             self.check_copies(&mut both, has_true_clocks).await?;
+            if self.restores_copies {
+                self.use_archive(&mut both, has_true_clocks).await?;
+            }
             if both.source.now() >= self.ends_at || self.random.random_ratio(1, 6) {
                 break;
             }
         }
         self.promote_copies(&mut both, has_true_clocks).await?;
+        if self.restores_copies {
+            both.target.delete(RESTORED, true).await?;
+        }
         self.has_true_clocks = has_true_clocks;
         Ok(())
+    }
+
+    /// Tiers and restores copies that have caught up. The source then continues, and so must the link.
+    async fn use_archive(&mut self, both: &mut Clusters<'_>, has_true_clocks: bool) -> Result<(), String> {
+        both.commit().await?;
+        self.tier_copies(both.target).await;
+        self.check_restored_as(both.target).await?;
+        // A deleted topic can only be restored to a time.
+        if has_true_clocks && self.random.random_ratio(2, 3) {
+            both.pause(true).await?;
+            self.replace_copy(both.target).await?;
+            both.pause(false).await?;
+        }
+        self.write(both.source, TABLE, 1).await?;
+        self.transact(both.source).await?;
+        self.check_copies(both, has_true_clocks).await
     }
 
     /// Waits until each copy has caught up, and checks it. As an operator would, it deletes those that the link has given up.
@@ -152,7 +190,12 @@ impl Workload {
                 }
                 let (_, theirs) = both.source.offsets(name, Some(topic.id)).await?;
                 let (id, own) = both.target.offsets(name, None).await?;
-                (own.end == theirs.end).then_some(())?;
+                (own.end == theirs.end && own.start >= theirs.start).then_some(())?;
+                // Retention here applies while the link is paused or cut off.
+                if own.start > both.source.offsets(name, Some(topic.id)).await?.1.start {
+                    self.copied_again += u64::from(both.delete_copy(name, "it starts later").await.is_some());
+                    return None;
+                }
                 // This comes after the offsets, because the link reports a fault before it appends.
                 let is_doubted = both.describe().await?.topics.iter().any(|copy| {
                     copy.topic == name
@@ -197,13 +240,7 @@ impl Workload {
         if early != Err(ResponseError::PolicyViolation) {
             return Err(format!("A producer got {early:?} from a copy."));
         }
-        let committed = until!("the group commits", {
-            let (topics, to) = (Some(vec![TABLE.to_owned()]), ResetTo::Latest);
-            let request = ResetOffsetsRequest { topics, partitions: None, to, dry_run: false, reason: None };
-            let reset =
-                both.source.ask_any(move |node: Node| node.reset_offsets(GROUP.into(), request)).await?;
-            Some(reset.ok()?.changes.first()?.to)
-        });
+        let committed = both.commit().await?;
         let mut seen = None;
         until!(format!("the copies are promoted: {seen:?}"), {
             let request = PromoteLinkedRequest { link: Some(LINK.into()), ..PromoteLinkedRequest::default() };
@@ -234,6 +271,7 @@ impl Workload {
             if offsets.end != theirs.end {
                 return Err(format!("The promoted {name} has {offsets:?}, and its source {theirs:?}."));
             }
+            check_epochs(both, name, theirs.end).await?;
             topic.check(offsets, &found).map_err(|wrong| format!("In the promoted {name}, {wrong}."))?;
             // The producers begin again at the sequence number 0, which is a duplicate unless they were forgotten.
             topic.id = id;
@@ -248,4 +286,21 @@ impl Workload {
         (self.transactional, self.promotions) = (None, self.promotions + 1);
         self.write(both.target, TABLE, 1).await
     }
+}
+
+/// Validates a position at `end` with the source's leader epoch, as a running consumer does after the switch.
+async fn check_epochs(both: &mut Clusters<'_>, name: &str, end: i64) -> Result<(), String> {
+    let epoch = until!(format!("{name} has a leader at the source"), {
+        Some(both.source.topic(name).await?.partitions.first()?.leader_epoch).filter(|epoch| *epoch >= 0)
+    });
+    let validate =
+        async move |node: Node, _, topic| node.offset_for_leader_epoch(topic, 0, None, epoch).await;
+    let found = until!(
+        format!("a position in {name} is validated"),
+        both.target.ask_leader(name, None, validate).await?.ok()
+    );
+    if found.end_offset == end {
+        return Ok(());
+    }
+    Err(format!("The source's epoch {epoch} of {name} ends at {end}, and after the promotion at {found:?}."))
 }

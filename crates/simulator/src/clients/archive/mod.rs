@@ -6,6 +6,7 @@
 
 mod checks;
 mod link;
+mod linked_archive;
 mod model;
 mod requests;
 
@@ -82,6 +83,10 @@ pub struct Workload {
     pub lost_objects: u64,
     pub comparisons: u64,
     pub copied_again: u64,
+    /// Whether the copies of a link are tiered and restored too.
+    pub restores_copies: bool,
+    pub tiered_copies: u64,
+    pub resumed_copies: u64,
 }
 
 impl Workload {
@@ -103,6 +108,9 @@ impl Workload {
             lost_objects: 0,
             comparisons: 0,
             copied_again: 0,
+            restores_copies: false,
+            tiered_copies: 0,
+            resumed_copies: 0,
         }
     }
 
