@@ -6,7 +6,8 @@ use std::collections::BTreeMap;
 
 use chronik_admin_types::v1::NotCopied;
 use chronik_metadata::{
-    READ_REPLICA_RACKS, Topic, TopicDefaults, built_in, compaction, describe, tidy, validate_config,
+    READ_REPLICA_RACKS, REMOTE_STORAGE_ENABLE, Topic, TopicDefaults, built_in, compaction, describe,
+    is_tiered, tidy, validate_config,
 };
 
 use crate::not_copied;
@@ -89,6 +90,28 @@ pub fn copied(
         }
     }
     (settings, left_out)
+}
+
+/// Adds the settings of tiered storage to those that the copy gets from the source. `local_bytes` is the link's
+/// local retention, and `own` is the copy if it exists.
+pub fn with_tiering(
+    mut settings: BTreeMap<String, String>,
+    local_bytes: Option<u64>,
+    own: Option<&Topic>,
+    defaults: &TopicDefaults,
+) -> BTreeMap<String, String> {
+    let (name, id, internal, partitions) = Default::default();
+    let copy = Topic { name, id, internal, partitions, config: settings.clone() };
+    if compaction(&copy, defaults).is_some() {
+        // A compacted topic cannot be tiered, so the metadata would reject the source's cleanup policy.
+        if own.is_some_and(is_tiered) {
+            settings.insert(REMOTE_STORAGE_ENABLE.to_owned(), "false".to_owned());
+        }
+    } else if let Some(bytes) = local_bytes {
+        settings.insert(REMOTE_STORAGE_ENABLE.to_owned(), "true".to_owned());
+        settings.insert("local.retention.bytes".to_owned(), bytes.to_string());
+    }
+    settings
 }
 
 #[cfg(test)]

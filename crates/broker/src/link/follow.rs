@@ -141,12 +141,14 @@ impl Links {
         settings: Option<BTreeMap<String, String>>,
     ) -> Option<LinkChange> {
         let partitions = theirs.leaders.len() as i32;
+        let defaults = self.context.topic_defaults();
+        let with_tiering = |settings, own| settings::with_tiering(settings, None, own, &defaults);
         let Some(own) = image.topic(name) else {
             let linked = LinkedTopic {
                 link: link.id,
                 source_id: theirs.id,
                 since_ms: now_ms(),
-                settings: settings.unwrap_or_else(settings::when_unknown),
+                settings: with_tiering(settings.unwrap_or_else(settings::when_unknown), None),
                 ..LinkedTopic::default()
             };
             let usual = self.context.live_config.get().replication_factor;
@@ -164,7 +166,7 @@ impl Links {
         }
         let linked =
             image.linked(&own.id).filter(|linked| linked.link == link.id && theirs.is(linked.source_id))?;
-        let settings = settings.unwrap_or_else(|| linked.settings.clone());
+        let settings = with_tiering(settings.unwrap_or_else(|| linked.settings.clone()), Some(own));
         (settings != linked.settings || theirs.leaders.len() > own.partitions.len()).then(|| {
             LinkChange::UpdateTopic {
                 id: own.id,
