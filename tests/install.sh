@@ -97,11 +97,11 @@ other_go_clients() {
 }
 
 # Unpacked and not installed, so that no service is started.
-burrow() {
-    rm -rf .deps/burrow
-    mkdir .deps/burrow
+unpacked_package() { # PACKAGE
+    rm -rf ".deps/$1"
+    mkdir ".deps/$1"
     if [ "$EUID" -eq 0 ]; then apt-get update -qq; fi
-    (cd .deps/burrow && apt-get download -qq burrow 2>/dev/null && dpkg-deb --extract burrow_*.deb .)
+    (cd ".deps/$1" && apt-get download -qq "$1" 2>/dev/null && dpkg-deb --extract "$1"_*.deb .)
 }
 
 conda_packages() { # TARGET PACKAGE...
@@ -158,7 +158,9 @@ if [ "${1:-}" = --all ]; then
     java_packages clients/java/flink/pom.xml .deps/flink
     java_packages clients/java/kafka3/pom.xml .deps/kafka3
     once .deps/sarama-1.38 clients/go/others/{*.mod,*.sum,*/*.go} -- other_go_clients
-    once .deps/burrow install.sh -- burrow
+    once .deps/burrow install.sh -- unpacked_package burrow
+    once .deps/prometheus install.sh -- unpacked_package prometheus
+    once .deps/operations install.sh -- conda_packages .deps/operations consul kubernetes-client
     once .deps/minio install.sh -- conda_packages .deps/minio minio-server
     once .deps/kubernetes install.sh -- conda_packages .deps/kubernetes docker-compose etcd kubernetes-helm kubernetes-server
     once .deps/faust clients/faust/requirements.txt -- faust

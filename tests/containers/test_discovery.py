@@ -1,10 +1,13 @@
 """Containers find each other through a real DNS server whose records appear late."""
 
+import json
+
 import checker
 import pytest
 from brokers import Brokers
-from node import ADMIN_KEY
+from node import ADMIN_KEY, REPOSITORY
 from runtime import Container, Options, volume
+from sandbox import GATEWAY
 from waiting import until
 
 pytestmark = [pytest.mark.slow, pytest.mark.root]
@@ -66,3 +69,31 @@ def test_a_cluster_forms_when_its_name_resolves_and_follows_a_new_address(sandbo
         containers[1].wait_ready()
         load.wait_for_every_partition()
     assert checker.verify(load) == sum(load.sent)
+
+
+@pytest.mark.parametrize("name", ["chronik.service.consul", "chronik.service.consul:5001"], ids=["SRV", "A"])
+def test_five_voters_bootstrap_through_consul(sandbox, image, name):
+    hosts = {number: sandbox.add_host() for number in range(1, 6)}
+    services = [{"id": f"node-{n}", "name": "chronik", "address": host.address, "port": 5001} for n, host in hosts.items()]
+    settings = {"services": services, "addresses": {"dns": GATEWAY}, "ports": {"dns": 53}, "disable_update_check": True}
+    file = sandbox.directory / "consul.json"
+    file.write_text(json.dumps(settings))
+    sandbox.dns.server.kill()
+    sandbox.dns.server.wait()
+    sandbox.spawn("consul", REPOSITORY / "tests/.deps/operations/bin/consul", "agent", "-dev", "-config-file", file)
+
+    def start(number, host):
+        environment = {
+            "CHRONIK_NODE_ID": str(number),
+            "CHRONIK_ADVERTISE_HOST": host.address,
+            "CHRONIK_DISCOVERY_DNS": name,
+            "CHRONIK_DISCOVERY_INITIAL_VOTERS": "5",
+            "CHRONIK_ADMIN_API_KEY": ADMIN_KEY,
+        }
+        return Container(
+            sandbox, image, host, Options(f"node-{number}", environment=environment, mounts=[volume(sandbox, image)])
+        )
+
+    for container in [start(number, host) for number, host in hosts.items()]:
+        container.wait_ready()
+    Brokers({number: host.address for number, host in hosts.items()}, ADMIN_KEY).wait_settled()

@@ -3,6 +3,7 @@
 //! Must never: be trusted to be complete or current. The node at each address says who it is.
 
 use std::collections::BTreeSet;
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -11,10 +12,16 @@ use chronik_raft::transport::Dialer;
 use chronik_util::HostPort;
 use futures::future::BoxFuture;
 use hickory_resolver::TokioResolver;
+use hickory_resolver::config::{ConnectionConfig, LookupIpStrategy};
+use hickory_resolver::net::runtime::TokioRuntimeProvider;
 use hickory_resolver::proto::rr::RData;
+use hickory_resolver::system_conf::read_system_conf;
+use tokio::time::timeout;
 
 /// The system's resolver waits five seconds for a name server before it tries the next one.
-const LOOKUP_TIMEOUT: Duration = Duration::from_secs(12);
+const LOOKUP_TIMEOUT: Duration = Duration::from_secs(14);
+/// A firewall may allow DNS only over UDP.
+const TCP_TIMEOUT: Duration = Duration::from_secs(2);
 /// The most addresses that are used: one in each address family for each node id.
 pub(super) const MAX_ADDRESSES: usize = 2 * 255;
 
@@ -35,12 +42,46 @@ pub fn system_resolver() -> Resolver {
 
 async fn addresses(name: &HostPort) -> Result<Vec<HostPort>, String> {
     let found = tokio::net::lookup_host((name.host.as_str(), name.port)).await.map_err(|e| e.to_string())?;
-    Ok(found.map(|address| HostPort::new(address.ip().to_string(), address.port())).collect())
+    let mut found: BTreeSet<IpAddr> = found.map(|address| address.ip()).collect();
+    let families = match (found.iter().any(IpAddr::is_ipv4), found.iter().any(IpAddr::is_ipv6)) {
+        (true, true) => LookupIpStrategy::Ipv4AndIpv6,
+        (true, false) => LookupIpStrategy::Ipv4Only,
+        (false, _) => LookupIpStrategy::Ipv6Only,
+    };
+    if let Some(resolver) = tcp_resolver(families)
+        && let Ok(Ok(all)) = timeout(TCP_TIMEOUT, resolver.lookup_ip(name.host.as_str())).await
+    {
+        found.extend(all.iter());
+    }
+    Ok(found.iter().map(|address| HostPort::new(address.to_string(), name.port)).collect())
 }
 
 async fn services(name: &str) -> Result<Vec<HostPort>, String> {
+    if let Some(resolver) = tcp_resolver(LookupIpStrategy::default())
+        && let Ok(Ok(all)) = timeout(TCP_TIMEOUT, srv_targets(&resolver, name)).await
+    {
+        return Ok(all);
+    }
     let resolver = TokioResolver::builder_tokio().and_then(hickory_resolver::ResolverBuilder::build);
-    let found = resolver.map_err(|e| e.to_string())?.srv_lookup(name).await.map_err(|e| {
+    srv_targets(&resolver.map_err(|e| e.to_string())?, name).await
+}
+
+/// Returns a resolver that queries the system's name servers over TCP. Over UDP, Consul returns three records
+/// and does not flag the response as truncated.
+fn tcp_resolver(families: LookupIpStrategy) -> Option<TokioResolver> {
+    let (mut config, mut options) = read_system_conf().ok()?;
+    for server in &mut config.name_servers {
+        server.connections = vec![ConnectionConfig::tcp()];
+    }
+    (options.edns0, options.ip_strategy) = (true, families);
+    TokioResolver::builder_with_config(config, TokioRuntimeProvider::default())
+        .with_options(options)
+        .build()
+        .ok()
+}
+
+async fn srv_targets(resolver: &TokioResolver, name: &str) -> Result<Vec<HostPort>, String> {
+    let found = resolver.srv_lookup(name).await.map_err(|e| {
         if e.is_no_records_found() {
             "it has no SRV records; for A and AAAA records, add the Raft port to discovery.dns".to_owned()
         } else {
@@ -71,7 +112,7 @@ pub struct Discovery {
 impl Discovery {
     /// Returns the addresses that the name has now.
     pub(super) async fn addresses(&self) -> Result<BTreeSet<String>, String> {
-        let found = tokio::time::timeout(LOOKUP_TIMEOUT, (self.resolver)(self.name.clone())).await;
+        let found = timeout(LOOKUP_TIMEOUT, (self.resolver)(self.name.clone())).await;
         let found = found.unwrap_or_else(|_| Err("the name server does not respond".into()));
         match found {
             Ok(found) if !found.is_empty() => {
