@@ -85,7 +85,7 @@ async fn recover(config: &NodeConfig, lost: &[BrokerId], accept_loss: bool) -> R
     let identity = DataDir::new(Arc::new(LocalDisk), &config.data_dir)
         .identity(config.node_id)?
         .ok_or_else(no_metadata)?;
-    check_user(&config.data_dir)?;
+    check_user(&config.data_dir.join("identity.json"))?;
     let dialer = Dialer::new(open_node_tls(config)?);
     let (wal, recovered) = Wal::open(&config.wal_dir, Options::with_file_size(config.wal_file_size))?;
     let last = wal.group(METADATA_GROUP).state().last.ok_or_else(no_metadata)?;
@@ -292,17 +292,16 @@ fn check(
     Err(format!("a majority of the metadata voters is left: start nodes {}", listed(&Vec::from_iter(left))))
 }
 
-/// Checks that the data directory belongs to the current user: the node must be able to read the files that the recovery creates.
-fn check_user(directory: &Path) -> Result<(), RecoveryError> {
-    let owner = std::fs::metadata(directory).map(|found| found.uid());
+/// Checks that a file of the node belongs to the current user: the node must be able to read the files that the
+/// recovery creates. The directory itself may belong to root, as a Kubernetes volume does.
+fn check_user(file: &Path) -> Result<(), RecoveryError> {
+    let owner = std::fs::metadata(file).map(|found| found.uid());
     let is_mine = owner.is_ok_and(|owner| owner == rustix::process::geteuid().as_raw());
     if is_mine {
         return Ok(());
     }
-    let reason = format!(
-        "run this as the user that the node runs as: {} belongs to another user",
-        directory.display()
-    );
+    let reason =
+        format!("run this as the user that the node runs as: {} belongs to another user", file.display());
     Err(RecoveryError::Refused(reason))
 }
 
