@@ -14,7 +14,7 @@ FROM scratch
 COPY --from=build /rootfs /
 USER 10001:10001
 ENV PATH=/usr/bin \
-    CHRONIK_DATA_DIR=/var/lib/chronik \
+    CHRONIK_DEFAULT_DATA_DIR=/var/lib/chronik \
     CHRONIK_BIND_HOST=* \
     CHRONIK_ADMIN_API_PORT=10000 \
     CHRONIK_PROBE_PORT=9644

@@ -108,3 +108,44 @@ def test_the_advertised_address_can_be_given_after_the_start(tmp_path):
             assert connection.brokers() == {1: "127.0.0.1:49153"}
     finally:
         cluster.close()
+
+
+def test_a_removed_node_rejoins_only_as_another_instance_and_keeps_its_files(topic):
+    settings = {"auto_join": True, "rejoin_after_removal": True, "instance_id": "first"}
+    with clusters.Cluster(4, node_class=ProbedNode, settings=settings) as cluster:
+        load = checker.filled(cluster, checker.create(cluster, topic, 4), 4, 1 << 16)
+        fourth = cluster.node(4)
+        identity = (fourth.data / "identity.json").read_text()
+        assert cluster.node(1).ctl("node", "scale-down", 3).returncode == 0
+        assert fourth.ended() == 0
+        for instance, code in (("first", 3), ("second", 1)):
+            fourth.variables = {"CHRONIK_INSTANCE_ID": instance}
+            fourth.start()
+            assert fourth.ended() == code
+
+        # As after a crash between two renames.
+        (fourth.data / "wal").rename(fourth.data / "removed-pending/wal")
+        fourth.start()
+        fourth.wait_for_probe(200, "ready")
+        cluster.wait_settled()
+        assert (fourth.data / "removed-1/identity.json").read_text() == identity
+        assert any((fourth.data / "removed-1/wal").iterdir())
+        assert checker.verify(load) == sum(load.sent)
+
+
+def test_a_node_in_maintenance_opens_nothing_and_blocks_only_a_real_scale_down():
+    cluster = clusters.Cluster(1, node_class=ProbedNode, settings={"maintenance_node": 1})
+    (node,) = cluster.nodes
+    try:
+        node.start()
+        node.says("maintenance_node names this node")
+        assert not (node.data / "wal").exists()
+        for variables in ({"CHRONIK_ASSUMED_NODES": "3"}, {"CHRONIK_ASSUMED_NODES": "5", "CHRONIK_DEPLOYED_NODES": "3"}):
+            node.variables = variables
+            done = node.ctl("node", "scale-down", 3)
+            assert done.returncode == 0 and "nodes are unknown" in done.stdout, done.stderr
+        node.variables = {"CHRONIK_ASSUMED_NODES": "3", "CHRONIK_DEPLOYED_NODES": "5"}
+        assert node.ctl("node", "scale-down", 3, "--ca-file", node.data / "missing").returncode != 0
+        assert node.stop() == 0
+    finally:
+        cluster.close()

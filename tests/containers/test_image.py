@@ -15,7 +15,7 @@ import pytest
 import wire
 from brokers import Brokers
 from node import REPOSITORY
-from runtime import DATA, USER, Container, Options, volume
+from runtime import DATA, USER, Container, Mount, Options, volume
 from sandbox import run
 from waiting import until
 
@@ -163,3 +163,16 @@ def test_it_stays_within_a_memory_limit(sandbox, image):
     assert checker.verify(load) == sum(load.sent)
     print(next(line for line in (process / "status").read_text().splitlines() if line.startswith("VmHWM")))
     assert container.stop() == 0
+
+
+def test_data_dir_of_the_file_is_used_unless_the_default_directory_has_the_data(sandbox, image):
+    def directories_with_data(mounts, **environment):
+        container = start(sandbox, image, sandbox.add_host(), mounts=mounts, environment=environment)
+        container.wait_ready()
+        assert container.stop() == 0
+        return [mount.target for mount in mounts if (mount.source / "wal").exists()], "is not used" in container.log()
+
+    new, old = ([volume(sandbox, image), Mount(volume(sandbox, image).source, "/disk")] for _ in range(2))
+    assert directories_with_data(new, CHRONIK_CONFIG_TOML='data_dir = "/disk"') == (["/disk"], False)
+    assert directories_with_data(old) == ([DATA], False)
+    assert directories_with_data(old, CHRONIK_CONFIG_TOML='data_dir = "/disk"') == ([DATA], True)

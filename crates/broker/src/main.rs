@@ -2,6 +2,7 @@
 
 mod logging;
 mod probe;
+mod rejoin;
 
 use std::io::ErrorKind;
 use std::num::NonZeroUsize;
@@ -11,12 +12,14 @@ use std::time::Duration;
 
 use chronik_broker::{Host, StartError};
 use chronik_common::admin::command::ClusterCommand;
-use chronik_common::config::{CLUSTER_CONFIG_FILE, ConfigError, Environment, Flags, NodeConfig, load};
+use chronik_common::config::{
+    CLUSTER_CONFIG_FILE, ConfigError, Environment, Flags, NodeConfig, load, settings,
+};
 use clap::{Args, Parser, Subcommand};
 use tokio::signal::unix::{SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
-use tracing::{error, info};
+use tracing::{error, info, warn};
 
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
@@ -180,14 +183,41 @@ async fn serve(config: NodeConfig) -> ExitCode {
             "open to other hosts: {port}; if that is intended, set insecure = true; else see security.md in the guide"
         );
     }
-    let start = async { chronik_broker::start(config, Host::real(threads)?, last_lines).await };
+    if let Some(warning) = config.data_dir_warning() {
+        warn!("{warning}");
+    }
+    if config.get(&settings::MAINTENANCE_NODE) == config.node_id {
+        warn!("maintenance_node names this node, so it neither opens its data nor serves");
+        return std::future::pending().await;
+    }
+    match rejoin::complete(&config.data_dir) {
+        Ok(None) => {}
+        Ok(Some(folder)) => warn!(
+            folder = %folder.display(),
+            "joining as a new node; the removed node's data stays in this folder until you delete it"
+        ),
+        Err(e) => {
+            error!("cannot set the removed node's data in {} aside: {e}", config.data_dir.display());
+            return ExitCode::FAILURE;
+        }
+    }
+    let start = async { chronik_broker::start(config.clone(), Host::real(threads)?, last_lines).await };
     let running = match start.await {
         Ok(running) => running,
         Err(e) => {
             error!("cannot start: {e}");
-            return if matches!(e, StartError::Retired(_)) { RETIRED.into() } else { ExitCode::FAILURE };
+            return if matches!(e, StartError::Retired(_)) {
+                exit_as_removed(&config)
+            } else {
+                ExitCode::FAILURE
+            };
         }
     };
+    if let Some(instance) = config.get(&settings::INSTANCE_ID)
+        && let Err(e) = rejoin::record_instance(&config.data_dir, &instance)
+    {
+        warn!("cannot store instance_id; after a removal, a restart may join again: {e}");
+    }
     drop(exit);
     let _log_filter = AbortOnDropHandle::new(tokio::spawn(log_filter.follow(running.config())));
     let code = tokio::select! {
@@ -207,6 +237,27 @@ async fn serve(config: NodeConfig) -> ExitCode {
     };
     running.stop().await;
     code
+}
+
+/// Returns the exit code of a node that was started on the data directory of a removed node.
+fn exit_as_removed(config: &NodeConfig) -> ExitCode {
+    if config.get(&settings::REJOIN_AFTER_REMOVAL) {
+        match rejoin::request(
+            &config.data_dir,
+            &config.wal_dir,
+            config.get(&settings::INSTANCE_ID).as_deref(),
+        ) {
+            Ok(true) => {
+                warn!(
+                    "rejoin_after_removal is set: the next start sets the data aside and joins as a new node"
+                );
+                return ExitCode::FAILURE;
+            }
+            Ok(false) => info!("this instance was removed; only one with another instance_id joins again"),
+            Err(e) => error!("rejoin_after_removal failed in {}: {e}", config.data_dir.display()),
+        }
+    }
+    RETIRED.into()
 }
 
 /// Returns a token that SIGTERM or SIGINT cancels. The handlers are installed at once, because the kernel discards

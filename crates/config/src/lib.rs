@@ -11,6 +11,7 @@
 mod acl;
 mod addresses;
 mod api_key;
+mod data_dir;
 mod declaration;
 mod discovery;
 mod error;
@@ -290,8 +291,14 @@ pub fn load(flags: &Flags, environment: &Environment) -> Result<NodeConfig, Conf
         Some(source) => file::parse_on_host(&source, environment.get("HOSTNAME"))?,
         None => layer::Layer::default(),
     };
-    let below = outside::over_service_manager(below, environment);
-    resolve::resolve(outside::from_flags(flags)?.over(outside::from_environment(environment)?).over(below))
+    let in_file = below.data_dir.clone();
+    let below = data_dir::with_defaults(below, environment);
+    let layer = outside::from_flags(flags)?.over(outside::from_environment(environment)?).over(below);
+    let warning =
+        in_file.zip(layer.data_dir.as_ref()).and_then(|(named, used)| data_dir::warning(&named, used));
+    let mut config = resolve::resolve(layer)?;
+    config.origins.data_dir_warning = warning;
+    Ok(config)
 }
 
 /// Returns the text of the configuration: of a file, or of `CHRONIK_CONFIG_TOML`.

@@ -167,17 +167,6 @@ pub(super) fn from_environment(environment: &Environment) -> Result<Layer, Confi
     })
 }
 
-/// Lays the file's settings over the data directory that systemd creates for a service with `StateDirectory=`. So the
-/// data is there unless the file, a variable or a flag names another directory.
-pub(super) fn over_service_manager(file: Layer, environment: &Environment) -> Layer {
-    let first = |text: Located<String>| {
-        let folder = text.value.split(':').next().unwrap_or_default();
-        Located::new(PathBuf::from(folder), text.origin)
-    };
-    let folder = environment.setting("STATE_DIRECTORY").map(first);
-    Layer { data_dir: file.data_dir.or(folder), ..file }
-}
-
 /// Reads a node id or a replication factor. Neither can be greater than the largest possible number of nodes.
 fn number<T: TryFrom<i64>>(text: Setting<String>) -> Result<Setting<T>, ConfigError> {
     whole_number(text, NODE_IDS)

@@ -67,6 +67,17 @@ declare! {
     /// Join the cluster without `chronikctl add-node`.
     AUTO_JOIN: bool = ("auto_join", "CHRONIK_AUTO_JOIN", Values::Boolean(false));
 
+    /// If the data directory is that of a removed node, exit with code 1. The next start moves its contents
+    /// into its folder `removed-N` and joins as a new node.
+    REJOIN_AFTER_REMOVAL: bool = ("rejoin_after_removal", "CHRONIK_REJOIN_AFTER_REMOVAL", Values::Boolean(false));
+
+    /// Identifies the pod or machine. `rejoin_after_removal` does not apply to the instance that was removed.
+    INSTANCE_ID: Option<String> = ("instance_id", "CHRONIK_INSTANCE_ID", Values::Text);
+
+    /// The node with this id waits without opening its data, so that `chronik-server recover-metadata` can
+    /// run in its container; 0 for none.
+    MAINTENANCE_NODE: i32 = ("maintenance_node", "CHRONIK_MAINTENANCE_NODE", integer(0, 255, 0));
+
     /// A node must know this secret, or have a node certificate, to join or to change its address; 16
     /// characters or more. Cannot be set in the file. See security.md.
     JOIN_SECRET: Option<Secret> = ("join_secret", "CHRONIK_JOIN_SECRET", Values::Secret);

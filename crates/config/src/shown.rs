@@ -22,6 +22,7 @@ pub struct Origins {
     pub(super) declared: DeclaredValues,
     /// The origins of the values that were [set at run time](super::live), as the API shows them.
     pub(super) live: BTreeMap<&'static str, String>,
+    pub(super) data_dir_warning: Option<String>,
 }
 
 impl Origins {
@@ -61,7 +62,7 @@ impl Origins {
             .chain(layer.admin_tls.origins_of_admin())
             .chain(layer.node_tls.origins());
         let by_name = settings.filter_map(|(name, origin)| Some((name, origin?.clone()))).collect();
-        Self { by_name, declared: declared.clone(), live: BTreeMap::new() }
+        Self { by_name, declared: declared.clone(), ..Self::default() }
     }
 }
 
@@ -72,6 +73,11 @@ pub(super) fn at<T>(setting: &Setting<T>) -> Option<&Origin> {
 }
 
 impl NodeConfig {
+    /// Returns a warning if `data_dir` of the configuration file is not the directory in use.
+    pub fn data_dir_warning(&self) -> Option<&str> {
+        self.origins.data_dir_warning.as_deref()
+    }
+
     /// Returns every setting; secrets come without their value.
     pub fn view(&self) -> ConfigView {
         let mut entries: Vec<ConfigEntry> =

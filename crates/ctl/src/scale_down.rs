@@ -42,10 +42,24 @@ struct ScaledDown {
     removed: Vec<i32>,
 }
 
+/// Returns the number of nodes that the orchestrator runs now, or else the number that it assumes.
+fn deployed_nodes(call: &Call<'_>) -> Option<i32> {
+    let environment = call.session.environment;
+    environment.get("CHRONIK_DEPLOYED_NODES").or(environment.get("CHRONIK_ASSUMED_NODES"))?.parse().ok()
+}
+
 impl ScaleDownArgs {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let client = call.client(&self.common)?;
         call.pass(&self.change, &format!("remove all nodes above node {}", self.highest), Risk::Harmless)?;
+        if let Some(deployed) = deployed_nodes(call).filter(|deployed| *deployed <= self.highest)
+            && let Err(error) = self.check_reachable(call).await
+        {
+            let text = format!(
+                "The cluster's nodes are unknown: {error}\nThe deployment has {deployed} nodes, so none was removed.\n"
+            );
+            return answer(&self.common, "ScaledDown", &ScaledDown { removed: vec![] }, |_| text, Vec::new);
+        }
+        let client = call.client(&self.common)?;
         let started = Instant::now();
         let mut removed = Vec::new();
         // The nodes are listed again after each removal, because one may have joined meanwhile.
@@ -72,10 +86,16 @@ impl ScaleDownArgs {
         answer(&self.common, "ScaledDown", &ScaledDown { removed }, |_| text, || names)
     }
 
-    /// Returns the highest id that is to be removed. The responding node may still list one that was `removed`.
+    async fn check_reachable(&self, call: &Call<'_>) -> Result<(), CommandError> {
+        call.client(&self.common)?.nodes().await?;
+        Ok(())
+    }
+
+    /// Returns the highest id that is to be removed. The responding node may still list the last one that was
+    /// `removed`.
     async fn next_node(&self, client: &AdminClient, removed: &[i32]) -> Result<Option<i32>, AdminError> {
         let ids = retried(|| client.nodes()).await?.nodes.into_iter().map(|node| node.node_id);
-        Ok(ids.filter(|id| *id > self.highest && !removed.contains(id)).max())
+        Ok(ids.filter(|id| *id > self.highest && removed.last() != Some(id)).max())
     }
 
     /// Starts the removal of a node. If another operation is running, returns that one and `false`.

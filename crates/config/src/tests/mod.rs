@@ -32,7 +32,7 @@ fn settle(text: &str, environment: &[(&str, &str)], flags: &Flags) -> Result<Nod
     let file = file::parse_file(&SourceFile { name: "node.toml".into(), text: text.into() })?;
     let environment = environment.iter().copied().collect();
     let outside = outside::from_flags(flags)?.over(outside::from_environment(&environment)?);
-    resolve::resolve(outside.over(outside::over_service_manager(file, &environment)))
+    resolve::resolve(outside.over(data_dir::with_defaults(file, &environment)))
 }
 
 fn from_file(text: &str) -> NodeConfig {
@@ -458,6 +458,22 @@ fn the_data_of_a_service_is_in_the_folder_that_systemd_made_for_it_unless_somebo
     let data_dir = |file| settle(file, &service, &Flags::default()).unwrap().data_dir;
     assert_eq!(data_dir(""), PathBuf::from("/var/lib/chronik"));
     assert_eq!(data_dir("data_dir = \"/disk\"\n"), PathBuf::from("/disk"));
+}
+
+#[test]
+fn the_file_overrides_the_directory_of_the_image_unless_that_has_data() {
+    let image = tempfile::tempdir().unwrap();
+    let loaded = |variable, file| {
+        let variables = [(variable, image.path().to_str().unwrap()), ("CHRONIK_CONFIG_TOML", file)];
+        let config = load(&Flags::default(), &variables.into_iter().collect()).unwrap();
+        (config.data_dir == image.path(), config.data_dir_warning().is_some())
+    };
+    let file = "data_dir = \"/disk\"";
+    assert_eq!(loaded("CHRONIK_DEFAULT_DATA_DIR", ""), (true, false));
+    assert_eq!(loaded("CHRONIK_DEFAULT_DATA_DIR", file), (false, false));
+    assert_eq!(loaded("CHRONIK_DATA_DIR", file), (true, true));
+    std::fs::write(image.path().join("identity.json"), "").unwrap();
+    assert_eq!(loaded("CHRONIK_DEFAULT_DATA_DIR", file), (true, true));
 }
 
 #[test]

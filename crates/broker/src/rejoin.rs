@@ -1,0 +1,60 @@
+//! `rejoin_after_removal`: a node that starts on the data directory of a removed node sets the contents aside.
+//!
+//! The start that learns of the removal has the WAL open, so it only creates a folder and exits. The next start
+//! moves the contents into that folder and then renames it. A crash in between leaves the folder, and the
+//! following start continues.
+//!
+//! Must never: delete anything, or bring back the instance that was removed. Its supervisor restarts it until the
+//! scale-down has ended.
+
+use std::fs::{self, File};
+use std::io::{self, ErrorKind, Write};
+use std::path::{Path, PathBuf};
+
+/// Holds the `instance_id` that was last accepted by the cluster.
+const INSTANCE_FILE: &str = "instance";
+const FOLDER_PREFIX: &str = "removed-";
+const PENDING_FOLDER: &str = "removed-pending";
+
+/// Records the instance that the cluster has accepted.
+pub fn record_instance(data_dir: &Path, instance: &str) -> io::Result<()> {
+    let mut file = File::create(data_dir.join(INSTANCE_FILE))?;
+    file.write_all(instance.as_bytes())?;
+    file.sync_all()?;
+    File::open(data_dir)?.sync_all()
+}
+
+/// Makes the next start set the contents aside, unless `instance` is the one that was removed. Returns whether
+/// it will.
+pub fn request(data_dir: &Path, wal_dir: &Path, instance: Option<&str>) -> io::Result<bool> {
+    if !wal_dir.starts_with(data_dir) {
+        return Err(io::Error::other("the WAL is outside data_dir; empty both directories"));
+    }
+    match fs::read_to_string(data_dir.join(INSTANCE_FILE)) {
+        Ok(removed) if Some(&*removed) == instance => Ok(false),
+        Err(error) if error.kind() != ErrorKind::NotFound => Err(error),
+        _ => fs::create_dir_all(data_dir.join(PENDING_FOLDER)).map(|()| true),
+    }
+}
+
+/// Sets the contents aside if that was requested, and returns their new place.
+pub fn complete(data_dir: &Path) -> io::Result<Option<PathBuf>> {
+    let pending = data_dir.join(PENDING_FOLDER);
+    if !pending.is_dir() {
+        return Ok(None);
+    }
+    for entry in fs::read_dir(data_dir)?.collect::<io::Result<Vec<_>>>()? {
+        let name = entry.file_name();
+        if name != "lost+found" && !name.to_string_lossy().starts_with(FOLDER_PREFIX) {
+            fs::rename(entry.path(), pending.join(name))?;
+        }
+    }
+    File::open(&pending)?.sync_all()?;
+    File::open(data_dir)?.sync_all()?;
+    let mut names = (1..=u32::MAX).map(|number| data_dir.join(format!("{FOLDER_PREFIX}{number}")));
+    let folder = names.find(|folder| !folder.exists()).ok_or(ErrorKind::AlreadyExists)?;
+    fs::rename(pending, &folder)?;
+    // Otherwise the request could reappear after a power loss, and apply to the new contents.
+    File::open(data_dir)?.sync_all()?;
+    Ok(Some(folder))
+}
