@@ -2,6 +2,24 @@
 groups:
   - name: chronik
     rules:
+      - alert: ChronikClusterDown
+        expr: absent(up{job="chronik"} == 1)
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "no node is responding, or Prometheus has no node to scrape"
+          next: "check the nodes' processes or pods and their logs; a node that has restarted responds only with a quorum"
+
+      - alert: ChronikNodeMissing
+        expr: max(chronik_cluster_nodes) - count(up{job="chronik"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $value }} nodes of the cluster are not among Prometheus's targets"
+          next: "chronikctl node list; look for a pod that is pending or deleted, or add the target"
+
       - alert: ChronikNodeDown
         expr: up{job="chronik"} == 0
         for: 1m

@@ -13,6 +13,7 @@ from sandbox import Sandbox, run
 from waiting import until
 
 TOOLS = REPOSITORY / "tests/.deps/kubernetes/bin"
+KUBECTL = REPOSITORY / "tests/.deps/operations/bin/kubectl"
 CHART = REPOSITORY / "deploy/helm/chronik"
 SERVER = "https://127.0.0.1:6443"
 NAMESPACE, RELEASE = "streams", "chronik"
@@ -23,6 +24,8 @@ GROUPS = {
     "jobs": "apis/batch/v1",
     "endpointslices": "apis/discovery.k8s.io/v1",
     "poddisruptionbudgets": "apis/policy/v1",
+    "networkpolicies": "apis/networking.k8s.io/v1",
+    "prometheusrules": "apis/monitoring.coreos.com/v1",
     "servicemonitors": "apis/monitoring.coreos.com/v1",
 }
 
@@ -113,6 +116,9 @@ class ControlPlane:
     def delete(self, resource: str, **options: object) -> None:
         self.request("DELETE", self.path(resource), options)
 
+    def kubectl(self, *arguments: object) -> str:
+        return str(run(KUBECTL, "--kubeconfig", self.kubeconfig, "--cache-dir", self.directory / "cache", *arguments))
+
     def try_helm(self, *arguments: object) -> subprocess.CompletedProcess[str]:
         environment = {"HOME": str(self.directory), "KUBECONFIG": str(self.kubeconfig)}
         command = [str(word) for word in (TOOLS / "helm", *arguments)]
@@ -124,8 +130,8 @@ class ControlPlane:
         assert done.returncode == 0 and "Warning" not in done.stderr, f"helm {arguments}\n{done.stdout}{done.stderr}"
         return done.stdout
 
-    def install(self, **values: object) -> str:
+    def install(self, chart: object = CHART, **values: object) -> str:
         """Installs the release, or upgrades it and keeps its other values. Returns the chart's notes."""
         file = self.directory / "values.json"
         file.write_text(json.dumps(values))
-        return self.helm("upgrade", "--install", RELEASE, CHART, "--reset-then-reuse-values", "--values", file)
+        return self.helm("upgrade", "--install", RELEASE, chart, "--reset-then-reuse-values", "--values", file)

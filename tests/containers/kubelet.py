@@ -2,7 +2,7 @@
 
 It runs the API server's pods under runc, each with a new IP address and with its own command, environment, volumes, user, memory
 limit and probes, and reports their status. It serves DNS records and NodePorts from the EndpointSlices. It does not apply
-affinities, CPU requests or seccomp profiles, and restarts containers after one second, without a growing back-off.
+affinities, network policies, CPU requests or seccomp profiles, and restarts containers after one second, without a back-off.
 """
 
 import base64
@@ -30,7 +30,8 @@ EXTERNAL_HOST = "kafka.example.com"
 UNITS = {"Mi": 1 << 20, "Gi": 1 << 30}
 POLL_SECONDS = 0.25
 # How long DNS keeps serving old records. CoreDNS's cache does so for up to 30 s.
-DNS_DELAY_SECONDS = float(os.environ.get("CHRONIK_DNS_DELAY", 2))
+DNS_DELAY_SECONDS = int(os.environ.get("CHRONIK_DNS_DELAY", 2))
+SECRET_SYNC_SECONDS = 5
 
 
 @dataclasses.dataclass(frozen=True)
@@ -93,7 +94,12 @@ class Pod:
         self.container = container = Container(self.kubelet.sandbox, self.kubelet.image, host, options)
         liveness = Probe(specification, "livenessProbe", host.address, passing=True)
         readiness = Probe(specification, "readinessProbe", host.address, passing=False)
+        synced = time.monotonic()
         while container.process.poll() is None and not self.deleted.wait(0.05):
+            if time.monotonic() > synced + SECRET_SYNC_SECONDS:
+                synced = time.monotonic()
+                with ignoring(404):
+                    self._volumes()
             self._report(host, "Running", readiness.passes())
             assert liveness.passes(), f"{self.name} failed its liveness probe"
         requested = container.process.poll() is None
@@ -115,7 +121,7 @@ class Pod:
         pod = self.pod["spec"]
         (container,), security = pod["containers"], pod["securityContext"]
         assert container["image"] == self.kubelet.image.name and not pod["enableServiceLinks"] and "initContainers" not in pod
-        volumes = {volume["name"]: self._volume(volume, security["fsGroup"]) for volume in pod["volumes"]}
+        volumes = self._volumes()
         memory, hostname = container["resources"]["limits"]["memory"], pod.get("hostname", self.name)
         return Options(
             hostname=hostname,
@@ -134,12 +140,22 @@ class Pod:
         for entry in entries:
             if "valueFrom" not in entry:
                 value = re.sub(r"\$\((\w+)\)", lambda name: environment.get(name[1], name[0]), entry.get("value", ""))
+            elif reference := entry["valueFrom"].get("configMapKeyRef"):
+                maps = self.api.items("configmaps")
+                if reference.get("optional") and reference["name"] not in maps:
+                    continue
+                value = maps[reference["name"]]["data"][reference["key"]]
             elif label := re.fullmatch(r"metadata\.labels\['(.+)'\]", field := entry["valueFrom"]["fieldRef"]["fieldPath"]):
                 value = self.pod["metadata"]["labels"].get(label[1], "")
             else:
                 value = self.pod["metadata"][field.removeprefix("metadata.")]
             environment[entry["name"]] = value
         return environment
+
+    def _volumes(self) -> dict[str, pathlib.Path]:
+        """Creates the volumes, or updates the Secrets in them."""
+        pod = self.pod["spec"]
+        return {volume["name"]: self._volume(volume, pod["securityContext"]["fsGroup"]) for volume in pod["volumes"]}
 
     def _volume(self, volume: Any, group: int) -> pathlib.Path:
         """The volume's directory. Root owns its contents, and the pod has access only through its fsGroup."""
@@ -153,15 +169,18 @@ class Pod:
             return directory
 
         directory = self.kubelet.sandbox.directory / f"{self.uid}-{volume['name']}"
-        directory.mkdir()
+        directory.mkdir(exist_ok=True)
         source = volume.get("secret") or volume["projected"]
         for secret in [part["secret"] for part in source["sources"]] if "sources" in source else [source]:
-            data = self.api.get(f"secrets/{secret.get('secretName') or secret['name']}")["data"]
-            for item in secret.get("items") or [{"key": key, "path": key} for key in data]:
-                file = directory / item["path"]
-                file.write_bytes(base64.b64decode(data[item["key"]]))
-                os.chown(file, 0, group)
-                file.chmod(source["defaultMode"])
+            with ignoring(404) if secret.get("optional") else contextlib.nullcontext():
+                data = self.api.get(f"secrets/{secret.get('secretName') or secret['name']}")["data"]
+                for item in secret.get("items") or [{"key": key, "path": key} for key in data]:
+                    file, new, content = directory / item["path"], directory / ".new", base64.b64decode(data[item["key"]])
+                    if not file.exists() or file.read_bytes() != content:
+                        new.write_bytes(content)
+                        os.chown(new, 0, group)
+                        new.chmod(source["defaultMode"])
+                        new.rename(file)
         return directory
 
 

@@ -19,6 +19,19 @@ ALL_OPTIONS = {
     "initialVoters": 0,
     "replicationFactor": 5,
     "scaleDown": {"timeoutSeconds": 10_000_000},
+    "dnsCacheSeconds": 5,
+    "maintenanceNode": 1,
+    "networkPolicy": {"enabled": True, "allowClients": False},
+    "backup": {
+        "backend": "gcs",
+        "bucket": "backups",
+        "prefix": "a",
+        "region": "b",
+        "endpoint": "http://c",
+        "existingSecret": "d",
+    },
+    "prometheusRule": {"enabled": True, "labels": {"release": "prometheus"}},
+    "serviceAccount": {"create": True, "annotations": {"example.com/role": "backups"}},
     "existingSecret": "keys",
     "persistence": {"size": "1.5Ti", "storageClass": "fast", "whenScaled": "Delete"},
     "rack": {"podLabel": "example.com/rack"},
@@ -50,29 +63,23 @@ ALL_OPTIONS = {
     "priorityClassName": "system-cluster-critical",
     "podAnnotations": {"example.com/scrape": "true"},
     "podLabels": {"team": "streams", "app.kubernetes.io/name": "must not replace the selector's"},
-    "serviceAccountName": "default",
+    "serviceAccountName": "brokers",
     "terminationGracePeriodSeconds": 60,
     "clusterDomain": "example.internal",
     "podSecurityContext": {"runAsUser": 1000660000, "fsGroup": 1000660000},
     "securityContext": {"privileged": False},
 }
-# Accepts any fields. The Prometheus Operator's own definition is not packaged.
-SERVICE_MONITORS = {
-    "metadata": {"name": "servicemonitors.monitoring.coreos.com"},
-    "spec": {
-        "group": "monitoring.coreos.com",
-        "scope": "Namespaced",
-        "names": {"plural": "servicemonitors", "kind": "ServiceMonitor"},
-        "versions": [
-            {
-                "name": "v1",
-                "served": True,
-                "storage": True,
-                "schema": {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": True}},
-            }
-        ],
-    },
-}
+
+
+def define(api, kind):
+    """Accepts any fields. The Prometheus Operator's own definitions are not packaged."""
+    plural, group = f"{kind.lower()}s", "monitoring.coreos.com"
+    schema = {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": True}}
+    versions = [{"name": "v1", "served": True, "storage": True, "schema": schema}]
+    spec = {"group": group, "scope": "Namespaced", "names": {"plural": plural, "kind": kind}, "versions": versions}
+    definition = {"metadata": {"name": f"{plural}.{group}"}, "spec": spec}
+    api.request("POST", "apis/apiextensions.k8s.io/v1/customresourcedefinitions", definition)
+    until(lambda: group in str(api.request("GET", "apis")) and plural in str(api.request("GET", f"apis/{group}/v1")), kind)
 
 
 def template(api, resource):
@@ -83,12 +90,20 @@ def hook_events(api):
     return re.search(r"helm.sh/hook: (.*)", api.helm("get", "hooks", RELEASE))[1].split(",")
 
 
+def open_ports(api):
+    """The ports that the chart's policy opens to every source."""
+    rules = [rule for rule in api.get("networkpolicies/chronik-ports")["spec"]["ingress"] if "from" not in rule]
+    return {port for rule in rules for one in rule["ports"] for port in range(one["port"], one.get("endPort", one["port"]) + 1)}
+
+
 @pytest.mark.root
 def test_the_defaults_install_and_upgrade(api):
     assert "chronik.streams.svc.cluster.local:9092" in api.install()
     assert set(api.items("services")) == {"chronik", "chronik-headless"}
     secret, pod = api.get("secrets/chronik")["data"], template(api, "statefulsets/chronik")
     assert len(set(secret.values())) == 2
+    assert set(range(1, 65536)) - open_ports(api) == {5001, 9291}
+    certificate = api.get("secrets/chronik-generated-tls")["data"]
 
     # No node runs, so these upgrades would hang if they ran the hook.
     api.install(replicas=5)
@@ -98,8 +113,15 @@ def test_the_defaults_install_and_upgrade(api):
     assert "delete pvc data-chronik-3 data-chronik-4\n" in notes
     assert template(api, "statefulsets/chronik") == pod, "scaling must not restart the pods"
 
+    assert "delete pods --selector" in notes
+    unsafe = api.try_helm("upgrade", RELEASE, CHART, "--set", "nodeTls.generate=false")
+    assert "nodeTls.required=false first" in unsafe.stderr
+
     api.helm("uninstall", RELEASE)
-    api.install()
+    api.create("networkpolicies", {"metadata": {"name": "deny-all"}, "spec": {"podSelector": {}}})
+    assert "no NetworkPolicy" in api.install()
+    assert set(api.items("networkpolicies")) == {"deny-all"}
+    assert api.get("secrets/chronik-generated-tls")["data"] == certificate
     assert api.get("secrets/chronik")["data"] == secret
 
 
@@ -107,14 +129,16 @@ def test_the_defaults_install_and_upgrade(api):
 def test_all_options_are_accepted(api):
     schema = json.loads((CHART / "values.schema.json").read_text())
     assert set(ALL_OPTIONS) == set(schema["properties"]) - {"global"}
-    api.request("POST", "apis/apiextensions.k8s.io/v1/customresourcedefinitions", SERVICE_MONITORS)
-    until(lambda: "monitoring.coreos.com" in str(api.request("GET", "apis")), "the API server serves ServiceMonitors")
+    define(api, "ServiceMonitor")
+    define(api, "PrometheusRule")
 
     notes = api.install(**ALL_OPTIONS)
     assert "SASL_SSL" in notes and "kafka-0.example.com:9094" in notes and "chronikctl user create" in notes
     assert "chronik" not in api.items("secrets")
     pod = template(api, "statefulsets/chronik")
     api.create("pods?dryRun=All", {"metadata": pod["metadata"] | {"name": "chronik-0"}, "spec": with_data_volume(pod["spec"])})
+    assert api.get(f"serviceaccounts/{pod['spec']['serviceAccountName']}")["metadata"]["annotations"]["example.com/role"]
+    assert not open_ports(api)
     (text,) = [entry["value"] for entry in pod["spec"]["containers"][0]["env"] if entry["name"] == "CHRONIK_CONFIG_TOML"]
     config = tomllib.loads(text)
     assert config["threads"] == 4 and config["acl"]["super_users"] == ALL_OPTIONS["acl"]["superUsers"]
@@ -147,6 +171,7 @@ def with_data_volume(pod):
         ("replicas=256", "replicas"),
         ("replicaCount=5", "replicaCount"),
         ("sasl.mechanisms={GSSAPI}", "mechanisms"),
+        ("backup.region=eu-west-1", "backup.bucket must be set"),
         ("persistence.size=20GB", "size"),
         ("external.enabled=true,sasl.enabled=true", "external.host must be set"),
         ("external.enabled=true,external.host=example.com", "would accept any client"),

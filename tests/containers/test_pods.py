@@ -17,7 +17,7 @@ from brokers import Brokers
 from confluent_kafka import Consumer, KafkaError, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient
 from control_plane import NAMESPACE, RELEASE, ZONES, ApiError
-from kubelet import DOMAIN, EXTERNAL_HOST, Kubelet
+from kubelet import DNS_DELAY_SECONDS, DOMAIN, EXTERNAL_HOST, Kubelet
 from node import ctl_binary
 from sandbox import run
 from waiting import until
@@ -38,11 +38,11 @@ class Release:
         self.api, self.kubelet = api, kubelet
 
     def wait(self, condition, what):
-        until(lambda: self.kubelet.errors or condition(), what, 120, 0.2)
+        until(lambda: self.kubelet.errors or condition(), what, 120 + 6 * DNS_DELAY_SECONDS, 0.2)
         assert not self.kubelet.errors, self.kubelet.errors[0]
 
     def install(self, **values):
-        self.api.install(**values)
+        self.api.install(dnsCacheSeconds=DNS_DELAY_SECONDS, **values)
         self.wait_rolled_out()
 
     def wait_rolled_out(self):
@@ -58,7 +58,7 @@ class Release:
         self.wait(lambda: resolve(f"chronik.{DOMAIN}") == self.addresses(), "DNS has the addresses of the ready pods")
 
     def addresses(self):
-        return {pod["status"].get("podIP") for pod in self.api.items("pods").values()}
+        return {pod["status"].get("podIP") for pod in self.api.items("pods?labelSelector=!job-name").values()}
 
     @contextlib.contextmanager
     def replacing(self, *names):
@@ -184,14 +184,8 @@ def test_pods_are_replaced_rolled_wiped_and_scaled_under_load(release):
         assert release.addresses() == before, "scaling must not restart the other pods"
 
         with prompt_writes(load, "the volume of a removed node returns"):
-            release.kubelet.exits.clear()
-            api.install(replicas=4)
-            release.wait(release.unrequested_exits, "the node with the old volume exits")
-            rejected = release.unrequested_exits()[0]
-            assert (rejected.pod, rejected.code) == ("chronik-3", 3) and "empty" in rejected.log.lower(), rejected
-            assert list(release.nodes()) == [1, 2, 3]
-            with release.replacing("chronik-3"):
-                release.delete_with_volume("chronik-3")
+            release.install(replicas=4)
+            assert "removed-1" in release.kubelet.container("chronik-3").log()
             release.wait(lambda: 4 in holders(), "the node holds replicas again")
             settle(4)
 
@@ -213,7 +207,7 @@ def test_pods_are_replaced_rolled_wiped_and_scaled_under_load(release):
     assert not [end for end in release.kubelet.exits if end.requested and end.code not in (0, 3)]
 
 
-def test_one_pod_grows_to_three_is_reinstalled_and_switches_to_tls(release, tmp_path):
+def test_one_pod_grows_to_three_is_reinstalled_and_replaces_the_generated_certificate(release, tmp_path):
     release.install(replicas=1, config=CONFIG, rack={"podLabel": "example.com/absent"})
     cluster = release.brokers(1)
     assert release.nodes()[1].get("rack") is None
@@ -237,6 +231,7 @@ def test_one_pod_grows_to_three_is_reinstalled_and_switches_to_tls(release, tmp_
         for required in (False, True):
             with prompt_writes(load, f"TLS between nodes, required={required}"):
                 release.install(nodeTls={"secretName": "chronik-node-tls", "required": required})
+    assert "generated-tls" not in json.dumps(release.api.get("statefulsets/chronik")["spec"])
     assert checker.verify(load) == sum(load.sent)
 
 

@@ -81,6 +81,13 @@ fn the_alerts_ask_only_for_what_there_is() {
     }
 }
 
+/// Helm reads no file outside the chart.
+#[test]
+fn the_chart_has_a_copy_of_the_alerts() {
+    let read = |file| fs::read_to_string(in_repository(file)).unwrap();
+    assert_eq!(read("deploy/helm/chronik/alerts.yml"), read("deploy/prometheus/alerts.yml"));
+}
+
 #[test]
 fn the_guide_asks_only_for_what_there_is() {
     let text = fs::read_to_string(in_repository("docs/troubleshooting.md")).unwrap();

@@ -16,6 +16,11 @@ initialVoters: 3
 # For new topics, at most `replicas`.
 replicationFactor: 3
 
+# A pod is not ready before DNS caches can have dropped its old address. CoreDNS keeps records for 30 seconds.
+dnsCacheSeconds: 30
+# The id of a node that must not open its data, for `chronik-server recover-metadata`; 0 for none.
+maintenanceNode: 0
+
 scaleDown:
   # Run a Job that moves the data off the surplus nodes before Helm deletes their pods.
   enabled: true
@@ -46,8 +51,30 @@ nodeTls:
   # Mutual TLS between nodes: a Secret with tls.crt, tls.key and ca.crt, from a CA that signs nothing else. The certificate
   # needs the name *.NAME-headless.NAMESPACE.svc.CLUSTERDOMAIN.
   secretName: ""
+  # Without secretName, generate a certificate that is valid for ten years. Has no effect with `helm template` and Argo CD.
+  generate: true
   # To switch a running cluster to TLS, upgrade with false and then with true.
   required: true
+
+networkPolicy:
+  # Only this release's pods reach the ports between nodes. Needs a network plugin that enforces policies.
+  enabled: true
+  # Open all other ports to every source. Policies add up, so set this to false if your own policies restrict the clients.
+  # Unset: true, but Helm adds no policy to a namespace that already has others.
+  # allowClients: true
+
+# Continuous backup (docs/backup.md).
+backup:
+  # Empty: no backup.
+  bucket: ""
+  # s3, gcs, azure, or local for a shared directory from extraVolumes.
+  backend: s3
+  prefix: ""
+  region: ""
+  # For MinIO or Ceph.
+  endpoint: ""
+  # A Secret with the keys `access-key` and `secret-key`. Empty: the workload identity of the ServiceAccount.
+  existingSecret: ""
 
 sasl:
   # Kafka clients must authenticate, on all listeners.
@@ -75,6 +102,11 @@ serviceMonitor:
   # Needs the Prometheus Operator.
   enabled: false
   interval: 15s
+  labels: {}
+
+prometheusRule:
+  # The alerts of this release. Needs serviceMonitor.
+  enabled: false
   labels: {}
 
 podDisruptionBudget:
@@ -105,6 +137,11 @@ podAnnotations: {}
 podLabels: {}
 # Empty: the namespace's default account. Its API token is not mounted.
 serviceAccountName: ""
+serviceAccount:
+  # Create the account. Without serviceAccountName, it has the StatefulSet's name.
+  create: false
+  # For workload identity, such as eks.amazonaws.com/role-arn or iam.gke.io/gcp-service-account.
+  annotations: {}
 terminationGracePeriodSeconds: 30
 clusterDomain: cluster.local
 

@@ -16,6 +16,10 @@
 {{ .Values.existingSecret | default (include "chronik.name" .) }}
 {{- end }}
 
+{{- define "chronik.serviceAccountName" -}}
+{{ .Values.serviceAccountName | default (empty (.Values.serviceAccount).create | ternary "" (include "chronik.name" .)) }}
+{{- end }}
+
 {{- define "chronik.adminScheme" -}}
 {{ empty .Values.tls.secretName | ternary "http" "https" }}
 {{- end }}
@@ -50,7 +54,7 @@ imagePullSecrets:
   - name: {{ quote . }}
   {{- end }}
 {{- end }}
-{{- range $field := list "serviceAccountName" "priorityClassName" "nodeSelector" "tolerations" }}
+{{- range $field := list "priorityClassName" "nodeSelector" "tolerations" }}
 {{- with get $.Values $field }}
 {{ dict $field . | toYaml }}
 {{- end }}
@@ -63,6 +67,16 @@ image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.App
 imagePullPolicy: {{ .Values.image.pullPolicy }}
 terminationMessagePolicy: FallbackToLogsOnError
 securityContext: {{- toYaml .Values.securityContext | nindent 2 }}
+{{- end }}
+
+{{/* Policies add up, so the chart's must not open ports that an existing policy may have closed, unless the values say so. */}}
+{{- define "chronik.hasNetworkPolicy" -}}
+{{- $policy := .Values.networkPolicy | default dict -}}
+{{- if dig "enabled" true $policy -}}
+{{- $own := lookup "networking.k8s.io/v1" "NetworkPolicy" .Release.Namespace (printf "%s-ports" (include "chronik.name" .)) -}}
+{{- $all := (lookup "networking.k8s.io/v1" "NetworkPolicy" .Release.Namespace "").items -}}
+{{- if or (hasKey $policy "allowClients") $own (not $all) }}true{{ end -}}
+{{- end -}}
 {{- end }}
 
 {{/* The security settings of a Kafka listener, in TOML. */}}
@@ -105,13 +119,7 @@ bind = "*:9094"
 advertise = {{ include "chronik.externalAddress" . | quote }}
 {{- include "chronik.listenerSecurity" . }}
 {{- end }}
-{{- if .Values.nodeTls.secretName }}
-[node_tls]
-cert_file = "/etc/chronik/node-tls/tls.crt"
-key_file = "/etc/chronik/node-tls/tls.key"
-ca_file = "/etc/chronik/node-tls/ca.crt"
-required = {{ .Values.nodeTls.required }}
-{{- end }}
+{{- include "chronik.nodeTlsConfig" . }}
 {{- if .Values.acl.enabled }}
 [acl]
 enabled = true

@@ -1,11 +1,20 @@
 {{- $name := include "chronik.name" . }}
 {{- $domain := include "chronik.domain" . }}
+{{- /* With --reuse-values, values that an older chart lacked have no default. */}}
+{{- $backup := .Values.backup | default dict }}
+{{- $dnsCacheSeconds := dig "dnsCacheSeconds" 30 .Values.AsMap }}
+{{- $nodeTls := include "chronik.nodeTls" . }}
+{{- $secrets := dict "secrets" (include "chronik.secretName" .) "tls" .Values.tls.secretName "node-tls" .Values.nodeTls.secretName }}
+{{- $_ := set $secrets "generated-tls" (eq $nodeTls "off" | ternary "" (printf "%s-generated-tls" $name)) }}
+{{- $_ := set $secrets "backup" $backup.existingSecret }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: {{ $name }}
   namespace: {{ .Release.Namespace | quote }}
   labels: {{- include "chronik.labels" . | nindent 4 }}
+  annotations:
+    chronik/node-tls: {{ quote $nodeTls }}
 spec:
   replicas: {{ .Values.replicas }}
   serviceName: {{ $name }}-headless
@@ -26,6 +35,9 @@ spec:
       {{- end }}
     spec:
       {{- include "chronik.pod" . | nindent 6 }}
+      {{- with include "chronik.serviceAccountName" . }}
+      serviceAccountName: {{ quote . }}
+      {{- end }}
       terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
       affinity:
         {{- with .Values.nodeAffinity }}
@@ -72,6 +84,16 @@ spec:
               value: {{ min .Values.replicationFactor .Values.replicas | quote }}
             - name: CHRONIK_AUTO_JOIN
               value: "true"
+            - name: CHRONIK_REJOIN_AFTER_REMOVAL
+              value: "true"
+            - name: CHRONIK_INSTANCE_ID
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.uid
+            {{- with .Values.maintenanceNode }}
+            - name: CHRONIK_MAINTENANCE_NODE
+              value: {{ quote . }}
+            {{- end }}
             - name: CHRONIK_JOIN_SECRET_FILE
               value: /etc/chronik/secrets/join-secret
             - name: CHRONIK_ADMIN_API_KEY_FILE
@@ -99,6 +121,24 @@ spec:
                 fieldRef:
                   fieldPath: metadata.labels['{{ . }}']
             {{- end }}
+            {{- if $backup.bucket }}
+            - name: OBJECT_STORE_BACKEND
+              value: {{ $backup.backend | default "s3" }}
+            {{- range $key := list "bucket" "prefix" "region" "endpoint" }}
+            {{- with get $backup $key }}
+            - name: S3_{{ upper $key }}
+              value: {{ quote . }}
+            {{- end }}
+            {{- end }}
+            {{- if $backup.existingSecret }}
+            - name: S3_ACCESS_KEY_FILE
+              value: /etc/chronik/backup/access-key
+            - name: S3_SECRET_KEY_FILE
+              value: /etc/chronik/backup/secret-key
+            {{- end }}
+            {{- else if omit $backup "backend" | values | compact }}
+            {{- fail "backup.bucket must be set, or nothing is archived" }}
+            {{- end }}
             {{- with include "chronik.config" . | trim }}
             - name: CHRONIK_CONFIG_TOML
               value: |
@@ -116,13 +156,17 @@ spec:
             - {name: raft, containerPort: 5001}
             - {name: admin, containerPort: 10000}
             - {name: probe, containerPort: 9644}
+          {{- if not .Values.maintenanceNode }}
           # No startup probe: this port answers from the start of the process, also during a long WAL replay.
           livenessProbe:
             httpGet: {path: /admin/live, port: probe}
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
+          {{- end }}
           readinessProbe:
+            # Unlike minReadySeconds, this also delays the next eviction.
+            initialDelaySeconds: {{ $dnsCacheSeconds }}
             httpGet: {path: /admin/ready, port: probe}
             periodSeconds: 2
             timeoutSeconds: 2
@@ -130,18 +174,15 @@ spec:
           resources: {{- toYaml .Values.resources | nindent 12 }}
           volumeMounts:
             - {name: data, mountPath: /var/lib/chronik}
-            - {name: secrets, mountPath: /etc/chronik/secrets, readOnly: true}
-            {{- if .Values.tls.secretName }}
-            - {name: tls, mountPath: /etc/chronik/tls, readOnly: true}
+            {{- range $volume, $secret := $secrets }}
+            {{- if $secret }}
+            - {name: {{ $volume }}, mountPath: /etc/chronik/{{ $volume }}, readOnly: true}
             {{- end }}
-            {{- if .Values.nodeTls.secretName }}
-            - {name: node-tls, mountPath: /etc/chronik/node-tls, readOnly: true}
             {{- end }}
             {{- with .Values.extraVolumeMounts }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
       volumes:
-        {{- $secrets := dict "secrets" (include "chronik.secretName" .) "tls" .Values.tls.secretName "node-tls" .Values.nodeTls.secretName }}
         {{- range $volume, $secret := $secrets }}
         {{- if $secret }}
         - name: {{ $volume }}
