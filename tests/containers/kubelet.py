@@ -73,9 +73,23 @@ class Pod:
         self.container: Container | None = None
         self.reported: object = None
 
-    def run(self) -> None:
+    def _bind(self) -> bool:
+        """Fails if the pod is gone, or while one of its claims is missing or being deleted."""
         zone = ZONES[int(self.pod["metadata"]["labels"].get("apps.kubernetes.io/pod-index", 0)) % len(ZONES)]
-        self.api.create(f"pods/{self.name}/binding", {"metadata": {"name": self.name}, "target": {"kind": "Node", "name": zone}})
+        claims = filter(None, (volume.get("persistentVolumeClaim") for volume in self.pod["spec"]["volumes"]))
+        with ignoring(404, 409):
+            for claim in claims:
+                if "deletionTimestamp" in self.api.get(f"persistentvolumeclaims/{claim['claimName']}")["metadata"]:
+                    return False
+            binding = {"metadata": {"name": self.name, "uid": self.uid}, "target": {"kind": "Node", "name": zone}}
+            self.api.create(f"pods/{self.name}/binding", binding)
+            return True
+        return False
+
+    def run(self) -> None:
+        while not self._bind():
+            if self.deleted.wait(POLL_SECONDS):
+                return
         self.pod = self.api.get(f"pods/{self.name}")
         host = self.kubelet.sandbox.add_host()
         options = self._options(host)
