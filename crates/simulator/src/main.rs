@@ -9,6 +9,7 @@
 //! - [`clients`]: what clients do, and the history that they write. [`nemesis`]: what breaks. [`judge`]: what must hold.
 //! - [`liveness`]: lasting faults of one node, during which the others must serve; [`drive`]: the speed of a disk.
 //! - [`health`]: compares the reported health with the outcome of client operations.
+//! - [`groups`]: a run that checks the readers and positions of steered consumer groups.
 //! - [`ambush`]: faults in the middle of each step of a transaction.
 //! - [`archive`]: a run of a cluster and its standby; [`store`]: their object store; [`link`]: a cluster link in
 //!   place of the standby.
@@ -24,6 +25,7 @@ mod cluster;
 mod dns;
 mod drive;
 mod expiry;
+mod groups;
 mod health;
 mod judge;
 mod link;
@@ -86,6 +88,9 @@ struct Args {
     /// At first, let each step of a transaction meet each failure, however many minutes that takes
     #[arg(long)]
     ambush: bool,
+    /// Steer groups of members that behave like the Java client and librdkafka, and check their readers and positions
+    #[arg(long, conflicts_with_all = ["beyond", "ambush", "archive", "link", "expiry"])]
+    groups: bool,
     /// Run a cluster and its standby with an object store, and check restores and promotions
     #[arg(long, conflicts_with_all = ["beyond", "ambush"])]
     archive: bool,
@@ -150,6 +155,9 @@ fn simulate(args: &Args) -> ExitCode {
         } else {
             archive::run(plan, &trace, args.link, args.restores)
         };
+        (line, findings.join("\n"), findings.is_empty())
+    } else if args.groups {
+        let (line, findings) = groups::run(plan, &trace);
         (line, findings.join("\n"), findings.is_empty())
     } else {
         let outcome = run(plan, &trace);

@@ -8,6 +8,7 @@ mod consumer;
 mod coverage;
 pub mod expiry;
 mod finale;
+pub mod groups;
 mod member;
 mod mixed_group;
 mod offsets;

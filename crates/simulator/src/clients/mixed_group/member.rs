@@ -289,9 +289,9 @@ impl Member {
             let (sent, index) = (self.session.now(), *partition as usize);
             let response = ask_coordinator(&mut self.session, GROUP, 9, request).await;
             let mut notes = self.notes.lock();
-            // The coordinator drops a commit that an operator's offset has superseded, so such a one proves nothing.
-            let may_be_dropped = held.resets != notes.resets[index] || notes.resets[index] % 2 == 1;
-            if checked(response, |r| r.topics[0].partitions[0].error_code).is_ok() && !may_be_dropped {
+            // A commit that an operator's offset may have followed proves nothing.
+            let may_be_replaced = held.resets != notes.resets[index] || notes.resets[index] % 2 == 1;
+            if checked(response, |r| r.topics[0].partitions[0].error_code).is_ok() && !may_be_replaced {
                 notes.tenures[*tenure].until = Some(sent);
                 notes.acknowledged[index] = notes.acknowledged[index].max(*position);
             }
