@@ -219,8 +219,21 @@ impl<S: OffsetStore> GroupRequest<S> for ConsumerGroupDescribeRequest {
         for id in self.group_ids {
             let store = coordinator.store.clone();
             let describe = move |shard: &mut Shard, id: &StrBytes| {
-                let consumer = shard.group(id).and_then(|entry| entry.consumer.as_deref());
-                consumer.map(|consumer| describe(consumer, &*store)).ok_or(ResponseError::GroupIdNotFound)
+                // Kafka's tools print these messages, and scripts match them.
+                let not_found = |cause| {
+                    DescribedGroup::default()
+                        .with_group_id(GroupId(id.clone()))
+                        .with_error_code(ResponseError::GroupIdNotFound.code())
+                        .with_error_message(Some(StrBytes::from_string(format!(
+                            "Group {} {cause}.",
+                            within(id, 1_000)
+                        ))))
+                };
+                Ok(match shard.group(id).map(|entry| entry.consumer.as_deref()) {
+                    Some(Some(consumer)) => describe(consumer, &*store),
+                    Some(None) => not_found("is not a consumer group"),
+                    None => not_found("not found"),
+                })
             };
             let result = if id.is_empty() {
                 Err(ResponseError::InvalidGroupId)
@@ -228,13 +241,7 @@ impl<S: OffsetStore> GroupRequest<S> for ConsumerGroupDescribeRequest {
                 coordinator.read_group(&confirmed, &id, describe).await
             };
             groups.push(result.unwrap_or_else(|error| {
-                let message = (error == ResponseError::GroupIdNotFound).then(|| {
-                    StrBytes::from_static_str("The group does not exist, or is not a consumer group.")
-                });
-                DescribedGroup::default()
-                    .with_group_id(id)
-                    .with_error_code(error.code())
-                    .with_error_message(message)
+                DescribedGroup::default().with_group_id(id).with_error_code(error.code())
             }));
         }
         ConsumerGroupDescribeResponse::default().with_groups(groups)

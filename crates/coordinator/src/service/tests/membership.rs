@@ -168,3 +168,14 @@ async fn a_client_that_disconnects_while_it_waits_affects_no_other() {
     let first = join_as(&c, 3, &first.member_id).await;
     assert_eq!((first.error_code, first.members.len()), (0, 2));
 }
+
+#[tokio::test]
+async fn a_missing_group_and_a_classic_one_are_told_apart() {
+    let (_node, c) = single_node();
+    one_member(&c).await;
+    let request = ConsumerGroupDescribeRequest::default().with_group_ids(vec![group("g"), group("h")]);
+    let groups = c.answer(1, request).await.groups;
+    assert!(groups.iter().all(|group| group.error_code == ResponseError::GroupIdNotFound.code()));
+    let messages: Vec<_> = groups.iter().filter_map(|group| group.error_message.as_deref()).collect();
+    assert_eq!(messages, ["Group g is not a consumer group.", "Group h not found."]);
+}
