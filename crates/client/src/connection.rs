@@ -1,4 +1,4 @@
-//! A connection to a Kafka broker, Chronik's or another: one request at a time, each with a time limit.
+//! A connection to a Kafka broker, Chronik's or another: one request at a time, which fails if it stalls.
 //!
 //! Must never: repeat a request. Only the caller knows whether that is safe.
 
@@ -18,13 +18,15 @@ use tokio::time::timeout;
 
 /// The first bytes with which a TLS port answers a client that does not use TLS: an alert, of version 3.
 const TLS_ALERT: [u8; 2] = [21, 3];
+/// The time limit applies to each part of this size, so a large message may take as long as a slow line needs.
+const PART_BYTES: usize = 4 << 10;
 
 /// Who sends the requests, and the limits for their responses.
 #[derive(Debug, Clone, Copy)]
 pub struct Caller {
     /// The name of the client in the broker's logs and metrics.
     pub client_id: &'static str,
-    /// How long a broker may take to accept a connection, and to answer.
+    /// How long a broker may take to accept a connection, to begin a response, and to continue it.
     pub patience: Duration,
     /// The longest response that is read, in bytes.
     pub longest_answer: usize,
@@ -111,6 +113,18 @@ pub(crate) fn decode<R: Request>(version: i16, body: Bytes) -> Result<R::Respons
     R::Response::decode(&mut body, version).map_err(invalid_response)
 }
 
+fn check_open(transferred: usize) -> io::Result<()> {
+    if transferred == 0 { Err(ErrorKind::UnexpectedEof.into()) } else { Ok(()) }
+}
+
+async fn within<T>(patience: Duration, transfer: impl Future<Output = io::Result<T>>) -> Result<T, Failure> {
+    let result = timeout(patience, transfer).await.map_err(|_| Failure::Late(patience))?;
+    result.map_err(|error| match error.kind() {
+        ErrorKind::UnexpectedEof | ErrorKind::ConnectionReset | ErrorKind::BrokenPipe => Failure::Closed,
+        _ => Failure::Unreachable(error.to_string()),
+    })
+}
+
 /// A connection to a broker.
 pub struct Connection {
     stream: Box<dyn Stream>,
@@ -137,8 +151,7 @@ impl Connection {
     pub async fn ask<R: Request>(&mut self, version: i16, request: &R) -> Result<Bytes, Failure> {
         self.correlation = self.correlation.wrapping_add(1);
         let frame = self.encode(version, request).map_err(invalid_response)?;
-        let answered = timeout(self.caller.patience, self.exchange(&frame)).await;
-        let mut answer = answered.map_err(|_| Failure::Late(self.caller.patience))??;
+        let mut answer = self.exchange(&frame).await?;
         let header = ResponseHeader::decode(&mut answer, R::Response::header_version(version));
         if header.map_err(invalid_response)?.correlation_id != self.correlation {
             return Err(invalid_response("wrong correlation id"));
@@ -147,14 +160,20 @@ impl Connection {
     }
 
     async fn exchange(&mut self, frame: &[u8]) -> Result<Bytes, Failure> {
-        let lost = |error: io::Error| match error.kind() {
-            ErrorKind::UnexpectedEof | ErrorKind::ConnectionReset | ErrorKind::BrokenPipe => Failure::Closed,
-            _ => Failure::Unreachable(error.to_string()),
-        };
-        self.stream.write_all(frame).await.map_err(lost)?;
-        self.stream.flush().await.map_err(lost)?;
+        let (stream, patience) = (&mut self.stream, self.caller.patience);
+        let mut unsent = frame;
+        while !unsent.is_empty() {
+            let rest = unsent.len().saturating_sub(PART_BYTES);
+            let part = async {
+                while unsent.len() > rest {
+                    check_open(stream.write_buf(&mut unsent).await?)?;
+                }
+                stream.flush().await
+            };
+            within(patience, part).await?;
+        }
         let mut begin = [0; 4];
-        self.stream.read_exact(&mut begin).await.map_err(lost)?;
+        within(patience, stream.read_exact(&mut begin)).await?;
         if begin.starts_with(&TLS_ALERT) {
             return Err(Failure::Tls);
         }
@@ -164,9 +183,14 @@ impl Connection {
         }
         let mut answer = BytesMut::with_capacity(length).limit(length);
         while answer.has_remaining_mut() {
-            if self.stream.read_buf(&mut answer).await.map_err(lost)? == 0 {
-                return Err(Failure::Closed);
-            }
+            let rest = answer.remaining_mut().saturating_sub(PART_BYTES);
+            let part = async {
+                while answer.remaining_mut() > rest {
+                    check_open(stream.read_buf(&mut answer).await?)?;
+                }
+                Ok(())
+            };
+            within(patience, part).await?;
         }
         Ok(answer.into_inner().freeze())
     }
