@@ -9,7 +9,9 @@ async fn copy(c: &Coordinator<Node>, offset: i64, is_last: bool) -> Result<(), R
 #[tokio::test]
 async fn a_copied_offset_has_no_leader_epoch_and_a_late_copy_does_not_undo_the_last_one() {
     let (_, c) = single_node();
-    for (offset, is_last, expected) in [(5, false, 5), (3, false, 3), (9, true, 9), (7, false, 9)] {
+    for (offset, is_last, expected) in
+        [(5, false, 5), (3, false, 3), (9, true, 9), (7, false, 9), (11, false, 9)]
+    {
         assert_eq!(copy(&c, offset, is_last).await, Ok(()));
         let request = OffsetFetchRequest::default().with_group_id(group("g")).with_topics(None);
         let response = c.answer(5, request).await;
