@@ -196,8 +196,11 @@ def test_group_offsets_have_no_leader_epoch_and_never_replace_those_of_a_group_t
             commit(source, group, topic, 8)
         wait_offset(cluster, waiting, topic, 8)
         assert "never replaces" in link.wait_not_copied(f"group {begun}")
+        assert f"group {begun}: its offset in {topic}-0 is 8 at the source, and 3 here" in link.blockers("--dry-run")
+        assert "it has begun here" in link.blockers()
+        commit(cluster, begun, topic, 9)
         assert any(begun in warning for warning in link.promote()["warnings"])
-        assert transactional.offsets(cluster, begun, topic) == [3]
+        assert transactional.offsets(cluster, begun, topic) == [9]
 
 
 @slow
@@ -393,7 +396,8 @@ def test_new_topics_partitions_and_settings_follow_and_a_local_topic_is_left_alo
         assert ctl(cluster, "link", "list")["unlinked_topics"] == [first, later]
         with wire.Connection(cluster.leader(later).address) as connection:
             assert connection.produce(later, 0, wire.record_batch([b"early"])).error == POLICY_VIOLATION
-        assert ctl(cluster, "link", "promote", later, "--yes")["promoted"]
+        assert "link was deleted" in ctl(cluster, "link", "promote", later, "--yes", codes=(linking.NOT_READY,))["blockers"][0]
+        assert ctl(cluster, "link", "promote", later, "--yes", "--force")["promoted"]
         assert append(cluster.leader(later).address, later, wire.record_batch([b"new"])) == 0
 
 

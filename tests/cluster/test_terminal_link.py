@@ -40,7 +40,7 @@ def test_a_migration_at_the_terminal(tmp_path):
         keep_soon(
             "link describe", lambda: [ask(terminal, "link describe old"), terminal.run("chronikctl link describe odl")], known
         )
-        type_in("verify", "old")
+        type_in("verify", "old", "old --topic orders")
         until(is_ready, "the leader has checked the source", linking.SECONDS)
         type_in("pause", "old")
         refused = terminal.run("chronikctl link promote orders --yes")

@@ -62,6 +62,11 @@ impl Audit {
         change_headers::add(self.0.hazards().clone(), self.0.end_with_id(result));
     }
 
+    /// Ends the audit without an entry, because a later request makes the change.
+    pub(super) fn withdraw(self) {
+        self.0.withdraw();
+    }
+
     /// Notes a value whatever the result.
     pub(super) fn with_value(mut self, value: ChangedValue) -> Self {
         self.0.changes(vec![value]);

@@ -8,6 +8,7 @@
 //! | [`progress`], [`throttle`] | lag, errors and suspected faults; the rate limit |
 //! | [`selection`], [`settings`], [`acls`], [`quotas`] | what is copied besides records |
 //! | [`checksums`], [`comparison`] | verification |
+//! | [`inventory`], [`visibility`] | the topics, partitions and offsets that the copy lacks; what the source may hide |
 //! | [`promotion`] | what prevents a promotion |
 //! | [`views`] | the responses of the admin API |
 
@@ -17,6 +18,7 @@ pub mod comparison;
 pub mod cursor;
 pub mod entries;
 pub mod epochs;
+pub mod inventory;
 pub mod progress;
 pub mod promotion;
 pub mod quotas;
@@ -27,6 +29,7 @@ pub mod settings;
 pub mod source;
 pub mod throttle;
 pub mod views;
+pub mod visibility;
 
 use std::fmt::Display;
 

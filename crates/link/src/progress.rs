@@ -29,6 +29,7 @@ pub struct Progress {
     /// Everything that the source had at this time is here, in ms since the epoch.
     complete_ms: Option<i64>,
     is_checked: bool,
+    checked_epoch: Option<i32>,
     error: Option<(String, Instant)>,
     suspicion: Option<(FaultKind, i64, Instant)>,
 }
@@ -52,6 +53,9 @@ pub struct PartitionReport {
     pub lag_ms: Option<i64>,
     /// Whether the last fetch succeeded, and found the log that was copied.
     pub is_checked: bool,
+    /// The epoch of the source's leader that last had the copied log, or −1. Older versions do not report it.
+    #[serde(default)]
+    pub checked_epoch: Option<i32>,
     /// Why nothing is copied at present, and for how many milliseconds.
     pub error: Option<(String, u64)>,
 }
@@ -92,6 +96,11 @@ impl Progress {
         self.complete_ms
     }
 
+    /// Notes that the source's leader of this epoch has the copied log.
+    pub fn confirm(&mut self, leader_epoch: i32) {
+        self.checked_epoch = Some(leader_epoch);
+    }
+
     /// Notes a fetch that succeeded.
     pub fn succeed(&mut self) {
         self.is_checked = true;
@@ -125,6 +134,7 @@ impl Progress {
             idle_ms: self.unchanged_since.map_or(0, ms_since),
             lag_ms: self.complete_ms.map(|complete_ms| (now_ms - complete_ms).max(0)),
             is_checked: self.is_checked,
+            checked_epoch: self.checked_epoch.or(Some(-1)),
             error: self.error.as_ref().map(|(error, since)| (error.clone(), ms_since(*since))),
             ..PartitionReport::default()
         }

@@ -22,6 +22,11 @@ fn matches_one(pattern: &str, name: &str) -> bool {
     rest.is_some_and(|rest| rest.ends_with(last))
 }
 
+/// Whether the link's patterns select a topic of this name.
+pub fn is_selected(link: &Link, name: &str) -> bool {
+    matches(&link.options.topics, name) && !matches(&link.options.exclude, name) && !is_internal(name)
+}
+
 /// Returns the source's topics that the link has yet to create or resume, and the selected ones that it cannot.
 pub fn new_topics(image: &MetadataImage, link: &Link, source: &Topology) -> (Vec<String>, Vec<NotCopied>) {
     let (mut new, mut left_out) = (Vec::new(), Vec::new());

@@ -35,8 +35,8 @@ pub use hour::{Hour, Latencies, Percentiles, Reading};
 pub use known::{Known, NodeReports};
 pub use ledger::{Ledger, Seen};
 pub use messages::{
-    ArchiveReport, CopyReport, DifferenceReport, ExpiringReport, FollowerReport, LinkReport, NodeReport,
-    NodeReportRequest, RaftGroupReport, StuckGroupReport, TokenKeysReport,
+    ArchiveReport, CopyReport, DifferenceReport, ExpiringReport, FollowerReport, LinkReadiness, LinkReport,
+    NodeReport, NodeReportRequest, RaftGroupReport, StuckGroupReport, TokenKeysReport,
 };
 pub use rates::Rates;
 pub use since::Since;

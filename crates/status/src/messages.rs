@@ -188,6 +188,23 @@ pub struct LinkReport {
     /// From the metadata leader: the names of the promoted partitions that have grown at the source.
     #[prost(string, repeated, tag = "7")]
     pub written: Vec<String>,
+    /// From the metadata leader: whether the link can be promoted.
+    #[prost(message, optional, tag = "8")]
+    pub readiness: Option<LinkReadiness>,
+}
+
+/// The result of the periodic check for the promotion of a whole link.
+#[derive(Clone, PartialEq, Eq, Message)]
+pub struct LinkReadiness {
+    /// How many blockers it found.
+    #[prost(uint64, tag = "1")]
+    pub blockers: u64,
+    /// The first of them.
+    #[prost(string, tag = "2")]
+    pub first_blocker: String,
+    /// How long ago it ended.
+    #[prost(uint64, tag = "3")]
+    pub age_ms: u64,
 }
 
 /// The archive as a node sees it.

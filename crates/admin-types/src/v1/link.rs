@@ -341,7 +341,7 @@ pub struct LinkVerification {
     pub compacted_records: u64,
     /// Records that only one side has, and that were too many to search for their successors.
     pub unchecked_records: u64,
-    /// Offsets after `to_offset` that the source has: not copied yet, or behind an open transaction.
+    /// Offsets after `to_offset` that the source's log had at the beginning: not copied, or after an open transaction.
     pub not_yet_copied: i64,
     /// The checksum of this cluster's records, without those that the source has compacted.
     pub checksum: String,

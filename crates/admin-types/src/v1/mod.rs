@@ -18,6 +18,7 @@ mod event;
 mod hazard;
 mod health;
 mod link;
+mod link_check;
 mod node;
 mod offsets;
 mod partition;
@@ -65,6 +66,9 @@ pub use link::{
     AlterLinkRequest, ChangeLinkRequest, CreateLinkRequest, DifferingRange, LinkAnswer, LinkConnection,
     LinkDetail, LinkPromotion, LinkSasl, LinkTls, LinkVerification, LinkView, LinkedPartition,
     LinkedTopicState, LinkedTopicView, Links, NotCopied, PromoteLinkedRequest, VerifyLinkRequest,
+};
+pub use link_check::{
+    CompareLinkRequest, LinkComparison, LinkProgress, LinkPromotionWithProgress, LinkVerdict,
 };
 pub use node::{ConfigEntry, ConfigView, DrainAnswer, DrainRequest, NodeView, Nodes};
 pub use offsets::{CopyOffsetsRequest, OffsetsAnswer};

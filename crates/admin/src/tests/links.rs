@@ -1,8 +1,9 @@
 //! A backend without links. `tests/cluster/test_link.py` tests the routes.
 
 use chronik_admin_types::v1::{
-    AlterLinkRequest, ChangeLinkRequest, CreateLinkRequest, LinkAnswer, LinkDetail, LinkPromotion,
-    LinkVerification, Links, PromoteLinkedRequest, ReattachRequest, Reattachment, VerifyLinkRequest,
+    AlterLinkRequest, ChangeLinkRequest, CompareLinkRequest, CreateLinkRequest, LinkAnswer, LinkComparison,
+    LinkDetail, LinkPromotion, LinkPromotionWithProgress, LinkVerification, Links, PromoteLinkedRequest,
+    ReattachRequest, Reattachment, VerifyLinkRequest,
 };
 use futures::future::ready;
 
@@ -43,6 +44,14 @@ impl Linking for FakeNode {
     }
 
     fn promote_linked(&self, _: PromoteLinkedRequest) -> Answer<LinkPromotion> {
+        empty()
+    }
+
+    fn continue_promotion(&self, _: PromoteLinkedRequest, _: String) -> Answer<LinkPromotionWithProgress> {
+        empty()
+    }
+
+    fn compare_link(&self, _: String, _: CompareLinkRequest) -> Answer<LinkComparison> {
         empty()
     }
 

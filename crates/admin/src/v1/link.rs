@@ -2,12 +2,15 @@
 //! from there.
 
 use axum::body::Body;
-use axum::extract::{Path, State};
+use axum::extract::rejection::QueryRejection;
+use axum::extract::{Path, Query, State};
 use axum::{Extension, Json};
 use chronik_admin_types::v1::{
-    AlterLinkRequest, ChangeLinkRequest, CreateLinkRequest, LinkAnswer, LinkDetail, LinkPromotion,
-    LinkVerification, Links, PromoteLinkedRequest, ReattachRequest, Reattachment, Role, VerifyLinkRequest,
+    AlterLinkRequest, ChangeLinkRequest, CompareLinkRequest, CreateLinkRequest, LinkAnswer, LinkComparison,
+    LinkDetail, LinkPromotion, LinkPromotionWithProgress, LinkVerification, Links, PromoteLinkedRequest,
+    ReattachRequest, Reattachment, Role, VerifyLinkRequest,
 };
+use serde::Deserialize;
 
 use crate::Answer;
 use crate::api_error::ApiError;
@@ -39,6 +42,14 @@ pub trait Linking: Send + Sync + 'static {
     fn delete_link(&self, name: String, request: ChangeLinkRequest) -> Answer<LinkAnswer>;
     /// Promotes linked topics, or reports the blockers. Problems: `unknown_topic` (404), `not_linked` (409).
     fn promote_linked(&self, request: PromoteLinkedRequest) -> Answer<LinkPromotion>;
+    /// Like [`Self::promote_linked`], but returns the progress if the checks take long. An empty `run` begins them.
+    fn continue_promotion(
+        &self,
+        request: PromoteLinkedRequest,
+        run: String,
+    ) -> Answer<LinkPromotionWithProgress>;
+    /// Compares what is not records with the source. Problems: `unknown_topic` (404), `not_linked` (409).
+    fn compare_link(&self, name: String, request: CompareLinkRequest) -> Answer<LinkComparison>;
     /// Compares a partition with its source for a few seconds. Problems: `not_linked` (409), `verification_failed` (503).
     fn verify_link(&self, topic: String, request: VerifyLinkRequest) -> Answer<LinkVerification>;
 }
@@ -62,6 +73,10 @@ impl RequestBody for ChangeLinkRequest {
 
 impl RequestBody for PromoteLinkedRequest {
     const EXAMPLE: &str = r#"{"topics": ["orders"], "dry_run": true}"#;
+}
+
+impl RequestBody for CompareLinkRequest {
+    const EXAMPLE: &str = r#"{"topics": ["orders"]}"#;
 }
 
 impl RequestBody for VerifyLinkRequest {
@@ -99,10 +114,15 @@ pub(super) fn routes() -> Vec<Route> {
             .summary("Resume a link, and try its stopped partitions again.")
             .body::<ChangeLinkRequest>()
             .handler(|backend, name, body| pause(backend, name, body, false)),
-        Route::json::<LinkPromotion>(TAG, "post", "/admin/v1/link-promotions")
+        Route::json::<LinkPromotionWithProgress>(TAG, "post", "/admin/v1/link-promotions")
             .summary("Open linked topics for writes. Check promoted and blockers in the response.")
             .body::<PromoteLinkedRequest>()
+            .query(&[("run", "Lets the checks outlast the request: empty at first, and then progress.run of the last response.")])
             .handler(promote),
+        Route::json::<LinkComparison>(TAG, "post", "/admin/v1/links/{link}/compare")
+            .summary("Compare a link's topics, partition counts, log starts and group offsets with its source.")
+            .body::<CompareLinkRequest>()
+            .handler(compare),
         Route::json::<LinkVerification>(TAG, "post", "/admin/v1/topics/{topic}/verify-link")
             .summary("Compare a partition of a linked or promoted topic with its source.")
             .body::<VerifyLinkRequest>()
@@ -198,11 +218,20 @@ async fn pause(
     audit.record(backend.pause_link(name, request, pauses)).await.map(Json)
 }
 
+#[derive(Deserialize)]
+struct PromotionQuery {
+    run: Option<String>,
+}
+
 async fn promote(
     State(backend): Backend,
     Extension(key): Extension<Principal>,
+    query: Result<Query<PromotionQuery>, QueryRejection>,
     body: Body,
-) -> Result<Json<LinkPromotion>, ApiError> {
+) -> Result<Json<LinkPromotionWithProgress>, ApiError> {
+    let Query(PromotionQuery { run }) = query.map_err(|rejection| {
+        ApiError::invalid_request(rejection.status(), rejection.body_text(), "the only parameter is run")
+    })?;
     let request: PromoteLinkedRequest = read(body).await?;
     let topics = request.topics.iter().take(MAX_NAMED).map(|topic| format!("topic {topic}"));
     let mut objects: Vec<_> = request.link.iter().map(|link| format!("link {link}")).chain(topics).collect();
@@ -210,15 +239,28 @@ async fn promote(
     let object = objects.join(", ") + if request.force { " by force" } else { "" };
     let (dry_run, audit) =
         (request.dry_run, Audit::new("link.promote", object, request.dry_run, request.reason.as_ref()));
-    let answer = backend.promote_linked(request).await.map_err(ApiError::from);
-    audit.end(match &answer {
-        Ok(promotion) if promotion.promoted || dry_run => "ok",
-        Ok(_) => "blocked",
-        Err(error) => error.code(),
-    });
-    let mut promotion = answer?;
-    promotion.warnings.retain(|warning| key.role == Role::Admin || !is_about_access(warning));
-    Ok(Json(promotion))
+    let finished = |promotion| LinkPromotionWithProgress { promotion, progress: None };
+    let answer = match run {
+        Some(run) => backend.continue_promotion(request, run).await,
+        None => backend.promote_linked(request).await.map(finished),
+    };
+    let answer = answer.map_err(ApiError::from);
+    match &answer {
+        Ok(answer) if answer.progress.is_some() => audit.withdraw(),
+        Ok(answer) => audit.end(if answer.promotion.promoted || dry_run { "ok" } else { "blocked" }),
+        Err(error) => audit.end(error.code()),
+    }
+    let mut answer = answer?;
+    answer.promotion.warnings.retain(|warning| key.role == Role::Admin || !is_about_access(warning));
+    Ok(Json(answer))
+}
+
+async fn compare(
+    State(backend): Backend,
+    Path(name): Path<String>,
+    body: Body,
+) -> Result<Json<LinkComparison>, ApiError> {
+    Ok(Json(backend.compare_link(name, read(body).await?).await?))
 }
 
 async fn verify(

@@ -2,8 +2,9 @@
 
 use chronik_admin::{Answer, Linking};
 use chronik_common::admin::v1::{
-    AlterLinkRequest, ChangeLinkRequest, CreateLinkRequest, LinkAnswer, LinkDetail, LinkPromotion,
-    LinkVerification, Links, PromoteLinkedRequest, ReattachRequest, Reattachment, VerifyLinkRequest,
+    AlterLinkRequest, ChangeLinkRequest, CompareLinkRequest, CreateLinkRequest, LinkAnswer, LinkComparison,
+    LinkDetail, LinkPromotion, LinkPromotionWithProgress, LinkVerification, Links, PromoteLinkedRequest,
+    ReattachRequest, Reattachment, VerifyLinkRequest,
 };
 
 use super::problem::problem;
@@ -48,6 +49,20 @@ impl Linking for Node {
     fn promote_linked(&self, request: PromoteLinkedRequest) -> Answer<LinkPromotion> {
         let links = self.links.clone();
         Box::pin(async move { links.promote(request).await.map_err(problem) })
+    }
+
+    fn continue_promotion(
+        &self,
+        request: PromoteLinkedRequest,
+        run: String,
+    ) -> Answer<LinkPromotionWithProgress> {
+        let links = self.links.clone();
+        Box::pin(async move { links.continue_promotion(request, run).await.map_err(problem) })
+    }
+
+    fn compare_link(&self, name: String, request: CompareLinkRequest) -> Answer<LinkComparison> {
+        let links = self.links.clone();
+        Box::pin(async move { links.compare(name, request).await.map_err(problem) })
     }
 
     fn verify_link(&self, topic: String, request: VerifyLinkRequest) -> Answer<LinkVerification> {

@@ -106,6 +106,9 @@ impl Copier {
             let turn = state.counter;
             let open = state.slots.get_mut(&group)?.open.as_mut().filter(is_current)?;
             open.cursor = cursor;
+            if was_checked || (is_good && cleanup.is_compacted) {
+                self.links.track(group, led.term, |progress| progress.confirm(open.place.leader.epoch));
+            }
             if !fetched.records.is_empty() {
                 open.served = turn;
             }

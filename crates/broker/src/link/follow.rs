@@ -16,7 +16,7 @@ use chronik_link::{acls, not_copied, quotas, selection, settings, shown};
 use chronik_metadata::link::{Link, LinkChange, LinkedTopic};
 use chronik_metadata::{Command, MetadataImage};
 use futures::{StreamExt, stream};
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 use tracing::{info, warn};
 use uuid::Uuid;
 
@@ -44,11 +44,14 @@ pub(super) async fn run(links: Arc<Links>, id: Uuid) {
             continue;
         };
         let before = links.rounds.lock().get(&id).map(|(round, _)| round.clone()).unwrap_or_default();
+        let began = Instant::now();
         // What was found stays true while the source cannot be asked.
         let mut round = Round { written: before.written, ..Round::default() };
         if let Err(error) = links.follow(&link, &mut round).await {
             round = Round { errors: vec![error], not_copied: before.not_copied, ..round };
         }
+        // With many groups on a slow line, the rounds leave half of the time to the records.
+        let pause = if round.errors.is_empty() { INTERVAL.max(began.elapsed()) } else { INTERVAL };
         round.errors.truncate(MAX_LISTED);
         round.not_copied.truncate(MAX_LISTED);
         round.written.truncate(MAX_LISTED);
@@ -60,7 +63,7 @@ pub(super) async fn run(links: Arc<Links>, id: Uuid) {
             _ => {}
         }
         links.rounds.lock().insert(id, (round, !before.errors.is_empty()));
-        sleep(INTERVAL).await;
+        sleep(pause).await;
     }
 }
 

@@ -4,20 +4,26 @@
 //! - [`copier`], [`fetcher`], [`append`]: the leader of each partition copies its batches;
 //! - [`follow`], [`offsets`]: the metadata leader copies topics, settings, ACLs, quotas and group offsets;
 //! - [`manage`], [`promote`], [`seal`], [`reattach`], [`verify`]: the operator's requests;
-//! - [`status`]: lag, health and metrics.
+//! - [`status`]: lag, health and metrics;
+//! - [`survey`], [`evidence`], [`compare`], [`readiness`]: what the verdicts rest on; [`runs`]: checks that outlast a request.
 //!
 //! Must never: write to a source, or log its credentials.
 
 mod append;
+mod compare;
 mod copier;
+mod evidence;
 mod fetcher;
 mod follow;
 mod manage;
 mod offsets;
 mod promote;
+mod readiness;
 mod reattach;
+mod runs;
 mod seal;
 mod status;
+mod survey;
 mod verify;
 
 use std::collections::BTreeMap;
@@ -31,7 +37,9 @@ use chronik_link::throttle::Throttle;
 use chronik_link::views::Round;
 use chronik_metadata::link::{Connection, Link, LinkChange};
 use chronik_raft::GroupId;
+use chronik_status::LinkReadiness;
 use parking_lot::Mutex;
+use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::{AbortOnDropHandle, TaskTracker};
 use uuid::Uuid;
@@ -54,7 +62,11 @@ pub(crate) struct Links {
     progress: Mutex<BTreeMap<GroupId, (u64, Progress)>>,
     /// On the metadata leader: the last round of each link, and whether the one before it had errors too.
     rounds: Mutex<BTreeMap<Uuid, (Round, bool)>>,
+    /// On the metadata leader: what blocks the promotion of each link, and when that was found.
+    readiness: Mutex<BTreeMap<Uuid, (LinkReadiness, Instant)>>,
     verifications: verify::Verifications,
+    comparisons: compare::Comparisons,
+    promotions: promote::Promotions,
 }
 
 /// This node's connections to the source of a link.
@@ -73,8 +85,22 @@ impl Links {
         archive: Arc<Archive>,
         dialer: Option<Dialer>,
     ) -> Self {
-        let (remotes, progress, rounds, verifications) = Default::default();
-        Self { context, audit, consumer_groups, archive, dialer, remotes, progress, rounds, verifications }
+        let (remotes, progress, rounds, readiness, verifications, comparisons, promotions) =
+            Default::default();
+        Self {
+            context,
+            audit,
+            consumer_groups,
+            archive,
+            dialer,
+            remotes,
+            progress,
+            rounds,
+            readiness,
+            verifications,
+            comparisons,
+            promotions,
+        }
     }
 
     /// Starts the background tasks, which run until `stop`. Without links they only wait for changes of the metadata.
@@ -85,7 +111,7 @@ impl Links {
 
     /// Runs the tasks of each link that is not paused, and restarts them when the link is altered.
     async fn supervise(self: Arc<Self>) {
-        let mut running: BTreeMap<Uuid, (Arc<Link>, [AbortOnDropHandle<()>; 2])> = BTreeMap::new();
+        let mut running: BTreeMap<Uuid, (Arc<Link>, [AbortOnDropHandle<()>; 3])> = BTreeMap::new();
         let mut changes = self.context.metadata.changes();
         loop {
             let image = self.context.metadata.image();
@@ -99,11 +125,13 @@ impl Links {
                 running.entry(link.id).or_insert_with(|| {
                     let copier = tokio::spawn(copier::run(self.clone(), link.clone()));
                     let follower = tokio::spawn(follow::run(self.clone(), link.id));
-                    (link.clone(), [copier, follower].map(AbortOnDropHandle::new))
+                    let checker = tokio::spawn(readiness::run(self.clone(), link.id));
+                    (link.clone(), [copier, follower, checker].map(AbortOnDropHandle::new))
                 });
             }
             self.remotes.lock().retain(|id, _| image.link(id).is_some());
             self.rounds.lock().retain(|id, _| image.link(id).is_some());
+            self.readiness.lock().retain(|id, _| running.contains_key(id));
             self.progress.lock().retain(|group, _| image.is_linked(*group));
             drop(image);
             if changes.changed().await.is_err() {
@@ -133,6 +161,11 @@ impl Links {
             (*known_term, *progress) = (term, Progress::default());
         }
         if *known_term == term { change(progress) } else { change(&mut Progress::default()) }
+    }
+
+    /// The id of the run that a request continues, or a new one.
+    fn run_id(&self, run: Option<&str>) -> Uuid {
+        run.and_then(|run| run.parse().ok()).unwrap_or_else(|| (self.context.new_id)())
     }
 
     async fn propose(&self, change: LinkChange) -> Result<(), ServiceError> {

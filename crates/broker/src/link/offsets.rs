@@ -1,73 +1,140 @@
-//! Copies the committed offsets of the source's consumer groups.
+//! Copies the committed offsets of the source's consumer groups, and compares them with those here.
 //!
 //! Must never: store an offset beyond the copied records. A consumer would find it out of range, and might skip to the end.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
+use chronik_common::admin::units::{count, grouped};
+use chronik_link::inventory::{OffsetDifference, offset_difference};
 use chronik_link::selection::matches;
-use chronik_link::source::{Offset, Source, SourceGroup, Topology};
-use chronik_link::views::{Reports, Round};
+use chronik_link::source::{Offset, Source, SourceError, SourceGroup, Topology};
+use chronik_link::views::Round;
 use chronik_link::{not_copied, shown};
-use chronik_metadata::CONSUMER_OFFSETS;
 use chronik_metadata::link::Link;
+use chronik_metadata::{CONSUMER_OFFSETS, MetadataImage};
+use chronik_raft::GroupId;
+use futures::future::join_all;
 use futures::{StreamExt, stream};
+use tokio::time::{Instant, sleep};
 
 use super::Links;
+use super::runs::Gauge;
 
-/// How many groups are read from one broker, and stored here, at the same time.
-const READ_AT_ONCE: usize = 4;
-const STORED_AT_ONCE: usize = 32;
+/// How many groups one request to the source names, and how many such requests are in flight.
+const GROUPS_PER_REQUEST: usize = 250;
+const REQUESTS_AT_ONCE: usize = 2;
+/// How many groups are stored or read here at the same time. After as many failures, the others are not tried.
+const AT_ONCE: usize = 64;
+/// How often offsets that differ are compared again.
+const COMPARE_INTERVAL: Duration = Duration::from_millis(500);
 
 /// The groups that have offsets in the topics that were asked for.
 pub(super) type Committed = Vec<(SourceGroup, Vec<Offset>)>;
+/// The greatest offset that a group can have in each partition.
+pub(super) type Ends = BTreeMap<GroupId, i64>;
 
-/// Reads the offsets that the link's groups have in these topics. With `stable`, an open transaction is an error.
-pub(super) async fn read(
+/// The topics whose group offsets are copied. Those of a topic that was truncated or created again belong to other
+/// records.
+pub(super) fn intact_topics(image: &MetadataImage, link: &Link, topology: &Topology) -> BTreeSet<String> {
+    let intact = image.copied_by(link.id).filter(|(topic, linked)| {
+        topology.topics.get(&topic.name).is_some_and(|theirs| theirs.is(linked.source_id))
+            && !linked.faults.iter().any(|fault| fault.kind.stops())
+    });
+    intact.map(|(topic, _)| topic.name.clone()).collect()
+}
+
+fn note_failure(object: &str, error: SourceError, round: &mut Round) {
+    if error.is_refusal {
+        round.not_copied.push(not_copied(object, error));
+    } else {
+        round.errors.push(shown(format_args!("{object}: {error}")));
+    }
+}
+
+fn show(gauge: &Gauge, step: &str, done: usize, all: usize) {
+    *gauge.lock() = format!("{step}: {} of {}", grouped(done as u64), count(all as u64, "group"));
+}
+
+/// Lists the groups that the link selects, in the order of their coordinators.
+pub(super) async fn list(
     link: &Link,
     source: &Source,
     topology: &Topology,
-    topics: &BTreeSet<String>,
-    stable: bool,
     round: &mut Round,
-) -> Committed {
-    let mut committed = Vec::new();
-    if link.options.groups.is_empty() || topics.is_empty() {
-        return committed;
-    }
-    if topology.topics.get(CONSUMER_OFFSETS).is_some_and(|topic| topic.leaders.contains(&None)) {
-        round.errors.push("group offsets: some groups have no coordinator at the source".to_owned());
-    }
-    for broker in topology.brokers.iter().copied() {
-        let groups = source.groups(broker).await.unwrap_or_else(|error| {
-            if error.is_refusal {
-                round.not_copied.push(not_copied("group offsets", error));
+) -> Vec<SourceGroup> {
+    let mut groups = Vec::new();
+    for listed in join_all(topology.brokers.iter().copied().map(|broker| source.groups(broker))).await {
+        let listed = listed.map_err(|error| note_failure("group offsets", error, round)).unwrap_or_default();
+        for group in listed.into_iter().filter(|group| matches(&link.options.groups, &group.name)) {
+            if group.is_share_group {
+                round
+                    .not_copied
+                    .push(not_copied(format_args!("group {}", group.name), "share groups are not supported"));
             } else {
-                round.errors.push(format!("group offsets: {error}"));
-            }
-            Vec::new()
-        });
-        let selected = groups.into_iter().filter(|group| matches(&link.options.groups, &group.name));
-        let (share_groups, groups): (Vec<_>, Vec<_>) = selected.partition(|group| group.is_share_group);
-        let unsupported = |group: SourceGroup| {
-            not_copied(format_args!("group {}", group.name), "share groups are not supported")
-        };
-        round.not_copied.extend(share_groups.into_iter().map(unsupported));
-        let reads = stream::iter(groups).map(|group| async move {
-            let offsets = source.committed(broker, &group.name, stable, |topic| topics.contains(topic)).await;
-            (group, offsets)
-        });
-        for (group, offsets) in reads.buffered(READ_AT_ONCE).collect::<Vec<_>>().await {
-            match offsets {
-                Ok(offsets) if offsets.is_empty() => {}
-                Ok(offsets) => committed.push((group, offsets)),
-                Err(error) if error.is_refusal => {
-                    round.not_copied.push(not_copied(format_args!("group {}", group.name), error));
-                }
-                Err(error) => round.errors.push(shown(format_args!("group {}: {error}", group.name))),
+                groups.push(group);
             }
         }
     }
+    groups
+}
+
+/// Reads the offsets that the groups have in these topics. With `stable`, an open transaction is an error.
+pub(super) async fn read(
+    source: &Source,
+    groups: &[SourceGroup],
+    topics: &BTreeSet<String>,
+    stable: bool,
+    gauge: &Gauge,
+    round: &mut Round,
+) -> Committed {
+    let (mut committed, mut done) = (Vec::new(), 0);
+    let by_broker: Vec<_> = groups.chunk_by(|one, next| one.coordinator == next.coordinator).collect();
+    for of_broker in by_broker {
+        let requests = of_broker.chunks(GROUPS_PER_REQUEST).map(|batch| async move {
+            let names: Vec<String> = batch.iter().map(|group| group.name.clone()).collect();
+            (batch, source.committed(batch[0].coordinator, &names, topics, stable).await)
+        });
+        let mut responses = stream::iter(requests.collect::<Vec<_>>()).buffered(REQUESTS_AT_ONCE);
+        while let Some((batch, response)) = responses.next().await {
+            let Ok(results) = response.map_err(|error| note_failure("group offsets", error, round)) else {
+                break;
+            };
+            for (group, offsets) in batch.iter().zip(results) {
+                match offsets {
+                    Ok(offsets) if offsets.is_empty() => {}
+                    Ok(offsets) => committed.push((group.clone(), offsets)),
+                    Err(error) => note_failure(&format!("group {}", group.name), error, round),
+                }
+            }
+            done += batch.len();
+            show(gauge, "Reading the source's offsets", done, groups.len());
+        }
+    }
     committed
+}
+
+/// Sends a request for each group, by its index, to its coordinator here. Returns the responses with the indexes.
+async fn for_each_group<T, F: Future<Output = Result<T, String>>>(
+    groups: &Committed,
+    (gauge, step): (&Gauge, &str),
+    errors: &mut Vec<String>,
+    request: impl FnMut(usize) -> F,
+) -> Vec<(usize, T)> {
+    let mut responses = stream::iter(0..groups.len()).map(request).buffered(AT_ONCE).enumerate();
+    let mut results = Vec::new();
+    while let Some((at, response)) = responses.next().await {
+        match response {
+            Ok(result) => results.push((at, result)),
+            Err(_) if at - results.len() == AT_ONCE => {
+                errors.push(format!("{} not tried", count((groups.len() - at) as u64, "further group")));
+                break;
+            }
+            Err(error) => errors.push(shown(format_args!("group {}: {error}", groups[at].0.name))),
+        }
+        show(gauge, step, at + 1, groups.len());
+    }
+    results
 }
 
 impl Links {
@@ -79,49 +146,100 @@ impl Links {
         topology: &Topology,
         round: &mut Round,
     ) {
-        let image = self.context.metadata.image();
-        // The offsets of a topic that was truncated or created again belong to other records.
-        let copied = image.copied_by(link.id).filter(|(topic, linked)| {
-            topology.topics.get(&topic.name).is_some_and(|theirs| theirs.is(linked.source_id))
-                && !linked.faults.iter().any(|fault| fault.kind.stops())
-        });
-        let topics = copied.map(|(topic, _)| topic.name.clone()).collect();
-        let committed = read(link, source, topology, &topics, false, round).await;
-        if !committed.is_empty() {
-            let reports = self.gather(link.id).await.reports;
-            self.store_offsets(committed, &reports, false, round).await;
+        let (topics, gauge) =
+            (intact_topics(&self.context.metadata.image(), link, topology), Gauge::default());
+        if link.options.groups.is_empty() || topics.is_empty() {
+            return;
+        }
+        if topology.topics.get(CONSUMER_OFFSETS).is_some_and(|topic| topic.leaders.contains(&None)) {
+            round.errors.push("group offsets: some groups have no coordinator at the source".to_owned());
+        }
+        let groups = list(link, source, topology, round).await;
+        let committed = read(source, &groups, &topics, false, &gauge, round).await;
+        if committed.is_empty() {
+            return;
+        }
+        let ends =
+            self.gather(link.id).await.reports.values().map(|report| (report.group, report.end)).collect();
+        for group in self.store_offsets(&committed, &ends, false, &gauge, round).await {
+            let reason = "it has members or offsets of its own here, which a link never replaces";
+            round.not_copied.push(not_copied(format_args!("group {group}"), reason));
         }
     }
 
-    /// Stores offsets, as far as the leaders' `reports` say that the records are here.
+    /// Limits offsets to the `ends`. Leaves out other partitions, and those that were promoted in the meantime.
+    fn limited(&self, offsets: &[Offset], ends: &Ends) -> Vec<Offset> {
+        let image = self.context.metadata.image();
+        let limit = |(name, partition, offset, metadata): &Offset| {
+            let topic = image.topic(name)?;
+            image.linked(&topic.id).filter(|linked| linked.unsealed.is_none())?;
+            let end = ends.get(&topic.partitions.get(*partition as usize)?.group)?;
+            Some((name.clone(), *partition, *offset.min(end), metadata.clone()))
+        };
+        offsets.iter().filter_map(limit).collect()
+    }
+
+    /// Stores offsets up to the `ends`. Returns the groups that take none, because they have begun here.
     pub(super) async fn store_offsets(
         &self,
-        committed: Committed,
-        reports: &Reports,
+        committed: &Committed,
+        ends: &Ends,
         is_last: bool,
+        gauge: &Gauge,
         round: &mut Round,
-    ) {
-        let limit = |(topic, partition, offset, metadata): Offset| {
-            let report = reports.get(&self.context.metadata.group_of(&topic, partition)?)?;
-            Some((topic, partition, offset.min(report.end), metadata))
+    ) -> BTreeSet<String> {
+        let store = |at: usize| {
+            let (group, offsets) = &committed[at];
+            self.consumer_groups.store_linked_offsets(&group.name, self.limited(offsets, ends), is_last)
         };
-        let limited = committed
-            .into_iter()
-            .map(|(group, offsets)| (group.name, offsets.into_iter().filter_map(limit).collect()));
-        let limited: Vec<(String, Vec<Offset>)> = limited.collect();
-        let stores = stream::iter(limited).map(|(group, offsets)| async move {
-            let stored = self.consumer_groups.store_linked_offsets(&group, offsets, is_last).await;
-            (group, stored)
-        });
-        for (group, stored) in stores.buffered(STORED_AT_ONCE).collect::<Vec<_>>().await {
-            match stored {
-                Ok(true) => round.groups += 1,
-                Ok(false) => round.not_copied.push(not_copied(
-                    format_args!("group {group}"),
-                    "it has members or offsets of its own here, which a link never replaces",
-                )),
-                Err(error) => round.errors.push(shown(format_args!("group {group}: {error}"))),
+        let results = for_each_group(committed, (gauge, "Copying offsets"), &mut round.errors, store).await;
+        round.groups += results.iter().filter(|(_, is_stored)| *is_stored).count() as u64;
+        let begun = results.into_iter().filter(|(_, is_stored)| !is_stored);
+        begun.map(|(at, _)| committed[at].0.name.clone()).collect()
+    }
+
+    /// Returns the groups whose offsets here differ from the source's until the `deadline`, and counts the others.
+    pub(super) async fn compare_offsets(
+        &self,
+        source: &Source,
+        mut committed: Committed,
+        ends: &Ends,
+        deadline: Instant,
+        gauge: &Gauge,
+        round: &mut Round,
+    ) -> Vec<(String, OffsetDifference)> {
+        for (_, offsets) in &mut committed {
+            *offsets = self.limited(offsets, ends);
+        }
+        loop {
+            let is_last = Instant::now() >= deadline;
+            let fetch = |at: usize| self.consumer_groups.stored_offsets(&committed[at].0.name);
+            let mut stored =
+                for_each_group(&committed, (gauge, "Comparing offsets"), &mut round.errors, fetch).await;
+            let compared = stored.len();
+            stored.retain(|(at, here)| offset_difference(here, &committed[*at].1, &[]).is_some());
+
+            // The link may have copied a commit that is newer than the first reading. If this one fails, the first counts.
+            let groups: Vec<_> = stored.iter().map(|(at, _)| committed[*at].0.clone()).collect();
+            let topics = stored.iter().flat_map(|(at, _)| &committed[*at].1).map(|it| it.0.clone()).collect();
+            let latest = read(source, &groups, &topics, false, gauge, &mut Round::default()).await;
+            let latest: BTreeMap<_, _> =
+                latest.into_iter().map(|(group, offsets)| (group.name, offsets)).collect();
+            let (mut differences, mut differing) = (Vec::new(), Vec::new());
+            for (at, here) in stored {
+                let (group, first) = &committed[at];
+                let last = latest.get(&group.name).unwrap_or(first);
+                if let Some(difference) = offset_difference(&here, first, last) {
+                    differences.push((group.name.clone(), difference));
+                    differing.push(committed[at].clone());
+                }
             }
+            round.groups += (compared - differing.len()) as u64;
+            if is_last || differing.is_empty() {
+                return differences;
+            }
+            committed = differing;
+            sleep(COMPARE_INTERVAL).await;
         }
     }
 }

@@ -177,6 +177,7 @@ impl Links {
             lag_records,
             lag_ms,
             failing,
+            readiness: self.last_readiness(link.id),
             error: error.cloned().unwrap_or_default(),
             written: round
                 .written

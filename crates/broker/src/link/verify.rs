@@ -1,9 +1,8 @@
-//! Compares a partition with its source, at the partition's leader. A request reads for a few seconds, and the next one
-//! continues its run. A new leader begins again.
+//! Compares a partition with its source, at the partition's leader. It covers the offsets that the source's log has when
+//! the [run](super::runs) begins. A new leader begins again.
 //!
 //! Must never: report offsets as compared that were not read on both sides.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -12,28 +11,29 @@ use chronik_common::admin::v1::{LinkVerification, VerifyLinkRequest};
 use chronik_common::blocking;
 use chronik_link::checksums::{Page, page};
 use chronik_link::comparison::{Comparison, Side};
-use chronik_link::source::{FetchOptions, Place, Position, Source, Which};
+use chronik_link::source::{Bounds, FetchOptions, Place, Position, Source, Which};
 use chronik_log::batch::PREFIX_LEN;
 use chronik_log::{BatchError, BatchHeader, batches};
 use chronik_metadata::link::{Link, LinkChange};
 use chronik_metadata::{MetadataImage, Topic, compaction};
 use chronik_partition::{Isolation, LivePartition, ReadError};
 use chronik_raft::GroupId;
-use parking_lot::Mutex;
-use tokio::sync::{OwnedSemaphorePermit, Semaphore};
-use tokio::time::{Instant, sleep, sleep_until, timeout};
+use tokio::time::{Instant, sleep, sleep_until};
 use uuid::Uuid;
 
+use super::runs::{Gauge, Polled, Runs};
 use super::status::{LinkCall, LinkReply};
+use super::survey::CHECK_INTERVAL;
 use super::{Links, Remote};
 use crate::errors::{ServiceError, conflict, partition_named, topic_named, unavailable};
 
-/// How long one request reads, and how long it may take in all.
-const WORKS_FOR: Duration = Duration::from_secs(3);
+/// How long the partition's leader may take to respond.
 const TIMEOUT: Duration = Duration::from_secs(25);
-/// The most runs on a node, and how long one waits for its next request.
-const MAX_RUNS: usize = 4;
-const KEPT_FOR: Duration = Duration::from_secs(30);
+/// How long a running link gets to copy the newest records, plus the time of some requests.
+const COPIED_WITHIN: Duration = Duration::from_secs(2);
+const COPIED_WITHIN_REQUESTS: u32 = 4;
+/// For how long a quota of the source may reject all fetches of a page.
+const MAX_THROTTLED: Duration = Duration::from_mins(5);
 const PAGE_BYTES: usize = 1 << 20;
 /// How long the source may take to find records, which may be in its remote storage.
 const WAIT: Duration = Duration::from_secs(1);
@@ -41,17 +41,8 @@ const WAIT: Duration = Duration::from_secs(1);
 const ATTEMPTS: u32 = 4;
 const RETRY_AFTER: Duration = Duration::from_millis(500);
 
-/// The runs that wait for their next request, by id.
-pub(super) struct Verifications {
-    waiting: Mutex<BTreeMap<String, (Instant, Run)>>,
-    permits: Arc<Semaphore>,
-}
-
-impl Default for Verifications {
-    fn default() -> Self {
-        Self { waiting: Mutex::default(), permits: Arc::new(Semaphore::new(MAX_RUNS)) }
-    }
-}
+/// The comparisons in progress.
+pub(super) type Verifications = Runs<GroupId, LinkVerification, Result<LinkVerification, String>>;
 
 /// The comparison of one partition.
 struct Run {
@@ -62,15 +53,19 @@ struct Run {
     /// The end of the compared offsets, and the source's high watermark at the beginning.
     end: i64,
     source_end: i64,
+    /// The source's log end at the beginning.
+    goal: i64,
     /// For each side: how far it is searched for later records of a key, once that has begun.
     limits: [Option<i64>; 2],
     /// When the link's rate allows the next fetch.
     not_before: Instant,
-    _permit: OwnedSemaphorePermit,
 }
 
 /// The link of a topic, the topic's id at the source and, if it is promoted, the offsets up to which it was copied.
-fn origin<'i>(image: &'i MetadataImage, topic: &Topic) -> Option<(&'i Link, Uuid, Option<&'i [i64]>)> {
+pub(super) fn origin<'i>(
+    image: &'i MetadataImage,
+    topic: &Topic,
+) -> Option<(&'i Link, Uuid, Option<&'i [i64]>)> {
     let promoted = image.links().find_map(|link| {
         let promoted = link.promoted.get(&topic.name).filter(|promoted| promoted.id == topic.id)?;
         Some((&**link, promoted.source_id, Some(&promoted.ends[..])))
@@ -91,6 +86,11 @@ async fn look_up(source: &Source, place: &Place, which: Which) -> Result<i64, St
     found.ok_or_else(String::new)?.map_err(|error| error.message)
 }
 
+async fn bounds(source: &Source, place: &Place) -> Result<Bounds, String> {
+    let found = source.bounds(std::slice::from_ref(place)).await.pop();
+    found.ok_or_else(String::new)?.map_err(|error| error.message)
+}
+
 async fn hashed(
     side: &str,
     work: impl FnOnce() -> Result<Page, BatchError> + Send + 'static,
@@ -101,7 +101,7 @@ async fn hashed(
 
 impl Links {
     pub(crate) async fn verify(
-        &self,
+        self: Arc<Self>,
         topic: &str,
         request: VerifyLinkRequest,
     ) -> Result<LinkVerification, ServiceError> {
@@ -128,31 +128,28 @@ impl Links {
     }
 
     pub(super) async fn verify_here(
-        &self,
+        self: Arc<Self>,
         group: GroupId,
         id: Option<String>,
     ) -> Result<LinkVerification, String> {
-        let work = timeout(TIMEOUT, self.continue_run(group, id)).await;
-        work.unwrap_or_else(|_| Err("the source did not respond in time".to_owned()))
+        let (id, links, image) = (self.run_id(id.as_deref()), self.clone(), self.context.metadata.image());
+        let (topic, partition, _) = image.partition(group).ok_or("its topic was deleted")?;
+        let begin = |gauge| async move { links.compare_records(group, &gauge).await };
+        let result = match self.verifications.poll(id, group, begin).await.map_err(|error| error.message)? {
+            Polled::Running(so_far) => so_far,
+            Polled::Done(result) => result?,
+        };
+        Ok(LinkVerification { topic: topic.name.clone(), partition, run: id.simple().to_string(), ..result })
     }
 
-    async fn continue_run(&self, group: GroupId, id: Option<String>) -> Result<LinkVerification, String> {
-        let deadline = Instant::now() + WORKS_FOR;
-        let known = {
-            let mut waiting = self.verifications.waiting.lock();
-            waiting.retain(|_, (since, _)| since.elapsed() < KEPT_FOR);
-            id.and_then(|id| waiting.remove(&id)).filter(|(_, run)| run.partition.id() == group)
-        };
-        let mut run = match known {
-            Some((_, run)) => run,
-            None => self.begin_run(group).await?,
-        };
-        let mut failures = 0;
+    async fn compare_records(
+        &self,
+        group: GroupId,
+        gauge: &Gauge<LinkVerification>,
+    ) -> Result<LinkVerification, String> {
+        let (mut run, mut failures) = (self.begin_run(group).await?, 0);
         while let Some((side, offset)) = run.comparison.next_read() {
-            if failures == 0 && Instant::now().max(run.not_before) >= deadline {
-                sleep_until(deadline).await;
-                break;
-            }
+            *gauge.lock() = run.result();
             match run.read(side, offset, failures + 1 == ATTEMPTS).await {
                 Ok(()) => failures = 0,
                 Err(error) if failures + 1 == ATTEMPTS => return Err(error),
@@ -162,18 +159,11 @@ impl Links {
                 }
             }
         }
-        let result = LinkVerification {
-            topic: run.place.topic.to_string(),
-            partition: run.place.partition,
-            run: (self.context.new_id)().simple().to_string(),
-            not_yet_copied: (run.source_end - run.end).max(0),
-            ..run.comparison.result()
-        };
-        if !result.done {
-            self.verifications.waiting.lock().insert(result.run.clone(), (Instant::now(), run));
-        } else if result.differing_records + result.unchecked_records == 0 {
+        let result = run.result();
+        if result.differing_records + result.unchecked_records == 0 {
             let linked = self.context.metadata.image().linked(&run.partition.topic()).cloned();
-            if linked.is_some_and(|it| it.faults_of(result.partition).any(|it| it.kind.needs_verification()))
+            if linked
+                .is_some_and(|it| it.faults_of(run.place.partition).any(|it| it.kind.needs_verification()))
             {
                 self.propose(LinkChange::Verified(group, run.end)).await.map_err(|error| error.message)?;
             }
@@ -182,8 +172,6 @@ impl Links {
     }
 
     async fn begin_run(&self, group: GroupId) -> Result<Run, String> {
-        let permit = self.verifications.permits.clone().try_acquire_owned();
-        let permit = permit.map_err(|_| format!("its leader is comparing {MAX_RUNS} other partitions"))?;
         let image = self.context.metadata.image();
         let partition =
             self.context.partitions.get(group).filter(|partition| partition.ready_term().is_some());
@@ -192,31 +180,39 @@ impl Links {
         let (link, source_id, ends) = origin(&image, topic).ok_or("its link was deleted")?;
         let remote = self.remote(link)?;
         let copied = ends.map_or(i64::MAX, |ends| ends.get(index as usize).copied().unwrap_or(0));
-        let copied = copied.min(partition.last_stable_offset());
         let place = locate(&remote.source, &topic.name, source_id, index).await?;
-        let start = look_up(&remote.source, &place, Which::Start).await?.max(partition.bounds().0);
-        let stable = look_up(&remote.source, &place, Which::Stable).await?;
-        let source_end = look_up(&remote.source, &place, Which::End).await?;
+        let began = Instant::now();
+        let mut theirs = bounds(&remote.source, &place).await?;
+        let (goal, deadline) =
+            (theirs.log_end, began + COPIED_WITHIN + began.elapsed() * COPIED_WITHIN_REQUESTS);
+        while ends.is_none()
+            && !link.is_paused
+            && partition.last_stable_offset() < goal
+            && Instant::now() < deadline
+        {
+            sleep(CHECK_INTERVAL).await;
+        }
+        let copied = copied.min(partition.last_stable_offset());
+        if theirs.last_stable_offset.min(theirs.high_watermark) < copied {
+            theirs = bounds(&remote.source, &place).await?;
+        }
+        let start = theirs.log_start.max(partition.bounds().0);
+        let (stable, source_end) = (theirs.last_stable_offset, theirs.high_watermark);
         // What the copy has beyond the source's end is a difference.
-        let end = if source_end < copied { copied } else { copied.min(stable) }.max(start);
+        let end = if theirs.log_end < copied { copied } else { copied.min(stable) }.max(start);
         let compaction = compaction(topic, &self.context.topic_defaults());
         let expired_ms = compaction.map(|compaction| now_ms().saturating_sub(compaction.tombstones_ms));
         let (comparison, not_before) = (Comparison::new(start..end, expired_ms), Instant::now());
-        Ok(Run {
-            partition,
-            remote,
-            place,
-            comparison,
-            end,
-            source_end,
-            limits: [None; 2],
-            not_before,
-            _permit: permit,
-        })
+        Ok(Run { partition, remote, place, comparison, end, source_end, limits: [None; 2], not_before, goal })
     }
 }
 
 impl Run {
+    fn result(&mut self) -> LinkVerification {
+        let result = self.comparison.result();
+        LinkVerification { not_yet_copied: (self.goal - self.end.max(result.to_offset)).max(0), ..result }
+    }
+
     async fn read(&mut self, side: Side, offset: i64, is_last_attempt: bool) -> Result<(), String> {
         let is_beyond = offset >= self.end || (side == Side::Source && offset >= self.source_end);
         if is_beyond && self.limits[side as usize].is_none() {
@@ -258,10 +254,17 @@ impl Run {
         let (sent, max_bytes) = (Instant::now(), self.remote.throttle.lock().limit(PAGE_BYTES));
         let asked = [(self.place.clone(), Position { offset, last_epoch: -1, max_bytes })];
         let options = FetchOptions { max_bytes, wait: WAIT, read_committed: true };
-        let response = self.remote.source.fetch(self.place.leader.broker, &asked, options).await;
-        let fetched =
-            response.and_then(|mut all| all.pop().flatten().transpose()).map_err(|error| error.message)?;
-        let fetched = fetched.ok_or("a quota of the source throttles the link")?;
+        let fetched = loop {
+            let response = self.remote.source.fetch(self.place.leader.broker, &asked, options).await;
+            match response
+                .and_then(|mut all| all.pop().flatten().transpose())
+                .map_err(|error| error.message)?
+            {
+                Some(fetched) => break fetched,
+                None if sent.elapsed() < MAX_THROTTLED => sleep(CHECK_INTERVAL).await,
+                None => return Err("a quota of the source rejects the link's fetches".to_owned()),
+            }
+        };
         self.not_before = self.remote.throttle.lock().count(fetched.records.len(), sent);
         if fetched.records.is_empty() && is_last_attempt {
             // Compaction has removed the last batches of the log.

@@ -3,6 +3,7 @@
 //! Must never: print the credentials of the source.
 
 mod define;
+mod progress;
 mod promote;
 mod reattach;
 mod render;
@@ -36,7 +37,7 @@ pub enum LinkCommand {
     /// Resume a link, and try its stopped partitions again
     #[command(after_help = help_end(&["link resume old"]))]
     Resume(NamedArgs),
-    /// Compare every record with the source; exit with 10 if any differs
+    /// Compare topics, records and group offsets with the source; exit with 10 if any differs
     Verify(verify::VerifyArgs),
     /// Open linked topics for writes; exit with 10 if they are not ready
     Promote(promote::PromoteArgs),

@@ -5,10 +5,12 @@ use std::time::Duration;
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::units::count;
 use chronik_common::admin::v1::{LinkPromotion, PromoteLinkedRequest};
+use chronik_common::admin::{AdminClient, AdminError};
 use chronik_common::screen::{hanging, line, width};
 use chronik_util::input;
 use clap::Args;
 
+use super::progress::ProgressLine;
 use crate::call::{Call, answer, help_end};
 use crate::complete;
 use crate::guard::{ChangeArgs, Risk};
@@ -36,7 +38,7 @@ pub struct PromoteArgs {
     #[arg(long, value_name = "DURATION", value_parser = input::duration)]
     pub idle: Option<Duration>,
 
-    /// Promote although records may be missing, because the source is gone; open transactions are aborted
+    /// Promote without evidence, as when the source is gone, and list what is not proven; open transactions are aborted
     #[arg(long)]
     pub force: bool,
 
@@ -63,7 +65,7 @@ impl PromoteArgs {
             reason: self.change.intent.reason.clone(),
         };
         if call.decides(&self.change) {
-            let plan = client.promote_linked(&request).await?;
+            let plan = promote(&client, &request, ProgressLine::new(call, &self.common)).await?;
             if !is_ready(&plan, &request) {
                 return report(&self.common, &plan, &request);
             }
@@ -71,7 +73,25 @@ impl PromoteArgs {
         }
         call.pass(&self.change, &format!("permanently stop copying {named}"), Risk::Destructive)?;
         request.dry_run = self.change.dry_run;
-        report(&self.common, &client.promote_linked(&request).await?, &request)
+        report(
+            &self.common,
+            &promote(&client, &request, ProgressLine::new(call, &self.common)).await?,
+            &request,
+        )
+    }
+}
+
+async fn promote(
+    client: &AdminClient,
+    request: &PromoteLinkedRequest,
+    line: ProgressLine<'_>,
+) -> Result<LinkPromotion, AdminError> {
+    let mut run = String::new();
+    loop {
+        let response = client.continue_promotion(request, &run).await?;
+        let Some(progress) = response.progress else { return Ok(response.promotion) };
+        line.show(&progress.step);
+        run = progress.run;
     }
 }
 
@@ -103,7 +123,7 @@ fn render(promotion: &LinkPromotion, request: &PromoteLinkedRequest, width: Opti
     } else {
         line(&mut out, format_args!("Cannot promote {topics}."));
     }
-    let blockers = if request.force { "What may be missing" } else { "Blockers" };
+    let blockers = if request.force { "Not proven" } else { "Blockers" };
     let waiting = "Read-only until all their partitions have a leader; repeat the command to wait";
     for (title, list) in
         [(blockers, &promotion.blockers), ("Warnings", &promotion.warnings), (waiting, &promotion.waiting)]
@@ -123,7 +143,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn blockers_prevent_a_promotion_and_with_force_say_what_may_be_missing() {
+    fn blockers_prevent_a_promotion_and_with_force_list_what_is_not_proven() {
         let blocked = LinkPromotion {
             topics: vec!["orders".into()],
             blockers: vec!["orders-0: the copy is 2 records behind".into()],
@@ -137,8 +157,6 @@ mod tests {
             "Cannot promote topic orders.\nBlockers:\n  orders-0: the copy is 2 records behind\n"
         );
         let text = render(&LinkPromotion { promoted: true, ..blocked }, &forced, None);
-        assert!(
-            text.starts_with("Promoted topic orders, with the offsets of 0 groups.\nWhat may be missing:\n")
-        );
+        assert!(text.starts_with("Promoted topic orders, with the offsets of 0 groups.\nNot proven:\n"));
     }
 }

@@ -125,7 +125,7 @@ fn not_copied(out: &mut String, list: &[NotCopied], width: Option<u16>) {
     section(out, "Not copied", &entries, width);
 }
 
-fn section(out: &mut String, title: &str, entries: &[String], width: Option<u16>) {
+pub(super) fn section(out: &mut String, title: &str, entries: &[String], width: Option<u16>) {
     if !entries.is_empty() {
         out.push('\n');
         line(out, format_args!("{title}:"));

@@ -122,7 +122,9 @@ impl Source {
 
     /// Returns the names of the users that have SCRAM credentials.
     pub async fn users(&self) -> Result<Vec<String>, SourceError> {
-        let all = |version| (version, DescribeUserScramCredentialsRequest::default().with_users(None));
+        // Null means all users too, but Kafka sends no response if it denies that form.
+        let all =
+            |version| (version, DescribeUserScramCredentialsRequest::default().with_users(Some(Vec::new())));
         let response = self.ask_any(all).await?;
         SourceError::check(response.error_code)?;
         Ok(response.results.iter().map(|result| result.user.to_string()).collect())

@@ -1,12 +1,14 @@
 //! The requests to a source cluster, over a pool of connections.
 //!
 //! - [`topology`]: its brokers, topics and leaders; [`records`]: fetches and offsets;
-//! - [`configuration`]: topic settings, ACLs, quotas and users; [`groups`]: committed offsets.
+//! - [`configuration`]: topic settings, ACLs, quotas and users; [`groups`]: committed offsets;
+//! - [`fetch_size`]: how much one fetch asks for.
 //!
 //! Must never: change anything there. Even a read can: a metadata request may create the topics that it names, and a
 //! search for a coordinator creates the offsets topic.
 
 mod configuration;
+mod fetch_size;
 mod groups;
 mod records;
 #[cfg(test)]
@@ -25,11 +27,11 @@ use kafka_protocol::error::ResponseError;
 use kafka_protocol::messages::TopicName;
 use kafka_protocol::protocol::{Request, StrBytes};
 use parking_lot::Mutex;
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 
 pub use configuration::Setting;
 pub use groups::{Offset, SourceGroup};
-pub use records::{FetchOptions, Fetched, Position, Which};
+pub use records::{Bounds, FetchOptions, Fetched, Position, Which};
 pub use topology::{Leader, Place, SourceTopic, Topology, Unplaced};
 
 use crate::shown;
@@ -37,7 +39,9 @@ use crate::shown;
 const CALLER: Caller =
     Caller { client_id: "chronik-link", patience: Duration::from_secs(10), longest_answer: 100 << 20 };
 /// The most idle connections to one broker.
-const MAX_IDLE: usize = 4;
+const MAX_IDLE: usize = 16;
+/// The longest pause that a quota of the source causes.
+const MAX_THROTTLE: Duration = Duration::from_secs(30);
 /// How long a connection attempt runs before the next address is tried as well.
 const ATTEMPT_DELAY: Duration = Duration::from_millis(250);
 
@@ -51,11 +55,13 @@ pub struct SourceError {
     pub remedy: &'static str,
     /// Whether the source lacks the API, or denies it to the link's user.
     pub is_refusal: bool,
+    /// Whether the link's user lacks a permission.
+    pub is_denied: bool,
 }
 
 impl SourceError {
     fn new(message: impl Display) -> Self {
-        Self { message: shown(message), remedy: "see the source's log", is_refusal: false }
+        Self { message: shown(message), remedy: "see the source's log", is_refusal: false, is_denied: false }
     }
 
     fn failed(address: &str, failure: &Failure) -> Self {
@@ -74,7 +80,7 @@ impl SourceError {
             Failure::Refused(_) => "the source must speak the protocol of Kafka 0.11 or later",
         };
         let is_refusal = matches!(failure, Failure::Refused(_));
-        Self { message: shown(format_args!("{address}: {failure}")), remedy, is_refusal }
+        Self { message: shown(format_args!("{address}: {failure}")), remedy, is_refusal, is_denied: false }
     }
 
     /// Turns the error code of a response into an error; `Ok` if it is 0.
@@ -84,14 +90,10 @@ impl SourceError {
             UnsupportedVersion,
         };
         let Some(error) = ResponseError::try_from_code(code) else { return Ok(()) };
-        let is_refusal = matches!(
-            error,
-            ClusterAuthorizationFailed
-                | GroupAuthorizationFailed
-                | TopicAuthorizationFailed
-                | UnsupportedVersion
-        );
-        Err(Self { is_refusal, ..Self::new(format_args!("the source responds with {error:?}")) })
+        let is_denied =
+            matches!(error, ClusterAuthorizationFailed | GroupAuthorizationFailed | TopicAuthorizationFailed);
+        let is_refusal = is_denied || error == UnsupportedVersion;
+        Err(Self { is_refusal, is_denied, ..Self::new(format_args!("the source responds with {error:?}")) })
     }
 }
 
@@ -111,6 +113,7 @@ struct State {
     idle: BTreeMap<String, Vec<Broker>>,
     /// Which of all known addresses is asked first.
     first: usize,
+    fetch_sizes: BTreeMap<i32, fetch_size::FetchSize>,
 }
 
 impl Source {
@@ -141,10 +144,21 @@ impl Source {
         broker: i32,
         build: impl Fn(i16) -> (i16, R),
     ) -> Result<R::Response, SourceError> {
+        self.ask_throttled(broker, build, |_| 0).await
+    }
+
+    /// Like [`Source::ask`], and waits for the throttle time of the response. The broker reads nothing from the
+    /// connection in that time, so no other request may get it.
+    async fn ask_throttled<R: Request>(
+        &self,
+        broker: i32,
+        build: impl Fn(i16) -> (i16, R),
+        throttle_ms: fn(&R::Response) -> i32,
+    ) -> Result<R::Response, SourceError> {
         let address = self.state.lock().brokers.get(&broker).cloned();
         let address =
             address.ok_or_else(|| SourceError::new(format_args!("the source's broker {broker} is down")))?;
-        let response = self.ask_at(&address, self.take_idle(&address), &build).await;
+        let response = self.ask_at(&address, self.take_idle(&address), &build, throttle_ms).await;
         response.map_err(|failure| SourceError::failed(&address, &failure))
     }
 
@@ -166,7 +180,7 @@ impl Source {
             untried.retain(|other| *other != at);
             // If the caller gives up on a silent broker, the next call begins with another.
             self.state.lock().first = at + 1;
-            match self.ask_at(&addresses[at], Some(broker), &build).await {
+            match self.ask_at(&addresses[at], Some(broker), &build, |_| 0).await {
                 Err(failure) if !matches!(failure, Failure::Refused(_)) => {
                     errors.push(SourceError::failed(&addresses[at], &failure));
                 }
@@ -203,6 +217,11 @@ impl Source {
         }
     }
 
+    /// Sends the next request for any broker to another address.
+    pub fn rotate(&self) {
+        self.state.lock().first += 1;
+    }
+
     fn take_idle(&self, address: &str) -> Option<Broker> {
         self.state.lock().idle.get_mut(address)?.pop()
     }
@@ -213,6 +232,7 @@ impl Source {
         address: &str,
         mut idle: Option<Broker>,
         build: &impl Fn(i16) -> (i16, R),
+        throttle_ms: fn(&R::Response) -> i32,
     ) -> Result<R::Response, Failure> {
         loop {
             let was_idle = idle.is_some();
@@ -224,7 +244,12 @@ impl Source {
                 Ok((version, request)) => broker.call(version, &request).await,
                 Err(failure) => Err(failure),
             };
+            let throttle = Duration::from_millis(answer.as_ref().map_or(0, throttle_ms).max(0) as u64);
+            if !throttle.is_zero() {
+                sleep(throttle.min(MAX_THROTTLE)).await;
+            }
             match answer {
+                Ok(_) if throttle > MAX_THROTTLE => {}
                 // Brokers close connections that are idle, or whose SASL session has expired.
                 Err(Failure::Closed) if was_idle => continue,
                 Ok(_) | Err(Failure::Refused(_)) => {

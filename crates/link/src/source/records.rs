@@ -1,6 +1,6 @@
 //! Fetches batches and looks up offsets at the source's leaders, as a consumer without a group.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -9,6 +9,7 @@ use kafka_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use kafka_protocol::messages::fetch_response::PartitionData;
 use kafka_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use kafka_protocol::messages::{BrokerId, FetchRequest, ListOffsetsRequest};
+use tokio::time::Instant;
 
 use super::{Place, Source, SourceError, topic_name};
 
@@ -16,8 +17,12 @@ use super::{Place, Source, SourceError, topic_name};
 const WITH_LEADER_EPOCH: i16 = 9;
 const WITH_LAST_EPOCH: i16 = 12;
 const WITH_TOPIC_IDS: i16 = 13;
-/// The longest pause that a quota of the source causes.
-const MAX_THROTTLE_MS: i32 = 30_000;
+/// The replica ids of `ListOffsets`. Kafka limits a consumer to the high watermark, and a debugging tool to the log
+/// end. Neither id changes any state, or needs more than `Describe`.
+const CONSUMER: BrokerId = BrokerId(-1);
+const DEBUGGING: BrokerId = BrokerId(-2);
+/// The most names whose permissions one request tests.
+const PROBED_AT_ONCE: usize = 1_000;
 
 /// What is fetched of a partition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -67,6 +72,23 @@ pub enum Which {
     End,
     /// The last stable offset.
     Stable,
+    /// The leader's log end offset. Kafka acknowledges `acks=1` up to there, even if the high watermark is stuck.
+    LogEnd,
+}
+
+/// The offsets of a partition at its leader. They are read by concurrent requests, so they may disagree under load.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Bounds {
+    /// The log start offset.
+    pub log_start: i64,
+    /// The last stable offset.
+    pub last_stable_offset: i64,
+    /// The high watermark.
+    pub high_watermark: i64,
+    /// The log end offset.
+    pub log_end: i64,
+    /// The leader's epoch; −1 if the source has none.
+    pub leader_epoch: i32,
 }
 
 impl Source {
@@ -78,17 +100,28 @@ impl Source {
         partitions: &[(Place, Position)],
         options: FetchOptions,
     ) -> Result<Vec<Option<Result<Fetched, SourceError>>>, SourceError> {
+        let size = self.state.lock().fetch_sizes.get(&broker).copied().unwrap_or_default();
+        let options = FetchOptions { max_bytes: options.max_bytes.min(size.0), ..options };
         let has_ids = partitions.iter().all(|(place, _)| !place.id.is_nil());
         let request = |newest: i16| {
             let version = if has_ids { newest } else { newest.min(WITH_TOPIC_IDS - 1) };
             (version, fetch_request(version, partitions, options))
         };
-        let response = self.ask(broker, request).await?;
-        SourceError::check(response.error_code)?;
-        if response.throttle_time_ms > 0 {
-            tokio::time::sleep(Duration::from_millis(response.throttle_time_ms.min(MAX_THROTTLE_MS) as u64))
-                .await;
+        let sent = Instant::now();
+        let response = self.ask_throttled(broker, request, |response| response.throttle_time_ms).await;
+        let all = response.iter().flat_map(|it| &it.responses).flat_map(|topic| &topic.partitions);
+        let bytes: usize = all.filter_map(|data| data.records.as_ref()).map(Bytes::len).sum();
+        {
+            let mut state = self.state.lock();
+            let size = state.fetch_sizes.entry(broker).or_default();
+            match &response {
+                Ok(_) if bytes > 0 => size.observe(bytes, sent.elapsed()),
+                Ok(response) if response.throttle_time_ms <= 0 => {}
+                _ => size.shrink(),
+            }
         }
+        let response = response?;
+        SourceError::check(response.error_code)?;
         let (mut by_id, mut by_name) = (HashMap::new(), HashMap::new());
         for topic in &response.responses {
             for data in &topic.partitions {
@@ -104,6 +137,50 @@ impl Source {
             data.or_else(|| by_name.get(&(&*place.topic, place.partition))).map(|data| fetched(data))
         };
         Ok(partitions.iter().map(result).collect())
+    }
+
+    /// Looks up all offsets of each partition at its leader.
+    pub async fn bounds(&self, places: &[Place]) -> Vec<Result<Bounds, SourceError>> {
+        let (starts, stable, high, ends) = tokio::join!(
+            self.offsets(places, Which::Start),
+            self.offsets(places, Which::Stable),
+            self.offsets(places, Which::End),
+            self.offsets(places, Which::LogEnd)
+        );
+        let all = starts.into_iter().zip(stable).zip(high).zip(ends).zip(places);
+        all.map(|((((start, stable), high), end), place)| {
+            let high_watermark = high?;
+            Ok(Bounds {
+                log_start: start?,
+                last_stable_offset: stable?,
+                high_watermark,
+                log_end: end?.max(high_watermark),
+                leader_epoch: place.leader.epoch,
+            })
+        })
+        .collect()
+    }
+
+    /// Returns those of these topic names that the link's user may not describe. The topics need not exist, and
+    /// unlike a metadata request this one never creates them.
+    pub async fn denied_topics(&self, names: &[String]) -> Result<Vec<String>, SourceError> {
+        let mut denied = Vec::new();
+        for names in names.chunks(PROBED_AT_ONCE) {
+            let topic = |name: &String| {
+                let partition = ListOffsetsPartition::default().with_timestamp(-1);
+                ListOffsetsTopic::default().with_name(topic_name(name)).with_partitions(vec![partition])
+            };
+            let request = ListOffsetsRequest::default()
+                .with_replica_id(CONSUMER)
+                .with_topics(names.iter().map(topic).collect());
+            let response = self.ask_any(|version| (version, request.clone())).await?;
+            let is_allowed = |code| !SourceError::check(code).is_err_and(|error| error.is_refusal);
+            let allowed =
+                response.topics.iter().filter(|it| it.partitions.iter().any(|it| is_allowed(it.error_code)));
+            let allowed: BTreeSet<&str> = allowed.map(|topic| topic.name.as_str()).collect();
+            denied.extend(names.iter().filter(|name| !allowed.contains(name.as_str())).cloned());
+        }
+        Ok(denied)
     }
 
     /// Looks up an offset of each partition at its leader.
@@ -147,7 +224,7 @@ impl Source {
                 ListOffsetsTopic::default().with_name(topic_name(name)).with_partitions(partitions)
             };
             let request = ListOffsetsRequest::default()
-                .with_replica_id(BrokerId(-1))
+                .with_replica_id(if which == Which::LogEnd { DEBUGGING } else { CONSUMER })
                 .with_isolation_level((which == Which::Stable && version >= 2).into())
                 .with_topics(topics.into_iter().map(topic).collect());
             (version, request)

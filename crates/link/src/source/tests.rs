@@ -1,4 +1,4 @@
-//! How a source is reached when some of its addresses are dead.
+//! How a source is reached when it is slow, or some of its addresses are dead.
 
 use std::io;
 use std::sync::Arc;
@@ -74,4 +74,41 @@ async fn a_request_goes_to_another_broker_when_an_idle_connection_stays_silent()
     let source = source(&["freezing", "unreachable", "healthy"]);
     assert_eq!(timed_request(&source).await, (Ok(()), Duration::ZERO));
     assert_eq!(timed_request(&source).await, (Ok(()), CALLER.patience + ATTEMPT_DELAY));
+}
+
+/// Sends a request to a broker that returns 100 kB at this rate, in bytes per second.
+async fn large_response_at(rate: usize) -> Result<usize, Failure> {
+    let dialer: Dialer = Arc::new(move |_| {
+        let (client, mut server) = duplex(1024);
+        tokio::spawn(async move {
+            let response = [&100_004_u32.to_be_bytes()[..], &1_u32.to_be_bytes(), &vec![0; 100_000]].concat();
+            for part in response.chunks(rate) {
+                sleep(Duration::from_secs(1)).await;
+                server.write_all(part).await?;
+            }
+            io::Result::Ok(())
+        });
+        Box::pin(async { Ok(Box::new(client) as Box<dyn Stream>) })
+    });
+    let mut connection =
+        Security { tls: None, login: None, dialer: Some(dialer) }.open("slow", CALLER).await?;
+    connection.ask(0, &ApiVersionsRequest::default()).await.map(|response| response.len())
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_slow_response_may_take_longer_than_the_timeout_but_a_trickle_may_not() {
+    assert_eq!(large_response_at(1_000).await, Ok(100_000));
+    assert_eq!(large_response_at(10).await, Err(Failure::Late(CALLER.patience)));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_throttled_connection_is_not_used_by_another_request() {
+    let source = source(&["freezing"]);
+    source.state.lock().brokers.insert(1, "freezing".into());
+    let throttled = source.ask_throttled(1, |version| (version, ApiVersionsRequest::default()), |_| 20_000);
+    let other = async {
+        sleep(Duration::from_secs(1)).await;
+        timed_request(&source).await
+    };
+    assert_eq!(tokio::join!(throttled, other).1, (Ok(()), Duration::ZERO));
 }

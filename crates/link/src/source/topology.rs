@@ -110,7 +110,7 @@ impl Source {
         // A broker that is cut off from its cluster still responds, so the next request goes to another.
         let mut partitions = response.topics.iter().flat_map(|topic| &topic.partitions);
         if response.controller_id.0 < 0 || partitions.any(|partition| partition.leader_id.0 < 0) {
-            self.state.lock().first += 1;
+            self.rotate();
         }
         SourceError::check(response.error_code)?;
         let cluster = response.cluster_id.as_deref().map(shown);
@@ -130,6 +130,7 @@ impl Source {
         state.idle.retain(|address, _| {
             self.bootstrap.contains(address) || brokers.values().any(|it| it == address)
         });
+        state.fetch_sizes.retain(|broker, _| brokers.contains_key(broker));
         state.brokers = brokers;
         Ok(topology)
     }

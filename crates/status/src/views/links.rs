@@ -7,7 +7,7 @@ use chronik_util::CommandLine;
 
 use super::health::Findings;
 use super::partitions::name;
-use crate::{ClusterSnapshot, LinkReport};
+use crate::{ClusterSnapshot, LinkReadiness, LinkReport};
 
 pub(super) fn about_links(findings: &mut Findings, snapshot: &ClusterSnapshot) {
     let image = &snapshot.image;
@@ -105,11 +105,22 @@ fn summary(snapshot: &ClusterSnapshot, link: &Link, reports: &[&LinkReport]) -> 
     let is_complete = reports.iter().map(|report| report.partitions).sum::<u64>() >= sizes.iter().sum();
     let records = reports.iter().try_fold(0_i64, |sum, report| Some(sum.saturating_add(report.lag_records?)));
     let ms = reports.iter().try_fold(0, |greatest, report| Some(report.lag_ms?.max(greatest)));
+    let readiness = reports.iter().filter_map(|report| report.readiness.as_ref()).min_by_key(|it| it.age_ms);
+    let promotion = readiness.map(promotion).unwrap_or_default();
     match records.filter(|_| is_complete) {
         Some(records) => {
             let time = ms.map(|ms| format!(", {}", duration(ms.unsigned_abs() / 1000))).unwrap_or_default();
-            format!("{head}; lag {}{time}", count(records.unsigned_abs(), "record"))
+            format!("{head}; lag {}{time}{promotion}", count(records.unsigned_abs(), "record"))
         }
-        None => format!("{head}; lag unknown"),
+        None => format!("{head}; lag unknown{promotion}"),
+    }
+}
+
+fn promotion(LinkReadiness { blockers, first_blocker, age_ms }: &LinkReadiness) -> String {
+    let age = duration(age_ms / 1000);
+    match blockers {
+        0 => format!("; ready to promote {age} ago"),
+        1 => format!("; promotion blocked {age} ago: {first_blocker}"),
+        _ => format!("; promotion blocked {age} ago: {first_blocker} (and {} more)", blockers - 1),
     }
 }

@@ -83,9 +83,13 @@ impl Rows for Findings {
         Item::get(data, index).map_or_else(String::new, Item::sentence).into()
     }
 
-    /// The message counts objects, and so it changes. The code does not, and there is one finding for each code.
+    /// The message counts objects, and so it changes. The code does not, and there is one finding for each code,
+    /// or for each code and link.
     fn key<'a>(&self, data: Data<'a>, index: usize) -> Cow<'a, str> {
         match Item::get(data, index) {
+            Some(Item::Finding(Finding { code, next: Some(next), .. })) if code.starts_with("link") => {
+                format!("{code} {next}").into()
+            }
             Some(Item::Finding(finding)) => finding.code.as_str().into(),
             Some(Item::Operation(operation)) => operations::title(operation).into(),
             None => "".into(),

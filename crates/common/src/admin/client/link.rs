@@ -7,8 +7,9 @@ use reqwest::Method;
 use super::v1::escaped;
 use super::{AdminClient, AdminError};
 use crate::admin::v1::{
-    AlterLinkRequest, ChangeLinkRequest, CreateLinkRequest, LinkAnswer, LinkDetail, LinkPromotion,
-    LinkVerification, Links, PromoteLinkedRequest, ReattachRequest, Reattachment, VerifyLinkRequest,
+    AlterLinkRequest, ChangeLinkRequest, CompareLinkRequest, CreateLinkRequest, LinkAnswer, LinkComparison,
+    LinkDetail, LinkPromotion, LinkPromotionWithProgress, LinkVerification, Links, PromoteLinkedRequest,
+    ReattachRequest, Reattachment, VerifyLinkRequest,
 };
 
 /// How long a node may take. It may have to wait for the source.
@@ -68,6 +69,25 @@ impl AdminClient {
     /// Promotes linked topics.
     pub async fn promote_linked(&self, request: &PromoteLinkedRequest) -> Result<LinkPromotion, AdminError> {
         self.change_within(TIMEOUT, Method::POST, "admin/v1/link-promotions", request).await
+    }
+
+    /// Like [`Self::promote_linked`], but returns the progress if the checks take long. An empty `run` begins them.
+    pub async fn continue_promotion(
+        &self,
+        request: &PromoteLinkedRequest,
+        run: &str,
+    ) -> Result<LinkPromotionWithProgress, AdminError> {
+        let path = format!("admin/v1/link-promotions?run={}", escaped(run));
+        self.change_within(TIMEOUT, Method::POST, &path, request).await
+    }
+
+    /// Compares a link's topics, partition counts, log starts and group offsets with its source for a few seconds.
+    pub async fn compare_link(
+        &self,
+        link: &str,
+        request: &CompareLinkRequest,
+    ) -> Result<LinkComparison, AdminError> {
+        self.change_within(TIMEOUT, Method::POST, &path(link, "/compare"), request).await
     }
 
     /// Compares a partition with its source for a few seconds.
