@@ -14,6 +14,7 @@
 //! - [`archive`]: a run of a cluster and its standby; [`store`]: their object store; [`link`]: a cluster link in
 //!   place of the standby.
 //! - [`expiry`]: a run that checks when the records of slow topics, and their bytes, disappear.
+//! - [`verdicts`]: a run that checks a link's verdicts against [`kafka_model`], a source with Kafka's faults.
 //! - [`system`]: the clock and the random numbers of everything else in this process.
 
 #![allow(clippy::expect_used, clippy::panic, reason = "whoever simulates wants to know at once")]
@@ -28,6 +29,7 @@ mod expiry;
 mod groups;
 mod health;
 mod judge;
+mod kafka_model;
 mod link;
 mod liveness;
 mod machine;
@@ -37,6 +39,7 @@ mod run;
 mod store;
 mod system;
 mod trace;
+mod verdicts;
 
 use std::fs::File;
 use std::panic;
@@ -103,6 +106,9 @@ struct Args {
     /// Write a trickle of records, and check when they become unreadable and when their bytes are gone
     #[arg(long, conflicts_with_all = ["beyond", "ambush", "archive", "link"])]
     expiry: bool,
+    /// Migrate from a model of Kafka with faults, and check the verdicts of link verify and link promote
+    #[arg(long, conflicts_with_all = ["beyond", "ambush", "archive", "link", "expiry", "groups", "health_rounds"])]
+    verdicts: bool,
     /// The number of transactional producers
     #[arg(long, default_value_t = 2, value_parser = clap::value_parser!(u16).range(2..))]
     transactional: u16,
@@ -158,6 +164,9 @@ fn simulate(args: &Args) -> ExitCode {
         (line, findings.join("\n"), findings.is_empty())
     } else if args.groups {
         let (line, findings) = groups::run(plan, &trace);
+        (line, findings.join("\n"), findings.is_empty())
+    } else if args.verdicts {
+        let (line, findings) = verdicts::run(plan, &trace);
         (line, findings.join("\n"), findings.is_empty())
     } else {
         let outcome = run(plan, &trace);

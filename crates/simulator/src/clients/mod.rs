@@ -19,6 +19,7 @@ mod producer;
 mod session;
 mod table;
 pub mod transactions;
+pub mod verdicts;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

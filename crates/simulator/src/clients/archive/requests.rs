@@ -50,7 +50,7 @@ pub(super) use until;
 
 impl Session {
     /// Asks any node.
-    pub(super) async fn ask_any<T: Send + 'static, F: Future<Output = T> + Send + 'static>(
+    pub async fn ask_any<T: Send + 'static, F: Future<Output = T> + Send + 'static>(
         &mut self,
         question: impl FnOnce(Node) -> F + Send + 'static,
     ) -> Option<T> {
