@@ -102,8 +102,8 @@ mod tests {
         let source = Topology { topics: ["linked", "own", "new"].map(topic).into(), ..Topology::default() };
         let missing = missing_topics(&image, image.link(&LINK).unwrap(), &source);
         assert_eq!(missing.iter().map(|it| &it[..9]).collect::<Vec<_>>(), ["topic new", "topic own"]);
-        let (min_insync_replicas, max_message_bytes, retention_ms, retention_bytes, at_run_time) =
-            Default::default();
+        let (min_insync_replicas, max_message_bytes, retention_ms, retention_bytes) = Default::default();
+        let at_run_time = chronik_metadata::DynamicDefaults::NOTHING;
         let defaults = TopicDefaults {
             min_insync_replicas,
             max_message_bytes,

@@ -8,6 +8,7 @@
 //! Must never: change anything that a round of the link would not change too.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -62,10 +63,10 @@ pub(super) struct Evidence {
     pub(super) groups: u64,
 }
 
-/// The reports of the leaders here, and the log starts of those that a quorum confirms.
+/// The reports of the leaders here, and the offsets of those that a quorum confirms.
 struct Copies {
     reports: Reports,
-    log_starts: BTreeMap<GroupId, i64>,
+    readable: BTreeMap<GroupId, Range<i64>>,
 }
 
 impl Candidates {
@@ -191,10 +192,7 @@ impl Links {
         if self.current_image().await.is_err() {
             readable.clear();
         }
-        Copies {
-            reports,
-            log_starts: readable.into_iter().map(|(group, offsets)| (group, offsets.start)).collect(),
-        }
+        Copies { reports, readable }
     }
 
     /// Judges each partition. Also returns whether all blockers may pass.
@@ -205,6 +203,7 @@ impl Links {
         source: impl Fn(GroupId) -> Watched,
     ) -> (Evidence, bool) {
         let (image, mut evidence, mut may_pass) = (self.context.metadata.image(), Evidence::default(), true);
+        let copied: BTreeSet<Uuid> = image.copied_by(candidates.link).map(|(topic, _)| topic.id).collect();
         for (topic, _) in &candidates.topics {
             let name = &topic.name;
             let Some(linked) = image.linked(&topic.id).filter(|linked| linked.unsealed.is_none()) else {
@@ -213,13 +212,20 @@ impl Links {
                     .push(format!("topic {name}: it was promoted or deleted meanwhile; try again"));
                 continue;
             };
+            let is_copied = copied.contains(&topic.id);
+            if !is_copied {
+                evidence.blockers.push(format!(
+                    "topic {name}: the link excludes it, so records and offsets may be missing"
+                ));
+            }
             let overtaken = linked.faults.iter().filter(|fault| fault.kind == FaultKind::Overtaken);
             evidence.warnings.extend(overtaken.map(|fault| format!("{name}-{}: {fault}", fault.partition)));
             for (index, group) in (0..).zip(topic.partitions.iter().map(|partition| partition.group)) {
-                let report = copies.reports.get(&group);
-                evidence.ends.extend(report.map(|report| (group, report.end)));
-                let here = report.zip(copies.log_starts.get(&group).copied());
-                if let Some(blocker) = blocker(linked, index, here, &source(group)) {
+                let (report, readable) = (copies.reports.get(&group), copies.readable.get(&group));
+                let end = report.map(|it| it.end).max(readable.map(|it| it.end));
+                evidence.ends.extend(end.map(|end| (group, end)));
+                let here = report.zip(readable.map(|it| it.start));
+                if is_copied && let Some(blocker) = blocker(linked, index, here, &source(group)) {
                     may_pass &= blocker.may_pass;
                     evidence.blockers.push(format!("{name}-{index}: {}", blocker.text));
                 }
