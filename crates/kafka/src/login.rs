@@ -32,7 +32,7 @@ use tokio::{
 
 use super::{
     api,
-    backend::Users,
+    backend::Backend,
     connection::Closed,
     connection_stats::ConnectionStats,
     frame::FrameReader,
@@ -103,7 +103,7 @@ pub(crate) struct LoggedIn {
 
 /// Serves a client until it has authenticated. On re-authentication, `again` has its `SaslHandshake` and its
 /// previous session.
-pub(crate) async fn log_in<U: Users, R: AsyncRead + Unpin, W: AsyncWrite + Unpin>(
+pub(crate) async fn log_in<U: Backend, R: AsyncRead + Unpin, W: AsyncWrite + Unpin>(
     reader: &mut FrameReader<R>,
     writer: &mut W,
     authenticator: &Authenticator<'_, U>,
@@ -111,7 +111,7 @@ pub(crate) async fn log_in<U: Users, R: AsyncRead + Unpin, W: AsyncWrite + Unpin
 ) -> Result<LoggedIn, Closed> {
     let (handshake, before) = match again {
         Some((handshake, before)) => (served(handshake)?, Some(before)),
-        None => (after_versions(reader, writer, authenticator.stats).await?, None),
+        None => (after_versions(reader, writer, authenticator.users, authenticator.stats).await?, None),
     };
     let mechanisms =
         before.as_ref().map_or(authenticator.mechanisms, |before| slice::from_ref(&before.mechanism));
@@ -161,12 +161,13 @@ pub(crate) async fn log_in<U: Users, R: AsyncRead + Unpin, W: AsyncWrite + Unpin
 async fn after_versions<R: AsyncRead + Unpin, W: AsyncWrite + Unpin>(
     reader: &mut FrameReader<R>,
     writer: &mut W,
+    node: &impl Backend,
     stats: &ConnectionStats,
 ) -> Result<Request, Closed> {
     loop {
         let incoming = Incoming::parse(next_frame(reader).await?)?;
         stats.record(&incoming, Instant::now());
-        match api::versions(&incoming)? {
+        match api::versions(node, &incoming)? {
             Some(answer) => write(writer, answer).await?,
             None => return served(incoming),
         }

@@ -28,7 +28,7 @@ impl Envelope {
 
     /// The version in which `kafka-protocol` decodes the request and encodes the response.
     pub(crate) fn native_version(&self) -> i16 {
-        self.version.max(self.served.min_native)
+        self.served.native(self.version)
     }
 }
 
@@ -134,6 +134,11 @@ impl Request {
     pub(crate) fn weight(&self) -> u32 {
         let copied = if self.envelope.api() == ApiKey::Produce { 0 } else { 2 * self.bytes };
         self.elements.saturating_add(u32::try_from(copied / ELEMENT_BYTES).unwrap_or(u32::MAX))
+    }
+
+    /// Returns a reader of the body, for fields that `kafka-protocol` lacks.
+    pub(crate) fn reader(&self) -> Reader<'_> {
+        Reader::new(&self.body)
     }
 
     /// Decodes the body. Strings and record batches stay slices of the frame, unless the version has to be transcoded.

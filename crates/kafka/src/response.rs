@@ -97,7 +97,8 @@ impl Response {
 
 fn encode_body<M: Encodable>(envelope: Envelope, response: &M, frame: &mut BytesMut) -> Result<(), String> {
     let (version, native) = (envelope.version, envelope.native_version());
-    let Some(schema) = envelope.served.old_response.filter(|_| version != native) else {
+    let schema = if version < native { envelope.served.old_response } else { envelope.served.new_response };
+    let Some(schema) = schema.filter(|_| version != native) else {
         return response.encode(frame, native).map_err(|error| error.to_string());
     };
     let mut body = BytesMut::new();

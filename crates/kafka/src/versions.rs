@@ -1,9 +1,8 @@
 //! The APIs and versions that this node serves: one table for `ApiVersions`, the length checks and the
 //! dispatcher.
 //!
-//! The table has only what works. The highest versions are those of Kafka 4.3 or, where lower, the highest
-//! that `kafka-protocol` can decode. The lowest are those of Kafka 3.9, except for Fetch. A line added here needs
-//! an arm in [`super::api::start`], and says who may use the API.
+//! The table has only what works. The highest versions are those of Kafka 4.4. The lowest are those of Kafka 3.9,
+//! except for Fetch. A line added here needs an arm in [`super::api::start`], and says who may use the API.
 
 use std::ops::RangeInclusive;
 
@@ -11,7 +10,7 @@ use chronik_acl::Operation::{self, Alter, AlterConfigs, Describe, DescribeConfig
 use kafka_protocol::messages::ApiKey;
 
 use self::Access::{ByHandler, Cluster, Everybody};
-use super::schema::{Schema, admin, cluster, data, groups, login, quotas, responses, transactions};
+use super::schema::{Schema, admin, cluster, data, groups, login, newer, quotas, responses, transactions};
 
 /// One API and its versions.
 #[derive(Debug, Clone, Copy)]
@@ -25,6 +24,10 @@ pub(crate) struct Served {
     pub(crate) old_response: Option<&'static Schema>,
     /// Highest version that is served.
     pub(crate) max: i16,
+    /// Highest version that `kafka-protocol` has. Higher ones are transcoded too.
+    pub(crate) max_native: i16,
+    /// The fields of its response, if they differ between `max_native` and `max`.
+    pub(crate) new_response: Option<&'static Schema>,
     /// The fields of its request.
     pub(crate) schema: &'static Schema,
     /// Which clients may use it.
@@ -51,7 +54,17 @@ pub(crate) const fn serve(
     schema: &'static Schema,
     access: Access,
 ) -> Served {
-    Served { api, min, min_native: min, old_response: None, max, schema, access }
+    Served {
+        api,
+        min,
+        min_native: min,
+        old_response: None,
+        max,
+        max_native: max,
+        new_response: None,
+        schema,
+        access,
+    }
 }
 
 /// All APIs that are served.
@@ -59,10 +72,15 @@ pub(crate) const SERVED: &[Served] = &[
     serve(ApiKey::Produce, 3, 13, &data::PRODUCE, ByHandler).and_older(Some(&responses::PRODUCE)),
     serve(ApiKey::Fetch, 4, 18, &data::FETCH, ByHandler),
     serve(ApiKey::ListOffsets, 1, 10, &data::LIST_OFFSETS, ByHandler)
-        .and_older(Some(&responses::LIST_OFFSETS)),
+        .and_older(Some(&responses::LIST_OFFSETS))
+        .and_newer(11, None),
     serve(ApiKey::Metadata, 0, 13, &data::METADATA, ByHandler),
-    serve(ApiKey::OffsetCommit, 2, 9, &groups::OFFSET_COMMIT, ByHandler).and_older(None),
-    serve(ApiKey::OffsetFetch, 1, 9, &groups::OFFSET_FETCH, ByHandler).and_older(None),
+    serve(ApiKey::OffsetCommit, 2, 9, &groups::OFFSET_COMMIT, ByHandler)
+        .and_older(None)
+        .and_newer(10, Some(&newer::OFFSET_COMMIT)),
+    serve(ApiKey::OffsetFetch, 1, 9, &groups::OFFSET_FETCH, ByHandler)
+        .and_older(None)
+        .and_newer(10, Some(&newer::OFFSET_FETCH)),
     serve(ApiKey::FindCoordinator, 0, 6, &groups::FIND_COORDINATOR, ByHandler),
     serve(ApiKey::JoinGroup, 0, 9, &groups::JOIN_GROUP, ByHandler),
     serve(ApiKey::Heartbeat, 0, 4, &groups::HEARTBEAT, ByHandler),
@@ -71,7 +89,7 @@ pub(crate) const SERVED: &[Served] = &[
     serve(ApiKey::DescribeGroups, 0, 6, &groups::DESCRIBE_GROUPS, ByHandler),
     serve(ApiKey::ListGroups, 0, 5, &groups::LIST_GROUPS, ByHandler),
     serve(ApiKey::SaslHandshake, 0, 1, &login::SASL_HANDSHAKE, Everybody),
-    serve(ApiKey::ApiVersions, 0, 4, &data::API_VERSIONS, Everybody),
+    serve(ApiKey::ApiVersions, 0, 4, &data::API_VERSIONS, Everybody).and_newer(5, None),
     serve(ApiKey::CreateTopics, 2, 7, &admin::CREATE_TOPICS, ByHandler)
         .and_older(Some(&responses::CREATE_TOPICS)),
     serve(ApiKey::DeleteTopics, 1, 6, &admin::DELETE_TOPICS, ByHandler)
@@ -84,8 +102,10 @@ pub(crate) const SERVED: &[Served] = &[
     serve(ApiKey::AddOffsetsToTxn, 0, 4, &transactions::ADD_OFFSETS_TO_TXN, ByHandler),
     serve(ApiKey::EndTxn, 0, 5, &transactions::END_TXN, ByHandler),
     serve(ApiKey::WriteTxnMarkers, 1, 1, &transactions::WRITE_TXN_MARKERS, ByHandler)
-        .and_older(Some(&responses::WRITE_TXN_MARKERS)),
-    serve(ApiKey::TxnOffsetCommit, 0, 5, &transactions::TXN_OFFSET_COMMIT, ByHandler),
+        .and_older(Some(&responses::WRITE_TXN_MARKERS))
+        .and_newer(2, None),
+    serve(ApiKey::TxnOffsetCommit, 0, 5, &transactions::TXN_OFFSET_COMMIT, ByHandler)
+        .and_newer(6, Some(&newer::TXN_OFFSET_COMMIT)),
     serve(ApiKey::DescribeAcls, 1, 3, &admin::DESCRIBE_ACLS, Cluster(Describe))
         .and_older(Some(&responses::DESCRIBE_ACLS)),
     serve(ApiKey::CreateAcls, 1, 3, &admin::CREATE_ACLS, Cluster(Alter)).and_older(None),
@@ -95,7 +115,9 @@ pub(crate) const SERVED: &[Served] = &[
         .and_older(Some(&responses::DESCRIBE_CONFIGS)),
     serve(ApiKey::AlterConfigs, 0, 2, &admin::ALTER_CONFIGS, ByHandler),
     serve(ApiKey::AlterReplicaLogDirs, 1, 2, &admin::ALTER_REPLICA_LOG_DIRS, Cluster(Alter)).and_older(None),
-    serve(ApiKey::DescribeLogDirs, 1, 4, &admin::DESCRIBE_LOG_DIRS, Cluster(Describe)).and_older(None),
+    serve(ApiKey::DescribeLogDirs, 1, 4, &admin::DESCRIBE_LOG_DIRS, Cluster(Describe))
+        .and_older(None)
+        .and_newer(5, Some(&newer::DESCRIBE_LOG_DIRS)),
     serve(ApiKey::SaslAuthenticate, 0, 2, &login::SASL_AUTHENTICATE, Everybody),
     serve(ApiKey::CreatePartitions, 0, 3, &admin::CREATE_PARTITIONS, ByHandler),
     serve(ApiKey::CreateDelegationToken, 1, 3, &cluster::CREATE_DELEGATION_TOKEN, Everybody).and_older(None),
@@ -103,7 +125,8 @@ pub(crate) const SERVED: &[Served] = &[
     serve(ApiKey::ExpireDelegationToken, 1, 2, &cluster::CHANGE_DELEGATION_TOKEN, Everybody).and_older(None),
     serve(ApiKey::DescribeDelegationToken, 1, 3, &cluster::DESCRIBE_DELEGATION_TOKEN, Everybody)
         .and_older(None),
-    serve(ApiKey::DeleteGroups, 0, 2, &groups::DELETE_GROUPS, ByHandler),
+    serve(ApiKey::DeleteGroups, 0, 2, &groups::DELETE_GROUPS, ByHandler)
+        .and_newer(3, Some(&newer::DELETE_GROUPS)),
     serve(ApiKey::ElectLeaders, 0, 2, &admin::ELECT_LEADERS, Cluster(Alter)),
     serve(ApiKey::IncrementalAlterConfigs, 0, 1, &admin::INCREMENTAL_ALTER_CONFIGS, ByHandler),
     serve(ApiKey::AlterPartitionReassignments, 0, 1, &admin::ALTER_PARTITION_REASSIGNMENTS, Cluster(Alter)),
@@ -130,12 +153,24 @@ pub(crate) const SERVED: &[Served] = &[
     serve(ApiKey::ConsumerGroupDescribe, 0, 1, &groups::CONSUMER_GROUP_DESCRIBE, ByHandler),
     serve(ApiKey::ListConfigResources, 0, 1, &cluster::LIST_CONFIG_RESOURCES, Cluster(DescribeConfigs)),
     serve(ApiKey::DescribeTopicPartitions, 0, 0, &admin::DESCRIBE_TOPIC_PARTITIONS, ByHandler),
+    serve(ApiKey::AddRaftVoter, 0, 0, &cluster::ADD_RAFT_VOTER, Cluster(Alter)).and_newer(1, None),
+    serve(ApiKey::RemoveRaftVoter, 0, 0, &cluster::REMOVE_RAFT_VOTER, Cluster(Alter)),
 ];
 
 impl Served {
     /// Also serves the versions from 0 on, which Kafka 4 removed.
     const fn and_older(self, old_response: Option<&'static Schema>) -> Self {
         Self { min: 0, old_response, ..self }
+    }
+
+    /// Also serves the versions up to `max`, which `kafka-protocol` lacks.
+    const fn and_newer(self, max: i16, new_response: Option<&'static Schema>) -> Self {
+        Self { max, new_response, ..self }
+    }
+
+    /// Returns the nearest version that `kafka-protocol` has.
+    pub(crate) fn native(&self, version: i16) -> i16 {
+        version.clamp(self.min_native, self.max_native)
     }
 
     /// Whether this version is served.

@@ -138,7 +138,7 @@ impl GroupApi<TxnOffsetCommitRequest> for Node {
                 .register(Writer::new(&InTransaction { id, is_version_2 }, producer), group)
                 .await
         };
-        async move { groups.coordinator.commit_pending(&request, register).await }
+        async move { groups.coordinator.commit_pending(client.api_version, &request, register).await }
     }
 }
 

@@ -202,7 +202,8 @@ impl Records {
             .leadership(group)
             .filter(|l| l.leader != self.context.id())
             .ok_or(ResponseError::NotLeaderOrFollower)?;
-        if !conn.may_forward(group) {
+        // A leader of an older release would take this look-up for one by timestamp.
+        if query.spec == OffsetSpec::EarliestPendingUpload || !conn.may_forward(group) {
             return Err(ResponseError::NotLeaderOrFollower);
         }
         let lookup = ForwardedLookup {
@@ -249,10 +250,13 @@ impl Records {
                 return Ok(record(partition.local_log_start_offset().max(log_start)));
             }
             OffsetSpec::LatestTiered => {
-                let image = self.context.metadata.image();
-                let is_tiered = image.topic_by_id(&partition.topic()).is_some_and(|topic| is_tiered(topic));
-                let archived = partition.archived_below().filter(|offset| is_tiered && *offset > log_start);
+                let archived = self.tiered_below(&partition).filter(|offset| *offset > log_start);
                 return Ok(archived.map_or(NOTHING, |offset| record(offset - 1)));
+            }
+            OffsetSpec::EarliestPendingUpload => {
+                return Ok(self
+                    .tiered_below(&partition)
+                    .map_or(NOTHING, |offset| record(offset.max(log_start))));
             }
             OffsetSpec::MaxTimestamp => partition.newest().await,
             OffsetSpec::Timestamp(target) => partition.first_not_before(target).await,
@@ -267,6 +271,13 @@ impl Records {
                 Err(ResponseError::KafkaStorageError)
             }
         }
+    }
+
+    /// The offset below which the records are in the object store, if the topic is tiered and the offset is known.
+    fn tiered_below(&self, partition: &LivePartition) -> Option<i64> {
+        let image = self.context.metadata.image();
+        image.topic_by_id(&partition.topic()).filter(|topic| is_tiered(topic))?;
+        partition.archived_below()
     }
 
     /// Looks up an offset for a client of another node.
@@ -396,6 +407,7 @@ fn to_timestamp(spec: OffsetSpec) -> i64 {
         OffsetSpec::MaxTimestamp => -3,
         OffsetSpec::EarliestLocal => -4,
         OffsetSpec::LatestTiered => -5,
+        OffsetSpec::EarliestPendingUpload => -6,
         OffsetSpec::Timestamp(ms) => ms,
     }
 }
@@ -407,6 +419,7 @@ fn from_timestamp(timestamp: i64) -> OffsetSpec {
         -3 => OffsetSpec::MaxTimestamp,
         -4 => OffsetSpec::EarliestLocal,
         -5 => OffsetSpec::LatestTiered,
+        -6 => OffsetSpec::EarliestPendingUpload,
         ms => OffsetSpec::Timestamp(ms),
     }
 }

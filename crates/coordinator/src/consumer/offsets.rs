@@ -45,7 +45,7 @@ impl ConsumerGroup {
             || (!member.is_classic() && by.epoch < member.epoch && partitions.all(has_held))
         {
             Ok(())
-        } else if by.in_transaction {
+        } else if by.in_transaction && !by.knows_epochs {
             Err(ResponseError::IllegalGeneration)
         } else {
             Err(wrong_epoch(member))

@@ -1,7 +1,4 @@
-//! `OffsetCommit` 2–9, `OffsetFetch` 1–9, `OffsetDelete` 0.
-//!
-//! From version 10 on, requests name topics by id. `kafka-protocol` 0.18 cannot decode such requests, so these
-//! versions are not served.
+//! `OffsetCommit`, `OffsetFetch` and `OffsetDelete`. Where a request names topics by id, the caller adds their names.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
@@ -95,7 +92,8 @@ impl<S: OffsetStore> Coordinator<S> {
         let mut offsets = BTreeMap::new();
         for topic in topics {
             let name = detached(&topic.name);
-            let found = self.store.topic(&name);
+            let found =
+                self.store.topic(&name).filter(|found| topic.topic_id.is_nil() || found.id == topic.topic_id);
             let mut partitions = Vec::with_capacity(topic.partitions.len());
             for partition in &topic.partitions {
                 let index = partition.partition_index;

@@ -1,4 +1,4 @@
-//! `TxnOffsetCommit` 0–5, and the markers that decide what becomes of its offsets.
+//! `TxnOffsetCommit` 0–6, and the markers that decide what becomes of its offsets.
 
 use chronik_log::{NewMarker, ProducerEpoch};
 use kafka_protocol::ResponseError;
@@ -23,6 +23,7 @@ impl<S: OffsetStore> Coordinator<S> {
     /// that.
     pub async fn commit_pending<F: Future<Output = Result<i64, ResponseError>>>(
         &self,
+        api_version: i16,
         request: &TxnOffsetCommitRequest,
         register: impl FnOnce(u32, ProducerEpoch) -> F,
     ) -> TxnOffsetCommitResponse {
@@ -32,7 +33,7 @@ impl<S: OffsetStore> Coordinator<S> {
             member_id: detached(&request.member_id),
             instance_id: detached_option(request.group_instance_id.as_ref()),
             generation: request.generation_id,
-            knows_group_id_not_found: false,
+            knows_group_id_not_found: api_version >= 6,
             offsets,
             retention_ms: -1,
             is_limited: true,

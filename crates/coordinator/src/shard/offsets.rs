@@ -22,7 +22,7 @@ pub struct Commit {
     pub instance_id: Option<StrBytes>,
     /// Its generation or member epoch; negative for a simple consumer.
     pub generation: i32,
-    /// The client knows `GROUP_ID_NOT_FOUND` and member epochs (version 9 on).
+    /// The client knows `GROUP_ID_NOT_FOUND` and member epochs (`OffsetCommit` 9, `TxnOffsetCommit` 6).
     pub knows_group_id_not_found: bool,
     /// The offsets to commit. Their commit timestamps are set when the commit is handled.
     pub offsets: Vec<(TopicPartition, CommittedOffset)>,

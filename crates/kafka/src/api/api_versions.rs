@@ -1,4 +1,4 @@
-//! `ApiVersions` (KIP-35, KIP-511): which APIs and versions are served.
+//! `ApiVersions` (KIP-35, KIP-511, KIP-1242): which APIs and versions are served.
 //!
 //! The feature `metadata.version` is listed because user interfaces infer from it which requests are
 //! available: without it they replace whole configurations instead of changing one setting. Its level is that
@@ -7,6 +7,7 @@
 //!
 //! Must never: send a finalized epoch of -1. librdkafka before 2.2 misreads the rest of the response after it.
 
+use chronik_util::DEFAULT_LISTENER;
 use kafka_protocol::{
     error::ResponseError,
     messages::{
@@ -17,9 +18,10 @@ use kafka_protocol::{
 };
 
 use super::super::{
-    request::Envelope,
+    backend::Backend,
+    request::{Envelope, Request},
     response::Response,
-    schema::data,
+    schema::{Malformed, data},
     versions::{Access, SERVED, Served, serve},
 };
 
@@ -29,7 +31,38 @@ pub(super) const FEATURES: [(&str, i16); 3] =
 /// The features never change.
 const FEATURES_EPOCH: i64 = 0;
 
-pub(super) fn answer(envelope: Envelope, request: &ApiVersionsRequest) -> Response {
+pub(super) fn answer(node: &impl Backend, request: &Request) -> Result<Response, Malformed> {
+    let error = match software_error(request.envelope.version, &request.decode()?) {
+        None => destination_error(node, request)?,
+        error => error,
+    };
+    let response =
+        error.map_or_else(success, |error| ApiVersionsResponse::default().with_error_code(error.code()));
+    Ok(Response::encode(request.envelope, &response))
+}
+
+/// From version 5 on, a client can name the cluster and the node that it expects at this address.
+fn destination_error(node: &impl Backend, request: &Request) -> Result<Option<ResponseError>, Malformed> {
+    if request.envelope.version < 5 {
+        return Ok(None);
+    }
+    let mut reader = request.reader();
+    let mut string =
+        |field| reader.compact_length(field)?.map(|length| reader.bytes(field, length)).transpose();
+    string("client_software_name")?;
+    string("client_software_version")?;
+    let cluster_id = string("cluster_id")?;
+    Ok(match (cluster_id, reader.i32("node_id")?) {
+        (None, -1) => None,
+        (None, _) | (_, -1) => Some(ResponseError::InvalidRequest),
+        (Some(cluster_id), node_id) => {
+            let is_this_cluster = cluster_id == node.cluster(DEFAULT_LISTENER).cluster_id.as_bytes();
+            (!is_this_cluster || node_id != node.broker_id()).then_some(ResponseError::RebootstrapRequired)
+        }
+    })
+}
+
+fn software_error(version: i16, request: &ApiVersionsRequest) -> Option<ResponseError> {
     let named = |name: &str| {
         let inner = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'.');
         let mut bytes = name.bytes();
@@ -38,12 +71,11 @@ pub(super) fn answer(envelope: Envelope, request: &ApiVersionsRequest) -> Respon
             && bytes.all(inner)
     };
     // From version 3 on, a client sends the name and version of its software (KIP-511).
-    if envelope.version >= 3
-        && !(named(&request.client_software_name) && named(&request.client_software_version))
-    {
-        let response = ApiVersionsResponse::default().with_error_code(ResponseError::InvalidRequest.code());
-        return Response::encode(envelope, &response);
-    }
+    let is_named = named(&request.client_software_name) && named(&request.client_software_version);
+    (version >= 3 && !is_named).then_some(ResponseError::InvalidRequest)
+}
+
+fn success() -> ApiVersionsResponse {
     let supported = |(name, level)| {
         SupportedFeatureKey::default()
             .with_name(StrBytes::from_static_str(name))
@@ -56,12 +88,11 @@ pub(super) fn answer(envelope: Envelope, request: &ApiVersionsRequest) -> Respon
             .with_min_version_level(level)
             .with_max_version_level(level)
     };
-    let response = ApiVersionsResponse::default()
+    ApiVersionsResponse::default()
         .with_api_keys(served())
         .with_supported_features(FEATURES.map(supported).into())
         .with_finalized_features_epoch(FEATURES_EPOCH)
-        .with_finalized_features(FEATURES.map(finalized).into());
-    Response::encode(envelope, &response)
+        .with_finalized_features(FEATURES.map(finalized).into())
 }
 
 /// Responds to a request in a version that is too new. The response has version 0, which every client can

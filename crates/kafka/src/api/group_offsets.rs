@@ -1,6 +1,8 @@
 //! `OffsetCommit`, `OffsetFetch` and `OffsetDelete`. The coordinator gets only those topics of a request that
 //! the client may use. The others come last in the response, with an error.
 
+use std::sync::Arc;
+
 use chronik_acl::{Operation, ResourceType};
 use futures::FutureExt;
 use kafka_protocol::{
@@ -26,15 +28,20 @@ use super::{
         request::Envelope,
         response::Response,
         rights::Rights,
+        schema::topic_id,
         session::Session,
     },
     Pending, each_once, later, now,
+    topic_ids::TopicIds,
     unknown_topics::later_confirmed,
 };
 
 const GROUP_DENIED: i16 = ResponseError::GroupAuthorizationFailed.code();
 const TOPIC_DENIED: i16 = ResponseError::TopicAuthorizationFailed.code();
 const UNKNOWN: i16 = ResponseError::UnknownTopicOrPartition.code();
+const UNKNOWN_ID: i16 = ResponseError::UnknownTopicId.code();
+/// `OffsetCommit` and `OffsetFetch` name topics by id from this version on (KIP-848).
+const TOPIC_IDS: i16 = 10;
 /// `OffsetFetch` requests several groups from this version on (KIP-709).
 const GROUPS: i16 = 8;
 /// `OffsetFetch` has an error for the group itself from this version on.
@@ -51,6 +58,12 @@ pub(super) fn commit<B: Backend>(
         let topics = asked.topics.into_iter().map(|topic| not_committed(topic, GROUP_DENIED)).collect();
         return now(Response::encode(envelope, &OffsetCommitResponse::default().with_topics(topics)));
     }
+    let (node, mut ids) = (Arc::clone(&session.node), TopicIds::new(envelope.version >= TOPIC_IDS));
+    let unknown = asked.topics.extract_if(.., |topic| !ids.resolve(&*node, &mut topic.name));
+    let unknown: Vec<_> = unknown.map(|topic| not_committed(topic, UNKNOWN_ID)).collect();
+    for topic in &mut asked.topics {
+        topic.topic_id = ids.get(&topic.name).unwrap_or_default();
+    }
     let (topics, rejected) =
         rights.divide(Operation::Read, ResourceType::Topic, asked.topics, |topic| &topic.name);
     asked.topics = topics;
@@ -61,6 +74,14 @@ pub(super) fn commit<B: Backend>(
         envelope,
         committed.map(move |mut response| {
             response.topics.extend(rejected);
+            for topic in &mut response.topics {
+                if !ids.restore(&*node, &mut topic.name) {
+                    for partition in &mut topic.partitions {
+                        partition.error_code = UNKNOWN_ID;
+                    }
+                }
+            }
+            response.topics.extend(unknown);
             response
         }),
     )
@@ -201,8 +222,8 @@ fn not_fetched(topic: OffsetFetchRequestTopic, code: i16) -> OffsetFetchResponse
 
 /// The source of the response for one group of the request.
 enum GroupOutcome {
-    /// The coordinator, except for these topics, which are rejected.
-    Asked(Vec<OffsetFetchResponseTopics>),
+    /// The coordinator.
+    Asked(Withheld),
     Rejected(OffsetFetchResponseGroup),
 }
 
@@ -221,10 +242,12 @@ fn fetch_groups<B: Backend>(
             answers.push(GroupOutcome::Rejected(rejection.with_error_code(GROUP_DENIED)));
             continue;
         }
-        answers.push(GroupOutcome::Asked(take_rejected(&rights, &mut group)));
+        let withheld = Withheld::take(&*session.node, &rights, envelope.version, &mut group);
+        answers.push(GroupOutcome::Asked(withheld));
         allowed.push(group);
     }
     asked.groups = allowed;
+    let node = Arc::clone(&session.node);
     let fetched = session.node.ask_coordinator(client, asked);
     later(
         envelope,
@@ -232,14 +255,7 @@ fn fetch_groups<B: Backend>(
             let mut fetched = response.groups.into_iter();
             let groups = answers.into_iter().filter_map(|answer| match answer {
                 GroupOutcome::Rejected(rejection) => Some(rejection),
-                GroupOutcome::Asked(rejected) => {
-                    let mut group = fetched.next()?;
-                    group.topics.retain(|topic| rights.could_topic(Operation::Describe, &topic.name));
-                    if group.error_code == 0 {
-                        group.topics.extend(rejected);
-                    }
-                    Some(group)
-                }
+                GroupOutcome::Asked(withheld) => Some(withheld.complete(&*node, &rights, fetched.next()?)),
             });
             let groups = groups.collect();
             OffsetFetchResponse::default().with_groups(groups)
@@ -247,23 +263,66 @@ fn fetch_groups<B: Backend>(
     )
 }
 
-/// Removes the topics that the client names but may not see, and returns the responses for them.
-fn take_rejected(rights: &Rights, group: &mut OffsetFetchRequestGroup) -> Vec<OffsetFetchResponseTopics> {
-    let Some(topics) = group.topics.take() else {
-        return Vec::new();
-    };
-    let (topics, rejected) =
-        rights.divide(Operation::Describe, ResourceType::Topic, topics, |topic| &topic.name);
-    group.topics = Some(topics);
-    rejected.into_iter().map(not_fetched_of_group).collect()
+/// What the coordinator does not get of one group in an `OffsetFetch`.
+struct Withheld {
+    ids: TopicIds,
+    /// The topics that the client may not see.
+    denied: Vec<OffsetFetchRequestTopics>,
+    /// The ids that no topic has.
+    unknown: Vec<OffsetFetchRequestTopics>,
 }
 
-fn not_fetched_of_group(topic: OffsetFetchRequestTopics) -> OffsetFetchResponseTopics {
+impl Withheld {
+    fn take(node: &impl Backend, rights: &Rights, version: i16, group: &mut OffsetFetchRequestGroup) -> Self {
+        let mut ids = TopicIds::new(version >= TOPIC_IDS);
+        let Some(mut topics) = group.topics.take() else {
+            return Self { ids, denied: Vec::new(), unknown: Vec::new() };
+        };
+        let unknown = topics.extract_if(.., |topic| !ids.resolve(node, &mut topic.name)).collect();
+        let (topics, denied) =
+            rights.divide(Operation::Describe, ResourceType::Topic, topics, |topic| &topic.name);
+        group.topics = Some(topics);
+        Self { ids, denied, unknown }
+    }
+
+    /// Completes the coordinator's response. The coordinator has brought the metadata up to date; if that has changed
+    /// what an id stands for, the client must retry.
+    fn complete(
+        self,
+        node: &impl Backend,
+        rights: &Rights,
+        mut group: OffsetFetchResponseGroup,
+    ) -> OffsetFetchResponseGroup {
+        group.topics.retain(|topic| rights.could_topic(Operation::Describe, &topic.name));
+        if group.error_code != 0 {
+            return group;
+        }
+        group.topics.extend(self.denied.into_iter().map(|topic| not_fetched_of_group(topic, TOPIC_DENIED)));
+        let mut unknown_ids =
+            self.unknown.iter().filter_map(|topic| topic_id::from_name(topic.name.as_bytes()));
+        let mut has_changed = unknown_ids.any(|id| node.topic_by_id(id).is_some());
+        group.topics.retain_mut(|topic| {
+            let is_requested = self.ids.get(&topic.name).is_some();
+            let exists = self.ids.restore(node, &mut topic.name);
+            has_changed |= is_requested && !exists;
+            exists
+        });
+        if has_changed {
+            return group
+                .with_topics(Vec::new())
+                .with_error_code(ResponseError::CoordinatorLoadInProgress.code());
+        }
+        group.topics.extend(self.unknown.into_iter().map(|topic| not_fetched_of_group(topic, UNKNOWN_ID)));
+        group
+    }
+}
+
+fn not_fetched_of_group(topic: OffsetFetchRequestTopics, code: i16) -> OffsetFetchResponseTopics {
     let partition = |index| {
         OffsetFetchResponsePartitions::default()
             .with_partition_index(index)
             .with_committed_offset(-1)
-            .with_error_code(TOPIC_DENIED)
+            .with_error_code(code)
     };
     let partitions = topic.partition_indexes.into_iter().map(partition).collect();
     OffsetFetchResponseTopics::default().with_name(topic.name).with_partitions(partitions)

@@ -108,7 +108,8 @@ fn look_up<B: Backend>(
                 OffsetSpec::Earliest
                 | OffsetSpec::Latest
                 | OffsetSpec::EarliestLocal
-                | OffsetSpec::LatestTiered => None,
+                | OffsetSpec::LatestTiered
+                | OffsetSpec::EarliestPendingUpload => None,
                 OffsetSpec::MaxTimestamp | OffsetSpec::Timestamp(_) => Some(account.search().await),
             }
         };
@@ -142,6 +143,7 @@ fn spec(version: i16, timestamp: i64) -> Result<OffsetSpec, ResponseError> {
         -3 if version >= 7 => Ok(OffsetSpec::MaxTimestamp),
         -4 if version >= 8 => Ok(OffsetSpec::EarliestLocal),
         -5 if version >= 9 => Ok(OffsetSpec::LatestTiered),
+        -6 if version >= 11 => Ok(OffsetSpec::EarliestPendingUpload),
         0.. => Ok(OffsetSpec::Timestamp(timestamp)),
         _ => Err(ResponseError::UnsupportedVersion),
     }

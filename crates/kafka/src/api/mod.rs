@@ -40,7 +40,9 @@ mod offset_for_leader_epoch;
 mod operations;
 mod produce;
 mod query;
+mod raft_voters;
 mod sasl;
+mod topic_ids;
 mod topic_lookup;
 mod transaction_administration;
 mod transactions;
@@ -159,7 +161,7 @@ fn begin<B: Backend>(
         ApiKey::OffsetForLeaderEpoch => {
             offset_for_leader_epoch::start(session, &rights, envelope, request.decode()?)
         }
-        ApiKey::ApiVersions => now(api_versions::answer(envelope, &request.decode()?)),
+        ApiKey::ApiVersions => now(api_versions::answer(&*session.node, request)?),
         ApiKey::InitProducerId => init_producer_id::start(session, &rights, envelope, &request.decode()?),
         ApiKey::CreateTopics => {
             let mutations = Mutations::of(session, request, 6);
@@ -249,6 +251,8 @@ fn begin_cluster_request<B: Backend>(
 ) -> Result<Pending, Malformed> {
     let envelope = request.envelope;
     Ok(match envelope.api() {
+        ApiKey::AddRaftVoter => now(raft_voters::add(session, envelope, &request.decode()?)),
+        ApiKey::RemoveRaftVoter => now(raft_voters::remove(session, envelope, &request.decode()?)),
         ApiKey::DescribeQuorum => describe_quorum::start(session, envelope, request.decode()?),
         ApiKey::UpdateFeatures => now(update_features::answer(envelope, request.decode()?)),
         ApiKey::UnregisterBroker => now(unregister_broker::answer(session, envelope, &request.decode()?)),
@@ -270,10 +274,10 @@ fn begin_cluster_request<B: Backend>(
 ///
 /// # Errors
 /// If the body is not valid for its message.
-pub(crate) fn versions(incoming: &Incoming) -> Result<Option<Response>, Malformed> {
+pub(crate) fn versions(node: &impl Backend, incoming: &Incoming) -> Result<Option<Response>, Malformed> {
     match incoming {
         Incoming::Request(request) if request.envelope.api() == ApiKey::ApiVersions => {
-            Ok(Some(api_versions::answer(request.envelope, &request.decode()?)))
+            api_versions::answer(node, request).map(Some)
         }
         Incoming::Request(_) => Ok(None),
         Incoming::ApiVersionsTooNew { correlation } => Ok(Some(api_versions::too_new(*correlation))),

@@ -27,6 +27,7 @@ use super::{
         session::Session,
     },
     Pending, code, groups, later, now, query,
+    topic_ids::TopicIds,
     topic_lookup::{Named, usable_topic},
     transaction_administration as administration,
     unknown_topics::later_confirmed,
@@ -178,10 +179,15 @@ fn commit_offsets<B: Backend>(
     envelope: Envelope,
     mut asked: TxnOffsetCommitRequest,
 ) -> Pending {
+    /// Topics are named by id from this version on (KIP-1319).
+    const TOPIC_IDS: i16 = 6;
     if let Err(error) = may_commit_offsets(rights, &asked.transactional_id, &asked.group_id) {
         let topics = asked.topics.into_iter().map(|topic| not_committed(topic, error)).collect();
         return now(Response::encode(envelope, &TxnOffsetCommitResponse::default().with_topics(topics)));
     }
+    let (metadata, mut ids) = (Arc::clone(node), TopicIds::new(envelope.version >= TOPIC_IDS));
+    let unknown = asked.topics.extract_if(.., |topic| !ids.resolve(&*metadata, &mut topic.name));
+    let unknown: Vec<_> = unknown.map(|topic| not_committed(topic, ResponseError::UnknownTopicId)).collect();
     let rejected;
     (asked.topics, rejected) =
         rights.divide(Operation::Read, ResourceType::Topic, asked.topics, |topic| &topic.name);
@@ -189,6 +195,14 @@ fn commit_offsets<B: Backend>(
         rejected.into_iter().map(|topic| not_committed(topic, ResponseError::TopicAuthorizationFailed));
     let respond = move |mut response: TxnOffsetCommitResponse| {
         response.topics.extend(rejected);
+        for topic in &mut response.topics {
+            if !ids.restore(&*metadata, &mut topic.name) {
+                for partition in &mut topic.partitions {
+                    partition.error_code = ResponseError::UnknownTopicId.code();
+                }
+            }
+        }
+        response.topics.extend(unknown);
         response
     };
     later_confirmed(node, envelope, node.ask_coordinator(client, asked).map(respond))

@@ -8,15 +8,15 @@ use std::collections::BTreeSet;
 use chronik_acl::{Operation, ResourceType};
 use kafka_protocol::{
     messages::{
-        AlterClientQuotasRequest, AlterClientQuotasResponse, AlterPartitionReassignmentsRequest,
-        AlterPartitionReassignmentsResponse, AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse,
-        AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse, ApiKey, CreateAclsRequest,
-        CreateAclsResponse, DeleteAclsRequest, DeleteAclsResponse, DescribeAclsResponse,
-        DescribeClientQuotasResponse, DescribeLogDirsResponse, DescribeQuorumResponse,
+        AddRaftVoterResponse, AlterClientQuotasRequest, AlterClientQuotasResponse,
+        AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse, AlterReplicaLogDirsRequest,
+        AlterReplicaLogDirsResponse, AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse,
+        ApiKey, CreateAclsRequest, CreateAclsResponse, DeleteAclsRequest, DeleteAclsResponse,
+        DescribeAclsResponse, DescribeClientQuotasResponse, DescribeLogDirsResponse, DescribeQuorumResponse,
         DescribeUserScramCredentialsRequest, DescribeUserScramCredentialsResponse, ElectLeadersRequest,
         ElectLeadersResponse, ListConfigResourcesResponse, ListPartitionReassignmentsRequest,
-        ListPartitionReassignmentsResponse, UnregisterBrokerResponse, UpdateFeaturesResponse,
-        alter_client_quotas_response,
+        ListPartitionReassignmentsResponse, RemoveRaftVoterResponse, UnregisterBrokerResponse,
+        UpdateFeaturesResponse, alter_client_quotas_response,
         alter_partition_reassignments_response::{ReassignablePartitionResponse, ReassignableTopicResponse},
         alter_replica_log_dirs_response::{AlterReplicaLogDirPartitionResult, AlterReplicaLogDirTopicResult},
         alter_user_scram_credentials_response::AlterUserScramCredentialsResult,
@@ -102,6 +102,14 @@ pub(super) fn answer(request: &Request, operation: Operation) -> Result<Response
         ApiKey::UpdateFeatures => Response::encode(
             envelope,
             &UpdateFeaturesResponse::default().with_error_code(code).with_error_message(message),
+        ),
+        ApiKey::AddRaftVoter => Response::encode(
+            envelope,
+            &AddRaftVoterResponse::default().with_error_code(code).with_error_message(message),
+        ),
+        ApiKey::RemoveRaftVoter => Response::encode(
+            envelope,
+            &RemoveRaftVoterResponse::default().with_error_code(code).with_error_message(message),
         ),
         ApiKey::UnregisterBroker => Response::encode(
             envelope,

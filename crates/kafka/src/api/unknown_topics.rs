@@ -16,7 +16,7 @@ use kafka_protocol::{
 use uuid::Uuid;
 
 use super::{
-    super::{backend::Backend, request::Envelope, response::Response},
+    super::{backend::Backend, request::Envelope, response::Response, schema::topic_id},
     Pending,
     topic_lookup::Named,
 };
@@ -90,6 +90,10 @@ fn by_name_or_id(name: Option<&TopicName>, id: Uuid) -> Named<'_> {
     name.filter(|_| id.is_nil()).map_or(Named::Id(id), |name| Named::Name(name))
 }
 
+fn by_name_or_carried_id(name: &TopicName) -> Named<'_> {
+    topic_id::from_name(name.as_bytes()).map_or(Named::Name(name), Named::Id)
+}
+
 /// Implements [`TopicErrors`] from the response's type, its retriable error, its list of topics, the name of a
 /// topic, and the error fields of a topic or of its partitions.
 macro_rules! topic_errors {
@@ -127,11 +131,11 @@ topic_errors!(DeleteRecordsResponse, NotLeaderOrFollower, t in topics,
 topic_errors!(DescribeProducersResponse, NotLeaderOrFollower, t in topics,
     Named::Name(&t.name), partitions[partition_index], error_code);
 topic_errors!(OffsetCommitResponse, CoordinatorLoadInProgress, t in topics,
-    Named::Name(&t.name), partitions[partition_index], error_code);
+    by_name_or_carried_id(&t.name), partitions[partition_index], error_code);
 topic_errors!(OffsetDeleteResponse, CoordinatorLoadInProgress, t in topics,
     Named::Name(&t.name), partitions[partition_index], error_code);
 topic_errors!(TxnOffsetCommitResponse, CoordinatorLoadInProgress, t in topics,
-    Named::Name(&t.name), partitions[partition_index], error_code);
+    by_name_or_carried_id(&t.name), partitions[partition_index], error_code);
 topic_errors!(AddPartitionsToTxnResponse, CoordinatorLoadInProgress, t in results_by_topic_v3_and_below,
     Named::Name(&t.name), results_by_partition[partition_index], partition_error_code);
 topic_errors!(DescribeTopicPartitionsResponse, LeaderNotAvailable, t in topics,

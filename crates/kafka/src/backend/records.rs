@@ -158,6 +158,8 @@ pub enum OffsetSpec {
     EarliestLocal,
     /// The last offset that is permanently in the object store, if the topic is tiered (-5, KIP-1005).
     LatestTiered,
+    /// The first offset of a tiered topic that is not in the object store yet (KIP-1023).
+    EarliestPendingUpload,
     /// The high watermark, or the last stable offset for `read_committed` (-1).
     Latest,
     /// The first record with the largest timestamp (-3).

@@ -1,6 +1,6 @@
 //! Schemas of the requests that create, change, place and describe topics and the cluster.
 //!
-//! Transcribed from Kafka 4.3.1's message definitions (`common/message/*.json` in kafka-clients).
+//! Transcribed from Kafka 4.4's message definitions (`common/message/*.json` in kafka-clients).
 
 use super::{
     BOOL, FALSE, INT8, INT16, INT32, INT64, PARTITION, STRING, Schema, UUID, array, between, field, nullable_struct,
@@ -164,7 +164,7 @@ pub(crate) const ALTER_REPLICA_LOG_DIRS: Schema = schema(2, &[
     ])),
 ]);
 
-/// `DescribeLogDirsRequest.json`, versions 0 to 4.
+/// `DescribeLogDirsRequest.json`, versions 0 to 5.
 pub(crate) const DESCRIBE_LOG_DIRS: Schema = schema(2, &[
     field("topics", structs(&[
         field("topic", STRING),

@@ -2,7 +2,7 @@
 //!
 //! They follow Kafka's message definitions (`common/message/*.json` in kafka-clients).
 
-use super::{BOOL, BYTES, INT8, INT16, INT32, INT64, Kind, STRING, Schema, array, between, field, schema, since, structs};
+use super::{BOOL, BYTES, INT8, INT16, INT32, INT64, Kind, STRING, Schema, TRUE, UUID, array, between, field, schema, since, structs};
 
 /// `DescribeQuorumRequest.json`, versions 0 to 2.
 pub(crate) const DESCRIBE_QUORUM: Schema = schema(0, &[
@@ -12,6 +12,27 @@ pub(crate) const DESCRIBE_QUORUM: Schema = schema(0, &[
             field("partition_index", INT32),
         ])),
     ])),
+]);
+
+/// `AddRaftVoterRequest.json`, versions 0 and 1.
+pub(crate) const ADD_RAFT_VOTER: Schema = schema(0, &[
+    field("cluster_id", STRING),
+    field("timeout_ms", INT32),
+    field("voter_id", INT32),
+    field("voter_directory_id", UUID),
+    field("listeners", structs(&[
+        field("name", STRING),
+        field("host", STRING),
+        field("port", INT16),
+    ])),
+    since(1, "ack_when_committed", BOOL).or(TRUE),
+]);
+
+/// `RemoveRaftVoterRequest.json`, version 0.
+pub(crate) const REMOVE_RAFT_VOTER: Schema = schema(0, &[
+    field("cluster_id", STRING),
+    field("voter_id", INT32),
+    field("voter_directory_id", UUID),
 ]);
 
 /// `UpdateFeaturesRequest.json`, versions 0 to 2.

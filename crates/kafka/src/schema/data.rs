@@ -1,9 +1,9 @@
 //! Schemas of the requests that move records and describe where they are.
 //!
-//! Transcribed from Kafka 4.3.1's message definitions (`common/message/*.json` in kafka-clients).
+//! Transcribed from Kafka 4.4's message definitions (`common/message/*.json` in kafka-clients).
 
 use super::{
-    BOOL, BYTES, INT8, INT16, INT32, INT64, Kind, NO_INT32, NULL_STRING, STRING, Schema, UUID, array,
+    BOOL, BYTES, INT8, INT16, INT32, INT64, Kind, NO_INT32, NULL_COMPACT, NULL_STRING, STRING, Schema, UUID, array,
     between, field, schema, since, structs, tagged,
 };
 
@@ -58,7 +58,7 @@ pub(crate) const FETCH: Schema = schema(12, &[
     ])),
 ]);
 
-/// `ListOffsetsRequest.json`, versions 0 to 10.
+/// `ListOffsetsRequest.json`, versions 0 to 11.
 pub(crate) const LIST_OFFSETS: Schema = schema(6, &[
     field("replica_id", INT32),
     since(2, "isolation_level", INT8),
@@ -98,10 +98,12 @@ pub(crate) const METADATA: Schema = schema(9, &[
     since(8, "include_topic_authorized_operations", BOOL),
 ]);
 
-/// `ApiVersionsRequest.json`, versions 0 to 4.
+/// `ApiVersionsRequest.json`, versions 0 to 5.
 pub(crate) const API_VERSIONS: Schema = schema(3, &[
     since(3, "client_software_name", STRING),
     since(3, "client_software_version", STRING),
+    since(5, "cluster_id", STRING).or(NULL_COMPACT),
+    since(5, "node_id", INT32).or(NO_INT32),
 ]);
 
 /// `InitProducerIdRequest.json`, versions 0 to 5.

@@ -1,7 +1,8 @@
 //! Schemas of the consumer-group requests.
 //!
-//! Transcribed from Kafka 4.3.1's message definitions (`common/message/*.json` in kafka-clients).
+//! Transcribed from Kafka 4.4's message definitions (`common/message/*.json` in kafka-clients).
 
+use super::topic_id::{id_since, name_until};
 use super::{
     BOOL, BYTES, EMPTY_STRING, INT8, INT32, INT64, NEVER_FLEXIBLE, NO_INT32, NO_INT64, PARTITION, STRING, Schema, UUID, array,
     between, field, schema, since, structs,
@@ -62,7 +63,7 @@ pub(crate) const LEAVE_GROUP: Schema = schema(4, &[
     ])),
 ]);
 
-/// `OffsetCommitRequest.json`, versions 0 to 9.
+/// `OffsetCommitRequest.json`, versions 0 to 10.
 pub(crate) const OFFSET_COMMIT: Schema = schema(8, &[
     field("group_id", STRING),
     since(1, "generation_id_or_member_epoch", INT32).or(NO_INT32),
@@ -70,7 +71,8 @@ pub(crate) const OFFSET_COMMIT: Schema = schema(8, &[
     since(7, "group_instance_id", STRING),
     between(2, 4, "retention_time_ms", INT64).or(NO_INT64),
     field("topics", structs(&[
-        field("name", STRING),
+        name_until(9),
+        id_since(10),
         field("partitions", structs(&[
             field("partition_index", INT32),
             field("committed_offset", INT64),
@@ -81,7 +83,7 @@ pub(crate) const OFFSET_COMMIT: Schema = schema(8, &[
     ])),
 ]);
 
-/// `OffsetFetchRequest.json`, versions 0 to 9.
+/// `OffsetFetchRequest.json`, versions 0 to 10.
 pub(crate) const OFFSET_FETCH: Schema = schema(6, &[
     between(0, 7, "group_id", STRING),
     between(0, 7, "topics", structs(&[
@@ -93,7 +95,8 @@ pub(crate) const OFFSET_FETCH: Schema = schema(6, &[
         since(9, "member_id", STRING),
         since(9, "member_epoch", INT32),
         since(8, "topics", structs(&[
-            since(8, "name", STRING),
+            name_until(9),
+            id_since(10),
             since(8, "partition_indexes", array(&PARTITION)),
         ])),
     ])),
@@ -112,7 +115,7 @@ pub(crate) const LIST_GROUPS: Schema = schema(3, &[
     since(5, "types_filter", array(&STRING)),
 ]);
 
-/// `DeleteGroupsRequest.json`, versions 0 to 2.
+/// `DeleteGroupsRequest.json`, versions 0 to 3.
 pub(crate) const DELETE_GROUPS: Schema = schema(2, &[
     field("groups_names", array(&STRING)),
 ]);

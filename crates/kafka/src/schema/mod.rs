@@ -23,12 +23,15 @@ pub(crate) mod groups;
 #[rustfmt::skip]
 pub(crate) mod login;
 #[rustfmt::skip]
+pub(crate) mod newer;
+#[rustfmt::skip]
 pub(crate) mod quotas;
 mod reader;
 #[rustfmt::skip]
 pub(crate) mod responses;
 #[rustfmt::skip]
 pub(crate) mod transactions;
+pub(crate) mod topic_id;
 mod transcode;
 
 #[cfg(any(test, feature = "testing"))]
@@ -159,6 +162,8 @@ const BYTES: Kind = Kind::Bytes;
 const NEVER_FLEXIBLE: i16 = i16::MAX;
 // Encoded default values.
 const FALSE: &[u8] = &[0];
+const TRUE: &[u8] = &[1];
+const NULL_COMPACT: &[u8] = &[0];
 const NULL_STRING: &[u8] = &[0xFF; 2];
 const EMPTY_STRING: &[u8] = &[0; 2];
 const NO_INT32: &[u8] = &[0xFF; 4];

@@ -30,12 +30,13 @@ fn decode(api: ApiKey, version: i16, body: &[u8]) -> RequestKind {
 /// Returns a checked body in a version that the decoder has.
 fn native(api: ApiKey, version: i16, body: Bytes) -> (Bytes, i16) {
     let served = served(api as i16).unwrap();
-    if version >= served.min_native {
+    let native = served.native(version);
+    if version == native {
         return (body, version);
     }
     let mut out = BytesMut::new();
-    served.schema.transcode(&body, version, served.min_native, &mut out).unwrap();
-    (out.freeze(), served.min_native)
+    served.schema.transcode(&body, version, native, &mut out).unwrap();
+    (out.freeze(), native)
 }
 
 #[test]

@@ -1,8 +1,9 @@
 //! Schemas of the requests about transactions.
 //!
-//! Transcribed from Kafka 4.3.1's message definitions (`common/message/*.json` in kafka-clients).
+//! Transcribed from Kafka 4.4's message definitions (`common/message/*.json` in kafka-clients).
 
-use super::{BOOL, INT16, INT32, INT64, Kind, PARTITION, STRING, Schema, array, field, schema, since, structs};
+use super::topic_id::{id_since, name_until};
+use super::{BOOL, INT8, INT16, INT32, INT64, Kind, PARTITION, STRING, Schema, array, field, schema, since, structs};
 
 const TOPICS: Kind = structs(&[
     field("name", STRING),
@@ -33,7 +34,7 @@ pub(crate) const END_TXN: Schema = schema(3, &[
     field("committed", BOOL),
 ]);
 
-/// `WriteTxnMarkersRequest.json`, versions 0 and 1.
+/// `WriteTxnMarkersRequest.json`, versions 0 to 2.
 pub(crate) const WRITE_TXN_MARKERS: Schema = schema(1, &[
     field("markers", structs(&[
         field("producer_id", INT64),
@@ -41,10 +42,11 @@ pub(crate) const WRITE_TXN_MARKERS: Schema = schema(1, &[
         field("transaction_result", BOOL),
         field("topics", TOPICS),
         field("coordinator_epoch", INT32),
+        since(2, "transaction_version", INT8).or(&[0]),
     ])),
 ]);
 
-/// `TxnOffsetCommitRequest.json`, versions 0 to 5.
+/// `TxnOffsetCommitRequest.json`, versions 0 to 6.
 pub(crate) const TXN_OFFSET_COMMIT: Schema = schema(3, &[
     field("transactional_id", STRING),
     field("group_id", STRING),
@@ -54,7 +56,8 @@ pub(crate) const TXN_OFFSET_COMMIT: Schema = schema(3, &[
     since(3, "member_id", STRING),
     since(3, "group_instance_id", STRING),
     field("topics", structs(&[
-        field("name", STRING),
+        name_until(5),
+        id_since(6),
         field("partitions", structs(&[
             field("partition_index", INT32),
             field("committed_offset", INT64),

@@ -1,8 +1,8 @@
 //! Rewrites a message from one version to another, by its schema.
 //!
-//! `kafka-protocol` lacks the versions that Kafka 4 removed. A request in such a version is rewritten to the oldest version
-//! that the library has, and its response is rewritten back. The versions differ only in fields that one of them lacks, and in
-//! the few fields that have a [`Field::converted`] function.
+//! `kafka-protocol` lacks the versions that Kafka 4 removed, and the newest ones. Such a request is rewritten to the
+//! nearest version that the library has, and its response is rewritten back. The versions differ only in
+//! fields that one of them lacks, and in the few fields that have a [`Field::converted`] function.
 
 use bytes::{BufMut, BytesMut};
 

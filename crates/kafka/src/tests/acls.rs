@@ -23,6 +23,7 @@ const REBALANCE_IN_PROGRESS: i16 = 27;
 const TOPIC: i16 = 29;
 const GROUP: i16 = 30;
 const CLUSTER: i16 = 31;
+const UNSUPPORTED_VERSION: i16 = 35;
 const INVALID_CONFIG: i16 = 40;
 const INVALID_REQUEST: i16 = 42;
 const TRANSACTIONAL_ID: i16 = 53;
@@ -71,7 +72,7 @@ impl Specification {
 }
 
 /// Every error code in a response that is not 0.
-fn errors(response: &impl Debug) -> Vec<i16> {
+pub(super) fn errors(response: &impl Debug) -> Vec<i16> {
     let printed = format!("{response:?}");
     let codes = printed.split("error_code: ").skip(1);
     let codes = codes.map(|rest| rest.split([',', ' ']).next().unwrap().parse().unwrap());
@@ -266,6 +267,9 @@ async fn each_api_is_answered_by_what_the_client_may_do() {
     spec.answers(1, moves, &[("", &[CLUSTER, CLUSTER]), ("ALTER CLUSTER", &[])]).await;
     spec.answers(0, list_partition_reassignments(0), &[("", &[CLUSTER]), ("DESCRIBE CLUSTER", &[])]).await;
 
+    let voters: &[(&str, &[i16])] = &[("", &[CLUSTER]), ("ALTER CLUSTER", &[UNSUPPORTED_VERSION])];
+    spec.answers(0, add_raft_voter(0), voters).await;
+    spec.answers(0, remove_raft_voter(0), voters).await;
     spec.answers(2, describe_quorum(2), &[("", &[CLUSTER]), ("DESCRIBE CLUSTER", &[])]).await;
     spec.answers(2, update_features(2), &[("DESCRIBE CLUSTER", &[CLUSTER]), ("ALTER CLUSTER", &[])]).await;
     spec.answers(0, unregister_broker(0), &[("", &[CLUSTER]), ("ALTER CLUSTER", &[INVALID_REQUEST])]).await;

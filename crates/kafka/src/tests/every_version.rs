@@ -16,7 +16,7 @@ use crate::{
 
 async fn in_every_version<R: Request>(connection: &mut Connection, make: fn(i16) -> R, asked: &mut usize) {
     let served = served(R::KEY).unwrap();
-    for version in served.min_native..=served.max {
+    for version in served.min_native..=served.max_native {
         let mut body = BytesMut::new();
         connection.call(version, &make(version)).await.encode(&mut body, version).unwrap();
         let body = body.freeze();
@@ -46,12 +46,12 @@ async fn every_api_responds_in_every_version_to_a_client_without_permissions() {
     assert!(running.node.produced().is_empty());
 }
 
-/// `kafka-protocol` cannot read these responses. The comparison with Kafka 3.9 in `tests/cluster` checks their content.
+/// `kafka-protocol` cannot read these responses. The comparison with Kafka in `tests/differential` checks their content.
 #[tokio::test]
-async fn every_version_that_kafka_4_removed_gets_a_response() {
-    let old: Vec<_> = SAMPLES.iter().filter(|sample| !sample.is_native()).collect();
-    assert_eq!(old.len(), 23);
-    for sample in old {
+async fn every_version_that_is_transcoded_gets_a_response() {
+    let transcoded: Vec<_> = SAMPLES.iter().filter(|sample| !sample.is_native()).collect();
+    assert_eq!(transcoded.len(), 32);
+    for sample in transcoded {
         let answer = Conversation::with(Fake::new()).answer(sample.frame(&sample.body).freeze()).await;
         assert!(matches!(answer, Ok(Response::Frame { .. })), "{:?} v{}", sample.served.api, sample.version);
     }
@@ -111,6 +111,8 @@ async fn ask_everything(running: &Running) {
     in_every_version(&mut c, describe_producers, &mut asked).await;
     in_every_version(&mut c, describe_transactions, &mut asked).await;
     in_every_version(&mut c, list_transactions, &mut asked).await;
+    in_every_version(&mut c, add_raft_voter, &mut asked).await;
+    in_every_version(&mut c, remove_raft_voter, &mut asked).await;
     in_every_version(&mut c, describe_quorum, &mut asked).await;
     in_every_version(&mut c, update_features, &mut asked).await;
     in_every_version(&mut c, unregister_broker, &mut asked).await;

@@ -267,7 +267,7 @@ async fn produce_without_acks_that_fails_closes_the_connection() {
 async fn api_versions_above_the_maximum_is_answered_in_version_0_with_the_table() {
     let running = Running::new().await;
     let mut connection = running.connect().await;
-    for version in [5, 99, i16::MAX, -1] {
+    for version in [6, 99, i16::MAX, -1] {
         // Nothing behind the header's fixed part is read: it may look like anything.
         connection.send_bytes(&raw(ApiKey::ApiVersions as i16, version, b"whatever")).await;
         let mut response = connection.receive_frame().await.unwrap();

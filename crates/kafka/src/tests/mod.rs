@@ -16,6 +16,7 @@ mod large;
 mod listeners;
 mod login;
 mod mutated;
+mod newer_versions;
 mod order;
 mod quotas;
 mod secrecy;

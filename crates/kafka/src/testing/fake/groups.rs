@@ -21,6 +21,7 @@ use kafka_protocol::{
             OffsetFetchResponseGroup, OffsetFetchResponsePartition, OffsetFetchResponsePartitions,
             OffsetFetchResponseTopic, OffsetFetchResponseTopics,
         },
+        txn_offset_commit_response::TxnOffsetCommitResponseTopic,
     },
     protocol::Request,
 };
@@ -211,6 +212,10 @@ impl Answered for TxnOffsetCommitRequest {
     const NAME: &str = "commit in a transaction";
 
     fn answer(self, _: i16) -> TxnOffsetCommitResponse {
-        TxnOffsetCommitResponse::default()
+        let topics = self
+            .topics
+            .into_iter()
+            .map(|topic| TxnOffsetCommitResponseTopic::default().with_name(topic.name));
+        TxnOffsetCommitResponse::default().with_topics(topics.collect())
     }
 }

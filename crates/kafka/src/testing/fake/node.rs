@@ -258,7 +258,7 @@ impl Backend for Node {
             };
             let (timestamp, offset) = match query.spec {
                 OffsetSpec::Earliest | OffsetSpec::EarliestLocal => (-1, 0),
-                OffsetSpec::LatestTiered => (-1, -1),
+                OffsetSpec::LatestTiered | OffsetSpec::EarliestPendingUpload => (-1, -1),
                 OffsetSpec::Latest => (-1, end),
                 OffsetSpec::MaxTimestamp => (777, 1),
                 OffsetSpec::Timestamp(timestamp) => {

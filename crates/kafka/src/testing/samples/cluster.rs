@@ -2,13 +2,27 @@
 
 use bytes::Bytes;
 use kafka_protocol::messages::{
-    BrokerId, CreateDelegationTokenRequest, DescribeDelegationTokenRequest, DescribeQuorumRequest,
-    ExpireDelegationTokenRequest, ListConfigResourcesRequest, RenewDelegationTokenRequest,
-    UnregisterBrokerRequest, UpdateFeaturesRequest, create_delegation_token_request,
-    describe_delegation_token_request, describe_quorum_request, update_features_request,
+    AddRaftVoterRequest, BrokerId, CreateDelegationTokenRequest, DescribeDelegationTokenRequest,
+    DescribeQuorumRequest, ExpireDelegationTokenRequest, ListConfigResourcesRequest, RemoveRaftVoterRequest,
+    RenewDelegationTokenRequest, UnregisterBrokerRequest, UpdateFeaturesRequest, add_raft_voter_request,
+    create_delegation_token_request, describe_delegation_token_request, describe_quorum_request,
+    update_features_request,
 };
 
 use super::{s, topic_name, when};
+
+pub(crate) fn add_raft_voter(_version: i16) -> AddRaftVoterRequest {
+    let listener =
+        add_raft_voter_request::Listener::default().with_name(s("CONTROLLER")).with_host(s("localhost"));
+    AddRaftVoterRequest::default()
+        .with_cluster_id(Some(s("cluster")))
+        .with_voter_id(4)
+        .with_listeners(vec![listener])
+}
+
+pub(crate) fn remove_raft_voter(_version: i16) -> RemoveRaftVoterRequest {
+    RemoveRaftVoterRequest::default().with_cluster_id(Some(s("cluster"))).with_voter_id(2)
+}
 
 pub(crate) fn describe_quorum(_version: i16) -> DescribeQuorumRequest {
     let topic = describe_quorum_request::TopicData::default()

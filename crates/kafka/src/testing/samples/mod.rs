@@ -36,6 +36,11 @@ pub(crate) fn topic_name(name: &str) -> TopicName {
     TopicName(s(name))
 }
 
+/// Returns the name of the topic "topic", or the name that stands for its id.
+fn name_or_id(by_id: bool) -> TopicName {
+    if by_id { crate::schema::topic_id::to_name(TOPIC_ID) } else { topic_name("topic") }
+}
+
 fn group() -> GroupId {
     GroupId(s("group"))
 }
@@ -55,7 +60,7 @@ pub(crate) struct Sample {
 impl Sample {
     /// Whether `kafka-protocol` has this version.
     pub(crate) fn is_native(&self) -> bool {
-        self.version >= self.served.min_native
+        self.version == self.served.native(self.version)
     }
 
     /// The frame of a request with this body, without its length.
@@ -127,6 +132,8 @@ pub(crate) static SAMPLES: LazyLock<Vec<Sample>> = LazyLock::new(|| {
     add(&mut all, describe_producers);
     add(&mut all, describe_transactions);
     add(&mut all, list_transactions);
+    add(&mut all, add_raft_voter);
+    add(&mut all, remove_raft_voter);
     add(&mut all, describe_quorum);
     add(&mut all, update_features);
     add(&mut all, unregister_broker);
@@ -142,8 +149,8 @@ fn add<R: Request>(all: &mut Vec<Sample>, make: fn(i16) -> R) {
     let served = served(R::KEY).unwrap();
     for version in served.min..=served.max {
         let mut body = BytesMut::new();
-        let native = version.max(served.min_native);
-        make(native).encode(&mut body, native).unwrap();
+        let native = served.native(version);
+        make(version.max(native)).encode(&mut body, native).unwrap();
         if version != native {
             served.schema.transcode(&body.split(), native, version, &mut body).unwrap();
         }
@@ -257,7 +264,7 @@ pub(crate) fn offset_commit(version: i16) -> OffsetCommitRequest {
         .with_committed_leader_epoch(if version >= 6 { 3 } else { -1 })
         .with_committed_metadata(Some(s("note")));
     let topic = offset_commit_request::OffsetCommitRequestTopic::default()
-        .with_name(topic_name("topic"))
+        .with_name(name_or_id(version >= 10))
         .with_partitions(vec![partition]);
     OffsetCommitRequest::default()
         .with_group_id(group())
@@ -277,7 +284,7 @@ pub(crate) fn offset_fetch(version: i16) -> OffsetFetchRequest {
         return request.with_group_id(group()).with_topics(Some(vec![topic]));
     }
     let topic = offset_fetch_request::OffsetFetchRequestTopics::default()
-        .with_name(topic_name("topic"))
+        .with_name(name_or_id(version >= 10))
         .with_partition_indexes(vec![0, 1]);
     let group = offset_fetch_request::OffsetFetchRequestGroup::default()
         .with_group_id(group())

@@ -10,7 +10,7 @@ use kafka_protocol::messages::{
     write_txn_markers_request::{WritableTxnMarker, WritableTxnMarkerTopic},
 };
 
-use super::{group, s, topic_name, when};
+use super::{group, name_or_id, s, topic_name, when};
 
 const PRODUCER: ProducerId = ProducerId(4711);
 
@@ -49,7 +49,7 @@ pub(crate) fn txn_offset_commit(version: i16) -> TxnOffsetCommitRequest {
         .with_committed_offset(42)
         .with_committed_metadata(Some(s("note")));
     let topic = TxnOffsetCommitRequestTopic::default()
-        .with_name(topic_name("topic"))
+        .with_name(name_or_id(version >= 6))
         .with_partitions(vec![partition]);
     TxnOffsetCommitRequest::default()
         .with_transactional_id(id())
