@@ -79,12 +79,15 @@ pub(crate) fn describe(
     check_id(group)?;
     let entry = |setting: &Setting| {
         let default = *(setting.field)(&mut defaults);
-        let is_built_in = default == *(setting.field)(&mut GroupSettings::default());
-        let source = if is_built_in { ConfigSource::Default } else { ConfigSource::StaticBroker };
+        let built_in = *(setting.field)(&mut GroupSettings::default());
+        let of_broker =
+            |value: u64, source| (format!("group.{}", setting.name), Some(value.to_string()), source);
+        let configured = (default != built_in).then(|| of_broker(default, ConfigSource::StaticBroker));
         let own = image.group_configs().get(group).and_then(|values| values.get(setting.name));
         let own = own.map(|value| (setting.name.to_owned(), Some(value.clone()), ConfigSource::DynamicGroup));
-        let inherited = (format!("group.{}", setting.name), Some(default.to_string()), source);
-        let (_, value, source) = own.clone().unwrap_or_else(|| inherited.clone());
+        let synonyms: Vec<_> =
+            own.into_iter().chain(configured).chain([of_broker(built_in, ConfigSource::Default)]).collect();
+        let (_, value, source) = synonyms[0].clone();
         ConfigEntry {
             name: setting.name.to_owned(),
             value,
@@ -93,7 +96,7 @@ pub(crate) fn describe(
             source,
             kind: ConfigKind::Int,
             documentation: Some(setting.documentation.to_owned()),
-            synonyms: own.into_iter().chain([inherited]).collect(),
+            synonyms,
         }
     };
     Ok(SETTINGS.iter().map(entry).collect())

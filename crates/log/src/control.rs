@@ -68,7 +68,7 @@ pub enum Control {
     /// Like [`Control::ForgetProducers`], and also forgets the open transactions whose records are all deleted. It has no
     /// effect unless the log ends at this offset, so a late one cannot forget a producer of this cluster.
     ForgetCopied(i64),
-    /// Forgets the sequence numbers of the producers that have no open transaction, and no batch from this offset on.
+    /// Expires the producers that have no open transaction, and no batch from this offset on.
     ExpireProducers(i64),
     /// Dates records without a timestamp.
     Stamp(Stamp),

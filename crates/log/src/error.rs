@@ -161,12 +161,13 @@ impl BatchError {
         const INVALID_RECORD: i16 = 87;
         match self {
             Self::Magic(0 | 1) => UNSUPPORTED_FOR_MESSAGE_FORMAT,
-            Self::Truncated { .. } | Self::Length(_) | Self::Magic(_) | Self::Crc { .. } => CORRUPT_MESSAGE,
+            Self::Length(_) | Self::Magic(_) | Self::Crc { .. } => CORRUPT_MESSAGE,
             Self::TooLarge { .. } | Self::Expanded { .. } => MESSAGE_TOO_LARGE,
             Self::LogAppendTime | Self::Timestamp { .. } => INVALID_TIMESTAMP,
             Self::Codec(_) => UNSUPPORTED_COMPRESSION_TYPE,
             // Not CORRUPT_MESSAGE for a batch with a good CRC: clients retry that one forever.
             Self::Empty
+            | Self::Truncated { .. }
             | Self::Trailing(_)
             | Self::Count { .. }
             | Self::Control

@@ -339,7 +339,10 @@ impl PartitionState {
                 self.forget_producers();
             }
             Control::ForgetCopied(_) | Control::Seal(_) => {}
-            Control::ExpireProducers(below) => self.producers.expire(below, &self.transactions),
+            Control::ExpireProducers(below) => {
+                self.producers.expire(below, &self.transactions);
+                self.transactions.expire(below);
+            }
             Control::Validated => self.validated_from = self.validated_from.or(Some(self.end)),
             Control::Clean { below, tombstones, at_ms } => {
                 let before = self.cleaning.unwrap_or_default();

@@ -25,7 +25,7 @@ pub struct Participant {
     pub epoch: i16,
     /// The first offset of its open transaction.
     pub open_since: Option<i64>,
-    /// The base offset of its last batch or marker.
+    /// The base offset of its last batch or marker; −1 once it has expired.
     pub last_batch: i64,
     /// The coordinator epoch of its last marker; −1: it has none.
     pub coordinator_epoch: i32,
@@ -43,6 +43,10 @@ impl Participant {
     /// Whether it has an open transaction in this epoch.
     pub fn is_open_in(&self, epoch: i16) -> bool {
         self.open_since.is_some() && self.epoch == epoch
+    }
+
+    fn is_idle_since(&self, offset: i64) -> bool {
+        self.open_since.is_none() && (0..offset).contains(&self.last_batch)
     }
 
     /// Whether a transactional batch may follow. `registered` is the serial of the transaction to which the
@@ -121,9 +125,21 @@ impl Transactions {
         self.participants.get(&producer_id).copied().unwrap_or_default()
     }
 
-    /// All producers that are remembered, by id.
+    /// All producers that are remembered and have not expired, by id.
     pub fn participants(&self) -> impl Iterator<Item = i64> {
-        self.participants.keys().copied()
+        self.participants.iter().filter(|(_, known)| known.last_batch >= 0).map(|(id, _)| *id)
+    }
+
+    /// Whether a producer has not expired, and has neither an open transaction nor a marker from `offset` on.
+    pub fn any_idle_since(&self, offset: i64) -> bool {
+        self.participants.values().any(|known| known.is_idle_since(offset))
+    }
+
+    /// Expires all such producers. They are evicted first; until then, their late batches and markers are still rejected.
+    pub(super) fn expire(&mut self, offset: i64) {
+        for known in self.participants.values_mut().filter(|known| known.is_idle_since(offset)) {
+            known.last_batch = -1;
+        }
     }
 
     /// The first offset and the producer id of each open transaction, the oldest first.
@@ -176,7 +192,8 @@ impl Transactions {
         if self.participants.len() - self.open.len() > MAX_PRODUCERS {
             let idle = self.participants.values().filter(|known| known.open_since.is_none());
             let mut offsets: Vec<i64> = idle.map(|known| known.last_batch).collect();
-            self.forget_participants(*offsets.select_nth_unstable(MAX_PRODUCERS / 8).1);
+            let oldest_kept = *offsets.select_nth_unstable(MAX_PRODUCERS / 8).1;
+            self.forget_participants(oldest_kept.max(0));
         }
     }
 

@@ -85,6 +85,7 @@ impl LivePartition {
         let has_effect = {
             let state = self.state.lock();
             state.producers().any_idle_since(idle_since, state.transactions())
+                || state.transactions().any_idle_since(idle_since)
         };
         if !has_effect {
             return Ok(());

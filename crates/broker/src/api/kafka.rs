@@ -45,6 +45,10 @@ impl Backend for Node {
         self.context.metadata.generation() + self.context.liveness.generation()
     }
 
+    fn registered_brokers(&self, listener: &str) -> Vec<BrokerInfo> {
+        self.topics.registered_brokers(listener)
+    }
+
     fn is_registered(&self, broker: i32) -> bool {
         self.context.metadata.image().broker(broker).is_some()
     }

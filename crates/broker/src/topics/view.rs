@@ -32,6 +32,16 @@ impl Topics {
         }
     }
 
+    pub(crate) fn registered_brokers(&self, listener: &str) -> Vec<BrokerInfo> {
+        self.context
+            .metadata
+            .image()
+            .brokers()
+            .values()
+            .filter_map(|broker| broker_info(broker, listener))
+            .collect()
+    }
+
     /// The topic as clients see it. This is cached until the metadata or a leadership changes, so that the cost of a produce
     /// request does not grow with the number of partitions.
     pub(crate) fn topic_info(&self, topic: &Topic) -> Arc<TopicInfo> {

@@ -39,6 +39,9 @@ impl<S: OffsetStore> Coordinator<S> {
             is_limited: true,
         };
         let store = async {
+            if request.group_id.is_empty() {
+                return Err(ResponseError::InvalidGroupId);
+            }
             let (partition, group) = (self.partition_of(&request.group_id)?, detached(&request.group_id));
             self.store.elected_term(partition).ok_or(ResponseError::NotCoordinator)?;
             let producer = ProducerEpoch { id: request.producer_id.0, epoch: request.producer_epoch };

@@ -17,7 +17,7 @@ use kafka_protocol::{
 
 use super::{
     super::{
-        backend::{AlterConfig, Backend, ConfigChange, ConfigOp, Failure},
+        backend::{AlterConfig, Backend, ConfigChange, ConfigOp, ConfigResource, Failure},
         request::Envelope,
         rights::Rights,
         session::Session,
@@ -25,6 +25,7 @@ use super::{
     Pending,
     config_resource::{config_resource, judge},
     each_once, failed, next_result, repeated,
+    topic_lookup::check_name,
     unknown_topics::later_confirmed,
 };
 
@@ -144,6 +145,13 @@ fn to_make(
     let resource = config_resource(kind, name)?;
     if !matches!(&change, Err(failure) if failure.error == ResponseError::InvalidRequest) {
         judge(rights, Operation::AlterConfigs, &resource)?;
+    }
+    match &resource {
+        ConfigResource::Topic(name) if name.is_empty() => {
+            return Err(invalid("the topic name is empty; the defaults of topics are broker settings"));
+        }
+        ConfigResource::Topic(name) => check_name(name)?,
+        _ => {}
     }
     let change = change?;
     let nothing = matches!(&change, ConfigChange::Incremental(operations) if operations.is_empty());

@@ -21,6 +21,7 @@ use super::{
 
 /// The only kind of endpoint there is: every node is a broker.
 const BROKERS: i8 = 1;
+const CONTROLLERS: i8 = 2;
 
 pub(super) fn answer<B: Backend>(
     session: &Session<B>,
@@ -29,17 +30,28 @@ pub(super) fn answer<B: Backend>(
     request: &DescribeClusterRequest,
 ) -> Response {
     if envelope.version >= 1 && request.endpoint_type != BROKERS {
+        let error = match request.endpoint_type {
+            CONTROLLERS => ResponseError::MismatchedEndpointType,
+            _ => ResponseError::UnsupportedEndpointType,
+        };
         let response = DescribeClusterResponse::default()
-            .with_error_code(ResponseError::MismatchedEndpointType.code())
+            .with_error_code(error.code())
             .with_error_message(Some(text("This is a broker listener: use endpoint type 1")));
         return Response::encode(envelope, &response);
     }
     let cluster = session.node.cluster(&session.listener);
+    let brokers = if request.include_fenced_brokers {
+        session.node.registered_brokers(&session.listener)
+    } else {
+        cluster.brokers.clone()
+    };
+    let describe =
+        |broker: &BrokerInfo| respond_broker(broker).with_is_fenced(cluster.broker(broker.id).is_none());
     let response = DescribeClusterResponse::default()
         .with_endpoint_type(BROKERS)
         .with_cluster_id(text(&*cluster.cluster_id))
         .with_controller_id(BrokerId(cluster.controller.unwrap_or(-1)))
-        .with_brokers(cluster.brokers.iter().map(respond_broker).collect())
+        .with_brokers(brokers.iter().map(describe).collect())
         .with_cluster_authorized_operations(operations::on_cluster(
             rights,
             request.include_cluster_authorized_operations,

@@ -25,6 +25,7 @@ use super::{
     Pending,
     config_resource::{BROKER, config_resource, judge},
     each_once, failed, next_result, text,
+    topic_lookup::check_name,
     unknown_topics::later_confirmed,
 };
 
@@ -59,6 +60,9 @@ pub(super) fn start<B: Backend>(
         .map(|asked| {
             let resource = config_resource(asked.resource_type, &asked.resource_name)?;
             judge(rights, Operation::DescribeConfigs, &resource)?;
+            if let ConfigResource::Topic(name) = &resource {
+                check_name(name)?;
+            }
             Ok(resource)
         })
         .collect();

@@ -62,6 +62,7 @@ fn describe<B: Backend>(
 ) -> DescribeTopicPartitionsResponse {
     let named: BTreeSet<StrBytes> = request.topics.into_iter().map(|topic| topic.name.0).collect();
     let all = named.is_empty();
+    let start = start_of_page(request.cursor, &named);
     let topics: Vec<(StrBytes, Option<Arc<TopicInfo>>)> = if all {
         node.topics().into_iter().map(|topic| (text(&*topic.name), Some(topic))).collect()
     } else {
@@ -70,7 +71,6 @@ fn describe<B: Backend>(
     let (topics, hidden) =
         rights.divide(Operation::Describe, ResourceType::Topic, topics, |(name, _)| name.as_str());
     let limit = usize::try_from(request.response_partition_limit).unwrap_or(0).clamp(1, PAGE);
-    let start = start_of_page(request.cursor);
     let is_on_page = |name: &StrBytes| start.as_ref().map_or(true, |(first, _)| name >= first);
     // A client that requests all topics does not learn of those that it may not see.
     let rejected = hidden.into_iter().map(|(name, _)| name).filter(|name| !all && is_on_page(name));
@@ -79,7 +79,9 @@ fn describe<B: Backend>(
         Ok(start) => page(&node.cluster(listener), topics, &start, limit),
         Err(error) => reject_page(topics, error),
     };
-    for topic in &mut response.topics {
+    for topic in
+        response.topics.iter_mut().filter(|topic| topic.error_code != ResponseError::InvalidRequest.code())
+    {
         let name = topic.name.clone().unwrap_or_default();
         topic.topic_authorized_operations = on_topic(rights, true, &name);
     }
@@ -90,10 +92,16 @@ fn describe<B: Backend>(
 /// Topic and partition at which the page begins.
 type Start = (StrBytes, i32);
 
-fn start_of_page(cursor: Option<describe_topic_partitions_request::Cursor>) -> Result<Start, ResponseError> {
+fn start_of_page(
+    cursor: Option<describe_topic_partitions_request::Cursor>,
+    named: &BTreeSet<StrBytes>,
+) -> Result<Start, ResponseError> {
     match cursor {
         None => Ok(Start::default()),
         Some(cursor) if cursor.partition_index < 0 => Err(ResponseError::InvalidRequest),
+        Some(cursor) if !named.is_empty() && !named.contains(&cursor.topic_name.0) => {
+            Err(ResponseError::InvalidRequest)
+        }
         Some(cursor) => Ok((cursor.topic_name.0, cursor.partition_index)),
     }
 }

@@ -2,10 +2,11 @@
 
 use std::sync::Arc;
 
+use chronik_util::validate_topic_name;
 use kafka_protocol::error::ResponseError;
 use uuid::Uuid;
 
-use super::super::backend::{Backend, TopicInfo};
+use super::super::backend::{Backend, Failure, TopicInfo};
 
 /// How a request names a topic.
 #[derive(Debug, Clone, Copy)]
@@ -22,6 +23,13 @@ impl Named<'_> {
             Self::Id(id) => node.topic_by_id(id),
         }
     }
+}
+
+/// Rejects a name that no topic can have. After `UNKNOWN_TOPIC_OR_PARTITION`, a client would wait for the topic or
+/// try to create it.
+pub(super) fn check_name(name: &str) -> Result<(), Failure> {
+    validate_topic_name(name)
+        .map_err(|error| Failure::new(ResponseError::InvalidTopicException, error.to_string()))
 }
 
 /// Returns the topic, if `may` says that the client may use it.

@@ -36,6 +36,7 @@ use super::{
         session::Session,
     },
     CONCURRENT_CONFIRMATIONS, Pending, code, each_once, later, text,
+    topic_lookup::check_name,
     unknown_topics::later_confirmed,
 };
 
@@ -174,10 +175,10 @@ pub(super) fn describe_producers<B: Backend>(
             .with_current_txn_start_offset(known.open_since)
     };
     let topics = each_once(asked.topics, |topic| topic.name.clone()).into_iter().map(|topic| {
-        let allowed = rights
-            .may_topic(Operation::Read, &topic.name)
-            .then_some(())
-            .ok_or(ResponseError::TopicAuthorizationFailed);
+        let allowed = check_name(&topic.name).map_err(|failure| failure.error).and_then(|()| {
+            let may = rights.may_topic(Operation::Read, &topic.name);
+            may.then_some(()).ok_or(ResponseError::TopicAuthorizationFailed)
+        });
         let partitions = each_once(topic.partition_indexes, |index| *index).into_iter().map(|index| {
             let partition = PartitionResponse::default().with_partition_index(index);
             match allowed.and_then(|()| session.node.describe_producers(&topic.name, index)) {

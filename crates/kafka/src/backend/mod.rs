@@ -109,6 +109,8 @@ pub trait Backend:
     /// Returns the controller and the live brokers that have this listener, with the addresses for its
     /// clients.
     fn cluster(&self, listener: &str) -> Arc<ClusterInfo>;
+    /// The brokers that have the listener, alive or not, by ascending id.
+    fn registered_brokers(&self, listener: &str) -> Vec<BrokerInfo>;
     /// Whether a broker of this id is a member of the cluster, alive or not.
     fn is_registered(&self, broker: i32) -> bool;
     /// Describes the Raft group of the metadata; `None` if it has no leader that responds.

@@ -375,7 +375,8 @@ async fn describe_cluster_has_brokers_and_no_controllers() {
     let running = Running::new().await;
     let mut connection = running.connect().await;
     for version in 0..=2 {
-        let response = connection.call(version, &describe_cluster(version)).await;
+        let response =
+            connection.call(version, &describe_cluster(version).with_include_fenced_brokers(false)).await;
         assert_eq!(
             (response.error_code, &*response.cluster_id, response.controller_id),
             (0, "cluster", BrokerId(2))

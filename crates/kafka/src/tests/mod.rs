@@ -8,6 +8,7 @@ mod client;
 mod clients;
 mod confirmations;
 mod connection_stats;
+mod edge_requests;
 mod every_version;
 mod fetch_sessions;
 mod fetching;

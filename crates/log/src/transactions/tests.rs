@@ -135,3 +135,15 @@ proptest! {
         prop_assert_eq!(found.map(|one| (one.producer_id, one.first, one.marker)).collect::<Vec<_>>(), aborted);
     }
 }
+
+#[test]
+fn an_expired_producer_is_not_listed_but_cannot_reopen_its_transaction() {
+    let (mut all, producer) = (Transactions::default(), ProducerEpoch { id: 1, epoch: 0 });
+    all.record_batch(producer, 0);
+    assert!(!all.any_idle_since(1), "its transaction is open");
+    all.record_marker(&Marker { producer, outcome: Outcome::Abort, coordinator_epoch: 0, serial: 5 }, 1);
+    assert!(!all.any_idle_since(1) && all.any_idle_since(2));
+    all.expire(2);
+    assert_eq!((all.participants().count(), all.any_idle_since(2)), (0, false));
+    assert!(!all.of(1).takes_batch(0, Some(5)) && all.of(1).takes_batch(0, Some(6)));
+}

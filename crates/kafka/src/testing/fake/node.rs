@@ -65,6 +65,11 @@ impl Backend for Node {
         })
     }
 
+    fn registered_brokers(&self, listener: &str) -> Vec<BrokerInfo> {
+        let stopped = BrokerInfo { id: 3, host: "host3".to_owned(), port: 9094, rack: None };
+        self.cluster(listener).brokers.iter().cloned().chain([stopped]).collect()
+    }
+
     fn is_registered(&self, broker: i32) -> bool {
         matches!(broker, 1 | 2)
     }
