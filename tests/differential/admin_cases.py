@@ -1,5 +1,6 @@
 """Fixed cases for topics, settings, access control and the cluster."""
 
+import itertools
 import uuid
 from typing import Any
 
@@ -32,7 +33,8 @@ SETTINGS: list[dict[str, Any]] = [
 # The entries of a broker that tools read.
 BROKER_KEYS = ["advertised.listeners", "broker.id", "broker.rack", "listeners", "log.retention.hours", "process.roles"]
 BROKER_KEYS += ["auto.create.topics.enable", "delete.topic.enable", "message.max.bytes", "num.partitions"]
-BROKER_KEYS += ["offsets.topic.replication.factor"]
+BROKER_KEYS += ["offsets.topic.replication.factor", "group.min.session.timeout.ms", "group.max.session.timeout.ms"]
+BROKER_KEYS += ["offset.metadata.max.bytes", "producer.id.expiration.ms", "transactional.id.expiration.ms"]
 
 
 def pairs(config: dict[str, Any], **others: Any) -> list[Message]:
@@ -207,6 +209,17 @@ def quotas_and_users(c: Client) -> None:
 
 
 def cluster(c: Client) -> None:
+    cluster_ids = {"this": c.succeed("DescribeCluster")["cluster_id"], "another": "other", "no": None}
+    for title, cluster_id in cluster_ids.items():
+        for version, node in itertools.product(c.versions("ApiVersions", 5), (-2, -1, 1, 7)):
+            software = {"client_software_name": "client", "client_software_version": "1"}
+            c.ask(f"node {node} of {title} cluster", "ApiVersions", version, cluster_id=cluster_id, node_id=node, **software)
+        host, port = c.address.split(":")
+        voter = {"cluster_id": cluster_id, "voter_id": 7, "voter_directory_id": uuid.UUID(int=7)}
+        listeners = [{"name": "CONTROLLER", "host": host, "port": int(port)}]
+        for api in ("AddRaftVoter", "RemoveRaftVoter"):
+            for version in c.versions(api):
+                c.ask(f"{title} cluster", api, version, listeners=listeners, **voter, **SOON)
     for version in c.versions("ApiVersions"):
         for name in ("client", "a b"):
             c.ask(name, "ApiVersions", version, client_software_name=name, client_software_version="1")

@@ -108,12 +108,13 @@ def rebalance(c: Client) -> None:
     ):
         title = f"{member!r} in epoch {epoch} for partition {partition}"
         fields = commit_fields(group, topic, 5, {"partition_index": partition}, member_id=member)
-        for version in (8, 9):
+        for version in c.versions("OffsetCommit", 8):
             c.ask(title, "OffsetCommit", version, generation_id_or_member_epoch=epoch, **fields)
         fetch = committed_fields(group, topic)
         c.ask(title, "OffsetFetch", 9, groups=[fetch["groups"][0] | {"member_id": member or None, "member_epoch": epoch}])
         c.succeed("AddOffsetsToTxn", group_id=group, **producer)
-        c.ask(title, "TxnOffsetCommit", 4, generation_id=epoch, generation_id_or_member_epoch=epoch, **fields, **producer)
+        for version in c.versions("TxnOffsetCommit", 4):
+            c.ask(title, "TxnOffsetCommit", version, generation_id_or_member_epoch=epoch, **fields, **producer)
     c.succeed("EndTxn", 4, committed=False, **producer)
     c.ask("subscribed", "OffsetDelete", group_id=group, topics=[{"name": topic, "partitions": [{"partition_index": 0}]}])
     c.ask("with members", "DeleteGroups", groups_names=[group])

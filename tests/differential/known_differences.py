@@ -11,7 +11,7 @@ KNOWN: dict[str, list[str]] = {
         r"^Produce .* (idempotence|random\d+): .*\.node_endpoints: Kafka None",
     ],
     "duplicate-time": [r"^Produce .* (transactions|random\d+): .*\.log_append_time_ms: Kafka 'start\+\d+', Chronik -1$"],
-    "cut-off": [r"^Produce .*cut off .*\.error_code: Kafka (87|0), Chronik 2$"],
+    "cut-off": [r"^Produce .*last message cut off .*\.error_code: Kafka 0, Chronik 87$"],
     "timestamp-type": [r"^Produce .*'LogAppendTime'\}, marked LogAppendTime .*\.error_code: Kafka 32, Chronik 0$"],
     "producer-epoch": [
         r"^(InitProducerId|Fetch) v\d+ random\d+: .*\.producer_epoch: ",
@@ -52,8 +52,14 @@ KNOWN: dict[str, list[str]] = {
         r"^(ListOffsets .* twice|OffsetDelete .*) \.topics: ",
     ],
     "invalid-requests": [
-        r"^DescribeConfigs .*topic 'a b'.*\.error_code: Kafka 17, Chronik 3$",
-        r"^DescribeTopicPartitions .*'topic_name': 'z'",
+        r"^(Fetch|ListOffsets) .*(max_bytes|isolation_level)=.*\.error_code: Kafka -1, Chronik 0$",
+        r"^IncrementalAlterConfigs .*config_operation=.*\.error_code: Kafka -1, Chronik 42$",
+        r"^(Create|Describe|Delete)Acls .*=0 : Kafka \{'connection': 'closed'\}",
+        r"^OffsetForLeaderEpoch .*leader_epoch=-2 ",
+        r"^InitProducerId .*=-2 \.error_code: Kafka 90, Chronik 42$",
+        r"^DescribeClientQuotas .*entity_type=empty \.error_code: Kafka 42, Chronik 35$",
+        r"^AlterClientQuotas .*entity=twice .*\.error_code: Kafka 0, Chronik 42$",
     ],
+    "repeated-elements": [r"=twice [\w.]+: Kafka \[", r"/partition(s|_data)=none [\w.]+: Kafka \["],
     "storage": [r"^DescribeLogDirs .*\.partition_size: ", r"^DescribeQuorum .*\.(log_end_offset|high_watermark): "],
 }

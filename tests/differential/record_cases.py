@@ -187,7 +187,7 @@ def fetch_sessions(c: Client) -> None:
 def list_offsets(c: Client) -> None:
     topic, empty = filled_topic(c), c.topic()
     for version in c.versions("ListOffsets"):
-        for timestamp in (-1, -2, -3, -4, -5, -9, 0, START + 20, START + 25, START + 120, START + 230, START + 10**9):
+        for timestamp in (-1, -2, -3, -4, -5, -6, -9, 0, START + 20, START + 25, START + 120, START + 230, START + 10**9):
             for name, title in ((topic, "records"), (empty, "empty")):
                 at = f"start{timestamp - START:+}" if timestamp > 0 else timestamp
                 c.ask(f"{title} at {at}", "ListOffsets", version, **offsets_fields(name, timestamp))

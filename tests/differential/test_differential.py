@@ -11,6 +11,7 @@ import re
 import admin_cases
 import cluster as clusters
 import consumer_cases
+import edge_cases
 import group_cases
 import pytest
 import random_cases
@@ -25,6 +26,7 @@ from transcript import Client, differences
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
 
 CASES = [*group_cases.CASES, *consumer_cases.CASES, *record_cases.CASES, *admin_cases.CASES, *random_cases.CASES]
+CASES += edge_cases.CASES
 PAGE = TESTS.parent / "docs" / "compatibility.md"
 # The settings that the Kafka of the tests has.
 SETTINGS = {
@@ -113,3 +115,9 @@ def test_the_versions_of_kafka_3_9_that_are_not_served_are_the_documented_ones(c
     assert missing.pop("Fetch") == {0, 1, 2, 3}
     assert missing.pop("AddPartitionsToTxn") == {4, 5}, "only brokers send these"
     assert [api for api in missing if api in comparison.chronik or api not in PAGE.read_text()] == []
+
+
+def test_the_versions_of_kafka_4_that_are_not_served_are_the_documented_ones(comparison):
+    missing = {api for api, versions in comparison.kafka["kafka"].items() if versions[-1] not in comparison.chronik.get(api, [])}
+    missing = {api for api in missing if not re.search("Share|Streams", api)}
+    assert missing - {"InitProducerId"} == {"AddPartitionsToTxn", "UnregisterController"}

@@ -18,9 +18,11 @@ CLOSED = {"connection": "closed"}
 # Free text, addresses, and what belongs to one installation.
 IGNORED = {"error_message", "batch_index_error_message", "documentation", "host", "port", "cluster_id", "log_dir"}
 IGNORED |= {"total_bytes", "usable_bytes", "client_host", "replica_directory_id"}
+# The APIs whose cases name topics by name, although the newest version needs their ids.
+OFFSET_APIS = {"OffsetCommit", "OffsetFetch", "TxnOffsetCommit"}
 # Arrays whose order means something.
 ORDERED = {"aborted_transactions", "records", "old_style_offsets", "synonyms"}
-NAMES = ["api_key", "name", "topic", "topic_name", "resource_name", "group_id", "key", "user", "transactional_id", "feature"]
+NAMES = ["api_key", "name", "topic", "topic_name", "resource_name", "group_id", "topic_id", "key", "user", "transactional_id", "feature"]
 NAMES += ["partition_index", "partition", "index", "partition_id", "member_id"]
 
 
@@ -47,6 +49,7 @@ class Client:
     def send(self, api: str, version: int | None = None, /, **fields: Any) -> Message:
         """Returns the response without recording it. The default is the newest common version."""
         version = self.common[api][-1] if version is None else version
+        fields = self.with_topic_ids(fields) if api in OFFSET_APIS else fields
         frame, deadline = self.definitions.request(api, version, fields), time.monotonic() + 20
         while True:
             try:
@@ -108,6 +111,10 @@ class Client:
     def named(self, topic: str) -> Message:
         """The fields by which any version of any request names a topic."""
         return {"name": topic, "topic": topic, "topic_id": self.topic_ids.get(topic, uuid.UUID(int=7))}
+
+    def with_topic_ids(self, fields: Message) -> Message:
+        topics = fields.get("topics") and [self.named(topic["name"]) | topic for topic in fields["topics"]]
+        return fields | {"topics": topics, "groups": [self.with_topic_ids(group) for group in fields.get("groups", [])]}
 
     def comparable(self, field: str, value: Any) -> Any:
         """Replaces what a broker chooses freely, such as ids and its own time, by placeholders."""

@@ -29,7 +29,7 @@ impl Named<'_> {
 /// try to create it.
 pub(super) fn check_name(name: &str) -> Result<(), Failure> {
     validate_topic_name(name)
-        .map_err(|error| Failure::new(ResponseError::InvalidTopicException, error.to_string()))
+        .map_err(|error| Failure::new(ResponseError::InvalidTopicException, error))
 }
 
 /// Returns the topic, if `may` says that the client may use it.
