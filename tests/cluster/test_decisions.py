@@ -33,6 +33,11 @@ def chronik():
 def test_each_api_answers_each_user_as_kafka_does(kafka, chronik):
     with wire.Connection(chronik.address) as connection:
         newest = {key: high for key, (_, high) in connection.api_versions().items()}
+    # These requests name topics by name, and kafka-python lacks the newest versions of the others.
+    older = {"OffsetCommit": 9, "OffsetFetch": 9, "TxnOffsetCommit": 5, "ApiVersions": 4, "DeleteGroups": 2}
+    newest |= {messages.REQUESTS[api].API_KEY: version for api, version in older.items()}
+    # It lacks AddRaftVoter and RemoveRaftVoter too, which crates/kafka/src/tests/acls.rs covers.
+    del newest[80], newest[81]
     with concurrent.futures.ThreadPoolExecutor() as both:
         theirs = both.submit(decisions.decide, kafka.address, kafka.login, newest)
         ours = both.submit(decisions.decide, chronik.address, chronik.at(security.LOGIN), newest)

@@ -120,4 +120,4 @@ def test_the_versions_of_kafka_3_9_that_are_not_served_are_the_documented_ones(c
 def test_the_versions_of_kafka_4_that_are_not_served_are_the_documented_ones(comparison):
     missing = {api for api, versions in comparison.kafka["kafka"].items() if versions[-1] not in comparison.chronik.get(api, [])}
     missing = {api for api in missing if not re.search("Share|Streams", api)}
-    assert missing - {"InitProducerId"} == {"AddPartitionsToTxn", "UnregisterController"}
+    assert missing == {"AddPartitionsToTxn", "UnregisterController"}

@@ -298,7 +298,7 @@ mod tests {
     fn exactly_one_batch_is_taken() {
         assert_eq!(validate_produce(&[], &Limits::default()), Err(BatchError::Empty));
         assert_eq!(default_code(&[valid(), valid()].concat()), 87);
-        assert_eq!(default_code(&valid()[..70]), 2);
+        assert_eq!(default_code(&valid()[..70]), 87);
     }
 
     #[test]

@@ -28,8 +28,7 @@ impl Named<'_> {
 /// Rejects a name that no topic can have. After `UNKNOWN_TOPIC_OR_PARTITION`, a client would wait for the topic or
 /// try to create it.
 pub(super) fn check_name(name: &str) -> Result<(), Failure> {
-    validate_topic_name(name)
-        .map_err(|error| Failure::new(ResponseError::InvalidTopicException, error))
+    validate_topic_name(name).map_err(|error| Failure::new(ResponseError::InvalidTopicException, error))
 }
 
 /// Returns the topic, if `may` says that the client may use it.
