@@ -9,8 +9,11 @@ use axum::extract::rejection::QueryRejection;
 use axum::extract::{Query, State};
 use axum::http::{Method, StatusCode, Uri};
 use chronik_admin_types::Problem;
-use chronik_admin_types::v1::{ClientConnection, ClientConnections};
+use chronik_admin_types::v1::{
+    ClientConnection, ClientMetrics, ConnectionWithMetrics, ConnectionsWithMetrics,
+};
 use chronik_kafka::ConnectionStats;
+use chronik_kafka::telemetry::Figure;
 use serde::Deserialize;
 
 use super::api_error::ApiError;
@@ -26,7 +29,11 @@ const PARAMETERS: &[(&str, &str)] = &[
     ("principal", "a substring of the principal"),
     ("client_id", "a substring of the client id"),
     ("software", "a substring of the software's name and version, separated by a blank"),
-    ("sort", "traffic (default), in, out, requests, age or idle, descending; client or node, ascending"),
+    ("group", "only connections over which a consumer of this group pushes its metrics"),
+    (
+        "sort",
+        "traffic (default), in, out, requests, age, idle, latency or busy, descending; client or node, ascending",
+    ),
     LIMIT,
 ];
 
@@ -39,6 +46,7 @@ struct Filter {
     principal: Option<String>,
     client_id: Option<String>,
     software: Option<String>,
+    group: Option<String>,
     #[serde(default)]
     sort: SortKey,
     limit: Option<usize>,
@@ -54,12 +62,19 @@ enum SortKey {
     Requests,
     Age,
     Idle,
+    Latency,
+    Busy,
     Client,
     Node,
 }
 
 impl SortKey {
-    fn compare(self, a: &ClientConnection, b: &ClientConnection) -> Ordering {
+    fn compare(self, one: &ConnectionWithMetrics, other: &ConnectionWithMetrics) -> Ordering {
+        let (a, b) = (&one.connection, &other.connection);
+        let reported = |key: fn(&ClientMetrics) -> Option<f64>| {
+            let [a, b] = [one, other].map(|it| it.metrics.as_ref().and_then(key).unwrap_or(f64::MIN));
+            b.total_cmp(&a)
+        };
         let descending = |key: fn(&ClientConnection) -> u64| key(b).cmp(&key(a));
         let order = match self {
             Self::Traffic => descending(|c| c.bytes_in.saturating_add(c.bytes_out)),
@@ -68,6 +83,11 @@ impl SortKey {
             Self::Requests => descending(|c| c.requests),
             Self::Age => descending(|c| c.age_ms),
             Self::Idle => descending(|c| c.idle_ms),
+            Self::Latency => reported(|metrics| {
+                let parts = [Figure::QueueTime, Figure::ProduceLatency, Figure::CommitLatency];
+                parts.iter().filter_map(|part| metrics.values.get(part.name()).copied()).reduce(|a, b| a + b)
+            }),
+            Self::Busy => reported(|metrics| Some(1.0 - metrics.values.get(Figure::PollIdleRatio.name())?)),
             Self::Client => a.client_id.cmp(&b.client_id),
             Self::Node => Ordering::Equal,
         };
@@ -81,7 +101,7 @@ impl Filter {
     }
 
     /// Returns the description of a connection, if it matches.
-    fn select(&self, node_id: i32, stats: &ConnectionStats) -> Option<ClientConnection> {
+    fn select(&self, node_id: i32, stats: &ConnectionStats) -> Option<ConnectionWithMetrics> {
         let contains = |text: Option<&str>, part: Option<&str>| {
             part.is_none_or(|part| text.is_some_and(|text| text.contains(part)))
         };
@@ -91,7 +111,18 @@ impl Filter {
             && contains(stats.principal(), self.principal.as_deref())
             && contains(stats.client_id(), self.client_id.as_deref());
         let connection = is_match.then(|| describe(node_id, stats))?;
-        contains(connection.software().as_deref(), self.software.as_deref()).then_some(connection)
+        let metrics = stats.client_report().map(|(report, age)| ClientMetrics {
+            age_ms: age.as_millis() as u64,
+            values: report
+                .figures
+                .values()
+                .map(|(figure, value)| (figure.name().to_owned(), value))
+                .collect(),
+            group: report.group,
+        });
+        let is_match = contains(connection.software().as_deref(), self.software.as_deref())
+            && (self.group.is_none() || metrics.as_ref().is_some_and(|metrics| metrics.group == self.group));
+        is_match.then_some(ConnectionWithMetrics { connection, metrics })
     }
 }
 
@@ -115,7 +146,7 @@ fn describe(node_id: i32, stats: &ConnectionStats) -> ClientConnection {
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        Route::json::<ClientConnections>("nodes", "get", "/admin/v1/connections")
+        Route::json::<ConnectionsWithMetrics>("nodes", "get", "/admin/v1/connections")
             .summary("List the open connections of Kafka clients on all nodes.")
             .query(PARAMETERS)
             .handler(list_connections),
@@ -127,7 +158,7 @@ async fn list_connections(
     filter: Result<Query<Filter>, QueryRejection>,
     method: Method,
     uri: Uri,
-) -> Result<Json<ClientConnections>, ApiError> {
+) -> Result<Json<ConnectionsWithMetrics>, ApiError> {
     let Query(filter) = filter.map_err(|rejection| {
         let names: Vec<_> = PARAMETERS.iter().map(|(name, _)| *name).collect();
         let hint = format!("the parameters are {}", names.join(", "));
@@ -143,7 +174,7 @@ async fn list_connections(
         let detail = format!("no member of the cluster has the id {id}");
         return Err(Problem::new(404, "unknown_node", "Not Found", detail, "see chronikctl node list").into());
     }
-    let mut gathered = gather::<ClientConnections>(&*backend, Call::new(&method, &uri)).await;
+    let mut gathered = gather::<ConnectionsWithMetrics>(&*backend, Call::new(&method, &uri)).await;
     let me = backend.node_id();
     let mut connections: Vec<_> =
         backend.connections().iter().filter_map(|stats| filter.select(me, stats)).collect();
@@ -155,5 +186,5 @@ async fn list_connections(
     connections.sort_by(|a, b| filter.sort.compare(a, b));
     connections.truncate(limit);
     gathered.missing.retain(|node| filter.includes(*node));
-    Ok(Json(ClientConnections { connections, total, missing_nodes: gathered.missing }))
+    Ok(Json(ConnectionsWithMetrics { connections, total, missing_nodes: gathered.missing }))
 }

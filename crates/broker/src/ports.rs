@@ -5,6 +5,7 @@ use std::sync::atomic::AtomicBool;
 
 use chronik_admin::Readiness;
 use chronik_kafka::Traffic;
+use chronik_kafka::telemetry::SubscriptionCache;
 use chronik_status::views::UNSUPPORTED_REPORTED;
 use chronik_tls::{NodeTls, Tls};
 
@@ -13,6 +14,8 @@ use chronik_tls::{NodeTls, Tls};
 pub(crate) struct Ports {
     /// Counts the requests of Kafka clients.
     pub(crate) traffic: Arc<Traffic>,
+    /// Which metrics are requested from Kafka clients.
+    pub(crate) subscriptions: SubscriptionCache,
     /// Whether this node accepts Kafka clients.
     pub(crate) is_serving: AtomicBool,
     /// Whether this node has begun to close its connections in order to stop.

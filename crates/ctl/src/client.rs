@@ -4,19 +4,18 @@ use std::net::IpAddr;
 
 use chronik_common::admin::command::{CommandError, CommonArgs, Report, node_id};
 use chronik_common::admin::units::{bytes, duration, grouped};
-use chronik_common::admin::v1::{ClientConnection, ClientConnections};
-use chronik_common::screen::visible;
+use chronik_common::admin::v1::{ClientConnection, ConnectionsWithMetrics};
 use clap::{Args, Subcommand, ValueEnum};
 use serde::Serialize;
 
 use crate::call::{Call, answer, help_end};
-use crate::complete;
-use crate::table::{Column, known, missing, number, prose, quantity, render, text, word};
+use crate::table::{Column, known, missing, number, prose, quantity, render, shortened, text, word};
+use crate::{client_metrics, complete};
 
 /// The subcommands for clients.
 #[derive(Debug, Clone, Subcommand)]
 pub enum ClientCommand {
-    /// List open Kafka connections, with their software and traffic
+    /// List open Kafka connections, with their software, traffic and client metrics
     List(ListArgs),
 }
 
@@ -36,6 +35,10 @@ pub enum SortKey {
     Age,
     /// Longest without a request first
     Idle,
+    /// Longest reported time to produce or to commit first
+    Latency,
+    /// Consumers that report the least idle time first
+    Busy,
     /// By client id
     Client,
     /// By node and address
@@ -101,8 +104,8 @@ impl ClientCommand {
             ("limit", Some(args.limit.to_string())),
         ];
         let query: Vec<_> = query.into_iter().filter_map(|(name, value)| Some((name, value?))).collect();
-        let list = call.client(&args.common)?.connections(&query).await?;
-        let names = || list.connections.iter().map(|connection| connection.address.clone()).collect();
+        let list = call.client(&args.common)?.connections_with_metrics(&query).await?;
+        let names = || list.connections.iter().map(|it| it.connection.address.clone()).collect();
         answer(&args.common, "ClientConnections", &list, |width| table(&list, width), names)
     }
 }
@@ -121,18 +124,7 @@ const TABLE: [Column; 11] = [
     number("OUT", 0),
 ];
 
-/// Cuts a name to a third of the terminal, so that one client cannot push the other columns off the screen.
-fn shortened(name: &str, width: Option<u16>) -> String {
-    let name = visible(name);
-    match width.map(|width| usize::from(width / 3)) {
-        Some(most) if name.chars().count() > most => {
-            name.chars().take(most.saturating_sub(1)).chain(['…']).collect()
-        }
-        _ => name.into_owned(),
-    }
-}
-
-fn table(list: &ClientConnections, width: Option<u16>) -> String {
+fn table(list: &ConnectionsWithMetrics, width: Option<u16>) -> String {
     let cell = |name: Option<&String>| known(name, |name| shortened(name, width));
     let row = |connection: &ClientConnection| {
         vec![
@@ -149,7 +141,7 @@ fn table(list: &ClientConnections, width: Option<u16>) -> String {
             bytes(connection.bytes_out),
         ]
     };
-    let rows: Vec<_> = list.connections.iter().map(row).collect();
+    let rows: Vec<_> = list.connections.iter().map(|it| row(&it.connection)).collect();
     let table =
         if rows.is_empty() { "No matching connections.\n".to_owned() } else { render(&TABLE, &rows, width) };
     let more = match rows.len() as u64 {
@@ -161,11 +153,16 @@ fn table(list: &ClientConnections, width: Option<u16>) -> String {
         ),
     };
     let reason = "they are down or run an older version, and their connections are missing.";
-    table + &more + &missing(&list.missing_nodes, reason, width)
+    table
+        + &client_metrics::tables(&list.connections, width)
+        + &more
+        + &missing(&list.missing_nodes, reason, width)
 }
 
 #[cfg(test)]
 mod tests {
+    use chronik_common::admin::v1::ConnectionWithMetrics;
+
     use super::*;
     use crate::table::at_each_width;
 
@@ -185,12 +182,14 @@ mod tests {
             bytes_in: 5 << 30,
             bytes_out: 3 << 20,
         };
-        let connections = vec![
+        let connections = [
             connection("billing-1", "librdkafka"),
             connection("a\x1b[2J\nb", "\x07"),
             connection(&"x".repeat(60), "kafka-python"),
         ];
-        let list = ClientConnections { connections, total: 1200, missing_nodes: vec![3] };
+        let connections =
+            connections.map(|connection| ConnectionWithMetrics { connection, metrics: None }).into();
+        let list = ConnectionsWithMetrics { connections, total: 1200, missing_nodes: vec![3] };
         let shown = at_each_width(|width| table(&list, width));
         assert!(!shown.contains(['\x1b', '\x07']));
         insta::assert_snapshot!("client_list", shown);

@@ -14,6 +14,7 @@ mod can_stop;
 mod cert;
 mod cli;
 mod client;
+mod client_metrics;
 mod cluster;
 mod complete;
 mod config;

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::units::count;
-use chronik_common::admin::v1::{GroupDetail, Moment, Timeline};
+use chronik_common::admin::v1::{ConnectionsWithMetrics, GroupDetail, Moment, Timeline};
 use chronik_common::admin::{AdminClient, AdminError, explain_stuck};
 use chronik_common::screen::hanging;
 use chronik_common::{CommandLine, now_ms};
@@ -12,12 +12,14 @@ use clap::Args;
 use serde::Serialize;
 
 use crate::call::{Call, answer, help_end};
-use crate::complete;
-use crate::table::{Column, prose, render, text};
+use crate::table::{Column, missing, prose, render, text};
 use crate::time;
+use crate::{client_metrics, complete};
 
 /// How long to wait for the state of a consumer group. The timeline must be available while its coordinator is not.
 const GROUP_TIMEOUT: Duration = Duration::from_secs(5);
+/// The most consumers whose metrics are shown.
+const MAX_CONSUMERS: usize = 20;
 
 /// The timeline of an object and, for a consumer group, its current state.
 #[derive(Serialize)]
@@ -26,6 +28,8 @@ struct Explanation {
     timeline: Timeline,
     #[serde(skip_serializing_if = "Option::is_none")]
     group: Option<GroupDetail>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    consumers: Option<ConnectionsWithMetrics>,
 }
 
 /// The arguments of `why`.
@@ -60,11 +64,16 @@ impl WhyArgs {
             None if self.object.len() == 1 => group_state(&client, &object).await.ok().flatten(),
             None => None,
         };
-        let explanation = Explanation { timeline, group };
-        let Explanation { timeline, group } = &explanation;
+        let consumers = match &group {
+            Some(group) => busiest_consumers(&client, &group.summary.group).await,
+            None => None,
+        };
+        let explanation = Explanation { timeline, group, consumers };
+        let Explanation { timeline, group, consumers } = &explanation;
         let names = || timeline.moments.iter().map(|moment| moment.id.clone()).collect();
         let table = |width| {
-            let state = group.as_ref().map(|group| render_group(group, now_ms(), width) + "\n");
+            let reported = consumers.as_ref().map(|it| render_consumers(it, width)).unwrap_or_default();
+            let state = group.as_ref().map(|group| render_group(group, now_ms(), width) + &reported + "\n");
             let history = match (&*timeline.moments, group) {
                 ([], Some(group)) => {
                     let describe = CommandLine::new("group describe").operand(&group.summary.group);
@@ -108,6 +117,27 @@ async fn group_state(client: &AdminClient, name: &str) -> Result<Option<GroupDet
         Ok(Err(error)) => Err(error.to_string()),
         Err(_) => Err("its coordinator does not respond".to_owned()),
     }
+}
+
+/// Returns the group's consumers that push metrics; `None` if there are none, or if the node cannot list them.
+async fn busiest_consumers(client: &AdminClient, group: &str) -> Option<ConnectionsWithMetrics> {
+    let query =
+        [("group", group.to_owned()), ("sort", "busy".to_owned()), ("limit", MAX_CONSUMERS.to_string())];
+    let listed = tokio::time::timeout(GROUP_TIMEOUT, client.connections_with_metrics(&query)).await;
+    listed.ok()?.ok().filter(|listed| listed.total > 0)
+}
+
+fn render_consumers(consumers: &ConnectionsWithMetrics, width: Option<u16>) -> String {
+    let mut out = client_metrics::tables(&consumers.connections, width);
+    if consumers.total > consumers.connections.len() as u64 {
+        hanging(
+            &mut out,
+            "",
+            &format!("These are the busiest of {}.", count(consumers.total, "consumer")),
+            width,
+        );
+    }
+    out + &missing(&consumers.missing_nodes, "the consumers that report to them are missing.", width)
 }
 
 fn render_group(group: &GroupDetail, now_ms: i64, width: Option<u16>) -> String {

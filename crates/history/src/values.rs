@@ -46,6 +46,9 @@ pub fn values_of(image: &MetadataImage, defaults: &TopicDefaults, object: &str) 
         "group" => {
             image.group_configs().get(name).map(|set| Values { set: set.clone(), ..Values::default() })
         }
+        "subscription" => {
+            image.client_metrics().get(name).map(|set| Values { set: set.clone(), ..Values::default() })
+        }
         "partition" => partition(image, name),
         "node" => node(image, name),
         "all" if name == "nodes" => Some(all_nodes(image, defaults)),

@@ -20,7 +20,10 @@ use kafka_protocol::messages::{ApiKey, ApiVersionsRequest};
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
-use super::request::Incoming;
+use super::{
+    request::Incoming,
+    telemetry::{ClientReport, FiguresByClient, Instance},
+};
 
 /// The longest part of a client id or a principal that is kept, in bytes.
 const MAX_NAME: usize = 250;
@@ -30,7 +33,7 @@ const MAX_SOFTWARE: usize = 64;
 /// What is known of one connection.
 #[derive(Debug)]
 pub struct ConnectionStats {
-    listener: Arc<str>,
+    pub(crate) listener: Arc<str>,
     peer: SocketAddr,
     opened: Instant,
     principal: OnceLock<String>,
@@ -41,6 +44,7 @@ pub struct ConnectionStats {
     requests: AtomicU64,
     received: AtomicU64,
     sent: AtomicU64,
+    pub(crate) telemetry: Mutex<Instance>,
 }
 
 impl ConnectionStats {
@@ -57,6 +61,7 @@ impl ConnectionStats {
             requests: AtomicU64::new(0),
             received: AtomicU64::new(0),
             sent: AtomicU64::new(0),
+            telemetry: Mutex::default(),
         }
     }
 
@@ -108,6 +113,11 @@ impl ConnectionStats {
     /// The bytes that were written to the socket, including those of TLS.
     pub fn sent_bytes(&self) -> u64 {
         self.sent.load(Relaxed)
+    }
+
+    /// The metrics that the client has recently pushed over this connection, and their age.
+    pub fn client_report(&self) -> Option<(ClientReport, Duration)> {
+        self.telemetry.lock().report(Instant::now())
     }
 
     pub(crate) fn count_received(&self, bytes: usize) {
@@ -171,6 +181,18 @@ impl ConnectionTable {
 
     pub(crate) fn all(&self) -> Vec<Arc<ConnectionStats>> {
         self.open.lock().values().cloned().collect()
+    }
+
+    /// Merges what the clients have pushed. The oldest connections come first, so that new ones displace no series.
+    pub(crate) fn client_figures(&self) -> FiguresByClient {
+        let (mut all, mut figures) = (self.all(), FiguresByClient::default());
+        all.sort_unstable_by_key(|stats| stats.opened);
+        for stats in all {
+            if let Some((report, _)) = stats.client_report() {
+                figures.add(stats.client_id().unwrap_or_default(), &report.figures);
+            }
+        }
+        figures
     }
 }
 

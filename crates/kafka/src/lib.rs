@@ -30,6 +30,7 @@ pub(crate) mod rights;
 pub mod schema;
 pub(crate) mod session;
 pub(crate) mod socket;
+pub mod telemetry;
 #[cfg(any(test, feature = "testing"))]
 pub mod testing;
 mod throttle;

@@ -326,9 +326,9 @@ impl<B: Backend> Server<B> {
             }
             (None, None) => ANONYMOUS.to_owned(),
         };
-        let (node, name) = (Arc::clone(&self.node), Arc::clone(&listener.name));
+        let (node, stats) = (Arc::clone(&self.node), Arc::clone(&socket.stats));
         let throttle = Throttle::new(Arc::clone(&self.meters), Arc::clone(&self.traffic));
-        let session = Arc::new(Session::new(node, name, &user, peer, account, shutdown, throttle));
+        let session = Arc::new(Session::new(node, stats, &user, peer, account, shutdown, throttle));
         socket.stats.set_principal(&session.identity.principal);
         loop {
             let until = login.as_ref().and_then(|login| login.until);

@@ -77,7 +77,12 @@ impl Incoming {
     /// Whether the request may take more than a few milliseconds between two awaits. Produce and Fetch take
     /// less for each element than other requests, and clients of many partitions send large ones all day.
     pub(crate) fn is_large(&self) -> bool {
-        self.weight() >= if matches!(self.api(), ApiKey::Produce | ApiKey::Fetch) { 16_384 } else { 2_048 }
+        match self.api() {
+            ApiKey::Produce | ApiKey::Fetch => self.weight() >= 16_384,
+            // A few kilobytes can decompress to megabytes.
+            ApiKey::PushTelemetry => true,
+            _ => self.weight() >= 2_048,
+        }
     }
 
     /// Reads the header (version 1, or 2 where the body is flexible) and checks the body.

@@ -18,6 +18,7 @@ use super::{
     backend::{Backend, Client, Identity},
     budget::Account,
     clients::{RecordedTopics, UsageRecorder},
+    connection_stats::ConnectionStats,
     request::Request,
     throttle::{Quota, Throttle},
 };
@@ -36,6 +37,7 @@ pub(crate) struct Session<B: Backend> {
     /// The node's own state for the connection.
     pub(crate) conn: Arc<B::Connection>,
     pub(crate) peer: SocketAddr,
+    pub(crate) stats: Arc<ConnectionStats>,
     pub(crate) account: Arc<Account>,
     /// When cancelled, ends the connection and makes waiting Fetch requests return early.
     pub(crate) shutdown: CancellationToken,
@@ -70,10 +72,10 @@ impl PreviousTurn {
 }
 
 impl<B: Backend> Session<B> {
-    /// Creates the session of `user`, who connected to this listener.
+    /// Creates the session of `user` on the connection that `stats` describes.
     pub(crate) fn new(
         node: Arc<B>,
-        listener: Arc<str>,
+        stats: Arc<ConnectionStats>,
         user: &str,
         peer: SocketAddr,
         account: Arc<Account>,
@@ -87,7 +89,8 @@ impl<B: Backend> Session<B> {
         let asked_while_cut_off = AtomicU32::new(0);
         Self {
             node,
-            listener,
+            listener: Arc::clone(&stats.listener),
+            stats,
             conn,
             peer,
             account,

@@ -12,6 +12,7 @@ use tokio::time::Instant;
 
 use super::connection_stats::{ConnectionStats, ConnectionTable};
 use super::response::Response;
+use super::telemetry::FiguresByClient;
 use super::unsupported::{UnsupportedCount, UnsupportedRequests};
 use super::versions::SERVED;
 
@@ -127,6 +128,11 @@ impl Traffic {
     /// The requests of APIs and versions that are not served.
     pub fn unsupported(&self) -> Vec<UnsupportedCount> {
         self.unsupported.counts(Instant::now())
+    }
+
+    /// The metrics that the connected clients have pushed. Visits every connection.
+    pub fn client_figures(&self) -> FiguresByClient {
+        self.open.client_figures()
     }
 
     /// What has been counted so far.

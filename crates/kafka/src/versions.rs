@@ -10,7 +10,9 @@ use chronik_acl::Operation::{self, Alter, AlterConfigs, Describe, DescribeConfig
 use kafka_protocol::messages::ApiKey;
 
 use self::Access::{ByHandler, Cluster, Everybody};
-use super::schema::{Schema, admin, cluster, data, groups, login, newer, quotas, responses, transactions};
+use super::schema::{
+    Schema, admin, cluster, data, groups, login, newer, quotas, responses, telemetry, transactions,
+};
 
 /// One API and its versions.
 #[derive(Debug, Clone, Copy)]
@@ -151,6 +153,8 @@ pub(crate) const SERVED: &[Served] = &[
     serve(ApiKey::ListTransactions, 0, 2, &transactions::LIST_TRANSACTIONS, ByHandler),
     serve(ApiKey::ConsumerGroupHeartbeat, 0, 1, &groups::CONSUMER_GROUP_HEARTBEAT, ByHandler),
     serve(ApiKey::ConsumerGroupDescribe, 0, 1, &groups::CONSUMER_GROUP_DESCRIBE, ByHandler),
+    serve(ApiKey::GetTelemetrySubscriptions, 0, 0, &telemetry::GET_TELEMETRY_SUBSCRIPTIONS, Everybody),
+    serve(ApiKey::PushTelemetry, 0, 0, &telemetry::PUSH_TELEMETRY, Everybody),
     serve(ApiKey::ListConfigResources, 0, 1, &cluster::LIST_CONFIG_RESOURCES, Cluster(DescribeConfigs)),
     serve(ApiKey::DescribeTopicPartitions, 0, 0, &admin::DESCRIBE_TOPIC_PARTITIONS, ByHandler),
     serve(ApiKey::AddRaftVoter, 0, 0, &cluster::ADD_RAFT_VOTER, Cluster(Alter)).and_newer(1, None),

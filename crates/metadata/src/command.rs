@@ -363,6 +363,13 @@ pub enum Command {
         /// Values by the setting's name; `None` removes a value.
         changes: BTreeMap<String, Option<String>>,
     },
+    /// Sets and removes settings of a subscription to client metrics.
+    AlterClientMetrics {
+        /// The subscription's name.
+        name: String,
+        /// Values by the setting's name; `None` removes a value.
+        changes: BTreeMap<String, Option<String>>,
+    },
     /// Sets and removes run-time values of node settings.
     AlterNodeSettings {
         /// The node; `None`: all nodes.
@@ -546,6 +553,8 @@ pub enum Outcome {
         /// What is set there now.
         values: BTreeMap<String, String>,
     },
+    /// A subscription to client metrics was changed.
+    ClientMetricsAltered,
     /// The settings of a consumer group were changed.
     GroupConfigAltered {
         /// All its values after the change.

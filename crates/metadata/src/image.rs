@@ -13,6 +13,7 @@ use uuid::Uuid;
 
 use super::broker::{Broker, BrokerId, Endpoints, FIRST_INCARNATION};
 use super::change_log::ChangeLog;
+use super::client_metrics::ClientMetricsConfigs;
 use super::deleted::DeletedTopic;
 use super::erasure::TopicTombstone;
 use super::group_config::GroupConfigs;
@@ -109,6 +110,7 @@ pub struct MetadataImage {
     pub(super) quotas: Arc<Quotas>,
     pub(super) broker_settings: Arc<BrokerSettings>,
     pub(super) group_configs: Arc<GroupConfigs>,
+    pub(super) client_metrics: Arc<ClientMetricsConfigs>,
     pub(super) node_settings: Arc<NodeSettings>,
     pub(super) brokers: Arc<BTreeMap<BrokerId, Broker>>,
     pub(super) invited: Arc<BTreeMap<BrokerId, Endpoints>>,
@@ -510,6 +512,7 @@ impl PartialEq for MetadataImage {
             && self.quotas == other.quotas
             && self.broker_settings == other.broker_settings
             && self.group_configs == other.group_configs
+            && self.client_metrics == other.client_metrics
             && self.node_settings == other.node_settings
             && self.brokers == other.brokers
             && self.invited == other.invited

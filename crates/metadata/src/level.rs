@@ -47,7 +47,8 @@ pub const FIRST_LEVEL: Level = 1;
 /// settings ([`Command::AlterGroupConfig`]).
 /// 13: topics can have read replicas ([`Command::SetReadReplicas`]), and can be copied from another cluster over a link
 /// ([`Command::Link`]); the second replica varies among the new partitions of a leader.
-/// 14: time limits hold at any write rate; an undo brings deleted records back; permanently deleted topics are
+/// 14: there are subscriptions to client metrics ([`Command::AlterClientMetrics`]);
+/// time limits hold at any write rate; an undo brings deleted records back; permanently deleted topics are
 /// remembered, and can be erased ([`Command::EraseTopics`]); leaders can expire idle producers.
 /// Linked topics stay linked in a restore, and promoted ones can be attached again.
 pub const LEVELS: VersionRange = VersionRange { oldest: FIRST_LEVEL, newest: 14 };
@@ -56,6 +57,8 @@ pub const LEVELS: VersionRange = VersionRange { oldest: FIRST_LEVEL, newest: 14 
 pub const EXPIRY_LEVEL: Level = 14;
 /// The level from which a leader can expire idle producers.
 pub const PRODUCER_EXPIRY_LEVEL: Level = 14;
+/// The level that introduced subscriptions to client metrics.
+const CLIENT_METRICS_LEVEL: Level = 14;
 /// The level that introduced read replicas.
 const READ_REPLICA_LEVEL: Level = 13;
 /// The level from which on the second replica varies among the new partitions of a leader.
@@ -165,6 +168,7 @@ pub fn level_of(command: &Command) -> Level {
             };
             if changes.iter().any(is_new) { WIDER_SETTINGS_LEVEL } else { SETTINGS_LEVEL }
         }
+        Command::AlterClientMetrics { name: _, changes: _ } => CLIENT_METRICS_LEVEL,
         Command::AlterGroupConfig { group: _, changes: _ } => CONSUMER_PROTOCOL_LEVEL,
         Command::AlterNodeSettings { node: _, changes: _ } => NODE_SETTINGS_LEVEL,
         Command::NoteProgress { id: _, progress: _ } => PROGRESS_LEVEL,

@@ -10,6 +10,7 @@
 mod apply;
 mod broker;
 mod change_log;
+mod client_metrics;
 mod command;
 mod deleted;
 mod erasure;

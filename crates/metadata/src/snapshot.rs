@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::broker::{Broker, BrokerId, Endpoints, FIRST_INCARNATION};
+use super::client_metrics::ClientMetricsConfigs;
 use super::deleted::DeletedTopic;
 use super::erasure::TopicTombstone;
 use super::group_config::GroupConfigs;
@@ -47,6 +48,8 @@ struct SerializeView<'a> {
     node_settings: &'a NodeSettings,
     #[serde(skip_serializing_if = "GroupConfigs::is_empty")]
     group_configs: &'a GroupConfigs,
+    #[serde(skip_serializing_if = "ClientMetricsConfigs::is_empty")]
+    client_metrics: &'a ClientMetricsConfigs,
     next_group: GroupId,
     next_incarnation: u32,
     next_operation: u64,
@@ -92,6 +95,8 @@ struct Read {
     node_settings: NodeSettings,
     #[serde(default)]
     group_configs: GroupConfigs,
+    #[serde(default)]
+    client_metrics: ClientMetricsConfigs,
     next_group: GroupId,
     #[serde(default = "first_allocated_incarnation")]
     next_incarnation: u32,
@@ -154,6 +159,7 @@ impl Serialize for MetadataImage {
             broker_settings: &self.broker_settings,
             node_settings: &self.node_settings,
             group_configs: &self.group_configs,
+            client_metrics: &self.client_metrics,
             next_group: self.next_group,
             next_incarnation: self.next_incarnation,
             next_operation: self.next_operation,
@@ -195,6 +201,7 @@ impl TryFrom<Read> for MetadataImage {
         image.quotas = Arc::new(read.quotas);
         image.broker_settings = Arc::new(read.broker_settings);
         image.group_configs = Arc::new(read.group_configs);
+        image.client_metrics = Arc::new(read.client_metrics);
         image.node_settings = Arc::new(read.node_settings);
         image.next_group = read.next_group;
         image.next_incarnation = read.next_incarnation;

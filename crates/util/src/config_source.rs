@@ -14,6 +14,8 @@ pub enum ConfigSource {
     StaticBroker = 4,
     /// Built in.
     Default = 5,
+    /// Set on the subscription to client metrics.
+    ClientMetrics = 7,
     /// Set on the group.
     DynamicGroup = 8,
 }

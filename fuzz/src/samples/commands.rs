@@ -108,6 +108,7 @@ pub fn changes() -> Vec<Command> {
         Command::AlterTopicConfig { topic, changes: settings() },
         Command::AlterTopic { topic, total: 5, changes: settings(), unavailable: BTreeSet::new() },
         Command::AlterBrokerConfig { broker: None, changes: settings() },
+        Command::AlterClientMetrics { name: "all".into(), changes: settings() },
         Command::AlterGroupConfig { group: "group".into(), changes: settings() },
         Command::AlterNodeSettings { node: Some(1), changes: settings() },
         Command::AllocateProducerIds { count: 1000 },

@@ -1,5 +1,7 @@
 //! The open connections of Kafka clients.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -52,4 +54,38 @@ impl ClientConnection {
     pub fn software(&self) -> Option<String> {
         Some(format!("{} {}", self.software_name.as_ref()?, self.software_version.as_ref()?))
     }
+}
+
+/// [`ClientConnections`] with the metrics that the clients push.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct ConnectionsWithMetrics {
+    /// The first connections in the requested order.
+    pub connections: Vec<ConnectionWithMetrics>,
+    /// How many connections match, including those beyond the limit.
+    pub total: u64,
+    /// Nodes that did not respond, or whose version cannot serve the query. Their connections are missing.
+    pub missing_nodes: Vec<i32>,
+}
+
+/// An open connection, and the metrics that the client pushes over it.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct ConnectionWithMetrics {
+    /// The connection.
+    #[serde(flatten)]
+    pub connection: ClientConnection,
+    /// A client pushes over one of its connections, and only if a subscription matches it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub metrics: Option<ClientMetrics>,
+}
+
+/// What a client last reported about itself (KIP-714). It covers all connections of the client.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct ClientMetrics {
+    /// The time since the report, in milliseconds.
+    pub age_ms: u64,
+    /// The consumer group that the client names.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub group: Option<String>,
+    /// The figures by name, such as `produce_latency_ms`. See client-metrics.md.
+    pub values: BTreeMap<String, f64>,
 }

@@ -49,7 +49,9 @@ pub use backup::{
     ArchivedCluster, ArchivedClusters, BackupStatus, Following, NodeBackup, PromoteRequest, Promoted,
     RestoreAnswer, RestoreProgress, RestoreRequest, RestoredTopic, VerifiedLog,
 };
-pub use connection::{ClientConnection, ClientConnections};
+pub use connection::{
+    ClientConnection, ClientConnections, ClientMetrics, ConnectionWithMetrics, ConnectionsWithMetrics,
+};
 pub use consumer::{
     DeleteGroupRequest, ExpiringRecords, GroupAnswer, GroupDetail, GroupMember, GroupPartition, GroupSummary,
     Groups, OffsetChange, ResetOffsetsAnswer, ResetOffsetsRequest, ResetTo,

@@ -173,6 +173,26 @@ families! {
     REQUEST_LATENCY: Histogram "chronik_kafka_request_latency_ms" ["api"],
         "Milliseconds from the arrival of a request until its response is ready, including the time \
          that a fetch waits for records or a member waits for its group";
+    CLIENTS_OMITTED: Gauge "chronik_client_metrics_omitted" [],
+        "Clients of this node that are omitted from the per-client metrics, which cover at most 500 client ids";
+    CLIENT_PRODUCE_LATENCY: Gauge "chronik_client_produce_latency_ms" ["client_id"],
+        "Average duration of a Produce request in milliseconds, as the slowest client with this id reports it";
+    CLIENT_QUEUE_TIME: Gauge "chronik_client_queue_time_ms" ["client_id"],
+        "Average milliseconds that records wait in the producer, as the slowest client with this id reports them";
+    CLIENT_RECORD_ERROR_RATE: Gauge "chronik_client_record_errors_per_second" ["client_id"],
+        "Records that fail per second, as the producers with this id report them";
+    CLIENT_RECORD_RETRY_RATE: Gauge "chronik_client_record_retries_per_second" ["client_id"],
+        "Records that are retried per second, as the producers with this id report them";
+    CLIENT_FETCH_LATENCY: Gauge "chronik_client_fetch_latency_ms" ["client_id"],
+        "Average duration of a Fetch request in milliseconds, as the slowest client with this id reports it";
+    CLIENT_COMMIT_LATENCY: Gauge "chronik_client_commit_latency_ms" ["client_id"],
+        "Average duration of an offset commit in milliseconds, as the slowest client with this id reports it";
+    CLIENT_REBALANCE_LATENCY: Gauge "chronik_client_rebalance_latency_ms" ["client_id"],
+        "Average duration of a rebalance in milliseconds, as the slowest client with this id reports it";
+    CLIENT_POLL_IDLE_RATIO: Gauge "chronik_client_poll_idle_ratio" ["client_id"],
+        "Fraction of its time that a consumer waits for records, as the busiest client with this id reports it";
+    CLIENT_THROTTLE_TIME: Gauge "chronik_client_throttle_time_ms" ["client_id"],
+        "Average delay by quotas in milliseconds, as the slowest client with this id reports it";
     GROUPS_OMITTED: Gauge "chronik_consumer_group_metrics_omitted" [],
         "Consumer groups coordinated by this node that are omitted from the per-group metrics, which \
          cover at most 2000 committed offsets";

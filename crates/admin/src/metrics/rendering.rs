@@ -3,6 +3,7 @@
 use std::fmt;
 use std::time::Duration;
 
+use chronik_kafka::telemetry::Figure;
 use chronik_util::Latency;
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::DescriptorEncoder;
@@ -43,6 +44,7 @@ impl Collector for MetricsSnapshot {
         self.machine(&mut sheet)?;
         self.rpc(&mut sheet)?;
         self.clients(&mut sheet)?;
+        self.pushed_by_clients(&mut sheet)?;
         self.groups(&mut sheet)?;
         self.partitions(&mut sheet)
     }
@@ -154,6 +156,29 @@ impl MetricsSnapshot {
         sheet.each(&table::UNSUPPORTED, unsupported)?;
         let requests = kafka.into_iter().flat_map(|k| &k.requests);
         sheet.histograms(&table::REQUEST_LATENCY, requests.map(|(api, taken)| ([api.clone()], taken.into())))
+    }
+
+    fn pushed_by_clients(&self, sheet: &mut Sheet<'_>) -> fmt::Result {
+        let Some(pushed) = &self.client_figures else { return Ok(()) };
+        sheet.one(&table::CLIENTS_OMITTED, Some(pushed.omitted))?;
+        for (family, figure) in [
+            (&table::CLIENT_PRODUCE_LATENCY, Figure::ProduceLatency),
+            (&table::CLIENT_QUEUE_TIME, Figure::QueueTime),
+            (&table::CLIENT_RECORD_ERROR_RATE, Figure::RecordErrorRate),
+            (&table::CLIENT_RECORD_RETRY_RATE, Figure::RecordRetryRate),
+            (&table::CLIENT_FETCH_LATENCY, Figure::FetchLatency),
+            (&table::CLIENT_COMMIT_LATENCY, Figure::CommitLatency),
+            (&table::CLIENT_REBALANCE_LATENCY, Figure::RebalanceLatency),
+            (&table::CLIENT_POLL_IDLE_RATIO, Figure::PollIdleRatio),
+            (&table::CLIENT_THROTTLE_TIME, Figure::ThrottleTime),
+        ] {
+            let clients = pushed.clients.iter();
+            sheet.each(
+                family,
+                clients.filter_map(|(id, figures)| Some(([id.clone()], figures.get(figure)?))),
+            )?;
+        }
+        Ok(())
     }
 
     fn groups(&self, sheet: &mut Sheet<'_>) -> fmt::Result {

@@ -6,6 +6,7 @@ use std::time::Duration;
 use chronik_util::Latency;
 
 use chronik_kafka::TrafficReport;
+use chronik_kafka::telemetry::FiguresByClient;
 
 /// The values that a node measured at one moment. A value that was not measured is `None`, a list empty.
 #[derive(Debug, Clone, Default)]
@@ -68,6 +69,8 @@ pub struct MetricsSnapshot {
     pub overdue_batches: Option<u64>,
     /// The requests and traffic of Kafka clients.
     pub kafka: Option<TrafficReport>,
+    /// What its Kafka clients have pushed.
+    pub client_figures: Option<FiguresByClient>,
     /// The consumer groups that this node coordinates; empty while they are not known.
     pub consumer_groups: Vec<GroupMetrics>,
     /// The lag of these groups in each topic, from the latest answers of the partition leaders.

@@ -4,6 +4,7 @@ use chronik_util::LatencyHistogram;
 
 use super::*;
 use chronik_kafka::TrafficReport;
+use chronik_kafka::telemetry::{Figure, Figures, FiguresByClient};
 
 #[test]
 fn nothing_measured_is_nothing_shown() {
@@ -11,6 +12,24 @@ fn nothing_measured_is_nothing_shown() {
 }
 
 /// A node that measured everything there is.
+fn client_figures() -> FiguresByClient {
+    let mut figures = Figures::default();
+    for figure in [
+        Figure::ProduceLatency,
+        Figure::QueueTime,
+        Figure::RecordErrorRate,
+        Figure::RecordRetryRate,
+        Figure::FetchLatency,
+        Figure::CommitLatency,
+        Figure::RebalanceLatency,
+        Figure::PollIdleRatio,
+        Figure::ThrottleTime,
+    ] {
+        figures.add(figure, 0.5);
+    }
+    FiguresByClient { clients: [("a\"\nb".to_owned(), figures)].into(), omitted: 2 }
+}
+
 fn everything() -> MetricsSnapshot {
     let latency = LatencyHistogram::default();
     latency.record(Duration::from_millis(3));
@@ -70,6 +89,7 @@ fn everything() -> MetricsSnapshot {
                 age: std::time::Duration::ZERO,
             }],
         }),
+        client_figures: Some(client_figures()),
         consumer_groups: vec![GroupMetrics {
             group: "billing".into(),
             members: 34,
@@ -164,6 +184,7 @@ fn everything_measured_has_the_name_that_dashboards_know() {
         r#"chronik_health_finding{code="stuck_groups",severity="warning"} 1"#,
         "chronik_produce_overdue_batches 7",
         "chronik_records_consumed_bytes_total 44",
+        r#"chronik_client_produce_latency_ms{client_id="a\"\nb"} 0.5"#,
         "chronik_kafka_throttled_ms_total 38",
         r#"chronik_kafka_unsupported_requests_total{api="Fetch",version="2",client_id="old \"one\""} 3"#,
         "chronik_kafka_request_latency_ms_count{api=\"Fetch\"} 1",

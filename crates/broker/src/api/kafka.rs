@@ -27,6 +27,7 @@ use chronik_kafka::backend::{
     MorePartitions, NewTopic, OffsetQuery, ProduceOptions, ProduceOutcome, ProducerIdentity, Quorum,
     ReadOutcome, ReadRequest, Reassign, Reassignment, Settings, TopicInfo, TopicRef, WatchPoint,
 };
+use chronik_kafka::telemetry::Subscriptions;
 use chronik_kafka::{AuditCounter, Clients};
 
 impl Backend for Node {
@@ -323,6 +324,10 @@ impl Backend for Node {
         }
     }
 
+    fn metrics_subscriptions(&self) -> Arc<Subscriptions> {
+        self.ports.subscriptions.compiled(self.context.metadata.image().client_metrics())
+    }
+
     fn configured_groups(&self) -> Vec<String> {
         self.context.metadata.image().group_configs().keys().cloned().collect()
     }
@@ -351,6 +356,7 @@ impl Backend for Node {
                     ConfigResource::Topic(_) => ("topic.alter", object),
                     ConfigResource::Broker(_) => ("node.alter", object),
                     ConfigResource::Group(_) => ("group.alter", object),
+                    ConfigResource::ClientMetrics(_) => ("subscription.alter", object),
                 };
                 let altered = node.topics.alter_config(change, validate_only);
                 results.push(node.audit.audited_values(&by, what, sets, validate_only, altered).await);
@@ -499,6 +505,7 @@ fn configured(resource: &ConfigResource) -> String {
         ConfigResource::Topic(name) => format!("topic {name}"),
         ConfigResource::Broker(Some(id)) => format!("node {id}"),
         ConfigResource::Group(id) => format!("group {id}"),
+        ConfigResource::ClientMetrics(name) => format!("subscription {name}"),
         ConfigResource::Broker(None) => "all nodes".to_owned(),
     }
 }

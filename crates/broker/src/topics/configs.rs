@@ -1,4 +1,4 @@
-//! The settings of topics, brokers and groups, as Kafka's clients read and change them.
+//! The settings of topics, brokers, groups and client metrics, as Kafka's clients read and change them.
 //!
 //! Must never: show a value that is not in force.
 
@@ -12,6 +12,7 @@ use crate::group_config;
 use chronik_kafka::backend::{
     AlterConfig, ConfigChange, ConfigEntry, ConfigKind, ConfigResource, ConfigSource, Failure,
 };
+use chronik_kafka::telemetry::{changed_subscription, describe_subscription};
 use chronik_metadata::{BrokerId, Command, Outcome, THROTTLES, Topic, describe_defaults};
 
 impl Topics {
@@ -23,6 +24,9 @@ impl Topics {
                 &self.context.metadata.image(),
                 id,
             ),
+            ConfigResource::ClientMetrics(name) => {
+                describe_subscription(name, self.context.metadata.image().client_metrics().get(name))
+            }
             ConfigResource::Broker(None) => Ok(self.set_for_all_brokers()),
             ConfigResource::Broker(Some(id)) if *id == self.context.id() => Ok(self.broker_configs()),
             ConfigResource::Broker(Some(id)) => Err(Failure::new(
@@ -39,6 +43,9 @@ impl Topics {
     pub(crate) async fn alter_config(&self, change: AlterConfig, validate_only: bool) -> Result<(), Failure> {
         let name = match change.resource {
             ConfigResource::Topic(name) => name,
+            ConfigResource::ClientMetrics(name) => {
+                return self.alter_subscription(name, change.change, validate_only).await;
+            }
             ConfigResource::Group(id) => return self.alter_group(id, change.change, validate_only).await,
             ConfigResource::Broker(id) => return self.alter_brokers(id, change.change, validate_only).await,
         };
@@ -73,6 +80,24 @@ impl Topics {
                 .metadata
                 .wait_for(deadline, |image| image.group_configs().get(&group) == expected)
                 .await;
+        }
+        Ok(())
+    }
+
+    /// Changes a subscription to client metrics, and waits until this node knows of it.
+    async fn alter_subscription(
+        &self,
+        name: String,
+        change: ConfigChange,
+        validate_only: bool,
+    ) -> Result<(), Failure> {
+        let metadata = &self.context.metadata;
+        let changes = changed_subscription(&name, metadata.image().client_metrics().get(&name), change)?;
+        let command = Command::AlterClientMetrics { name, changes };
+        self.carry_out(command, validate_only, METADATA_TIMEOUT).await.map_err(failure)?;
+        if !validate_only {
+            // The change is made even if this node is slow to apply it.
+            drop(metadata.catch_up(METADATA_TIMEOUT).await);
         }
         Ok(())
     }

@@ -1,6 +1,6 @@
-//! `ListConfigResources` (KIP-1142): the topics, brokers and groups that have a configuration.
+//! `ListConfigResources` (KIP-1142): the topics, brokers, groups and subscriptions that have a configuration.
 //!
-//! Version 0 lists subscriptions to client metrics (KIP-1000). There are none here, nor configurations of loggers.
+//! Version 0 lists only subscriptions to client metrics (KIP-1000). Loggers have no configurations here.
 
 use kafka_protocol::{
     error::ResponseError,
@@ -12,12 +12,12 @@ use kafka_protocol::{
 
 use super::{
     super::{backend::Backend, request::Envelope, response::Response, session::Session},
-    config_resource::{BROKER, GROUP, TOPIC},
+    config_resource::{BROKER, CLIENT_METRICS, GROUP, TOPIC},
     text,
 };
 
 /// The codes of all resource types: topic, broker, broker logger, client metrics and group.
-const TYPES: [i8; 5] = [TOPIC, BROKER, 8, 16, GROUP];
+const TYPES: [i8; 5] = [TOPIC, BROKER, 8, CLIENT_METRICS, GROUP];
 
 pub(super) fn answer<B: Backend>(
     session: &Session<B>,
@@ -43,6 +43,10 @@ pub(super) fn answer<B: Backend>(
     }
     if is_wanted(TOPIC) {
         resources.extend(session.node.topics().iter().map(|topic| resource(TOPIC, topic.name.clone())));
+    }
+    if envelope.version == 0 || is_wanted(CLIENT_METRICS) {
+        let subscriptions = session.node.metrics_subscriptions();
+        resources.extend(subscriptions.names().map(|name| resource(CLIENT_METRICS, name.clone())));
     }
     if is_wanted(GROUP) {
         resources.extend(session.node.configured_groups().into_iter().map(|group| resource(GROUP, group)));

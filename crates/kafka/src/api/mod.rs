@@ -42,6 +42,7 @@ mod produce;
 mod query;
 mod raft_voters;
 mod sasl;
+mod telemetry;
 mod topic_ids;
 mod topic_lookup;
 mod transaction_administration;
@@ -256,6 +257,10 @@ fn begin_cluster_request<B: Backend>(
         ApiKey::DescribeQuorum => describe_quorum::start(session, envelope, request.decode()?),
         ApiKey::UpdateFeatures => now(update_features::answer(envelope, request.decode()?)),
         ApiKey::UnregisterBroker => now(unregister_broker::answer(session, envelope, &request.decode()?)),
+        ApiKey::GetTelemetrySubscriptions => {
+            now(telemetry::subscriptions(session, envelope, &request.decode()?))
+        }
+        ApiKey::PushTelemetry => now(telemetry::push(session, envelope, &request.decode()?)),
         ApiKey::ListConfigResources => {
             let request = request.decode()?;
             query::run(session, move |session| {

@@ -16,6 +16,8 @@ pub enum ConfigResource {
     Broker(Option<i32>),
     /// A consumer group.
     Group(String),
+    /// A subscription to client metrics.
+    ClientMetrics(String),
 }
 
 /// A change of one configuration.

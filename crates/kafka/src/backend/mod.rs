@@ -39,7 +39,7 @@ use kafka_protocol::{
 };
 use uuid::Uuid;
 
-use super::{audit_counter::AuditCounter, clients::Clients};
+use super::{audit_counter::AuditCounter, clients::Clients, telemetry::Subscriptions};
 pub use admin::{CreatedTopic, DeletedTopic, MorePartitions, NewTopic, TopicRef};
 pub use configs::{
     AlterConfig, ConfigChange, ConfigEntry, ConfigKind, ConfigOp, ConfigResource, ConfigSource,
@@ -288,6 +288,9 @@ pub trait Backend:
 
     /// Returns the ids of the groups that have settings.
     fn configured_groups(&self) -> Vec<String>;
+
+    /// Returns the subscriptions to client metrics.
+    fn metrics_subscriptions(&self) -> Arc<Subscriptions>;
 
     /// Alters configurations, each completely or not at all. The results are in the order of `changes`, in
     /// which no resource occurs twice. See [`ConfigChange::settings`].

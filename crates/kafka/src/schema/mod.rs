@@ -30,6 +30,8 @@ mod reader;
 #[rustfmt::skip]
 pub(crate) mod responses;
 #[rustfmt::skip]
+pub(crate) mod telemetry;
+#[rustfmt::skip]
 pub(crate) mod transactions;
 pub(crate) mod topic_id;
 mod transcode;

@@ -53,8 +53,16 @@ impl Conversation {
         let shutdown = CancellationToken::new();
         shutdown.cancel();
         let account = Arc::new(Budget::new(64 << 20, 64 << 20, 1)).open(peer.ip()).unwrap();
-        let (node, listener) = (Arc::new(Node(node)), DEFAULT_LISTENER.into());
-        let session = Session::new(node, listener, ANONYMOUS, peer, account, shutdown, Throttle::default());
+        let stats = Arc::new(crate::ConnectionStats::new(DEFAULT_LISTENER.into(), peer));
+        let session = Session::new(
+            Arc::new(Node(node)),
+            stats,
+            ANONYMOUS,
+            peer,
+            account,
+            shutdown,
+            Throttle::default(),
+        );
         Self { session: Arc::new(session), noted: RecordedTopics::default() }
     }
 

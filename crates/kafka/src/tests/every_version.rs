@@ -116,6 +116,8 @@ async fn ask_everything(running: &Running) {
     in_every_version(&mut c, describe_quorum, &mut asked).await;
     in_every_version(&mut c, update_features, &mut asked).await;
     in_every_version(&mut c, unregister_broker, &mut asked).await;
+    in_every_version(&mut c, get_telemetry_subscriptions, &mut asked).await;
+    in_every_version(&mut c, push_telemetry, &mut asked).await;
     in_every_version(&mut c, list_config_resources, &mut asked).await;
     in_every_version(&mut c, create_delegation_token, &mut asked).await;
     in_every_version(&mut c, renew_delegation_token, &mut asked).await;

@@ -129,6 +129,7 @@ impl MetadataImage {
             Command::DeleteAcls { bindings } => Ok(self.delete_acls(&bindings)),
             Command::AlterQuotas { changes } => self.alter_quotas(changes),
             Command::AlterBrokerConfig { broker, changes } => self.alter_broker_config(broker, changes),
+            Command::AlterClientMetrics { name, changes } => self.alter_client_metrics(name, changes),
             Command::AlterGroupConfig { group, changes } => self.alter_group_config(group, changes),
             Command::AlterNodeSettings { node, changes } => self.alter_node_settings(node, changes),
         }

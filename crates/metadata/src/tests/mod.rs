@@ -11,6 +11,7 @@ use super::*;
 
 mod acls;
 mod brokers;
+mod client_metrics;
 mod deleted;
 mod histories;
 mod keys;

@@ -92,6 +92,7 @@ fn alternative(change: &Change) -> Option<&'static str> {
         "group.skip" | "group.reset_live_offsets" => {
             "use chronikctl group reset-offsets --live with the earlier offsets"
         }
+        "subscription.alter" => "use kafka-client-metrics",
         "group.alter" => "use kafka-configs --entity-type groups",
         "topic.delete" => "use chronikctl topic undelete",
         "records.delete" => "use chronikctl topic undelete --records",

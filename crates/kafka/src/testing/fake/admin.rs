@@ -49,7 +49,7 @@ impl Admin {
                 }
                 Ok(())
             }
-            ConfigResource::Topic(_) | ConfigResource::Group(_) => {
+            ConfigResource::Topic(_) | ConfigResource::Group(_) | ConfigResource::ClientMetrics(_) => {
                 Err(Failure::new(ResponseError::UnknownTopicOrPartition, "there is none"))
             }
             ConfigResource::Broker(_) => {

@@ -365,6 +365,10 @@ impl Backend for Node {
         ready(resources.into_iter().map(entries).collect())
     }
 
+    fn metrics_subscriptions(&self) -> Arc<crate::telemetry::Subscriptions> {
+        Arc::default()
+    }
+
     fn configured_groups(&self) -> Vec<String> {
         Vec::new()
     }

@@ -4,6 +4,7 @@ mod admin;
 mod cluster;
 mod login;
 mod quotas;
+mod telemetry;
 mod transactions;
 
 use std::sync::LazyLock;
@@ -24,7 +25,7 @@ use kafka_protocol::{
 };
 use uuid::Uuid;
 
-pub(crate) use self::{admin::*, cluster::*, login::*, quotas::*, transactions::*};
+pub(crate) use self::{admin::*, cluster::*, login::*, quotas::*, telemetry::*, transactions::*};
 use super::fake::TOPIC_ID;
 use crate::versions::{Served, served};
 
@@ -110,6 +111,8 @@ pub(crate) static SAMPLES: LazyLock<Vec<Sample>> = LazyLock::new(|| {
     add(&mut all, sasl_authenticate);
     add(&mut all, describe_client_quotas);
     add(&mut all, alter_client_quotas);
+    add(&mut all, get_telemetry_subscriptions);
+    add(&mut all, push_telemetry);
     add(&mut all, describe_user_scram_credentials);
     add(&mut all, alter_user_scram_credentials);
     add(&mut all, create_partitions);
