@@ -6,6 +6,7 @@ use bytes::Buf;
 use kafka_protocol::error::ResponseError;
 use kafka_protocol::messages::{ApiKey, ApiVersionsRequest};
 use kafka_protocol::protocol::{Request, StrBytes, VersionRange};
+use tokio::time::Instant;
 
 use crate::connection::decode;
 use crate::{Caller, Connection, Failure, Security, checked};
@@ -14,13 +15,26 @@ use crate::{Caller, Connection, Failure, Security, checked};
 pub struct Broker {
     connection: Connection,
     offers: HashMap<i16, VersionRange>,
+    renewal: Option<Box<Renewal>>,
+}
+
+/// When and how a connection is replaced before its SASL session expires. Authenticating again on the same
+/// connection would fail if rotated credentials belong to another principal.
+struct Renewal {
+    at: Instant,
+    address: String,
+    security: Security,
+    caller: Caller,
 }
 
 impl Broker {
     /// Connects, and asks which APIs the broker offers. Brokers before Kafka 2.4 know only older versions of that
     /// request.
     pub async fn greet(address: &str, security: &Security, caller: Caller) -> Result<Self, Failure> {
-        let mut connection = security.open(address, caller).await?;
+        let (mut connection, renew_at) = security.open_session(address, caller).await?;
+        let renewal = renew_at.map(|at| {
+            Box::new(Renewal { at, address: address.to_owned(), security: security.clone(), caller })
+        });
         let software = caller.client_id.split(' ').next().unwrap_or_default();
         let request = ApiVersionsRequest::default()
             .with_client_software_name(StrBytes::from_static_str(software))
@@ -37,7 +51,7 @@ impl Broker {
         let offer = |api: &kafka_protocol::messages::api_versions_response::ApiVersion| {
             (api.api_key, VersionRange { min: api.min_version, max: api.max_version })
         };
-        Ok(Self { connection, offers: answer.api_keys.iter().map(offer).collect() })
+        Ok(Self { connection, offers: answer.api_keys.iter().map(offer).collect(), renewal })
     }
 
     /// Returns the oldest version of an API that the broker offers.
@@ -61,6 +75,9 @@ impl Broker {
 
     /// Sends a request in this version.
     pub async fn call<R: Request>(&mut self, version: i16, request: &R) -> Result<R::Response, Failure> {
+        if let Some(due) = self.renewal.as_ref().filter(|renewal| renewal.at <= Instant::now()) {
+            *self = Box::pin(Self::greet(&due.address, &due.security, due.caller)).await?;
+        }
         self.connection.call(version, request).await
     }
 }

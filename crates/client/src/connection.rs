@@ -56,6 +56,9 @@ pub enum Failure {
     /// The broker did not accept the authentication.
     #[error("authentication failed ({0})")]
     AuthenticationFailed(String),
+    /// The [provider](crate::SecurityProvider) has no credentials for the broker, or the broker rejected them.
+    #[error("the node's credentials cannot be used: {0}")]
+    Credentials(String),
     /// The response is not one of the Kafka protocol.
     #[error("the response is invalid ({0})")]
     Strange(String),

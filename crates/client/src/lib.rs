@@ -9,4 +9,4 @@ mod security;
 
 pub use broker::Broker;
 pub use connection::{Caller, Connection, Dialer, Failure, Stream, checked};
-pub use security::{Login, Security, Tls};
+pub use security::{Credentials, Login, Security, SecurityProvider, Tls};

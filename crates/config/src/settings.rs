@@ -82,6 +82,10 @@ declare! {
     /// characters or more. Cannot be set in the file. See security.md.
     JOIN_SECRET: Option<Secret> = ("join_secret", "CHRONIK_JOIN_SECRET", Values::Secret);
 
+    /// A file with the credentials for the sources of cluster links, which is read for each new connection. See
+    /// link-credentials.md.
+    LINK_CREDENTIALS_FILE: Option<String> = ("link_credentials_file", "CHRONIK_LINK_CREDENTIALS_FILE", Values::Text);
+
     /// How many threads serve clients and run the Raft groups; 0 for one per core that the process may use.
     /// With 1 or 2, one thread does both, which costs the least CPU time per record. With more, each of the two
     /// jobs has this many threads.

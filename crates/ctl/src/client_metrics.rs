@@ -40,12 +40,12 @@ fn busy(idle_ratio: f64) -> String {
 
 /// Renders a table of the producers and one of the consumers, each after a blank line. Empty if no client pushes.
 pub(crate) fn tables(connections: &[ConnectionWithMetrics], width: Option<u16>) -> String {
-    table("producers", PRODUCERS, connections, width) + &table("consumers", CONSUMERS, connections, width)
+    table("producers", &PRODUCERS, connections, width) + &table("consumers", &CONSUMERS, connections, width)
 }
 
 fn table(
     kind: &str,
-    figures: [Figure; 6],
+    figures: &[Figure],
     connections: &[ConnectionWithMetrics],
     width: Option<u16>,
 ) -> String {
@@ -67,7 +67,7 @@ fn table(
         return String::new();
     }
     let mut columns = vec![prose("CLIENT ID", 0), text("ADDRESS", 2)];
-    columns.extend(figures.map(|(_, column, _)| column));
+    columns.extend(figures.iter().map(|(_, column, _)| *column));
     columns.push(number("REPORTED", 4));
     format!("\nAs the {kind} report:\n{}", render(&columns, &rows, width))
 }

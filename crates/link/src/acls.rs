@@ -13,8 +13,8 @@ use chronik_admin_types::v1::NotCopied;
 use chronik_metadata::link::Link;
 use chronik_metadata::{MetadataImage, Topic, check_acl};
 
-use crate::not_copied;
 use crate::selection::matches;
+use crate::{not_copied, principals};
 
 /// The reason that is given for a fence.
 pub const FENCE: &str = "it is taken to fence the source's producers; create it here if it is meant to last";
@@ -25,8 +25,8 @@ pub fn denies_writes(binding: &Binding) -> bool {
 }
 
 /// Whether a binding is there to stop the source's producers: it stops all of them, or it is newer than the link.
-fn is_fence(link: &Link, binding: &Binding) -> bool {
-    denies_writes(binding) && (binding.principal == EVERY_PRINCIPAL || !link.write_denials.contains(binding))
+fn is_fence(older_denials: &BTreeSet<Binding>, binding: &Binding) -> bool {
+    denies_writes(binding) && (binding.principal == EVERY_PRINCIPAL || !older_denials.contains(binding))
 }
 
 fn is_wildcard(pattern: &Pattern) -> bool {
@@ -50,6 +50,8 @@ pub fn plan(
     source: &BTreeSet<Binding>,
     own_groups: &BTreeSet<&str>,
 ) -> (Vec<Binding>, Vec<NotCopied>) {
+    let older_denials = principals::bindings(link, &link.write_denials);
+    let source = &principals::bindings(link, source);
     let linked: BTreeSet<&str> = image.copied_by(link.id).map(|(topic, _)| topic.name.as_str()).collect();
     let is_own = |topic: &Topic| {
         let is_promoted = link.promoted.get(&topic.name).is_some_and(|promoted| promoted.id == topic.id);
@@ -76,7 +78,7 @@ pub fn plan(
                     note(binding, "it covers no topic that is being copied");
                 }
             }
-            ResourceType::Topic | ResourceType::TransactionalId if is_fence(link, binding) => {
+            ResourceType::Topic | ResourceType::TransactionalId if is_fence(&older_denials, binding) => {
                 note(binding, FENCE);
             }
             ResourceType::Topic if covered(pattern, &own_topics).next().is_some() => {
@@ -120,7 +122,10 @@ pub fn plan(
         !lacks_denial && is_new(binding)
     });
     for binding in deleted_at_source(link, source).filter(|binding| image.acls().contains(binding)) {
-        note(binding, "it was deleted at the source, and a link deletes no ACL here");
+        note(
+            binding,
+            "it was deleted at the source or its principal is mapped differently now, and a link deletes no ACL here",
+        );
     }
     (wanted, left_out)
 }
@@ -203,6 +208,18 @@ mod tests {
             "allow User:* read group accounts",
         ];
         assert_eq!(copied(&[], |_| {}, &source), (bindings(&source[..1]), 4));
+    }
+
+    #[test]
+    fn allowances_and_lasting_denials_follow_a_mapped_principal() {
+        let source =
+            ["deny User:sa write topic orders", "allow User:sa all topic *", "allow User:b read topic sales"];
+        let mapped = |link: &mut Link| {
+            link.write_denials = bindings(&source[..1]);
+            link.options.principals = [("User:sa".into(), "User:shop".into())].into();
+        };
+        let expected = ["deny User:shop write topic orders", "allow User:shop all topic *", source[2]];
+        assert_eq!(copied(&[], mapped, &source), (bindings(&expected), 0));
     }
 
     #[test]

@@ -15,10 +15,12 @@
 pub mod acls;
 pub mod checksums;
 pub mod comparison;
+pub mod credentials;
 pub mod cursor;
 pub mod entries;
 pub mod epochs;
 pub mod inventory;
+pub mod principals;
 pub mod progress;
 pub mod promotion;
 pub mod quotas;

@@ -7,10 +7,11 @@ use chronik_metadata::MetadataImage;
 use chronik_metadata::link::Link;
 use chronik_quota::{QuotaChange, Quotas};
 
-use crate::not_copied;
+use crate::{not_copied, principals};
 
 /// Returns the changes to make, and what is left out.
 pub fn plan(image: &MetadataImage, link: &Link, source: &Quotas) -> (Vec<QuotaChange>, Vec<NotCopied>) {
+    let source = &principals::quotas(link, source);
     let has_own_topics = image.topics().any(|topic| {
         let is_linked = image.linked(&topic.id).is_some_and(|linked| linked.link == link.id);
         !(topic.internal || is_linked || link.promoted.contains_key(&topic.name))
@@ -49,6 +50,17 @@ mod tests {
     fn rate(user: Option<&str>, limit: Option<f64>) -> QuotaChange {
         let entity = Entity::new([("user".to_owned(), user.map(str::to_owned))]).unwrap();
         QuotaChange::new(entity, "producer_byte_rate", limit).unwrap()
+    }
+
+    #[test]
+    fn users_that_are_mapped_to_one_give_it_their_highest_limit() {
+        let image = image(&["orders"], &[]);
+        let (mut link, mut source) = (Link::clone(image.link(&LINK).unwrap()), Quotas::default());
+        for (user, limit) in [("a", 1.0), ("b", 3.0), ("c", 2.0)] {
+            link.options.principals.insert(format!("User:{user}"), "User:shop".into());
+            source.make(rate(Some(user), Some(limit)));
+        }
+        assert_eq!(plan(&image, &link, &source).0, [rate(Some("shop"), Some(3.0))]);
     }
 
     #[test]

@@ -4,35 +4,86 @@
 
 use chronik_admin_types::v1::NotCopied;
 use chronik_metadata::link::Link;
+pub use chronik_metadata::name_pattern::matches;
+use chronik_metadata::name_pattern::matches_one;
 use chronik_metadata::{MetadataImage, is_internal};
 
 use crate::not_copied;
 use crate::source::Topology;
 
-/// Whether a name matches one of the patterns, in which `*` stands for any text.
-pub fn matches(patterns: &[String], name: &str) -> bool {
-    patterns.iter().any(|pattern| matches_one(pattern, name))
-}
+/// Topics that describe the source cluster itself, although its metadata does not mark them as internal. Those of
+/// schema registries, Connect and ksqlDB hold the state of applications, and are not among them.
+const PROVIDER_TOPICS: &[&str] = &[
+    "__amazon_msk_canary*",
+    "__CruiseControlMetrics",
+    "__KafkaCruiseControl*",
+    "__redpanda.*",
+    "__remote_log_metadata",
+    "__strimzi*",
+    "_confluent-command",
+    "_confluent-controlcenter*",
+    "_confluent-license",
+    "_confluent-link-metadata",
+    "_confluent-metadata-auth",
+    "_confluent-metrics",
+    "_confluent-monitoring",
+    "_confluent-telemetry-metrics",
+    "_confluent-tier-state",
+    "_confluent_balancer_*",
+    "_redpanda.*",
+    "strimzi.cruisecontrol.*",
+];
 
-fn matches_one(pattern: &str, name: &str) -> bool {
-    let mut parts = pattern.split('*');
-    let Some(rest) = name.strip_prefix(parts.next().unwrap_or_default()) else { return false };
-    let Some(last) = parts.next_back() else { return rest.is_empty() };
-    let rest = parts.try_fold(rest, |rest, part| Some(rest.split_once(part)?.1));
-    rest.is_some_and(|rest| rest.ends_with(last))
-}
-
-/// Whether the link's patterns select a topic of this name.
+/// Whether the link selects a topic of this name.
 pub fn is_selected(link: &Link, name: &str) -> bool {
+    matches_patterns(link, name) && !is_left_to_provider(link, name)
+}
+
+fn matches_patterns(link: &Link, name: &str) -> bool {
     matches(&link.options.topics, name) && !matches(&link.options.exclude, name) && !is_internal(name)
+}
+
+/// Whether the topic is a provider's, and the link does not name it in full.
+fn is_left_to_provider(link: &Link, name: &str) -> bool {
+    PROVIDER_TOPICS.iter().any(|pattern| matches_one(pattern, name))
+        && !link.options.topics.iter().any(|named| named == name)
+}
+
+/// Lists the provider's topics that the link's patterns would otherwise select.
+pub fn provider_topics(image: &MetadataImage, link: &Link, source: &Topology) -> Vec<NotCopied> {
+    let is_left_out = |name: &&String| {
+        is_left_to_provider(link, name) && matches_patterns(link, name) && image.topic(name).is_none()
+    };
+    let reason = "it is internal to the source's provider; name it in full in --topics to have it copied";
+    source
+        .topics
+        .keys()
+        .filter(is_left_out)
+        .map(|name| not_copied(format_args!("topic {name}"), reason))
+        .collect()
+}
+
+/// Lists the topics that were excluded after the link had created them.
+pub fn excluded_topics(image: &MetadataImage, link: &Link) -> Vec<NotCopied> {
+    let attached = image.attached_to(link.id).map(|(topic, _)| &topic.name);
+    let mut names: Vec<_> = attached.filter(|name| matches(&link.options.exclude, name)).collect();
+    names.sort_unstable();
+    let entry = |name: &String| {
+        let reason = if image.excludes(link, name) {
+            "it is excluded, and its copy stays read-only; delete it here, or remove it from --exclude"
+        } else {
+            "it is excluded, but the copying stops only when all nodes are upgraded, or when it is deleted here"
+        };
+        not_copied(format_args!("topic {name}"), reason)
+    };
+    names.into_iter().map(entry).collect()
 }
 
 /// Returns the source's topics that the link has yet to create or resume, and the selected ones that it cannot.
 pub fn new_topics(image: &MetadataImage, link: &Link, source: &Topology) -> (Vec<String>, Vec<NotCopied>) {
     let (mut new, mut left_out) = (Vec::new(), Vec::new());
     for (name, topic) in &source.topics {
-        let is_selected = matches(&link.options.topics, name) && !matches(&link.options.exclude, name);
-        if !is_selected || topic.is_internal || is_internal(name) || link.promoted.contains_key(name) {
+        if !is_selected(link, name) || topic.is_internal || link.promoted.contains_key(name) {
             continue;
         }
         match image.colliding_topic(name) {
@@ -59,20 +110,19 @@ mod tests {
     use crate::source::SourceTopic;
 
     #[test]
-    fn a_star_stands_for_any_text() {
-        for (pattern, name, expected) in [
-            ("*", "", true),
-            ("orders", "orders", true),
-            ("orders", "orders2", false),
-            ("orders.*", "orders.eu", true),
-            ("orders.*", "ordersXeu", false),
-            ("*-changelog", "app-changelog", true),
-            ("a*b*c", "aXbYbc", true),
-            ("ab*ba", "aba", false),
-            ("a**", "a", true),
-        ] {
-            assert_eq!(matches_one(pattern, name), expected, "{pattern} {name}");
-        }
+    fn a_topic_of_the_provider_is_selected_only_by_its_name() {
+        let image = image(&[], &[]);
+        let mut link = Link::clone(image.link(&LINK).unwrap());
+        link.options.topics.push("_confluent-metrics".into());
+        let topic = |name: &str| (name.to_owned(), SourceTopic { leaders: vec![None], ..Default::default() });
+        let topics = ["__amazon_msk_canary", "_confluent-metrics", "_schemas"].map(topic).into();
+        let source = Topology { topics, ..Topology::default() };
+        assert_eq!(
+            new_topics(&image, &link, &source),
+            (vec!["_confluent-metrics".into(), "_schemas".into()], vec![])
+        );
+        let listed = provider_topics(&image, &link, &source);
+        assert_eq!(listed.iter().map(|it| &it.object).collect::<Vec<_>>(), ["topic __amazon_msk_canary"]);
     }
 
     #[test]

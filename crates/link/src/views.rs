@@ -62,7 +62,9 @@ pub fn detail(image: &MetadataImage, link: &Link, reports: &Reports, round: Roun
     topics.sort_by(|one, other| one.topic.cmp(&other.topic));
     let problems =
         topics.iter().flat_map(|topic| &topic.partitions).filter(|it| it.problem.is_some()).count();
-    let security_protocol = match (link.connection.login.is_some(), link.connection.tls) {
+    let has_sasl =
+        link.connection.credentials.as_ref().map_or(link.connection.login.is_some(), |it| it.has_sasl);
+    let security_protocol = match (has_sasl, link.connection.tls) {
         (false, false) => "PLAINTEXT",
         (false, true) => "SSL",
         (true, false) => "SASL_PLAINTEXT",

@@ -10,6 +10,7 @@ use chronik_sasl::UserChange;
 use chronik_util::VersionRange;
 
 use super::command::Command;
+use super::link::LinkChange;
 use super::topic_config::{
     CLEANUP_POLICY, COMPRESSION_TYPE, CREATE_TIME, LOCAL_RETENTION_BYTES, LOCAL_RETENTION_MS,
     MAX_MESSAGE_BYTES, MAX_MESSAGE_BYTES_LIMIT, MAX_TIMESTAMP_AHEAD, PRODUCER, READ_REPLICA_RACKS,
@@ -48,6 +49,7 @@ pub const FIRST_LEVEL: Level = 1;
 /// 13: topics can have read replicas ([`Command::SetReadReplicas`]), and can be copied from another cluster over a link
 /// ([`Command::Link`]); the second replica varies among the new partitions of a leader.
 /// 14: there are subscriptions to client metrics ([`Command::AlterClientMetrics`]);
+/// links can use credentials on the nodes, map principals, and stop copying excluded topics;
 /// time limits hold at any write rate; an undo brings deleted records back; permanently deleted topics are
 /// remembered, and can be erased ([`Command::EraseTopics`]); leaders can expire idle producers.
 /// Linked topics stay linked in a restore, and promoted ones can be attached again.
@@ -59,6 +61,8 @@ pub const EXPIRY_LEVEL: Level = 14;
 pub const PRODUCER_EXPIRY_LEVEL: Level = 14;
 /// The level that introduced subscriptions to client metrics.
 const CLIENT_METRICS_LEVEL: Level = 14;
+/// The level from which links can use credentials on the nodes, map principals and exclude linked topics.
+pub(crate) const MANAGED_SOURCE_LEVEL: Level = 14;
 /// The level that introduced read replicas.
 const READ_REPLICA_LEVEL: Level = 13;
 /// The level from which on the second replica varies among the new partitions of a leader.
@@ -126,6 +130,17 @@ pub(super) fn first_level_only() -> VersionRange {
 
 pub(super) fn first_level() -> Level {
     FIRST_LEVEL
+}
+
+fn level_of_link_change(change: &LinkChange) -> Level {
+    let (connection, options) = match change {
+        LinkChange::Create(link) => (Some(&link.connection), Some(&link.options)),
+        LinkChange::Alter(_, connection, options) => (connection.as_ref(), options.as_ref()),
+        _ => (None, None),
+    };
+    let is_new = connection.is_some_and(|it| it.credentials.is_some())
+        || options.is_some_and(|it| !it.principals.is_empty());
+    if is_new { MANAGED_SOURCE_LEVEL } else { LINK_LEVEL }
 }
 
 /// Returns the level that a command needs: that of the command itself, or of the newest feature that it uses.
@@ -201,7 +216,7 @@ pub fn level_of(command: &Command) -> Level {
         Command::SetReadReplicas { changes: _ } => READ_REPLICA_LEVEL,
         Command::EraseTopics { topics: _ }
         | Command::ConfirmErasure { topics: _, broker: _, unverified: _ } => EXPIRY_LEVEL,
-        Command::Link { change: _ } => LINK_LEVEL,
+        Command::Link { change } => level_of_link_change(change),
         Command::Follow { cluster: _ } => STANDBY_LEVEL,
         Command::FinishRestore { group: _ } => RESTORE_LEVEL,
         Command::SetClusterId { cluster_id: _, level: _ }

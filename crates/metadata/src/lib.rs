@@ -20,6 +20,7 @@ mod image;
 mod key;
 mod level;
 pub mod link;
+pub mod name_pattern;
 mod node_settings;
 mod operation;
 mod partition;

@@ -17,6 +17,7 @@ use super::command::Command;
 use super::image::{MetadataImage, Topic};
 use super::level::RELINK_LEVEL;
 use super::partition::GroupId;
+use super::{level::MANAGED_SOURCE_LEVEL, name_pattern};
 
 /// The most links of a cluster. Each holds fetched records in memory.
 pub const MAX_LINKS: usize = 8;
@@ -75,6 +76,19 @@ pub struct Connection {
     pub identity: Option<(String, String)>,
     /// The SASL mechanism, the user and the password.
     pub login: Option<(String, String, String)>,
+    /// Credentials on the nodes, instead of `ca`, `identity` and `login`. They also decide whether TLS is used.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub credentials: Option<CredentialsRef>,
+}
+
+/// Refers to an entry of the credentials file that each node has.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct CredentialsRef {
+    /// The entry's name.
+    pub name: String,
+    /// Whether it used SASL when the connection was stored; for display.
+    pub has_sasl: bool,
 }
 
 impl fmt::Debug for Connection {
@@ -97,6 +111,9 @@ pub struct Options {
     pub acls: bool,
     /// Whether quotas are copied.
     pub quotas: bool,
+    /// For principals of the source, those that get their ACLs and quotas here.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub principals: BTreeMap<String, String>,
     /// The replication factor of new topics; `None`: the cluster's default.
     pub replication_factor: Option<i16>,
     /// The most bytes per second that all nodes together fetch.
@@ -360,8 +377,20 @@ impl MetadataImage {
         self.links.topics.iter().filter_map(|(id, linked)| Some((self.topic_by_id(id)?, linked)))
     }
 
-    /// The topics that a link copies: its linked topics that are not being promoted.
+    /// The topics that a link copies: its linked topics that are neither excluded nor being promoted.
     pub fn copied_by(&self, link: Uuid) -> impl Iterator<Item = (&Arc<Topic>, &Arc<LinkedTopic>)> {
+        let known = self.link(&link);
+        self.attached_to(link)
+            .filter(move |(topic, _)| !known.is_some_and(|it| self.excludes(it, &topic.name)))
+    }
+
+    /// The linked topics of a link that are not being promoted, including those that it excludes.
+    pub fn attached_to(&self, link: Uuid) -> impl Iterator<Item = (&Arc<Topic>, &Arc<LinkedTopic>)> {
         self.linked_topics().filter(move |(_, linked)| linked.link == link && linked.unsealed.is_none())
+    }
+
+    /// Whether a link no longer copies its topic of this name. Nodes of older versions would continue.
+    pub fn excludes(&self, link: &Link, topic: &str) -> bool {
+        self.level() >= MANAGED_SOURCE_LEVEL && name_pattern::matches(&link.options.exclude, topic)
     }
 }

@@ -101,7 +101,7 @@ pub struct AlterLinkRequest {
     /// Patterns of the topics to copy. Topics that are linked already stay linked.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub topics: Option<Vec<String>>,
-    /// Patterns of topics to leave out.
+    /// Patterns of topics to leave out. Those that are linked already are no longer copied, and stay read-only.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub exclude: Option<Vec<String>>,
     /// Patterns of the consumer groups.

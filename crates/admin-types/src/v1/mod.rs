@@ -19,6 +19,7 @@ mod hazard;
 mod health;
 mod link;
 mod link_check;
+mod link_extras;
 mod node;
 mod offsets;
 mod partition;
@@ -72,6 +73,7 @@ pub use link::{
 pub use link_check::{
     CompareLinkRequest, LinkComparison, LinkProgress, LinkPromotionWithProgress, LinkVerdict,
 };
+pub use link_extras::{LinkExtras, WithLinkExtras};
 pub use node::{ConfigEntry, ConfigView, DrainAnswer, DrainRequest, NodeView, Nodes};
 pub use offsets::{CopyOffsetsRequest, OffsetsAnswer};
 pub use partition::{

@@ -2,8 +2,8 @@
 
 use chronik_admin_types::v1::{
     AlterLinkRequest, ChangeLinkRequest, CompareLinkRequest, CreateLinkRequest, LinkAnswer, LinkComparison,
-    LinkDetail, LinkPromotion, LinkPromotionWithProgress, LinkVerification, Links, PromoteLinkedRequest,
-    ReattachRequest, Reattachment, VerifyLinkRequest,
+    LinkDetail, LinkExtras, LinkPromotion, LinkPromotionWithProgress, LinkVerification, Links,
+    PromoteLinkedRequest, ReattachRequest, Reattachment, VerifyLinkRequest,
 };
 use futures::future::ready;
 
@@ -23,11 +23,11 @@ impl Linking for FakeNode {
         empty()
     }
 
-    fn create_link(&self, _: CreateLinkRequest) -> Answer<LinkAnswer> {
+    fn create_link_with(&self, _: CreateLinkRequest, _: LinkExtras) -> Answer<LinkAnswer> {
         empty()
     }
 
-    fn alter_link(&self, _: String, _: AlterLinkRequest) -> Answer<LinkAnswer> {
+    fn alter_link_with(&self, _: String, _: AlterLinkRequest, _: LinkExtras) -> Answer<LinkAnswer> {
         empty()
     }
 

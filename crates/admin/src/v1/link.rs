@@ -7,16 +7,17 @@ use axum::extract::{Path, Query, State};
 use axum::{Extension, Json};
 use chronik_admin_types::v1::{
     AlterLinkRequest, ChangeLinkRequest, CompareLinkRequest, CreateLinkRequest, LinkAnswer, LinkComparison,
-    LinkDetail, LinkPromotion, LinkPromotionWithProgress, LinkVerification, Links, PromoteLinkedRequest,
-    ReattachRequest, Reattachment, Role, VerifyLinkRequest,
+    LinkDetail, LinkExtras, LinkPromotion, LinkPromotionWithProgress, LinkVerification, Links,
+    PromoteLinkedRequest, ReattachRequest, Reattachment, Role, VerifyLinkRequest, WithLinkExtras,
 };
 use serde::Deserialize;
+use serde_json::{Map, Value};
 
 use crate::Answer;
 use crate::api_error::ApiError;
 use crate::audit::Audit;
 use crate::auth::allow;
-use crate::body::{RequestBody, read};
+use crate::body::{RequestBody, parse, read, receive};
 use crate::caller::Principal;
 use crate::route::{Backend, Route};
 
@@ -30,9 +31,22 @@ pub trait Linking: Send + Sync + 'static {
     /// Describes a link.
     fn link(&self, name: String) -> Answer<LinkDetail>;
     /// Creates a link. Problems: `link_exists`, `feature_level_too_low` (409), `source_unavailable` (422).
-    fn create_link(&self, request: CreateLinkRequest) -> Answer<LinkAnswer>;
+    fn create_link_with(&self, request: CreateLinkRequest, extras: LinkExtras) -> Answer<LinkAnswer>;
+    /// Creates a link without extras.
+    fn create_link(&self, request: CreateLinkRequest) -> Answer<LinkAnswer> {
+        self.create_link_with(request, LinkExtras::default())
+    }
     /// Changes a link. Problem: `source_unavailable` (422).
-    fn alter_link(&self, name: String, request: AlterLinkRequest) -> Answer<LinkAnswer>;
+    fn alter_link_with(
+        &self,
+        name: String,
+        request: AlterLinkRequest,
+        extras: LinkExtras,
+    ) -> Answer<LinkAnswer>;
+    /// Changes a link without extras.
+    fn alter_link(&self, name: String, request: AlterLinkRequest) -> Answer<LinkAnswer> {
+        self.alter_link_with(name, request, LinkExtras::default())
+    }
     /// Pauses or resumes a link.
     fn pause_link(&self, name: String, request: ChangeLinkRequest, pauses: bool) -> Answer<LinkAnswer>;
     /// Deletes promoted topics, so that the link copies them again. Problems: `not_promoted`, `not_at_source`,
@@ -67,6 +81,14 @@ impl RequestBody for ReattachRequest {
     const EXAMPLE: &str = r#"{"topics": ["orders"], "dry_run": true}"#;
 }
 
+impl<R: RequestBody> RequestBody for WithLinkExtras<R> {
+    const EXAMPLE: &str = R::EXAMPLE;
+}
+
+impl RequestBody for LinkExtras {
+    const EXAMPLE: &str = r#"{"principals": {"User:sa-1": "User:billing"}}"#;
+}
+
 impl RequestBody for ChangeLinkRequest {
     const EXAMPLE: &str = r#"{"reason": "maintenance at the source"}"#;
 }
@@ -89,14 +111,14 @@ pub(super) fn routes() -> Vec<Route> {
         Route::json::<Links>(TAG, "get", "/admin/v1/links").summary("List cluster links with their lag.").handler(list),
         Route::json::<LinkAnswer>(TAG, "post", "/admin/v1/links")
             .summary("Create a link that copies topics from another cluster. Requires the role admin.")
-            .body::<CreateLinkRequest>()
+            .body::<WithLinkExtras<CreateLinkRequest>>()
             .handler(create),
         Route::json::<LinkDetail>(TAG, "get", "/admin/v1/links/{link}")
             .summary("Describe a link: its topics, their lag, and what is not copied. Only the role admin sees ACLs and users.")
             .handler(describe),
         Route::json::<LinkAnswer>(TAG, "patch", "/admin/v1/links/{link}")
             .summary("Change a link's connection, patterns or rate. Requires the role admin.")
-            .body::<AlterLinkRequest>()
+            .body::<WithLinkExtras<AlterLinkRequest>>()
             .handler(alter),
         Route::json::<LinkAnswer>(TAG, "delete", "/admin/v1/links/{link}")
             .summary("Delete a link. Its topics stay read-only until they are promoted or deleted.")
@@ -160,15 +182,27 @@ fn for_admins(key: &Principal, audit: Audit) -> Result<Audit, ApiError> {
     }
 }
 
+/// Reads a request and its extras separately: flattening them would accept unknown fields.
+async fn read_with_extras<R: RequestBody>(body: Body) -> Result<(R, LinkExtras), ApiError> {
+    let bytes = receive::<R>(body).await?;
+    let mut fields: Map<String, Value> = serde_json::from_slice(&bytes).unwrap_or_default();
+    let count = fields.len();
+    fields.retain(|name, _| !LinkExtras::FIELDS.contains(&name.as_str()));
+    if fields.len() == count {
+        return Ok((parse(&bytes)?, LinkExtras::default()));
+    }
+    Ok((parse(Value::Object(fields).to_string().as_bytes())?, parse(&bytes)?))
+}
+
 async fn create(
     State(backend): Backend,
     Extension(key): Extension<Principal>,
     body: Body,
 ) -> Result<Json<LinkAnswer>, ApiError> {
-    let request: CreateLinkRequest = read(body).await?;
+    let (request, extras) = read_with_extras::<CreateLinkRequest>(body).await?;
     let audit =
         Audit::new("link.create", format!("link {}", request.name), request.dry_run, request.reason.as_ref());
-    for_admins(&key, audit)?.record(backend.create_link(request)).await.map(Json)
+    for_admins(&key, audit)?.record(backend.create_link_with(request, extras)).await.map(Json)
 }
 
 async fn alter(
@@ -177,9 +211,9 @@ async fn alter(
     Path(name): Path<String>,
     body: Body,
 ) -> Result<Json<LinkAnswer>, ApiError> {
-    let request: AlterLinkRequest = read(body).await?;
+    let (request, extras) = read_with_extras::<AlterLinkRequest>(body).await?;
     let audit = Audit::new("link.alter", format!("link {name}"), request.dry_run, request.reason.as_ref());
-    for_admins(&key, audit)?.record(backend.alter_link(name, request)).await.map(Json)
+    for_admins(&key, audit)?.record(backend.alter_link_with(name, request, extras)).await.map(Json)
 }
 
 async fn delete(

@@ -3,8 +3,8 @@
 use chronik_admin::{Answer, Linking};
 use chronik_common::admin::v1::{
     AlterLinkRequest, ChangeLinkRequest, CompareLinkRequest, CreateLinkRequest, LinkAnswer, LinkComparison,
-    LinkDetail, LinkPromotion, LinkPromotionWithProgress, LinkVerification, Links, PromoteLinkedRequest,
-    ReattachRequest, Reattachment, VerifyLinkRequest,
+    LinkDetail, LinkExtras, LinkPromotion, LinkPromotionWithProgress, LinkVerification, Links,
+    PromoteLinkedRequest, ReattachRequest, Reattachment, VerifyLinkRequest,
 };
 
 use super::problem::problem;
@@ -21,14 +21,19 @@ impl Linking for Node {
         Box::pin(async move { links.describe(&name).await.map_err(problem) })
     }
 
-    fn create_link(&self, request: CreateLinkRequest) -> Answer<LinkAnswer> {
+    fn create_link_with(&self, request: CreateLinkRequest, extras: LinkExtras) -> Answer<LinkAnswer> {
         let links = self.links.clone();
-        Box::pin(async move { links.create(request).await.map_err(problem) })
+        Box::pin(async move { links.create(request, extras).await.map_err(problem) })
     }
 
-    fn alter_link(&self, name: String, request: AlterLinkRequest) -> Answer<LinkAnswer> {
+    fn alter_link_with(
+        &self,
+        name: String,
+        request: AlterLinkRequest,
+        extras: LinkExtras,
+    ) -> Answer<LinkAnswer> {
         let links = self.links.clone();
-        Box::pin(async move { links.alter(&name, request).await.map_err(problem) })
+        Box::pin(async move { links.alter(&name, request, extras).await.map_err(problem) })
     }
 
     fn pause_link(&self, name: String, request: ChangeLinkRequest, pauses: bool) -> Answer<LinkAnswer> {

@@ -12,7 +12,7 @@ use chronik_cluster::now_ms;
 use chronik_common::admin::v1::{AuditEntry, NotCopied};
 use chronik_link::source::{Source, SourceError, SourceTopic, Topology, Which};
 use chronik_link::views::Round;
-use chronik_link::{acls, not_copied, quotas, selection, settings, shown};
+use chronik_link::{acls, not_copied, principals, quotas, selection, settings, shown};
 use chronik_metadata::link::{Link, LinkChange, LinkedTopic};
 use chronik_metadata::{Command, MetadataImage};
 use futures::{StreamExt, stream};
@@ -89,9 +89,14 @@ impl Links {
         self.follow_topics(link, source, &topology, &names, round).await;
         self.follow_access(link.id, source, round).await;
         self.follow_offsets(link, source, &topology, round).await;
+        round.not_copied.extend(selection::excluded_topics(&image, link));
+        round.not_copied.extend(selection::provider_topics(&image, link, &topology));
         // Unlike the rest, this is no error on a source that has no SCRAM.
         let users = source.users().await.unwrap_or_default();
-        let missing = users.iter().filter(|user| !image.users().contains_key(*user));
+        let missing = users
+            .iter()
+            .map(|user| principals::user(link, user))
+            .filter(|user| !image.users().contains_key(*user));
         let reason = "passwords cannot be read from the source; create the user here";
         round.not_copied.extend(missing.map(|user| not_copied(format_args!("user {user}"), reason)));
         watch_promoted(link, source, &topology, &mut round.written).await;
@@ -219,7 +224,8 @@ impl Links {
             ));
         }
         let image = self.context.metadata.image();
-        let linked: BTreeSet<&str> = image.copied_by(link.id).map(|(topic, _)| topic.name.as_str()).collect();
+        let linked: BTreeSet<&str> =
+            image.attached_to(link.id).map(|(topic, _)| topic.name.as_str()).collect();
         let is_own_topic = |topic: &str| !linked.contains(topic) && !link.promoted.contains_key(topic);
         let own = groups.iter().map(|(_, group)| group).filter(|group| {
             let assigned = group.members.iter().flat_map(|member| &member.assignment).map(|(topic, _)| topic);

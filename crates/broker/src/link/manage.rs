@@ -5,13 +5,17 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use chronik_common::admin::v1::{AlterLinkRequest, CreateLinkRequest, LinkAnswer, LinkConnection};
+use chronik_common::admin::v1::{
+    AlterLinkRequest, CreateLinkRequest, LinkAnswer, LinkConnection, LinkExtras,
+};
+use chronik_common::config::settings::LINK_CREDENTIALS_FILE;
 use chronik_common::{HostPort, nearest};
+use chronik_link::credentials::NodeCredentials;
 use chronik_link::source::{Source, Topology};
 use chronik_link::views::{self, Reports, Round};
-use chronik_link::{acls, selection, shown};
+use chronik_link::{acls, principals, selection, shown};
 use chronik_metadata::MetadataImage;
-use chronik_metadata::link::{Connection, Link, LinkChange, Options};
+use chronik_metadata::link::{Connection, CredentialsRef, Link, LinkChange, Options};
 use tokio::time::timeout;
 
 use super::Links;
@@ -68,7 +72,14 @@ fn connection(LinkConnection { bootstrap, tls, sasl }: LinkConnection) -> Result
         return Err(bad("a client certificate and its key must be given together"));
     }
     let login = sasl.map(|sasl| (sasl.mechanism, sasl.user, sasl.password));
-    Ok(Connection { bootstrap, tls: uses_tls, ca: tls.ca, identity: tls.certificate.zip(tls.key), login })
+    Ok(Connection {
+        bootstrap,
+        tls: uses_tls,
+        ca: tls.ca,
+        identity: tls.certificate.zip(tls.key),
+        login,
+        credentials: None,
+    })
 }
 
 fn check_options(options: &Options, nodes: usize) -> Result<(), ServiceError> {
@@ -83,6 +94,7 @@ fn check_options(options: &Options, nodes: usize) -> Result<(), ServiceError> {
             remedy,
         ));
     }
+    principals::check(&options.principals).map_err(bad)?;
     if options.rate.is_some_and(|rate| rate < MIN_RATE) {
         return Err(bad(format!("the rate must be at least {MIN_RATE} bytes per second, or 0 for no limit")));
     }
@@ -95,7 +107,11 @@ fn check_options(options: &Options, nodes: usize) -> Result<(), ServiceError> {
 }
 
 impl Links {
-    pub(crate) async fn create(&self, request: CreateLinkRequest) -> Result<LinkAnswer, ServiceError> {
+    pub(crate) async fn create(
+        &self,
+        request: CreateLinkRequest,
+        extras: LinkExtras,
+    ) -> Result<LinkAnswer, ServiceError> {
         check_name(&request.name)?;
         let all = || vec!["*".to_owned()];
         let options = Options {
@@ -104,10 +120,12 @@ impl Links {
             groups: request.groups.unwrap_or_else(all),
             acls: !request.without_acls,
             quotas: !request.without_quotas,
+            principals: extras.principals.unwrap_or_default(),
             replication_factor: request.replication_factor,
             rate: request.rate.filter(|rate| *rate > 0),
         };
-        let (id, connection) = ((self.context.new_id)(), connection(request.connection)?);
+        let id = (self.context.new_id)();
+        let connection = self.secured(connection(request.connection)?, extras.credentials).await?;
         let mut link = Link { id, name: request.name, connection, options, ..Link::default() };
         let image = self.current_image().await?;
         check_options(&link.options, image.brokers().len())?;
@@ -148,7 +166,8 @@ impl Links {
                 }
             }
         }
-        let (topics, not_copied) = selection::new_topics(&image, &link, &topology);
+        let (topics, mut not_copied) = selection::new_topics(&image, &link, &topology);
+        not_copied.extend(selection::provider_topics(&image, &link, &topology));
         let answer = self.change(&link, LinkChange::Create(link.clone()), request.dry_run).await?;
         Ok(LinkAnswer { topics, not_copied, ..answer })
     }
@@ -157,6 +176,7 @@ impl Links {
         &self,
         name: &str,
         request: AlterLinkRequest,
+        extras: LinkExtras,
     ) -> Result<LinkAnswer, ServiceError> {
         let image = self.current_image().await?;
         let mut link = Link::clone(&*link_named(&image, name)?);
@@ -164,15 +184,21 @@ impl Links {
         options.topics = request.topics.unwrap_or_else(|| before.topics.clone());
         options.exclude = request.exclude.unwrap_or_else(|| before.exclude.clone());
         options.groups = request.groups.unwrap_or_else(|| before.groups.clone());
+        options.principals = extras.principals.unwrap_or_else(|| before.principals.clone());
         options.rate = request.rate.or(before.rate).filter(|rate| *rate > 0);
         check_options(&Options { replication_factor: None, ..options.clone() }, 0)?;
-        let new = request.connection.map(connection).transpose()?;
+        let new = match (request.connection, extras.credentials) {
+            (Some(new), credentials) => Some(self.secured(connection(new)?, credentials).await?),
+            (None, Some(_)) => return Err(bad("credentials must be given together with connection")),
+            (None, None) => None,
+        };
         if let Some(new) = &new {
             link.connection = new.clone();
             self.probe(&link).await?;
         }
         let options = (link.options != before).then(|| link.options.clone());
-        self.change(&link, LinkChange::Alter(link.id, new, options), request.dry_run).await
+        let answer = self.change(&link, LinkChange::Alter(link.id, new, options), request.dry_run).await?;
+        Ok(LinkAnswer { not_copied: selection::excluded_topics(&image, &link), ..answer })
     }
 
     pub(crate) async fn pause(
@@ -191,6 +217,47 @@ impl Links {
         self.change(&link, LinkChange::Delete(link.id), dry_run).await
     }
 
+    /// Prepares the connections to a link's source.
+    pub(super) fn source(&self, link: &Link) -> Result<Source, String> {
+        let source = Source::new(&link.connection, link.cluster.clone(), self.dialer.clone())?;
+        let Some(credentials) = &link.connection.credentials else { return Ok(source) };
+        Ok(source.with_credentials(self.node_credentials(&credentials.name)?))
+    }
+
+    fn node_credentials(&self, name: &str) -> Result<NodeCredentials, String> {
+        let file = self.context.config.get(&LINK_CREDENTIALS_FILE);
+        let file =
+            file.ok_or_else(|| format!("link_credentials_file is not set on node {}", self.context.id()))?;
+        Ok(NodeCredentials::new(file.into(), name.to_owned()))
+    }
+
+    /// Makes a connection use the nodes' credentials of this name, if one is given.
+    async fn secured(
+        &self,
+        connection: Connection,
+        name: Option<String>,
+    ) -> Result<Connection, ServiceError> {
+        let Some(name) = name else { return Ok(connection) };
+        if connection.ca.is_some() || connection.identity.is_some() || connection.login.is_some() {
+            return Err(bad("credentials on the nodes cannot be combined with certificates or a password"));
+        }
+        let unusable = |cause: String| {
+            let message = format!(
+                "node {} cannot use the credentials '{}': {cause}",
+                self.context.id(),
+                shortened(&name)
+            );
+            invalid("invalid_request", shown(message), "check the link_credentials_file of every node")
+        };
+        let brokers: Vec<_> = connection.bootstrap.iter().map(ToString::to_string).collect();
+        let (tls, has_sasl) =
+            self.node_credentials(&name).map_err(unusable)?.check(&brokers).await.map_err(unusable)?;
+        if connection.tls && !tls {
+            return Err(unusable("TLS is requested, but they have tls = false".into()));
+        }
+        Ok(Connection { tls, credentials: Some(CredentialsRef { name, has_sasl }), ..connection })
+    }
+
     /// The metadata with every change that was made before the call.
     pub(super) async fn current_image(&self) -> Result<Arc<MetadataImage>, ServiceError> {
         self.context.metadata.catch_up(TIMEOUT).await?;
@@ -199,7 +266,7 @@ impl Links {
 
     /// Connects to the source as the link would.
     pub(super) async fn probe(&self, link: &Link) -> Result<(Source, Topology), ServiceError> {
-        let source = Source::new(&link.connection, link.cluster.clone(), self.dialer.clone()).map_err(bad)?;
+        let source = self.source(link).map_err(bad)?;
         let (message, remedy) = match timeout(PROBE_TIMEOUT, source.topology(None)).await {
             Ok(Ok(topology)) => return Ok((source, topology)),
             Ok(Err(error)) => (error.message, error.remedy),
@@ -222,7 +289,10 @@ impl Links {
         change: LinkChange,
         dry_run: bool,
     ) -> Result<LinkAnswer, ServiceError> {
-        let image = self.context.metadata.image();
+        let mut image = self.context.metadata.image();
+        if matches!(change, LinkChange::Alter(..)) {
+            Arc::make_mut(&mut image).apply(change.clone().into())?;
+        }
         if !dry_run {
             self.propose(change).await?;
             // The operator's next request should see the change. It is made even if this node is slow to apply it.

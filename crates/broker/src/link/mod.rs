@@ -145,7 +145,7 @@ impl Links {
         if let Some(known) = self.remotes.lock().get(&link.id).filter(|it| it.connection == link.connection) {
             return Ok(known.clone());
         }
-        let source = Source::new(&link.connection, link.cluster.clone(), self.dialer.clone())?;
+        let source = self.source(link)?;
         let (throttle, fetched_bytes) = Default::default();
         let remote =
             Arc::new(Remote { connection: link.connection.clone(), source, throttle, fetched_bytes });

@@ -130,7 +130,9 @@ fn error(address: &str, failure: &Failure) -> CommandError {
             "check the port, and that --ca-file contains the CA that signed the broker's certificate",
         ),
         Failure::Login => (4, "unauthorized", "specify a user with --user"),
-        Failure::AuthenticationFailed(_) => (4, "unauthorized", "check --user, --sasl and the password"),
+        Failure::AuthenticationFailed(_) | Failure::Credentials(_) => {
+            (4, "unauthorized", "check --user, --sasl and the password")
+        }
         Failure::Closed | Failure::Strange(_) => (
             1,
             "bad_answer",

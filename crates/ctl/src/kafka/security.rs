@@ -87,7 +87,7 @@ impl SecurityArgs {
             }
             None => None,
         };
-        Ok(Security { tls, login, dialer: None })
+        Ok(Security { tls, login, ..Security::default() })
     }
 
     fn read_tls(&self) -> Result<Tls, String> {

@@ -1,8 +1,10 @@
 //! `link create` and `link alter`.
 
+use std::collections::BTreeMap;
+
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::units::count;
-use chronik_common::admin::v1::{AlterLinkRequest, CreateLinkRequest};
+use chronik_common::admin::v1::{AlterLinkRequest, CreateLinkRequest, LinkExtras};
 use chronik_util::{CommandLine, input};
 use clap::Args;
 
@@ -31,6 +33,32 @@ pub struct ScopeArgs {
     /// The most bytes per second that the cluster reads from the source, such as 50MiB; 0 for no limit
     #[arg(long, value_name = "SIZE", value_parser = input::size)]
     pub rate: Option<u64>,
+
+    /// Copy a principal's ACLs and quotas to another, as in User:sa-1=User:billing; repeat it for all of them; '' for none
+    #[arg(long, value_name = "FROM=TO")]
+    pub map_principal: Option<Vec<String>>,
+}
+
+fn extras(source: &SourceArgs, scope: &ScopeArgs) -> Result<LinkExtras, CommandError> {
+    let mut extras = LinkExtras::default();
+    extras.credentials.clone_from(&source.credentials);
+    extras.principals =
+        scope.map_principal.as_deref().map(principals).transpose().map_err(CommandError::Usage)?;
+    Ok(extras)
+}
+
+fn principals(pairs: &[String]) -> Result<BTreeMap<String, String>, String> {
+    let mut mapping = BTreeMap::new();
+    for pair in pairs.iter().filter(|pair| !pair.is_empty()) {
+        // The subject of a certificate has equals signs too.
+        let [from, user] = pair.split("=User:").collect::<Vec<_>>()[..] else {
+            return Err(format!("--map-principal {pair:?} is not one pair such as User:sa-1=User:billing"));
+        };
+        if mapping.insert(from.to_owned(), format!("User:{user}")).is_some() {
+            return Err(format!("--map-principal names {from:?} twice; keep one"));
+        }
+    }
+    Ok(mapping)
 }
 
 fn patterns(given: Option<Vec<String>>) -> Option<Vec<String>> {
@@ -44,6 +72,7 @@ fn patterns(given: Option<Vec<String>>) -> Option<Vec<String>> {
     "link create old --bootstrap old-kafka:9092 --dry-run",
     "link create old --bootstrap old-kafka:9092 --topics 'orders*,payments' --rate 50MiB",
     "link create old --bootstrap old-kafka:9093 --source-ca-file ca.pem --user reader --password-file reader.password",
+    "link create old --bootstrap old-kafka:9098 --credentials old --map-principal User:sa-1=User:billing",
 ]))]
 pub struct CreateArgs {
     /// Name of the link
@@ -94,7 +123,7 @@ pub struct AlterArgs {
     pub name: String,
 
     /// Brokers of the source; replaces the TLS settings and the credentials too, so give them again
-    #[arg(long, value_name = "HOST:PORT", required_unless_present_any = ["topics", "exclude", "groups", "rate"])]
+    #[arg(long, value_name = "HOST:PORT", required_unless_present_any = ["topics", "exclude", "groups", "rate", "map_principal"])]
     pub bootstrap: Option<Bootstrap>,
 
     /// How the source is secured.
@@ -116,6 +145,7 @@ pub struct AlterArgs {
 
 impl CreateArgs {
     pub(super) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        let extras = extras(&self.source, &self.scope)?;
         let (client, connection) = (call.client(&self.common)?, self.source.read(&self.bootstrap, call)?);
         call.pass(&self.change, &format!("create link {}", self.name), Risk::Harmless)?;
         let request = CreateLinkRequest {
@@ -131,7 +161,7 @@ impl CreateArgs {
             dry_run: self.change.dry_run,
             reason: self.change.intent.reason,
         };
-        let created = client.create_link(&request).await?;
+        let created = client.create_link_with(&request, extras).await?;
         let topics = count(created.topics.len() as u64, "topic");
         let rest = if created.dry_run {
             format!("It would copy {topics}; -o name lists them.\n")
@@ -145,6 +175,7 @@ impl CreateArgs {
 
 impl AlterArgs {
     pub(super) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        let extras = extras(&self.source, &self.scope)?;
         let client = call.client(&self.common)?;
         let connection = self.bootstrap.map(|bootstrap| self.source.read(&bootstrap, call)).transpose()?;
         call.pass(&self.change, &format!("alter link {}", self.name), Risk::Harmless)?;
@@ -157,6 +188,6 @@ impl AlterArgs {
             dry_run: self.change.dry_run,
             reason: self.change.intent.reason,
         };
-        report(&self.common, &client.alter_link(&self.name, &request).await?, "altered", "")
+        report(&self.common, &client.alter_link_with(&self.name, &request, extras).await?, "altered", "")
     }
 }

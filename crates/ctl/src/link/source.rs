@@ -50,6 +50,11 @@ pub struct SourceArgs {
         requires = "user"
     )]
     pub sasl: Mechanism,
+
+    /// Use this entry of the nodes' credentials file, which can also be for OAUTHBEARER or Amazon MSK IAM
+    #[arg(long, value_name = "NAME", requires = "bootstrap")]
+    #[arg(conflicts_with_all = ["user", "password_file", "sasl", "source_ca_file", "source_cert_file", "source_key_file"])]
+    pub credentials: Option<String>,
 }
 
 impl SourceArgs {

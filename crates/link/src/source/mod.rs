@@ -17,6 +17,7 @@ mod topology;
 
 use std::collections::BTreeMap;
 use std::fmt::Display;
+use std::sync::Arc;
 use std::time::Duration;
 
 use chronik_client::{Broker, Caller, Dialer, Failure, Login, Security, Tls};
@@ -34,6 +35,7 @@ pub use groups::{Offset, SourceGroup};
 pub use records::{Bounds, FetchOptions, Fetched, Position, Which};
 pub use topology::{Leader, Place, SourceTopic, Topology, Unplaced};
 
+use crate::credentials::NodeCredentials;
 use crate::shown;
 
 const CALLER: Caller =
@@ -70,6 +72,7 @@ impl SourceError {
                 "check that every node can reach the source's brokers"
             }
             Failure::Tls => "give --tls",
+            Failure::Credentials(_) => "check the link's entry in the link_credentials_file of every node",
             Failure::Untrusted(_) => {
                 "check the port, and that --source-ca-file has the CA of the brokers' certificates"
             }
@@ -128,14 +131,22 @@ impl Source {
     ) -> Result<Self, String> {
         let identity =
             connection.identity.as_ref().map(|(certificate, key)| (certificate.as_str(), key.as_str()));
-        let tls = connection.tls.then(|| Tls::from_pem(connection.ca.as_deref(), identity)).transpose()?;
+        let uses_tls = connection.tls && connection.credentials.is_none();
+        let tls = uses_tls.then(|| Tls::from_pem(connection.ca.as_deref(), identity)).transpose()?;
         let login = connection
             .login
             .clone()
             .map(|(mechanism, user, password)| Login::new(&mechanism, user, password));
-        let security = Security { tls, login: login.transpose()?, dialer };
+        let security = Security { tls, login: login.transpose()?, dialer, provider: None };
         let bootstrap = connection.bootstrap.iter().map(ToString::to_string).collect();
         Ok(Self { security, bootstrap, cluster, state: Mutex::default() })
+    }
+
+    /// Secures all connections as an entry of the node's credentials file says.
+    #[must_use]
+    pub fn with_credentials(mut self, credentials: NodeCredentials) -> Self {
+        self.security.provider = Some(Arc::new(credentials));
+        self
     }
 
     /// Sends a request to a broker. `build` gets the newest version that both sides know, and may choose an older one.

@@ -42,7 +42,7 @@ fn source(addresses: &[&str]) -> Source {
         Box::pin(async { Ok(Box::new(client) as Box<dyn Stream>) })
     });
     Source {
-        security: Security { tls: None, login: None, dialer: Some(dialer) },
+        security: Security { dialer: Some(dialer), ..Security::default() },
         bootstrap: addresses.iter().map(ToString::to_string).collect(),
         cluster: None,
         state: Mutex::default(),
@@ -91,7 +91,7 @@ async fn large_response_at(rate: usize) -> Result<usize, Failure> {
         Box::pin(async { Ok(Box::new(client) as Box<dyn Stream>) })
     });
     let mut connection =
-        Security { tls: None, login: None, dialer: Some(dialer) }.open("slow", CALLER).await?;
+        Security { dialer: Some(dialer), ..Security::default() }.open("slow", CALLER).await?;
     connection.ask(0, &ApiVersionsRequest::default()).await.map(|response| response.len())
 }
 

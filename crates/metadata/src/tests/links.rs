@@ -38,6 +38,30 @@ fn linked() -> MetadataImage {
 }
 
 #[test]
+fn credentials_principals_and_late_exclusions_wait_for_their_level() {
+    let (mut image, mut new) = (linked(), link());
+    new.options.exclude = vec!["or*".into()];
+    change(&mut image, LinkChange::Alter(LINK, None, Some(new.options.clone())));
+    let snapshot = serde_json::to_string(&image).unwrap();
+    assert!(!snapshot.contains("credentials") && !snapshot.contains("principals"), "older nodes reject them");
+    assert_eq!(image.copied_by(LINK).count(), 1);
+
+    new.connection.credentials = Some(crate::link::CredentialsRef { name: "old".into(), has_sasl: true });
+    new.options.principals = settings(&[("User:a", "User:b")]);
+    change(&mut image, Command::RaiseLevel { level: 14 });
+    for newer in [
+        LinkChange::Create(new.clone()),
+        LinkChange::Alter(LINK, Some(new.connection.clone()), None),
+        LinkChange::Alter(LINK, None, Some(new.options.clone())),
+    ] {
+        assert_eq!(level_of(&newer.clone().into()), 14);
+        change(&mut image, newer);
+    }
+    assert_eq!(**image.link(&LINK).unwrap(), new);
+    assert_eq!((image.copied_by(LINK).count(), image.attached_to(LINK).count()), (0, 1));
+}
+
+#[test]
 fn a_link_needs_its_level_survives_a_snapshot_and_hides_its_credentials() {
     assert_eq!(level_of(&LinkChange::Create(link()).into()), 13);
     let image = linked();

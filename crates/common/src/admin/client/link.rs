@@ -8,8 +8,8 @@ use super::v1::escaped;
 use super::{AdminClient, AdminError};
 use crate::admin::v1::{
     AlterLinkRequest, ChangeLinkRequest, CompareLinkRequest, CreateLinkRequest, LinkAnswer, LinkComparison,
-    LinkDetail, LinkPromotion, LinkPromotionWithProgress, LinkVerification, Links, PromoteLinkedRequest,
-    ReattachRequest, Reattachment, VerifyLinkRequest,
+    LinkDetail, LinkExtras, LinkPromotion, LinkPromotionWithProgress, LinkVerification, Links,
+    PromoteLinkedRequest, ReattachRequest, Reattachment, VerifyLinkRequest, WithLinkExtras,
 };
 
 /// How long a node may take. It may have to wait for the source.
@@ -39,6 +39,25 @@ impl AdminClient {
     /// Changes a link.
     pub async fn alter_link(&self, link: &str, request: &AlterLinkRequest) -> Result<LinkAnswer, AdminError> {
         self.change_within(TIMEOUT, Method::PATCH, &path(link, ""), request).await
+    }
+
+    /// Like [`AdminClient::create_link`]. Older nodes reject extras that are set.
+    pub async fn create_link_with(
+        &self,
+        request: &CreateLinkRequest,
+        extras: LinkExtras,
+    ) -> Result<LinkAnswer, AdminError> {
+        self.change_within(TIMEOUT, Method::POST, LINKS, &WithLinkExtras { request, extras }).await
+    }
+
+    /// Like [`AdminClient::alter_link`]. Older nodes reject extras that are set.
+    pub async fn alter_link_with(
+        &self,
+        link: &str,
+        request: &AlterLinkRequest,
+        extras: LinkExtras,
+    ) -> Result<LinkAnswer, AdminError> {
+        self.change_within(TIMEOUT, Method::PATCH, &path(link, ""), &WithLinkExtras { request, extras }).await
     }
 
     /// Pauses or resumes a link.
