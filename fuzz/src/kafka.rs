@@ -18,11 +18,12 @@ static CREDENTIAL: LazyLock<ScramCredential> = LazyLock::new(|| {
         .expect("a sound credential")
 });
 
-/// The first byte says who sends the rest: a client that may do everything or little, or one that logs in.
+/// The first byte says who sends the rest: a client that may do everything or little, pushes metrics, or logs in.
 pub fn kafka(input: &[u8]) {
     let mut input = Input::new(input);
     match input.byte() % 8 {
-        0..=4 => drop(run(send(input.rest(), None))),
+        0..=3 => drop(run(send(input.rest(), None))),
+        4 => drop(chronik_kafka::telemetry::decode((input.byte() % 2) as i8, input.rest())),
         5 => drop(run(send(input.rest(), Some("READ TOPIC topic, DESCRIBE GROUP group")))),
         6 => by_password(&mut input),
         _ => by_token(&mut input),

@@ -34,6 +34,7 @@ NOT_RUN = {
     ("deployment.md", "sh"): "users, firewalls, services and Prometheus of a real host: they want root",
     ("troubleshooting.md", "sh"): "the journal and the log file of a real host",
     ("backup.md", "sh"): "a standby takes a second cluster; test_archive.py has both",
+    ("client-metrics.md", "sh"): "it needs running clients; test_client_metrics.py has the tool and the clients",
     ("schemas.md", "sh"): "they need a schema registry; test_schemas.py starts one",
 }
 # The help of every command, with its examples.

@@ -15,6 +15,10 @@ SELDOM = {"chronik_raft_snapshot_size_bytes", "chronik_admin_certificate_expiry_
 SELDOM |= {"chronik_kafka_unsupported_requests_total", "chronik_standby_lag_seconds", "chronik_standby_failing"}
 SELDOM |= {f"chronik_archive_{name}" for name in ("lag_seconds", "failing", "lost_records")}
 SELDOM |= {f"chronik_object_store_{name}_total" for name in ("requests", "failed_requests", "uploaded_bytes")}
+# These need a subscription; see test_client_metrics.py.
+SELDOM |= {f"chronik_client_{name}_latency_ms" for name in ("produce", "fetch", "commit", "rebalance")}
+SELDOM |= {f"chronik_client_record_{name}_per_second" for name in ("errors", "retries")}
+SELDOM |= {f"chronik_client_{name}" for name in ("queue_time_ms", "throttle_time_ms", "poll_idle_ratio")}
 # A healthy cluster has no finding; see test_health.py.
 SELDOM |= {"chronik_health_finding"}
 # These need a cluster link; see test_link.py.

@@ -4,6 +4,7 @@ Each pattern matches lines of the form `API vN case: title .path: Kafka value, C
 """
 
 KNOWN: dict[str, list[str]] = {
+    "client-metrics": [r"^GetTelemetrySubscriptions .*\.(subscription_id|accepted_compression_types|delta_temporality)"],
     "apis": [r"^ApiVersions .* \.(api_keys|finalized_features|supported_features)"],
     "leader-epoch": [r"^(ListOffsets|Metadata|DescribeTopicPartitions) .*\.leader_epoch: Kafka 0, Chronik 1$"],
     "sequence-gap": [

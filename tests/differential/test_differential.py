@@ -16,6 +16,7 @@ import group_cases
 import pytest
 import random_cases
 import record_cases
+import telemetry_cases
 import wire
 from apache_kafka import ApacheKafka
 from clients import TESTS
@@ -26,7 +27,7 @@ from transcript import Client, differences
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
 
 CASES = [*group_cases.CASES, *consumer_cases.CASES, *record_cases.CASES, *admin_cases.CASES, *random_cases.CASES]
-CASES += edge_cases.CASES
+CASES += [*edge_cases.CASES, telemetry_cases.client_metrics]
 PAGE = TESTS.parent / "docs" / "compatibility.md"
 # The settings that the Kafka of the tests has.
 SETTINGS = {
@@ -69,6 +70,7 @@ def compare(result, packages, directory):
         theirs, ours = (served(address, definitions) for address in addresses)
         if packages == "kafka":
             theirs["Produce"] = theirs["Produce"][3:]  # Kafka 4 lists 0 to 2 and rejects them
+            theirs |= telemetry_cases.UNLISTED
         result.kafka[packages], result.chronik = theirs, ours | result.chronik
         common = {api: [version for version in ours[api] if version in theirs.get(api, [])] for api in ours}
         compared = {api: [version for version in common[api] if (api, version) not in result.sent] for api in common}

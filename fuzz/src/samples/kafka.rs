@@ -11,6 +11,9 @@ const KEYS: &[u8] =
 /// `{"alg":"RS256","kid":"a"}` and `{"sub":"alice","exp":9999999999}`, with a signature that is none.
 const TOKEN: &[u8] = b"n,,\x01auth=Bearer eyJhbGciOiJSUzI1NiIsImtpZCI6ImEifQ.\
 eyJzdWIiOiJhbGljZSIsImV4cCI6OTk5OTk5OTk5OX0.AAAA\x01\x01";
+/// Uncompressed client metrics: one gauge with the value 2.
+const METRICS: &[u8] = b"\0\x0a\x40\x12\x3e\x12\x3c\x0a\x2dorg.apache.kafka.producer.request.latency.avg\
+\x2a\x0b\x0a\x09\x21\0\0\0\0\0\0\0\x40";
 
 pub fn kafka() -> Vec<Vec<u8>> {
     let requests = requests();
@@ -19,6 +22,7 @@ pub fn kafka() -> Vec<Vec<u8>> {
     // Several on one connection, which see what the earlier ones have changed.
     samples.extend(requests.chunks(16).map(|some| of(0, &some.concat())));
     samples.extend(requests.iter().rev().step_by(5).map(|request| of(5, request)));
+    samples.push(of(4, METRICS));
     samples.push(of(6, &piece(b"\0alice\0wonderland")));
     for name in ["alice", "bob"] {
         let first = format!("n,,n={name},r=abcdef");

@@ -33,6 +33,7 @@ const LOG_DIR_NOT_FOUND: i16 = 57;
 const ELECTION_NOT_NEEDED: i16 = 84;
 const ILLEGAL_SASL_STATE: i16 = 34;
 const RESOURCE_NOT_FOUND: i16 = 91;
+const UNKNOWN_SUBSCRIPTION_ID: i16 = 117;
 
 struct Specification {
     running: Running,
@@ -274,6 +275,10 @@ async fn each_api_is_answered_by_what_the_client_may_do() {
     spec.answers(2, update_features(2), &[("DESCRIBE CLUSTER", &[CLUSTER]), ("ALTER CLUSTER", &[])]).await;
     spec.answers(0, unregister_broker(0), &[("", &[CLUSTER]), ("ALTER CLUSTER", &[INVALID_REQUEST])]).await;
     spec.answers(1, list_config_resources(1), &[("", &[CLUSTER]), ("DESCRIBE_CONFIGS CLUSTER", &[])]).await;
+
+    // Client metrics: every client may push its own.
+    spec.answers(0, get_telemetry_subscriptions(0), &[("", &[])]).await;
+    spec.answers(0, push_telemetry(0), &[("", &[UNKNOWN_SUBSCRIPTION_ID])]).await;
 
     // Delegation tokens: an anonymous client may not request them.
     let not_allowed: &[(&str, &[i16])] = &[("ALTER CLUSTER", &[64])];
