@@ -45,7 +45,8 @@ def test_each_api_answers_each_user_as_kafka_does(kafka, chronik):
     asked = {messages.REQUESTS[title.split()[0]].API_KEY for title, _ in ours}
     # kafka-python lacks the delegation tokens and UnregisterBroker. crates/kafka/src/tests/acls.rs covers them.
     # It also lacks the consumer protocol, which test_consumer_rights.py compares with Kafka.
-    assert asked == newest.keys() - {38, 39, 40, 41, 64, 68, 69}, "each API that is served has a request in decisions.py"
+    # Client metrics need no permission; acls.rs and tests/differential cover them.
+    assert asked == newest.keys() - {38, 39, 40, 41, 64, 68, 69, 71, 72}, "each API that is served has a request in decisions.py"
 
     found = {}
     for (title, version), answers in theirs.items():

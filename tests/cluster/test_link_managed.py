@@ -177,7 +177,7 @@ def test_a_topic_that_is_excluded_later_is_neither_copied_nor_promoted_until_it_
         for name in (scratch, topic):
             send(producer_of(source), name, ["second"])
         link.wait_copied(topic)
-        assert "is excluded" in str(ctl(here, "link", "promote", scratch, "--yes", codes=(linking.NOT_READY,))["blockers"])
+        assert "excludes it" in str(ctl(here, "link", "promote", scratch, "--yes", codes=(linking.NOT_READY,))["blockers"])
         assert link.promote()["topics"] == [topic]
         assert values(here, scratch) == [(0, "first")]
         link("alter", "--exclude", "")

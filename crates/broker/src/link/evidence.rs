@@ -93,19 +93,10 @@ impl Links {
             Some(link) => self.examine_source(link, candidates, purpose, idle, gauge).await,
             None => Err("the link was deleted, so only --force can promote its topics".to_owned()),
         };
-        let mut evidence = match examined {
+        match examined {
             Ok(evidence) => evidence,
             Err(error) => self.without_source(candidates, &error).await,
-        };
-        let Candidates { image, link, topics, .. } = candidates;
-        for name in topics.iter().map(|(topic, _)| &topic.name) {
-            if image.link(link).is_some_and(|link| image.excludes(link, name)) {
-                let blocker =
-                    format!("topic {name} is excluded and no longer copied; remove it from --exclude");
-                evidence.blockers.insert(0, blocker);
-            }
         }
-        evidence
     }
 
     /// The evidence if the source cannot be read.

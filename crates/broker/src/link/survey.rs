@@ -116,7 +116,8 @@ impl Survey<'_> {
     }
 
     async fn permissions(&self) -> Result<Permissions, SourceError> {
-        let is_anonymous = !self.link.connection.tls && self.link.connection.login.is_none();
+        let connection = &self.link.connection;
+        let is_anonymous = !connection.tls && connection.login.is_none() && connection.credentials.is_none();
         match self.source().acls().await {
             Ok((bindings, _)) => Ok(Permissions::Acls(bindings)),
             Err(error) if error.is_denied => Ok(Permissions::Denied),
