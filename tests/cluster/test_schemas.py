@@ -161,7 +161,7 @@ def test_avro_with_references_and_logical_types(single, registry, client, run):
     assert first["value_decoded"] == third["value_decoded"] == {"format": "avro", "schema_id": 3, "data": shown}
     assert second["value_decoded"] == {"format": "avro", "schema_id": registry.schemas[2]["guid"], "data": shown}
     assert list(first["value_decoded"]["data"]) == list(shown)
-    assert [path for path, _ in registry.reads].count("/schemas/ids/3") == 1
+    assert [path for path, _ in registry.reads].count(f"/schemas/ids/3?subject={topic}-value") == 1
     text = run("topic", "consume", topic).stdout
     assert '  "order-1"  {"f0":"é\\u001b[2J\\u009b","f1":' in text and text.replace("\n", "").isprintable()
 
@@ -359,7 +359,7 @@ def test_the_registry_of_a_flag_or_variable_overrides_the_contexts(single, regis
         other.schemas = registry.schemas
         assert "is not trusted" in outcome(URL=other.url)
         assert "needs credentials" in outcome("--schema-registry", other.url, "--schema-registry-ca-file", authority.file)
-        assert other.reads == [("/schemas/ids/1", None)]
+        assert other.reads == [(f"/schemas/ids/1?subject={topic}-value", None)]
         settings = {"URL": f"{other.url},{registry.url}", "CA_FILE": authority.file, "USER": USER, "PASSWORD": PASSWORD}
         assert outcome(**settings) == {"a": 1}
     assert "cannot be reached" in outcome(URL=other.url)

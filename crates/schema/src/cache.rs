@@ -13,30 +13,32 @@ const ENTRY_BYTES: usize = 4 << 10;
 /// How long a failure is remembered. A schema never changes, so it does not expire.
 const FAILURE_LIFETIME: Duration = Duration::from_secs(30);
 
+/// A schema id and the subject that it was requested for. Ids are unique only within a context.
+type Key = (SchemaId, String);
 type Lookup = Result<Arc<Schema>, String>;
 
 #[derive(Default)]
 pub(crate) struct Cache {
-    entries: HashMap<SchemaId, (Lookup, Instant)>,
-    order: VecDeque<SchemaId>,
+    entries: HashMap<Key, (Lookup, Instant)>,
+    order: VecDeque<Key>,
     bytes: usize,
 }
 
 impl Cache {
-    pub fn get(&self, id: SchemaId, now: Instant) -> Option<Lookup> {
-        let (lookup, inserted) = self.entries.get(&id)?;
+    pub fn get(&self, key: &Key, now: Instant) -> Option<Lookup> {
+        let (lookup, inserted) = self.entries.get(key)?;
         (lookup.is_ok() || now < *inserted + FAILURE_LIFETIME).then(|| lookup.clone())
     }
 
     /// The newest entry stays even if it exceeds the limit alone.
-    pub fn insert(&mut self, id: SchemaId, lookup: Lookup, now: Instant) {
+    pub fn insert(&mut self, key: Key, lookup: Lookup, now: Instant) {
         self.bytes += size(&lookup);
-        match self.entries.insert(id, (lookup, now)) {
+        match self.entries.insert(key.clone(), (lookup, now)) {
             Some((replaced, _)) => self.bytes -= size(&replaced),
-            None => self.order.push_back(id),
+            None => self.order.push_back(key),
         }
         while self.bytes > MAX_BYTES && self.order.len() > 1 {
-            if let Some((evicted, _)) = self.order.pop_front().and_then(|id| self.entries.remove(&id)) {
+            if let Some((evicted, _)) = self.order.pop_front().and_then(|key| self.entries.remove(&key)) {
                 self.bytes -= size(&evicted);
             }
         }

@@ -30,7 +30,7 @@ use crate::registry::Registry;
 pub use crate::registry::{Credentials, RegistryConfig, check_url};
 pub use crate::schema::Format;
 use crate::schema::Schema;
-pub use crate::wire::{KEY_HEADER, SchemaId, VALUE_HEADER};
+pub use crate::wire::{Field, SchemaId};
 use crate::worker::Worker;
 
 /// How many characters of a reason are kept. Libraries quote whole schemas in their errors.
@@ -77,13 +77,18 @@ impl Decoder {
         Ok(Self { registry, cache: Mutex::default(), worker })
     }
 
-    /// Decodes a key or value. `header` is the record's [`KEY_HEADER`] or [`VALUE_HEADER`], if it has one. Returns `None` if
-    /// the bytes name no schema.
-    pub async fn decode(&self, bytes: &[u8], header: Option<&[u8]>) -> Option<Result<Decoded, Undecoded>> {
+    /// Decodes a key or value. `subject` selects the registry's context, and `header` is the value of the
+    /// record's [`Field::header`], if it has one. Returns `None` if the bytes name no schema.
+    pub async fn decode(
+        &self,
+        subject: &str,
+        bytes: &[u8],
+        header: Option<&[u8]>,
+    ) -> Option<Result<Decoded, Undecoded>> {
         let framed = wire::unframe(bytes, header)?;
         let schema_id = framed.id;
         let decoded = async {
-            let schema = self.schema(schema_id).await?;
+            let schema = self.schema(schema_id, subject).await?;
             let format = schema.format();
             Ok::<_, String>(Decoded {
                 format,
@@ -94,18 +99,19 @@ impl Decoder {
         Some(decoded.await.map_err(|error| Undecoded { schema_id, error: reason(&error) }))
     }
 
-    async fn schema(&self, id: SchemaId) -> Result<Arc<Schema>, String> {
-        if let Some(cached) = self.cache.lock().get(id, Instant::now()) {
+    async fn schema(&self, id: SchemaId, subject: &str) -> Result<Arc<Schema>, String> {
+        let key = (id, subject.to_owned());
+        if let Some(cached) = self.cache.lock().get(&key, Instant::now()) {
             return cached;
         }
-        let schema = match self.registry.fetch(id).await {
+        let schema = match self.registry.fetch(id, subject).await {
             Ok((format, sources)) => {
                 self.worker.run(move || Schema::compile(format, &sources)).await.map(Arc::new)
             }
             Err(error) => Err(error),
         };
         let schema = schema.map_err(|error| reason(&error));
-        self.cache.lock().insert(id, schema.clone(), Instant::now());
+        self.cache.lock().insert(key, schema.clone(), Instant::now());
         schema
     }
 }

@@ -48,6 +48,8 @@ pub struct Credentials {
 #[serde(rename_all = "camelCase")]
 struct Response {
     schema: String,
+    /// Begins with `:.CONTEXT:` outside the default context.
+    subject: Option<String>,
     schema_type: Option<String>,
     references: Option<Vec<Reference>>,
 }
@@ -112,9 +114,18 @@ impl Registry {
     }
 
     /// Fetches a schema and those that it refers to. Each source follows its references, so the schema itself is the last.
-    pub async fn fetch(&self, id: SchemaId) -> Result<(Format, Vec<Source>), String> {
-        let collection = if matches!(id, SchemaId::Number(_)) { "ids" } else { "guids" };
-        let root = self.get(&["schemas", collection, &id.to_string()], None).await?;
+    pub async fn fetch(&self, id: SchemaId, subject: &str) -> Result<(Format, Vec<Source>), String> {
+        let root = match id {
+            SchemaId::Guid(guid) => self.get(&["schemas", "guids", &guid.to_string()], None).await?,
+            SchemaId::Number(number) => {
+                let path = ["schemas", "ids", &number.to_string()];
+                match self.get(&path, Some(("subject", subject))).await? {
+                    // The producer may name its subjects after records instead of topics.
+                    None => self.get(&path, None).await?,
+                    found => found,
+                }
+            }
+        };
         let root = root.ok_or_else(|| format!("the schema registry has no schema {id}"))?;
         let format = match root.schema_type.as_deref() {
             None | Some("AVRO") => Format::Avro,
@@ -138,7 +149,8 @@ impl Registry {
             }
             let version = if version == -1 { "latest".to_owned() } else { version.to_string() };
             // Records outlive the soft deletion of their schemas.
-            let found = self.get(&["subjects", &subject, "versions", &version], Some("deleted=true")).await?;
+            let found =
+                self.get(&["subjects", &subject, "versions", &version], Some(("deleted", "true"))).await?;
             let found = found.ok_or_else(|| {
                 format!("the schema refers to version {version} of subject {subject}, which the registry does not have")
             })?;
@@ -152,7 +164,7 @@ impl Registry {
     }
 
     /// Returns `None` for status 404.
-    async fn get(&self, path: &[&str], query: Option<&str>) -> Result<Option<Response>, String> {
+    async fn get(&self, path: &[&str], query: Option<(&str, &str)>) -> Result<Option<Response>, String> {
         if let Some((error, since)) = &*self.outage.lock()
             && since.elapsed() < PAUSE
         {
@@ -164,7 +176,9 @@ impl Registry {
             if let Ok(mut segments) = url.path_segments_mut() {
                 segments.pop_if_empty().extend(path);
             }
-            url.set_query(query);
+            if let Some((name, value)) = query {
+                url.query_pairs_mut().append_pair(name, value);
+            }
             let failure = |why: &str| format!("the schema registry at {base} {why}");
             match self.request(url).await {
                 Ok(response) => return Ok(response),
@@ -227,14 +241,30 @@ impl Registry {
 }
 
 impl Response {
+    /// The prefix of the subjects in the schema's context.
+    fn context(&self) -> &str {
+        let subject = self.subject.as_deref().unwrap_or_default();
+        let end = subject.strip_prefix(":.").and_then(|rest| rest.find(':'));
+        end.map_or("", |end| &subject[..end + ":.:".len()])
+    }
+
     fn size(&self) -> usize {
         let references = self.references.iter().flatten();
         self.schema.len()
+            + self.context().len()
             + references.map(|one| size_of::<Reference>() + one.name.len() + one.subject.len()).sum::<usize>()
     }
 
-    fn into_pending(self, name: String) -> (Source, std::vec::IntoIter<Reference>) {
-        (Source { name, text: self.schema }, self.references.unwrap_or_default().into_iter())
+    /// A reference without a context is in that of the schema.
+    fn into_pending(self, name: String) -> (Source, impl Iterator<Item = Reference>) {
+        let context = self.context().to_owned();
+        let qualify = move |mut reference: Reference| {
+            if !reference.subject.starts_with(":.") {
+                reference.subject.insert_str(0, &context);
+            }
+            reference
+        };
+        (Source { name, text: self.schema }, self.references.into_iter().flatten().map(qualify))
     }
 }
 

@@ -6,10 +6,32 @@ use bytes::Bytes;
 use serde::Serialize;
 use uuid::Uuid;
 
-/// The header that may name the schema of the key.
-pub const KEY_HEADER: &str = "__key_schema_id";
-/// The header that may name the schema of the value.
-pub const VALUE_HEADER: &str = "__value_schema_id";
+/// The part of a record that is decoded.
+#[derive(Debug, Clone, Copy)]
+pub enum Field {
+    /// The key.
+    Key,
+    /// The value.
+    Value,
+}
+
+impl Field {
+    /// The header that may name its schema.
+    pub fn header(self) -> &'static str {
+        match self {
+            Self::Key => "__key_schema_id",
+            Self::Value => "__value_schema_id",
+        }
+    }
+
+    /// Its subject under the serializers' default naming strategy.
+    pub fn subject(self, topic: &str) -> String {
+        match self {
+            Self::Key => format!("{topic}-key"),
+            Self::Value => format!("{topic}-value"),
+        }
+    }
+}
 
 /// Identifies a schema in a registry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize)]

@@ -57,7 +57,7 @@ impl Mock {
     /// Returns the JSON, or the reason why there is none.
     async fn decode(&self, id: u32, payload: &[u8]) -> String {
         let bytes = [&[0][..], &id.to_be_bytes(), payload].concat();
-        match self.decoder.decode(&bytes, None).await.unwrap() {
+        match self.decoder.decode("t-value", &bytes, None).await.unwrap() {
             Ok(decoded) => decoded.data.to_string(),
             Err(undecoded) => undecoded.error,
         }
@@ -108,7 +108,7 @@ fn record(name: &str, types: &[Value]) -> Value {
 async fn bytes_without_a_schema_id_cause_no_request() {
     let mock = Mock::avro(json!("int"));
     for bytes in [&b""[..], b"text", b"\0\0\0", b"\x01short", &7_u64.to_be_bytes(), b"\0\xff\xff\xff\xff"] {
-        assert!(mock.decoder.decode(bytes, None).await.is_none());
+        assert!(mock.decoder.decode("t-value", bytes, None).await.is_none());
     }
     assert_eq!(mock.requests(), 0);
 }
@@ -273,12 +273,30 @@ async fn references_are_fetched_once_and_limited() {
         );
         assert_eq!(mock.decode(3, &[0]).await, "the schema registry has no schema 3");
     }
-    assert_eq!(mock.requests(), 6);
+    assert_eq!(mock.requests(), 9, "each id is requested with the subject, and then without");
 
     let next = AtomicUsize::new(0);
     let endless =
         Mock::new(move |_| (200, refer(json!("int"), &[&next.fetch_add(1, Ordering::Relaxed).to_string()])));
     endless.rejects(&[0], "more than 256 references").await;
+}
+
+#[tokio::test]
+async fn an_id_and_its_references_are_resolved_in_the_context_of_the_subject() {
+    let mock = Mock::new(|path| {
+        let response = match path {
+            "/schemas/ids/1?subject=t-value" => {
+                let references = json!([{"name": "A", "subject": "a", "version": 1}]);
+                json!({"subject": ":.eu:t-value", "schema": r#"["A"]"#, "references": references})
+            }
+            "/subjects/:.eu:a/versions/1?deleted=true" => json!({"schema": record("A", &[]).to_string()}),
+            _ => json!({"schema": r#""int""#}),
+        };
+        (200, response.to_string())
+    });
+    assert_eq!(mock.decode(1, &[0]).await, "{}");
+    let other = mock.decoder.decode("other-value", &[0, 0, 0, 0, 1, 0], None).await;
+    assert_eq!(other.unwrap().unwrap().data.get(), "0");
 }
 
 #[tokio::test]

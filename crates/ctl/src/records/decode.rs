@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use chronik_common::admin::v1::{RecordBytes, RecordView};
-use chronik_schema::{Decoded, Decoder, KEY_HEADER, Undecoded, VALUE_HEADER};
+use chronik_schema::{Decoded, Decoder, Field, Undecoded};
 use serde::Serialize;
 
 /// How many different reasons are reported on standard error.
@@ -28,18 +28,19 @@ pub(super) struct Parts {
 
 pub(super) struct RecordDecoder {
     decoder: Decoder,
+    topic: String,
     reported: BTreeSet<String>,
 }
 
 impl RecordDecoder {
-    pub(super) fn new(decoder: Decoder) -> Self {
-        Self { decoder, reported: BTreeSet::new() }
+    pub(super) fn new(decoder: Decoder, topic: &str) -> Self {
+        Self { decoder, topic: topic.to_owned(), reported: BTreeSet::new() }
     }
 
     pub(super) async fn decode(&self, record: &RecordView) -> Parts {
         Parts {
-            key: self.part(record, record.key.as_ref(), KEY_HEADER).await,
-            value: self.part(record, record.value.as_ref(), VALUE_HEADER).await,
+            key: self.part(record, record.key.as_ref(), Field::Key).await,
+            value: self.part(record, record.value.as_ref(), Field::Value).await,
         }
     }
 
@@ -60,9 +61,10 @@ impl RecordDecoder {
         messages
     }
 
-    async fn part(&self, record: &RecordView, bytes: Option<&RecordBytes>, header: &str) -> Option<Part> {
-        let header = record.headers.iter().rfind(|one| *one.key == *header.as_bytes());
-        let outcome = self.decoder.decode(bytes?, header.and_then(|header| header.value.as_deref())).await?;
+    async fn part(&self, record: &RecordView, bytes: Option<&RecordBytes>, field: Field) -> Option<Part> {
+        let header = record.headers.iter().rfind(|one| *one.key == *field.header().as_bytes());
+        let header = header.and_then(|header| header.value.as_deref());
+        let outcome = self.decoder.decode(&field.subject(&self.topic), bytes?, header).await?;
         Some(outcome.map_or_else(Part::Undecoded, Part::Decoded))
     }
 }

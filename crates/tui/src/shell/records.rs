@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use chronik_common::admin::AdminClient;
 use chronik_common::admin::v1::{RecordBytes, RecordView};
-use chronik_schema::{Decoder, KEY_HEADER, VALUE_HEADER};
+use chronik_schema::{Decoder, Field};
 use tokio::sync::mpsc::Sender;
 use tokio::task::JoinSet;
 
@@ -49,8 +49,8 @@ async fn read(client: &AdminClient, decoder: Option<&Decoder>, wanted: Seek) -> 
         .map_err(|_| format!("no result within {} s; try chronikctl topic consume", TIMEOUT.as_secs()))??;
     let record = match record {
         Some(record) => {
-            let key = decode(decoder, &record, record.key.as_ref(), KEY_HEADER).await;
-            let value = decode(decoder, &record, record.value.as_ref(), VALUE_HEADER).await;
+            let key = decode(decoder, &partition.topic, &record, record.key.as_ref(), Field::Key).await;
+            let value = decode(decoder, &partition.topic, &record, record.value.as_ref(), Field::Value).await;
             Some(Content::of(&record, key, value))
         }
         None => None,
@@ -60,12 +60,14 @@ async fn read(client: &AdminClient, decoder: Option<&Decoder>, wanted: Seek) -> 
 
 async fn decode(
     decoder: Option<&Decoder>,
+    topic: &str,
     record: &RecordView,
     bytes: Option<&RecordBytes>,
-    header: &str,
+    field: Field,
 ) -> Option<Decoded> {
-    let header = record.headers.iter().rfind(|one| *one.key == *header.as_bytes());
-    Some(match decoder?.decode(bytes?, header.and_then(|header| header.value.as_deref())).await? {
+    let header = record.headers.iter().rfind(|one| *one.key == *field.header().as_bytes());
+    let header = header.and_then(|header| header.value.as_deref());
+    Some(match decoder?.decode(&field.subject(topic), bytes?, header).await? {
         Ok(found) => {
             Ok((format!("{} schema {}", found.format, found.schema_id), found.data.get().to_owned()))
         }

@@ -132,7 +132,7 @@ impl<'a> Scan<'a> {
             range,
             filter,
             printer,
-            decoder: decoder.map(RecordDecoder::new),
+            decoder: decoder.map(|decoder| RecordDecoder::new(decoder, topic)),
             is_structured: matches!(common.output, Output::Json | Output::Yaml),
             partition_count: 0,
             cursors: BTreeMap::new(),
