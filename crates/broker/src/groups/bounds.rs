@@ -66,7 +66,7 @@ impl ConsumerGroups {
     }
 
     /// The bounds that offsets are moved into. Those of a deposed leader would move a group back.
-    pub(super) async fn confirmed_bounds(&self, groups: &[GroupId]) -> BoundsByGroup {
+    pub(crate) async fn confirmed_bounds(&self, groups: &[GroupId]) -> BoundsByGroup {
         self.gather_bounds(groups, GroupQuery::ConfirmedBounds).await
     }
 

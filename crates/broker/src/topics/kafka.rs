@@ -8,7 +8,7 @@ use tokio::time::Instant;
 use tracing::warn;
 use uuid::Uuid;
 
-use super::{METADATA_TIMEOUT, NewTopic, Topics};
+use super::{METADATA_TIMEOUT, NewTopic, Topics, auto_created};
 use crate::errors::failure;
 use chronik_kafka::backend::{
     self, CreatedTopic, DeletedTopic, Failure, Identity, MorePartitions, TopicInfo, TopicRef,
@@ -89,7 +89,9 @@ impl Topics {
             }
             let object = format!("topic {name}");
             let new = NewTopic { name, ..NewTopic::default() };
-            let created = async { self.create(new, false, METADATA_TIMEOUT).await.map_err(failure) };
+            let id = || auto_created::marked((self.context.new_id)());
+            let created =
+                async { self.create_with_id(id, new, false, METADATA_TIMEOUT).await.map_err(failure) };
             let result = self.audit.audited(by, "topic.create", object, false, created).await;
             results.push(match result {
                 Ok(_) => Ok(()),

@@ -6,6 +6,7 @@
 //! - [`internal`]: operations that are forbidden on internal topics;
 //! - [`crate::topic_changes`]: the requests of operators.
 
+pub(crate) mod auto_created;
 mod configs;
 mod coordinators;
 pub(crate) mod internal;
@@ -109,6 +110,16 @@ impl Topics {
     /// Creates a topic, and waits until it can be used. With `validate_only`, only returns what the topic would be.
     pub(crate) async fn create(
         &self,
+        new: NewTopic,
+        validate_only: bool,
+        timeout: Duration,
+    ) -> Result<Topic, ProposalError> {
+        self.create_with_id(|| (self.context.new_id)(), new, validate_only, timeout).await
+    }
+
+    async fn create_with_id(
+        &self,
+        id: impl FnOnce() -> Uuid,
         mut new: NewTopic,
         validate_only: bool,
         timeout: Duration,
@@ -124,7 +135,7 @@ impl Topics {
             return Err(MetadataError::InvalidRequest { reason }.into());
         }
         let command = Command::CreateTopic {
-            id: (self.context.new_id)(),
+            id: id(),
             assignment: new.assignment(usual, node.replication_factor)?,
             name: new.name,
             config: new.config,

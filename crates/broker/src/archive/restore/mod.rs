@@ -3,9 +3,11 @@
 //! Here the topics are created, with what each partition is to get. Their leaders then restore the
 //! [`records`]. A retry after a failure restores what is missing: topics that exist are left as they are.
 //!
-//! Must never: change a topic that exists, or change users or ACLs for a key without the role `admin`.
+//! Must never: change an existing topic other than [`placeholders`], or change users or ACLs for a key
+//! without the role `admin`.
 
 pub(super) mod offsets;
+mod placeholders;
 pub(super) mod records;
 
 use std::collections::BTreeSet;
@@ -66,7 +68,11 @@ impl Archive {
         let RestoreRequest { topic, new_name, at_ms, follow, dry_run, .. } = request;
         let follows = follow && topic.is_none() && at_ms.is_none();
         if follows {
-            self.check_may_follow(&cluster)?;
+            self.check_may_follow(&cluster).await?;
+            let names: Vec<_> = self.context.metadata.image().topics().map(|it| it.name.clone()).collect();
+            for name in names {
+                self.remove_placeholder(&name, &by, dry_run).await?;
+            }
         }
         if follows && !dry_run {
             let command = Command::Follow { cluster: Some(cluster.clone()) };
@@ -98,7 +104,16 @@ impl Archive {
             let ends: Vec<i64> = partitions.iter().map(|from| from.end).collect();
             let count = partitions.len() as u64;
             let id = self.new_id(&cluster, from, name, at_ms);
-            let obstacle = self.create(name, id, from, partitions, keeps_all, dry_run).await?;
+            let create = || self.create(name, id, from, partitions.clone(), keeps_all, dry_run);
+            let mut obstacle = create().await?;
+            if obstacle.is_some()
+                && !self.context.current_image().await?.erased_topics().contains(&from.id)
+                && self.remove_placeholder(name, &by, dry_run).await?
+            {
+                obstacle = if dry_run { None } else { create().await? };
+                // The offsets must refer to the restored topic.
+                self.context.current_image().await?;
+            }
             // A standby takes the offsets over when it is promoted.
             if obstacle.is_none() && !follows {
                 with_offsets.extend(self.set_offsets(&groups, &from.name, name, &ends, dry_run).await);
@@ -236,13 +251,17 @@ impl Archive {
     }
 
     /// Rejects following another cluster if that would replace anything here.
-    fn check_may_follow(&self, cluster: &str) -> Result<(), ServiceError> {
+    async fn check_may_follow(&self, cluster: &str) -> Result<(), ServiceError> {
         let image = self.context.metadata.image();
         if image.cluster_id() == Some(cluster) {
             let hint = "specify the other cluster: see chronikctl backup list";
             return Err(conflict("invalid_request", "a cluster cannot follow itself", hint));
         }
-        if let Some(topic) = image.topics().find(|topic| !topic.internal) {
+        let topics: Vec<_> = image.topics().filter(|topic| !topic.internal).collect();
+        for topic in topics {
+            if self.is_placeholder(topic).await {
+                continue;
+            }
             let detail =
                 format!("only a new cluster can follow another one, and this one has topic {}", topic.name);
             return Err(conflict(
