@@ -111,6 +111,8 @@ pub(super) struct ObjectStoreSettings {
     /// The region in the variables of AWS, which counts if no source sets `region`.
     aws_region: Setting<String>,
     endpoint: Setting<String>,
+    /// The endpoint in the variables of AWS, which counts for S3 if no source sets `endpoint`.
+    aws_endpoint: Setting<String>,
     access_key: Setting<String>,
     secret_key: Setting<Secret>,
     path_style: Setting<bool>,
@@ -127,6 +129,12 @@ fn secret(text: Setting<String>) -> Setting<Secret> {
     text.map(|text| Located::new(Secret(text.value), text.origin))
 }
 
+/// Whether the host name of `endpoint` begins with the bucket, or its path ends with it.
+fn names_bucket(endpoint: &str, bucket: &str) -> bool {
+    let address = endpoint.split_once("://").map_or(endpoint, |(_, rest)| rest).trim_end_matches('/');
+    address.starts_with(&format!("{bucket}.")) || address.ends_with(&format!("/{bucket}"))
+}
+
 impl ObjectStoreSettings {
     /// Reads the `[object_store]` table.
     pub(super) fn from_section(mut section: Section<'_>) -> Result<Self, ConfigError> {
@@ -136,6 +144,7 @@ impl ObjectStoreSettings {
             bucket: section.text("bucket")?,
             region: section.text("region")?,
             aws_region: None,
+            aws_endpoint: None,
             endpoint: section.text("endpoint")?,
             access_key: section.text("access_key")?,
             secret_key: secret(section.text("secret_key")?),
@@ -157,6 +166,9 @@ impl ObjectStoreSettings {
                 .setting("AWS_REGION")
                 .or_else(|| environment.setting("AWS_DEFAULT_REGION")),
             endpoint: environment.setting("S3_ENDPOINT"),
+            aws_endpoint: ["AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL", "AWS_ENDPOINT"]
+                .into_iter()
+                .find_map(|name| environment.setting(name)),
             access_key: environment.setting("S3_ACCESS_KEY"),
             secret_key: secret(environment.setting("S3_SECRET_KEY")),
             path_style: boolean(environment.setting("S3_PATH_STYLE"))?,
@@ -174,6 +186,7 @@ impl ObjectStoreSettings {
             region: self.region.or(lower.region),
             aws_region: self.aws_region.or(lower.aws_region),
             endpoint: self.endpoint.or(lower.endpoint),
+            aws_endpoint: self.aws_endpoint.or(lower.aws_endpoint),
             access_key: self.access_key.or(lower.access_key),
             secret_key: self.secret_key.or(lower.secret_key),
             path_style: self.path_style.or(lower.path_style),
@@ -219,13 +232,19 @@ impl ObjectStoreSettings {
             let remedy = "set S3_ACCESS_KEY too, or neither";
             return Err(ConfigError::new(Kind::Missing, &key.origin, "the access key is missing", remedy));
         }
-        let endpoint = self.endpoint.map(|endpoint| endpoint.value);
+        let is_s3 = backend.value == StoreKind::S3;
+        let (endpoint, path_style) = match (self.endpoint, self.aws_endpoint.filter(|_| is_s3)) {
+            // Stores with an address of their own seldom have a host name for each bucket.
+            (Some(own), _) => (Some(own.value), true),
+            (None, Some(aws)) => (Some(aws.value.clone()), !names_bucket(&aws.value, &bucket.value)),
+            // Amazon's wildcard certificate covers one label only.
+            (None, None) => (None, is_s3 && bucket.value.contains('.')),
+        };
         Ok(Some(ObjectStoreConfig {
             backend: backend.value,
             bucket: bucket.value,
             region: self.region.or(self.aws_region).map_or_else(|| REGION.into(), |region| region.value),
-            // Stores with an address of their own seldom have a host name for each bucket.
-            path_style: self.path_style.map_or(endpoint.is_some(), |set| set.value),
+            path_style: self.path_style.map_or(path_style, |set| set.value),
             endpoint,
             access_key: self.access_key.map(|key| key.value),
             secret_key: self.secret_key.map(|key| key.value),

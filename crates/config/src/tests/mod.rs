@@ -497,6 +497,20 @@ fn an_object_store_is_named_by_the_file_or_by_variables_or_by_both() {
 
     let of_aws = [("OBJECT_STORE_BACKEND", "s3"), ("S3_BUCKET", "backups"), ("AWS_REGION", "eu-north-1")];
     assert_eq!(["", file].map(|file| settled(file, &of_aws).unwrap().unwrap().region), ["eu-north-1", "b"]);
+    let address = |file, bucket, name, url| {
+        let variables = [("OBJECT_STORE_BACKEND", "s3"), ("S3_BUCKET", bucket), (name, url)];
+        let store = settled(file, &variables).unwrap().unwrap();
+        (store.endpoint, store.path_style)
+    };
+    for name in ["AWS_ENDPOINT_URL", "AWS_ENDPOINT_URL_S3"] {
+        for (url, path_style) in
+            [("http://b", true), ("https://b.s3.test", false), ("https://s3.test/b/", false)]
+        {
+            assert_eq!(address("", "b", name, url), (Some(url.into()), path_style));
+            assert_eq!(address(file, "b", name, url), (Some("http://s3.local:9000".into()), true));
+        }
+    }
+    assert_eq!(address("", "with.dots", "AWS_REGION", "eu-north-1"), (None, true));
     let error = settled(file, &variables[..3]).unwrap_err().to_string();
     assert!(error.contains("S3_ACCESS_KEY") && !error.contains("horse"), "{error}");
 }
