@@ -10,7 +10,7 @@
 //! - [`remote_segments`]: remote segments, the permanent objects of one partition;
 //! - [`settings`]: a cluster's topics, users, ACLs and quotas; [`index`]: the history of deleted tails;
 //! - [`store`]: the object store; [`providers`]: the client for each kind of store; [`lazy_store`]: opens it
-//!   on first use.
+//!   on first use; `http`: proxies and timeouts; [`identity`]: which nodes share a store.
 //!
 //! What the broker's archive service does with them:
 //!
@@ -29,6 +29,8 @@ pub mod access;
 pub mod coverage;
 pub mod gc;
 pub mod history;
+mod http;
+pub mod identity;
 pub mod index;
 pub mod layout;
 pub mod lazy_store;

@@ -7,7 +7,8 @@
 //! | `CLUSTER/tail/TIME-NODE-RANDOM` | a shared object: a few seconds of records of one node's partitions, kept until their segments exist; the new segments; log start offsets |
 //! | `CLUSTER/index/NUMBER-FIRST-LAST-NODE` | the [history](crate::history) of deleted shared objects, from the time FIRST to LAST |
 //! | `CLUSTER/settings/ORDER` or `ORDER-TIME` | topics, users, access control lists and quotas. ORDER is the time, unless an earlier name has a later one |
-//! | `CLUSTER/store/RANDOM` | nothing: nodes that list the same name use the same store |
+//! | `CLUSTER/store/RANDOM` | nothing: the [marker](crate::identity) of the store |
+//! | `CLUSTER/nodes/NODE` | nothing: this node has reached the store |
 //! | `CLUSTER/clock/RANDOM` | nothing: it is written and deleted to read the store's clock |
 //! | `CLUSTER/starts/TIME-NODE` | log start offsets in the first archive format; no longer written |
 //!
@@ -99,6 +100,16 @@ pub fn read_index(name: &str) -> Option<Index> {
 /// The folder of the objects that identify the store.
 pub fn identity_folder(cluster: &str) -> String {
     format!("{cluster}/store")
+}
+
+/// The name of the marker with this id.
+pub fn marker(cluster: &str, id: &str) -> String {
+    format!("{}/{id}", identity_folder(cluster))
+}
+
+/// The folder in which nodes register.
+pub fn nodes_folder(cluster: &str) -> String {
+    format!("{cluster}/nodes")
 }
 
 /// The folder of the objects by which the store's clock is read.

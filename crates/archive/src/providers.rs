@@ -12,10 +12,10 @@ use object_store::aws::{AmazonS3Builder, AmazonS3ConfigKey, Checksum};
 use object_store::azure::MicrosoftAzureBuilder;
 use object_store::gcp::GoogleCloudStorageBuilder;
 use object_store::local::LocalFileSystem;
-use object_store::{BackoffConfig, ClientOptions, ObjectStore, RetryConfig};
+use object_store::{BackoffConfig, ObjectStore, RetryConfig};
 
-/// How long one request may take. An object has at most a few dozen MB.
-const TIMEOUT: Duration = Duration::from_mins(1);
+use crate::http::{self, Connector};
+
 /// How long requests that fail are repeated before the caller gets an error.
 const RETRIES: RetryConfig = RetryConfig {
     backoff: BackoffConfig {
@@ -33,15 +33,21 @@ pub(crate) fn client(config: &ObjectStoreConfig) -> object_store::Result<Arc<dyn
     // The HTTP client is built without a crypto provider. One that the process has installed already stays.
     let _ = rustls::crypto::ring::default_provider().install_default();
     let ObjectStoreConfig { bucket, endpoint, .. } = config;
-    let plain = endpoint.as_ref().is_some_and(|endpoint| endpoint.starts_with("http://"));
-    let options = ClientOptions::new()
-        .with_timeout(TIMEOUT)
-        .with_connect_timeout(Duration::from_secs(5))
-        .with_allow_http(plain);
+    let provider = match config.backend {
+        StoreKind::Gcs => "GOOGLE",
+        StoreKind::Azure => "AZURE",
+        StoreKind::S3 | StoreKind::Local => "AWS",
+    };
+    let variable =
+        |name: &str| std::env::var(format!("{provider}_{name}")).ok().filter(|value| !value.is_empty());
+    let options = http::options(endpoint.as_deref(), variable);
     let keys = config.access_key.as_deref().zip(config.secret_key.as_ref().map(Secret::reveal));
     let s3 = |builder: AmazonS3Builder| {
-        let builder =
-            builder.with_bucket_name(bucket).with_client_options(options.clone()).with_retry(RETRIES);
+        let builder = builder
+            .with_bucket_name(bucket)
+            .with_client_options(options.clone())
+            .with_http_connector(Connector)
+            .with_retry(RETRIES);
         match keys {
             Some((id, key)) => builder.with_access_key_id(id).with_secret_access_key(key),
             None => builder,
@@ -55,11 +61,11 @@ pub(crate) fn client(config: &ObjectStoreConfig) -> object_store::Result<Arc<dyn
                 .with_checksum_algorithm(Checksum::SHA256)
                 .with_virtual_hosted_style_request(!config.path_style);
             if let Some(endpoint) = endpoint {
-                store = store.with_endpoint(if config.path_style {
-                    endpoint.clone()
-                } else {
-                    with_bucket(endpoint, bucket)
-                });
+                // Unlike `with_endpoint`, this overrides AWS_ENDPOINT_URL_S3.
+                store = store.with_config(
+                    AmazonS3ConfigKey::S3Endpoint,
+                    if config.path_style { endpoint.clone() } else { with_bucket(endpoint, bucket) },
+                );
             }
             Arc::new(store.build()?)
         }
@@ -76,7 +82,14 @@ pub(crate) fn client(config: &ObjectStoreConfig) -> object_store::Result<Arc<dyn
             if let Some(endpoint) = endpoint {
                 store = store.with_base_url(endpoint.trim_end_matches('/'));
             }
-            Arc::new(store.with_client_options(options).with_retry(RETRIES).build()?)
+            Arc::new(
+                store
+                    .with_client_options(options)
+                    .with_http_connector(Connector)
+                    .with_retry(RETRIES)
+                    .build()
+                    .map_err(explain_google_credentials)?,
+            )
         }
         StoreKind::Azure => {
             let mut store = MicrosoftAzureBuilder::from_env().with_container_name(bucket);
@@ -86,10 +99,31 @@ pub(crate) fn client(config: &ObjectStoreConfig) -> object_store::Result<Arc<dyn
             if let Some((account, key)) = keys {
                 store = store.with_account(account).with_access_key(key);
             }
-            Arc::new(store.with_client_options(options).with_retry(RETRIES).build()?)
+            Arc::new(
+                store
+                    .with_client_options(options)
+                    .with_http_connector(Connector)
+                    .with_retry(RETRIES)
+                    .build()?,
+            )
         }
         StoreKind::Local => Arc::new(LocalFileSystem::new_with_prefix(bucket)?.with_fsync(true)),
     })
+}
+
+/// Replaces the library's parse error for a valid credentials file of a type that it does not support.
+fn explain_google_credentials(error: object_store::Error) -> object_store::Error {
+    let text = error.to_string();
+    let unsupported =
+        ["external_account", "external_account_authorized_user", "impersonated_service_account"];
+    let Some(kind) = unsupported.iter().find(|kind| text.contains(&format!("`{kind}`"))) else {
+        return error;
+    };
+    let message = format!(
+        "credentials files of type {kind} are not supported; set HMAC keys as object_store.access_key and \
+         secret_key, point GOOGLE_APPLICATION_CREDENTIALS to a service account key, or unset it on GCE and GKE"
+    );
+    object_store::Error::Generic { store: "GCS", source: message.into() }
 }
 
 /// The address of a bucket whose name is in the host name. An endpoint that has the name already, in its host or as its path, stays.
@@ -149,5 +183,15 @@ mod tests {
         ] {
             assert_eq!(with_bucket(endpoint, "backups"), expected);
         }
+    }
+
+    #[test]
+    fn an_external_account_file_is_rejected_with_its_alternatives() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&file, r#"{"type": "external_account", "audience": "a"}"#).unwrap();
+        let builder = GoogleCloudStorageBuilder::new().with_bucket_name("b");
+        let error = builder.with_application_credentials(file.path().to_str().unwrap()).build().unwrap_err();
+        let text = explain_google_credentials(error).to_string();
+        assert!(text.contains("type external_account are not supported; set HMAC keys"), "{text}");
     }
 }

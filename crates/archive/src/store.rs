@@ -3,13 +3,13 @@
 //! Uploads are atomic: every request to S3 carries a checksum of its body, and a directory gets a file under
 //! its name only once the file is on the disk.
 //!
-//! Must never: wait forever, or change an object.
+//! Must never: wait forever, change an object, or confirm a write to a store that lacks the required marker.
 
 use std::fmt;
 use std::ops::Range;
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use bytes::Bytes;
 use chronik_config::{ObjectStoreConfig, StoreKind};
@@ -41,6 +41,17 @@ pub enum StoreError {
     /// The object is not what was written.
     #[error("{0} is damaged in the object store")]
     Corrupt(String),
+    /// The store is not the one that has the cluster's archive.
+    #[error(
+        "{store} is not this cluster's archive, because it lacks {marker}; check the mount and the \
+         object_store settings, or see \"Move to another store\" in backup.md"
+    )]
+    Foreign {
+        /// The display name of the store.
+        store: String,
+        /// The path of the marker, with the prefix of the store.
+        marker: String,
+    },
     /// The store does not respond, or rejects the request.
     #[error("the object store: {0}")]
     Refused(String),
@@ -103,6 +114,10 @@ pub struct Store {
     directory: Option<PathBuf>,
     link: Option<Arc<dyn Link>>,
     usage: Arc<Usage>,
+    /// The name of an object that the store must have.
+    marker: Option<Arc<str>>,
+    /// Whether an upload has returned a version id; `None` if the store's responses do not show versioning.
+    is_versioned: Option<Arc<AtomicBool>>,
 }
 
 impl Store {
@@ -121,19 +136,69 @@ impl Store {
             directory: (config.backend == StoreKind::Local).then(|| config.bucket.clone().into()),
             link: None,
             usage: Arc::default(),
+            marker: None,
+            // Google returns a generation for every object.
+            is_versioned: matches!(config.backend, StoreKind::S3 | StoreKind::Azure).then(Arc::default),
         })
     }
 
     /// An empty store in memory, for simulations.
     pub fn in_memory() -> Self {
         let (inner, name) = (Arc::new(InMemory::new()), "memory".to_owned());
-        Self { inner, prefix: Path::default(), name, directory: None, link: None, usage: Arc::default() }
+        Self {
+            inner,
+            prefix: Path::default(),
+            name,
+            directory: None,
+            link: None,
+            usage: Arc::default(),
+            marker: None,
+            is_versioned: None,
+        }
     }
 
     /// The same store, reached through `link`, with counters of its own.
     #[must_use]
     pub fn through(&self, link: Arc<dyn Link>) -> Self {
         Self { link: Some(link), usage: Arc::default(), ..self.clone() }
+    }
+
+    /// The same store, whose writes fail with [`StoreError::Foreign`] unless it has the object `marker`. In a
+    /// directory, whose mount can vanish at any time, all requests do.
+    #[must_use]
+    pub fn requiring(self, marker: &str) -> Self {
+        Self { marker: Some(marker.into()), ..self }
+    }
+
+    /// Checks that the store has the required marker.
+    ///
+    /// # Errors
+    /// [`StoreError::Foreign`], or the store does not respond.
+    pub async fn check_marker(&self) -> Result<(), StoreError> {
+        self.request(&self.usage.gets, self.read_marker()).await
+    }
+
+    async fn read_marker(&self) -> Result<(), StoreError> {
+        let Some(marker) = &self.marker else { return Ok(()) };
+        match self.inner.get(&self.path(marker)).await {
+            Ok(_) => Ok(()),
+            Err(object_store::Error::NotFound { .. }) => Err(self.foreign(marker)),
+            Err(error) => Err(request_failed(error)),
+        }
+    }
+
+    /// The error for a store that lacks `marker`.
+    pub fn foreign(&self, marker: &str) -> StoreError {
+        StoreError::Foreign { store: self.name.clone(), marker: self.path(marker).into() }
+    }
+
+    async fn check_mount(&self) -> Result<(), StoreError> {
+        if self.directory.is_some() { self.read_marker().await } else { Ok(()) }
+    }
+
+    /// Whether an upload has shown that the bucket keeps deleted objects as noncurrent versions.
+    pub fn is_versioned(&self) -> bool {
+        self.is_versioned.as_ref().is_some_and(|flag| flag.load(Ordering::Relaxed))
     }
 
     /// The requests so far.
@@ -148,6 +213,11 @@ impl Store {
         request: impl Future<Output = Result<T, StoreError>>,
     ) -> Result<T, StoreError> {
         counter.fetch_add(1, Ordering::Relaxed);
+        let request = Box::pin(async {
+            self.check_mount().await?;
+            let response = request.await;
+            self.check_mount().await.and(response)
+        });
         let result = match &self.link {
             None => request.await,
             Some(link) => {
@@ -159,7 +229,7 @@ impl Store {
                 .await
             }
         };
-        if matches!(result, Err(StoreError::Refused(_))) {
+        if matches!(result, Err(StoreError::Refused(_) | StoreError::Foreign { .. })) {
             self.usage.failures.fetch_add(1, Ordering::Relaxed);
         }
         result
@@ -190,12 +260,31 @@ impl Store {
         let (path, bytes) = (self.path(name), pieces.iter().map(|piece| piece.len() as u64).sum());
         let put = async {
             self.prepare_folder(name).await?;
-            self.inner.put(&path, pieces.into_iter().collect()).await.map_err(request_failed)
+            let written =
+                self.inner.put(&path, pieces.into_iter().collect()).await.map_err(request_failed)?;
+            if let Some(flag) = &self.is_versioned {
+                flag.fetch_or(
+                    written.version.is_some_and(|id| !matches!(&*id, "" | "null")),
+                    Ordering::Relaxed,
+                );
+            }
+            self.confirm_write(&path).await
         };
         self.request(&self.usage.puts, put).await.map_err(|error| self.with_remedy(error))?;
         self.usage.uploaded_bytes.fetch_add(bytes, Ordering::Relaxed);
         if let Some(file) = self.directory.as_ref().map(|root| root.join(path.as_ref())) {
             blocking::run(move || providers::hide_from_others(&file)).await;
+        }
+        Ok(())
+    }
+
+    /// Checks that an object was written to the store that has the required marker.
+    async fn confirm_write(&self, path: &Path) -> Result<(), StoreError> {
+        self.usage.gets.fetch_add(u64::from(self.marker.is_some()), Ordering::Relaxed);
+        self.read_marker().await?;
+        if self.directory.is_some() {
+            // The mount may have been absent during the write only.
+            self.inner.head(path).await.map_err(request_failed)?;
         }
         Ok(())
     }
@@ -439,5 +528,26 @@ mod tests {
         corrupt[3] ^= 1;
         std::fs::write(&path, corrupt).unwrap();
         assert_eq!(store.records("object", &runs[0]).await, Err(StoreError::Corrupt("object".into())));
+    }
+
+    #[tokio::test]
+    async fn no_write_is_confirmed_without_the_marker() {
+        let dir = tempfile::tempdir().unwrap();
+        for plain in [directory(dir.path(), Some("a")), Store::in_memory()] {
+            plain.write("c/store/1", vec![]).await.unwrap();
+            let store = plain.clone().requiring("c/store/1");
+            store.write("c/log/1", vec![]).await.unwrap();
+            plain.delete(vec!["c/store/1".into()]).await.unwrap();
+            assert_eq!(store.write("c/log/2", vec![]).await, Err(store.foreign("c/store/1")));
+        }
+        assert!(!dir.path().join("archive/a/c/log/2").exists(), "the mount point's disk does not fill");
+    }
+
+    #[tokio::test]
+    async fn a_mount_point_is_not_read_as_an_archive_that_has_lost_its_objects() {
+        let dir = tempfile::tempdir().unwrap();
+        let store = directory(dir.path(), None).requiring("c/store/1");
+        assert_eq!(store.list("c/log").await, Err(store.foreign("c/store/1")));
+        assert_eq!(store.read_all("c/log/1").await, Err(store.foreign("c/store/1")));
     }
 }

@@ -284,6 +284,11 @@ pub enum Command {
         /// The partition. No effect if it was deleted.
         group: GroupId,
     },
+    /// Records which object store has the cluster's archive. No effect if one is recorded.
+    SetArchiveId {
+        /// The last component of the name of the store's marker object.
+        id: String,
+    },
     /// Lets the cluster follow another one as its standby, or ends that.
     Follow {
         /// The id of the other cluster, from whose archive this one gets everything; `None`: it is promoted.
@@ -507,6 +512,8 @@ pub enum Outcome {
     PartitionRestored,
     /// The standby's source cluster has changed.
     FollowingChanged,
+    /// The cluster has an archive id.
+    ArchiveIdSet,
     /// The link or its topic is as described.
     LinkChanged,
     /// The topic is back; its groups are to be started.

@@ -121,6 +121,7 @@ pub struct MetadataImage {
     pub(super) next_operation: u64,
     pub(super) next_producer_id: i64,
     pub(super) recovered_from: Option<(BrokerId, i64)>,
+    pub(super) archive_id: Option<String>,
     pub(super) following: Option<String>,
     pub(super) links: Arc<Links>,
     pub(super) deleted: Arc<BTreeMap<Uuid, Arc<DeletedTopic>>>,
@@ -156,6 +157,11 @@ impl MetadataImage {
     /// The id of the cluster whose standby this one is. What that one archives is taken over here.
     pub fn following(&self) -> Option<&str> {
         self.following.as_deref()
+    }
+
+    /// The id of the marker object by which nodes recognize the store that has this cluster's archive.
+    pub fn archive_id(&self) -> Option<&str> {
+        self.archive_id.as_deref()
     }
 
     /// The feature level in force. Every registered broker knows it.

@@ -53,8 +53,11 @@ pub const FIRST_LEVEL: Level = 1;
 /// time limits hold at any write rate; an undo brings deleted records back; permanently deleted topics are
 /// remembered, and can be erased ([`Command::EraseTopics`]); leaders can expire idle producers.
 /// Linked topics stay linked in a restore, and promoted ones can be attached again.
+/// The store of the archive is recorded ([`Command::SetArchiveId`]).
 pub const LEVELS: VersionRange = VersionRange { oldest: FIRST_LEVEL, newest: 14 };
 
+/// The level from which the metadata records which store has the archive.
+pub const ARCHIVE_ID_LEVEL: Level = 14;
 /// The level from which time limits hold at any write rate, and deleted topics can be erased.
 pub const EXPIRY_LEVEL: Level = 14;
 /// The level from which a leader can expire idle producers.
@@ -217,6 +220,7 @@ pub fn level_of(command: &Command) -> Level {
         Command::EraseTopics { topics: _ }
         | Command::ConfirmErasure { topics: _, broker: _, unverified: _ } => EXPIRY_LEVEL,
         Command::Link { change } => level_of_link_change(change),
+        Command::SetArchiveId { id: _ } => ARCHIVE_ID_LEVEL,
         Command::Follow { cluster: _ } => STANDBY_LEVEL,
         Command::FinishRestore { group: _ } => RESTORE_LEVEL,
         Command::SetClusterId { cluster_id: _, level: _ }

@@ -62,6 +62,8 @@ struct SerializeView<'a> {
     recovered_from: Option<(BrokerId, i64)>,
     #[serde(skip_serializing_if = "Option::is_none")]
     following: Option<&'a str>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    archive_id: Option<&'a str>,
     #[serde(skip_serializing_if = "Links::is_empty")]
     links: &'a Links,
     topics: Vec<&'a Topic>,
@@ -114,6 +116,8 @@ struct Read {
     recovered_from: Option<(BrokerId, i64)>,
     #[serde(default)]
     following: Option<String>,
+    #[serde(default)]
+    archive_id: Option<String>,
     #[serde(default)]
     links: Links,
     topics: Vec<Topic>,
@@ -169,6 +173,7 @@ impl Serialize for MetadataImage {
             retired: &self.retired,
             operations: self.operations().collect(),
             recovered_from: self.recovered_from,
+            archive_id: self.archive_id(),
             following: self.following(),
             links: &self.links,
             topics: self.topics().map(AsRef::as_ref).collect(),
@@ -208,6 +213,7 @@ impl TryFrom<Read> for MetadataImage {
         image.next_operation = read.next_operation;
         image.next_producer_id = read.next_producer_id;
         image.recovered_from = read.recovered_from;
+        image.archive_id = read.archive_id;
         image.following = read.following;
         image.links = Arc::new(read.links);
         image.brokers = Arc::new(read.brokers.into_iter().map(|b| (b.id, b)).collect());

@@ -231,6 +231,12 @@ pub struct ArchiveReport {
     /// The groups of the partitions that the node leads and of which records are neither in the store nor on the disks.
     #[prost(uint64, repeated, tag = "7")]
     pub incomplete: Vec<u64>,
+    /// Whether the store lacks the marker of the cluster's archive.
+    #[prost(bool, tag = "8")]
+    pub is_foreign: bool,
+    /// Whether the bucket keeps deleted objects as noncurrent versions.
+    #[prost(bool, tag = "9")]
+    pub is_versioned: bool,
 }
 
 /// Records of a topic that a consumer group has not read and that retention will delete soon, reported by the group's

@@ -119,7 +119,7 @@ impl Act for Node {
 
     fn verify_backup(&self, topic: String, partition: i32, from: i64) -> Answer<VerifiedLog> {
         let archive = self.archive.clone();
-        Box::pin(async move { archive.verify(&topic, partition, from).await.map_err(problem) })
+        Box::pin(async move { archive.verify_step(topic, partition, from).await.map_err(problem) })
     }
 
     fn restore(&self, request: RestoreRequest, by: chronik_admin::Requester) -> Answer<RestoreAnswer> {

@@ -7,6 +7,7 @@ use uuid::Uuid;
 use super::Archive;
 use chronik_archive::StoreError;
 use chronik_archive::gc::erase::{erase, topics_named, with_segments};
+use chronik_archive::gc::expired::store_time_ms;
 use chronik_metadata::MetadataImage;
 
 impl Archive {
@@ -20,12 +21,25 @@ impl Archive {
         self.remote_reader.segments.forget();
     }
 
-    /// Erases all topics whose erasure was requested. Returns the names of the objects that cannot be read.
-    pub(crate) async fn erase(&self) -> Result<Vec<String>, StoreError> {
+    /// Erases all topics whose erasure was requested. Returns where their records may remain.
+    pub(crate) async fn erase(&self) -> Result<Option<String>, StoreError> {
         let _write = self.writes.begin();
         let image = self.context.metadata.image();
-        let Some(cluster) = self.archived_cluster(&image) else { return Ok(Vec::new()) };
-        let erased = async { erase(&self.store().await?, cluster, &image.erased_topics()).await }.await;
+        let Some(cluster) = self.archived_cluster(&image) else { return Ok(None) };
+        let erased = async {
+            let store = self.own_store().await?;
+            // This upload shows whether the store has the marker now, and whether it is versioned.
+            store_time_ms(&store, cluster, (self.context.new_id)()).await?;
+            let corrupt = erase(&store, cluster, &image.erased_topics()).await?;
+            let of_corrupt = corrupt.first().map(|name| {
+                format!("the archive has corrupt shared objects, such as {name} ({} in all)", corrupt.len())
+            });
+            let of_versions = store.is_versioned().then(|| {
+                format!("noncurrent versions in {}, until a lifecycle rule expires them", store.name())
+            });
+            Ok::<_, StoreError>(of_corrupt.into_iter().chain(of_versions).reduce(|a, b| format!("{a}; {b}")))
+        }
+        .await;
         self.record_outcome("erasure", erased.clone().map(drop).map_err(Into::into));
         erased
     }
@@ -47,7 +61,7 @@ impl Archive {
         let mut known: BTreeSet<Uuid> = image.topics().map(|topic| topic.id).collect();
         known.extend(image.deleted_topics().keys());
         known.extend(image.tombstones().iter().map(|topic| topic.id));
-        let store = self.store().await?;
+        let store = self.own_store().await?;
         if !always && with_segments(&store, cluster).await?.is_subset(&known) {
             return Ok(BTreeSet::new());
         }

@@ -5,7 +5,7 @@
 //! - [`settings`]: topics, users, access control lists and quotas, archived by the leader of the metadata;
 //! - [`gc`]: deleting expired objects and superseded tails (objects shared by many partitions);
 //! - [`erase`]: erasing deleted topics on request, after the [`writes`] that are in flight;
-//! - [`identity`]: whether all nodes use the same store;
+//! - [`identity`]: whether this node's store has the cluster's archive;
 //! - [`standby`]: a standby cluster;
 //! - [`recovery`]: what is there of partitions that have lost their disks;
 //! - [`restore`]: restoring topics, their records, committed offsets and access rules;
@@ -69,7 +69,7 @@ pub(crate) struct Archive {
     remote_reader: Arc<RemoteReader>,
     schedule: Schedule,
     writes: writes::Writes,
-    identity: Mutex<identity::Identity>,
+    identity: identity::Identity,
     /// Where the logs on this node began recently, whether it leads them or not.
     starts: Mutex<HashMap<GroupId, Starts>>,
     /// When the logs on this node had which end, whether it leads them or not.
@@ -80,6 +80,7 @@ pub(crate) struct Archive {
     notes: Mutex<Vec<Run>>,
     /// What went wrong in the last round of each task.
     errors: Mutex<BTreeMap<&'static str, String>>,
+    verifying: Mutex<verify::Steps>,
     verified: Mutex<Option<verify::Verified>>,
     /// Of a standby: the partitions whose log start the other cluster does not archive, because it runs an older version.
     expiring_here: Mutex<HashSet<GroupId>>,
@@ -124,8 +125,9 @@ impl Archive {
             remote_reader,
             schedule,
             writes: writes::Writes::default(),
-            identity: Mutex::default(),
+            identity: identity::Identity::new(),
             starts: Mutex::default(),
+            verifying: Mutex::default(),
             verified: Mutex::default(),
             expiring_here: Mutex::default(),
             moments: Mutex::default(),
@@ -155,12 +157,11 @@ impl Archive {
         }
     }
 
-    async fn store(&self) -> Result<Store, StoreError> {
-        self.lazy_store.store().await
-    }
-
     /// Remembers the outcome of a round of a task. Logs when archiving fails and when it resumes.
     fn record_outcome(&self, task: &'static str, result: Result<(), ArchiveError>) {
+        if let Err(ArchiveError::Store(error)) = &result {
+            self.note_foreign(error);
+        }
         let mut known = self.errors.lock();
         match result {
             Ok(()) => {

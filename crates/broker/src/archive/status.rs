@@ -54,11 +54,14 @@ impl Archive {
     /// The archive status that this node reports to the others.
     pub(crate) fn report(&self) -> Option<ArchiveReport> {
         let config = self.context.config.object_store.as_ref()?;
+        let identity = self.identity.state.lock().clone();
         Some(ArchiveReport {
             store: format!("{} {}", config.backend, config.bucket),
             behind_since_ms: self.behind_since_ms(),
             trouble: self.errors.lock().values().next_back().cloned().unwrap_or_default(),
-            store_ids: self.identity.lock().as_ref().map(|(names, _)| names.clone()).unwrap_or_default(),
+            store_ids: identity.markers,
+            is_foreign: identity.is_foreign,
+            is_versioned: self.lazy_store.opened().is_some_and(|store| store.is_versioned()),
             incomplete: self.lost().into_iter().map(|(group, _)| group).collect(),
             followed_ms: *self.followed_ms.lock(),
             follow_trouble: self.standby_errors.lock().values().cloned().collect::<Vec<_>>().join("; "),

@@ -268,6 +268,66 @@ async fn settle(alone: &TestNode, topic: Uuid) {
 }
 
 #[tokio::test]
+async fn no_record_leaves_the_disk_while_the_mount_is_missing() {
+    let dir = tempfile::tempdir().unwrap();
+    let [mount, share, empty] = ["mount", "share", "empty"].map(|name| dir.path().join(name));
+    std::fs::create_dir(&mount).unwrap();
+    let alone = TestNode::start(archived_in(&mount)).await;
+    let settings = [("remote.storage.enable", "true"), ("local.retention.ms", "1"), ("retention.ms", "-1")];
+    let topic = alone.topic_with("orders", &settings).await;
+    alone.append(topic, 1).await;
+    settle(&alone, topic).await;
+    let local_start = async |alone: &TestNode| {
+        until("it leads", async || alone.find(topic).is_some_and(|it| it.ready_term().is_some())).await;
+        archive(alone).await;
+        alone.node().maintenance.enforce_retention().await;
+        alone.partition(topic).local_log_start_offset()
+    };
+
+    std::fs::rename(&mount, &share).unwrap();
+    std::fs::create_dir_all(&mount).unwrap();
+    until("earlier rounds have ended", {
+        let ended = alone.node().archive.upload_barrier();
+        async move || ended()
+    })
+    .await;
+    assert_eq!(local_start(&alone).await, 0);
+    let alone = alone.restart().await;
+    assert_eq!(local_start(&alone).await, 0);
+    assert!(alone.node().archive.report().unwrap().is_foreign);
+
+    std::fs::rename(&mount, empty).unwrap();
+    std::fs::rename(&share, &mount).unwrap();
+    until("retention resumes", async || local_start(&alone).await == 1).await;
+    alone.stop().await;
+}
+
+#[tokio::test]
+async fn a_restore_replaces_only_an_empty_topic_that_was_created_automatically() {
+    let dir = tempfile::tempdir().unwrap();
+    let alone = TestNode::start(archived_in(dir.path())).await;
+    let (node, topic) = (alone.node(), alone.topic("orders", "-1").await);
+    alone.append(topic, 1).await;
+    settle(&alone, topic).await;
+    let client = chronik_kafka::backend::Identity { principal: "User:a".into(), host: "127.0.0.1".into() };
+    node.topics.auto_create_topics(&client, vec!["empty".into(), "written".into()]).await;
+    let id = |name| node.context.metadata.image().topic(name).unwrap().id;
+    until("it leads", async || alone.find(id("written")).is_some_and(|it| it.ready_term().is_some())).await;
+    alone.append(id("written"), 1).await;
+    alone.topic_with("explicit", &[]).await;
+    for name in ["empty", "written", "explicit"] {
+        for dry_run in [true, false] {
+            let (before, topic, new_name) = (id(name), Some("orders".into()), Some(name.into()));
+            let request = RestoreRequest { topic, new_name, dry_run, ..RestoreRequest::default() };
+            let restored = node.archive.clone().restore(request, chronik_admin::Requester::default()).await;
+            assert_eq!(restored.unwrap().topics[0].obstacle.is_none(), name == "empty", "{name}");
+            assert_eq!(id(name) != before, name == "empty" && !dry_run, "{name}");
+        }
+    }
+    alone.stop().await;
+}
+
+#[tokio::test]
 async fn old_records_leave_the_disk_and_are_read_as_before() {
     let dir = tempfile::tempdir().unwrap();
     let alone = TestNode::start(archived_in(dir.path())).await;

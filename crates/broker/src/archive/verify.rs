@@ -2,9 +2,12 @@
 //!
 //! Must never: change anything in the store.
 
+use std::collections::HashMap;
+use std::sync::Arc;
 use std::time::Duration;
 
 use chronik_common::admin::v1::{ArchivedClusters, VerifiedLog};
+use futures::FutureExt;
 use tokio::time::Instant;
 use uuid::Uuid;
 
@@ -12,6 +15,7 @@ use super::Archive;
 use super::restore::{lost, no_archive};
 use crate::errors::{ServiceError, partition_named};
 use chronik_archive::search::{ArchivedLog, Copies, Extent, Search};
+use chronik_archive::shared_task::{SharedTask, begin};
 use chronik_archive::verify::{clusters, read_back};
 use chronik_archive::{Store, StoreError};
 use chronik_cluster::now_ms;
@@ -20,6 +24,14 @@ use chronik_cluster::now_ms;
 const LATE_MS: i64 = 60_000;
 /// How long the tails are remembered after a request.
 const REMEMBERED: Duration = Duration::from_mins(1);
+/// How long a request waits for its step.
+const RESPONDS_WITHIN: Duration = Duration::from_secs(4);
+/// The most steps that continue between requests. Each holds an object in memory.
+const MAX_STEPS: usize = 4;
+
+/// The steps whose result no client has received, by topic, partition and offset, with the time of the last
+/// request.
+pub(super) type Steps = HashMap<(String, i32, i64), (SharedTask<Result<VerifiedLog, ServiceError>>, Instant)>;
 
 /// The tails of the topic that was verified last.
 pub(super) struct Verified {
@@ -35,6 +47,32 @@ impl Archive {
         let image = self.context.metadata.image();
         let clusters = clusters(&store, image.cluster_id()).await.map_err(|e| lost(&e))?;
         Ok(ArchivedClusters { clusters })
+    }
+
+    /// Like [`Self::verify`], but responds in time over a slow connection: the download continues, and the
+    /// response makes the client request the same offset again.
+    pub(crate) async fn verify_step(
+        self: Arc<Self>,
+        topic: String,
+        partition: i32,
+        from: i64,
+    ) -> Result<VerifiedLog, ServiceError> {
+        let (key, archive) = ((topic.clone(), partition, from), self.clone());
+        let step = {
+            let mut steps = self.verifying.lock();
+            let running = steps.remove(&key).map(|(step, _)| step);
+            let work = async move { archive.verify(&topic, partition, from).await };
+            let stopped = || Err(lost(&StoreError::Refused("the node is stopping".to_owned())));
+            let step = running.or_else(|| (steps.len() < MAX_STEPS).then(|| begin(work, stopped)));
+            steps.extend(step.clone().map(|step| (key.clone(), (step, Instant::now()))));
+            step
+        };
+        let Some(step) = step else { return self.verify(&key.0, partition, from).await };
+        let Ok(result) = tokio::time::timeout(RESPONDS_WITHIN, step).await else {
+            return Ok(VerifiedLog { next_offset: Some(from), ..VerifiedLog::default() });
+        };
+        self.verifying.lock().remove(&key);
+        result
     }
 
     /// Reads back what a restore would get of a partition of this cluster, from an offset on.
@@ -89,6 +127,9 @@ impl Archive {
 
     /// Frees the memory of a verification that has ended.
     pub(super) fn forget_verified(&self) {
+        self.verifying.lock().retain(|_, (step, used)| {
+            used.elapsed() < 2 * RESPONDS_WITHIN || step.clone().now_or_never().is_none()
+        });
         self.verified.lock().take_if(|known| known.used.elapsed() >= REMEMBERED);
     }
 

@@ -27,18 +27,12 @@ pub(super) async fn run(context: &Context, archive: &Archive) {
         let by_live_nodes = confirmed_by(&|broker| context.liveness.is_alive(broker));
         let is_due = !by_all.is_empty() || !by_live_nodes.is_subset(&erased);
         if is_due && context.metadata.leader() == Some(context.id()) {
-            let Ok(corrupt) = archive.erase().await else {
+            let Ok(unverified) = archive.erase().await else {
                 sleep(RETRY_PAUSE).await;
                 continue;
             };
             erased = by_live_nodes;
             if !by_all.is_empty() {
-                let unverified = corrupt.first().map(|name| {
-                    format!(
-                        "the archive has corrupt shared objects, such as {name} ({} in all)",
-                        corrupt.len()
-                    )
-                });
                 confirm(context, by_all, None, unverified).await;
             }
             continue;

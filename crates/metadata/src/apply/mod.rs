@@ -93,6 +93,10 @@ impl MetadataImage {
             }
             Command::Link { change } => self.change_link(*change).map(|()| Outcome::LinkChanged),
             Command::FinishRestore { group } => Ok(self.finish_restore(group)),
+            Command::SetArchiveId { id } => {
+                self.archive_id.get_or_insert(id);
+                Ok(Outcome::ArchiveIdSet)
+            }
             Command::Follow { cluster } => {
                 self.following = cluster;
                 Ok(Outcome::FollowingChanged)

@@ -84,3 +84,13 @@ fn the_topics_of_a_standby_follow_with_all_partitions_that_they_ever_get() {
     image.apply(Command::Follow { cluster: None }).unwrap();
     assert_eq!(image.following(), None);
 }
+
+#[test]
+fn the_first_archive_id_stays() {
+    let mut image = newest();
+    for id in ["first", "second"] {
+        image.apply(Command::SetArchiveId { id: id.into() }).unwrap();
+    }
+    let snapshot: MetadataImage = serde_json::from_slice(&serde_json::to_vec(&image).unwrap()).unwrap();
+    assert_eq!(snapshot.archive_id(), Some("first"));
+}

@@ -63,6 +63,15 @@ fn restoring(snapshot: &ClusterSnapshot) -> Option<RestoreProgress> {
 /// Adds what keeps records out of the archive, and partitions that wait for records from there.
 pub(super) fn about_the_archive(findings: &mut Findings, snapshot: &ClusterSnapshot) {
     about_losses(findings, snapshot);
+    let versioned =
+        snapshot.reports.values().filter_map(|known| known.node.archive.as_ref()).find(|it| it.is_versioned);
+    findings.add(
+        "archive_versioned",
+        Severity::Info,
+        versioned.map(|archive| archive.store.clone()).into_iter().collect(),
+        |store| format!("versioning is enabled in {store}: deleted data stays there unless a lifecycle rule expires noncurrent versions"),
+        "backup status",
+    );
     let nodes = backup(snapshot).nodes;
     let is_archived = nodes.iter().any(|node| node.store.is_some());
     let problem = |node: &NodeBackup| match (&node.store, node.behind_ms, &node.trouble) {
@@ -107,7 +116,7 @@ pub(super) fn about_the_archive(findings: &mut Findings, snapshot: &ClusterSnaps
     );
 }
 
-/// Adds the partitions of which the store has lost records, and the nodes that do not use the store of the most nodes.
+/// Adds the partitions of which the store has lost records, and the nodes that use another store.
 fn about_losses(findings: &mut Findings, snapshot: &ClusterSnapshot) {
     let archives =
         || snapshot.reports.iter().filter_map(|(id, known)| Some((*id, known.node.archive.as_ref()?)));
@@ -121,6 +130,18 @@ fn about_losses(findings: &mut Findings, snapshot: &ClusterSnapshot) {
         |n| format!("records of {n} are missing from the object store, which had the only copy: consumers stop at the gap"),
         "backup verify",
     );
+    let foreign: Vec<_> =
+        archives().filter(|(_, archive)| archive.is_foreign).map(|(id, _)| format!("node {id}")).collect();
+    if !foreign.is_empty() {
+        findings.add(
+            "archive_split",
+            Severity::Critical,
+            foreign,
+            |n| format!("the object store of {n} is not this cluster's archive: backup and retention are paused there"),
+            "backup status",
+        );
+        return;
+    }
     let stores: Vec<_> =
         archives().map(|(id, archive)| (id, &archive.store_ids)).filter(|(_, ids)| !ids.is_empty()).collect();
     let is_same = |one: &[String], other: &[String]| one.iter().any(|id| other.contains(id));

@@ -91,6 +91,7 @@ pub(crate) fn is_reported_by_nodes(code: &str) -> bool {
         "archive_behind",
         "archive_incomplete",
         "archive_split",
+        "archive_versioned",
         "disk_full",
         "disk_low",
         "clock_skew",

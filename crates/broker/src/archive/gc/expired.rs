@@ -52,14 +52,14 @@ pub(in crate::archive) async fn run(archive: Arc<Archive>, stop: CancellationTok
 impl Archive {
     /// The time by this node's clock or by the store's, whichever is earlier.
     async fn safe_now_ms(&self) -> Result<i64, StoreError> {
-        let (store, image) = (self.store().await?, self.context.metadata.image());
+        let (store, image) = (self.own_store().await?, self.context.metadata.image());
         let Some(cluster) = image.cluster_id() else { return Ok(0) };
         Ok(store_time_ms(&store, cluster, (self.context.new_id)()).await?.min(now_ms()))
     }
 
     /// Cleans the store of what had been deleted for long at `now_ms`. Returns how many objects with records are gone.
     pub(in crate::archive) async fn clean(&self, now_ms: i64) -> Result<usize, StoreError> {
-        let store = self.store().await?;
+        let store = self.own_store().await?;
         let image = self.context.metadata.image();
         let (Some(cluster), Some(config)) = (image.cluster_id(), &self.context.config.object_store) else {
             return Ok(0);

@@ -38,7 +38,7 @@ impl Archive {
     /// Deletes the tails that are old at `now_ms`. Returns how many.
     pub(in crate::archive) async fn sweep(&self, now_ms: i64) -> Result<usize, StoreError> {
         let _write = self.writes.begin();
-        let (store, image) = (self.store().await?, self.context.metadata.image());
+        let (store, image) = (self.own_store().await?, self.context.metadata.image());
         let Some(cluster) = image.cluster_id() else { return Ok(0) };
         gc::tails::sweep(&store, cluster, self.context.id(), &image, self.schedule, now_ms).await
     }

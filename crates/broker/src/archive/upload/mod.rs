@@ -112,7 +112,7 @@ impl Archive {
         if !self.context.has_room() {
             self.remote_reader.segments.free_disk();
         }
-        let store = self.store().await?;
+        let store = self.own_store().await?;
         let image = self.context.metadata.image();
         let Some(cluster) = image.cluster_id() else { return Ok(()) };
         let records = async {
@@ -120,11 +120,10 @@ impl Archive {
             self.note_offsets();
             self.archive_tail(&store, cluster, led).await.and(found)
         };
-        let (records, settings, identity) = tokio::join!(
-            records,
-            self.archive_settings(&store, cluster, settings),
-            self.identify_store(&store, cluster)
-        );
+        let (records, settings, identity) =
+            tokio::join!(records, self.archive_settings(&store, cluster, settings), async {
+                store.check_marker().await.inspect_err(|error| self.note_foreign(error))
+            });
         records.and(Ok(settings.and(identity)?))
     }
 
