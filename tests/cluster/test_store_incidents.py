@@ -72,7 +72,9 @@ def write(cluster, topic, size=500_000, partitions=1):
 
 
 def finding(cluster, code):
-    return [name for one in cluster.nodes[0].admin("/admin/v1/health")["findings"] if one["code"] == code for name in one["objects"]]
+    return [
+        name for one in cluster.nodes[0].admin("/admin/v1/health")["findings"] if one["code"] == code for name in one["objects"]
+    ]
 
 
 def troubles(cluster):
