@@ -27,7 +27,15 @@ pub(super) fn archived_in(dir: &Path) -> impl FnOnce(&mut NodeConfig) {
 /// Archives what is new, and returns whether that succeeded.
 pub(super) async fn archive(alone: &TestNode) -> bool {
     let archive = &alone.node().archive;
-    archive.round(&mut None).await.is_ok()
+    // A round of the node's own task would archive some of the same records.
+    let other_rounds = async || {
+        let have_ended = archive.upload_barrier();
+        until("other rounds have ended", async || have_ended()).await;
+    };
+    other_rounds().await;
+    let result = archive.round(&mut None).await;
+    other_rounds().await;
+    result.is_ok()
 }
 
 async fn extent(alone: &TestNode, topic: Uuid, at_ms: Option<i64>) -> Option<Extent> {
@@ -286,11 +294,6 @@ async fn no_record_leaves_the_disk_while_the_mount_is_missing() {
 
     std::fs::rename(&mount, &share).unwrap();
     std::fs::create_dir_all(&mount).unwrap();
-    until("earlier rounds have ended", {
-        let ended = alone.node().archive.upload_barrier();
-        async move || ended()
-    })
-    .await;
     assert_eq!(local_start(&alone).await, 0);
     let alone = alone.restart().await;
     assert_eq!(local_start(&alone).await, 0);
