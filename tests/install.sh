@@ -3,6 +3,7 @@
 # Debian packages, and in tests/ a Python environment, kafkajs, franz-go, and Kafka's own tools and programs.
 # install.sh --all: also Kafka 3.9, Kafka Connect, Apache Flink, sarama, kafka-go, Burrow, Faust, MinIO, container tools and
 # Kubernetes, for the slow tests.
+# install.sh kafka-suites: only Apache Kafka's integration tests and their adapter; --all includes them.
 # install.sh python: only the Python environment.
 # Without root it cannot install Debian packages: if clients are missing, it names them and exits with 77.
 set -euo pipefail
@@ -137,6 +138,30 @@ class_archive() {
         --command-config .deps/impatient.properties >/dev/null 2>&1 || true
 }
 
+kafka_suites() {
+    java_packages suites/kafka/pom.xml .deps/kafka-suites
+    once .deps/kafka-runner suites/kafka/{pom.xml,runner/*} -- kafka_runner
+    once .deps/kafka-adapter suites/kafka/{pom.xml,adapter/*} -- kafka_adapter
+}
+
+compile_for_kafka_suites() { # SOURCES TARGET
+    rm -rf "$2"
+    javac -J-XX:TieredStopAtLevel=1 -proc:none -cp '.deps/kafka-suites/*' -d "$2" "$1"/*.java
+}
+
+kafka_runner() {
+    compile_for_kafka_suites suites/kafka/runner .deps/kafka-runner
+    mkdir -p .deps/kafka-runner/META-INF/services
+    echo chronik.runner.CaseFilter >.deps/kafka-runner/META-INF/services/org.junit.jupiter.api.extension.Extension
+    java -XX:TieredStopAtLevel=1 -cp '.deps/kafka-runner:.deps/kafka-suites/*' chronik.runner.Catalog \
+        .deps/kafka-suites/kafka-{clients-integration,streams-integration,tools}-*-test.jar >.deps/kafka-runner/catalog.txt
+}
+
+kafka_adapter() {
+    compile_for_kafka_suites suites/kafka/adapter .deps/kafka-adapter
+    java -XX:TieredStopAtLevel=1 -cp '.deps/kafka-adapter:.deps/kafka-suites/*' chronik.adapter.Hooks .deps/kafka-adapter
+}
+
 kafkajs() {
     npm ci --prefix clients/js --silent --no-fund --no-audit
 }
@@ -147,6 +172,10 @@ if [ "${1:-}" = python ]; then
     exit
 fi
 debian_packages "$@"
+if [ "${1:-}" = kafka-suites ]; then
+    kafka_suites
+    exit
+fi
 once .venv clients/requirements.txt -- python_environment
 once clients/js/node_modules clients/js/package.json clients/js/package-lock.json -- kafkajs
 once .deps/franz-go clients/go/main.go clients/go/go.mod clients/go/go.sum -- go_build clients/go franz-go .
@@ -157,6 +186,7 @@ if [ "${1:-}" = --all ]; then
     java_packages clients/java/connect/pom.xml .deps/connect
     java_packages clients/java/flink/pom.xml .deps/flink
     java_packages clients/java/kafka3/pom.xml .deps/kafka3
+    kafka_suites
     once .deps/sarama-1.38 clients/go/others/{*.mod,*.sum,*/*.go} -- other_go_clients
     once .deps/burrow install.sh -- unpacked_package burrow
     once .deps/prometheus install.sh -- unpacked_package prometheus

@@ -115,6 +115,11 @@ else
         step "containers" pytest tests/containers
         # Not librdkafka's: to build them takes minutes.
         step "franz-go's suite" pytest tests/suites --quick -k franz_go
+        if [ "$EUID" -eq 0 ]; then
+            step "Kafka's suites" tests/suites.sh kafka --quick
+        else
+            skipped+=("Kafka's suites: only root can make network namespaces")
+        fi
     else
         step "cluster tests" pytest "${parallel[@]}" -m "not slow and not alone" tests/cluster tests/compat
     fi
