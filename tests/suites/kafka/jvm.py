@@ -46,6 +46,7 @@ def java_command(server: Path | None) -> list[str]:
 
 class Jvm:
     def __init__(self, server: Path | None) -> None:
+        self.classes: set[str] = set()
         self.log = tempfile.TemporaryFile(buffering=0)  # noqa: SIM115
         # The nodes write to it too.
         fcntl.fcntl(self.log, fcntl.F_SETFL, os.O_APPEND)
@@ -64,6 +65,7 @@ class Jvm:
     def run(self, tests: list[Test], excluded_cases: list[str]) -> Iterator[tuple[Test, Outcome, str]]:
         """Runs tests of one class, and yields their outcomes and logs. If the class's teardown fails, it yields them again."""
         assert self.process.stdin
+        self.classes.add(tests[0].java_class)
         pending = {test.method: test for test in tests}
         batch = {"type": tests[0].java_class, "methods": list(pending), "exclusions": excluded_cases}
         outcome, start = Outcome(), time.monotonic()

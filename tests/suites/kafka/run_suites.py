@@ -42,6 +42,9 @@ def batches(tests: list[Test]) -> list[list[Test]]:
 def work(queue: Iterator[list[Test]], server: Path | None, excluded_cases: list[str], outcomes: Outcomes) -> None:
     jvm = None
     for batch in queue:
+        # A class's static cluster can start only once.
+        if jvm and batch[0].java_class in jvm.classes:
+            jvm.kill()
         if not (jvm and jvm.is_running()):
             jvm = Jvm(server)
         for test, outcome, log in jvm.run(batch, excluded_cases):
