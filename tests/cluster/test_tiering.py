@@ -6,6 +6,7 @@ import subprocess
 import checker
 import clients
 import cluster as clusters
+import messages
 import pytest
 import s3
 from cluster import until
@@ -62,6 +63,10 @@ def test_old_records_leave_the_disks_and_are_read_from_the_store_whoever_leads(t
         until(lambda: all(occupied(node.data / "wal") < RECORDS * SIZE / 2 for node in cluster.nodes), "the disks have room again", 60)
         first = offset(cluster, topic, "earliest-local")
         assert RECORDS / 2 < first <= offset(cluster, topic, "latest-tiered") + 1 <= RECORDS
+        with messages.Connection(cluster.leader(topic).address) as leader:
+            pending_upload = [{"name": topic, "partitions": [{"partition_index": 0, "timestamp": -6}]}]
+            listed = leader.ask("ListOffsets", 11, replica_id=-1, topics=pending_upload)
+        assert first <= listed["topics"][0]["partitions"][0]["offset"] <= RECORDS
         assert offset(cluster, topic, "earliest") == 0
         assert offset(cluster, topic, 1_000_000 + 77) == 77
 

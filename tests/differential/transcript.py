@@ -22,8 +22,8 @@ IGNORED |= {"total_bytes", "usable_bytes", "client_host", "replica_directory_id"
 OFFSET_APIS = {"OffsetCommit", "OffsetFetch", "TxnOffsetCommit"}
 # Arrays whose order means something.
 ORDERED = {"aborted_transactions", "records", "old_style_offsets", "synonyms"}
-NAMES = ["api_key", "name", "topic", "topic_name", "resource_name", "group_id", "topic_id", "key", "user", "transactional_id", "feature"]
-NAMES += ["partition_index", "partition", "index", "partition_id", "member_id"]
+NAMES = ["api_key", "name", "topic", "topic_name", "resource_name", "group_id", "key", "user", "transactional_id", "feature"]
+NAMES += ["topic_id", "partition_index", "partition", "index", "partition_id", "member_id"]
 
 
 class Client:

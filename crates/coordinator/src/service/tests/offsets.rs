@@ -27,6 +27,17 @@ async fn a_simple_consumer_commits_without_a_group_and_null_topics_fetch_everyth
 }
 
 #[tokio::test]
+async fn a_commit_by_id_is_not_stored_for_another_topic_of_that_name() {
+    let (_, c) = single_node();
+    assert_eq!(commit_simple(&c, 9, 0, 5).await, 0);
+    let mut request = commit(-1, &StrBytes::new(), 0, 6);
+    request.topics[0].topic_id = uuid::Uuid::max();
+    let response = c.answer(10, request).await;
+    assert_eq!(response.topics[0].partitions[0].error_code, ResponseError::UnknownTopicOrPartition.code());
+    assert_eq!(committed(&c).await, [(0, 5)]);
+}
+
+#[tokio::test]
 async fn what_cannot_be_committed_is_rejected_partition_by_partition() {
     let (node, c) = single_node();
     let mut request = commit(-1, &StrBytes::new(), 0, 5);
