@@ -9,6 +9,7 @@ use std::{
 };
 
 use chronik_quota::Key;
+use futures::FutureExt;
 use parking_lot::Mutex;
 use tokio::{sync::oneshot, time::Instant};
 use tokio_util::sync::CancellationToken;
@@ -122,6 +123,16 @@ impl<B: Backend> Session<B> {
     pub(crate) fn turn(&self) -> (PreviousTurn, Turn) {
         let (over, next) = oneshot::channel();
         (PreviousTurn(self.last_turn.lock().replace(next)), Turn { _over: over })
+    }
+
+    /// Runs a look-up of offsets after the connection's earlier fetches, and before its later ones. The Java consumer
+    /// keeps the end offset that arrives last; if that is the older one, Kafka Streams stalls on a negative lag.
+    pub(crate) fn between_fetches<F: Future>(
+        &self,
+        look_up: F,
+    ) -> impl Future<Output = F::Output> + use<B, F> {
+        let (before, turn) = self.turn();
+        before.over().then(|()| look_up).inspect(|_| drop(turn))
     }
 
     /// Returns the quota for `key` of the client that sent this request.

@@ -85,7 +85,7 @@ pub(super) fn start<B: Backend>(
         topics.extend(rejected);
         ListOffsetsResponse::default().with_topics(topics)
     };
-    later_confirmed(&session.node, envelope, join_all(topics).map(respond))
+    later_confirmed(&session.node, envelope, session.between_fetches(join_all(topics)).map(respond))
 }
 
 fn reject(version: i16, topic: ListOffsetsTopic) -> ListOffsetsTopicResponse {

@@ -51,12 +51,13 @@ pub(super) fn start<B: Backend>(
         async move { (position, respond(partition.partition, look_up(&*node, topic, &partition).await)) }
     });
     let mut results = look_ups.buffered(CONCURRENT_CONFIRMATIONS).boxed();
-    later_confirmed(&session.node, envelope, async move {
+    let response = session.between_fetches(async move {
         while let Some((position, result)) = results.next().await {
             topics[position].partitions.push(result);
         }
         OffsetForLeaderEpochResponse::default().with_topics(topics)
-    })
+    });
+    later_confirmed(&session.node, envelope, response)
 }
 
 async fn look_up<B: Backend>(

@@ -2,13 +2,15 @@
 
 use std::time::Duration;
 
-use kafka_protocol::messages::{ApiVersionsRequest, FetchRequest, MetadataRequest, ProduceRequest};
+use kafka_protocol::messages::{
+    ApiVersionsRequest, FetchRequest, ListOffsetsRequest, MetadataRequest, ProduceRequest,
+};
 use tokio::io::AsyncWriteExt;
 
 use super::{
     client::{Running, frame, soon, until},
     fake::Fake,
-    samples::{api_versions, batch, fetch, fetch_of, metadata, produce, produce_of},
+    samples::{api_versions, batch, fetch, fetch_of, list_offsets, metadata, produce, produce_of},
 };
 use crate::Limits;
 
@@ -28,6 +30,19 @@ async fn what_comes_behind_a_waiting_fetch_runs_at_once_and_is_answered_behind_i
     connection.receive::<MetadataRequest>(12, describing).await;
     connection.receive::<ProduceRequest>(9, producing).await;
     connection.receive::<ApiVersionsRequest>(3, asking).await;
+}
+
+#[tokio::test]
+async fn an_end_offset_is_not_older_than_the_fetch_response_before_it() {
+    let running = Running::new().await;
+    let mut connection = running.connect().await;
+    let fetching = connection.send(16, &fetch(16).with_max_wait_ms(FOREVER)).await;
+    let listing = connection.send(7, &list_offsets(7)).await;
+    connection.send(9, &produce(9)).await;
+    let fetched = connection.receive::<FetchRequest>(16, fetching).await;
+    assert_eq!(fetched.responses[0].partitions[0].high_watermark, 1);
+    let listed = connection.receive::<ListOffsetsRequest>(7, listing).await;
+    assert_eq!(listed.topics[0].partitions[0].offset, 1);
 }
 
 #[tokio::test]
