@@ -66,6 +66,23 @@ def test_records_that_the_source_deletes_are_gone_before_they_are_archived(sourc
 
 
 @slow
+def test_a_tiered_copy_waits_for_the_object_store_and_leaves_the_disks(source, store, topic):
+    # With 16 partitions, each may have 16 MiB that are not archived.
+    source.create([topic], 16)
+    send(producer_of(source), topic, ["x" * 100_000] * 400)
+    with with_backup(store) as cluster, contextlib.ExitStack() as stack:
+        with store.failing(refuses=403):
+            link = stack.enter_context(Link(cluster, source, topic, "--local-retention", "1MiB", "--rate", "5MB"))
+            finding = linking.wait_finding(cluster, "link_failing", f"{topic}-0")
+            assert "waits for the upload" in finding["message"] and bounds(cluster, topic)[1] < 400
+        link.wait_copied(topic, 16)
+        until(lambda: local_start(cluster, topic) > 300, "most records leave the disk", SECONDS)
+        assert link("verify")["equal"] and link.promote()["promoted"]
+        refused = source.server.ctl("link", "create", "back", "--bootstrap", cluster.bootstrap, "--local-retention", "1MiB")
+        assert "need an object store" in refused.stderr
+
+
+@slow
 def test_a_copy_that_is_only_in_the_object_store_continues_and_notices_a_truncated_source(source, store, topic, tmp_path):
     source.create([topic], config={"segment.ms": "1000"})
     append(source.bootstrap, topic, wire.record_batch([b"first"]))

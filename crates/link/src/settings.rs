@@ -27,6 +27,8 @@ const INHERITED: [&str; 10] = [
     "retention.ms",
 ];
 
+const LOCAL_RETENTION_BYTES: &str = "local.retention.bytes";
+
 /// How a topic is compacted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Cleanup {
@@ -81,7 +83,7 @@ pub fn copied(
             Err(error) => left_out.push(not_copied(object, error)),
             Ok(()) if is_tiering && is_default_here => {}
             Ok(()) if is_tiering => {
-                left_out.push(not_copied(object, "set up tiered storage here after the promotion"));
+                left_out.push(not_copied(object, "tiering here follows the link's --local-retention"));
             }
             Ok(()) if one.contains_key(READ_REPLICA_RACKS) => {
                 left_out.push(not_copied(object, "it names racks of the source; set it here"));
@@ -100,6 +102,8 @@ pub fn with_tiering(
     own: Option<&Topic>,
     defaults: &TopicDefaults,
 ) -> BTreeMap<String, String> {
+    // The settings of a topic that the source does not describe are an earlier result of this function.
+    settings.retain(|name, _| name != REMOTE_STORAGE_ENABLE && name != LOCAL_RETENTION_BYTES);
     let (name, id, internal, partitions) = Default::default();
     let copy = Topic { name, id, internal, partitions, config: settings.clone() };
     if compaction(&copy, defaults).is_some() {
@@ -109,7 +113,7 @@ pub fn with_tiering(
         }
     } else if let Some(bytes) = local_bytes {
         settings.insert(REMOTE_STORAGE_ENABLE.to_owned(), "true".to_owned());
-        settings.insert("local.retention.bytes".to_owned(), bytes.to_string());
+        settings.insert(LOCAL_RETENTION_BYTES.to_owned(), bytes.to_string());
     }
     settings
 }
@@ -146,5 +150,27 @@ mod tests {
                 "setting read.replica.racks of topic t"
             ]
         );
+    }
+
+    #[test]
+    fn a_copy_is_tiered_unless_its_source_is_compacted() {
+        let (min_insync_replicas, max_message_bytes, retention_ms, retention_bytes) = Default::default();
+        let at_run_time = chronik_metadata::DynamicDefaults::NOTHING;
+        let defaults = TopicDefaults {
+            min_insync_replicas,
+            max_message_bytes,
+            retention_ms,
+            retention_bytes,
+            at_run_time,
+        };
+        let config = with_tiering(BTreeMap::new(), Some(5), None, &defaults);
+        assert_eq!((&*config[REMOTE_STORAGE_ENABLE], &*config[LOCAL_RETENTION_BYTES]), ("true", "5"));
+        assert_eq!(with_tiering(config.clone(), None, None, &defaults), BTreeMap::new());
+
+        let compacted = BTreeMap::from([("cleanup.policy".to_owned(), "compact".to_owned())]);
+        assert_eq!(with_tiering(compacted.clone(), Some(5), None, &defaults), compacted);
+        let (name, id, internal, partitions) = Default::default();
+        let tiered = Topic { name, id, internal, partitions, config };
+        assert_eq!(with_tiering(compacted, None, Some(&tiered), &defaults)[REMOTE_STORAGE_ENABLE], "false");
     }
 }

@@ -70,7 +70,7 @@ pub(crate) const MANAGED_SOURCE_LEVEL: Level = 14;
 const READ_REPLICA_LEVEL: Level = 13;
 /// The level from which on the second replica varies among the new partitions of a leader.
 pub(crate) const SUCCESSOR_LEVEL: Level = 13;
-/// The level from which linked topics can be restored, resumed by another link and attached again.
+/// The level from which links can tier their topics, and these can be restored, resumed and attached again.
 pub const RELINK_LEVEL: Level = 14;
 /// The level that introduced cluster links.
 pub const LINK_LEVEL: Level = 13;

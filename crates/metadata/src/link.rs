@@ -118,6 +118,9 @@ pub struct Options {
     pub replication_factor: Option<i16>,
     /// The most bytes per second that all nodes together fetch.
     pub rate: Option<u64>,
+    /// If the copies are tiered: their `local.retention.bytes`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub local_retention_bytes: Option<u64>,
 }
 
 /// A topic as it was when it was promoted.
@@ -322,6 +325,9 @@ impl LinkChange {
     pub(crate) fn needs_relink_level(&self) -> bool {
         match self {
             Self::Adopt(..) | Self::FollowOrigin(..) | Self::ForgetPromoted(..) => true,
+            Self::Create(Link { options, .. }) | Self::Alter(_, _, Some(options)) => {
+                options.local_retention_bytes.is_some()
+            }
             Self::AddFaults(faults) => faults.iter().any(|(_, fault)| fault.kind == FaultKind::Restored),
             _ => false,
         }

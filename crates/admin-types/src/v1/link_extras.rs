@@ -18,11 +18,15 @@ pub struct LinkExtras {
     /// For principals of the source, those that get their ACLs and quotas here. Replaces the whole mapping.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub principals: Option<BTreeMap<String, String>>,
+    /// Tiers the copies that are not compacted, and keeps this many bytes of each partition on the disks. 0 ends
+    /// their tiering.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub local_retention_bytes: Option<u64>,
 }
 
 impl LinkExtras {
     /// The names of the fields.
-    pub const FIELDS: &[&str] = &["credentials", "principals"];
+    pub const FIELDS: &[&str] = &["credentials", "principals", "local_retention_bytes"];
 }
 
 /// A request and the further fields, as one JSON object.

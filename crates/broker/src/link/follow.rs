@@ -150,7 +150,9 @@ impl Links {
     ) -> Option<LinkChange> {
         let partitions = theirs.leaders.len() as i32;
         let defaults = self.context.topic_defaults();
-        let with_tiering = |settings, own| settings::with_tiering(settings, None, own, &defaults);
+        let with_tiering = |settings, own| {
+            settings::with_tiering(settings, link.options.local_retention_bytes, own, &defaults)
+        };
         let Some(own) = image.topic(name) else {
             let linked = LinkedTopic {
                 link: link.id,

@@ -123,6 +123,7 @@ impl Links {
             principals: extras.principals.unwrap_or_default(),
             replication_factor: request.replication_factor,
             rate: request.rate.filter(|rate| *rate > 0),
+            local_retention_bytes: self.local_retention(extras.local_retention_bytes.unwrap_or(0))?,
         };
         let id = (self.context.new_id)();
         let connection = self.secured(connection(request.connection)?, extras.credentials).await?;
@@ -186,6 +187,9 @@ impl Links {
         options.groups = request.groups.unwrap_or_else(|| before.groups.clone());
         options.principals = extras.principals.unwrap_or_else(|| before.principals.clone());
         options.rate = request.rate.or(before.rate).filter(|rate| *rate > 0);
+        if let Some(bytes) = extras.local_retention_bytes {
+            options.local_retention_bytes = self.local_retention(bytes)?;
+        }
         check_options(&Options { replication_factor: None, ..options.clone() }, 0)?;
         let new = match (request.connection, extras.credentials) {
             (Some(new), credentials) => Some(self.secured(connection(new)?, credentials).await?),
@@ -256,6 +260,18 @@ impl Links {
             return Err(unusable("TLS is requested, but they have tls = false".into()));
         }
         Ok(Connection { tls, credentials: Some(CredentialsRef { name, has_sasl }), ..connection })
+    }
+
+    /// Checks the local retention of a request. 0 means that the copies are not tiered.
+    fn local_retention(&self, bytes: u64) -> Result<Option<u64>, ServiceError> {
+        if i64::try_from(bytes).is_err() {
+            return Err(bad(format!("the local retention may be at most {} bytes", i64::MAX)));
+        }
+        if bytes > 0 && self.context.config.object_store.is_none() {
+            let remedy = "configure object_store on all nodes, or give no local retention";
+            return Err(conflict("no_archive", "tiered copies need an object store", remedy));
+        }
+        Ok((bytes > 0).then_some(bytes))
     }
 
     /// The metadata with every change that was made before the call.

@@ -34,6 +34,10 @@ pub struct ScopeArgs {
     #[arg(long, value_name = "SIZE", value_parser = input::size)]
     pub rate: Option<u64>,
 
+    /// Tier the copies from their first record, and keep this much of each partition on the disks; 0 for no tiering
+    #[arg(long, value_name = "SIZE", value_parser = input::size)]
+    pub local_retention: Option<u64>,
+
     /// Copy a principal's ACLs and quotas to another, as in User:sa-1=User:billing; repeat it for all of them; '' for none
     #[arg(long, value_name = "FROM=TO")]
     pub map_principal: Option<Vec<String>>,
@@ -44,6 +48,7 @@ fn extras(source: &SourceArgs, scope: &ScopeArgs) -> Result<LinkExtras, CommandE
     extras.credentials.clone_from(&source.credentials);
     extras.principals =
         scope.map_principal.as_deref().map(principals).transpose().map_err(CommandError::Usage)?;
+    extras.local_retention_bytes = scope.local_retention;
     Ok(extras)
 }
 
@@ -123,7 +128,7 @@ pub struct AlterArgs {
     pub name: String,
 
     /// Brokers of the source; replaces the TLS settings and the credentials too, so give them again
-    #[arg(long, value_name = "HOST:PORT", required_unless_present_any = ["topics", "exclude", "groups", "rate", "map_principal"])]
+    #[arg(long, value_name = "HOST:PORT", required_unless_present_any = ["topics", "exclude", "groups", "rate", "local_retention", "map_principal"])]
     pub bootstrap: Option<Bootstrap>,
 
     /// How the source is secured.
