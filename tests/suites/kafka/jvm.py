@@ -38,7 +38,7 @@ def java_command(server: Path | None) -> list[str]:
         *("java", "-ea", "-Xms128m", "-Xmx1500m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData"),
         *("-XX:ReservedCodeCacheSize=200m", "-Djava.io.tmpdir=/dev/shm"),
         f"-javaagent:{mockito_agent}",
-        f"-Dchronik.server={server}",
+        *([f"-Dchronik.server={server}"] if server else []),
         f"-Dlog4j2.configurationFile={HERE / 'log4j2.properties'}",
         *("-cp", ":".join(str(DEPENDENCIES / entry) for entry in class_path), "chronik.runner.Worker"),
     ]

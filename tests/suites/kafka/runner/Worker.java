@@ -7,6 +7,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Scanner;
 import java.util.regex.Pattern;
+import org.apache.kafka.common.test.KafkaClusterTestKit;
+import org.apache.kafka.common.test.junit.RaftClusterInvocationContext;
 import org.apache.kafka.common.utils.Exit;
 import org.apache.kafka.common.utils.Utils;
 import org.junit.platform.engine.TestExecutionResult;
@@ -25,6 +27,10 @@ public final class Worker implements TestExecutionListener {
     record Batch(String type, List<String> methods, List<String> exclusions) {}
 
     public static void main(String[] arguments) throws Exception {
+        if (System.getProperty("chronik.server") != null) {
+            requireAdapter(KafkaClusterTestKit.class);
+            requireAdapter(RaftClusterInvocationContext.class);
+        }
         var input = new Scanner(System.in);
         System.setIn(InputStream.nullInputStream());
         System.setOut(System.err);
@@ -33,6 +39,13 @@ public final class Worker implements TestExecutionListener {
             RESULTS.println();
         }
         Runtime.getRuntime().halt(0);
+    }
+
+    /** Otherwise the tests would pass on Kafka's brokers, and count for Chronik. */
+    private static void requireAdapter(Class<?> type) {
+        if (type.getProtectionDomain().getCodeSource().getLocation().getPath().endsWith(".jar")) {
+            throw new IllegalStateException("the adapter lacks " + type + "; delete tests/.deps/kafka-adapter and run again");
+        }
     }
 
     private static void run(Batch batch) throws ClassNotFoundException {
