@@ -51,7 +51,7 @@ class KafkaCluster:
         """As the first running node knows them."""
         address = next(node.address for node in self.nodes if node.process and node.process.poll() is None)
         with contextlib.suppress(wire.KafkaError, OSError), wire.Connection(address) as connection:
-            return connection.metadata(topic).partitions
+            return list(connection.metadata(topic).partitions.values())
         return []
 
     def wait_in_sync(self, topic: str, replicas: int = 3) -> None:
