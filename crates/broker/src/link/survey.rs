@@ -10,7 +10,7 @@ use std::time::Duration;
 use chronik_acl::{Binding, ResourceType};
 use chronik_link::selection::is_selected;
 use chronik_link::shown;
-use chronik_link::source::{Bounds, Place, Source, SourceError, Topology, Which};
+use chronik_link::source::{Bounds, Place, Source, SourceError, SourceGroup, Topology, Which};
 use chronik_link::views::Round;
 use chronik_link::visibility::{has_wildcard, probes};
 use chronik_metadata::link::Link;
@@ -28,6 +28,9 @@ const PASSES_WITHIN: Duration = Duration::from_secs(2);
 const PASSES_WITHIN_REQUESTS: u32 = 8;
 const MAX_PATIENCE: Duration = Duration::from_secs(10);
 pub(super) const CHECK_INTERVAL: Duration = Duration::from_millis(100);
+/// How long the source's coordinators may take to be ready, and how often their groups are listed meanwhile.
+const ELECTED_WITHIN: Duration = Duration::from_secs(4);
+const LIST_INTERVAL: Duration = Duration::from_millis(500);
 /// The most entries in a list of a response.
 const MAX_LISTED: usize = 200;
 
@@ -167,16 +170,11 @@ impl Survey<'_> {
             return Default::default();
         }
         *self.gauge.lock() = "Listing the source's groups".into();
-        let mut round = Round::default();
-        let before = self.check_coordinators(stable).await;
-        let groups = offsets::list(self.link, self.source(), &self.topology, &mut round).await;
-        // The requests carry the leader epochs, so they fail if a coordinator has moved during the listing.
-        let unmoved = if before.is_ok() { self.check_coordinators(false).await } else { before };
+        let (groups, mut round) = self.list_groups(stable).await;
         let listed = groups.iter().map(|group| group.name.as_str()).collect();
         let probed = self.probe_groups(&listed).await;
         let mut unknown =
             probed.unwrap_or_else(|error| vec![format!("groups: the source may hide some: {error}")]);
-        unknown.extend(unmoved.err().map(|error| format!("group offsets: {error}")));
         let committed = offsets::read(self.source(), &groups, topics, stable, self.gauge, &mut round).await;
         unknown.extend(round.errors);
         unknown.extend(round.not_copied.iter().map(|it| {
@@ -188,11 +186,31 @@ impl Survey<'_> {
         (committed, unknown)
     }
 
+    /// Lists the selected groups. Coordinators that are being elected or loaded get a moment.
+    async fn list_groups(&self, stable: bool) -> (Vec<SourceGroup>, Round) {
+        let (deadline, mut newer) = (Instant::now() + self.patience.max(ELECTED_WITHIN), None);
+        loop {
+            let (topology, mut round) = (newer.as_ref().unwrap_or(&self.topology), Round::default());
+            let before = self.check_coordinators(topology, stable).await;
+            let groups = offsets::list(self.link, self.source(), topology, &mut round).await;
+            // The requests carry the leader epochs, so they fail if a coordinator has moved during the listing.
+            let unmoved =
+                if before.is_ok() { self.check_coordinators(topology, false).await } else { before };
+            round.errors.extend(unmoved.err().map(|error| format!("group offsets: {error}")));
+            if round.errors.is_empty() || Instant::now() >= deadline {
+                return (groups, round);
+            }
+            sleep(LIST_INTERVAL).await;
+            let refreshed = self.source().topology(Some(&[CONSUMER_OFFSETS])).await.ok();
+            newer = refreshed.filter(|it| it.topics.contains_key(CONSUMER_OFFSETS));
+        }
+    }
+
     /// Checks that each partition of the offsets topic is led as the topology says. With `stable`, waits for the
     /// transactions that are open in it: a group's first offset in a partition is invisible until it is committed.
-    async fn check_coordinators(&self, stable: bool) -> Result<(), String> {
-        let Some(topic) = self.topology.topics.get(CONSUMER_OFFSETS) else { return Ok(()) };
-        let place = |index| self.topology.place(CONSUMER_OFFSETS, topic.id, index);
+    async fn check_coordinators(&self, topology: &Topology, stable: bool) -> Result<(), String> {
+        let Some(topic) = topology.topics.get(CONSUMER_OFFSETS) else { return Ok(()) };
+        let place = |index| topology.place(CONSUMER_OFFSETS, topic.id, index);
         let places: Result<Vec<Place>, _> = (0..topic.leaders.len() as i32).map(place).collect();
         let places = places.map_err(|_| "some groups have no coordinator at the source")?;
         let all = |found: Vec<Result<i64, SourceError>>| {
