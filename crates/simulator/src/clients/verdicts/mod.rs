@@ -3,7 +3,7 @@
 //! 1. If `link verify` reports equality, the simulator's own [comparison] agrees.
 //! 2. If `link promote` succeeds without `--force`, every acknowledged record and every committed offset is here, and
 //!    no transaction is open.
-//! 3. Once the source is repaired, both succeed, also on a slow line and under a quota.
+//! 3. Once both sides are repaired, both succeed, also on a slow line and under a quota.
 //!
 //! The source's clients rest while a command runs, so its verdict has one state to be compared with.
 
@@ -25,7 +25,7 @@ use tokio::time::{Instant, sleep};
 use super::session::Session;
 use crate::kafka_model::{BROKERS, Kafka, SharedKafka, server};
 
-/// How long one migration may take, although the cluster's faults continue.
+/// How long one migration may take.
 const PATIENCE: Duration = Duration::from_mins(40);
 /// How many faults of the source a migration meets at most.
 const ROUNDS: usize = 6;
