@@ -37,9 +37,10 @@ const WITH_TRANSACTIONS: u8 = 5;
 const WITH_VALIDATION: u8 = 6;
 /// Version 7 also has the chunks of the compacted prefix. It is written only if there are any.
 const WITH_PREFIX: u8 = 7;
-/// Version 8 also has the write times, the baseline and the end of the copied records. It is written only after
-/// a control entry that sets one of them.
+/// Version 8 also has the write times and the baseline. It is written only after a control entry that sets one of them.
 const WITH_EXPIRY: u8 = 8;
+/// Version 9 also has the end of the records that a link copied. It is written only after [`Control::Seal`].
+const WITH_COPIED_END: u8 = 9;
 
 /// The first stamp of a partition treats this many bytes at the end of the log as possibly without timestamps,
 /// so they are read once before they are deleted. Before them, only whole index intervals can lack timestamps.
@@ -523,7 +524,8 @@ impl PartitionState {
         let by_retention = self.deleted.is_some_and(|deleted| deleted.by_retention);
         let has_expiry = self.write_times.is_some() || self.baseline.is_some() || by_retention;
         let version = match self.cleaning {
-            _ if has_expiry || self.copied_end.is_some() => WITH_EXPIRY,
+            _ if self.copied_end.is_some() => WITH_COPIED_END,
+            _ if has_expiry => WITH_EXPIRY,
             _ if self.prefix.end() > 0 || self.next_prefix.end() > 0 => WITH_PREFIX,
             _ if self.validated_from.is_some() => WITH_VALIDATION,
             _ if !self.transactions.is_empty() => WITH_TRANSACTIONS,
@@ -573,6 +575,8 @@ impl PartitionState {
             if let Some(times) = &self.write_times {
                 times.encode(&mut out);
             }
+        }
+        if version >= WITH_COPIED_END {
             put_i64(&mut out, self.copied_end.unwrap_or(-1));
         }
         out.freeze()
@@ -587,8 +591,7 @@ impl PartitionState {
             self.baseline = Some(Retention::from_stored(reader.i64()?, reader.i64()?));
         }
         self.write_times = has_times.then(|| WriteTimes::decode(reader)).transpose()?;
-        self.copied_end = Some(reader.i64()?).filter(|offset| *offset != -1);
-        reader.ensure(self.copied_end.is_none_or(|offset| (0..=self.end).contains(&offset)))
+        Ok(())
     }
 
     /// Reads what [`PartitionState::encode`] wrote.
@@ -600,7 +603,7 @@ impl PartitionState {
         let version = reader.u8()?;
         let times = match version {
             1 => TimeIndex::decode_v1,
-            VERSION..=WITH_EXPIRY => TimeIndex::decode,
+            VERSION..=WITH_COPIED_END => TimeIndex::decode,
             _ => return Err(DecodeError::Version(version)),
         };
         let applied = Position { term: reader.u64()?, leader: reader.u64()?, index: reader.u64()? };
@@ -656,6 +659,10 @@ impl PartitionState {
         if version >= WITH_EXPIRY {
             state.decode_expiry(&mut reader)?;
         }
+        if version >= WITH_COPIED_END {
+            state.copied_end = Some(reader.i64()?).filter(|offset| *offset != -1);
+        }
+        reader.ensure(state.copied_end.is_none_or(|offset| (0..=end).contains(&offset)))?;
         reader.ensure(state.validated_from.is_none_or(|offset| (0..=end).contains(&offset)))?;
         reader.ensure(state.prefix.end().max(state.next_prefix.end()) <= end)?;
         // Lookups by timestamp and by epoch, and retention, rely on this.
