@@ -20,9 +20,7 @@ pub fn run(plan: Plan, trace: &Trace) -> (String, Vec<String>) {
     let (mut cluster, mut clients) =
         (Cluster::new(plan.nodes, plan.seed, trace.clone(), None), Clients::new());
     // Some clusters begin with a version that has no links.
-    for machine in cluster.machines.values_mut() {
-        machine.upgrade();
-    }
+    cluster.upgrade();
     cluster.uplink.connect_to(&cluster.network);
     let kafka = SharedKafka::new(Kafka::new(String::new(), plan.seed).into());
     clients.keep(server::serve(kafka.clone(), cluster.network.clone()));
