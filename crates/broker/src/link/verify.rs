@@ -34,6 +34,8 @@ const COPIED_WITHIN: Duration = Duration::from_secs(2);
 const COPIED_WITHIN_REQUESTS: u32 = 4;
 /// For how long a quota of the source may reject all fetches of a page.
 const MAX_THROTTLED: Duration = Duration::from_mins(5);
+/// For how long an attempt waits for records from the source's remote storage.
+const MAX_REMOTE_READ: Duration = Duration::from_secs(20);
 const PAGE_BYTES: usize = 1 << 20;
 /// How long the source may take to find records, which may be in its remote storage.
 const WAIT: Duration = Duration::from_secs(1);
@@ -260,7 +262,17 @@ impl Run {
                 .and_then(|mut all| all.pop().flatten().transpose())
                 .map_err(|error| error.message)?
             {
-                Some(fetched) => break fetched,
+                Some(fetched) if !fetched.records.is_empty() => break fetched,
+                Some(empty) => {
+                    if offset >= look_up(&self.remote.source, &self.place, Which::LocalStart).await? {
+                        break empty;
+                    }
+                    // A slow remote read looks the same as offsets without records.
+                    if sent.elapsed() >= MAX_REMOTE_READ {
+                        return Err(format!("the source's remote storage does not return offset {offset}"));
+                    }
+                    sleep(CHECK_INTERVAL).await;
+                }
                 None if sent.elapsed() < MAX_THROTTLED => sleep(CHECK_INTERVAL).await,
                 None => return Err("a quota of the source rejects the link's fetches".to_owned()),
             }

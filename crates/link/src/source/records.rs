@@ -68,6 +68,8 @@ pub struct Fetched {
 pub enum Which {
     /// The log start offset.
     Start,
+    /// The first offset on the leader's disks. Earlier records are in the source's remote storage.
+    LocalStart,
     /// The high watermark.
     End,
     /// The last stable offset.
@@ -211,13 +213,18 @@ impl Source {
         which: Which,
     ) -> Result<HashMap<String, HashMap<i32, (i16, i64)>>, SourceError> {
         let request = |version: i16| {
+            let timestamp = match which {
+                Which::LocalStart if version >= 8 => -4,
+                Which::Start | Which::LocalStart => -2,
+                Which::End | Which::Stable | Which::LogEnd => -1,
+            };
             let mut topics: BTreeMap<&str, Vec<ListOffsetsPartition>> = BTreeMap::new();
             for place in places {
                 topics.entry(&place.topic).or_default().push(
                     ListOffsetsPartition::default()
                         .with_partition_index(place.partition)
                         .with_current_leader_epoch(if version >= 4 { place.leader.epoch } else { -1 })
-                        .with_timestamp(if which == Which::Start { -2 } else { -1 }),
+                        .with_timestamp(timestamp),
                 );
             }
             let topic = |(name, partitions)| {

@@ -51,6 +51,8 @@ pub enum Fault {
     LeadersMove,
     /// A quota rejects most fetches.
     Throttled,
+    /// All records are in remote storage, and most fetches end before they arrive.
+    SlowRemoteStorage,
     /// 1 Mbit/s for all connections together, with 200 ms of latency.
     SlowLine,
 }
@@ -265,7 +267,7 @@ impl Kafka {
                 faults.push(Fault::Silent(leader, api[random.random_range(0..api.len())] as i16));
             }
             13 => faults.push(Fault::CoordinatorLoading(coordinator)),
-            14 => faults.push(Fault::Throttled),
+            14 => faults.push(if self.random.random() { Fault::Throttled } else { Fault::SlowRemoteStorage }),
             15 => faults.push(Fault::SlowLine),
             _ => faults.push(Fault::LeadersMove),
         }
@@ -278,7 +280,8 @@ impl Kafka {
 
     /// Ends the transaction and all faults, except those that only slow the link down.
     pub fn repair(&mut self) {
-        self.faults.retain(|fault| matches!(fault, Fault::SlowLine | Fault::Throttled));
+        self.faults
+            .retain(|fault| matches!(fault, Fault::SlowLine | Fault::Throttled | Fault::SlowRemoteStorage));
         let outcome = if self.random.random() { Outcome::Commit } else { Outcome::Abort };
         for partition in self.topics.values_mut().flat_map(|topic| &mut topic.partitions) {
             partition.frozen_at = None;

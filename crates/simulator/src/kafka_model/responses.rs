@@ -49,7 +49,7 @@ impl Kafka {
             (ApiKey::ApiVersions, 3),
             (ApiKey::Metadata, 12),
             (ApiKey::Fetch, 12),
-            (ApiKey::ListOffsets, 6),
+            (ApiKey::ListOffsets, 8),
             (ApiKey::ListGroups, 4),
             (ApiKey::DescribeAcls, 2),
             (ApiKey::OffsetFetch, if self.is_old { 7 } else { 8 }),
@@ -106,7 +106,10 @@ impl Kafka {
                 let offset =
                     match self.led(broker, &topic.name, asked.partition_index, asked.current_leader_epoch) {
                         Err(error) => return response.with_error_code(error.code()),
-                        Ok(partition) if asked.timestamp == -2 => partition.log_start,
+                        Ok(partition) if asked.timestamp == -4 && self.has(Fault::SlowRemoteStorage) => {
+                            partition.high_watermark()
+                        }
+                        Ok(partition) if matches!(asked.timestamp, -2 | -4) => partition.log_start,
                         Ok(partition) if request.replica_id.0 != -1 => partition.log.len(),
                         Ok(partition) if request.isolation_level == 1 => partition.last_stable_offset(),
                         Ok(partition) => partition.high_watermark(),
@@ -124,7 +127,8 @@ impl Kafka {
         if self.has(Fault::Throttled) && self.random.random_ratio(2, 3) {
             return FetchResponse::default().with_throttle_time_ms(self.random.random_range(1..4_000));
         }
-        let mut budget = request.max_bytes;
+        let is_late = self.has(Fault::SlowRemoteStorage) && self.random.random_ratio(3, 4);
+        let mut budget = if is_late { 0 } else { request.max_bytes };
         let topics = request.topics.iter().map(|topic| {
             let partitions = topic.partitions.iter().map(|asked| {
                 let data = if self.has(Fault::ReadDenied(topic.topic.to_string())) {

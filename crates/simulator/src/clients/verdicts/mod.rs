@@ -230,6 +230,11 @@ impl Operator {
         if *equal && let Some(difference) = self.difference(false).await? {
             return Err(format!("The verification reports equality, but {difference}."));
         }
+        if let Some(partition) = verdict.partitions.iter().find(|it| it.differing_records > 0)
+            && self.difference(false).await?.is_none()
+        {
+            return Err(format!("The copy is equal, but the verification reports {partition:?}."));
+        }
         Ok(Some(verdict))
     }
 
