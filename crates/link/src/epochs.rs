@@ -15,6 +15,11 @@ pub fn required(term: u64, source_epoch: i32) -> Option<u64> {
     (term < source + MIN_LEAD).then_some(source + 2 * MIN_LEAD)
 }
 
+/// Whether clients of the source would take a copy in this term for stale, until its epoch is raised.
+pub fn is_stale(term: u64, source_epoch: i32) -> bool {
+    u64::try_from(source_epoch).is_ok_and(|source| term < source && source <= MAX_EPOCH)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -5,6 +5,7 @@
 use chronik_admin_types::units::count;
 use chronik_metadata::link::LinkedTopic;
 
+use crate::epochs;
 use crate::inventory::log_start_difference;
 use crate::progress::PartitionReport;
 use crate::source::Bounds;
@@ -71,6 +72,8 @@ pub fn blocker(
         passing(error.clone())
     } else if !here.is_checked || here.checked_epoch.is_some_and(|epoch| epoch < source.leader_epoch) {
         passing("its leader has not fetched from the source yet".into())
+    } else if here.checked_epoch.is_some_and(|epoch| epochs::is_stale(here.term, epoch)) {
+        passing("its leader epoch is below the source's; bring all its replicas here in sync".into())
     } else {
         let difference = log_start_difference(log_start, first.log_start..=source.log_start)?;
         if log_start > source.log_start {
@@ -91,6 +94,7 @@ mod tests {
     fn only_a_checked_complete_copy_of_an_idle_source_is_ready() {
         let linked = LinkedTopic::default();
         let here = PartitionReport {
+            term: 104,
             end: 9,
             is_checked: true,
             checked_epoch: Some(3),
@@ -123,6 +127,7 @@ mod tests {
         }
         for here in [
             None,
+            Some(PartitionReport { term: 2, ..here.clone() }),
             Some(PartitionReport { is_checked: false, ..here.clone() }),
             Some(PartitionReport { has_open_transaction: true, ..here.clone() }),
         ] {

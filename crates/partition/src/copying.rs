@@ -20,6 +20,7 @@ use chronik_wal::Body;
 
 /// How long an election for a higher leader epoch is waited for.
 const ELECTED_WITHIN: Duration = Duration::from_secs(1);
+const ELECTION_POLL: Duration = Duration::from_millis(5);
 
 /// Whether these batches come from another log, where compaction may have left gaps in their sequence numbers.
 /// Producers send the base offset 0.
@@ -56,20 +57,24 @@ impl LivePartition {
         append.await.unwrap_or(Err(AppendError::Unavailable))
     }
 
-    /// Holds an election that makes the leader epoch greater than `epoch`, and waits a moment for its result.
+    /// Whether this replica leads, and no other lags by too many terms for [`Self::raise_leader_epoch`].
+    pub fn can_raise_leader_epoch(&self) -> bool {
+        self.group().is_some_and(|group| group.skippable_term().is_some())
+    }
+
+    /// Holds elections until the leader epoch is at least `epoch`. Stops early if one takes long, or a replica
+    /// does not follow.
     pub async fn raise_leader_epoch(&self, epoch: u64) {
-        let Some(group) = self.group() else { return };
-        group.skip_to_term(epoch);
-        let elected = async {
-            loop {
-                let applied = self.applied.notified();
-                if self.applied_term() > epoch {
-                    return;
+        while let Some(skipped) = self.group().and_then(|group| group.skip_to_term(epoch)) {
+            let elected = async {
+                while self.applied_term() <= skipped || (skipped < epoch && !self.can_raise_leader_epoch()) {
+                    tokio::time::sleep(ELECTION_POLL).await;
                 }
-                applied.await;
+            };
+            if tokio::time::timeout(ELECTED_WITHIN, elected).await.is_err() {
+                return;
             }
-        };
-        drop(tokio::time::timeout(ELECTED_WITHIN, elected).await);
+        }
     }
 
     /// Like [`Self::end_offset_for`], for a consumer whose epoch may be one of a link's source. Every epoch

@@ -86,6 +86,12 @@ pub(super) struct Led {
 }
 
 impl Led {
+    /// The leader epoch to raise the partition to, if that is needed and possible now. Copying does not wait
+    /// for a replica that prevents it.
+    fn epoch_to_raise(&self, source: &Place) -> Option<u64> {
+        epochs::required(self.term, source.leader.epoch).filter(|_| self.partition.can_raise_leader_epoch())
+    }
+
     /// See [`LivePartition::last_copied`]. A batch that is only in the archive is read once in a term.
     async fn last_copied(&self) -> Result<(i64, Option<BatchHeader>), String> {
         let end = self.partition.bounds().1;
@@ -217,7 +223,10 @@ impl Copier {
     }
 
     async fn open_cursors(&self) {
-        let is_due = |slot: &&Slot| slot.open.is_none() && slot.retry_at <= Instant::now();
+        let is_due = |slot: &&Slot| match &slot.open {
+            Some(open) => slot.led.epoch_to_raise(&open.place).is_some(),
+            None => slot.retry_at <= Instant::now(),
+        };
         let due: Vec<_> =
             self.state.lock().slots.values().filter(is_due).map(|slot| slot.led.clone()).collect();
         if due.is_empty() {
@@ -245,7 +254,7 @@ impl Copier {
         let found: Vec<_> = placed.into_iter().zip(places).zip(starts.into_iter().zip(ends)).collect();
         stream::iter(found)
             .for_each_concurrent(OPENED_AT_ONCE, |((led, place), (start, end))| async move {
-                if let Some(epoch) = epochs::required(led.term, place.leader.epoch) {
+                if let Some(epoch) = led.epoch_to_raise(&place) {
                     // The new term gets a slot of its own.
                     led.partition.raise_leader_epoch(epoch).await;
                 } else if let Err(error) = self.open_cursor(&led, place, start, end).await {

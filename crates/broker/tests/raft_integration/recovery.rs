@@ -5,7 +5,7 @@ use std::sync::Arc;
 use chronik_partition::LivePartition;
 use chronik_raft::RaftNodeId;
 
-use crate::harness::{Cluster, GROUP, Node, batch, replica, try_open_as, until};
+use crate::harness::{Cluster, GROUP, Node, batch, replica, try_open_as, until, wait_for};
 
 /// Starts the group on that node again, as the replica that has taken over the log of the node's first one.
 async fn go_on(node: &Node) -> std::io::Result<Arc<LivePartition>> {
@@ -60,4 +60,26 @@ async fn without_the_log_that_is_left_nothing_begins() {
     node.groups.remove(GROUP).await.unwrap();
     let refused = go_on(node).await.err().unwrap();
     assert!(refused.to_string().contains("the log is not here"), "{refused}");
+}
+
+#[tokio::test]
+async fn a_survivor_that_missed_a_raised_leader_epoch_continues_above_it() {
+    let mut cluster = Cluster::start().await;
+    let raise = async |cluster: &Cluster, epoch| {
+        cluster.leader().await.partition.raise_leader_epoch(epoch).await;
+        wait_for("a leader", || cluster.nodes.iter().find_map(|node| node.partition.ready_term())).await
+    };
+    let can_raise = || cluster.nodes.iter().any(|node| node.partition.can_raise_leader_epoch());
+    while raise(&cluster, 3_000).await < 3_000 {
+        until("all replicas follow", can_raise).await;
+    }
+    let (leader, left, other) = cluster.roles().await;
+    cluster.kill(left).await;
+    let lost_term = raise(&cluster, 50_000).await;
+    cluster.kill(leader).await;
+    cluster.kill(other).await;
+
+    cluster.revive(left).await;
+    cluster.nodes[0].partition = go_on(cluster.node(left)).await.unwrap();
+    assert!(ready_term(&cluster.nodes[0]).await > lost_term + 100);
 }

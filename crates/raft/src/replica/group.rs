@@ -32,6 +32,7 @@ use super::replication::SharedMoment;
 use crate::codec::vote_of;
 use crate::core::View;
 use crate::core::membership::Members;
+use crate::storage::bootstrap::skip_limit;
 use crate::storage::flushes::Flushes;
 use crate::storage::machine::Machine;
 use crate::transport::{Class, Link};
@@ -336,15 +337,24 @@ impl Group {
         self.tell(|raft| async move { drop(raft.handle_transfer_leader(request).await) });
     }
 
-    /// Makes this leader stand for election in the term after `term`, unless it has reached `term` already.
+    /// The greatest term that this leader can [skip to](Self::skip_to_term), so that a recovery from any
+    /// member's log still begins in a later one. `None` if it does not lead, or a member lags by too many terms.
+    pub fn skippable_term(&self) -> Option<u64> {
+        let led = self.leads().filter(|_| self.voters().contains(&self.me))?;
+        let term_at = |index: Option<u64>| Some(self.log().id_at(index?).ok()??.term);
+        let terms = self.replication()?.followers.into_iter().map(|it| term_at(it.matched).unwrap_or(0));
+        Some(skip_limit(terms.fold(led, u64::min))).filter(|limit| *limit > led)
+    }
+
+    /// Makes this leader stand for election in the term after `term`, or after [`Self::skippable_term`] if that
+    /// is less. Returns the skipped term; `None` if there is no election.
     ///
     /// openraft counts terms one by one, so the replica first votes in `term` for a candidate that does not
     /// exist, and then takes over from it. This is safe: Raft allows terms without a leader, and the election
     /// is an ordinary one.
-    pub fn skip_to_term(self: &Arc<Self>, term: u64) {
-        if self.leads().is_none_or(|led| led >= term) || !self.voters().contains(&self.me) {
-            return;
-        }
+    pub fn skip_to_term(self: &Arc<Self>, term: u64) -> Option<u64> {
+        let term = term.min(self.skippable_term()?);
+        self.leads().filter(|led| *led < term)?;
         // Incarnations are counted from 1.
         let vote = vote_of(term, RaftNodeId::new(self.me.broker(), 0).raw(), false);
         let mut request = VoteRequest::new(vote, Some(log_id(term, 0)));
@@ -355,6 +365,7 @@ impl Group {
                 drop(raft.handle_transfer_leader(transfer).await);
             }
         });
+        Some(term)
     }
 
     /// Resumes replication to a broker that can be reached again, without waiting for the end of openraft's backoff.

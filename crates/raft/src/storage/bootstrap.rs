@@ -26,9 +26,21 @@ use super::log::{durable, to_io};
 use crate::codec::entry_to_wal;
 use crate::types::{Entry, EntryPayload, METADATA_GROUP, Membership, RaftNodeId, log_id};
 
-/// How far the new term lies above every term that the log knows of. The lost members may have had leaders in later
-/// terms, and two leaders in one term would make two different logs look alike.
+/// The least distance of the new term from every term that the log knows of. The lost members may have had
+/// leaders in later terms, and two leaders in one term would make two different logs look alike.
 const TERM_GAP: u64 = 1_000;
+
+/// The term in which a log of term `known` is re-bootstrapped. The gap grows with the term, so that a group
+/// reaches any term in few [skips](skip_limit).
+fn rebootstrap_term(known: u64) -> u64 {
+    known + TERM_GAP + known / 8
+}
+
+/// The greatest term that a group may skip to while a member is in term `known`. That member may be the only
+/// survivor. The rest of the gap is left for ordinary elections.
+pub(crate) fn skip_limit(known: u64) -> u64 {
+    rebootstrap_term(known) - TERM_GAP / 2
+}
 
 /// Begins an empty log with the group's first voters. The entry is durable on return.
 pub(crate) async fn bootstrap(log: &GroupLog, founders: &[RaftNodeId]) -> io::Result<()> {
@@ -43,7 +55,7 @@ pub(crate) async fn bootstrap(log: &GroupLog, founders: &[RaftNodeId]) -> io::Re
 pub(crate) async fn rebootstrap(log: &GroupLog, me: RaftNodeId) -> io::Result<()> {
     let state = log.state();
     let known = state.vote.map_or(0, |vote| vote.term).max(state.last.map_or(0, |last| last.term));
-    let (term, leader) = (known + TERM_GAP, me.raw());
+    let (term, leader) = (rebootstrap_term(known), me.raw());
     let entry =
         entry_to_wal(Entry { log_id: log_id(term, state.next_index()), payload: voters(&[me]) }, leader);
     durable(|done| log.save_vote(Vote { term, leader, committed: false }, done)).await?;
