@@ -7,12 +7,15 @@ import socket
 import socketserver
 import threading
 import time
+import types
 
 import checker
 import cluster as clusters
 import pytest
 import s3
+import transactional
 from confluent_kafka import Producer
+from linking import ctl, producer_of, send
 from test_archive import QUICK, archived_in, backup, committed, restore, wait_archived
 from test_object_stores import Minio
 from waiting import until
@@ -179,3 +182,34 @@ def test_a_producer_that_has_reconnected_does_not_block_the_restore(topic, follo
             load.cluster = found
             assert checker.verify(load) == 10
             assert committed(found, "billing", topic, 2) == [1, 2]
+
+
+@pytest.mark.parametrize("follows", [False, True])
+def test_a_running_java_consumer_keeps_its_position_in_the_replacement(topic, follows, tmp_path):
+    offsets = []
+
+    def read_to(end):
+        until(lambda: offsets.extend(record.offset for record in reader.poll()) or end - 1 in offsets, f"{end} are read", 90)
+
+    with s3.Store() as store, archived_in(store, 1) as lost, transactional.Java(tmp_path) as java:
+        checker.create(lost, topic, 1, 1)
+        for _ in range(3):
+            lost.nodes[0].kill()
+            lost.start()
+        load = checker.filled(lost, topic, 1, 500_000)
+        end = len(load.acknowledged[0])
+        wait_archived(lost, load)
+        with clusters.Cluster(1, settings=clusters.merged(QUICK, store.settings), first_id=9) as found:
+            # The consumer knows both addresses, and each time it bootstraps only one of them responds.
+            found.nodes[0].kill()
+            both = types.SimpleNamespace(bootstrap=f"{lost.bootstrap},{found.nodes[0].address}")
+            with contextlib.closing(transactional.JavaReader(java, both, topic)) as reader:
+                read_to(end)
+                found.start()
+                restore(found, "--all", *(["--follow", "--yes"] if follows else []))
+                if follows:
+                    ctl(found, "promote", "--yes")
+                send(producer_of(found), topic, range(5))
+                lost.nodes[0].kill()
+                read_to(end + 5)
+    assert offsets == list(range(end + 5))

@@ -117,6 +117,11 @@ impl Bounds {
         }
     }
 
+    /// The latest term in which a leader archived anything; 0 if none did.
+    pub fn term(&self) -> u64 {
+        self.start.map(|start| start.term).max(self.end.map(|end| end.term)).unwrap_or(0)
+    }
+
     /// The last start, unless a later leader has archived records without one: it runs an older version.
     pub fn current_start(&self) -> Option<Start> {
         self.start.filter(|start| self.end.is_none_or(|end| end.term <= start.term))

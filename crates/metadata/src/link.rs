@@ -378,6 +378,14 @@ impl MetadataImage {
             && self.partition_of_group(group).is_some_and(|found| self.linked(&found.topic).is_some())
     }
 
+    /// Whether the partition still gets the records of another topic: by a link, in a restore or on a standby.
+    pub fn is_copy(&self, group: GroupId) -> bool {
+        self.is_linked(group)
+            || self.partition(group).is_some_and(|(topic, _, partition)| {
+                partition.restoring.as_ref().is_some_and(|from| from.topic != topic.id)
+            })
+    }
+
     /// All linked topics.
     pub fn linked_topics(&self) -> impl Iterator<Item = (&Arc<Topic>, &Arc<LinkedTopic>)> {
         self.links.topics.iter().filter_map(|(id, linked)| Some((self.topic_by_id(id)?, linked)))

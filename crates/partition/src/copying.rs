@@ -77,12 +77,12 @@ impl LivePartition {
         }
     }
 
-    /// Like [`Self::end_offset_for`], for a consumer whose epoch may be one of a link's source. Every epoch
+    /// Like [`Self::end_offset_for`], for a consumer whose epoch may be one of the copied log. Every epoch
     /// reaches at least to the end of the copied records, so the consumer keeps a position among them.
-    pub fn end_offset_for_consumer(&self, epoch: i32, is_linked: bool) -> Option<(i32, i64)> {
+    pub fn end_offset_for_consumer(&self, epoch: i32, is_copy: bool) -> Option<(i32, i64)> {
         let own = self.end_offset_for(epoch);
         let state = self.state.lock();
-        let copied_end = if is_linked { Some(state.high_watermark()) } else { state.copied_end() };
+        let copied_end = if is_copy { Some(state.high_watermark()) } else { state.copied_end() };
         let Some(copied_end) = copied_end.filter(|_| epoch >= 0) else { return own };
         let (epoch, end) = own.unwrap_or((leader_epoch(state.applied().term), copied_end));
         Some((epoch, end.max(copied_end)))

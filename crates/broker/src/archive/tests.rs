@@ -58,6 +58,27 @@ pub(super) async fn until(what: &str, condition: impl AsyncFn() -> bool) {
     tokio::time::timeout(TEST_TIMEOUT * 3, waiting).await.expect(what);
 }
 
+/// Raises the leader epoch of a topic to at least `epoch`, and returns it.
+pub(super) async fn raise_epoch(alone: &TestNode, topic: Uuid, epoch: u64) -> i32 {
+    let partition = alone.partition(topic);
+    until("the epoch is raised", async || {
+        partition.raise_leader_epoch(epoch).await;
+        partition.ready_term() >= Some(epoch)
+    })
+    .await;
+    partition.applied_term() as i32
+}
+
+/// Asserts that a consumer with the original's `epoch` accepts the topic's, and keeps a position up to `end`.
+pub(super) fn assert_epoch_ends(alone: &TestNode, topic: Uuid, epoch: i32, end: i64) {
+    let partition = alone.partition(topic);
+    assert!(partition.applied_term() as i32 > epoch);
+    let is_copy = alone.node().context.metadata.image().is_copy(partition.id());
+    for epoch in [1, epoch] {
+        assert_eq!(partition.end_offset_for_consumer(epoch, is_copy).map(|(_, end)| end), Some(end));
+    }
+}
+
 /// All that a consumer gets of a topic, without the leader epochs.
 pub(super) async fn content(alone: &TestNode, topic: Uuid) -> (std::ops::Range<i64>, Vec<u8>) {
     let (partition, mut records) = (alone.partition(topic), Vec::new());
@@ -80,6 +101,7 @@ async fn a_topic_comes_back_beside_the_living_one_with_its_offsets_and_those_of_
     let alone = TestNode::start(archived_in(dir.path())).await;
     let node = alone.node();
     let topic = alone.topic("orders", "-1").await;
+    let epoch = raise_epoch(&alone, topic, 2_000).await;
     for timestamp in 0..5 {
         alone.append(topic, timestamp).await;
     }
@@ -121,6 +143,7 @@ async fn a_topic_comes_back_beside_the_living_one_with_its_offsets_and_those_of_
     assert_eq!(node.consumer_groups.describe_group("billing").await.unwrap().partitions.len(), 2);
     alone.append(copy.id, 9).await;
     assert_eq!(alone.partition(copy.id).bounds(), (2, 6));
+    assert_epoch_ends(&alone, copy.id, epoch, 5);
 
     let repeated = node
         .archive

@@ -166,8 +166,8 @@ impl Records {
         }
         // A follower or a deposed leader may not know where an epoch ended, and its client would discard records.
         partition.confirm_leadership().await.ok_or(ResponseError::NotLeaderOrFollower)?;
-        let is_linked = self.context.metadata.image().is_linked(group);
-        let (epoch, end_offset) = partition.end_offset_for_consumer(epoch, is_linked).unwrap_or((-1, -1));
+        let is_copy = self.context.metadata.image().is_copy(group);
+        let (epoch, end_offset) = partition.end_offset_for_consumer(epoch, is_copy).unwrap_or((-1, -1));
         Ok(EpochEnd { epoch, end_offset })
     }
 

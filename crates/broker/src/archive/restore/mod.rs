@@ -6,6 +6,7 @@
 //! Must never: change an existing topic other than [`placeholders`], or change users or ACLs for a key
 //! without the role `admin`.
 
+mod epochs;
 pub(super) mod offsets;
 mod placeholders;
 pub(super) mod records;

@@ -6,7 +6,7 @@
 //!
 //! Must never: give a record another offset, or let producers in before all records are there.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
@@ -155,6 +155,10 @@ impl Archive {
                 }
             };
             *silent = None;
+            self.raise_leader_epochs(&search, &wanted).await;
+            let groups: BTreeSet<_> = wanted.iter().map(|one| one.partition.id()).collect();
+            let mut wanted = self.led_from_archive(|_, _, _| true);
+            wanted.retain(|one| groups.contains(&one.partition.id()));
             let restore_records = async |one: LedPartition| match self.restore_records(&search, &one).await {
                 Ok(()) => {
                     info!(partition = one.name, end = one.partition.bounds().1, "restored");
@@ -308,6 +312,9 @@ impl Archive {
                 let fault = Fault { partition: partition.index(), kind: FaultKind::Restored, offset: end };
                 propose(LinkChange::AddFaults(vec![(partition.topic(), fault)]).into()).await?;
             }
+        } else if from.topic != partition.topic() && image.level() >= RELINK_LEVEL {
+            let is_read_only = || self.context.metadata.image().is_copy(partition.id());
+            partition.seal(*term, true, is_read_only).await?;
         } else if from.topic != partition.topic() {
             partition.forget_producers(*term).await?;
         }

@@ -143,6 +143,8 @@ impl Archive {
         for one in &followers {
             search.forget(one.from.topic, one.from.partition, one.partition.bounds().1);
         }
+        // A promotion may not reach the archive.
+        self.raise_leader_epochs(search, &followers).await;
         looks.clear();
         let mut errors = Vec::new();
         for (group, look, result) in done {

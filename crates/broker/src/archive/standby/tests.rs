@@ -8,7 +8,7 @@ use kafka_protocol::error::ResponseError;
 use tempfile::TempDir;
 use uuid::Uuid;
 
-use crate::archive::tests::{archive, archived_in, content, until};
+use crate::archive::tests::{archive, archived_in, assert_epoch_ends, content, raise_epoch, until};
 use crate::test_node::{TEST_TIMEOUT, TestNode, one_record};
 use chronik_metadata::Command;
 
@@ -93,8 +93,12 @@ async fn a_standby_follows_until_it_is_promoted_and_goes_on_from_there() {
         .unwrap();
     assert_eq!(standby.node().context.metadata.image().following(), cluster.as_deref());
     follows(&regions, &standby, &lead, "orders", orders).await;
+    let epoch = raise_epoch(&lead, orders, 300).await;
     lead.append(orders, 2).await;
     follows(&regions, &standby, &lead, "orders", orders).await;
+    let copied = own(&standby, "orders").unwrap();
+    until("the epoch follows", async || standby.partition(copied).applied_term() as i32 > epoch).await;
+    assert_epoch_ends(&standby, copied, epoch, 2);
 
     // An object that is late is waited for.
     let known = regions.tails();
@@ -150,6 +154,7 @@ async fn a_standby_follows_until_it_is_promoted_and_goes_on_from_there() {
     let promoted = standby.node().archive.clone().promote(PromoteRequest::default()).await.unwrap();
     assert_eq!((promoted.groups, promoted.waiting), (1, 0));
     assert_eq!(produce().await, Ok(4));
+    assert_epoch_ends(&standby, copied, epoch, 4);
     lead.append(orders, 5).await;
     assert!(archive(&lead).await);
     let described = standby.node().consumer_groups.describe_group("billing").await.unwrap();
