@@ -16,6 +16,8 @@ use crate::source::{Fetched, Position};
 
 /// The most bytes of one partition in a fetch.
 const PARTITION_BYTES: usize = 4 << 20;
+/// The attribute that Kafka's cleaner sets in a batch whose tombstones or marker it keeps for now.
+const DELETE_HORIZON: i16 = 0x40;
 
 /// The position of a partition's copy in the source's log.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -103,10 +105,16 @@ impl Cursor {
 }
 
 /// Whether the batch that the source has at the offsets of `last` is that batch, or what compaction has left of it.
+///
+/// The cleanup policy may have changed since a compaction, so its traces count too. Truncation leaves none: it
+/// causes neither gaps nor batches with fewer records than offsets.
 fn is_same(last: &BatchHeader, found: &BatchHeader, is_compacted: bool) -> bool {
     if found.count == 0 || found.base_offset > last.base_offset + i64::from(last.last_offset_delta) {
-        return is_compacted;
+        return true;
     }
+    let has_traces =
+        |it: &BatchHeader| it.count <= it.last_offset_delta || it.attributes & DELETE_HORIZON != 0;
+    let is_compacted = is_compacted || has_traces(last) || has_traces(found);
     // Replicas are cleaned independently, so either batch may have fewer records.
     let timestamps = found.max_timestamp.cmp(&last.max_timestamp);
     let is_cleaned = timestamps == Ordering::Equal || timestamps == found.count.cmp(&last.count);
@@ -143,7 +151,7 @@ mod tests {
     #[test]
     fn a_truncated_source_is_detected_even_after_it_has_grown_again() {
         assert_eq!(reopened(0..9), Err(Rejected::Diverged));
-        for other in [batch(8, "aX"), batch(9, "b"), batch(7, "abcd"), batch(12, "c")] {
+        for other in [batch(8, "aX"), batch(9, "b"), batch(7, "abcd")] {
             assert_eq!(
                 reopened(0..20).unwrap().advance(&fetched(20, &[other]), false),
                 Err(Rejected::Diverged)
@@ -155,9 +163,26 @@ mod tests {
 
     #[test]
     fn compaction_may_have_removed_the_last_batch() {
-        let mut cursor = reopened(0..20).unwrap();
-        cursor.advance(&fetched(20, &[batch(12, "c")]), true).unwrap();
-        assert!(cursor.is_checked());
+        for is_compacted in [true, false] {
+            let mut cursor = reopened(0..20).unwrap();
+            cursor.advance(&fetched(20, &[batch(12, "c")]), is_compacted).unwrap();
+            assert!(cursor.is_checked());
+            assert_eq!(cursor.position().last_epoch, 3, "the source can still report a truncation");
+        }
+    }
+
+    #[test]
+    fn a_cleaned_batch_is_recognised_after_the_policy_has_changed() {
+        let whole = BatchHeader::parse(&batch(8, "ab")).unwrap();
+        let other = BatchHeader { crc: !whole.crc, ..whole };
+        for cleaned in
+            [BatchHeader { count: 1, ..other }, BatchHeader { attributes: DELETE_HORIZON, ..other }]
+        {
+            assert!(is_same(&whole, &cleaned, false) && is_same(&cleaned, &whole, false));
+            assert!(!is_same(&whole, &BatchHeader { max_timestamp: 2_000, ..cleaned }, false));
+        }
+        assert!(is_same(&whole, &BatchHeader { count: 0, ..other }, false));
+        assert!(!is_same(&whole, &other, false));
     }
 
     #[test]
