@@ -1,5 +1,6 @@
 """Backups survive missing mounts, slow connections, providers' variables, versioned buckets and running clients."""
 
+import concurrent.futures
 import contextlib
 import json
 import shutil
@@ -15,7 +16,7 @@ import pytest
 import s3
 import transactional
 from confluent_kafka import Producer
-from linking import ctl, producer_of, send
+from linking import ctl, producer_of, records, send
 from test_archive import QUICK, archived_in, backup, committed, restore, wait_archived
 from test_object_stores import Minio
 from waiting import until
@@ -213,3 +214,24 @@ def test_a_running_java_consumer_keeps_its_position_in_the_replacement(topic, fo
                 lost.nodes[0].kill()
                 read_to(end + 5)
     assert offsets == list(range(end + 5))
+
+
+def test_a_record_that_is_acknowledged_while_its_topic_is_replaced_is_readable(topic):
+    def write_after(delay, name):
+        time.sleep(delay)
+        send(producer, name, ["raced"])
+
+    with s3.Store() as store, archived_in(store) as cluster, concurrent.futures.ThreadPoolExecutor() as pool:
+        wait_archived(cluster, write(cluster, topic, 50_000))
+        producer, delay, outcomes = producer_of(cluster, **{"linger.ms": 0}), 0.02, []
+        while len(outcomes) < 30 or len(set(outcomes)) < 2:
+            name = f"raced-{len(outcomes)}"
+            until(lambda name=name: producer.list_topics(name, 30).topics[name].partitions, "the topic is created")
+            cluster.wait_in_sync(name)
+            writing = pool.submit(write_after, delay, name)
+            (restored,) = cluster.nodes[0].post("/admin/v1/restore", topic=topic, new_name=name)["topics"]
+            writing.result()
+            assert b"raced" in [record[3] for record in records(cluster, [name])[name, 0]]
+            # The delay converges on the moment of the replacement.
+            outcomes.append("obstacle" in restored)
+            delay *= 1.25 if outcomes[-1] else 0.8

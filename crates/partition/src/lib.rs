@@ -22,6 +22,7 @@ mod cleaning;
 mod copying;
 mod deletion;
 mod expiry;
+mod fence;
 mod leadership;
 mod machine;
 mod offsets;
@@ -96,6 +97,8 @@ pub struct LivePartition {
     heads: Mutex<Vec<expiry::Head>>,
     /// See [`LivePartition::source_silence`].
     silent_since: Mutex<Option<tokio::time::Instant>>,
+    /// See [`LivePartition::fence_if_empty`].
+    fenced_until: Mutex<Option<tokio::time::Instant>>,
     /// Held while batches of a linked cluster are appended. Whether that has ended permanently.
     is_sealed: tokio::sync::Mutex<bool>,
     /// The offsets for which a rewrite of the prefix was last found not to be worthwhile.
@@ -170,6 +173,7 @@ impl LivePartition {
             log_start_lock: tokio::sync::Mutex::default(),
             heads: Mutex::default(),
             silent_since: Mutex::default(),
+            fenced_until: Mutex::default(),
             is_sealed: tokio::sync::Mutex::default(),
             prefix_considered: Mutex::default(),
             prefix_purged: AtomicI64::new(0),

@@ -136,6 +136,9 @@ impl<'a> Proposer<'a> {
         if self.group.log().room() == DiskSpaceLevel::Full {
             return reject(batches, AppendError::DiskFull);
         }
+        if self.partition.is_fenced() {
+            return reject(batches, AppendError::NotLeader);
+        }
         let mut builder = ProposalBuilder::after(&mut self.uncommitted);
         for Queued { item, answer } in batches {
             builder.admit(&self.partition.state.lock(), self.term, item, answer);
@@ -164,6 +167,7 @@ impl<'a> Proposer<'a> {
         let Some(InFlight { responses, bytes, proposed, .. }) = self.in_flight.pop_front() else { return };
         let partition = self.partition;
         let result = match result {
+            Ok(_) if partition.is_fenced() => Err(AppendError::NotLeader),
             Ok(Reply::BaseOffset(base)) => {
                 partition.node.commits.record(proposed.elapsed());
                 partition.node.appended.fetch_add(bytes as u64, Ordering::Relaxed);

@@ -6,6 +6,7 @@ use chronik_cluster::read_index::ReadIndex;
 
 use super::admin::AdminRequest;
 use crate::Node;
+use crate::archive::Archive;
 use crate::context::Context;
 use crate::groups::ConsumerGroups;
 use crate::history::History;
@@ -42,6 +43,7 @@ pub(crate) fn serve(node: &Node, handlers: &Handlers) {
     handlers.serve(&node.undo, Undo::restore_for_peer);
     handlers.serve(&node.status, StatusService::report_status);
     handlers.serve(&node.status, StatusService::report_health_history);
+    handlers.serve(&node.archive, Archive::fence_for_peer);
     handlers.serve(&node.links, Links::answer_peer);
     handlers.serve(&node.history, History::read_for_peer);
     handlers.serve(&node.maintenance, Maintenance::verify_replica);

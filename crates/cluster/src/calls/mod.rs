@@ -81,6 +81,8 @@ pub enum Method {
     AbortTransaction = 27,
     /// Report on the linked partitions that the node leads, or compare one with its source.
     Link = 40,
+    /// Keep producers out of the node's replicas of an empty topic, or let them in again.
+    Fence = 41,
     /// Look up the readable offsets of partitions for an operator, at their leader.
     RecordOffsets = 50,
     /// Read or search records for an operator, at the partition's leader.
@@ -119,6 +121,7 @@ impl Method {
             | Self::Scrubbed
             | Self::Cleaned
             | Self::Link
+            | Self::Fence
             | Self::Register
             | Self::WriteMarkers
             | Self::Unfinished

@@ -59,3 +59,21 @@ async fn a_transaction_whose_end_may_be_in_a_gap_does_not_end_with_the_next_one(
     assert_eq!(node.partition.restore(node.term(), 10, vec![transactional(9, 1, 0)]).await, Ok(11));
     assert_eq!(node.partition.last_stable_offset(), 10);
 }
+
+#[tokio::test]
+async fn a_batch_is_either_rejected_by_the_fence_or_prevents_it() {
+    let (node, long) = (Node::start().await, Duration::from_hours(1));
+    assert!(node.partition.fence_if_empty(long));
+    assert_eq!(node.append(&batch(1)).await, Err(AppendError::NotLeader));
+    assert!(node.partition.fence_if_empty(Duration::ZERO), "nothing was appended");
+
+    let in_flight = node.queue(&batch(1));
+    while node.partition.group().unwrap().log().state().end == 0 {
+        tokio::task::yield_now().await;
+    }
+    let is_fenced = node.partition.fence_if_empty(long);
+    assert_eq!(answer(in_flight).await, if is_fenced { Err(AppendError::NotLeader) } else { Ok(0) });
+    node.partition.unfence();
+    assert!(!node.partition.fence_if_empty(long));
+    assert_eq!(node.append(&batch(1)).await, Ok(1));
+}

@@ -70,9 +70,12 @@ impl Archive {
         let follows = follow && topic.is_none() && at_ms.is_none();
         if follows {
             self.check_may_follow(&cluster).await?;
-            let names: Vec<_> = self.context.metadata.image().topics().map(|it| it.name.clone()).collect();
-            for name in names {
-                self.remove_placeholder(&name, &by, dry_run).await?;
+            let image = self.context.metadata.image();
+            let topics: Vec<_> = image.topics().filter(|topic| !topic.internal).collect();
+            for topic in topics {
+                if !self.remove_placeholder(&topic.name, &by, dry_run).await? {
+                    return Err(not_empty(&topic.name));
+                }
             }
         }
         if follows && !dry_run {
@@ -260,16 +263,9 @@ impl Archive {
         }
         let topics: Vec<_> = image.topics().filter(|topic| !topic.internal).collect();
         for topic in topics {
-            if self.is_placeholder(topic).await {
-                continue;
+            if !self.is_placeholder(topic).await {
+                return Err(not_empty(&topic.name));
             }
-            let detail =
-                format!("only a new cluster can follow another one, and this one has topic {}", topic.name);
-            return Err(conflict(
-                "not_empty",
-                detail,
-                "bootstrap a new cluster as the standby, or delete this cluster's topics",
-            ));
         }
         Ok(())
     }
@@ -352,6 +348,11 @@ fn choose<'s>(
         return Err(unknown("unknown_topic", detail, nearest(named, &names), &list.to_string()));
     }
     Ok(found)
+}
+
+fn not_empty(topic: &str) -> ServiceError {
+    let detail = format!("only a new cluster can follow another one, and this one has topic {topic}");
+    conflict("not_empty", detail, "bootstrap a new cluster as the standby, or delete this cluster's topics")
 }
 
 pub(super) fn no_archive() -> ServiceError {

@@ -1,9 +1,18 @@
 //! Removes *placeholders*: topics that a client created automatically before the restore, and that never had
 //! a record.
 //!
-//! Must never: delete a topic permanently, because a record may arrive between the check and the deletion.
+//! All replicas are fenced before the deletion, because any of them may become the leader.
+//!
+//! Must never: delete a topic permanently, because a restart ends a node's fences.
+
+use std::collections::BTreeMap;
+use std::future::{Ready, ready};
+use std::sync::Arc;
+use std::time::Duration;
 
 use chronik_common::admin::v1::AuditEntry;
+use futures::future::join_all;
+use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, sleep};
 
 use super::TIMEOUT;
@@ -12,13 +21,101 @@ use crate::context::LEADERSHIP_POLL;
 use crate::errors::{ServiceError, failure};
 use crate::topics::auto_created::is_auto_created;
 use chronik_admin::Requester;
+use chronik_cluster::calls::{JsonCall, Method};
 use chronik_cluster::now_ms;
-use chronik_metadata::{Command, Topic};
+use chronik_metadata::{BrokerId, Command, Topic};
+use chronik_raft::GroupId;
+
+/// How long a fence lasts: longer than the fencing and the deletion may take.
+const FENCED_FOR: Duration = Duration::from_mins(1);
+
+/// Fences a node's replicas of these partitions, or ends that.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) enum FenceRequest {
+    Begin(Vec<GroupId>),
+    End(Vec<GroupId>),
+}
+
+/// The response to a [`FenceRequest`]. The greatest one of all replicas counts.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(crate) enum FenceOutcome {
+    Done,
+    Unavailable,
+    NotEmpty,
+}
+
+impl JsonCall for FenceRequest {
+    const METHOD: Method = Method::Fence;
+    type Reply = FenceOutcome;
+}
+
+fn replicas_by_node(topic: &Topic) -> BTreeMap<BrokerId, Vec<GroupId>> {
+    let mut all: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    for partition in &topic.partitions {
+        for replica in partition.members() {
+            all.entry(replica.broker).or_default().push(partition.group);
+        }
+    }
+    all
+}
 
 impl Archive {
-    /// Whether the topic is a placeholder. Without a response from all leaders it is not.
+    pub(crate) fn fence_for_peer(
+        self: Arc<Self>,
+        request: FenceRequest,
+    ) -> Ready<Result<FenceOutcome, String>> {
+        ready(Ok(self.fence_here(request)))
+    }
+
+    fn fence_here(&self, request: FenceRequest) -> FenceOutcome {
+        let replica = |group| self.context.partitions.get(group);
+        let fence = |group| match replica(group) {
+            Some(partition) if partition.fence_if_empty(FENCED_FOR) => FenceOutcome::Done,
+            Some(_) => FenceOutcome::NotEmpty,
+            None => FenceOutcome::Unavailable,
+        };
+        match request {
+            FenceRequest::Begin(groups) => groups.into_iter().map(fence).fold(FenceOutcome::Done, Ord::max),
+            FenceRequest::End(groups) => {
+                groups.into_iter().filter_map(replica).for_each(|partition| partition.unfence());
+                FenceOutcome::Done
+            }
+        }
+    }
+
+    async fn call_replicas(&self, topic: &Topic, request: fn(Vec<GroupId>) -> FenceRequest) -> FenceOutcome {
+        let calls = replicas_by_node(topic).into_iter().map(|(node, groups)| async move {
+            if node == self.context.id() {
+                return self.fence_here(request(groups));
+            }
+            let response = self.context.caller.call_within(TIMEOUT, node, request(groups)).await;
+            response.unwrap_or(FenceOutcome::Unavailable)
+        });
+        join_all(calls).await.into_iter().fold(FenceOutcome::Done, Ord::max)
+    }
+
+    /// Returns whether no replica has acknowledged a record, and none will until the fence expires.
+    async fn fence(&self, topic: &Topic) -> bool {
+        let deadline = Instant::now() + TIMEOUT;
+        while Instant::now() < deadline {
+            match self.call_replicas(topic, FenceRequest::Begin).await {
+                FenceOutcome::Done => return true,
+                FenceOutcome::Unavailable => sleep(LEADERSHIP_POLL).await,
+                FenceOutcome::NotEmpty => {
+                    self.call_replicas(topic, FenceRequest::End).await;
+                    break;
+                }
+            }
+        }
+        false
+    }
+
+    /// Whether the topic is a placeholder. It is not while a replica is down or a leader does not respond.
     pub(super) async fn is_placeholder(&self, topic: &Topic) -> bool {
         if topic.internal || !is_auto_created(topic.id) || !topic.config.is_empty() {
+            return false;
+        }
+        if !replicas_by_node(topic).into_keys().all(|node| self.context.liveness.is_alive(node)) {
             return false;
         }
         let groups: Vec<_> = topic.partitions.iter().map(|partition| partition.group).collect();
@@ -42,7 +139,7 @@ impl Archive {
         dry_run: bool,
     ) -> Result<bool, ServiceError> {
         let Some(topic) = self.context.metadata.image().topic(name).cloned() else { return Ok(false) };
-        let is_placeholder = self.is_placeholder(&topic).await;
+        let is_placeholder = self.is_placeholder(&topic).await && (dry_run || self.fence(&topic).await);
         if is_placeholder && !dry_run {
             let note = self.audit.note_entry(AuditEntry {
                 key_id: by.key_id.clone(),
