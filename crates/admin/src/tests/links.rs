@@ -55,6 +55,10 @@ impl Linking for FakeNode {
         empty()
     }
 
+    fn verify_link_completely(&self, _: String, _: VerifyLinkRequest) -> Answer<LinkVerification> {
+        empty()
+    }
+
     fn verify_link(&self, _: String, _: VerifyLinkRequest) -> Answer<LinkVerification> {
         empty()
     }

@@ -4,6 +4,8 @@
 use axum::body::Body;
 use axum::extract::rejection::QueryRejection;
 use axum::extract::{Path, Query, State};
+use axum::http::HeaderMap;
+use axum::http::header::USER_AGENT;
 use axum::{Extension, Json};
 use chronik_admin_types::v1::{
     AlterLinkRequest, ChangeLinkRequest, CompareLinkRequest, CreateLinkRequest, LinkAnswer, LinkComparison,
@@ -66,6 +68,8 @@ pub trait Linking: Send + Sync + 'static {
     fn compare_link(&self, name: String, request: CompareLinkRequest) -> Answer<LinkComparison>;
     /// Compares a partition with its source for a few seconds. Problems: `not_linked` (409), `verification_failed` (503).
     fn verify_link(&self, topic: String, request: VerifyLinkRequest) -> Answer<LinkVerification>;
+    /// Like [`Self::verify_link`], but records that were not compared are the problem `verification_incomplete` (409).
+    fn verify_link_completely(&self, topic: String, request: VerifyLinkRequest) -> Answer<LinkVerification>;
 }
 
 impl RequestBody for CreateLinkRequest {
@@ -148,6 +152,7 @@ pub(super) fn routes() -> Vec<Route> {
         Route::json::<LinkVerification>(TAG, "post", "/admin/v1/topics/{topic}/verify-link")
             .summary("Compare a partition of a linked or promoted topic with its source.")
             .body::<VerifyLinkRequest>()
+            .query(&[("partial", "With false, records that were not compared are an error. The default is true, except for older versions of chronikctl.")])
             .handler(verify),
     ]
 }
@@ -297,10 +302,28 @@ async fn compare(
     Ok(Json(backend.compare_link(name, read(body).await?).await?))
 }
 
+#[derive(Deserialize)]
+struct VerificationQuery {
+    partial: Option<bool>,
+}
+
 async fn verify(
     State(backend): Backend,
     Path(topic): Path<String>,
+    query: Result<Query<VerificationQuery>, QueryRejection>,
+    headers: HeaderMap,
     body: Body,
 ) -> Result<Json<LinkVerification>, ApiError> {
-    Ok(Json(backend.verify_link(topic, read(body).await?).await?))
+    let Query(VerificationQuery { partial }) = query.map_err(|rejection| {
+        ApiError::invalid_request(rejection.status(), rejection.body_text(), "partial is true or false")
+    })?;
+    // A chronikctl that lacks the parameter prints "Equal" for a partial result.
+    let is_chronikctl =
+        headers.get(USER_AGENT).is_some_and(|agent| agent.as_bytes().starts_with(b"chronik/"));
+    let request = read(body).await?;
+    Ok(Json(if partial.unwrap_or(!is_chronikctl) {
+        backend.verify_link(topic, request).await?
+    } else {
+        backend.verify_link_completely(topic, request).await?
+    }))
 }

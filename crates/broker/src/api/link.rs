@@ -70,6 +70,11 @@ impl Linking for Node {
         Box::pin(async move { links.compare(name, request).await.map_err(problem) })
     }
 
+    fn verify_link_completely(&self, topic: String, request: VerifyLinkRequest) -> Answer<LinkVerification> {
+        let links = self.links.clone();
+        Box::pin(async move { links.verify_completely(&topic, request).await.map_err(problem) })
+    }
+
     fn verify_link(&self, topic: String, request: VerifyLinkRequest) -> Answer<LinkVerification> {
         let links = self.links.clone();
         Box::pin(async move { links.verify(&topic, request).await.map_err(problem) })

@@ -115,7 +115,7 @@ impl AdminClient {
         topic: &str,
         request: &VerifyLinkRequest,
     ) -> Result<LinkVerification, AdminError> {
-        let path = format!("admin/v1/topics/{}/verify-link", escaped(topic));
+        let path = format!("admin/v1/topics/{}/verify-link?partial=true", escaped(topic));
         self.change_within(TIMEOUT, Method::POST, &path, request).await
     }
 }
