@@ -10,7 +10,8 @@
 //! - [`remote_segments`]: remote segments, the permanent objects of one partition;
 //! - [`settings`]: a cluster's topics, users, ACLs and quotas; [`index`]: the history of deleted tails;
 //! - [`store`]: the object store; [`providers`]: the client for each kind of store; [`lazy_store`]: opens it
-//!   on first use; `http`: proxies and timeouts; [`identity`]: which nodes share a store.
+//!   on first use; `http`: proxies and timeouts; [`identity`]: which nodes share a store; `mounts`: whether
+//!   a directory lacks its mount.
 //!
 //! What the broker's archive service does with them:
 //!
@@ -35,6 +36,7 @@ pub mod index;
 pub mod layout;
 pub mod lazy_store;
 pub mod moments;
+mod mounts;
 pub mod names;
 pub mod object;
 pub mod progress;

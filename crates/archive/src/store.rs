@@ -23,7 +23,7 @@ use object_store::{ObjectMeta, ObjectStore, ObjectStoreExt};
 use thiserror::Error;
 
 use crate::object::{Footer, FooterError, Run, read_footer};
-use crate::providers;
+use crate::{mounts, providers};
 
 /// How many objects a store lists or deletes in one request.
 const PAGE: usize = 1000;
@@ -190,6 +190,23 @@ impl Store {
     /// The error for a store that lacks `marker`.
     pub fn foreign(&self, marker: &str) -> StoreError {
         StoreError::Foreign { store: self.name.clone(), marker: self.path(marker).into() }
+    }
+
+    /// Checks a directory against the machine's configured mounts, for as long as no marker identifies it.
+    ///
+    /// # Errors
+    /// The directory belongs on a file system that is not mounted.
+    pub async fn check_declared_mounts(&self) -> Result<(), StoreError> {
+        let Some(directory) = self.directory.clone() else { return Ok(()) };
+        match blocking::run(move || mounts::missing(&directory, "/etc".as_ref())).await {
+            Some(None) => Ok(()),
+            Some(Some((point, file))) => Err(StoreError::Refused(format!(
+                "{} is not mounted; mount it, or remove it from {}",
+                point.display(),
+                file.display()
+            ))),
+            None => Err(StoreError::Refused("the node is stopping".to_owned())),
+        }
     }
 
     async fn check_mount(&self) -> Result<(), StoreError> {

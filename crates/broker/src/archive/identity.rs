@@ -103,6 +103,9 @@ impl Archive {
         let mut markers = identity::markers(&store, cluster).await?;
         let known =
             image.archive_id().map(ToOwned::to_owned).or_else(|| self.identity.state.lock().accepted.clone());
+        if known.is_none() {
+            store.check_declared_mounts().await?;
+        }
         if markers.is_empty() && known.is_none() {
             if settings::newest(&store, cluster, None).await?.is_none() {
                 match self.needs_earlier_archive() {
@@ -147,8 +150,8 @@ impl Archive {
         })
     }
 
-    /// Whether a single node has records that are only in an archive. It is a majority in any store, so this is
-    /// its only evidence against an empty one. `None` while its logs are not loaded.
+    /// Whether a single node has records that are only in an archive. It is a majority in any store, so it needs
+    /// other evidence against an empty one. `None` while its logs are not loaded.
     fn needs_earlier_archive(&self) -> Option<bool> {
         let image = self.context.metadata.image();
         if image.brokers().len() > 1 {
