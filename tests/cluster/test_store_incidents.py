@@ -17,6 +17,7 @@ import s3
 import transactional
 from confluent_kafka import Producer
 from linking import ctl, producer_of, records, send
+from members import Member
 from test_archive import QUICK, archived_in, backup, committed, restore, wait_archived
 from test_object_stores import Minio
 from waiting import until
@@ -235,3 +236,21 @@ def test_a_record_that_is_acknowledged_while_its_topic_is_replaced_is_readable(t
             # The delay converges on the moment of the replacement.
             outcomes.append("obstacle" in restored)
             delay *= 1.25 if outcomes[-1] else 0.8
+
+
+@pytest.mark.parametrize("follows", [False, True])
+def test_a_group_with_members_is_named_with_the_offsets_that_it_does_not_get(topic, follows):
+    warning = f"group billing does not get its offsets, because it has members; stop its consumers, and reset {topic}-0 to 3"
+    with s3.Store() as store:
+        with archived_in(store, 1) as lost:
+            load = write(lost, topic)
+            committed(lost, "billing", topic, 1, [3])
+            wait_archived(lost, load, groups=1)
+        with archived_in(store, 1) as found, Member(found.bootstrap, "billing", ["other"]):
+            until(lambda: any(group["members"] for group in ctl(found, "group", "list")["groups"]), "the consumer joins")
+            if follows:
+                restore(found, "--all", "--follow", "--yes")
+                assert ctl(found, "promote", "--yes")["obstacles"] == [warning]
+            else:
+                assert warning in " ".join(found.nodes[0].ctl("restore", "--all", "--dry-run").stdout.split())
+                assert restore(found, "--all")["warnings"] == [warning]

@@ -130,13 +130,20 @@ impl RestoreArgs {
             dry_run: self.change.dry_run,
             reason: self.change.intent.reason,
         };
-        let restored = client.restore(&request).await?;
-        let shown = |width| render_restored(&restored, &request, width);
+        let response = client.restore_with_warnings(&request).await?;
+        let restored = &response.restored;
+        let shown = |width| {
+            let mut out = render_restored(restored, &request, width);
+            for warning in &response.warnings {
+                hanging(&mut out, "Warning: ", warning, width);
+            }
+            out
+        };
         let names = || {
             let topics = restored.topics.iter().filter(|topic| topic.obstacle.is_none());
             topics.map(|topic| topic.topic.clone()).collect()
         };
-        let report = answer(&self.common, "Restored", &restored, shown, names)?;
+        let report = answer(&self.common, "Restored", &response, shown, names)?;
         let is_blocked = restored.topics.iter().any(|topic| topic.obstacle.is_some());
         Ok(Report { exit_code: if is_blocked { BLOCKED } else { 0 }, ..report })
     }

@@ -138,6 +138,18 @@ pub struct RestoreAnswer {
     pub quotas: u64,
 }
 
+/// A [`RestoreAnswer`] with its warnings.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct RestoreReport {
+    /// What is restored.
+    #[serde(flatten)]
+    pub restored: RestoreAnswer,
+    /// The groups that do not get their offsets, each with the cause and the remedy.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<String>,
+}
+
 /// A topic that is restored.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct RestoredTopic {

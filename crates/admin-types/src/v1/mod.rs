@@ -48,7 +48,7 @@ pub use access::{
 pub use acl::{AclEntry, AclFilter, AclPattern, Acls, ChangedAcls, CreateAclsRequest, DeleteAclsRequest};
 pub use backup::{
     ArchivedCluster, ArchivedClusters, BackupStatus, Following, NodeBackup, PromoteRequest, Promoted,
-    RestoreAnswer, RestoreProgress, RestoreRequest, RestoredTopic, VerifiedLog,
+    RestoreAnswer, RestoreProgress, RestoreReport, RestoreRequest, RestoredTopic, VerifiedLog,
 };
 pub use connection::{
     ClientConnection, ClientConnections, ClientMetrics, ConnectionWithMetrics, ConnectionsWithMetrics,

@@ -4,7 +4,7 @@ use chronik_admin_types::v1::{
     AbortTransactionRequest, AbortedTransaction, AlterTopicRequest, ArchivedClusters, CreateTopicRequest,
     DeleteGroupRequest, DeleteTopicRequest, DeletedTopics, DrainAnswer, DrainRequest, EraseTopicRequest,
     GroupAnswer, GroupDetail, GroupSummary, Groups, LeadershipMove, MoveReplicasRequest, NodeReplacement,
-    PromoteRequest, Promoted, RecoveryAnswer, RecoveryRequest, ResetOffsetsRequest, ResetTo, RestoreAnswer,
+    PromoteRequest, Promoted, RecoveryAnswer, RecoveryRequest, ResetOffsetsRequest, ResetTo, RestoreReport,
     RestoreRequest, TopicAnswer, TopicClients, TopicErasures, TransferLeaderAnswer, TransferLeaderRequest,
     UndeleteTopicRequest, UnfinishedTransactions, VerifiedLog,
 };
@@ -102,9 +102,9 @@ impl Act for FakeNode {
         self.changes((topic, from), partition != 9, VerifiedLog::default())
     }
 
-    fn restore(&self, request: RestoreRequest, _: crate::Requester) -> Answer<RestoreAnswer> {
+    fn restore(&self, request: RestoreRequest, _: crate::Requester) -> Answer<RestoreReport> {
         let known = request.topic.as_deref() != Some("9");
-        self.changes(request, known, RestoreAnswer::default())
+        self.changes(request, known, RestoreReport::default())
     }
 
     fn promote(&self, request: PromoteRequest) -> Answer<Promoted> {

@@ -7,7 +7,7 @@ use chronik_admin_types::v1::{
     AbortTransactionRequest, AbortedTransaction, AlterTopicRequest, ArchivedClusters, CreateTopicRequest,
     DeleteGroupRequest, DeleteTopicRequest, DeletedTopics, DrainAnswer, DrainRequest, EraseTopicRequest,
     GroupAnswer, GroupDetail, Groups, MoveReplicasRequest, NodeReplacement, PromoteRequest, Promoted,
-    RecoveryAnswer, RecoveryRequest, ResetOffsetsRequest, RestoreAnswer, RestoreRequest, TopicAnswer,
+    RecoveryAnswer, RecoveryRequest, ResetOffsetsRequest, RestoreReport, RestoreRequest, TopicAnswer,
     TopicClients, TopicErasures, TransferLeaderAnswer, TransferLeaderRequest, UndeleteTopicRequest,
     UnfinishedTransactions, VerifiedLog,
 };
@@ -74,7 +74,7 @@ pub trait Act {
     /// (409), `archive_unavailable` (503).
     ///
     /// Users and ACLs are restored only for an admin.
-    fn restore(&self, request: RestoreRequest, by: Requester) -> Answer<RestoreAnswer>;
+    fn restore(&self, request: RestoreRequest, by: Requester) -> Answer<RestoreReport>;
     /// Promotes a standby. Problem: `not_a_standby` (409).
     fn promote(&self, request: PromoteRequest) -> Answer<Promoted>;
     /// Moves the leaderships of a node away and keeps them away (`drained`), or allows them to return.

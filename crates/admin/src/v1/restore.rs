@@ -6,7 +6,7 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use axum::{Extension, Json};
 use chronik_admin_types::v1::{
-    ArchivedClusters, PromoteRequest, Promoted, RestoreAnswer, RestoreRequest, Role, VerifiedLog,
+    ArchivedClusters, PromoteRequest, Promoted, RestoreReport, RestoreRequest, Role, VerifiedLog,
 };
 
 use super::number;
@@ -29,7 +29,7 @@ pub(super) fn routes() -> Vec<Route> {
             .summary("List the clusters in the object store.").handler(clusters),
         Route::json::<VerifiedLog>("partitions", "get", "/admin/v1/backup/verify/{topic}/{partition}/{offset}")
             .summary("Verify a partition's archive by reading it back for a few seconds, starting at an offset.").handler(verify),
-        Route::json::<RestoreAnswer>("partitions", "post", "/admin/v1/restore")
+        Route::json::<RestoreReport>("partitions", "post", "/admin/v1/restore")
             .summary("Restore topics from the archive. Users and ACLs are restored only with the role admin, which follow requires.")
             .body::<RestoreRequest>().handler(restore),
         Route::json::<Promoted>("partitions", "post", "/admin/v1/promote")
@@ -42,7 +42,7 @@ async fn restore(
     State(backend): Backend,
     Extension(key): Extension<Principal>,
     body: Body,
-) -> Result<Json<RestoreAnswer>, ApiError> {
+) -> Result<Json<RestoreReport>, ApiError> {
     let request: RestoreRequest = read(body).await?;
     let named = request.new_name.as_ref().or(request.topic.as_ref());
     let object = named.map_or_else(|| "all topics".to_owned(), |topic| format!("topic {topic}"));

@@ -10,7 +10,7 @@ use chronik_common::admin::v1::{
     AbortTransactionRequest, AbortedTransaction, AlterTopicRequest, ArchivedClusters, ConfigView,
     CreateTopicRequest, DeleteGroupRequest, DeleteTopicRequest, DeletedTopics, DrainAnswer, DrainRequest,
     EraseTopicRequest, GroupAnswer, GroupDetail, Groups, HealthReport, MoveReplicasRequest, NodeReplacement,
-    Past, PromoteRequest, Promoted, RecoveryAnswer, RecoveryRequest, ResetOffsetsRequest, RestoreAnswer,
+    Past, PromoteRequest, Promoted, RecoveryAnswer, RecoveryRequest, ResetOffsetsRequest, RestoreReport,
     RestoreRequest, TopicAnswer, TopicClients, TopicErasures, TransferLeaderAnswer, TransferLeaderRequest,
     UndeleteTopicRequest, UnfinishedTransactions, VerifiedLog,
 };
@@ -122,7 +122,7 @@ impl Act for Node {
         Box::pin(async move { archive.verify_step(topic, partition, from).await.map_err(problem) })
     }
 
-    fn restore(&self, request: RestoreRequest, by: chronik_admin::Requester) -> Answer<RestoreAnswer> {
+    fn restore(&self, request: RestoreRequest, by: chronik_admin::Requester) -> Answer<RestoreReport> {
         let archive = self.archive.clone();
         Box::pin(async move { archive.restore(request, by).await.map_err(problem) })
     }

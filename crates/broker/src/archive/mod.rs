@@ -54,7 +54,7 @@ use chronik_archive::lazy_store::LazyStore;
 use chronik_archive::progress::UploadProgress;
 use chronik_archive::schedule::Schedule;
 use chronik_archive::{Moments, Run, Starts, Store, StoreError};
-use chronik_common::admin::v1::{PromoteRequest, Promoted, RestoreAnswer, RestoreRequest};
+use chronik_common::admin::v1::{PromoteRequest, Promoted, RestoreReport, RestoreRequest};
 use chronik_partition::{LivePartition, ReadError};
 use chronik_raft::GroupId;
 use in_flight::InFlight;
@@ -84,7 +84,7 @@ pub(crate) struct Archive {
     verified: Mutex<Option<verify::Verified>>,
     /// Of a standby: the partitions whose log start the other cluster does not archive, because it runs an older version.
     expiring_here: Mutex<HashSet<GroupId>>,
-    restoring: InFlight<(RestoreRequest, Requester), RestoreAnswer>,
+    restoring: InFlight<(RestoreRequest, Requester), RestoreReport>,
     promoting: InFlight<PromoteRequest, Promoted>,
     /// Held by the task that copies topics, settings or offsets of the cluster that is followed.
     following: tokio::sync::Mutex<()>,

@@ -11,6 +11,15 @@ use super::queries::{GroupQuery, GroupReply, TIMEOUT, is_retriable};
 use crate::context::LEADERSHIP_POLL;
 
 impl ConsumerGroups {
+    /// Whether the group's coordinator responds, and reports members.
+    pub(crate) async fn has_members(&self, group: &str) -> bool {
+        let Some(coordinator) = self.coordinator_of(&self.context.metadata.image(), group) else {
+            return false;
+        };
+        let response = self.ask_about_groups(coordinator, GroupQuery::Describe(group.to_owned())).await;
+        matches!(response, Some(GroupReply::Groups(all)) if all.iter().any(|it| !it.members.is_empty()))
+    }
+
     /// Sets offsets of a group, which need not exist: topic, partition, offset, metadata. Those that it has committed already stay, unless they are
     /// to be replaced. Returns whether it has all of them: one with members takes none.
     pub(crate) async fn put_offsets(

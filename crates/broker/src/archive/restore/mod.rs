@@ -15,9 +15,10 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use chronik_common::admin::v1::{AuditEntry, RestoreAnswer, RestoreRequest, RestoredTopic};
+use chronik_common::admin::v1::{AuditEntry, RestoreAnswer, RestoreReport, RestoreRequest, RestoredTopic};
 use chronik_common::{CommandLine, nearest};
 use futures::{StreamExt, TryStreamExt};
+use tracing::warn;
 use twox_hash::XxHash3_64;
 use uuid::{Builder, Uuid};
 
@@ -47,7 +48,7 @@ impl Archive {
         self: Arc<Self>,
         request: RestoreRequest,
         by: Requester,
-    ) -> Result<RestoreAnswer, ServiceError> {
+    ) -> Result<RestoreReport, ServiceError> {
         let archive = self.clone();
         self.restoring.answer((request.clone(), by.clone()), || archive.carry_out(request, by)).await
     }
@@ -56,7 +57,7 @@ impl Archive {
         self: Arc<Self>,
         request: RestoreRequest,
         by: Requester,
-    ) -> Result<RestoreAnswer, ServiceError> {
+    ) -> Result<RestoreReport, ServiceError> {
         if self.context.config.object_store.is_none() {
             return Err(no_archive());
         }
@@ -99,7 +100,7 @@ impl Archive {
         // they must not expire.
         let keeps_all = topic.is_some() || at_ms.is_some();
         let mut answer = RestoreAnswer { cluster: cluster.clone(), ..RestoreAnswer::default() };
-        let mut with_offsets = BTreeSet::new();
+        let (mut with_offsets, mut report) = (BTreeSet::new(), RestoreReport::default());
         for from in &chosen {
             let name = new_name.as_ref().unwrap_or(&from.name);
             let partitions = self.extents(&search, &cluster, from, follows).await.map_err(|e| lost(&e))?;
@@ -120,7 +121,9 @@ impl Archive {
             }
             // A standby takes the offsets over when it is promoted.
             if obstacle.is_none() && !follows {
-                with_offsets.extend(self.set_offsets(&groups, &from.name, name, &ends, dry_run).await);
+                let (set, warnings) = self.set_offsets(&groups, &from.name, name, &ends, dry_run).await;
+                with_offsets.extend(set);
+                report.warnings.extend(warnings);
             }
             answer.topics.push(RestoredTopic {
                 topic: name.clone(),
@@ -140,7 +143,8 @@ impl Archive {
                 self.restore_access(&settings, &cluster, &by).await?;
             }
         }
-        Ok(answer)
+        report.restored = answer;
+        Ok(report)
     }
 
     /// The cluster from whose archive is restored.
@@ -270,8 +274,9 @@ impl Archive {
         Ok(())
     }
 
-    /// Gives groups the offsets that they had committed in a topic, where they have none yet. Returns those that had some. None lies
-    /// behind the `ends` of the partitions: what was committed last may have been archived before the records.
+    /// Gives groups the offsets that they had committed in a topic, where they have none yet. None lies beyond
+    /// the `ends` of the partitions: what was committed last may have been archived before the records. Returns
+    /// the groups that have offsets now, and warnings for the others.
     async fn set_offsets<'g>(
         &self,
         groups: &'g Committed,
@@ -279,8 +284,8 @@ impl Archive {
         topic: &str,
         ends: &[i64],
         dry_run: bool,
-    ) -> Vec<&'g str> {
-        let mut set = Vec::new();
+    ) -> (Vec<&'g str>, Vec<String>) {
+        let (mut set, mut warnings) = (Vec::new(), Vec::new());
         for (group, offsets) in groups {
             let are_copies = are_copies(offsets);
             let here = offsets.iter().filter(|((name, _), _)| name == from);
@@ -290,11 +295,23 @@ impl Archive {
                     (topic.to_owned(), *partition, end(*partition).min(*offset), metadata.clone())
                 })
                 .collect();
-            if !offsets.is_empty() && (dry_run || self.put_offsets(group, offsets, are_copies, false).await) {
+            if offsets.is_empty() {
+                continue;
+            }
+            if dry_run {
                 set.push(group.as_str());
+                if self.consumer_groups.has_members(group).await {
+                    warnings.push(self.offsets_warning(group, &offsets).await);
+                }
+            } else if self.put_offsets(group, offsets.clone(), are_copies, false).await {
+                set.push(group.as_str());
+            } else {
+                let warning = self.offsets_warning(group, &offsets).await;
+                warn!("{warning}");
+                warnings.push(warning);
             }
         }
-        set
+        (set, warnings)
     }
 
     /// Adds the quotas that are missing here and, for an admin, the users and ACLs.

@@ -8,6 +8,7 @@ use chronik_archive::search::{Copies, Search};
 use chronik_archive::settings::TopicSettings;
 use chronik_coordinator::records::{CommittedOffset, Key};
 use chronik_coordinator::{Logged, StateRecord, is_copy};
+use chronik_link::shown;
 use chronik_log::Outcome;
 use chronik_metadata::LINK_LEVEL;
 use tokio::time::{Instant, sleep};
@@ -19,6 +20,8 @@ use crate::state_topic::visit_batch;
 
 /// How long a coordinator may take to be elected, and to learn of a restored topic.
 const STORED_WITHIN: Duration = Duration::from_secs(10);
+/// The most offsets that a warning lists.
+const MAX_LISTED: usize = 100;
 
 /// The offsets of each group.
 pub(in crate::archive) type Committed = BTreeMap<String, GroupOffsets>;
@@ -31,6 +34,29 @@ pub(in crate::archive) fn are_copies(offsets: &GroupOffsets) -> bool {
 }
 
 impl Archive {
+    /// The warning for a group that does not get these offsets.
+    pub(in crate::archive) async fn offsets_warning(
+        &self,
+        group: &str,
+        offsets: &[(String, i32, i64, String)],
+    ) -> String {
+        let cause = if self.consumer_groups.has_members(group).await {
+            "it has members; stop its consumers"
+        } else {
+            "its coordinator did not store them; see chronikctl health"
+        };
+        let listed = offsets.iter().take(MAX_LISTED);
+        let mut listed: Vec<_> =
+            listed.map(|(topic, index, offset, _)| format!("{topic}-{index} to {offset}")).collect();
+        listed
+            .extend((offsets.len() > MAX_LISTED).then(|| format!("and {} more", offsets.len() - MAX_LISTED)));
+        format!(
+            "group {} does not get its offsets, because {cause}, and reset {}",
+            shown(group),
+            listed.join(", ")
+        )
+    }
+
     /// Stores restored offsets, and returns whether that succeeded. Copies stay copies, because a link leaves
     /// a group alone that has any other offset.
     pub(in crate::archive) async fn put_offsets(

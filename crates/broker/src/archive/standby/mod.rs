@@ -68,7 +68,7 @@ impl Archive {
         if !request.without_archive {
             let lost = |e: StoreError| archive_lost(&e);
             obstacles = self.follow_topics(&cluster, &mut None).await.map_err(lost)?;
-            groups = self.follow_offsets(&cluster).await.map_err(lost)?;
+            groups = self.follow_offsets(&cluster, &mut obstacles).await.map_err(lost)?;
         }
         let end = Command::Follow { cluster: None };
         self.context.metadata.propose(end, METADATA_TIMEOUT).await?;
@@ -83,7 +83,7 @@ impl Archive {
     }
 
     /// Gives the groups here the offsets that they have committed there, as far as the records are archived. Returns how many have some.
-    async fn follow_offsets(&self, cluster: &str) -> Result<u64, StoreError> {
+    async fn follow_offsets(&self, cluster: &str, obstacles: &mut Vec<String>) -> Result<u64, StoreError> {
         let _alone = self.following.lock().await;
         let store = self.store().await?;
         let Some(settings) = settings::read(&store, cluster, None).await? else { return Ok(0) };
@@ -107,7 +107,11 @@ impl Archive {
             if !self.follows(cluster) {
                 break;
             }
-            count += u64::from(self.put_offsets(&group, here, are_copies, true).await);
+            if self.put_offsets(&group, here.clone(), are_copies, true).await {
+                count += 1;
+            } else {
+                obstacles.push(self.offsets_warning(&group, &here).await);
+            }
         }
         Ok(count)
     }

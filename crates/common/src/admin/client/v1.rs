@@ -21,8 +21,8 @@ use crate::admin::v1::{
     Events, GroupAnswer, GroupDetail, Groups, HealthReport, KeyView, Keys, MoveReplicasAnswer,
     MoveReplicasRequest, NewKey, NewPassword, NodeView, Nodes, PartitionView, Partitions, PromoteRequest,
     Promoted, QuotaView, Quotas, RaftGroups, RaftView, RecoveryAnswer, RecoveryRequest, ResetOffsetsAnswer,
-    ResetOffsetsRequest, RestoreAnswer, RestoreRequest, RevokeKeyRequest, SetPasswordRequest, Timeline,
-    TopicAnswer, TopicClients, TopicConfigs, TopicDetail, Topics, TransferLeaderAnswer,
+    ResetOffsetsRequest, RestoreAnswer, RestoreReport, RestoreRequest, RevokeKeyRequest, SetPasswordRequest,
+    Timeline, TopicAnswer, TopicClients, TopicConfigs, TopicDetail, Topics, TransferLeaderAnswer,
     TransferLeaderRequest, UndeleteTopicRequest, UnfinishedTransactions, UserView, Users, VerifiedLog,
 };
 
@@ -155,6 +155,11 @@ impl AdminClient {
 
     /// Restores topics from the archive. Retries while a node is scanning it.
     pub async fn restore(&self, request: &RestoreRequest) -> Result<RestoreAnswer, AdminError> {
+        Ok(self.restore_with_warnings(request).await?.restored)
+    }
+
+    /// Like [`Self::restore`]. Older nodes return no warnings.
+    pub async fn restore_with_warnings(&self, request: &RestoreRequest) -> Result<RestoreReport, AdminError> {
         self.until_answered("admin/v1/restore", request).await
     }
 

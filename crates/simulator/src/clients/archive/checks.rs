@@ -352,6 +352,7 @@ pub(super) async fn restore(session: &mut Session, request: RestoreRequest) -> R
             .await?;
         Some(told).filter(|told| !told.as_ref().is_err_and(|problem| problem.status >= 500))
     });
-    let topic = told.map_err(|problem| format!("{request:?} is refused: {}.", problem.detail))?.topics.pop();
+    let topic =
+        told.map_err(|problem| format!("{request:?} is refused: {}.", problem.detail))?.restored.topics.pop();
     topic.ok_or_else(|| format!("{request:?} restores nothing."))
 }
