@@ -141,3 +141,20 @@ def test_a_copy_applies_its_own_retention_if_that_is_shorter_or_the_link_is_paus
             link("resume")
             linking.append(source.bootstrap, paused, wire.record_batch([b"later"]))
             wait_bounds(one, paused, (1, 2))
+
+
+@pytest.mark.slow
+def test_what_expired_here_during_a_pause_returns_if_the_source_still_has_it(topic, tmp_path):
+    # The source deletes nothing, because it cannot archive.
+    lazy = clusters.merged(clusters.UNHURRIED, {"object_store": {"backend": "local", "bucket": str(tmp_path / "missing")}})
+    with clusters.Cluster(1, settings=lazy) as old, clusters.Cluster(1, settings=QUICK) as one:
+        source = linking.Source(old.nodes[0], old.start)
+        source.create([topic], config={"retention.ms": "1000"})
+        write(old, topic, b"value", DAY_MS)
+        with linking.Link(one, source, topic) as link:
+            link.wait_copied(topic)
+            link("pause")
+            wait_bounds(one, topic, (1, 1))
+            link("resume")
+            wait_bounds(one, topic, (0, 1))
+            assert link.promote()["promoted"]

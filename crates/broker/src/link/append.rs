@@ -8,7 +8,7 @@ use chronik_cluster::now_ms;
 use chronik_link::entries::Entries;
 use chronik_link::settings::Cleanup;
 use chronik_metadata::link::{Fault, FaultKind, LinkChange};
-use chronik_partition::DeleteError;
+use chronik_partition::{DeleteError, LivePartition};
 use tracing::warn;
 
 use super::copier::{Copier, Led};
@@ -71,8 +71,23 @@ impl Copier {
                 partition.set_aside(wanted, now_ms()).await?;
             }
         }
+        if (0..start).contains(&wanted) {
+            self.undelete_expired(partition, wanted).await?;
+        }
         if wanted >= start && partition.deleted().is_some_and(|it| !it.by_retention) && is_archived() {
             partition.forget_deleted().await?;
+        }
+        Ok(())
+    }
+
+    /// Brings back the records from `offset` on that the copy's own retention has set aside, as during a pause.
+    async fn undelete_expired(&self, partition: &LivePartition, offset: i64) -> Result<(), DeleteError> {
+        let context = &self.links.context;
+        let follows = |topic: &Arc<_>| context.follows_source(partition, topic, &context.topic_defaults());
+        if partition.deleted().is_some_and(|it| it.by_retention)
+            && context.metadata.image().topic_by_id(&partition.topic()).is_some_and(follows)
+        {
+            partition.undelete_from(offset).await?;
         }
         Ok(())
     }
