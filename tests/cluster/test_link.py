@@ -198,6 +198,8 @@ def test_group_offsets_have_no_leader_epoch_and_never_replace_those_of_a_group_t
         assert "never replaces" in link.wait_not_copied(f"group {begun}")
         assert f"group {begun}: its offset in {topic}-0 is 8 at the source, and 3 here" in link.blockers("--dry-run")
         assert "it has begun here" in link.blockers()
+        commit(source, waiting, topic, 5)
+        wait_offset(cluster, waiting, topic, 5)
         commit(cluster, begun, topic, 9)
         assert any(begun in warning for warning in link.promote()["warnings"])
         assert transactional.offsets(cluster, begun, topic) == [9]

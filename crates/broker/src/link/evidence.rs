@@ -23,7 +23,7 @@ use tokio::time::{Instant, sleep};
 use uuid::Uuid;
 
 use super::Links;
-use super::offsets::{Ends, intact_topics};
+use super::offsets::{Committed, Ends, intact_topics};
 use super::runs::Gauge;
 use super::survey::{CHECK_INTERVAL, SourceBounds, Survey};
 
@@ -135,7 +135,7 @@ impl Links {
         if applies {
             self.copy_configuration(&survey, candidates, &mut rest).await;
         }
-        self.check_groups(&survey, candidates, &evidence.ends, applies, &mut rest).await;
+        self.check_groups(&survey, candidates, &evidence.ends, applies.then_some(purpose), &mut rest).await;
         if applies {
             // One broker's metadata may be stale.
             survey.source().rotate();
@@ -267,17 +267,38 @@ impl Links {
         survey: &Survey<'_>,
         candidates: &Candidates,
         ends: &Ends,
-        stores: bool,
+        stores_for: Option<Purpose>,
         evidence: &mut Evidence,
     ) {
         let names: BTreeSet<String> = candidates.topics.iter().map(|(topic, _)| topic.name.clone()).collect();
         let topics = &names & &intact_topics(&candidates.image, survey.link, &survey.topology);
-        let (mut committed, unknown) = survey.committed(&topics, true).await;
+        let (committed, unknown) = survey.committed(&topics, true).await;
         evidence.blockers.extend(unknown);
         for (group, _) in committed.iter().filter(|(group, _)| group.is_active) {
             let warning = "it still has members at the source; what they commit from now on is not copied";
             evidence.warnings.push(format!("group {}: {warning}", shown(&group.name)));
         }
+        // Stored offsets are protected from periodic copies for minutes, so a refusal should come first.
+        if stores_for == Some(Purpose::Promotion) {
+            let mut trial = Evidence::default();
+            self.check_offsets(survey, committed.clone(), ends, false, &mut trial).await;
+            evidence.blockers.extend(trial.blockers);
+            if !evidence.blockers.is_empty() {
+                evidence.groups = trial.groups;
+                return evidence.warnings.extend(trial.warnings);
+            }
+        }
+        self.check_offsets(survey, committed, ends, stores_for.is_some(), evidence).await;
+    }
+
+    async fn check_offsets(
+        &self,
+        survey: &Survey<'_>,
+        mut committed: Committed,
+        ends: &Ends,
+        stores: bool,
+        evidence: &mut Evidence,
+    ) {
         // Without ends no offset is stored, and the coordinators only report which groups would take theirs.
         let (mut round, no_ends) = (Round::default(), Ends::new());
         let begun = self
