@@ -158,7 +158,9 @@ def test_credentials_reach_only_the_brokers_that_their_entry_lists(source, here,
 def test_acls_are_copied_for_the_mapped_principal(source, here, topic):
     source.create([topic])
     done(source.admin.create_acls([AclBinding("topic", topic, "literal", "User:CN=a,O=b", "*", "read", "allow")]))
-    with Link(here, source, topic, "--map-principal", "User:CN=a,O=b=User:billing"):
+    with Link(here, source, topic, "--map-principal", "User:CN=a,O=b=User:billing") as link:
+        assert link("describe")["principals"] == {"User:CN=a,O=b": "User:billing"}
+        assert "User:CN=a,O=b becomes User:billing" in here.nodes[0].ctl("link", "describe", link.name).stdout
         copied = until(
             lambda: [acl for acl in ctl(here, "acl", "list")["acls"] if acl["name"] == topic], "the ACL is copied", SECONDS
         )

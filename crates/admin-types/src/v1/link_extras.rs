@@ -1,5 +1,5 @@
-//! Further fields of the requests that create and alter a link. The structs of these requests are public, and
-//! cannot get new fields.
+//! Further fields of a link's description, and of the requests that create and alter it. Their structs are
+//! public, and cannot get new fields.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -7,6 +7,20 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use utoipa::openapi::{RefOr, Schema};
 use utoipa::{PartialSchema, ToSchema};
+
+use super::LinkDetail;
+
+/// A [`LinkDetail`] with its further fields.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct LinkDescription {
+    /// The link and its topics.
+    #[serde(flatten)]
+    pub detail: LinkDetail,
+    /// For principals of the source, those that get their ACLs and quotas here. Only the role admin sees them.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub principals: BTreeMap<String, String>,
+}
 
 /// The further fields. What is absent has its default, or stays as it is.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]

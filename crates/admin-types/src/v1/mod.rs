@@ -73,7 +73,7 @@ pub use link::{
 pub use link_check::{
     CompareLinkRequest, LinkComparison, LinkProgress, LinkPromotionWithProgress, LinkVerdict,
 };
-pub use link_extras::{LinkExtras, WithLinkExtras};
+pub use link_extras::{LinkDescription, LinkExtras, WithLinkExtras};
 pub use node::{ConfigEntry, ConfigView, DrainAnswer, DrainRequest, NodeView, Nodes};
 pub use offsets::{CopyOffsetsRequest, OffsetsAnswer};
 pub use partition::{

@@ -1,5 +1,7 @@
 //! A backend without links. `tests/cluster/test_link.py` tests the routes.
 
+use std::collections::BTreeMap;
+
 use chronik_admin_types::v1::{
     AlterLinkRequest, ChangeLinkRequest, CompareLinkRequest, CreateLinkRequest, LinkAnswer, LinkComparison,
     LinkDetail, LinkExtras, LinkPromotion, LinkPromotionWithProgress, LinkVerification, Links,
@@ -21,6 +23,10 @@ impl Linking for FakeNode {
 
     fn link(&self, _: String) -> Answer<LinkDetail> {
         empty()
+    }
+
+    fn link_principals(&self, _: &str) -> BTreeMap<String, String> {
+        BTreeMap::new()
     }
 
     fn create_link_with(&self, _: CreateLinkRequest, _: LinkExtras) -> Answer<LinkAnswer> {

@@ -1,6 +1,8 @@
 //! Cluster links. Only an admin may set where a link connects, because the nodes then send credentials there, and copy ACLs
 //! from there.
 
+use std::collections::BTreeMap;
+
 use axum::body::Body;
 use axum::extract::rejection::QueryRejection;
 use axum::extract::{Path, Query, State};
@@ -9,8 +11,8 @@ use axum::http::header::USER_AGENT;
 use axum::{Extension, Json};
 use chronik_admin_types::v1::{
     AlterLinkRequest, ChangeLinkRequest, CompareLinkRequest, CreateLinkRequest, LinkAnswer, LinkComparison,
-    LinkDetail, LinkExtras, LinkPromotion, LinkPromotionWithProgress, LinkVerification, Links,
-    PromoteLinkedRequest, ReattachRequest, Reattachment, Role, VerifyLinkRequest, WithLinkExtras,
+    LinkDescription, LinkDetail, LinkExtras, LinkPromotion, LinkPromotionWithProgress, LinkVerification,
+    Links, PromoteLinkedRequest, ReattachRequest, Reattachment, Role, VerifyLinkRequest, WithLinkExtras,
 };
 use serde::Deserialize;
 use serde_json::{Map, Value};
@@ -32,6 +34,8 @@ pub trait Linking: Send + Sync + 'static {
     fn links(&self) -> Answer<Links>;
     /// Describes a link.
     fn link(&self, name: String) -> Answer<LinkDetail>;
+    /// The principal mapping of a link; empty if there is no such link.
+    fn link_principals(&self, name: &str) -> BTreeMap<String, String>;
     /// Creates a link. Problems: `link_exists`, `feature_level_too_low` (409), `source_unavailable` (422).
     fn create_link_with(&self, request: CreateLinkRequest, extras: LinkExtras) -> Answer<LinkAnswer>;
     /// Creates a link without extras.
@@ -117,7 +121,7 @@ pub(super) fn routes() -> Vec<Route> {
             .summary("Create a link that copies topics from another cluster. Requires the role admin.")
             .body::<WithLinkExtras<CreateLinkRequest>>()
             .handler(create),
-        Route::json::<LinkDetail>(TAG, "get", "/admin/v1/links/{link}")
+        Route::json::<LinkDescription>(TAG, "get", "/admin/v1/links/{link}")
             .summary("Describe a link: its topics, their lag, and what is not copied. Only the role admin sees ACLs and users.")
             .handler(describe),
         Route::json::<LinkAnswer>(TAG, "patch", "/admin/v1/links/{link}")
@@ -170,10 +174,15 @@ async fn describe(
     State(backend): Backend,
     Extension(key): Extension<Principal>,
     Path(name): Path<String>,
-) -> Result<Json<LinkDetail>, ApiError> {
-    let mut detail = backend.link(name).await?;
-    detail.not_copied.retain(|entry| key.role == Role::Admin || !is_about_access(&entry.object));
-    Ok(Json(detail))
+) -> Result<Json<LinkDescription>, ApiError> {
+    let mut description = LinkDescription::default();
+    description.detail = backend.link(name.clone()).await?;
+    if key.role == Role::Admin {
+        description.principals = backend.link_principals(&name);
+    } else {
+        description.detail.not_copied.retain(|entry| !is_about_access(&entry.object));
+    }
+    Ok(Json(description))
 }
 
 /// Lets an admin's change pass, and audits anybody else's attempt.

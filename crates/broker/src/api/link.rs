@@ -1,5 +1,7 @@
 //! The admin API's requests about cluster links.
 
+use std::collections::BTreeMap;
+
 use chronik_admin::{Answer, Linking};
 use chronik_common::admin::v1::{
     AlterLinkRequest, ChangeLinkRequest, CompareLinkRequest, CreateLinkRequest, LinkAnswer, LinkComparison,
@@ -19,6 +21,11 @@ impl Linking for Node {
     fn link(&self, name: String) -> Answer<LinkDetail> {
         let links = self.links.clone();
         Box::pin(async move { links.describe(&name).await.map_err(problem) })
+    }
+
+    fn link_principals(&self, name: &str) -> BTreeMap<String, String> {
+        let image = self.context.metadata.image();
+        image.link_named(name).map(|link| link.options.principals.clone()).unwrap_or_default()
     }
 
     fn create_link_with(&self, request: CreateLinkRequest, extras: LinkExtras) -> Answer<LinkAnswer> {

@@ -94,9 +94,9 @@ impl LinkCommand {
                 answer(&common, "Links", &links, |width| render::list(&links, width), names)
             }
             Self::Describe(DescribeArgs { name, common }) => {
-                let detail = call.client(&common)?.link(&name).await?;
-                let names = || detail.topics.iter().map(|topic| topic.topic.clone()).collect();
-                answer(&common, "LinkDetail", &detail, |width| render::detail(&detail, width), names)
+                let link = call.client(&common)?.describe_link(&name).await?;
+                let names = || link.detail.topics.iter().map(|topic| topic.topic.clone()).collect();
+                answer(&common, "LinkDetail", &link, |width| render::description(&link, width), names)
             }
         }
     }

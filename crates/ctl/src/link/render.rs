@@ -1,7 +1,7 @@
 //! The pages of `link list` and `link describe`, and what a change prints.
 
 use chronik_common::admin::units::{bytes, count, duration, grouped};
-use chronik_common::admin::v1::{LinkAnswer, LinkDetail, LinkView, Links, NotCopied};
+use chronik_common::admin::v1::{LinkAnswer, LinkDescription, LinkDetail, LinkView, Links, NotCopied};
 use chronik_common::screen::{hanging, line};
 
 use crate::table::{facts, known, missing, number, prose, quantity, render, text, word};
@@ -57,7 +57,14 @@ pub(super) fn list(links: &Links, width: Option<u16>) -> String {
     out + &missing(&links.missing_nodes, UNKNOWN_LAG, width)
 }
 
-pub(super) fn detail(detail: &LinkDetail, width: Option<u16>) -> String {
+pub(super) fn description(link: &LinkDescription, width: Option<u16>) -> String {
+    let mut out = detail(&link.detail, width);
+    let mapped: Vec<_> = link.principals.iter().map(|(from, to)| format!("{from} becomes {to}")).collect();
+    section(&mut out, "Principals", &mapped, width);
+    out
+}
+
+fn detail(detail: &LinkDetail, width: Option<u16>) -> String {
     let link = &detail.link;
     let patterns =
         |patterns: &[String]| if patterns.is_empty() { "none".to_owned() } else { patterns.join(", ") };

@@ -8,8 +8,8 @@ use super::v1::escaped;
 use super::{AdminClient, AdminError};
 use crate::admin::v1::{
     AlterLinkRequest, ChangeLinkRequest, CompareLinkRequest, CreateLinkRequest, LinkAnswer, LinkComparison,
-    LinkDetail, LinkExtras, LinkPromotion, LinkPromotionWithProgress, LinkVerification, Links,
-    PromoteLinkedRequest, ReattachRequest, Reattachment, VerifyLinkRequest, WithLinkExtras,
+    LinkDescription, LinkDetail, LinkExtras, LinkPromotion, LinkPromotionWithProgress, LinkVerification,
+    Links, PromoteLinkedRequest, ReattachRequest, Reattachment, VerifyLinkRequest, WithLinkExtras,
 };
 
 /// How long a node may take. It may have to wait for the source.
@@ -28,6 +28,11 @@ impl AdminClient {
 
     /// Describes a link.
     pub async fn link(&self, link: &str) -> Result<LinkDetail, AdminError> {
+        Ok(self.describe_link(link).await?.detail)
+    }
+
+    /// Like [`Self::link`], with the principal mapping.
+    pub async fn describe_link(&self, link: &str) -> Result<LinkDescription, AdminError> {
         self.question(&path(link, "")).await
     }
 
