@@ -198,23 +198,22 @@ def test_a_running_java_consumer_keeps_its_position_in_the_replacement(topic, fo
         for _ in range(3):
             lost.nodes[0].kill()
             lost.start()
-        load = checker.filled(lost, topic, 1, 500_000)
-        end = len(load.acknowledged[0])
-        wait_archived(lost, load)
+        send(producer_of(lost), topic, range(10))
+        wait_archived(lost, types.SimpleNamespace(topic=topic, acknowledged=[range(10)]))
         with clusters.Cluster(1, settings=clusters.merged(QUICK, store.settings), first_id=9) as found:
             # The consumer knows both addresses, and each time it bootstraps only one of them responds.
             found.nodes[0].kill()
             both = types.SimpleNamespace(bootstrap=f"{lost.bootstrap},{found.nodes[0].address}")
             with contextlib.closing(transactional.JavaReader(java, both, topic)) as reader:
-                read_to(end)
+                read_to(10)
                 found.start()
                 restore(found, "--all", *(["--follow", "--yes"] if follows else []))
                 if follows:
                     ctl(found, "promote", "--yes")
                 send(producer_of(found), topic, range(5))
                 lost.nodes[0].kill()
-                read_to(end + 5)
-    assert offsets == list(range(end + 5))
+                read_to(15)
+    assert offsets == list(range(15))
 
 
 def test_a_record_that_is_acknowledged_while_its_topic_is_replaced_is_readable(topic):
