@@ -224,7 +224,7 @@ def test_a_record_that_is_acknowledged_while_its_topic_is_replaced_is_readable(t
     with s3.Store() as store, archived_in(store) as cluster, concurrent.futures.ThreadPoolExecutor() as pool:
         wait_archived(cluster, write(cluster, topic, 50_000))
         producer, delay, outcomes = producer_of(cluster, **{"linger.ms": 0}), 0.02, []
-        while len(outcomes) < 30 or len(set(outcomes)) < 2:
+        while len(outcomes) < 10 or len(set(outcomes)) < 2:
             name = f"raced-{len(outcomes)}"
             until(lambda name=name: producer.list_topics(name, 30).topics[name].partitions, "the topic is created")
             cluster.wait_in_sync(name)

@@ -28,7 +28,8 @@ impl LivePartition {
         *self.fenced_until.lock() = None;
     }
 
-    pub(super) fn is_fenced(&self) -> bool {
+    /// Whether producers are kept out.
+    pub fn is_fenced(&self) -> bool {
         self.fenced_until.lock().is_some_and(|until| Instant::now() < until)
     }
 }

@@ -339,16 +339,20 @@ async fn a_restore_replaces_only_an_empty_topic_that_was_created_automatically()
     let client = chronik_kafka::backend::Identity { principal: "User:a".into(), host: "127.0.0.1".into() };
     node.topics.auto_create_topics(&client, vec!["empty".into(), "written".into()]).await;
     let id = |name| node.context.metadata.image().topic(name).unwrap().id;
-    until("it leads", async || alone.find(id("written")).is_some_and(|it| it.ready_term().is_some())).await;
+    for name in ["empty", "written"] {
+        until("it leads", async || alone.find(id(name)).is_some_and(|it| it.ready_term().is_some())).await;
+    }
     alone.append(id("written"), 1).await;
     alone.topic_with("explicit", &[]).await;
     for name in ["empty", "written", "explicit"] {
         for dry_run in [true, false] {
             let (before, topic, new_name) = (id(name), Some("orders".into()), Some(name.into()));
+            let replica = alone.partition(before);
             let request = RestoreRequest { topic, new_name, dry_run, ..RestoreRequest::default() };
             let restored = node.archive.clone().restore(request, chronik_admin::Requester::default()).await;
             assert_eq!(restored.unwrap().restored.topics[0].obstacle.is_none(), name == "empty", "{name}");
             assert_eq!(id(name) != before, name == "empty" && !dry_run, "{name}");
+            assert_eq!(replica.is_fenced(), id(name) != before, "{name}");
         }
     }
     alone.stop().await;
