@@ -103,6 +103,7 @@ def test_the_tool_of_kafka_manages_subscriptions_and_java_clients_report(running
     assert "interval.ms=500" in tool("--describe")
     (tmp_path / "consumer").write_text("client.id=reader\n")
     command = [BIN / "kafka-console-producer", "--bootstrap-server", running.bootstrap, "--topic", topic]
+    command += ["--request-timeout-ms", "60000"]  # the tool's default is 1.5 s, and a timeout suspends the pushes
     with (
         subprocess.Popen(command, stdin=subprocess.PIPE, bufsize=0) as producer,
         JavaMember(running.bootstrap, topic, topic, tmp_path / "consumer"),

@@ -67,13 +67,14 @@ def test_a_rehearsal_leaves_neither_records_nor_offsets(cluster, source, topic):
         send(producer_of(cluster), topic, ["rehearsal"] * 3)
         commit(cluster, topic, topic, 13)
         send(producer_of(source), topic, ["production"] * 5)
-        done(source.admin.delete_records([TopicPartition(topic, 0, 2)]))
         linking.wait_finding(cluster, "link_source_written", f"{topic}-0")
 
         assert cluster.answering[0].ctl("link", "reattach", link.name, "--all").returncode == 2
         with source.down():
             assert cluster.answering[0].ctl("link", "reattach", link.name, "--all", "--yes").returncode != 0
         source.wait_led(topic)
+        # A Kafka broker that is killed forgets a log start offset that it has not checkpointed.
+        done(source.admin.delete_records([TopicPartition(topic, 0, 2)]))
         (preview,) = link("reattach", "--all", "--dry-run")["topics"]
         assert (preview["written_here"], preview["deleted_at_source"], preview["effect"]["records"]) == (3, 2, 13)
 
