@@ -54,8 +54,11 @@ pub const FIRST_LEVEL: Level = 1;
 /// remembered, and can be erased ([`Command::EraseTopics`]); leaders can expire idle producers.
 /// Linked topics stay linked in a restore, and promoted ones can be attached again.
 /// The store of the archive is recorded ([`Command::SetArchiveId`]).
-pub const LEVELS: VersionRange = VersionRange { oldest: FIRST_LEVEL, newest: 14 };
+/// 15: the controller can repair the cluster automatically.
+pub const LEVELS: VersionRange = VersionRange { oldest: FIRST_LEVEL, newest: 15 };
 
+/// The level from which the controller can repair the cluster automatically.
+pub const REPAIR_LEVEL: Level = 15;
 /// The level from which the metadata records which store has the archive.
 pub const ARCHIVE_ID_LEVEL: Level = 14;
 /// The level from which time limits hold at any write rate, and deleted topics can be erased.
