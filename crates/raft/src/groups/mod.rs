@@ -127,6 +127,11 @@ impl Groups {
         self.inner.common.throttle.set_rate(rate);
     }
 
+    /// Returns the bytes of the entries and snapshots sent since the last call, by group and receiving broker.
+    pub fn take_sent_bytes(&self) -> Vec<((GroupId, i32), u64)> {
+        self.inner.common.sent_bytes.take()
+    }
+
     /// The group, if it runs on this node.
     pub fn get(&self, id: GroupId) -> Option<Arc<Group>> {
         self.inner.groups.read().get(&id).cloned()

@@ -71,6 +71,7 @@ impl Instance {
             peers: common.peers.clone(),
             learners: group.machine.learners(),
             throttle: common.throttle.clone(),
+            sent_bytes: common.sent_bytes.clone(),
             liveness: common.liveness.clone(),
             placeholders,
         };

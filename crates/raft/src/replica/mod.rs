@@ -16,6 +16,7 @@ mod probes;
 pub(crate) mod proposals;
 mod replication;
 mod rpc;
+mod sent_bytes;
 pub(crate) mod starts;
 mod steady;
 mod view;

@@ -9,6 +9,7 @@ use tokio::sync::Semaphore;
 
 use super::group::Group;
 use super::network::throttle::Throttle;
+use super::sent_bytes::SentBytes;
 use super::starts::Starts;
 use super::steady::Notifications;
 use crate::timing::Timing;
@@ -58,6 +59,7 @@ pub(crate) struct Common {
     pub(crate) heartbeats: Arc<Semaphore>,
     pub(crate) starts: Arc<Starts>,
     pub(crate) throttle: Arc<Throttle>,
+    pub(crate) sent_bytes: Arc<SentBytes>,
     pub(crate) notifications: Arc<Notifications>,
     /// For a replica that does not lead.
     pub(super) following: Arc<Config>,
@@ -74,6 +76,17 @@ impl Common {
         let heartbeats = Arc::new(Semaphore::new(MAX_QUIESCED_HEARTBEATS));
         let (notifications, following) = (Arc::default(), Arc::new(following));
         let starts = Arc::new(Starts::new(timing.heartbeat));
-        Ok(Self { peers, liveness, timing, heartbeats, starts, throttle, notifications, following, resuming })
+        Ok(Self {
+            peers,
+            liveness,
+            timing,
+            heartbeats,
+            starts,
+            throttle,
+            sent_bytes: Arc::default(),
+            notifications,
+            following,
+            resuming,
+        })
     }
 }

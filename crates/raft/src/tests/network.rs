@@ -21,6 +21,7 @@ fn factory(group: GroupId, rate: u64) -> network::Factory {
         peers,
         learners: Arc::default(),
         throttle: Arc::new(Throttle::new(rate)),
+        sent_bytes: Arc::default(),
         liveness: Arc::new(liveness),
         placeholders: Arc::default(),
     }

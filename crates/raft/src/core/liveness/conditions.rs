@@ -10,6 +10,8 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
 
+use crate::wire::Performance;
+
 /// A stalled disk is a fault of its own node if other nodes wait less than one part in this many for theirs.
 const STALL_FACTOR: u32 = 3;
 
@@ -62,6 +64,8 @@ pub struct Condition {
     pub bulk_suspects: Vec<i32>,
     /// The peers that are running, but with which this node exchanges no gossip.
     pub control_cuts: Vec<i32>,
+    /// What a higher layer reports about the node as a leader.
+    pub performance: Performance,
 }
 
 impl Condition {
@@ -76,7 +80,7 @@ impl Condition {
     }
 
     /// Whether the node is stalled, or so slow that no client should wait for it.
-    pub(crate) fn is_unresponsive(&self) -> bool {
+    pub fn is_unresponsive(&self) -> bool {
         self.is_stalled() || self.is_too_slow_to_lead()
     }
 
@@ -187,13 +191,16 @@ impl Conditions {
         })
     }
 
-    /// Whether the node should be given leaderships: it is not impaired, and most of its bulk streams work in
-    /// each direction.
+    /// Whether the node should be given leaderships: it is not impaired, and it is connected.
     pub(crate) fn is_fit(&self, node: i32) -> bool {
+        self.is_connected(node) && self.of(node).is_none_or(|own| own.impairment.is_none())
+    }
+
+    /// Whether most of the node's bulk streams work in each direction.
+    pub(crate) fn is_connected(&self, node: i32) -> bool {
         let are_most = |cuts: usize| cuts >= 2 && 2 * cuts >= self.0.len();
         let inbound = self.0.keys().filter(|from| self.is_cut(**from, node)).count();
-        !are_most(inbound)
-            && self.of(node).is_none_or(|own| own.impairment.is_none() && !are_most(own.bulk_cuts.len()))
+        !are_most(inbound) && self.of(node).is_none_or(|own| !are_most(own.bulk_cuts.len()))
     }
 }
 

@@ -95,7 +95,7 @@ impl Liveness {
             return false;
         }
         let (id, mut voters) = (group.id(), group.voters());
-        voters.sort_by_key(|voter| !self.is_fit(voter.broker()));
+        voters.sort_by_key(|voter| (!self.is_fit(voter.broker()), self.is_demoted(voter.broker())));
         let may_campaign = |broker| is_reachable(broker) && !self.must_yield(group, broker);
         let is_overdue = self.inner.elections.lock().is_overdue(id, now);
         let leader_is_lost = self.leader_is_lost(group, &voters, now)

@@ -47,6 +47,7 @@ use crate::timing::Timing;
 use crate::transport::link::LinkState;
 use crate::transport::{Class, PeerEvents};
 use crate::types::{GroupId, RaftNodeId};
+pub use crate::wire::Performance;
 use crate::wire::{self, Gossip, Hearsay};
 use chronik_wal::DiskSpaceLevel;
 

@@ -39,6 +39,7 @@ pub(super) struct ProgressState {
     /// When each node was last unfit to lead.
     unfit_at: Mutex<BTreeMap<i32, Instant>>,
     stuck: Mutex<StuckGroups>,
+    performance: Mutex<wire::Performance>,
 }
 
 impl ProgressState {
@@ -51,6 +52,7 @@ impl ProgressState {
             conditions: ArcSwap::default(),
             unfit_at: Mutex::default(),
             stuck: Mutex::new(StuckGroups::new(timing.progress_timeout())),
+            performance: Mutex::default(),
         }
     }
 
@@ -107,6 +109,21 @@ impl Liveness {
     /// Whether the broker should be given leaderships: it is not impaired, and its `wal` port is not cut off.
     pub fn is_fit(&self, broker: i32) -> bool {
         self.inner.progress.conditions.load().is_fit(broker)
+    }
+
+    /// Whether the broker's `wal` port works in each direction, for most of its peers.
+    pub fn is_connected(&self, broker: i32) -> bool {
+        self.inner.progress.conditions.load().is_connected(broker)
+    }
+
+    /// Whether leaderships are kept away from the broker because it is, or recently was, slow.
+    pub fn is_demoted(&self, broker: i32) -> bool {
+        self.inner.progress.conditions.load().of(broker).is_some_and(|it| it.performance.is_demoted)
+    }
+
+    /// Sets the performance in this node's condition, from the next heartbeat on.
+    pub fn set_performance(&self, performance: wire::Performance) {
+        *self.inner.progress.performance.lock() = performance;
     }
 
     /// How long the broker has been reachable and [fit](Self::is_fit); `None` if it is not reachable.
@@ -172,6 +189,7 @@ impl Liveness {
         };
         let (mut own, probes) = progress.monitor.lock().observe(&sample);
         own.has_stuck_groups = progress.stuck.lock().expire(Instant::now());
+        own.performance = *progress.performance.lock();
         if probes.disk {
             groups.wal().probe();
         }
@@ -261,6 +279,7 @@ impl From<wire::Condition> for Condition {
             bulk_cuts: report.bulk_cuts,
             bulk_suspects: report.bulk_suspects,
             control_cuts: report.control_cuts,
+            performance: report.performance.unwrap_or_default(),
         }
     }
 }
@@ -283,6 +302,7 @@ impl From<&Condition> for wire::Condition {
             bulk_cuts: condition.bulk_cuts.clone(),
             bulk_suspects: condition.bulk_suspects.clone(),
             control_cuts: condition.control_cuts.clone(),
+            performance: Some(condition.performance),
         }
     }
 }

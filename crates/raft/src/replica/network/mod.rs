@@ -28,6 +28,7 @@ pub(super) use self::commit_notifications::MAX_NOTIFICATION_DELAY;
 use self::throttle::Throttle;
 use super::full_disk::wait_for_disk_space;
 use super::node::Cluster;
+use super::sent_bytes::SentBytes;
 use crate::codec::{entry_to_wire, id_from_wire, id_to_wire, vote_from_wire, vote_to_wire};
 use crate::storage::machine::Learners;
 use crate::storage::placeholders::{self, Placeholders};
@@ -47,6 +48,7 @@ pub(crate) struct Factory {
     /// The group's learners, to which replication may be throttled.
     pub(crate) learners: Learners,
     pub(crate) throttle: Arc<Throttle>,
+    pub(crate) sent_bytes: Arc<SentBytes>,
     /// Knows whose disk is full.
     pub(crate) liveness: Arc<dyn Cluster>,
     pub(crate) placeholders: Arc<Placeholders>,
@@ -79,6 +81,13 @@ impl Factory {
         let is_learner = self.group != METADATA_GROUP && self.learners.read().contains(&to.raw());
         if is_learner && !self.liveness.is_read_replica_in_sync(self.group, to.broker()) {
             self.throttle.admit(bytes).await;
+        }
+    }
+
+    /// Counts a message that is about to be sent. Attempts to reach a node that is down send nothing.
+    fn count_sent(&self, link: &Link, to: RaftNodeId, bytes: usize) {
+        if link.is_up() {
+            self.sent_bytes.count(self.group, to, bytes);
         }
     }
 
@@ -226,6 +235,7 @@ impl RaftNetworkV2<TypeConfig> for Network {
             .map_err(|e| StreamingError::Network(NetworkError::new(&e)))?;
         let message = wire::Snapshot { vote: Some(vote_to_wire(&vote)), ..message };
         self.of.admit(self.target, message.encoded_len()).await;
+        self.of.count_sent(&self.link(self.appends)?, self.target, message.encoded_len());
         let answer = self.ask(self.appends, Body::Snapshot(message), &option);
         let answer = tokio::select! {
             answer = answer => answer.map_err(StreamingError::from)?,
@@ -327,6 +337,9 @@ fn send(
         let size = message.encoded_len();
         destination.of.admit(RaftNodeId::from_raw(to), size).await;
         let budget = link.reserve(size).await;
+        if !message.entries.is_empty() {
+            destination.of.count_sent(link, RaftNodeId::from_raw(to), size);
+        }
         let answer = link.request(*group, to, Body::Append(message), budget);
         InFlight { prev, last, held_back, only_asks, answer }
     })

@@ -62,8 +62,9 @@ impl Steady {
         outgoing: Option<&mut Outgoing>,
         is_last: bool,
     ) -> Result<(), Outcome> {
-        let link = group.link(request.to, Class::Bulk).ok_or(Outcome::Lost)?;
-        let (mut message, mut budget) = (message_of(group, request), None);
+        let node = group.node.upgrade().ok_or(Outcome::Lost)?;
+        let link = node.common().peers.link(request.to.broker(), Class::Bulk).ok_or(Outcome::Lost)?;
+        let (mut message, mut budget, mut bytes) = (message_of(group, request), None, None);
         if let Some(Outgoing { entries, size, reserved }) = outgoing {
             message.entries = if is_last { std::mem::take(entries) } else { entries.clone() };
             let size = *size.get_or_insert_with(|| message.encoded_len());
@@ -71,8 +72,15 @@ impl Steady {
                 Some(reserved) => reserved.split(size.min(reserved.num_permits())),
                 None => Some(link.try_reserve(size).ok_or(Outcome::Congested)?),
             };
+            bytes = Some(size);
         }
-        if self.send(group, &link, request, message, budget) { Ok(()) } else { Err(Outcome::Lost) }
+        if !self.send(group, &link, request, message, budget) {
+            return Err(Outcome::Lost);
+        }
+        if let Some(bytes) = bytes {
+            node.common().sent_bytes.count(group.id(), request.to, bytes);
+        }
+        Ok(())
     }
 
     /// If the heartbeat cannot be sent, the liveness driver requests another.

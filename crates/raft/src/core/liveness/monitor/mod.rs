@@ -167,6 +167,7 @@ impl Monitor {
             bulk_cuts: silent(timeout, |streams| streams.bulk_silence),
             bulk_suspects: silent(interval, |streams| streams.bulk_silence),
             control_cuts: silent(timeout, |streams| streams.control_silence),
+            ..Condition::default()
         };
         let is_compared = condition.suspects_disk || others.iter().any(|other| other.suspects_disk);
         let idle_limit = if is_compared { interval } else { IDLE_PROBE_INTERVAL };
