@@ -18,6 +18,7 @@
 use std::borrow::Cow;
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::hash::{BuildHasherDefault, Hasher};
+use std::ops::Range;
 
 use bytes::{Bytes, BytesMut};
 use sha2::{Digest, Sha256};
@@ -91,12 +92,17 @@ pub struct AbortedRecords {
 impl AbortedRecords {
     /// Those below `stable`, which must not be beyond the last stable offset.
     pub fn new(transactions: &Transactions, stable: i64) -> Self {
-        let aborted = transactions.aborted(0..stable);
+        Self::within(transactions, 0..stable)
+    }
+
+    /// Those among these offsets, which must not end beyond the last stable offset.
+    pub fn within(transactions: &Transactions, offsets: Range<i64>) -> Self {
+        let (stable, aborted) = (offsets.end, transactions.aborted(offsets));
         Self { first: aborted.map(|one| ((one.producer_id, one.marker), one.first)).collect(), stable }
     }
 
     /// Whether the batch at the offset `base` is among them.
-    pub(super) fn contains(&self, header: &BatchHeader, base: i64) -> bool {
+    pub fn contains(&self, header: &BatchHeader, base: i64) -> bool {
         let mut later = self.first.range((header.producer_id, base)..=(header.producer_id, i64::MAX));
         header.is_transactional()
             && (base >= self.stable || later.next().is_some_and(|(_, first)| *first <= base))

@@ -3,7 +3,7 @@
 //!
 //! A Raft entry without records but with a body is a control entry. It takes up no offset, so consumers never see it.
 //! Its body is a tag of one byte and the value that belongs to the tag. The meaning of a tag never changes; a new
-//! meaning gets a new tag.
+//! meaning gets a new tag. Tag 30 belongs to the entries of [share groups](super::share).
 //!
 //! Must never: guess. A replica that does not understand a control entry would go on in a state that the
 //! others are not in, so it has to stop serving.

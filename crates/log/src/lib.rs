@@ -20,6 +20,7 @@
 //! | [`retention`] | retention by age and by size |
 //! | [`write_times`] | the age of records without a timestamp |
 //! | [`cleaning`] | log compaction |
+//! | [`share`] | the progress and the locks of share groups (KIP-932) |
 //! | [`control`] | control entries |
 //! | [`state`] | the state machine: apply, snapshot, log start |
 //!
@@ -46,6 +47,7 @@ pub mod prefix;
 pub mod producers;
 pub mod records;
 pub mod retention;
+pub mod share;
 pub mod state;
 pub mod times;
 pub mod transactions;

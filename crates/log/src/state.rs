@@ -19,6 +19,7 @@ use super::marker::Marker;
 use super::prefix::{Chunk, Prefix};
 use super::producers::Producers;
 use super::retention::Retention;
+use super::share::{SHARE, ShareEntry, ShareGroups};
 use super::times::TimeIndex;
 use super::transactions::Transactions;
 use super::wire::{DecodeError, Reader, put_i64, put_u64};
@@ -41,6 +42,8 @@ const WITH_PREFIX: u8 = 7;
 const WITH_EXPIRY: u8 = 8;
 /// Version 9 also has the end of the records that a link copied. It is written only after [`Control::Seal`].
 const WITH_COPIED_END: u8 = 9;
+/// Version 10 also has the share groups. It is written only after one of their entries.
+const WITH_SHARES: u8 = 10;
 
 /// The first stamp of a partition treats this many bytes at the end of the log as possibly without timestamps,
 /// so they are read once before they are deleted. Before them, only whole index intervals can lack timestamps.
@@ -160,6 +163,7 @@ pub struct PartitionState {
     baseline: Option<Retention>,
     /// Where the log ended when its linked topic was promoted.
     copied_end: Option<i64>,
+    shares: ShareGroups,
 }
 
 impl PartitionState {
@@ -242,6 +246,11 @@ impl PartitionState {
         self.copied_end
     }
 
+    /// The share groups.
+    pub fn shares(&self) -> &ShareGroups {
+        &self.shares
+    }
+
     /// The idempotent producers.
     pub fn producers(&self) -> &Producers {
         &self.producers
@@ -310,6 +319,11 @@ impl PartitionState {
     /// [`ApplyError::NotNext`] and [`ApplyError::Control`]; the state has not changed then.
     pub fn control(&mut self, position: Position, body: &[u8]) -> Result<(), ApplyError> {
         let index = position.index;
+        if let Some((&kind @ SHARE, value)) = body.split_first() {
+            let source = ControlError::Malformed { kind, length: body.len() };
+            let entry = ShareEntry::decode(value).map_err(|_| ApplyError::Control { index, source })?;
+            return self.advance(position).map(|()| self.shares.apply(entry));
+        }
         let control = Control::decode(body).map_err(|source| ApplyError::Control { index, source })?;
         self.advance(position)?;
         match control {
@@ -524,6 +538,7 @@ impl PartitionState {
         let by_retention = self.deleted.is_some_and(|deleted| deleted.by_retention);
         let has_expiry = self.write_times.is_some() || self.baseline.is_some() || by_retention;
         let version = match self.cleaning {
+            _ if self.shares.sequence() > 0 => WITH_SHARES,
             _ if self.copied_end.is_some() => WITH_COPIED_END,
             _ if has_expiry => WITH_EXPIRY,
             _ if self.prefix.end() > 0 || self.next_prefix.end() > 0 => WITH_PREFIX,
@@ -579,6 +594,9 @@ impl PartitionState {
         if version >= WITH_COPIED_END {
             put_i64(&mut out, self.copied_end.unwrap_or(-1));
         }
+        if version >= WITH_SHARES {
+            self.shares.encode(&mut out);
+        }
         out.freeze()
     }
 
@@ -603,7 +621,7 @@ impl PartitionState {
         let version = reader.u8()?;
         let times = match version {
             1 => TimeIndex::decode_v1,
-            VERSION..=WITH_COPIED_END => TimeIndex::decode,
+            VERSION..=WITH_SHARES => TimeIndex::decode,
             _ => return Err(DecodeError::Version(version)),
         };
         let applied = Position { term: reader.u64()?, leader: reader.u64()?, index: reader.u64()? };
@@ -655,12 +673,16 @@ impl PartitionState {
             write_times: None,
             baseline: None,
             copied_end: None,
+            shares: ShareGroups::default(),
         };
         if version >= WITH_EXPIRY {
             state.decode_expiry(&mut reader)?;
         }
         if version >= WITH_COPIED_END {
             state.copied_end = Some(reader.i64()?).filter(|offset| *offset != -1);
+        }
+        if version >= WITH_SHARES {
+            state.shares = ShareGroups::decode(&mut reader)?;
         }
         reader.ensure(state.copied_end.is_none_or(|offset| (0..=end).contains(&offset)))?;
         reader.ensure(state.validated_from.is_none_or(|offset| (0..=end).contains(&offset)))?;

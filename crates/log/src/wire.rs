@@ -2,6 +2,8 @@
 //!
 //! Reading never panics and never allocates more than the bytes at hand could hold.
 
+use std::ops::Range;
+
 use bytes::{BufMut, BytesMut};
 use thiserror::Error;
 
@@ -29,6 +31,17 @@ pub(super) fn put_u64(out: &mut BytesMut, mut value: u64) {
 
 pub(super) fn put_i64(out: &mut BytesMut, value: i64) {
     put_u64(out, ((value << 1) ^ (value >> 63)) as u64);
+}
+
+/// Writes a range of offsets that is not empty.
+pub(super) fn put_offsets(out: &mut BytesMut, offsets: &Range<i64>) {
+    put_u64(out, offsets.start as u64);
+    put_u64(out, offsets.end.abs_diff(offsets.start));
+}
+
+pub(super) fn put_str(out: &mut BytesMut, text: &str) {
+    put_u64(out, text.len() as u64);
+    out.put_slice(text.as_bytes());
 }
 
 /// Reads what the `put_` functions wrote.
@@ -79,6 +92,31 @@ impl<'a> Reader<'a> {
     pub(super) fn count(&mut self, max: usize) -> Result<usize, DecodeError> {
         let count = usize::try_from(self.u64()?).unwrap_or(usize::MAX);
         if count > max { Err(DecodeError::Corrupt(self.part)) } else { Ok(count) }
+    }
+
+    /// A count, and that many items.
+    pub(super) fn list<T, C: FromIterator<T>>(
+        &mut self,
+        max: usize,
+        mut item: impl FnMut(&mut Self) -> Result<T, DecodeError>,
+    ) -> Result<C, DecodeError> {
+        (0..self.count(max)?).map(|_| item(self)).collect()
+    }
+
+    pub(super) fn flag(&mut self) -> Result<bool, DecodeError> {
+        Ok(self.count(1)? == 1)
+    }
+
+    pub(super) fn offsets(&mut self) -> Result<Range<i64>, DecodeError> {
+        let start = self.u64()? as i64;
+        let end = start.checked_add_unsigned(self.u64()?).filter(|end| (0..*end).contains(&start));
+        Ok(start..end.ok_or(DecodeError::Corrupt(self.part))?)
+    }
+
+    pub(super) fn string(&mut self) -> Result<String, DecodeError> {
+        let length = self.count(usize::MAX)?;
+        let text = self.rest.split_off(..length).ok_or(DecodeError::CutOff(self.part))?;
+        String::from_utf8(text.to_vec()).map_err(|_| DecodeError::Corrupt(self.part))
     }
 
     pub(super) fn ensure(&self, sound: bool) -> Result<(), DecodeError> {

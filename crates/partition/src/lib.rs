@@ -32,6 +32,7 @@ mod proposer;
 mod reader;
 mod remote_log;
 mod restoring;
+mod share;
 #[cfg(test)]
 mod tests;
 mod tick;
@@ -62,6 +63,7 @@ pub use offsets::Found;
 pub use prefix::PrefixError;
 pub use reader::{Isolation, ReadError, Slice};
 pub use remote_log::RemoteLogReader;
+pub use share::{AutoOffset, ChangedPartitions, Delivery, ShareError, ShareFetch, ShareWaiting};
 pub use transactions::{ActiveProducer, OpenTransaction};
 pub use unvalidated::Checked;
 pub use waiters::{Waiter, Waiting};
@@ -105,6 +107,8 @@ pub struct LivePartition {
     prefix_considered: Mutex<(i64, i64)>,
     /// The end of the prefix for which the log was last purged.
     prefix_purged: AtomicI64,
+    /// The share partitions of the last term that this node led, from their first use until the next term.
+    share_leader: Mutex<Option<Arc<share::Leader>>>,
     node: Arc<NodeWide>,
 }
 
@@ -114,6 +118,10 @@ pub struct NodeWide {
     pub commits: LatencyHistogram,
     /// Bytes of record batches that were committed, over all partitions while this node led them.
     pub appended: AtomicU64,
+    /// The partitions, led or not, whose share state or leader may have changed.
+    pub share_changes: ChangedPartitions,
+    /// Those of them in which records wait for their dead letters.
+    pub dead_letters: ChangedPartitions,
     /// Bytes of batches that wait for a proposal, over all partitions.
     queued: AtomicUsize,
     tick: Arc<tick::BatchingTick>,
@@ -129,6 +137,8 @@ impl Default for NodeWide {
         Self {
             commits: LatencyHistogram::default(),
             appended: AtomicU64::new(0),
+            share_changes: ChangedPartitions::default(),
+            dead_letters: ChangedPartitions::default(),
             queued: AtomicUsize::default(),
             tick: Arc::default(),
             is_any_broken: AtomicBool::new(false),
@@ -177,6 +187,7 @@ impl LivePartition {
             is_sealed: tokio::sync::Mutex::default(),
             prefix_considered: Mutex::default(),
             prefix_purged: AtomicI64::new(0),
+            share_leader: Mutex::default(),
             node,
         })
     }

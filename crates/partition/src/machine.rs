@@ -59,6 +59,9 @@ impl StateMachine for PartitionMachine {
             self.0.node.is_any_broken.store(true, Ordering::Release);
             drop(self.0.broken.set(why.clone()));
         });
+        if matches!(applied, Ok(Reply::None)) {
+            self.0.report_share_changes(entry.term);
+        }
         applied.ok()
     }
 

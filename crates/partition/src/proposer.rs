@@ -72,7 +72,7 @@ pub(super) async fn run(partition: Arc<LivePartition>) {
     }
 }
 
-async fn next_permit(partition: &LivePartition) -> Option<Permit> {
+pub(super) async fn next_permit(partition: &LivePartition) -> Option<Permit> {
     // Batches count against the limit until they are taken: behind a slow disk the queues fill, and producers get an error.
     wait_for_disk(partition).await;
     partition.node.tick.next().await

@@ -51,7 +51,7 @@ pub struct Waiter {
 }
 
 impl Waiter {
-    fn hit(&self, point: usize) {
+    pub(super) fn hit(&self, point: usize) {
         if self.hits.lock().insert(point) {
             self.notify.notify_one();
         }

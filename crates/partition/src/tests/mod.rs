@@ -14,6 +14,7 @@ mod memory;
 mod reading;
 mod restarting;
 mod restoring;
+mod sharing;
 mod times;
 mod transactions;
 mod waiting;

@@ -1,0 +1,168 @@
+//! Chooses the records for a fetch: the lowest available offsets, within the window and the fetch's limits.
+//!
+//! Records that keep failing are delivered in ever smaller numbers, and alone on their last attempt, so that one
+//! bad record does not take its neighbours over the delivery count limit. The numbers are Kafka's.
+
+use std::ops::Range;
+use std::sync::Arc;
+
+use super::partition::{Deliveries, Now, SharePartition};
+use super::range_map::length;
+
+/// A batch that begins in the window is acquired whole, but at most this many offsets beyond the window.
+const MAX_OVERSHOOT: i64 = 10_000;
+
+/// How many records a fetch requests.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Demand {
+    /// The most records.
+    pub max_records: u32,
+    /// Whether `max_records` holds even within a batch (KIP-1206).
+    pub is_record_limit: bool,
+    /// The number of records after which an acquired range ends with its batch.
+    pub batch_size: u32,
+}
+
+/// A batch that was read for a fetch.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct LogBatch {
+    /// Its offsets.
+    pub offsets: Range<i64>,
+    /// Whether it is finished without a delivery: it is empty, or aborted and the group reads committed records.
+    pub is_gap: bool,
+}
+
+/// Consecutive offsets that a member has acquired.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct AcquiredRecords {
+    /// The offsets.
+    pub offsets: Range<i64>,
+    /// The number of deliveries, including this one.
+    pub delivery_count: i16,
+}
+
+/// The records that a fetch has chosen so far.
+struct Selection {
+    demand: Demand,
+    runs: Vec<(Range<i64>, Deliveries)>,
+    count: i64,
+    /// If the first record has failed often: the most records, and the offset before which they lie.
+    throttle: Option<(i64, i64)>,
+}
+
+impl Selection {
+    /// The most records that may be added from a run that begins at `offset`.
+    fn allowance(&mut self, offset: i64, deliveries: &Deliveries, delivery_count_limit: i16) -> i64 {
+        let (count, limit) = (i64::from(deliveries.count), i64::from(delivery_count_limit));
+        let is_last_attempt = limit > 2 && count + 1 >= limit;
+        let halvings = count + 1 - ((limit + 1) / 2).max(2);
+        if self.count == 0 && halvings > 0 {
+            let most = if is_last_attempt { 1 } else { length(&deliveries.first) >> halvings.min(62) };
+            self.throttle = Some((most.max(1), deliveries.first.end));
+        } else if is_last_attempt || (halvings > 0 && self.throttle.is_none()) {
+            return 0;
+        }
+        let allowed = self.throttle.map_or(i64::MAX, |(most, end)| (most - self.count).min(end - offset));
+        if self.demand.is_record_limit { allowed.min(self.missing()) } else { allowed }
+    }
+
+    fn missing(&self) -> i64 {
+        i64::from(self.demand.max_records) - self.count
+    }
+
+    fn push(&mut self, offsets: Range<i64>, deliveries: Deliveries) {
+        self.count += length(&offsets);
+        if let Some((last, earlier)) = self.runs.last_mut()
+            && (last.end, &*earlier) == (offsets.start, &deliveries)
+            && (self.demand.is_record_limit || length(last) < self.demand.batch_size.into())
+        {
+            last.end = offsets.end;
+        } else {
+            self.runs.push((offsets, deliveries));
+        }
+    }
+}
+
+impl SharePartition {
+    /// The offsets before `readable` that a fetch of `max_records` should read; `None` if it can acquire nothing.
+    pub fn next_read(&self, readable: i64, max_records: u32) -> Option<Range<i64>> {
+        let (first, deliveries) = self.available.within(0..readable).next()?;
+        if self.state.is_paused || (deliveries.count == 0 && self.capacity_at(first.start) <= 0) {
+            return None;
+        }
+        let furthest = first.start.saturating_add(self.policy.max_record_locks.into()).min(readable);
+        let (mut end, mut missing) = (first.start + 1, i64::from(max_records.max(1)));
+        for (run, _) in self.available.within(first.start..furthest) {
+            end = run.start + length(&run).min(missing);
+            missing -= length(&run);
+            if missing <= 0 {
+                break;
+            }
+        }
+        Some(first.start..end)
+    }
+
+    /// Locks available records of these ascending batches for a member, and finishes the gaps among them.
+    pub fn acquire(
+        &mut self,
+        member: &Arc<str>,
+        batches: &[LogBatch],
+        demand: Demand,
+        now: Now,
+    ) -> Vec<AcquiredRecords> {
+        let mut selection = Selection { demand, runs: Vec::new(), count: 0, throttle: None };
+        for batch in batches {
+            if self.state.is_paused || selection.missing() <= 0 || !self.select(batch, &mut selection) {
+                break;
+            }
+        }
+        let mut acquired = Vec::with_capacity(selection.runs.len());
+        for (offsets, Deliveries { count, first }) in selection.runs {
+            let first = if count == 0 { offsets.clone() } else { first };
+            let count = count.saturating_add(1);
+            self.lock(offsets.clone(), member, Deliveries { count, first }, now);
+            acquired.push(AcquiredRecords { offsets, delivery_count: count });
+        }
+        self.note_front(now);
+        acquired
+    }
+
+    /// Moves the available records of a batch to the selection. Returns false if a limit has left some.
+    fn select(&mut self, batch: &LogBatch, selection: &mut Selection) -> bool {
+        for (run, deliveries) in self.available.cloned_within(batch.offsets.clone()) {
+            let capacity = if deliveries.count == 0 { self.capacity_at(run.start) } else { i64::MAX };
+            if capacity <= 0 {
+                return false;
+            }
+            if batch.is_gap {
+                self.finish(run);
+                continue;
+            }
+            let overshoot = if selection.demand.is_record_limit { 0 } else { MAX_OVERSHOOT };
+            let allowed = selection.allowance(run.start, &deliveries, self.policy.delivery_count_limit);
+            let end = run.start + length(&run).min(allowed).min(capacity.saturating_add(overshoot));
+            if run.start < end {
+                self.available.remove(run.start..end);
+                selection.push(run.start..end, deliveries);
+            }
+            if end < run.end {
+                return false;
+            }
+        }
+        true
+    }
+
+    /// How many new records from `offset` on the lock limit allows.
+    pub(super) fn capacity_at(&self, offset: i64) -> i64 {
+        let window_start = self.state.window_start;
+        let used = if offset < window_start {
+            // Redelivered records may lie far apart, so they have a limit on their number instead of a window.
+            self.state.unfinished.count(0..window_start) - self.available.count(0..window_start)
+        } else {
+            // A deleted record that is still locked does not hold up the window.
+            let first = self.state.unfinished.first_from(window_start.max(self.log_start));
+            length(&(first.unwrap_or(offset)..offset))
+        };
+        i64::from(self.policy.max_record_locks) - used
+    }
+}

@@ -1,0 +1,135 @@
+//! The records that a share group has finished without accepting them.
+//!
+//! Must never: drop a record from the list without counting it, unless it is to be delivered again.
+
+use std::collections::VecDeque;
+use std::ops::Range;
+
+use bytes::{BufMut, BytesMut};
+use serde::{Deserialize, Serialize};
+
+use super::range_map::{length, overlap};
+use crate::wire::{DecodeError, Reader, put_i64, put_offsets, put_u64};
+
+/// The most ranges of discarded records that a share partition lists.
+pub const MAX_DISCARDED: usize = 1_000;
+
+/// Why records were discarded. The numbers are stored.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Cause {
+    /// A consumer rejected them.
+    Rejected = 0,
+    /// They reached the delivery count limit.
+    DeliveryLimit = 1,
+    /// An operator skipped them.
+    Skipped = 2,
+    /// They were deleted from the log first.
+    Retention = 3,
+}
+
+impl Cause {
+    /// All causes, in the order of their numbers.
+    pub const ALL: [Self; 4] = [Self::Rejected, Self::DeliveryLimit, Self::Skipped, Self::Retention];
+
+    pub(super) fn decode(reader: &mut Reader<'_>) -> Result<Self, DecodeError> {
+        Ok(Self::ALL[reader.count(Self::ALL.len() - 1)?])
+    }
+}
+
+/// Consecutive records that were discarded for the same cause.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Discarded {
+    /// Their offsets.
+    pub offsets: Range<i64>,
+    /// The cause.
+    pub cause: Cause,
+    /// How often each was delivered.
+    pub delivery_count: i16,
+    /// When the last of them was discarded, in ms since the epoch, by the leader's clock.
+    pub at_ms: i64,
+}
+
+impl Discarded {
+    pub(super) fn encode(&self, out: &mut BytesMut) {
+        put_offsets(out, &self.offsets);
+        out.put_u8(self.cause as u8);
+        put_i64(out, self.delivery_count.into());
+        put_i64(out, self.at_ms);
+    }
+
+    pub(super) fn decode(reader: &mut Reader<'_>) -> Result<Self, DecodeError> {
+        Ok(Self {
+            offsets: reader.offsets()?,
+            cause: Cause::decode(reader)?,
+            delivery_count: reader.narrow()?,
+            at_ms: reader.i64()?,
+        })
+    }
+}
+
+/// The newest discarded records, and the number of all.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(super) struct DiscardList {
+    /// Oldest first.
+    pub(super) ranges: VecDeque<Discarded>,
+    /// The records that were ever discarded, by cause.
+    pub(super) totals: [u64; Cause::ALL.len()],
+    /// The records that were dropped from the full list.
+    pub(super) unlisted: u64,
+}
+
+impl DiscardList {
+    pub(super) fn push(&mut self, mut new: Discarded) {
+        let total = &mut self.totals[new.cause as usize];
+        *total = total.saturating_add_signed(length(&new.offsets));
+        let precedes = |last: &mut Discarded| {
+            (last.offsets.end, last.cause, last.delivery_count)
+                == (new.offsets.start, new.cause, new.delivery_count)
+        };
+        if let Some(last) = self.ranges.pop_back_if(precedes) {
+            new.offsets.start = last.offsets.start;
+        }
+        self.ranges.push_back(new);
+        self.drop_oldest();
+    }
+
+    pub(super) fn remove(&mut self, offsets: &Range<i64>) {
+        let mut after = None;
+        for (index, listed) in self.ranges.iter_mut().enumerate() {
+            if !overlap(&listed.offsets, offsets).is_empty() {
+                if offsets.end < listed.offsets.end {
+                    after =
+                        Some((index + 1, Discarded { offsets: offsets.end..listed.offsets.end, ..*listed }));
+                }
+                listed.offsets.end = offsets.start;
+            }
+        }
+        if let Some((index, rest)) = after {
+            self.ranges.insert(index, rest);
+        }
+        self.ranges.retain(|listed| !listed.offsets.is_empty());
+        self.drop_oldest();
+    }
+
+    fn drop_oldest(&mut self) {
+        for dropped in self.ranges.drain(..self.ranges.len().saturating_sub(MAX_DISCARDED)) {
+            self.unlisted = self.unlisted.saturating_add_signed(length(&dropped.offsets));
+        }
+    }
+
+    pub(super) fn encode(&self, out: &mut BytesMut) {
+        for count in self.totals.into_iter().chain([self.unlisted, self.ranges.len() as u64]) {
+            put_u64(out, count);
+        }
+        self.ranges.iter().for_each(|listed| listed.encode(out));
+    }
+
+    pub(super) fn decode(reader: &mut Reader<'_>) -> Result<Self, DecodeError> {
+        Ok(Self {
+            totals: [reader.u64()?, reader.u64()?, reader.u64()?, reader.u64()?],
+            unlisted: reader.u64()?,
+            ranges: reader.list(MAX_DISCARDED, Discarded::decode)?,
+        })
+    }
+}

@@ -1,0 +1,31 @@
+//! Share partitions (KIP-932): the progress of each share group in one partition.
+//!
+//! | module | subject |
+//! |---|---|
+//! | `state`, `discarded` | what every replica stores for a group: its unfinished and its discarded records |
+//! | `entry` | the control entry that changes this state |
+//! | `partition`, `acquisition` | what only the leader has for a group: locks, and the choice of records |
+//! | `leader` | the leader's share partitions, and the entry that it proposes next |
+//!
+//! The leader changes a copy of the state at once, and proposes the same changes in the same order.
+//!
+//! Must never: let the effect of a change depend on anything but the group's state. Other entries, such as a
+//! new log start offset, may get into the log before it.
+
+mod acquisition;
+mod discarded;
+mod entry;
+mod leader;
+mod partition;
+mod range_map;
+mod state;
+#[cfg(test)]
+mod tests;
+
+pub use acquisition::{AcquiredRecords, Demand, LogBatch};
+pub use discarded::{Cause, Discarded, MAX_DISCARDED};
+pub use entry::ShareGroups;
+pub(crate) use entry::{SHARE, ShareEntry};
+pub use leader::{MAX_GROUPS, ShareLeader};
+pub use partition::{Action, InFlight, Now, Refusal, SharePartition, SharePolicy, ShareView};
+pub use state::{Archiving, DeliveryState, ShareState, StateBatch};

@@ -1,0 +1,371 @@
+//! One share group at the partition's leader: its locks, and the ways in which a delivery ends.
+//!
+//! Each unfinished offset is exactly one of available, locked and archiving.
+//!
+//! Must never: let a member change a record whose lock it does not hold.
+
+use std::ops::Range;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use serde::{Deserialize, Serialize};
+use thiserror::Error;
+
+use super::discarded::{Cause, Discarded, MAX_DISCARDED};
+use super::range_map::{RangeMap, length, overlap};
+use super::state::{Change, DeliveryState, ShareState, Unfinished};
+
+/// The leader's time.
+#[derive(Debug, Clone, Copy)]
+pub struct Now {
+    /// For locks.
+    pub instant: Instant,
+    /// For the list of discarded records, in ms since the epoch.
+    pub wall_ms: i64,
+}
+
+/// The group's settings. The default allows no acquisition.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct SharePolicy {
+    /// How long a lock lasts.
+    pub lock_duration: Duration,
+    /// The number of deliveries after which a record is discarded.
+    pub delivery_count_limit: i16,
+    /// The length of the *window*: the offsets from the start offset on in which new records are acquired.
+    pub max_record_locks: u32,
+    /// Whether records of open and aborted transactions are withheld.
+    pub read_committed: bool,
+    /// Whether records get a dead letter before they are discarded.
+    pub has_dead_letters: bool,
+}
+
+/// What an acknowledgement does with its records.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Action {
+    /// Finishes them: they were processed, or the offsets are a gap.
+    Accept,
+    /// Makes them available, unless they have reached the delivery count limit.
+    Release,
+    /// Discards them.
+    Reject,
+    /// Starts their locks again.
+    Renew,
+}
+
+/// Why a share partition was not changed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Error)]
+pub enum Refusal {
+    /// The group has no state.
+    #[error("the share group does not read this partition")]
+    UnknownGroup,
+    /// The partition has [`MAX_GROUPS`](super::MAX_GROUPS).
+    #[error("the partition has the maximum number of share groups; delete those that are not used")]
+    TooManyGroups,
+    /// The state does not have the expected revision.
+    #[error("the state of the share group has changed meanwhile; try again")]
+    StaleRevision,
+    /// The member lacks a lock.
+    #[error(
+        "the member does not hold all of these records: a lock has expired, or the leader has changed; \
+         unfinished records will be delivered again"
+    )]
+    NotHeld,
+    /// The acknowledgement ends after all records in flight.
+    #[error("the acknowledgement ends after the last record that was acquired from this leader")]
+    NeverAcquired,
+}
+
+/// Consecutive records that were delivered and are not finished.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct InFlight {
+    /// Their offsets.
+    pub offsets: Range<i64>,
+    /// Available, acquired or archiving.
+    pub state: DeliveryState,
+    /// The number of deliveries, including a current one.
+    pub delivery_count: i16,
+    /// The member that holds the lock.
+    pub member: Option<String>,
+    /// The time until the lock expires.
+    pub lock_left: Option<Duration>,
+}
+
+/// A share partition as an operator sees it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ShareView {
+    /// The state, in which unfinished records that the log no longer has count as discarded.
+    pub state: ShareState,
+    /// From the log start offset to the high watermark.
+    pub log: Range<i64>,
+    /// The records in flight, by offset.
+    pub in_flight: Vec<InFlight>,
+    /// Whether records wait because of the lock limit.
+    pub is_window_full: bool,
+    /// How long the same record in flight has been the first of the window, under this leader.
+    pub stalled_for: Option<Duration>,
+}
+
+/// The deliveries of a record so far.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(super) struct Deliveries {
+    pub(super) count: i16,
+    /// The offsets that were acquired with it the first time. Repeated deliveries take a fraction of them.
+    pub(super) first: Range<i64>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct Lock {
+    member: Arc<str>,
+    expires: Instant,
+    deliveries: Deliveries,
+}
+
+/// One share group at the partition's leader.
+#[derive(Debug, Clone, Default)]
+pub struct SharePartition {
+    /// The settings that came with the group's last request.
+    pub policy: SharePolicy,
+    pub(super) state: ShareState,
+    /// The changes of `state` that are in no entry yet.
+    pub(super) changes: Vec<Change>,
+    pub(super) available: RangeMap<Deliveries>,
+    locks: RangeMap<Lock>,
+    /// No lock expires before this time.
+    pub(super) next_expiry: Option<Instant>,
+    pub(super) log_start: i64,
+    /// The first offset of the window if it is in flight, and since when both are the case.
+    front: Option<(i64, Instant)>,
+}
+
+impl SharePartition {
+    /// Begins without locks.
+    pub fn new(state: ShareState) -> Self {
+        let mut available = RangeMap::default();
+        for (offsets, record) in state.unfinished.iter().filter(|(_, record)| record.archiving.is_none()) {
+            available.insert(offsets.clone(), Deliveries { count: record.delivery_count, first: offsets });
+        }
+        Self { state, available, ..Self::default() }
+    }
+
+    /// Applies all acknowledgements or none. They must not overlap. As in Kafka, those of finished records
+    /// before the window succeed without an effect.
+    pub fn acknowledge(
+        &mut self,
+        member: &Arc<str>,
+        acknowledgements: &[(Range<i64>, Action)],
+        now: Now,
+    ) -> Result<(), Refusal> {
+        self.expire(now);
+        acknowledgements.iter().try_for_each(|(offsets, _)| self.check_holder(member, offsets))?;
+        for (offsets, action) in acknowledgements {
+            for (offsets, Lock { deliveries, .. }) in self.locks.cloned_within(offsets.clone()) {
+                match action {
+                    Action::Accept => self.finish(offsets),
+                    Action::Release => self.release(offsets, deliveries, now),
+                    Action::Reject => self.archive(offsets, Cause::Rejected, deliveries.count, now),
+                    Action::Renew => self.lock(offsets, member, deliveries, now),
+                }
+            }
+        }
+        self.note_front(now);
+        Ok(())
+    }
+
+    fn check_holder(&self, member: &str, offsets: &Range<i64>) -> Result<(), Refusal> {
+        let window_start = self.state.window_start;
+        let required = self.state.unfinished.count(offsets.start..offsets.end.min(window_start))
+            + length(&(offsets.start.max(window_start)..offsets.end));
+        let held = self.locks.within(offsets.clone()).filter(|(_, lock)| *lock.member == *member);
+        if held.map(|(part, _)| length(&part)).sum::<i64>() == required {
+            return Ok(());
+        }
+        let new_from = self.available.iter().next_back().map_or(0, |(last, _)| last.start);
+        Err(if window_start < new_from && new_from < offsets.end {
+            Refusal::NeverAcquired
+        } else {
+            Refusal::NotHeld
+        })
+    }
+
+    /// Releases the records that a member holds.
+    pub fn release_member(&mut self, member: &str, now: Now) {
+        self.release_if(|lock| *lock.member == *member, now);
+    }
+
+    pub(super) fn expire(&mut self, now: Now) {
+        if self.next_expiry.is_some_and(|next| next <= now.instant) {
+            self.release_if(|lock| lock.expires <= now.instant, now);
+        }
+    }
+
+    fn release_if(&mut self, has_ended: impl Fn(&Lock) -> bool, now: Now) {
+        let ended = self.locks.iter().filter(|(_, lock)| has_ended(lock));
+        let ended: Vec<_> = ended.map(|(offsets, lock)| (offsets, lock.deliveries.clone())).collect();
+        for (offsets, deliveries) in ended {
+            self.release(offsets, deliveries, now);
+        }
+        self.next_expiry = self.locks.iter().map(|(_, lock)| lock.expires).min();
+        self.note_front(now);
+    }
+
+    /// Discards the available records before the log start offset. Locked ones can still be accepted.
+    pub fn follow_log_start(&mut self, log_start: i64, now: Now) {
+        self.log_start = log_start;
+        for (offsets, deliveries) in self.available.cloned_within(0..log_start) {
+            self.discard(offsets, Cause::Retention, deliveries.count, now);
+        }
+        self.note_front(now);
+    }
+
+    /// Discards the unfinished records among these offsets, without dead letters. Returns their offsets.
+    pub fn skip(&mut self, offsets: Range<i64>, now: Now) -> Vec<Range<i64>> {
+        let mut skipped = RangeMap::default();
+        for (part, record) in self.state.unfinished.within(offsets.clone()) {
+            skipped.insert(part, record.delivery_count);
+        }
+        for (part, lock) in self.locks.within(offsets) {
+            skipped.insert(part, lock.deliveries.count);
+        }
+        for (part, count) in skipped.iter() {
+            self.discard(part, Cause::Skipped, *count, now);
+        }
+        self.note_front(now);
+        skipped.iter().map(|(part, _)| part).collect()
+    }
+
+    /// Discards the archiving records among these offsets.
+    pub fn finish_archiving(&mut self, offsets: &[Range<i64>], now: Now) {
+        for offsets in offsets {
+            for (part, record) in self.state.unfinished.cloned_within(offsets.clone()) {
+                if let Some(cause) = record.archiving {
+                    self.discard(part, cause, record.delivery_count, now);
+                }
+            }
+        }
+        self.note_front(now);
+    }
+
+    /// Makes the listed records among these offsets new again, if the log has them. Returns their offsets.
+    /// At most [`MAX_DISCARDED`] ranges wait before the window.
+    pub fn redeliver(&mut self, offsets: &[Range<i64>], log: &Range<i64>) -> Vec<Range<i64>> {
+        let (mut wanted, mut listed) = (RangeMap::default(), RangeMap::default());
+        for offsets in offsets.iter().filter(|_| self.state.start_offset().is_some()) {
+            wanted.insert(overlap(offsets, log), ());
+        }
+        for (part, ()) in
+            self.state.discarded().flat_map(|discarded| wanted.within(discarded.offsets.clone()))
+        {
+            listed.insert(part, ());
+        }
+        let capacity =
+            MAX_DISCARDED.saturating_sub(self.state.unfinished.within(0..self.state.window_start).count());
+        let parts: Vec<_> = listed.iter().map(|(part, ())| part).take(capacity).collect();
+        for part in &parts {
+            self.change(part.clone(), Change::Redeliver(part.clone()));
+            self.available.insert(part.clone(), Deliveries::default());
+        }
+        parts
+    }
+
+    /// Stops or resumes acquisitions.
+    pub fn pause(&mut self, is_paused: bool) {
+        self.set_flags(|state| state.set_paused(is_paused));
+    }
+
+    /// Describes the share partition.
+    pub fn into_view(mut self, log: Range<i64>, now: Now) -> ShareView {
+        self.follow_log_start(log.start, now);
+        let mut states = RangeMap::default();
+        for (offsets, record) in self.state.unfinished.iter().filter(|(_, record)| record.delivery_count > 0)
+        {
+            states.insert(offsets, (record.state(), record.delivery_count, None));
+        }
+        for (offsets, lock) in self.locks.iter() {
+            states.insert(offsets, (DeliveryState::Acquired, lock.deliveries.count, Some(lock)));
+        }
+        let in_flight = states.iter().map(|(offsets, &(state, delivery_count, lock))| InFlight {
+            offsets,
+            state,
+            delivery_count,
+            member: lock.map(|lock| lock.member.to_string()),
+            lock_left: lock.map(|lock| lock.expires.saturating_duration_since(now.instant)),
+        });
+        let first_new = self.available.within(log.clone()).find(|(_, deliveries)| deliveries.count == 0);
+        ShareView {
+            in_flight: in_flight.collect(),
+            is_window_full: first_new.is_some_and(|(new, _)| self.capacity_at(new.start) <= 0),
+            stalled_for: self.front.map(|(_, since)| now.instant.saturating_duration_since(since)),
+            state: self.state,
+            log,
+        }
+    }
+
+    pub(super) fn lock(&mut self, offsets: Range<i64>, member: &Arc<str>, deliveries: Deliveries, now: Now) {
+        let expires = now.instant + self.policy.lock_duration;
+        self.next_expiry = Some(self.next_expiry.map_or(expires, |next| next.min(expires)));
+        self.locks.insert(offsets, Lock { member: member.clone(), expires, deliveries });
+    }
+
+    pub(super) fn finish(&mut self, offsets: Range<i64>) {
+        self.change(offsets.clone(), Change::Finish(offsets));
+    }
+
+    fn release(&mut self, offsets: Range<i64>, deliveries: Deliveries, now: Now) {
+        if deliveries.count >= self.policy.delivery_count_limit {
+            return self.archive(offsets, Cause::DeliveryLimit, deliveries.count, now);
+        }
+        let record = Unfinished { delivery_count: deliveries.count, archiving: None };
+        self.change(offsets.clone(), Change::Update(offsets.clone(), record));
+        self.available.insert(offsets, deliveries);
+    }
+
+    fn archive(&mut self, offsets: Range<i64>, cause: Cause, delivery_count: i16, now: Now) {
+        if self.policy.has_dead_letters {
+            let record = Unfinished { delivery_count, archiving: Some(cause) };
+            self.change(offsets.clone(), Change::Update(offsets, record));
+        } else {
+            self.discard(offsets, cause, delivery_count, now);
+        }
+    }
+
+    fn discard(&mut self, offsets: Range<i64>, cause: Cause, delivery_count: i16, now: Now) {
+        let discarded = Discarded { offsets: offsets.clone(), cause, delivery_count, at_ms: now.wall_ms };
+        self.change(offsets, Change::Discard(discarded));
+    }
+
+    /// Changes the state of these offsets. They are neither locked nor available afterwards.
+    fn change(&mut self, offsets: Range<i64>, change: Change) {
+        self.locks.remove(offsets.clone());
+        self.available.remove(offsets);
+        self.state.apply(&change);
+        match (self.changes.last_mut(), change) {
+            (Some(Change::Finish(last)), Change::Finish(next)) if last.end == next.start => {
+                last.end = next.end;
+            }
+            (_, change) => self.changes.push(change),
+        }
+    }
+
+    /// Changes the state in a way that affects no record.
+    pub(super) fn set_flags(&mut self, set: impl FnOnce(&mut ShareState)) {
+        set(&mut self.state);
+        self.changes = vec![Change::Replace(Box::new(self.state.clone()))];
+    }
+
+    /// Changes the state in any way, and drops all locks.
+    pub(super) fn replace(&mut self, edit: impl FnOnce(&mut ShareState)) {
+        edit(&mut self.state);
+        let changes = vec![Change::Replace(Box::new(self.state.clone()))];
+        *self = Self { policy: self.policy, changes, ..Self::new(std::mem::take(&mut self.state)) };
+    }
+
+    pub(super) fn note_front(&mut self, now: Now) {
+        let first = self.state.window_start;
+        let next = self.available.within(first..i64::MAX).next();
+        if next.is_none_or(|(offsets, deliveries)| offsets.start == first && deliveries.count == 0) {
+            self.front = None;
+        } else if self.front.is_none_or(|(offset, _)| offset != first) {
+            self.front = Some((first, now.instant));
+        }
+    }
+}

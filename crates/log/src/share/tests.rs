@@ -1,0 +1,344 @@
+//! A leader, and a replica that applies its entries.
+#![allow(clippy::single_range_in_vec_init, reason = "these are lists of ranges")]
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+use std::time::{Duration, Instant};
+
+use proptest::prelude::*;
+
+use super::Action::{Accept, Reject, Release, Renew};
+use super::*;
+use crate::{PartitionState, Position};
+
+const LOCK: Duration = Duration::from_secs(30);
+
+struct Queue {
+    leader: ShareLeader,
+    replica: PartitionState,
+    policy: SharePolicy,
+    log: Range<i64>,
+    batch_records: i64,
+    now: Now,
+}
+
+impl Queue {
+    fn new(records: i64, batch_records: i64) -> Self {
+        let replica = PartitionState::new();
+        let policy = SharePolicy {
+            lock_duration: LOCK,
+            delivery_count_limit: 5,
+            max_record_locks: 100,
+            ..SharePolicy::default()
+        };
+        let (leader, now) = (ShareLeader::new(replica.shares()), Now { instant: Instant::now(), wall_ms: 7 });
+        let mut queue = Self { leader, replica, policy, log: 0..records, batch_records, now };
+        queue.leader.start("g", 0).unwrap();
+        queue.commit();
+        queue
+    }
+
+    fn group(&mut self) -> &mut SharePartition {
+        let partition = self.leader.group("g").unwrap();
+        partition.policy = self.policy;
+        partition
+    }
+
+    fn fetch(&mut self, member: &str, max_records: u32, is_record_limit: bool) -> Vec<(Range<i64>, i16)> {
+        let (log, size, now) = (self.log.clone(), self.batch_records, self.now);
+        self.group().follow_log_start(log.start, now);
+        let Some(read) = self.group().next_read(log.end, max_records) else { return Vec::new() };
+        let batch = |index| LogBatch { offsets: index * size..(index + 1) * size, is_gap: false };
+        let batches: Vec<_> = (read.start / size..=(read.end - 1) / size).map(batch).collect();
+        let demand = Demand { max_records, is_record_limit, batch_size: 500 };
+        let acquired = self.group().acquire(&member.into(), &batches, demand, now);
+        assert!(!acquired.is_empty(), "a fetch that reads in vain would repeat that forever");
+        acquired.into_iter().map(|records| (records.offsets, records.delivery_count)).collect()
+    }
+
+    fn ack(&mut self, member: &str, offsets: Range<i64>, action: Action) -> Result<(), Refusal> {
+        let now = self.now;
+        self.group().acknowledge(&member.into(), &[(offsets, action)], now)
+    }
+
+    fn pass(&mut self, time: Duration) {
+        self.now.instant += time;
+        self.leader.expire(self.now);
+    }
+
+    /// Applies the next entry twice, and takes the replica through a snapshot.
+    fn commit(&mut self) -> ShareState {
+        for entry in self.leader.take_entry().iter().cycle().take(2) {
+            let position = Position { term: 1, leader: 0, index: self.replica.applied().index + 1 };
+            self.replica.control(position, entry).unwrap();
+        }
+        self.replica = PartitionState::decode(&self.replica.encode()).unwrap();
+        let state = self.replica.shares().get("g");
+        assert_eq!(state, self.leader.group("g").ok().map(|partition| &partition.state));
+        state.cloned().unwrap_or_default()
+    }
+
+    fn fail_over(&mut self) {
+        self.leader = ShareLeader::new(self.replica.shares());
+    }
+
+    fn view(&mut self) -> ShareView {
+        self.group().clone().into_view(self.log.clone(), self.now)
+    }
+
+    fn discarded(&mut self) -> Vec<(Range<i64>, Cause)> {
+        self.commit().discarded().map(|listed| (listed.offsets.clone(), listed.cause)).collect()
+    }
+}
+
+#[test]
+fn only_the_record_limit_splits_a_batch() {
+    let mut queue = Queue::new(50, 10);
+    assert_eq!(queue.fetch("a", 15, false), [(0..20, 1)]);
+    assert_eq!(queue.fetch("b", 15, true), [(20..35, 1)]);
+    assert_eq!(queue.fetch("c", 1, false), [(35..40, 1)]);
+    assert!(!queue.leader.has_changes(), "locks are not stored");
+}
+
+#[test]
+fn a_huge_batch_does_not_lift_the_lock_limit() {
+    assert_eq!(Queue::new(1 << 30, 1 << 30).fetch("a", 1, false), [(0..10_100, 1)]);
+}
+
+#[test]
+fn one_unfinished_record_holds_up_the_window() {
+    let mut queue = Queue::new(200, 10);
+    assert_eq!(queue.fetch("a", 500, false), [(0..100, 1)]);
+    queue.ack("a", 1..100, Accept).unwrap();
+    queue.pass(LOCK / 3);
+    assert_eq!(queue.fetch("b", 500, false), []);
+    let view = queue.view();
+    assert_eq!(
+        (view.is_window_full, view.stalled_for, view.state.lag(0..200)),
+        (true, Some(LOCK / 3), Some(101))
+    );
+    let (state, member, lock_left) = (DeliveryState::Acquired, Some("a".into()), Some(LOCK * 2 / 3));
+    assert_eq!(view.in_flight, [InFlight { offsets: 0..1, state, delivery_count: 1, member, lock_left }]);
+    let now = queue.now;
+    assert_eq!(queue.group().skip(0..50, now), [0..1]);
+    assert_eq!(queue.view().stalled_for, None);
+    assert_eq!(queue.fetch("b", 500, false), [(100..200, 1)]);
+}
+
+#[test]
+fn acknowledgements_need_every_lock_and_apply_together() {
+    let mut queue = Queue::new(30, 10);
+    queue.fetch("a", 10, false);
+    queue.fetch("b", 10, false);
+    let now = queue.now;
+    let mixed = queue.group().acknowledge(&"a".into(), &[(0..5, Accept), (9..11, Accept)], now);
+    assert_eq!((mixed, queue.commit().start_offset()), (Err(Refusal::NotHeld), Some(0)));
+    assert_eq!(queue.ack("b", 10..i64::MAX, Accept), Err(Refusal::NeverAcquired));
+    queue.ack("a", 0..10, Accept).unwrap();
+    assert_eq!((queue.ack("b", 0..10, Release), queue.commit().start_offset()), (Ok(()), Some(10)));
+}
+
+#[test]
+fn a_lock_expires_unless_it_is_renewed() {
+    let mut queue = Queue::new(10, 10);
+    queue.fetch("a", 10, false);
+    queue.pass(LOCK / 2);
+    queue.ack("a", 0..4, Renew).unwrap();
+    queue.pass(LOCK / 2);
+    assert_eq!(queue.ack("a", 4..10, Accept), Err(Refusal::NotHeld));
+    assert_eq!(queue.fetch("b", 10, false), [(4..10, 2)]);
+    queue.pass(LOCK);
+    assert_eq!(queue.leader.next_expiry(), None);
+    queue.commit();
+    queue.fail_over();
+    assert_eq!(queue.fetch("c", 10, false), [(0..4, 2), (4..10, 3)]);
+}
+
+#[test]
+fn failing_records_are_delivered_in_smaller_numbers_and_then_discarded() {
+    let mut queue = Queue::new(100, 100);
+    let mut sizes = Vec::new();
+    while let [(offsets, _)] = &queue.fetch("a", 500, false)[..] {
+        sizes.push(offsets.end - offsets.start);
+        queue.ack("a", offsets.clone(), Release).unwrap();
+    }
+    assert_eq!(sizes, [&[100, 100, 100, 50][..], &[1; 50], &[50], &[1; 50]].concat());
+    assert_eq!(queue.discarded(), [(0..100, Cause::DeliveryLimit)]);
+}
+
+#[test]
+fn an_archiving_record_stays_unfinished_until_its_dead_letter_is_written() {
+    let mut queue = Queue::new(10, 10);
+    queue.policy.has_dead_letters = true;
+    queue.fetch("a", 10, false);
+    queue.ack("a", 0..2, Reject).unwrap();
+    queue.commit();
+    queue.fail_over();
+    assert_eq!(queue.fetch("a", 10, false), [(2..10, 1)]);
+    queue.leader.reset("g", 5, None).unwrap();
+    let archiving = Archiving { offsets: 0..2, cause: Cause::Rejected, delivery_count: 1 };
+    assert!(queue.commit().archiving().eq([archiving]));
+    let now = queue.now;
+    queue.group().finish_archiving(&[0..10], now);
+    assert_eq!((queue.discarded(), queue.commit().start_offset()), (vec![(0..2, Cause::Rejected)], Some(5)));
+}
+
+#[test]
+fn deleted_records_are_listed_and_can_be_redelivered_once_they_are_undeleted() {
+    let mut queue = Queue::new(1_000, 10);
+    queue.fetch("a", 10, false);
+    queue.log.start = 500;
+    assert_eq!(queue.view().state.discarded_total(Cause::Retention), 490);
+    assert_eq!(queue.fetch("b", 10, false), [(500..510, 1)]);
+    queue.ack("a", 0..10, Accept).unwrap();
+    assert_eq!(queue.group().redeliver(&[0..20], &(500..1_000)), []);
+    queue.log.start = 0;
+    assert_eq!(queue.fetch("b", 10, false), [(510..520, 1)], "undeleting does not rewind the group");
+    assert_eq!(queue.group().redeliver(&[0..20, 30..40], &(0..1_000)), [10..20, 30..40]);
+    assert_eq!(queue.discarded(), [(20..30, Cause::Retention), (40..500, Cause::Retention)]);
+    assert_eq!(queue.fetch("b", 20, false), [(10..20, 1), (30..40, 1)]);
+    assert_eq!(queue.fetch("b", 10, false), [(520..530, 1)], "they do not hold up the window");
+}
+
+#[test]
+fn the_list_of_discarded_records_is_bounded_and_counts_what_it_drops() {
+    let mut queue = Queue::new(2_020, 2);
+    while let [(offsets, _)] = &queue.fetch("a", 2, false)[..] {
+        queue.ack("a", offsets.start..offsets.start + 1, Reject).unwrap();
+        queue.ack("a", offsets.start + 1..offsets.end, Accept).unwrap();
+    }
+    let state = queue.commit();
+    assert_eq!((state.discarded().count(), state.unlisted()), (MAX_DISCARDED, 10));
+    assert_eq!(state.discarded_total(Cause::Rejected), 1_010);
+}
+
+#[test]
+fn a_paused_group_acknowledges_and_does_not_acquire() {
+    let mut queue = Queue::new(20, 10);
+    queue.fetch("a", 10, false);
+    queue.group().pause(true);
+    queue.ack("a", 0..10, Accept).unwrap();
+    queue.commit();
+    queue.fail_over();
+    assert_eq!(queue.fetch("a", 10, false), []);
+    queue.group().pause(false);
+    assert_eq!(queue.fetch("a", 10, false), [(10..20, 1)]);
+}
+
+#[test]
+fn a_delayed_reset_or_deletion_undoes_no_acknowledgement() {
+    let mut queue = Queue::new(20, 10);
+    let before = Some(queue.commit().revision());
+    queue.fetch("a", 10, false);
+    queue.ack("a", 0..10, Accept).unwrap();
+    assert_eq!(queue.leader.reset("g", 0, before), Err(Refusal::StaleRevision));
+    let after = Some(queue.commit().revision());
+    assert_eq!(queue.leader.delete("g", before), Err(Refusal::StaleRevision));
+    queue.leader.delete("g", after).unwrap();
+    queue.leader.initialize("g").unwrap();
+    assert_eq!(queue.commit().start_offset(), None);
+    assert_eq!(queue.leader.delete("g", after), Err(Refusal::StaleRevision));
+}
+
+#[test]
+fn an_import_is_adopted_by_the_first_fetch_and_never_overwrites_progress() {
+    let mut queue = Queue::new(20, 10);
+    let finished = StateBatch { offsets: 5..30, state: DeliveryState::Acknowledged, delivery_count: 1 };
+    let mut copy = ShareState::from_batches(3, &[finished]);
+    copy.truncate(15);
+    queue.leader.delete("g", None).unwrap();
+    for is_new in [true, false] {
+        assert_eq!(queue.leader.import("g", Some(copy.clone())), Ok(true));
+        assert_eq!(queue.leader.has_changes(), is_new);
+        queue.commit();
+    }
+    queue.leader.start("g", 20).unwrap();
+    assert_eq!(queue.fetch("a", 20, false), [(3..5, 1), (15..20, 1)]);
+    assert_eq!(queue.leader.import("g", Some(copy)), Ok(false));
+}
+
+#[test]
+fn the_new_state_version_is_written_only_after_a_share_entry() {
+    assert_eq!((PartitionState::new().encode()[0], Queue::new(0, 1).replica.encode()[0]), (2, 10));
+}
+
+#[test]
+fn the_layout_of_an_entry_is_stable() {
+    let mut queue = Queue::new(10, 10);
+    queue.fetch("a", 10, false);
+    for (offsets, action) in [(0..2, Accept), (2..3, Accept), (3..4, Release), (4..5, Reject)] {
+        queue.ack("a", offsets, action).unwrap();
+    }
+    let expected = [&[30, 2, 0, 1, 1, b'g', 3][..], &[2, 0, 3], &[3, 3, 1, 2, 0], &[4, 4, 1, 0, 2, 14]];
+    assert_eq!(queue.leader.take_entry().unwrap(), expected.concat());
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(64))]
+
+    #[test]
+    fn every_record_ends_as_accepted_or_listed_and_has_one_holder_at_a_time(
+        steps in proptest::collection::vec((0..12, 0..3usize, 0..60i64, 1..12i64), 0..120),
+    ) {
+        let mut queue = Queue::new(60, 4);
+        queue.policy.max_record_locks = 20;
+        let (mut holders, mut accepted) = (BTreeMap::new(), BTreeSet::new());
+        let drain = [(7, 0, 0, 1)].into_iter().chain([(0, 0, 1, 1), (3, 0, 0, 9)].repeat(60));
+        for (step, member, offset, count) in steps.into_iter().chain(drain) {
+            let (member, now) = (["a", "b", "c"][member], queue.now);
+            match step {
+                0..=2 => {
+                    for offset in queue.fetch(member, count as u32, offset % 2 == 0).into_iter().flat_map(|run| run.0) {
+                        prop_assert!(holders.insert(offset, member).is_none() && !accepted.contains(&offset));
+                    }
+                }
+                3..=6 => {
+                    let action = [Accept, Release, Release, Reject][step as usize - 3];
+                    for (offset, _) in holders.extract_if(.., |_, holder| *holder == member).take(count as usize) {
+                        prop_assert_eq!(queue.ack(member, offset..offset + 1, action), Ok(()));
+                        accepted.extend((action == Accept).then_some(offset));
+                    }
+                }
+                7 => {
+                    queue.pass(LOCK);
+                    holders.clear();
+                }
+                8 => {
+                    let state = queue.commit();
+                    let copy = ShareState::from_batches(state.start_offset().unwrap(), &state.state_batches());
+                    prop_assert_eq!(copy.unfinished, state.unfinished);
+                    queue.fail_over();
+                    holders.clear();
+                }
+                9 => drop(queue.group().redeliver(&[offset..offset + count], &(0..60))),
+                10 => {
+                    queue.group().skip(offset..offset + 1, now);
+                    holders.remove(&offset);
+                }
+                _ => queue.log.start = offset / 2,
+            }
+        }
+        let mut ended: Vec<_> = queue.discarded().into_iter().flat_map(|listed| listed.0).chain(accepted).collect();
+        ended.sort_unstable();
+        prop_assert_eq!(ended, (0..60).collect::<Vec<_>>());
+    }
+}
+
+#[test]
+fn a_corrupt_entry_is_rejected_or_leaves_a_state_that_can_be_stored() {
+    let mut queue = Queue::new(10, 10);
+    queue.fetch("a", 10, false);
+    queue.ack("a", 1..2, Reject).unwrap();
+    queue.group().pause(true);
+    queue.ack("a", 3..4, Release).unwrap();
+    let entry = queue.leader.take_entry().unwrap();
+    let position = Position { term: 1, leader: 0, index: 1 };
+    for (at, byte) in (1..entry.len()).flat_map(|at| [0, 1, 0x7f, 0xff].map(|byte| (at, byte))) {
+        let (mut state, mut body) = (PartitionState::new(), entry.to_vec());
+        assert!(state.control(position, &body[..at]).is_err());
+        body[at] = byte;
+        if state.control(position, &body).is_ok() {
+            assert_eq!(PartitionState::decode(&state.encode()), Ok(state));
+        }
+    }
+}

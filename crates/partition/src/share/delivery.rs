@@ -1,0 +1,254 @@
+//! Acquires and acknowledges records for the members of share groups.
+//!
+//! Must never: return records unless the leadership was confirmed after the request arrived, because a later
+//! leader may have accepted them; or respond to a fetch before the group's start offset is committed, because
+//! the next leader would choose a later one.
+
+use std::ops::Range;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use chronik_log::share::{AcquiredRecords, Action, Demand, LogBatch, Refusal, SharePolicy, ShareState};
+use chronik_log::{AbortedRecords, BatchHeader};
+use tokio::time::{Instant, timeout_at};
+
+use super::ShareError;
+use super::leader::{Leader, now};
+use super::turns::Candidate;
+use crate::{LivePartition, ReadError, Waiter};
+
+/// The most reads in one turn. A fetch reads again if it has found only gaps.
+const MAX_READS: usize = 16;
+
+/// Where a group without a start offset begins.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum AutoOffset {
+    /// At the log start offset.
+    Earliest,
+    /// At the high watermark.
+    Latest,
+    /// At the first record that is not older than this time, in ms since the epoch.
+    Timestamp(i64),
+}
+
+/// A member's request for records.
+#[derive(Debug, Clone)]
+pub struct ShareFetch {
+    /// Group id.
+    pub group: Arc<str>,
+    /// Member id.
+    pub member: Arc<str>,
+    /// The group's settings.
+    pub policy: SharePolicy,
+    /// Where the group begins if it has no start offset.
+    pub auto_offset: AutoOffset,
+    /// How many records to acquire.
+    pub demand: Demand,
+    /// The most bytes to read.
+    pub max_bytes: usize,
+    /// Whether the first batch may be larger than that.
+    pub at_least_one_batch: bool,
+    /// When the request arrived.
+    pub received: Instant,
+    /// How long to wait for records from the object store.
+    pub remote_deadline: Instant,
+}
+
+/// The records that a member has acquired.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Delivery {
+    /// Their offsets, in ascending order.
+    pub acquired: Vec<AcquiredRecords>,
+    /// The batches that contain them, each in two pieces: its patched prefix and the rest.
+    pub pieces: Vec<Bytes>,
+}
+
+impl Delivery {
+    /// Keeps those of the batches that have acquired records.
+    fn new(acquired: Vec<AcquiredRecords>, batches: &[LogBatch], mut pieces: Vec<Bytes>) -> Self {
+        let mut is_needed = batches.iter().flat_map(|batch| {
+            let next = acquired.partition_point(|records| records.offsets.end <= batch.offsets.start);
+            [acquired.get(next).is_some_and(|records| records.offsets.start < batch.offsets.end); 2]
+        });
+        pieces.retain(|_| is_needed.next() == Some(true));
+        Self { acquired, pieces }
+    }
+}
+
+/// A fetch's place among those that wait for a share partition; ends when dropped.
+pub struct ShareWaiting {
+    partition: Arc<LivePartition>,
+    leader: Arc<Leader>,
+    group: Arc<str>,
+    waiter: Arc<Waiter>,
+}
+
+impl Drop for ShareWaiting {
+    fn drop(&mut self) {
+        self.leader.update(&self.partition, |inner| inner.turns(&self.group).leave(&self.waiter));
+    }
+}
+
+/// A fetch's turn to read and acquire; ends when dropped.
+struct Turn<'a> {
+    partition: &'a Arc<LivePartition>,
+    leader: &'a Arc<Leader>,
+    fetch: &'a ShareFetch,
+    /// Whether another turn would be of no use to the fetch.
+    is_served: bool,
+}
+
+impl Drop for Turn<'_> {
+    fn drop(&mut self) {
+        let served = self.is_served.then_some(&*self.fetch.member);
+        self.leader.update(self.partition, |inner| inner.turns(&self.fetch.group).end(served));
+    }
+}
+
+impl Turn<'_> {
+    async fn acquire(mut self) -> Result<Delivery, ShareError> {
+        let ShareFetch { group, member, demand, .. } = self.fetch;
+        for _ in 0..MAX_READS {
+            let Some(offsets) = self.next_read() else { break };
+            self.is_served = true;
+            if let Some((batches, pieces)) = self.read(offsets).await? {
+                // The locks begin after the read, however long it took.
+                let mut inner = self.leader.inner.lock();
+                let share = inner.core.group(group);
+                let acquired =
+                    share.map(|share| share.acquire(member, &batches, *demand, now())).unwrap_or_default();
+                drop(inner);
+                if batches.is_empty() || !acquired.is_empty() {
+                    return Ok(Delivery::new(acquired, &batches, pieces));
+                }
+            }
+            self.is_served = false;
+            tokio::task::yield_now().await;
+        }
+        Ok(Delivery::default())
+    }
+
+    fn next_read(&self) -> Option<Range<i64>> {
+        let mut inner = self.leader.inner.lock();
+        let share = inner.core.group(&self.fetch.group).ok()?;
+        share.policy = self.fetch.policy;
+        share.follow_log_start(self.partition.bounds().0, now());
+        share.next_read(self.partition.readable_with(&share.policy), self.fetch.demand.max_records)
+    }
+
+    /// Reads the batches that the fetch has space and time for; `None` if the log has changed meanwhile.
+    async fn read(&self, offsets: Range<i64>) -> Result<Option<(Vec<LogBatch>, Vec<Bytes>)>, ReadError> {
+        let Self { partition, fetch, .. } = *self;
+        let (first, prefix_end) = (offsets.start, partition.state.lock().prefix().end());
+        let read = Box::pin(partition.read_kept(offsets, fetch.max_bytes));
+        let read = if first < partition.local_log_start_offset() {
+            timeout_at(fetch.remote_deadline, read).await.unwrap_or_else(|_| Ok(partition.empty_slice()))
+        } else {
+            read.await
+        };
+        let state = partition.state.lock();
+        // The state may have forgotten which of the deleted or rewritten records were aborted.
+        if first < state.log_start_offset() || state.prefix().end() != prefix_end {
+            return Ok(None);
+        }
+        let mut slice = read?;
+        let aborted =
+            fetch.policy.read_committed.then(|| AbortedRecords::within(state.transactions(), slice.offsets));
+        drop(state);
+        if slice.size > fetch.max_bytes && !fetch.at_least_one_batch {
+            slice.pieces.clear();
+        }
+        let (mut batches, mut next) = (Vec::new(), first);
+        for batch in slice.pieces.chunks_exact(2) {
+            let header = BatchHeader::parse_split(&batch[0], &batch[1]);
+            let header = header.map_err(|e| ReadError::Unavailable(e.to_string()))?;
+            let base = header.base_offset;
+            if next < base {
+                // Offsets without records have empty batches, so this is no gap.
+                return Err(ReadError::Unavailable(format!("offset {next} cannot be read")));
+            }
+            next = base + header.offsets().map_or(0, i64::from);
+            // As in Kafka, markers are delivered, and the client acknowledges them as gaps.
+            let is_aborted =
+                !header.is_control() && aborted.as_ref().is_some_and(|all| all.contains(&header, base));
+            batches.push(LogBatch { offsets: base..next, is_gap: is_aborted || header.count == 0 });
+        }
+        Ok(Some((batches, slice.pieces)))
+    }
+}
+
+impl LivePartition {
+    /// Acquires the records that are available now. Returns none while it is the turn of another member.
+    pub async fn acquire_shared(self: &Arc<Self>, fetch: &ShareFetch) -> Result<Delivery, ShareError> {
+        let leader = &self.lead_shares_when_ready().await?;
+        let has_begun = |state: &ShareState| state.start_offset().is_some() && !state.is_imported();
+        if !self.state.lock().shares().get(&fetch.group).is_some_and(has_begun) {
+            Box::pin(self.start_share(fetch)).await?;
+        }
+        if !leader.inner.lock().turns(&fetch.group).begin(&fetch.member) {
+            return Ok(Delivery::default());
+        }
+        let delivery = Turn { partition: self, leader, fetch, is_served: false }.acquire().await?;
+        if !delivery.acquired.is_empty() {
+            if let Some(round) = leader.update(self, |inner| inner.confirm(fetch.received)) {
+                round.wait().await?;
+            }
+            self.count_traffic(delivery.pieces.iter().map(Bytes::len).sum());
+        }
+        Ok(delivery)
+    }
+
+    async fn start_share(self: &Arc<Self>, fetch: &ShareFetch) -> Result<(), ShareError> {
+        let (log_start, end) = self.bounds();
+        let offset = match fetch.auto_offset {
+            AutoOffset::Earliest => log_start,
+            AutoOffset::Latest => end,
+            AutoOffset::Timestamp(ms) => self.first_not_before(ms).await?.map_or(end, |record| record.offset),
+        };
+        self.change_shares(|shares| shares.start(&fetch.group, offset)).await
+    }
+
+    /// Applies all acknowledgements or none, during the call. Resolves when a quorum has them.
+    pub fn acknowledge_shared(
+        self: &Arc<Self>,
+        group: &str,
+        member: &Arc<str>,
+        policy: SharePolicy,
+        acknowledgements: &[(Range<i64>, Action)],
+    ) -> impl Future<Output = Result<(), ShareError>> + use<> {
+        let round = self.lead_shares().and_then(|leader| {
+            leader.update(self, |inner| {
+                let share = inner.core.group(group).map_err(|_| Refusal::NotHeld)?;
+                share.policy = policy;
+                share.acknowledge(member, acknowledgements, now())?;
+                Ok(inner.commit())
+            })
+        });
+        async { round?.wait().await }
+    }
+
+    /// Releases the records that a member holds.
+    pub fn release_shared(self: &Arc<Self>, group: &str, member: &str) {
+        let Some(leader) = self.share_leader.lock().clone() else { return };
+        leader.update(self, |inner| {
+            if let Ok(share) = inner.core.group(group) {
+                share.release_member(member, now());
+            }
+        });
+    }
+
+    /// Registers a fetch under the number `point`. It is woken when it is the member's turn to acquire, until it
+    /// has records, and when this node stops leading. Returns `None` if this node does not lead.
+    pub fn wait_shared(
+        self: Arc<Self>,
+        group: &Arc<str>,
+        member: &Arc<str>,
+        waiter: &Arc<Waiter>,
+        point: usize,
+    ) -> Option<ShareWaiting> {
+        let leader = self.lead_shares().ok()?;
+        let candidate = Candidate { member: member.clone(), waiter: waiter.clone(), point };
+        leader.update(&self, |inner| inner.turns(group).join(candidate));
+        Some(ShareWaiting { partition: self, leader, group: group.clone(), waiter: waiter.clone() })
+    }
+}
