@@ -55,6 +55,7 @@ pub const FIRST_LEVEL: Level = 1;
 /// Linked topics stay linked in a restore, and promoted ones can be attached again.
 /// The store of the archive is recorded ([`Command::SetArchiveId`]).
 /// 15: the controller can repair the cluster automatically.
+/// Clients can use share groups.
 pub const LEVELS: VersionRange = VersionRange { oldest: FIRST_LEVEL, newest: 15 };
 
 /// The level from which the controller can repair the cluster automatically.
@@ -63,6 +64,8 @@ pub const REPAIR_LEVEL: Level = 15;
 pub const ARCHIVE_ID_LEVEL: Level = 14;
 /// The level from which time limits hold at any write rate, and deleted topics can be erased.
 pub const EXPIRY_LEVEL: Level = 14;
+/// The level from which every node can read the records and control entries of share groups.
+pub const SHARE_GROUPS_LEVEL: Level = 15;
 /// The level from which a leader can expire idle producers.
 pub const PRODUCER_EXPIRY_LEVEL: Level = 14;
 /// The level that introduced subscriptions to client metrics.

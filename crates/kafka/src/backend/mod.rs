@@ -19,6 +19,7 @@ mod log_dir;
 mod quorum;
 mod reassignment;
 mod records;
+mod share;
 mod transactions;
 mod users;
 mod view;
@@ -51,6 +52,10 @@ pub use reassignment::{Reassign, Reassignment};
 pub use records::{
     Appended, EpochEnd, FoundOffset, LeaderHint, OffsetQuery, OffsetSpec, ProduceOptions, ProduceOutcome,
     ProducerIdentity, ReadOutcome, ReadRequest, Watch, WatchPoint,
+};
+pub use share::{
+    AcknowledgeType, Acknowledgement, AcquireRequest, AcquiredRange, Acquisition, ShareApi, ShareFailure,
+    ShareMember, ShareOffsetReset, ShareSettings,
 };
 pub use transactions::{Addition, InTransaction, ProducerInfo, TransactionApi, TransactionInfo};
 pub use users::Users;
