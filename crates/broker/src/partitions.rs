@@ -17,7 +17,7 @@ use uuid::Uuid;
 use crate::failures::Failures;
 use chronik_cluster::view::raft_id;
 use chronik_metadata::{BrokerId, MetadataImage, Replica, Topic, brokers_of};
-use chronik_partition::{LivePartition, NodeWide, PartitionMachine, RemoteLogReader};
+use chronik_partition::{ChangedPartitions, LivePartition, NodeWide, PartitionMachine, RemoteLogReader};
 use chronik_raft::{Group, GroupId, GroupSpec, Groups, RaftNodeId};
 
 /// How many replicas are started or removed at the same time. Each waits for the disk. A topic may have thousands of partitions, which then
@@ -123,6 +123,16 @@ impl Partitions {
     /// How long proposals took until they were committed and answered, over all partitions that this node led.
     pub fn commits(&self) -> &LatencyHistogram {
         &self.shared.commits
+    }
+
+    /// The partitions, led or not, whose share state or leader may have changed.
+    pub fn share_changes(&self) -> &ChangedPartitions {
+        &self.shared.share_changes
+    }
+
+    /// Those of them in which records wait for their dead letters.
+    pub fn dead_letters(&self) -> &ChangedPartitions {
+        &self.shared.dead_letters
     }
 
     /// Bytes of record batches that were committed, over all partitions while this node led them.

@@ -1,6 +1,6 @@
 //! The API layer: adapters that pass requests to the services.
 //!
-//! - [`kafka`], [`transactions`]: Kafka clients; [`admin`]: the admin API; [`peers`]: other nodes;
+//! - [`kafka`], [`transactions`], [`share_records`]: Kafka clients; [`admin`]: the admin API; [`peers`]: other nodes;
 //! - [`access`]: users, ACLs, quotas and API keys, for Kafka clients and the admin API;
 //! - [`records`]: reads and writes of records through the admin API;
 //! - [`dry_run`]: validates the changes that have no plan;
@@ -15,5 +15,6 @@ pub(crate) mod peers;
 mod problem;
 mod records;
 mod settings;
+mod share_records;
 mod steering;
 mod transactions;

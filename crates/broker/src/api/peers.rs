@@ -15,6 +15,7 @@ use crate::maintenance::Maintenance;
 use crate::placement::Placement;
 use crate::record_access::RecordAccess;
 use crate::records::Records;
+use crate::share_partitions::SharePartitions;
 use crate::status::StatusService;
 use crate::topic_changes::TopicChanges;
 use crate::transactions::Transactions;
@@ -29,6 +30,7 @@ pub(crate) fn serve(node: &Node, handlers: &Handlers) {
     handlers.serve(&node.records, Records::look_up_forwarded);
     handlers.serve(&node.records, Records::delete_forwarded);
     handlers.serve(&node.records, Records::undelete_forwarded);
+    handlers.serve(&SharePartitions::new(node.context.clone()), SharePartitions::respond);
     handlers.serve(&node.record_access, RecordAccess::offsets_here);
     handlers.serve(&node.record_access, RecordAccess::read_for_peer);
     handlers.serve(&node.placement, Placement::hand_over_for_peer);

@@ -87,6 +87,8 @@ pub enum Method {
     RecordOffsets = 50,
     /// Read or search records for an operator, at the partition's leader.
     ReadRecords = 51,
+    /// Read or change the state of a share group, at the leader of the partitions.
+    ShareState = 80,
     /// Handle, or pass on, a call whose own stream is cut.
     Relay = 60,
 }
@@ -105,6 +107,7 @@ impl Method {
             | Self::ListOffset
             | Self::RecordOffsets
             | Self::ReadRecords
+            | Self::ShareState
             | Self::DeleteRecords
             | Self::UndeleteRecords
             | Self::LogMarks

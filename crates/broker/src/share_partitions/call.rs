@@ -1,0 +1,132 @@
+//! The call that reads or changes share state at the leader of some partitions.
+//!
+//! Must never: write share state below its feature level, or let a group begin in a partition that is being
+//! restored, whose state is yet to be imported.
+
+use std::time::Duration;
+
+use futures::future::join_all;
+use kafka_protocol::error::ResponseError;
+use serde::{Deserialize, Serialize};
+
+use super::SharePartitions;
+use chronik_cluster::calls::{JsonCall, Method};
+use chronik_log::epochs::leader_epoch;
+use chronik_log::share::{Refusal, ShareState};
+use chronik_metadata::SHARE_GROUPS_LEVEL;
+use chronik_partition::{LivePartition, ShareError};
+use chronik_raft::GroupId;
+
+/// How long a leader may take for an operation.
+pub(super) const LEADER_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// Operations on the state of one share group.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct ShareStateCall {
+    pub(super) group: String,
+    pub(super) operations: Vec<(GroupId, Operation)>,
+}
+
+impl JsonCall for ShareStateCall {
+    const METHOD: Method = Method::ShareState;
+    /// For each operation, its outcome or a Kafka error code.
+    type Reply = Vec<Result<Outcome, i16>>;
+}
+
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+pub(super) enum Operation {
+    Describe,
+    Initialize,
+    Import { start_offset: i64 },
+    Reset { start_offset: i64, revision: u64 },
+    Delete { revision: u64 },
+}
+
+/// The progress of a share group in a partition.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct ShareOffsets {
+    /// The offset of the oldest unfinished record, or -1.
+    pub(crate) start_offset: i64,
+    pub(crate) leader_epoch: i32,
+    /// The number of unfinished offsets, or -1.
+    pub(crate) lag: i64,
+}
+
+/// The committed state after an operation.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Outcome {
+    pub(super) offsets: ShareOffsets,
+    /// 0 if the group has no state.
+    pub(super) revision: u64,
+    /// False after an import for a group that has begun here.
+    pub(super) is_applied: bool,
+}
+
+impl Outcome {
+    fn read(partition: &LivePartition, group: &str, is_applied: bool) -> Self {
+        let (state, (log_start, end)) =
+            (partition.share_state(group).unwrap_or_default(), partition.bounds());
+        // Kafka reports no start offset before the first acknowledgement. Here a backlog is reported too.
+        let lag = state.lag(log_start..end).filter(|lag| *lag > 0 || !state.is_at_auto_offset());
+        let offsets = ShareOffsets {
+            start_offset: lag.and(state.start_offset()).unwrap_or(-1),
+            leader_epoch: leader_epoch(partition.applied_term()),
+            lag: lag.unwrap_or(-1),
+        };
+        Self { offsets, revision: state.revision(), is_applied }
+    }
+}
+
+/// The Kafka error for a failed operation on a share partition.
+pub(crate) fn error_code(error: &ShareError) -> ResponseError {
+    match error {
+        ShareError::NotLeader => ResponseError::NotLeaderOrFollower,
+        ShareError::Unavailable | ShareError::DiskFull | ShareError::Read(_) => {
+            ResponseError::KafkaStorageError
+        }
+        ShareError::Refused(Refusal::UnknownGroup) => ResponseError::GroupIdNotFound,
+        ShareError::Refused(Refusal::TooManyGroups) => ResponseError::PolicyViolation,
+        ShareError::Refused(Refusal::StaleRevision) => ResponseError::FencedStateEpoch,
+        ShareError::Refused(Refusal::NotHeld) => ResponseError::InvalidRecordState,
+        ShareError::Refused(Refusal::NeverAcquired) => ResponseError::InvalidRequest,
+    }
+}
+
+impl SharePartitions {
+    /// Runs the operations in partitions that this node leads.
+    pub(crate) async fn respond(self, call: ShareStateCall) -> Result<Vec<Result<Outcome, i16>>, String> {
+        let ShareStateCall { group, operations } = call;
+        let replies = operations.into_iter().map(async |(id, operation)| {
+            match tokio::time::timeout(LEADER_TIMEOUT, self.run_here(&group, id, operation)).await {
+                Err(_) | Ok(Err(ShareError::NotLeader)) => Err(ResponseError::LeaderNotAvailable.code()),
+                Ok(result) => result.map_err(|error| error_code(&error).code()),
+            }
+        });
+        Ok(join_all(replies).await)
+    }
+
+    async fn run_here(&self, group: &str, id: GroupId, operation: Operation) -> Result<Outcome, ShareError> {
+        let image = self.context.metadata.image();
+        let partition = self.context.partitions.get(id).filter(|_| image.level() >= SHARE_GROUPS_LEVEL);
+        let partition = partition.ok_or(ShareError::NotLeader)?;
+        let is_restoring = image.partition(id).is_none_or(|(_, _, assigned)| assigned.restoring.is_some());
+        let mut is_applied = true;
+        match operation {
+            Operation::Describe => _ = partition.confirm_leadership().await.ok_or(ShareError::NotLeader)?,
+            Operation::Initialize | Operation::Reset { .. } if is_restoring => {
+                return Err(ShareError::NotLeader);
+            }
+            Operation::Initialize => partition.initialize_share(group).await?,
+            Operation::Import { start_offset } => {
+                let mut state = ShareState::from_batches(start_offset, &[]);
+                state.set_paused(partition.share_state(group).is_some_and(|present| present.is_paused()));
+                is_applied = partition.import_share(group, Some(state)).await?;
+            }
+            Operation::Reset { start_offset, revision } => {
+                partition.reset_share(group, start_offset, Some(revision)).await?;
+            }
+            Operation::Delete { revision } => partition.delete_share(group, Some(revision)).await?,
+        }
+        Ok(Outcome::read(&partition, group, is_applied))
+    }
+}
