@@ -122,6 +122,7 @@ pub struct NodeWide {
     pub share_changes: ChangedPartitions,
     /// Those of them in which records wait for their dead letters.
     pub dead_letters: ChangedPartitions,
+    share_entries: share::EntryCache,
     /// Bytes of batches that wait for a proposal, over all partitions.
     queued: AtomicUsize,
     tick: Arc<tick::BatchingTick>,
@@ -139,6 +140,7 @@ impl Default for NodeWide {
             appended: AtomicU64::new(0),
             share_changes: ChangedPartitions::default(),
             dead_letters: ChangedPartitions::default(),
+            share_entries: share::EntryCache::default(),
             queued: AtomicUsize::default(),
             tick: Arc::default(),
             is_any_broken: AtomicBool::new(false),

@@ -267,7 +267,7 @@ async fn read_entries(
     blocking::run(read).await.unwrap_or(Ok(Vec::new()))
 }
 
-fn slice(
+pub(super) fn slice(
     pieces: Vec<Piece>,
     wanted: &Range<i64>,
     max_bytes: usize,

@@ -9,13 +9,13 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use chronik_log::share::{AcquiredRecords, Action, Demand, LogBatch, Refusal, SharePolicy, ShareState};
-use chronik_log::{AbortedRecords, BatchHeader};
-use tokio::time::{Instant, timeout_at};
+use tokio::time::Instant;
 
 use super::ShareError;
 use super::leader::{Leader, now};
+use super::reader::ReadLimits;
 use super::turns::Candidate;
-use crate::{LivePartition, ReadError, Waiter};
+use crate::{LivePartition, Waiter};
 
 /// The most reads in one turn. A fetch reads again if it has found only gaps.
 const MAX_READS: usize = 16;
@@ -107,11 +107,14 @@ impl Drop for Turn<'_> {
 
 impl Turn<'_> {
     async fn acquire(mut self) -> Result<Delivery, ShareError> {
-        let ShareFetch { group, member, demand, .. } = self.fetch;
+        let ShareFetch { group, member, demand, policy, .. } = self.fetch;
+        let ShareFetch { max_bytes, at_least_one_batch, remote_deadline, .. } = *self.fetch;
+        let limits = ReadLimits { max_bytes, at_least_one_batch, remote_deadline };
         for _ in 0..MAX_READS {
             let Some(offsets) = self.next_read() else { break };
             self.is_served = true;
-            if let Some((batches, pieces)) = self.read(offsets).await? {
+            let read = Box::pin(self.partition.read_shared(offsets, policy.read_committed, limits));
+            if let Some((batches, pieces)) = read.await? {
                 // The locks begin after the read, however long it took.
                 let mut inner = self.leader.inner.lock();
                 let share = inner.core.group(group);
@@ -134,46 +137,6 @@ impl Turn<'_> {
         share.policy = self.fetch.policy;
         share.follow_log_start(self.partition.bounds().0, now());
         share.next_read(self.partition.readable_with(&share.policy), self.fetch.demand.max_records)
-    }
-
-    /// Reads the batches that the fetch has space and time for; `None` if the log has changed meanwhile.
-    async fn read(&self, offsets: Range<i64>) -> Result<Option<(Vec<LogBatch>, Vec<Bytes>)>, ReadError> {
-        let Self { partition, fetch, .. } = *self;
-        let (first, prefix_end) = (offsets.start, partition.state.lock().prefix().end());
-        let read = Box::pin(partition.read_kept(offsets, fetch.max_bytes));
-        let read = if first < partition.local_log_start_offset() {
-            timeout_at(fetch.remote_deadline, read).await.unwrap_or_else(|_| Ok(partition.empty_slice()))
-        } else {
-            read.await
-        };
-        let state = partition.state.lock();
-        // The state may have forgotten which of the deleted or rewritten records were aborted.
-        if first < state.log_start_offset() || state.prefix().end() != prefix_end {
-            return Ok(None);
-        }
-        let mut slice = read?;
-        let aborted =
-            fetch.policy.read_committed.then(|| AbortedRecords::within(state.transactions(), slice.offsets));
-        drop(state);
-        if slice.size > fetch.max_bytes && !fetch.at_least_one_batch {
-            slice.pieces.clear();
-        }
-        let (mut batches, mut next) = (Vec::new(), first);
-        for batch in slice.pieces.chunks_exact(2) {
-            let header = BatchHeader::parse_split(&batch[0], &batch[1]);
-            let header = header.map_err(|e| ReadError::Unavailable(e.to_string()))?;
-            let base = header.base_offset;
-            if next < base {
-                // Offsets without records have empty batches, so this is no gap.
-                return Err(ReadError::Unavailable(format!("offset {next} cannot be read")));
-            }
-            next = base + header.offsets().map_or(0, i64::from);
-            // As in Kafka, markers are delivered, and the client acknowledges them as gaps.
-            let is_aborted =
-                !header.is_control() && aborted.as_ref().is_some_and(|all| all.contains(&header, base));
-            batches.push(LogBatch { offsets: base..next, is_gap: is_aborted || header.count == 0 });
-        }
-        Ok(Some((batches, slice.pieces)))
     }
 }
 

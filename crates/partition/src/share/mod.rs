@@ -2,6 +2,7 @@
 //!
 //! - [`leader`]: commits changes, confirms the leadership and expires locks;
 //! - [`delivery`]: acquires and acknowledges records for members; [`turns`]: the order of waiting fetches;
+//! - [`reader`]: reads the batches of a fetch;
 //! - [`admin`]: reads and changes the state for coordinators and operators;
 //! - [`changed`]: reports changed partitions to the node's background tasks.
 
@@ -9,6 +10,7 @@ mod admin;
 mod changed;
 mod delivery;
 mod leader;
+mod reader;
 mod turns;
 
 use chronik_log::share::Refusal;
@@ -18,6 +20,7 @@ use crate::ReadError;
 pub use changed::ChangedPartitions;
 pub use delivery::{AutoOffset, Delivery, ShareFetch, ShareWaiting};
 pub(crate) use leader::Leader;
+pub(crate) use reader::EntryCache;
 
 /// Why an operation on a share partition failed.
 #[derive(Debug, thiserror::Error)]

@@ -135,3 +135,18 @@ async fn a_batch_that_does_not_fit_is_not_acquired() {
     );
     assert_eq!(node.acquire(ShareFetch { max_bytes: 500, ..fetch("a") }).await, [(0..1, 1)]);
 }
+
+#[tokio::test]
+async fn fetches_that_split_and_span_large_entries_get_their_own_batches() {
+    let (node, record) = (Node::start().await, large(40_000));
+    for _ in 0..3 {
+        futures::future::join_all((0..5).map(|_| node.queue(&record))).await;
+    }
+    assert_eq!(node.entries().len(), 3);
+    let demand = Demand { max_records: 3, is_record_limit: true, batch_size: 3 };
+    for first in (0..15).step_by(3) {
+        let delivery = node.partition.acquire_shared(&ShareFetch { demand, ..fetch("a") }).await.unwrap();
+        let expected = [0, 1, 2].map(|index| served(&record, first + index, node.epoch()));
+        assert!(delivery.pieces.concat() == expected.concat(), "from {first}");
+    }
+}
