@@ -187,6 +187,16 @@ impl SharePartition {
         })
     }
 
+    /// Undoes an acquisition whose records were never sent, so that it does not count as a delivery.
+    pub fn withdraw(&mut self, member: &str, offsets: Range<i64>, delivery_count: i16) {
+        for (part, lock) in self.locks.cloned_within(offsets) {
+            if *lock.member == *member && lock.deliveries.count == delivery_count {
+                self.locks.remove(part.clone());
+                self.available.insert(part, Deliveries { count: delivery_count - 1, ..lock.deliveries });
+            }
+        }
+    }
+
     /// Releases the records that a member holds.
     pub fn release_member(&mut self, member: &str, now: Now) {
         self.release_if(|lock| *lock.member == *member, now);

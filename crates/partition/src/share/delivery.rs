@@ -154,7 +154,20 @@ impl LivePartition {
         let delivery = Turn { partition: self, leader, fetch, is_served: false }.acquire().await?;
         if !delivery.acquired.is_empty() {
             if let Some(round) = leader.update(self, |inner| inner.confirm(fetch.received)) {
-                round.wait().await?;
+                round.wait().await.inspect_err(|_| {
+                    // This leader may resume its term, with its locks.
+                    leader.update(self, |inner| {
+                        if let Ok(share) = inner.core.group(&fetch.group) {
+                            for records in &delivery.acquired {
+                                share.withdraw(
+                                    &fetch.member,
+                                    records.offsets.clone(),
+                                    records.delivery_count,
+                                );
+                            }
+                        }
+                    });
+                })?;
             }
             self.count_traffic(delivery.pieces.iter().map(Bytes::len).sum());
         }

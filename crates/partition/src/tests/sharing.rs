@@ -150,3 +150,20 @@ async fn fetches_that_split_and_span_large_entries_get_their_own_batches() {
         assert!(delivery.pieces.concat() == expected.concat(), "from {first}");
     }
 }
+
+#[tokio::test]
+async fn records_are_neither_delivered_nor_counted_if_the_leadership_is_not_confirmed() {
+    let node = Node::start().await;
+    node.acquire(fetch("a")).await;
+    node.append(&batch(2)).await.unwrap();
+    let request = fetch("a");
+    let mut acquiring = std::pin::pin!(node.partition.acquire_shared(&request));
+    while node.partition.share_view("g", 100).unwrap().in_flight.is_empty() {
+        tokio::task::yield_now().await;
+        assert!(futures::poll!(&mut acquiring).is_pending());
+    }
+    node.partition.unsettled.store(true, Ordering::Release);
+    assert!(matches!(soon(acquiring).await, Err(ShareError::NotLeader)));
+    node.partition.unsettled.store(false, Ordering::Release);
+    assert_eq!(node.acquire(fetch("b")).await, [(0..2, 1)]);
+}
