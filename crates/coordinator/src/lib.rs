@@ -3,7 +3,8 @@
 //!
 //! There are three layers, the lowest one first; none of them knows those above it:
 //!
-//! - [`group`] is one group of the classic protocol as a pure state machine, and [`consumer`] one of the consumer protocol;
+//! - [`group`] is one group of the classic protocol as a pure state machine, [`consumer`] one of the consumer protocol, and
+//!   [`share`] a share group;
 //! - `shard` is one partition of `__consumer_offsets`: a task that owns its groups, drives their timers and appends
 //!   their records;
 //! - [`Coordinator`] routes each request to the shard of its group, and speaks Kafka's request and response structs.
@@ -24,6 +25,7 @@ pub mod offsets;
 pub mod records;
 mod service;
 mod shard;
+pub mod share;
 mod store;
 pub mod transactions;
 mod wire;
@@ -33,7 +35,8 @@ use std::time::Duration;
 pub use service::{Client, Coordinator, GroupReport, GroupRequest, MayDescribe, MemberReport, partition_for};
 pub use shard::{LiveOffset, SteeringError, is_copy};
 pub use store::{
-    Catalog, GroupSettings, KnownTopic, Logged, OffsetStore, StateLog, StateRecord, TransactionStep,
+    Catalog, GroupSettings, KnownTopic, Logged, OffsetStore, SharePartitions, StateLog, StateRecord,
+    TransactionStep,
 };
 
 /// The coordinator's settings.
@@ -49,6 +52,8 @@ pub struct CoordinatorConfig {
     pub group_max_size: usize,
     /// `group.consumer.max.size`: the same for groups of the consumer protocol.
     pub consumer_group_max_size: usize,
+    /// `group.share.max.size`: the same for share groups.
+    pub share_group_max_size: usize,
     /// The most bytes that the members of one group may hold together, and that the group's record may have. Kafka
     /// limits the record to the message size of `__consumer_offsets`, 1 MiB by default.
     pub group_max_bytes: usize,
@@ -84,6 +89,7 @@ impl Default for CoordinatorConfig {
             max_session_timeout: Duration::from_mins(30),
             group_max_size: 10_000,
             consumer_group_max_size: 10_000,
+            share_group_max_size: 200,
             group_max_bytes: 32 << 20,
             members_max_bytes: 256 << 20,
             offsets_max_bytes: 256 << 20,
@@ -106,6 +112,7 @@ impl CoordinatorConfig {
             initial_rebalance_delay_ms: ms(self.initial_rebalance_delay),
             max_size: self.group_max_size.max(1),
             consumer_max_size: self.consumer_group_max_size.max(1),
+            share_max_size: self.share_group_max_size.max(1),
             max_bytes: self.group_max_bytes,
             new_member_join_timeout_ms: ms(self.new_member_join_timeout),
         }

@@ -1,7 +1,8 @@
 //! The records of `__consumer_offsets`, in Kafka's own formats: `OffsetCommitKey` 0–1 with `OffsetCommitValue` 0–4,
 //! `GroupMetadataKey` 2 with `GroupMetadataValue` 0–4. This broker writes key 1 with the value that [`OffsetFormat`]
 //! names (value 1 if the client set a retention time), and key 2 with value 3. A record without a value is a tombstone.
-//! The records of the consumer protocol are in [`crate::consumer::records`].
+//! The records of the consumer protocol are in [`crate::consumer::records`], those of share groups in
+//! [`crate::share::records`].
 //!
 //! Must never panic on what it reads, and must never take a record that it does not understand for one that it does.
 
@@ -10,6 +11,7 @@ use kafka_protocol::protocol::StrBytes;
 use uuid::Uuid;
 
 use super::consumer::records::ConsumerKey;
+use super::share::records::ShareKey;
 use super::wire::{Reader, WireError, Writer};
 
 /// Why a record cannot be read or written.
@@ -49,6 +51,13 @@ pub enum Key {
         group: StrBytes,
         /// The part.
         key: ConsumerKey,
+    },
+    /// A part of a share group.
+    Share {
+        /// The group.
+        group: StrBytes,
+        /// The part.
+        key: ShareKey,
     },
 }
 
@@ -140,6 +149,7 @@ impl Key {
                 writer.string(group, "group")?;
             }
             Self::Consumer { group, key } => key.write(group, &mut writer)?,
+            Self::Share { group, key } => key.write(group, &mut writer)?,
         }
         Ok(writer.finish())
     }
@@ -157,6 +167,9 @@ impl Key {
                 partition: reader.i32("partition")?,
             }),
             2 => Ok(Self::Group { group: reader.string("group")? }),
+            version @ 10..=15 => {
+                ShareKey::read(version, &mut reader).map(|(group, key)| Self::Share { group, key })
+            }
             version => {
                 ConsumerKey::read(version, &mut reader).map(|(group, key)| Self::Consumer { group, key })
             }

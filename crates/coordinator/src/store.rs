@@ -3,10 +3,14 @@
 
 use bytes::Bytes;
 use chronik_log::{NewMarker, Outcome, ProducerEpoch};
+use futures::future::BoxFuture;
+use kafka_protocol::ResponseError;
 use kafka_protocol::protocol::StrBytes;
 use uuid::Uuid;
 
+use crate::consumer::Partition;
 use crate::records::OffsetFormat;
+use crate::share::StateChange;
 
 /// A record of an internal topic: its key and its value. `None` in place of the value is a tombstone.
 pub type StateRecord = (Bytes, Option<Bytes>);
@@ -20,7 +24,8 @@ pub struct KnownTopic {
     pub partitions: i32,
 }
 
-/// The timing of one group of the consumer protocol, in milliseconds. The defaults are Kafka's.
+/// The timing of one group of the consumer protocol, in milliseconds. The defaults are Kafka's. Share groups have the same
+/// settings with the prefix `share`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct GroupSettings {
     /// `consumer.session.timeout.ms`: how long a member may be silent.
@@ -54,6 +59,25 @@ pub trait Catalog: Send + Sync + 'static {
 
     /// Returns the settings of a group. Called at every heartbeat too.
     fn group_settings(&self, group: &str) -> GroupSettings;
+
+    /// The same for a share group.
+    fn share_group_settings(&self, group: &str) -> GroupSettings {
+        self.group_settings(group)
+    }
+}
+
+/// The leaders of the partitions in which share groups have their state.
+pub trait SharePartitions: Send + Sync + 'static {
+    /// Whether every node can read the records and the state of share groups.
+    fn is_enabled(&self) -> bool;
+
+    /// Changes the state of a group. Resolves within seconds, with a result for each change, in order. A change that has
+    /// failed may still take effect, but not after a later change of the same partition.
+    fn change<'a>(
+        &'a self,
+        group: &'a str,
+        changes: &'a [(Partition, StateChange)],
+    ) -> BoxFuture<'a, Vec<Result<(), ResponseError>>>;
 }
 
 /// What a transaction writes to `__consumer_offsets`.

@@ -128,7 +128,7 @@ impl Member {
 }
 
 /// Sorts topic names and drops repetitions.
-pub(super) fn distinct(mut topics: Vec<StrBytes>) -> Vec<StrBytes> {
+pub(crate) fn distinct(mut topics: Vec<StrBytes>) -> Vec<StrBytes> {
     topics.sort_unstable();
     topics.dedup();
     topics

@@ -36,6 +36,7 @@ pub use assignors::Assignor;
 pub use embedded::CONSUMER;
 pub use fences::{Fetcher, SteeringObstacle};
 pub use heartbeat::{Heartbeat, HeartbeatReply, LEAVE, LEAVE_TEMPORARILY, Rejection};
+pub(crate) use member::distinct;
 pub use member::{ClassicMetadata, Member, MemberState, Profile, Subscription};
 pub use offsets::Committer;
 pub use steering::Paused;

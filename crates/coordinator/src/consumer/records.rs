@@ -85,7 +85,7 @@ fn compact() -> Writer {
 }
 
 /// Begins a value of version 0.
-fn value() -> Writer {
+pub(crate) fn value() -> Writer {
     let mut writer = compact();
     writer.i16(0);
     writer
@@ -97,7 +97,7 @@ fn nested(bytes: Bytes) -> Reader {
     reader
 }
 
-fn open(bytes: &Bytes) -> Result<Reader, RecordError> {
+pub(crate) fn open(bytes: &Bytes) -> Result<Reader, RecordError> {
     let mut reader = nested(bytes.clone());
     match reader.i16("version")? {
         0 => Ok(reader),
@@ -119,7 +119,7 @@ fn write_milliseconds(writer: &mut Writer, milliseconds: u64) {
 }
 
 /// Writes sorted partitions by topic. `epochs` has the assignment epoch of each partition, if they are to be stored.
-fn write_partitions<'a>(
+pub(crate) fn write_partitions<'a>(
     writer: &mut Writer,
     partitions: impl IntoIterator<Item = &'a Partition>,
     epochs: Option<&BTreeMap<Partition, i32>>,
@@ -156,7 +156,7 @@ fn read_partitions(reader: &mut Reader, epoch: i32) -> Result<BTreeMap<Partition
     Ok(all)
 }
 
-fn read_set(reader: &mut Reader) -> Result<BTreeSet<Partition>, WireError> {
+pub(crate) fn read_set(reader: &mut Reader) -> Result<BTreeSet<Partition>, WireError> {
     Ok(read_partitions(reader, 0)?.into_keys().collect())
 }
 

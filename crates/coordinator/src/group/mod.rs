@@ -53,6 +53,8 @@ pub struct GroupLimits {
     pub max_size: usize,
     /// `group.consumer.max.size`: the same for a group of the consumer protocol.
     pub consumer_max_size: usize,
+    /// The most members of a share group.
+    pub share_max_size: usize,
     /// The most bytes that the members of a group may hold together, and that its stored metadata may have.
     pub max_bytes: usize,
     /// How long the first join of a member may stay parked, in milliseconds.

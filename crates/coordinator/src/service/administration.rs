@@ -16,13 +16,14 @@ use super::{Client, Coordinator, GroupRequest, code, detached};
 use crate::OffsetStore;
 use crate::consumer::CONSUMER;
 use crate::group::{Group, Member, State};
-use crate::shard::Entry;
+use crate::shard::{Entry, Shard};
+use crate::share::SHARE;
 
 /// The type of groups that use the classic protocol.
 const CLASSIC: &str = "classic";
 
 impl<S: OffsetStore> GroupRequest<S> for DescribeGroupsRequest {
-    /// The groups' `authorized_operations` are left unset. As in Kafka, groups of the consumer protocol are not found.
+    /// The groups' `authorized_operations` are left unset. As in Kafka, only classic groups are found.
     async fn answered_by(self, coordinator: &Coordinator<S>, client: Client<'_>) -> DescribeGroupsResponse {
         let confirmed = coordinator.confirm_partitions(coordinator.partitions_of(&self.groups)).await;
         let mut groups = Vec::with_capacity(self.groups.len());
@@ -31,7 +32,7 @@ impl<S: OffsetStore> GroupRequest<S> for DescribeGroupsRequest {
                 .read_group(&confirmed, &id, |shard, id| {
                     shard
                         .group(id)
-                        .filter(|entry| entry.consumer.is_none())
+                        .filter(|entry| entry.consumer.is_none() && entry.share_group.is_none())
                         .map(|entry| described(&entry.group))
                         .ok_or(ResponseError::GroupIdNotFound)
                 })
@@ -46,7 +47,7 @@ impl<S: OffsetStore> GroupRequest<S> for ListGroupsRequest {
     /// The groups of every partition that this node leads.
     async fn answered_by(self, coordinator: &Coordinator<S>, _: Client<'_>) -> ListGroupsResponse {
         let types: Vec<_> =
-            [CLASSIC, CONSUMER].into_iter().filter(|name| passes(&self.types_filter, name)).collect();
+            [CLASSIC, CONSUMER, SHARE].into_iter().filter(|name| passes(&self.types_filter, name)).collect();
         if types.is_empty() {
             return ListGroupsResponse::default();
         }
@@ -102,6 +103,11 @@ impl<S: OffsetStore> Coordinator<S> {
     async fn delete_group(&self, id: &StrBytes) -> Result<(), ResponseError> {
         let partition = self.partition_of(id)?;
         let id = detached(id);
+        let is_share_group = self.in_group(&id, |shard, id| Ok(shard.share_group(id).is_some())).await?;
+        let begin = |shard: &mut Shard, id: &StrBytes| shard.begin_share_deletion(id, None);
+        // Keeps members out until the group is deleted.
+        let _operation =
+            if is_share_group { Some(self.run_state_operation(&id, begin).await?) } else { None };
         self.call_shard(partition, move |shard, answer| shard.delete_group(&id, answer)).await
     }
 }
@@ -111,10 +117,11 @@ fn passes(filter: &[StrBytes], value: &str) -> bool {
     filter.is_empty() || filter.iter().any(|wanted| wanted.eq_ignore_ascii_case(value))
 }
 
-fn listed(Entry { group, consumer, .. }: &Entry) -> ListedGroup {
-    let (protocol_type, state, group_type) = match consumer {
-        Some(consumer) => (StrBytes::from_static_str(CONSUMER), consumer.state().name(), CONSUMER),
-        None => (group.protocol_type().cloned().unwrap_or_default(), group.state().name(), CLASSIC),
+fn listed(Entry { group, consumer, share_group, .. }: &Entry) -> ListedGroup {
+    let (protocol_type, state, group_type) = match (consumer, share_group) {
+        (_, Some(share)) => (StrBytes::from_static_str(SHARE), share.state(), SHARE),
+        (Some(consumer), None) => (StrBytes::from_static_str(CONSUMER), consumer.state().name(), CONSUMER),
+        (None, None) => (group.protocol_type().cloned().unwrap_or_default(), group.state().name(), CLASSIC),
     };
     ListedGroup::default()
         .with_group_id(GroupId(group.id().clone()))

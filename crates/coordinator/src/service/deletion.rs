@@ -1,4 +1,4 @@
-//! Deletes the committed offsets and the pauses of deleted topics.
+//! Deletes the committed offsets and the pauses of deleted topics, and removes these topics from share groups.
 
 use kafka_protocol::ResponseError;
 
@@ -19,7 +19,9 @@ impl<S: OffsetStore> Coordinator<S> {
             let (is_kept, store) = (self.is_kept(), self.store.clone());
             let has_orphans = self.call_shard(partition, move |shard, answer| {
                 let pauses = shard.orphaned_pauses(&|topic| store.keeps_topic(topic));
-                let _ = answer.send(Ok(shard.has_orphans(&is_kept) || !pauses.is_empty()));
+                let shares = shard.orphaned_share_topics(&|topic| store.keeps_topic(topic));
+                let _ =
+                    answer.send(Ok(shard.has_orphans(&is_kept) || !pauses.is_empty() || !shares.is_empty()));
             });
             // A partition that is being loaded looks for such offsets itself.
             if has_orphans.await == Ok(true) {
@@ -35,6 +37,7 @@ impl<S: OffsetStore> Coordinator<S> {
             let forgotten = self.call_shard(partition, move |shard, answer| {
                 shard.forget_orphans(&is_kept);
                 shard.forget_orphaned_pauses(&|topic| store.keeps_topic(topic));
+                shard.forget_orphaned_share_topics(&|topic| store.keeps_topic(topic));
                 let _ = answer.send(Ok(()));
             });
             // If another node leads the partition by now, it looks for such offsets when it loads the partition.

@@ -10,6 +10,8 @@ mod deletion;
 mod membership;
 mod pending;
 mod reporting;
+mod share_state;
+mod shares;
 #[cfg(test)]
 mod tests;
 
@@ -31,7 +33,7 @@ use super::memory_budget::GroupMemory;
 use super::offsets::is_kept;
 use super::records::CommittedOffset;
 use super::shard::{self, Operation, Responder, Shard};
-use super::{CoordinatorConfig, OffsetStore};
+use super::{CoordinatorConfig, OffsetStore, SharePartitions};
 
 /// How many operations may wait for one shard. Further senders wait for a free slot.
 const OPERATIONS: usize = 256;
@@ -76,6 +78,7 @@ pub struct Coordinator<S> {
     tickets: AtomicU64,
     /// Held while a regular expression is evaluated, so that subscriptions occupy one thread at most.
     regex_turn: Arc<tokio::sync::Mutex<()>>,
+    share_partitions: Option<Arc<dyn SharePartitions>>,
 }
 
 /// The client that sent a request.
@@ -112,6 +115,7 @@ impl<S: OffsetStore> Coordinator<S> {
             shards: Mutex::new(HashMap::new()),
             tickets: AtomicU64::new(0),
             regex_turn: Arc::default(),
+            share_partitions: None,
         }
     }
 

@@ -11,6 +11,7 @@ use crate::group::{Group, Member};
 use crate::offsets::Topics;
 use crate::records::assigned_partitions;
 use crate::shard::Entry;
+use crate::share::{ASSIGNOR, ShareGroup, ShareMember};
 use crate::{Catalog, OffsetStore};
 
 /// A group as its coordinator knows it.
@@ -45,6 +46,12 @@ pub struct GroupReport {
     /// Why offsets must not be set while the present members run.
     #[serde(default)]
     pub steering_obstacle: Option<SteeringObstacle>,
+    /// Whether it is a share group, which has no committed offsets.
+    #[serde(default)]
+    pub is_share_group: bool,
+    /// The partitions in which a share group has state: topic and partition; ordered.
+    #[serde(default)]
+    pub share_partitions: Vec<(String, i32)>,
 }
 
 /// A member of a group.
@@ -104,6 +111,9 @@ impl<S: OffsetStore> Coordinator<S> {
 
 fn reported(entry: &Entry, catalog: &dyn Catalog) -> GroupReport {
     let Entry { group, consumer, offsets, .. } = entry;
+    if let Some(share) = &entry.share_group {
+        return GroupReport { group: group.id().to_string(), ..share_group(share, catalog) };
+    }
     let topics: Topics<'_> = &|name| catalog.topic(name).map(|topic| topic.id);
     let offsets = offsets.topics().flat_map(|topic| {
         let committed = offsets.of_topic(topic, topics);
@@ -147,6 +157,24 @@ fn consumer_group(group: &ConsumerGroup, catalog: &dyn Catalog) -> GroupReport {
         },
         steering_obstacle: group.steering_obstacle(),
         revoking: named(group.members().flat_map(|member| member.revoking.keys()), catalog),
+        ..GroupReport::default()
+    }
+}
+
+fn share_group(group: &ShareGroup, catalog: &dyn Catalog) -> GroupReport {
+    let member = |(id, member): (&StrBytes, &ShareMember)| MemberReport {
+        member_id: id.to_string(),
+        instance_id: None,
+        client_id: member.profile.client_id.to_string(),
+        host: member.profile.client_host.to_string(),
+        assignment: named(member.assigned.iter(), catalog),
+    };
+    GroupReport {
+        state: group.state().to_owned(),
+        protocol: ASSIGNOR.to_owned(),
+        members: group.members().iter().map(member).collect(),
+        is_share_group: true,
+        share_partitions: named(group.initialized().iter(), catalog),
         ..GroupReport::default()
     }
 }

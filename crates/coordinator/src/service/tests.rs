@@ -37,6 +37,7 @@ mod deposed;
 mod expiry;
 mod membership;
 mod offsets;
+mod shares;
 mod steering;
 mod takeover;
 

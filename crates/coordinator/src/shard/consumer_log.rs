@@ -1,4 +1,4 @@
-//! Stores the changes of consumer groups.
+//! Stores the changes of consumer groups and share groups.
 //!
 //! The records are made when an append begins, from the difference between the group and what the log holds. Every
 //! append that concerns a group carries all of that difference, including the tombstones of the other protocol's
@@ -37,6 +37,7 @@ enum ClassicWrite {
 impl Entry {
     fn has_consumer_changes(&self) -> bool {
         self.consumer.as_ref().map_or(!self.consumer_records.is_empty(), |consumer| consumer.has_changes())
+            || self.share_group.as_ref().is_some_and(|share| share.has_changes())
     }
 
     /// Returns what brings the log up to date; `None` if it is.
@@ -100,6 +101,15 @@ impl Shard {
             let Some(entry) = groups.get_mut(group).filter(|_| !writes.contains_key(group)) else {
                 return Ok(Vec::new());
             };
+            if let Some(share) = &mut entry.share_group {
+                writes.insert(group.clone(), GroupWrite::default());
+                return share.begin_append(group, entry.group.state() == State::Dead, &**catalog).map_err(
+                    |error| {
+                        tracing::error!(?group, %error, "the share group cannot be stored");
+                        kafka_protocol::ResponseError::UnknownServerError
+                    },
+                );
+            }
             if entry.consumer.is_none() && entry.consumer_records.is_empty() {
                 return Ok(Vec::new());
             }
@@ -123,6 +133,7 @@ impl Shard {
         for (group, write) in std::mem::take(&mut self.writes) {
             let (limits, now) = (self.limits, self.now());
             let entry = self.entry(&group);
+            entry.share_group.iter_mut().for_each(|share| share.append_ended(is_stored));
             if !is_stored {
                 entry.consumer.iter_mut().for_each(|consumer| consumer.changes_failed());
                 self.reschedule(&group);

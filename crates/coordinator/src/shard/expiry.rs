@@ -9,6 +9,7 @@
 //! - for consumers that only store offsets here, without a group, with the commit.
 //!
 //! A paused group keeps all its offsets. Old clients may set how long an offset is kept. A group without members is deleted with its last offset.
+//! Share groups do not expire, as in Kafka.
 //!
 //! Must never: forget what is just being committed, or queue more at a time than clients may.
 
@@ -66,7 +67,7 @@ impl Shard {
             }
             let Some(entry) = self.groups.get_mut(&id) else { continue };
             let consumer = entry.consumer.as_deref();
-            if consumer.is_some_and(|consumer| !consumer.paused().is_empty()) {
+            if entry.share_group.is_some() || consumer.is_some_and(|consumer| !consumer.paused().is_empty()) {
                 continue;
             }
             let expired = expired(&entry.group, consumer, &entry.offsets, now_ms, retention_ms);

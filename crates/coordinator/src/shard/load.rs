@@ -2,7 +2,7 @@
 //!
 //! Must never stop at a record that it cannot read: the other records must not be lost.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -17,6 +17,7 @@ use crate::group::Group;
 use crate::memory_budget::GroupMemory;
 use crate::offsets::{Offsets, TopicPartition, is_kept};
 use crate::records::{CommittedOffset, GroupMetadata, Key, RecordError};
+use crate::share::{ShareGroup, ShareRecords};
 use crate::{Catalog, CoordinatorConfig, Logged, OffsetStore};
 
 /// The groups and offsets that the records add up to.
@@ -26,6 +27,8 @@ pub struct Loaded {
     pub groups: HashMap<StrBytes, (GroupMetadata, Bytes)>,
     /// The records of each group of the consumer protocol.
     pub consumers: HashMap<StrBytes, StoredRecords>,
+    /// The records of each share group.
+    shares: HashMap<StrBytes, ShareRecords>,
     /// The offsets of each group.
     pub offsets: HashMap<StrBytes, Offsets>,
     pending: PendingOffsets,
@@ -82,16 +85,8 @@ impl Loaded {
                     None => self.set(&group, (topic, partition), offset),
                 }
             }
-            Key::Consumer { group, key } => {
-                let records = self.consumers.entry(group.clone()).or_default();
-                match value {
-                    Some(value) => records.insert(key, value),
-                    None => records.remove(&key),
-                };
-                if records.is_empty() {
-                    self.consumers.remove(&group);
-                }
-            }
+            Key::Consumer { group, key } => set_record(&mut self.consumers, &group, key, value),
+            Key::Share { group, key } => set_record(&mut self.shares, &group, key, value),
             Key::Group { group } => match value {
                 Some(stored) => {
                     let metadata = GroupMetadata::decode(stored.clone())?;
@@ -114,7 +109,8 @@ impl Loaded {
     ) -> Shard {
         let live = self.groups.len()
             + self.offsets.values().map(Offsets::len).sum::<usize>()
-            + self.consumers.values().map(StoredRecords::len).sum::<usize>();
+            + self.consumers.values().map(StoredRecords::len).sum::<usize>()
+            + self.shares.values().map(ShareRecords::len).sum::<usize>();
         let mut shard = Shard::new(config, memory.clone(), catalog.clone());
         let mut has_read_all = self.skipped == 0;
         shard.pending_share.set(self.pending.bytes());
@@ -143,6 +139,16 @@ impl Loaded {
                 }
             }
         }
+        for (id, records) in self.shares {
+            let env = Environment { now, catalog: &*catalog, settings: catalog.share_group_settings(&id) };
+            match ShareGroup::restore(records, &env) {
+                Ok(share) => shard.entry(&id).share_group = Some(Box::new(share)),
+                Err(error) => {
+                    tracing::warn!(group = ?id, %error, "could not load a share group; its members must rejoin");
+                    has_read_all = false;
+                }
+            }
+        }
         if has_read_all {
             shard.rewriting = Rewriting::new(self.records, live as u64, config.superseded_records);
         }
@@ -150,6 +156,22 @@ impl Loaded {
             shard.reschedule(&id);
         }
         shard
+    }
+}
+
+fn set_record<K: Ord>(
+    groups: &mut HashMap<StrBytes, BTreeMap<K, Bytes>>,
+    group: &StrBytes,
+    key: K,
+    value: Option<Bytes>,
+) {
+    let records = groups.entry(group.clone()).or_default();
+    match value {
+        Some(value) => records.insert(key, value),
+        None => records.remove(&key),
+    };
+    if records.is_empty() {
+        groups.remove(group);
     }
 }
 
@@ -197,6 +219,9 @@ pub async fn load<S: OffsetStore>(
     let keeps_topic = |topic| store.keeps_topic(topic);
     if !shard.orphaned_pauses(&keeps_topic).is_empty() && store.know_all_topics().await.is_ok() {
         shard.forget_orphaned_pauses(&keeps_topic);
+    }
+    if !shard.orphaned_share_topics(&keeps_topic).is_empty() && store.know_all_topics().await.is_ok() {
+        shard.forget_orphaned_share_topics(&keeps_topic);
     }
     shard.forget_orphans(&is_kept);
     tracing::debug!(partition, groups = shard.groups.len(), records, "loaded consumer groups");

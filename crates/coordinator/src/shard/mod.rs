@@ -16,11 +16,12 @@ mod orphans;
 mod pending;
 mod queue;
 mod rewriting;
+mod shares;
 mod steering;
 mod task;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 
 use bytes::Bytes;
 use chronik_util::now_ms;
@@ -39,10 +40,12 @@ use super::group::{
 use super::memory_budget::{GroupMemory, Share};
 use super::offsets::Offsets;
 use super::records::{Key, OffsetFormat};
+use super::share::ShareGroup;
 use crate::{Catalog, CoordinatorConfig, StateRecord};
 pub use consumers::HeartbeatOutcome;
 pub use copied::{COPIED_AT_PROMOTION, COPIED_EARLIER, is_copy, visible_epoch};
 pub use offsets::{Commit, FencedOffsets, FetchedTopic};
+pub use shares::{ShareOutcome, StateOperation};
 pub use steering::{LiveOffset, SteeringError};
 pub use task::{Operation, coordinator_error, run};
 
@@ -51,12 +54,16 @@ pub type Responder<T> = oneshot::Sender<Result<T, ResponseError>>;
 
 /// A group with its offsets.
 pub struct Entry {
-    /// The classic group. It is blank while `consumer` is set, except that it is dead during a deletion.
+    /// The classic group. It is blank while `consumer` or `share_group` is set, except that it is dead during a deletion.
     pub group: Group,
     /// The group, if it uses the consumer protocol.
     pub consumer: Option<Box<ConsumerGroup>>,
     /// The records of the consumer protocol that are in the log.
     consumer_records: StoredRecords,
+    /// The group, if it is a share group.
+    pub share_group: Option<Box<ShareGroup>>,
+    /// Alive while the share group has a [`StateOperation`].
+    state_operation: Weak<()>,
     /// The offsets that the group has committed.
     pub offsets: Offsets,
     /// The bytes that the group holds, without its offsets.
@@ -73,11 +80,15 @@ impl Entry {
     fn has_members(&self) -> bool {
         !self.group.members().is_empty()
             || self.consumer.as_ref().is_some_and(|consumer| !consumer.is_empty())
+            || self.share_group.as_ref().is_some_and(|share| !share.members().is_empty())
     }
 
     /// Whether the group holds nothing but offsets.
     fn is_blank(&self) -> bool {
-        self.group.is_blank() && self.consumer.is_none() && self.consumer_records.is_empty()
+        self.group.is_blank()
+            && self.consumer.is_none()
+            && self.consumer_records.is_empty()
+            && self.share_group.is_none()
     }
 }
 
@@ -155,6 +166,8 @@ impl Shard {
             group: Group::new(id.clone(), limits),
             consumer: None,
             consumer_records: StoredRecords::new(),
+            share_group: None,
+            state_operation: Weak::new(),
             offsets: Offsets::default(),
             share: memory.members.share(),
             offsets_share: memory.offsets.share(),
@@ -165,6 +178,10 @@ impl Shard {
 
     /// Handles `JoinGroup`. Only a newcomer creates a group.
     pub fn join(&mut self, group: &StrBytes, join: Join, answer: Responder<JoinReply>) {
+        if self.share_group(group).is_some() {
+            let _ = answer.send(Err(ResponseError::InconsistentGroupProtocol));
+            return;
+        }
         if self.joins_consumer_group(group, &join) {
             return self.join_consumer_group(group, join, answer);
         }
@@ -295,17 +312,22 @@ impl Shard {
     /// Keeps `wakeups` and the memory budget in step with the group, and removes a group that holds nothing.
     fn reschedule(&mut self, group: &StrBytes) {
         let Some(entry) = self.groups.get_mut(group) else { return };
-        let consumer = entry.consumer.as_deref();
+        let (consumer, share) = (entry.consumer.as_deref(), entry.share_group.as_deref());
         let own = entry.group.bytes()
             + entry.stored.as_ref().map_or(0, Bytes::len)
-            + consumer.map_or(0, ConsumerGroup::bytes);
+            + consumer.map_or(0, ConsumerGroup::bytes)
+            + share.map_or(0, ShareGroup::bytes);
         // A group that only stores offsets takes nothing from the members of others.
-        let (of_members, of_offsets) = if entry.is_blank() { (0, own) } else { (own, 0) };
+        let only_stores = entry.is_blank() || share.is_some_and(|share| share.members().is_empty());
+        let (of_members, of_offsets) = if only_stores { (0, own) } else { (own, 0) };
         entry.share.set(of_members);
         entry.offsets_share.set(of_offsets + entry.offsets.bytes(group));
         let gone = entry.is_blank() && entry.offsets.is_empty();
-        let wake_at =
-            if gone { None } else { consumer.map_or(entry.group.wake_at(), ConsumerGroup::wake_at) };
+        let wake_at = match share {
+            _ if gone => None,
+            Some(share) => share.wake_at(),
+            None => consumer.map_or(entry.group.wake_at(), ConsumerGroup::wake_at),
+        };
         if entry.scheduled != wake_at {
             if let Some(at) = entry.scheduled {
                 self.wakeups.remove(&(at, group.clone()));
@@ -337,6 +359,9 @@ impl Shard {
                 entry.scheduled = None;
                 if let Some(consumer) = &mut entry.consumer {
                     consumer.tick(now);
+                    self.store_changes(&group);
+                } else if let Some(share) = &mut entry.share_group {
+                    share.tick(now);
                     self.store_changes(&group);
                 } else {
                     let effects = entry.group.tick(now);

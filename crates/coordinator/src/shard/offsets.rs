@@ -68,6 +68,9 @@ impl Shard {
         mut commit: Commit,
         in_transaction: bool,
     ) -> Result<(Vec<OffsetChange>, FencedOffsets), ResponseError> {
+        if self.share_group(group).is_some() {
+            return Err(ResponseError::GroupIdNotFound);
+        }
         if !self.groups.contains_key(group) && commit.generation >= 0 {
             return Err(if commit.knows_group_id_not_found {
                 ResponseError::GroupIdNotFound
@@ -248,8 +251,14 @@ impl Shard {
             let _ = answer.send(Err(ResponseError::GroupIdNotFound));
             return;
         };
-        let begun =
-            if entry.has_members() { Err(ResponseError::NonEmptyGroup) } else { entry.group.begin_delete() };
+        let begun = if entry.has_members() {
+            Err(ResponseError::NonEmptyGroup)
+        } else if entry.has_share_state() {
+            // It has got state since the caller deleted that.
+            Err(ResponseError::CoordinatorNotAvailable)
+        } else {
+            entry.group.begin_delete()
+        };
         if let Err(error) = begun {
             let _ = answer.send(Err(error));
             return;
@@ -296,7 +305,11 @@ impl Shard {
         partitions: Vec<TopicPartition>,
         stored: Responder<()>,
     ) -> Result<BTreeSet<StrBytes>, ResponseError> {
-        let entry = self.groups.get(group).ok_or(ResponseError::GroupIdNotFound)?;
+        let entry = self
+            .groups
+            .get(group)
+            .filter(|entry| entry.share_group.is_none())
+            .ok_or(ResponseError::GroupIdNotFound)?;
         let subscribed: BTreeSet<StrBytes> = match entry.group.state() {
             State::Dead => return Err(ResponseError::GroupIdNotFound),
             State::Empty => {

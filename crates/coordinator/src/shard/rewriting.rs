@@ -155,6 +155,11 @@ impl Shard {
                     bytes += key.len() + value.len();
                     records.push((key, Some(value.clone())));
                 }
+                for (key, value) in entry.share_group.iter().flat_map(|share| share.stored()) {
+                    let key = Key::Share { group: id.clone(), key: key.clone() }.encode()?;
+                    bytes += key.len() + value.len();
+                    records.push((key, Some(value.clone())));
+                }
                 for (place, record) in live(&id, entry, after.as_ref(), self.offset_format) {
                     let (key, value) = record?;
                     bytes += key.len() + value.len();

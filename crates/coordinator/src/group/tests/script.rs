@@ -24,6 +24,7 @@ impl Script {
         let limits = GroupLimits {
             initial_rebalance_delay_ms,
             max_size,
+            share_max_size: 1,
             consumer_max_size: max_size,
             max_bytes: 1 << 20,
             new_member_join_timeout_ms: 300_000,

@@ -73,6 +73,12 @@ impl Shard {
         group: &StrBytes,
         heartbeat: Heartbeat,
     ) -> Result<HeartbeatOutcome, Rejection> {
+        if self.share_group(group).is_some() {
+            return Err(Rejection::new(
+                ResponseError::GroupIdNotFound,
+                "The id belongs to a share group; choose another group id.",
+            ));
+        }
         let classic = self.groups.get(group).map(|entry| &entry.group);
         if heartbeat.epoch != 0 {
             // Clients treat a missing group as fatal. A member that was removed from a group that has since become
