@@ -15,6 +15,7 @@ use crate::group_config;
 use crate::partitions::Partitions;
 use chronik_cluster::read_index::ReadIndex;
 use chronik_cluster::{MetadataLog, now_ms};
+use chronik_common::config::NodeConfig;
 use chronik_coordinator::records::OffsetFormat;
 use chronik_coordinator::{
     Catalog, GroupSettings, KnownTopic, Logged, OffsetStore, StateLog, StateRecord, TransactionStep,
@@ -30,7 +31,7 @@ pub struct StateTopic {
     metadata: MetadataLog,
     read_index: Arc<ReadIndex>,
     partitions: Partitions,
-    group_defaults: GroupSettings,
+    config: Arc<NodeConfig>,
 }
 
 /// How many bytes are read at a time when a partition is loaded.
@@ -45,7 +46,7 @@ impl StateTopic {
             metadata: context.metadata.clone(),
             read_index: context.read_index.clone(),
             partitions: context.partitions.clone(),
-            group_defaults: group_config::defaults(&context.config),
+            config: Arc::new(context.config.clone()),
         }
     }
 
@@ -112,7 +113,11 @@ impl Catalog for StateTopic {
     }
 
     fn group_settings(&self, group: &str) -> GroupSettings {
-        group_config::effective(self.group_defaults, &self.metadata.image(), group)
+        group_config::consumer_timing(&self.config, &self.metadata.image(), group)
+    }
+
+    fn share_group_settings(&self, group: &str) -> GroupSettings {
+        group_config::share_timing(&self.config, &self.metadata.image(), group)
     }
 }
 

@@ -163,6 +163,36 @@ declare! {
     /// override it with `consumer.heartbeat.interval.ms`.
     GROUP_CONSUMER_HEARTBEAT_INTERVAL_MS: u64 = ("broker.group_consumer_heartbeat_interval_ms", "CHRONIK_GROUP_CONSUMER_HEARTBEAT_INTERVAL_MS", integer(100, 600_000, 5_000));
 
+    /// Minimum time between two assignments of a share group, in ms. A group can override it with
+    /// `share.assignment.interval.ms`.
+    GROUP_SHARE_ASSIGNMENT_INTERVAL_MS: u64 = ("broker.group_share_assignment_interval_ms", "CHRONIK_GROUP_SHARE_ASSIGNMENT_INTERVAL_MS", integer(0, 15_000, 1_000));
+
+    /// Maximum number of deliveries of a record to a share group. A group can override it with
+    /// `share.delivery.count.limit`.
+    GROUP_SHARE_DELIVERY_COUNT_LIMIT: u64 = ("broker.group_share_delivery_count_limit", "CHRONIK_GROUP_SHARE_DELIVERY_COUNT_LIMIT", integer(2, 25, 5));
+
+    /// Interval between the heartbeats of a share group's member, in ms. A group can override it with
+    /// `share.heartbeat.interval.ms`.
+    GROUP_SHARE_HEARTBEAT_INTERVAL_MS: u64 = ("broker.group_share_heartbeat_interval_ms", "CHRONIK_GROUP_SHARE_HEARTBEAT_INTERVAL_MS", integer(100, 600_000, 5_000));
+
+    /// Maximum number of share consumers that fetch from this node at a time.
+    GROUP_SHARE_MAX_SHARE_SESSIONS: usize = ("broker.group_share_max_share_sessions", "CHRONIK_GROUP_SHARE_MAX_SHARE_SESSIONS", integer(1, 1_000_000, 2_000));
+
+    /// Maximum number of members in a share group.
+    GROUP_SHARE_MAX_SIZE: usize = ("broker.group_share_max_size", "CHRONIK_GROUP_SHARE_MAX_SIZE", integer(1, 1_000, 200));
+
+    /// Maximum number of records that a share group has in flight in one partition. A group can override it with
+    /// `share.partition.max.record.locks`.
+    GROUP_SHARE_PARTITION_MAX_RECORD_LOCKS: u64 = ("broker.group_share_partition_max_record_locks", "CHRONIK_GROUP_SHARE_PARTITION_MAX_RECORD_LOCKS", integer(100, 10_000, 2_000));
+
+    /// How long a share consumer may hold a record before it is delivered again, in ms. A group can override it with
+    /// `share.record.lock.duration.ms`.
+    GROUP_SHARE_RECORD_LOCK_DURATION_MS: u64 = ("broker.group_share_record_lock_duration_ms", "CHRONIK_GROUP_SHARE_RECORD_LOCK_DURATION_MS", integer(1_000, 3_600_000, 30_000));
+
+    /// How long a share group's member may be silent before it is removed, in ms. A group can override it with
+    /// `share.session.timeout.ms`.
+    GROUP_SHARE_SESSION_TIMEOUT_MS: u64 = ("broker.group_share_session_timeout_ms", "CHRONIK_GROUP_SHARE_SESSION_TIMEOUT_MS", integer(1_000, 1_800_000, 45_000));
+
     /// How long a Kafka client's session lasts before it must re-authenticate on its connection, in ms; 0: no
     /// limit. See security.md.
     CONNECTIONS_MAX_REAUTH: Option<Duration> = ("broker.connections_max_reauth_ms", "CHRONIK_CONNECTIONS_MAX_REAUTH_MS", integer(0, 365 * DAY_MS, 0));

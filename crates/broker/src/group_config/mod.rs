@@ -1,105 +1,96 @@
-//! The settings of groups that use the consumer protocol: their names, ranges and defaults.
+//! The settings of share groups and of groups that use the consumer protocol: reading, describing and validating them.
+
+mod definitions;
+mod duration;
 
 use std::collections::BTreeMap;
-use std::ops::RangeInclusive;
+use std::time::Duration;
 
-use chronik_common::config::{NodeConfig, settings};
+use chronik_common::config::NodeConfig;
 use chronik_coordinator::GroupSettings;
-use chronik_kafka::backend::{ConfigEntry, ConfigKind, ConfigSource, Failure};
+use chronik_kafka::backend::{
+    ConfigEntry, ConfigKind, ConfigSource, Failure, ShareOffsetReset, ShareSettings,
+};
 use chronik_metadata::MetadataImage;
 use kafka_protocol::error::ResponseError;
 
+use self::definitions::{
+    CONSUMER, DEAD_LETTER_COPY, DEAD_LETTER_TOPIC, DELIVERY_COUNT_LIMIT, ISOLATION_LEVEL, LOCK_DURATION,
+    MAX_RECORD_LOCKS, NUMBERS, Number, OFFSET_RESET, RENEWAL, SHARE, TEXTS, Text, Timing, Values,
+    offset_reset,
+};
 use crate::errors::shortened;
 
 /// The longest id of a group that can have settings, in bytes.
 const MAX_ID_BYTES: usize = 1_000;
 
-struct Setting {
-    name: &'static str,
-    range: RangeInclusive<u64>,
-    field: fn(&mut GroupSettings) -> &mut u64,
-    documentation: &'static str,
-}
-
-const SETTINGS: [Setting; 3] = [
-    Setting {
-        name: "consumer.assignment.interval.ms",
-        range: 0..=15_000,
-        field: |settings| &mut settings.assignment_interval_ms,
-        documentation: "The least time between two assignments of the group's partitions.",
-    },
-    Setting {
-        name: "consumer.heartbeat.interval.ms",
-        range: 100..=600_000,
-        field: |settings| &mut settings.heartbeat_interval_ms,
-        documentation: "The time between two heartbeats of a member.",
-    },
-    Setting {
-        name: "consumer.session.timeout.ms",
-        range: 1_000..=1_800_000,
-        field: |settings| &mut settings.session_timeout_ms,
-        documentation: "The time after which a member that sends no heartbeats is removed.",
-    },
-];
-
-/// Returns what holds on this node for groups without settings.
-pub(crate) fn defaults(config: &NodeConfig) -> GroupSettings {
+/// A group's own settings and the node's may not fit together, so the heartbeat interval is limited to half the session
+/// timeout.
+fn timing(of: &Timing, config: &NodeConfig, values: Values<'_>) -> GroupSettings {
+    let session_timeout_ms = of.session_timeout.get(config, values);
     GroupSettings {
-        session_timeout_ms: config.get(&settings::GROUP_CONSUMER_SESSION_TIMEOUT_MS),
-        heartbeat_interval_ms: config.get(&settings::GROUP_CONSUMER_HEARTBEAT_INTERVAL_MS),
-        assignment_interval_ms: config.get(&settings::GROUP_CONSUMER_ASSIGNMENT_INTERVAL_MS),
+        session_timeout_ms,
+        heartbeat_interval_ms: of.heartbeat_interval.get(config, values).min(session_timeout_ms / 2),
+        assignment_interval_ms: of.assignment_interval.get(config, values),
     }
 }
 
-fn with_values(mut settings: GroupSettings, values: Option<&BTreeMap<String, String>>) -> GroupSettings {
-    for setting in &SETTINGS {
-        if let Some(value) = values.and_then(|values| values.get(setting.name)?.parse().ok()) {
-            *(setting.field)(&mut settings) = value;
-        }
-    }
-    settings
+/// Returns the timing of a group of the consumer protocol.
+pub(crate) fn consumer_timing(config: &NodeConfig, image: &MetadataImage, group: &str) -> GroupSettings {
+    timing(&CONSUMER, config, image.group_configs().get(group))
 }
 
-/// Returns what holds for a group. Its own settings and the node's may not fit together, so the heartbeat interval is
-/// limited to half the session timeout.
-pub(crate) fn effective(defaults: GroupSettings, image: &MetadataImage, group: &str) -> GroupSettings {
-    let settings = with_values(defaults, image.group_configs().get(group));
-    GroupSettings {
-        heartbeat_interval_ms: settings.heartbeat_interval_ms.min(settings.session_timeout_ms / 2),
-        ..settings
+/// Returns the timing of a share group.
+pub(crate) fn share_timing(config: &NodeConfig, image: &MetadataImage, group: &str) -> GroupSettings {
+    timing(&SHARE, config, image.group_configs().get(group))
+}
+
+/// Returns the settings of a share group that the leaders of its partitions apply.
+pub(crate) fn share_settings(config: &NodeConfig, image: &MetadataImage, group: &str) -> ShareSettings {
+    let values = image.group_configs().get(group);
+    ShareSettings {
+        lock_duration: Duration::from_millis(LOCK_DURATION.get(config, values)),
+        delivery_count_limit: i16::try_from(DELIVERY_COUNT_LIMIT.get(config, values)).unwrap_or(i16::MAX),
+        max_record_locks: u32::try_from(MAX_RECORD_LOCKS.get(config, values)).unwrap_or(u32::MAX),
+        offset_reset: offset_reset(OFFSET_RESET.get(values)).unwrap_or(ShareOffsetReset::Latest),
+        read_committed: ISOLATION_LEVEL.get(values) == "read_committed",
+        allows_renewal: RENEWAL.get(values) == "true",
+        dead_letter_topic: Some(DEAD_LETTER_TOPIC.get(values))
+            .filter(|name| !name.is_empty())
+            .map(Into::into),
+        copies_dead_letters: DEAD_LETTER_COPY.get(values) == "true",
     }
 }
 
 /// Describes the settings of a group.
 pub(crate) fn describe(
-    mut defaults: GroupSettings,
+    config: &NodeConfig,
     image: &MetadataImage,
     group: &str,
 ) -> Result<Vec<ConfigEntry>, Failure> {
     check_id(group)?;
-    let entry = |setting: &Setting| {
-        let default = *(setting.field)(&mut defaults);
-        let built_in = *(setting.field)(&mut GroupSettings::default());
+    let entry = |name: &str, kind, documentation: &str, mut synonyms: Vec<_>| {
+        if let Some(own) = image.group_configs().get(group).and_then(|values| values.get(name)) {
+            synonyms.insert(0, (name.to_owned(), Some(own.clone()), ConfigSource::DynamicGroup));
+        }
+        let (_, value, source) = synonyms[0].clone();
+        let (name, documentation) = (name.to_owned(), Some(documentation.to_owned()));
+        ConfigEntry { name, value, read_only: false, sensitive: false, source, kind, documentation, synonyms }
+    };
+    let number = |setting: &Number| {
         let of_broker =
             |value: u64, source| (format!("group.{}", setting.name), Some(value.to_string()), source);
-        let configured = (default != built_in).then(|| of_broker(default, ConfigSource::StaticBroker));
-        let own = image.group_configs().get(group).and_then(|values| values.get(setting.name));
-        let own = own.map(|value| (setting.name.to_owned(), Some(value.clone()), ConfigSource::DynamicGroup));
-        let synonyms: Vec<_> =
-            own.into_iter().chain(configured).chain([of_broker(built_in, ConfigSource::Default)]).collect();
-        let (_, value, source) = synonyms[0].clone();
-        ConfigEntry {
-            name: setting.name.to_owned(),
-            value,
-            read_only: false,
-            sensitive: false,
-            source,
-            kind: ConfigKind::Int,
-            documentation: Some(setting.documentation.to_owned()),
-            synonyms,
-        }
+        let default = config.get(setting.of_node);
+        let configured =
+            (default != setting.built_in).then(|| of_broker(default, ConfigSource::StaticBroker));
+        let defaults = configured.into_iter().chain([of_broker(setting.built_in, ConfigSource::Default)]);
+        entry(setting.name, ConfigKind::Int, setting.documentation, defaults.collect())
     };
-    Ok(SETTINGS.iter().map(entry).collect())
+    let text = |setting: &Text| {
+        let default = (setting.name.to_owned(), Some(setting.default.to_owned()), ConfigSource::Default);
+        entry(setting.name, setting.kind, setting.documentation, vec![default])
+    };
+    Ok(NUMBERS.map(number).into_iter().chain(TEXTS.map(text)).collect())
 }
 
 fn check_id(group: &str) -> Result<(), Failure> {
@@ -112,40 +103,46 @@ fn check_id(group: &str) -> Result<(), Failure> {
     ))
 }
 
+fn names() -> impl Iterator<Item = &'static str> {
+    NUMBERS.map(|setting| setting.name).into_iter().chain(TEXTS.map(|setting| setting.name))
+}
+
+/// Returns a value as it is stored, or why it is invalid.
+fn normalized(name: &str, value: &str) -> Result<String, String> {
+    let number = NUMBERS.iter().find(|setting| setting.name == name).map(|setting| setting.check(value));
+    let text = TEXTS.iter().find(|setting| setting.name == name).map(|setting| setting.check(value));
+    let Some(checked) = number.or(text) else {
+        let names = names().collect::<Vec<_>>().join(", ");
+        return Err(format!("unknown group setting '{}'; the settings are {names}", shortened(name)));
+    };
+    checked.map_err(|expected| format!("{name} must be {expected}"))
+}
+
 /// Checks changes of a group's settings, and returns them as they are stored.
 pub(crate) fn validated(
-    defaults: GroupSettings,
+    config: &NodeConfig,
     image: &MetadataImage,
     group: &str,
     mut changes: BTreeMap<String, Option<String>>,
 ) -> Result<BTreeMap<String, Option<String>>, Failure> {
     let invalid = |message: String| Failure::new(ResponseError::InvalidConfig, message);
-    let is_known = |name: &str| SETTINGS.iter().any(|setting| setting.name == name);
-    changes.retain(|name, value| value.is_some() || is_known(name));
+    changes.retain(|name, value| value.is_some() || names().any(|defined| defined == name));
     let mut values = image.group_configs().get(group).cloned().unwrap_or_default();
     for (name, value) in &mut changes {
-        let Some(setting) = SETTINGS.iter().find(|setting| setting.name == name) else {
-            let known = SETTINGS.map(|setting| setting.name).join(", ");
-            return Err(invalid(format!(
-                "unknown group setting '{}'; the settings are {known}",
-                shortened(name)
-            )));
-        };
         values.remove(name);
         let Some(value) = value else { continue };
-        let number = value.trim().parse().ok().filter(|number| setting.range.contains(number));
-        let (least, most) = (setting.range.start(), setting.range.end());
-        let number: u64 =
-            number.ok_or_else(|| invalid(format!("{name} must be an integer from {least} to {most}")))?;
-        *value = number.to_string();
+        *value = normalized(name, value.trim()).map_err(invalid)?;
         values.insert(name.clone(), value.clone());
     }
-    let settings = with_values(defaults, Some(&values));
-    if !values.is_empty() && settings.session_timeout_ms <= settings.heartbeat_interval_ms {
-        let interval = settings.heartbeat_interval_ms;
-        return Err(invalid(format!(
-            "consumer.session.timeout.ms must be greater than consumer.heartbeat.interval.ms, which is {interval}"
-        )));
+    for Timing { heartbeat_interval: heartbeat, session_timeout: session, .. } in [CONSUMER, SHARE] {
+        let is_set = values.contains_key(heartbeat.name) || values.contains_key(session.name);
+        let interval = heartbeat.get(config, Some(&values));
+        if is_set && session.get(config, Some(&values)) <= interval {
+            return Err(invalid(format!(
+                "{} must be greater than {}, which is {interval}",
+                session.name, heartbeat.name
+            )));
+        }
     }
     Ok(changes)
 }

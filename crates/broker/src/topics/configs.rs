@@ -19,11 +19,9 @@ impl Topics {
     pub(crate) fn describe_config(&self, resource: &ConfigResource) -> Result<Vec<ConfigEntry>, Failure> {
         match resource {
             ConfigResource::Topic(name) => Ok(self.topic_configs(&*self.known(name)?)),
-            ConfigResource::Group(id) => group_config::describe(
-                group_config::defaults(&self.context.config),
-                &self.context.metadata.image(),
-                id,
-            ),
+            ConfigResource::Group(id) => {
+                group_config::describe(&self.context.config, &self.context.metadata.image(), id)
+            }
             ConfigResource::ClientMetrics(name) => {
                 describe_subscription(name, self.context.metadata.image().client_metrics().get(name))
             }
@@ -66,10 +64,10 @@ impl Topics {
         change: ConfigChange,
         validate_only: bool,
     ) -> Result<(), Failure> {
-        let (defaults, image) = (group_config::defaults(&self.context.config), self.context.metadata.image());
-        let changes = change
-            .settings(&group_config::describe(defaults, &image, &group)?, ConfigSource::DynamicGroup)?;
-        let changes = group_config::validated(defaults, &image, &group, changes)?;
+        let (config, image) = (&self.context.config, self.context.metadata.image());
+        let changes =
+            change.settings(&group_config::describe(config, &image, &group)?, ConfigSource::DynamicGroup)?;
+        let changes = group_config::validated(config, &image, &group, changes)?;
         let command = Command::AlterGroupConfig { group: group.clone(), changes };
         let outcome = self.carry_out(command, validate_only, METADATA_TIMEOUT).await.map_err(failure)?;
         let Outcome::GroupConfigAltered { values } = outcome else { return Err(failure(another_outcome())) };

@@ -21,7 +21,8 @@ pub(super) fn static_configs(
         |name| image.topic(name).map_or(config.replication_factor, |topic| topic.replication_factor());
     // Rounded up, so that no tool reports that records are not kept at all.
     let hours = retention_ms.map_or(-1, |ms| i32::try_from(ms.div_ceil(3_600_000)).unwrap_or(i32::MAX));
-    let (upkeep, groups) = (&config.upkeep, crate::group_config::defaults(config));
+    let upkeep = &config.upkeep;
+    let number = |key: &Key<u64>| config.get(key).to_string();
     let millis = |key: &Key<Duration>| config.get(key).as_millis().to_string();
     let entries = [
         ("advertised.listeners", list(|listener| url(listener, &listener.advertise)), List),
@@ -34,14 +35,38 @@ pub(super) fn static_configs(
             Long,
         ),
         ("default.replication.factor", config.replication_factor.to_string(), Int),
-        ("group.consumer.assignment.interval.ms", groups.assignment_interval_ms.to_string(), Int),
-        ("group.consumer.heartbeat.interval.ms", groups.heartbeat_interval_ms.to_string(), Int),
+        (
+            "group.consumer.assignment.interval.ms",
+            number(&settings::GROUP_CONSUMER_ASSIGNMENT_INTERVAL_MS),
+            Int,
+        ),
+        (
+            "group.consumer.heartbeat.interval.ms",
+            number(&settings::GROUP_CONSUMER_HEARTBEAT_INTERVAL_MS),
+            Int,
+        ),
         ("group.consumer.max.size", config.get(&settings::GROUP_CONSUMER_MAX_SIZE).to_string(), Int),
-        ("group.consumer.session.timeout.ms", groups.session_timeout_ms.to_string(), Int),
+        ("group.consumer.session.timeout.ms", number(&settings::GROUP_CONSUMER_SESSION_TIMEOUT_MS), Int),
         ("group.initial.rebalance.delay.ms", millis(&settings::GROUP_INITIAL_REBALANCE_DELAY), Int),
         ("group.max.session.timeout.ms", millis(&settings::GROUP_MAX_SESSION_TIMEOUT), Int),
         ("group.max.size", config.get(&settings::GROUP_MAX_SIZE).to_string(), Int),
         ("group.min.session.timeout.ms", millis(&settings::GROUP_MIN_SESSION_TIMEOUT), Int),
+        ("group.share.assignment.interval.ms", number(&settings::GROUP_SHARE_ASSIGNMENT_INTERVAL_MS), Int),
+        ("group.share.delivery.count.limit", number(&settings::GROUP_SHARE_DELIVERY_COUNT_LIMIT), Int),
+        ("group.share.heartbeat.interval.ms", number(&settings::GROUP_SHARE_HEARTBEAT_INTERVAL_MS), Int),
+        (
+            "group.share.max.share.sessions",
+            config.get(&settings::GROUP_SHARE_MAX_SHARE_SESSIONS).to_string(),
+            Int,
+        ),
+        ("group.share.max.size", config.get(&settings::GROUP_SHARE_MAX_SIZE).to_string(), Int),
+        (
+            "group.share.partition.max.record.locks",
+            number(&settings::GROUP_SHARE_PARTITION_MAX_RECORD_LOCKS),
+            Int,
+        ),
+        ("group.share.record.lock.duration.ms", number(&settings::GROUP_SHARE_RECORD_LOCK_DURATION_MS), Int),
+        ("group.share.session.timeout.ms", number(&settings::GROUP_SHARE_SESSION_TIMEOUT_MS), Int),
         (
             "listener.security.protocol.map",
             list(|listener| format!("{}:{}", listener.name.to_uppercase(), protocol(listener))),
