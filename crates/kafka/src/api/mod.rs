@@ -52,6 +52,7 @@ mod unknown_topics;
 mod unregister_broker;
 mod update_features;
 mod user_credentials;
+mod writer;
 
 use std::{
     collections::{HashMap, HashSet},

@@ -1,12 +1,10 @@
 //! Encodes the Fetch response by hand, so that record batches stay slices that the log shares.
 //!
-//! The format is that of `FetchResponse.json`, versions 4 to 18. Only what lies between the records is
-//! written here. Small record sets are copied into the frame, because a separate piece would cost more than
-//! the copy.
+//! The format is that of `FetchResponse.json`, versions 4 to 18.
 
-use std::{ops::Range, sync::Arc};
+use std::sync::Arc;
 
-use bytes::{BufMut, Bytes, BytesMut};
+use bytes::BufMut;
 use kafka_protocol::error::ResponseError;
 
 use super::{
@@ -14,52 +12,21 @@ use super::{
         super::{
             backend::{ClusterInfo, ReadOutcome},
             request::Envelope,
-            response::{Hold, Response, finish_frame, start_frame},
+            response::{Hold, Response},
         },
         code,
+        writer::{Framed, Writer},
     },
     TOPIC_IDS,
     selection::{Partition, Selection},
 };
 
-/// Record sets up to this size are copied into the frame.
-const COPY: usize = 1024;
 /// The response has a session id and an error for the session from this version on.
 const SESSIONS: i16 = 7;
 const LOG_START_OFFSET: i16 = 5;
 const PREFERRED_READ_REPLICA: i16 = 11;
 /// Leader hints are understood from this version on (KIP-951).
 const LEADER_HINTS: i16 = 16;
-
-/// A response frame in pieces that still lacks its length and the throttle time.
-pub(super) struct Framed {
-    first: BytesMut,
-    /// Position of the throttle time in `first`.
-    throttle_time: Range<usize>,
-    rest: Vec<Bytes>,
-    /// Bytes of record batches.
-    records: usize,
-}
-
-impl Framed {
-    pub(super) fn bytes(&self) -> usize {
-        self.first.len() + self.rest.iter().map(Bytes::len).sum::<usize>()
-    }
-
-    /// Completes the frame. `to_consumer` says whether the records go to a consumer and not to a replica.
-    pub(super) fn into_response(mut self, throttle_time_ms: i32, hold: Hold, to_consumer: bool) -> Response {
-        if let Some(throttle_time) = self.first.get_mut(self.throttle_time.clone()) {
-            throttle_time.copy_from_slice(&throttle_time_ms.to_be_bytes());
-        }
-        let rest = self.bytes() - self.first.len();
-        if finish_frame(&mut self.first, rest).is_none() {
-            // The response is longer than a frame can be, which the byte limits rule out.
-            return Response::Close;
-        }
-        let pieces = std::iter::once(self.first.freeze()).chain(self.rest).collect();
-        Response::Frame { pieces, hold, records: if to_consumer { self.records } else { 0 } }
-    }
-}
 
 /// Returns a response without topics: for a request whose session is not valid, or for a client that has to
 /// wait.
@@ -107,53 +74,9 @@ pub(super) fn frame(
     frame.finish()
 }
 
-struct Writer {
-    envelope: Envelope,
-    flexible: bool,
-    /// The first piece: its length prefix is written last.
-    first: Option<BytesMut>,
-    /// The pieces after it.
-    pieces: Vec<Bytes>,
-    /// The piece being written.
-    current: BytesMut,
-    /// Position of the throttle time in the first piece.
-    throttle_time: Range<usize>,
-    /// Bytes of record batches.
-    records: usize,
-}
-
 impl Writer {
-    fn new(envelope: Envelope) -> Self {
-        Self {
-            envelope,
-            flexible: envelope.served.schema.is_flexible(envelope.version),
-            first: None,
-            pieces: Vec::new(),
-            current: start_frame(envelope, 512),
-            throttle_time: 0..0,
-            records: 0,
-        }
-    }
-
-    fn finish(mut self) -> Framed {
-        self.end_piece();
-        let first = self.first.unwrap_or_default();
-        Framed { first, throttle_time: self.throttle_time, rest: self.pieces, records: self.records }
-    }
-
-    fn end_piece(&mut self) {
-        let piece = self.current.split();
-        if self.first.is_none() {
-            self.first = Some(piece);
-        } else if !piece.is_empty() {
-            self.pieces.push(piece.freeze());
-        }
-    }
-
     fn head(&mut self, error: Option<ResponseError>, session_id: i32) {
-        let start = self.current.len();
-        self.throttle_time = start..start + size_of::<i32>();
-        self.current.put_i32(0);
+        self.throttle_time();
         if self.envelope.version >= SESSIONS {
             self.current.put_i16(code(error));
             self.current.put_i32(session_id);
@@ -182,22 +105,8 @@ impl Writer {
         if version >= PREFERRED_READ_REPLICA {
             self.current.put_i32(partition.preferred_replica.unwrap_or(-1));
         }
-        self.records(outcome);
+        self.records(&outcome.records);
         self.partition_tags(outcome);
-    }
-
-    fn records(&mut self, outcome: &ReadOutcome) {
-        let size = outcome.size();
-        self.records += size;
-        self.bytes_length(size);
-        if size <= COPY {
-            for piece in &outcome.records {
-                self.current.put_slice(piece);
-            }
-        } else {
-            self.end_piece();
-            self.pieces.extend(outcome.records.iter().cloned());
-        }
     }
 
     fn partition_tags(&mut self, outcome: &ReadOutcome) {
@@ -248,55 +157,10 @@ impl Writer {
         // The length of a tagged field comes before its content, so the content is written to a buffer of its
         // own.
         let frame = std::mem::take(&mut self.current);
-        self.array(endpoints.len());
-        for broker in endpoints {
-            self.current.put_i32(broker.id);
-            self.string(Some(&broker.host));
-            self.current.put_i32(i32::from(broker.port));
-            self.string(broker.rack.as_deref());
-            self.tags(0);
-        }
+        self.endpoints(&endpoints);
         let content = std::mem::replace(&mut self.current, frame);
         self.varint(0);
         self.varint(content.len());
         self.current.put_slice(&content);
-    }
-
-    fn array(&mut self, count: usize) {
-        if self.flexible { self.varint(count + 1) } else { self.current.put_i32(count as i32) }
-    }
-
-    fn null_array(&mut self) {
-        if self.flexible { self.varint(0) } else { self.current.put_i32(-1) }
-    }
-
-    fn bytes_length(&mut self, size: usize) {
-        if self.flexible { self.varint(size + 1) } else { self.current.put_i32(size as i32) }
-    }
-
-    /// Writes a string. Names came over the wire, so they have at most 32,767 bytes.
-    fn string(&mut self, string: Option<&str>) {
-        match (string, self.flexible) {
-            (Some(string), true) => self.varint(string.len() + 1),
-            (Some(string), false) => self.current.put_i16(string.len() as i16),
-            (None, true) => self.varint(0),
-            (None, false) => self.current.put_i16(-1),
-        }
-        self.current.put_slice(string.unwrap_or_default().as_bytes());
-    }
-
-    /// Writes how many tagged fields follow.
-    fn tags(&mut self, count: usize) {
-        if self.flexible {
-            self.varint(count);
-        }
-    }
-
-    fn varint(&mut self, mut value: usize) {
-        while value >= 0x80 {
-            self.current.put_u8((value & 0x7F) as u8 | 0x80);
-            value >>= 7;
-        }
-        self.current.put_u8(value as u8);
     }
 }

@@ -26,7 +26,6 @@ use tokio_util::sync::CancellationToken;
 
 pub(crate) use self::sessions::FetchSession;
 use self::{
-    frame::Framed,
     nearest::Route,
     selection::Partition,
     sessions::{Conditions, FetchState},
@@ -45,6 +44,7 @@ use super::{
     Pending, code, millis, now,
     topic_lookup::usable_topic,
     unknown_topics::is_unknown,
+    writer::Framed,
 };
 
 /// Topics are named by id from this version on (KIP-516).
