@@ -29,6 +29,8 @@ pub(crate) mod response;
 pub(crate) mod rights;
 pub mod schema;
 pub(crate) mod session;
+pub mod share_messages;
+mod share_sessions;
 pub(crate) mod socket;
 pub mod telemetry;
 #[cfg(any(test, feature = "testing"))]
@@ -48,6 +50,7 @@ pub use clients::{Clients, RecentClient, RecentClients, Use};
 pub use connection_stats::ConnectionStats;
 pub use listener::{Limits, Listener, Server};
 pub use log_rate_limiter::LogRateLimiter;
+pub use share_sessions::ShareSessions;
 pub use traffic::{Traffic, TrafficReport};
 pub use unsupported::{Unsupported, UnsupportedCount};
 pub use versions::served_versions;

@@ -146,6 +146,12 @@ impl Request {
         Reader::new(&self.body)
     }
 
+    /// Like [`Request::decode`], for a type that has all served versions.
+    pub(crate) fn decode_as_sent<M: Decodable>(&self) -> Result<M, Malformed> {
+        M::decode(&mut self.body.clone(), self.envelope.version)
+            .map_err(|error| Malformed::Body(error.to_string()))
+    }
+
     /// Decodes the body. Strings and record batches stay slices of the frame, unless the version has to be transcoded.
     ///
     /// # Errors

@@ -21,6 +21,7 @@ use super::{
     clients::{RecordedTopics, UsageRecorder},
     connection_stats::ConnectionStats,
     request::Request,
+    share_sessions::OpenedSessions,
     throttle::{Quota, Throttle},
 };
 
@@ -47,9 +48,16 @@ pub(crate) struct Session<B: Backend> {
     /// The client's principal and host, which stay the same until the connection ends.
     pub(crate) identity: Identity,
     pub(crate) fetches: Arc<FetchSession<B::Watch>>,
+    pub(crate) share_sessions: OpenedSessions,
     last_turn: Mutex<Option<oneshot::Receiver<()>>>,
     /// The client's leader or coordinator look-ups since this node became isolated.
     asked_while_cut_off: AtomicU32,
+}
+
+impl<B: Backend> Drop for Session<B> {
+    fn drop(&mut self) {
+        self.node.share_sessions().close_all(&*self.node, &self.share_sessions);
+    }
 }
 
 /// The turn of a request among those of its connection with large responses. The turn is over when this is
@@ -99,6 +107,7 @@ impl<B: Backend> Session<B> {
             throttle,
             identity,
             fetches: Arc::default(),
+            share_sessions: OpenedSessions::default(),
             last_turn,
             asked_while_cut_off,
         }

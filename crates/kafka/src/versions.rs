@@ -11,7 +11,7 @@ use kafka_protocol::messages::ApiKey;
 
 use self::Access::{ByHandler, Cluster, Everybody};
 use super::schema::{
-    Schema, admin, cluster, data, groups, login, newer, quotas, responses, telemetry, transactions,
+    Schema, admin, cluster, data, groups, login, newer, quotas, responses, share, telemetry, transactions,
 };
 
 /// One API and its versions.
@@ -157,8 +157,15 @@ pub(crate) const SERVED: &[Served] = &[
     serve(ApiKey::PushTelemetry, 0, 0, &telemetry::PUSH_TELEMETRY, Everybody),
     serve(ApiKey::ListConfigResources, 0, 1, &cluster::LIST_CONFIG_RESOURCES, Cluster(DescribeConfigs)),
     serve(ApiKey::DescribeTopicPartitions, 0, 0, &admin::DESCRIBE_TOPIC_PARTITIONS, ByHandler),
+    serve(ApiKey::ShareGroupHeartbeat, 1, 1, &share::HEARTBEAT, ByHandler),
+    serve(ApiKey::ShareGroupDescribe, 1, 1, &share::DESCRIBE, ByHandler),
+    serve(ApiKey::ShareFetch, 1, 1, &share::FETCH, ByHandler).and_newer(2, None),
+    serve(ApiKey::ShareAcknowledge, 1, 1, &share::ACKNOWLEDGE, ByHandler).and_newer(2, None),
     serve(ApiKey::AddRaftVoter, 0, 0, &cluster::ADD_RAFT_VOTER, Cluster(Alter)).and_newer(1, None),
     serve(ApiKey::RemoveRaftVoter, 0, 0, &cluster::REMOVE_RAFT_VOTER, Cluster(Alter)),
+    serve(ApiKey::DescribeShareGroupOffsets, 0, 0, &share::DESCRIBE_OFFSETS, ByHandler).and_newer(1, None),
+    serve(ApiKey::AlterShareGroupOffsets, 0, 0, &share::ALTER_OFFSETS, ByHandler),
+    serve(ApiKey::DeleteShareGroupOffsets, 0, 0, &share::DELETE_OFFSETS, ByHandler),
 ];
 
 impl Served {

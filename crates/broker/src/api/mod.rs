@@ -15,6 +15,7 @@ pub(crate) mod peers;
 mod problem;
 mod records;
 mod settings;
+mod share_groups;
 mod share_records;
 mod steering;
 mod transactions;

@@ -2,7 +2,7 @@
 //!
 //! - [`queries`]: the call to other nodes; [`reports`]: all groups of the cluster; [`bounds`]: the logs that they read;
 //! - [`reset`], [`offsets`]: where a reset takes their offsets; [`steering`]: changes to running groups;
-//! - [`restore`], [`linked`]: offsets from a backup or a link;
+//! - [`restore`], [`linked`]: offsets from a backup or a link; [`share`]: share groups at their coordinator;
 //! - [`offset_changes`]: operators' changes of offsets; [`revisions`]: their execution at the coordinator;
 //! - [`lags`]: how far they are behind.
 
@@ -16,6 +16,7 @@ mod reports;
 mod reset;
 mod restore;
 mod revisions;
+mod share;
 mod steering;
 
 use std::sync::Arc;
@@ -34,6 +35,7 @@ use crate::state_topic::StateTopic;
 use crate::topics::Topics;
 use chronik_common::config::settings;
 use chronik_coordinator::{Coordinator, CoordinatorConfig};
+use chronik_kafka::ShareSessions;
 use chronik_kafka::backend::Identity;
 use chronik_metadata::CONSUMER_OFFSETS;
 
@@ -47,6 +49,7 @@ pub(crate) struct ConsumerGroups {
     audit: Audit,
     topics: Arc<Topics>,
     records: Arc<Records>,
+    pub(crate) share_sessions: ShareSessions,
     /// Coordinates the groups whose partition of `__consumer_offsets` this node leads.
     pub(crate) coordinator: Coordinator<StateTopic>,
     lags: Lags,
@@ -67,6 +70,7 @@ impl ConsumerGroups {
             max_session_timeout: context.config.get(&settings::GROUP_MAX_SESSION_TIMEOUT),
             group_max_size: context.config.get(&settings::GROUP_MAX_SIZE),
             consumer_group_max_size: context.config.get(&settings::GROUP_CONSUMER_MAX_SIZE),
+            share_group_max_size: context.config.get(&settings::GROUP_SHARE_MAX_SIZE),
             offset_metadata_max_bytes: context.config.get(&settings::OFFSET_METADATA_MAX_BYTES),
             offsets_retention: context.config.offsets_retention,
             members_max_bytes: context.resources.group_members(),
@@ -74,8 +78,10 @@ impl ConsumerGroups {
             ..CoordinatorConfig::default()
         };
         let store = StateTopic::new(&context, CONSUMER_OFFSETS);
-        let coordinator = Coordinator::new(Arc::new(store), config);
+        let coordinator = Coordinator::new(Arc::new(store), config)
+            .with_share_partitions(Arc::new(share::PartitionLeaders(context.clone())));
         Self {
+            share_sessions: ShareSessions::new(context.config.get(&settings::GROUP_SHARE_MAX_SHARE_SESSIONS)),
             context,
             audit,
             topics,
@@ -109,21 +115,23 @@ impl ConsumerGroups {
         for id in request.groups_names {
             let mut note = self.audit.note(by, "group.delete", format!("group {}", id.as_str()), false);
             // An unknown group takes one confirmed call to its shard, instead of the two below.
-            if matches!(self.coordinator.report_one(&id).await, Ok(None)) {
+            let report = self.coordinator.report_one(&id).await;
+            if matches!(report, Ok(None)) {
                 let error = ResponseError::GroupIdNotFound;
                 self.audit.end(note, Some(error));
                 let result = DeletableGroupResult::default().with_group_id(id);
                 response.results.push(result.with_error_code(error.code()));
                 continue;
             }
-            let before = self.before_deletion(&id, None).await;
-            self.note_deletion(&mut note, &id, before, None);
+            let is_share_group = matches!(report, Ok(Some(report)) if report.is_share_group);
+            if !is_share_group {
+                let before = self.before_deletion(&id, None).await;
+                self.note_deletion(&mut note, &id, before, None);
+            }
             let one = DeleteGroupsRequest::default().with_groups_names(vec![id]);
             let deleted = self.coordinator.delete_groups(one).await.results;
-            self.audit.end(
-                note,
-                deleted.first().and_then(|result| ResponseError::try_from_code(result.error_code)),
-            );
+            let error = deleted.first().and_then(|result| ResponseError::try_from_code(result.error_code));
+            self.audit.end(note, if is_share_group { error.map(share::audited_error) } else { error });
             response.results.extend(deleted);
         }
         response

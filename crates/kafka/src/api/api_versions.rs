@@ -4,6 +4,7 @@
 //! available: without it they replace whole configurations instead of changing one setting. Its level is that
 //! of Kafka 4.0, whose requests are served. `transaction.version` 2 lets producers speak the protocol of
 //! KIP-890, and `group.version` 1 stands for the consumer protocol of KIP-848.
+//! `share.version` 2 stands for share groups with dead letters, and is finalized once every node supports them.
 //!
 //! Must never: send a finalized epoch of -1. librdkafka before 2.2 misreads the rest of the response after it.
 
@@ -26,18 +27,22 @@ use super::super::{
 };
 
 /// The features and their levels. 25 is what Kafka 4.0 calls 4.0-IV3.
-pub(super) const FEATURES: [(&str, i16); 3] =
-    [("group.version", 1), ("metadata.version", 25), ("transaction.version", 2)];
-/// The features never change.
-const FEATURES_EPOCH: i64 = 0;
+const FEATURES: [(&str, i16); 4] =
+    [("group.version", 1), ("metadata.version", 25), (SHARE_VERSION, 2), ("transaction.version", 2)];
+const SHARE_VERSION: &str = "share.version";
+
+/// The features that clients can use now.
+pub(super) fn finalized_features(node: &impl Backend) -> impl Iterator<Item = (&'static str, i16)> {
+    FEATURES.into_iter().filter(|(name, _)| *name != SHARE_VERSION || node.has_share_groups())
+}
 
 pub(super) fn answer(node: &impl Backend, request: &Request) -> Result<Response, Malformed> {
     let error = match software_error(request.envelope.version, &request.decode()?) {
         None => destination_error(node, request)?,
         error => error,
     };
-    let response =
-        error.map_or_else(success, |error| ApiVersionsResponse::default().with_error_code(error.code()));
+    let response = error
+        .map_or_else(|| success(node), |error| ApiVersionsResponse::default().with_error_code(error.code()));
     Ok(Response::encode(request.envelope, &response))
 }
 
@@ -75,7 +80,7 @@ fn software_error(version: i16, request: &ApiVersionsRequest) -> Option<Response
     (version >= 3 && !is_named).then_some(ResponseError::InvalidRequest)
 }
 
-fn success() -> ApiVersionsResponse {
+fn success(node: &impl Backend) -> ApiVersionsResponse {
     let supported = |(name, level)| {
         SupportedFeatureKey::default()
             .with_name(StrBytes::from_static_str(name))
@@ -91,8 +96,8 @@ fn success() -> ApiVersionsResponse {
     ApiVersionsResponse::default()
         .with_api_keys(served())
         .with_supported_features(FEATURES.map(supported).into())
-        .with_finalized_features_epoch(FEATURES_EPOCH)
-        .with_finalized_features(FEATURES.map(finalized).into())
+        .with_finalized_features_epoch(i64::from(node.has_share_groups()))
+        .with_finalized_features(finalized_features(node).map(finalized).collect())
 }
 
 /// Responds to a request in a version that is too new. The response has version 0, which every client can

@@ -83,7 +83,7 @@ fn judge(rights: &Rights, version: i16, key_type: i8, key: &str) -> Result<(), F
 
 fn reject(key_type: i8) -> Failure {
     let message = match key_type {
-        SHARE => "share groups are not supported: use a consumer group".to_owned(),
+        SHARE => "there are no share coordinators: partition leaders keep the state".to_owned(),
         other => format!("unknown coordinator type {other}"),
     };
     Failure::new(ResponseError::InvalidRequest, message)

@@ -24,8 +24,8 @@ use super::{
     },
     Pending,
     budgeted::before_encoding,
-    consumer_groups, group_administration as administration, group_offsets as offsets, later, not_served,
-    now, query,
+    consumer_groups, group_administration as administration, group_offsets as offsets, later, now, query,
+    share,
 };
 
 const DENIED: i16 = ResponseError::GroupAuthorizationFailed.code();
@@ -95,7 +95,7 @@ pub(super) fn start<B: Backend>(
             query::run(session, move |session| administration::list(session, rights, client, envelope, asked))
         }
         ApiKey::DeleteGroups => administration::delete(session, &rights, client, envelope, request.decode()?),
-        _ => return Err(not_served(request)),
+        _ => return share::start(session, rights, request),
     })
 }
 

@@ -42,6 +42,7 @@ mod produce;
 mod query;
 mod raft_voters;
 mod sasl;
+mod share;
 mod telemetry;
 mod topic_ids;
 mod topic_lookup;
@@ -114,7 +115,8 @@ pub(crate) fn start<B: Backend>(
     };
     let quota = session.quota(Key::RequestPercentage, &request);
     let answer = charged(quota, request.envelope, || begin(session, &request, held, noted))?;
-    let may_be_large = request.weight() >= MANY_ELEMENTS && request.envelope.api() != ApiKey::Fetch;
+    let may_be_large = request.weight() >= MANY_ELEMENTS
+        && !matches!(request.envelope.api(), ApiKey::Fetch | ApiKey::ShareFetch);
     Ok(if may_be_large { budgeted::after_encoding(session, answer) } else { answer })
 }
 
@@ -159,6 +161,7 @@ fn begin<B: Backend>(
                 held,
             )
         }
+        ApiKey::ShareFetch => share::records::fetch(session, rights, request, held, noted)?,
         ApiKey::ListOffsets => list_offsets::start(session, &rights, envelope, request.decode()?),
         ApiKey::OffsetForLeaderEpoch => {
             offset_for_leader_epoch::start(session, &rights, envelope, request.decode()?)
@@ -256,7 +259,7 @@ fn begin_cluster_request<B: Backend>(
         ApiKey::AddRaftVoter => now(raft_voters::add(session, envelope, &request.decode()?)),
         ApiKey::RemoveRaftVoter => now(raft_voters::remove(session, envelope, &request.decode()?)),
         ApiKey::DescribeQuorum => describe_quorum::start(session, envelope, request.decode()?),
-        ApiKey::UpdateFeatures => now(update_features::answer(envelope, request.decode()?)),
+        ApiKey::UpdateFeatures => now(update_features::answer(&*session.node, envelope, request.decode()?)),
         ApiKey::UnregisterBroker => now(unregister_broker::answer(session, envelope, &request.decode()?)),
         ApiKey::GetTelemetrySubscriptions => {
             now(telemetry::subscriptions(session, envelope, &request.decode()?))

@@ -7,7 +7,7 @@ use std::ops::Range;
 use bytes::{BufMut, Bytes, BytesMut};
 
 use crate::{
-    backend::BrokerInfo,
+    backend::{BrokerInfo, Failure},
     request::Envelope,
     response::{Hold, Response, finish_frame, start_frame},
 };
@@ -107,6 +107,13 @@ impl Writer {
             self.end_piece();
             self.pieces.extend(records.iter().cloned());
         }
+    }
+
+    /// Writes an error code and its message.
+    pub(super) fn error(&mut self, failure: Option<&Failure>) {
+        let (code, message) = failure.cloned().map(super::failed).unwrap_or_default();
+        self.current.put_i16(code);
+        self.string(message.as_deref());
     }
 
     pub(super) fn endpoints(&mut self, endpoints: &[&BrokerInfo]) {

@@ -20,6 +20,7 @@ mod quorum;
 mod reassignment;
 mod records;
 mod share;
+mod share_groups;
 mod transactions;
 mod users;
 mod view;
@@ -34,8 +35,8 @@ use kafka_protocol::{
     messages::{
         ConsumerGroupDescribeRequest, ConsumerGroupHeartbeatRequest, DeleteGroupsRequest,
         DescribeGroupsRequest, HeartbeatRequest, JoinGroupRequest, LeaveGroupRequest, ListGroupsRequest,
-        OffsetCommitRequest, OffsetDeleteRequest, OffsetFetchRequest, SyncGroupRequest,
-        TxnOffsetCommitRequest,
+        OffsetCommitRequest, OffsetDeleteRequest, OffsetFetchRequest, ShareGroupDescribeRequest,
+        ShareGroupHeartbeatRequest, SyncGroupRequest, TxnOffsetCommitRequest,
     },
 };
 use uuid::Uuid;
@@ -57,6 +58,7 @@ pub use share::{
     AcknowledgeType, Acknowledgement, AcquireRequest, AcquiredRange, Acquisition, ShareApi, ShareFailure,
     ShareMember, ShareOffsetReset, ShareSettings,
 };
+pub use share_groups::{ShareGroupApi, SharePosition};
 pub use transactions::{Addition, InTransaction, ProducerInfo, TransactionApi, TransactionInfo};
 pub use users::Users;
 pub use view::{BrokerInfo, ClusterInfo, Identity, PartitionInfo, Settings, TopicInfo};
@@ -101,6 +103,10 @@ pub trait Backend:
     + GroupApi<ListGroupsRequest>
     + GroupApi<DeleteGroupsRequest>
     + GroupApi<TxnOffsetCommitRequest>
+    + GroupApi<ShareGroupHeartbeatRequest>
+    + GroupApi<ShareGroupDescribeRequest>
+    + ShareApi
+    + ShareGroupApi
     + TransactionApi
     + Send
     + Sync

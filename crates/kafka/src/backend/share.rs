@@ -3,6 +3,7 @@
 use std::{sync::Arc, time::Duration};
 
 use bytes::Bytes;
+use kafka_protocol::error::ResponseError;
 use tokio::time::Instant;
 use uuid::Uuid;
 
@@ -105,6 +106,19 @@ pub struct Acquisition {
     pub ranges: Vec<AcquiredRange>,
 }
 
+impl Acquisition {
+    /// The number of record bytes.
+    pub fn size(&self) -> usize {
+        self.records.iter().map(Bytes::len).sum()
+    }
+
+    /// The number of acquired offsets.
+    pub fn count(&self) -> u32 {
+        let count: i64 = self.ranges.iter().map(|range| range.last_offset - range.first_offset + 1).sum();
+        u32::try_from(count).unwrap_or(u32::MAX)
+    }
+}
+
 /// What a member did with a record. The numbers are those of the protocol.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum AcknowledgeType {
@@ -138,6 +152,13 @@ pub struct ShareFailure {
     pub failure: Failure,
     /// The current leader, if the error is `NOT_LEADER_OR_FOLLOWER`.
     pub leader: Option<LeaderHint>,
+}
+
+impl ShareFailure {
+    /// Whether the client reacts by looking for another leader.
+    pub fn concerns_leadership(&self) -> bool {
+        matches!(self.failure.error, ResponseError::NotLeaderOrFollower | ResponseError::FencedLeaderEpoch)
+    }
 }
 
 impl<F: Into<Failure>> From<F> for ShareFailure {

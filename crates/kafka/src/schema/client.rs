@@ -30,6 +30,7 @@ pub fn check_response(api_key: i16, version: i16, body: Bytes) -> Result<Bytes, 
         Ok(ApiKey::DescribeAcls) => &DESCRIBE_ACLS,
         Ok(ApiKey::DescribeClientQuotas) => &DESCRIBE_CLIENT_QUOTAS,
         Ok(ApiKey::DescribeUserScramCredentials) => &DESCRIBE_USERS,
+        Ok(ApiKey::DescribeShareGroupOffsets) => &SHARE_GROUP_OFFSETS,
         _ => return Ok(body),
     };
     schema.check(version, body).map(|checked| checked.body)
@@ -219,5 +220,25 @@ const DESCRIBE_USERS: Schema = schema(0, &[
         field("error_code", INT16),
         field("error_message", STRING),
         field("credential_infos", structs(&[field("mechanism", INT8), field("iterations", INT32)])),
+    ])),
+]);
+
+const SHARE_GROUP_OFFSETS: Schema = schema(0, &[
+    field("throttle_time_ms", INT32),
+    field("groups", structs(&[
+        field("group_id", STRING),
+        field("topics", structs(&[
+            field("topic_name", STRING),
+            field("topic_id", UUID),
+            field("partitions", structs(&[
+                field("partition_index", INT32),
+                field("start_offset", INT64),
+                field("leader_epoch", INT32),
+                field("error_code", INT16),
+                field("error_message", STRING),
+            ])),
+        ])),
+        field("error_code", INT16),
+        field("error_message", STRING),
     ])),
 ]);

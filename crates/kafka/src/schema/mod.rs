@@ -30,6 +30,8 @@ mod reader;
 #[rustfmt::skip]
 pub(crate) mod responses;
 #[rustfmt::skip]
+pub(crate) mod share;
+#[rustfmt::skip]
 pub(crate) mod telemetry;
 #[rustfmt::skip]
 pub(crate) mod transactions;

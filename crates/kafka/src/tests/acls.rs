@@ -307,6 +307,36 @@ async fn each_api_is_answered_by_what_the_client_may_do() {
         &[("DESCRIBE CLUSTER", &[CLUSTER, CLUSTER]), ("ALTER CLUSTER", &[RESOURCE_NOT_FOUND])];
     spec.answers(0, alter_user_scram_credentials(0), passwords).await;
 
+    // Share groups.
+    let joining: &[(&str, &[i16])] = &[
+        ("DESCRIBE GROUP group", &[GROUP]),
+        ("READ GROUP group", &[TOPIC]),
+        ("READ GROUP group, DESCRIBE TOPIC topic", &[]),
+    ];
+    spec.answers(1, share_group_heartbeat(1), joining).await;
+    let describing: &[(&str, &[i16])] = &[
+        ("", &[GROUP]),
+        ("DESCRIBE GROUP group", &[TOPIC]),
+        ("DESCRIBE GROUP group, DESCRIBE TOPIC topic", &[]),
+    ];
+    spec.answers(1, share_group_describe(1), describing).await;
+    spec.answers(0, describe_share_group_offsets(0), describing).await;
+    let reading: &[(&str, &[i16])] = &[
+        ("DESCRIBE GROUP group, READ TOPIC topic", &[GROUP]),
+        ("READ GROUP group, DESCRIBE TOPIC topic", &[TOPIC]),
+        ("READ GROUP group, READ TOPIC topic", &[]),
+    ];
+    spec.answers(1, share_fetch(1), reading).await;
+    spec.answers(1, share_acknowledge(1), &reading[..2]).await;
+    spec.answers(1, share_acknowledge(1).with_share_session_epoch(2), &reading[2..]).await;
+    spec.answers(0, alter_share_group_offsets(0), reading).await;
+    let deleting: &[(&str, &[i16])] = &[
+        ("READ GROUP group, READ TOPIC topic", &[GROUP]),
+        ("DELETE GROUP group, DESCRIBE TOPIC topic", &[TOPIC]),
+        ("DELETE GROUP group, READ TOPIC topic", &[]),
+    ];
+    spec.answers(0, delete_share_group_offsets(0), deleting).await;
+
     let served: BTreeSet<i16> = SERVED.iter().map(|served| served.api as i16).collect();
     assert_eq!(spec.specified, served, "say here what each API that is served answers");
 }

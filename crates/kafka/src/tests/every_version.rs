@@ -50,7 +50,7 @@ async fn every_api_responds_in_every_version_to_a_client_without_permissions() {
 #[tokio::test]
 async fn every_version_that_is_transcoded_gets_a_response() {
     let transcoded: Vec<_> = SAMPLES.iter().filter(|sample| !sample.is_native()).collect();
-    assert_eq!(transcoded.len(), 32);
+    assert_eq!(transcoded.len(), 35);
     for sample in transcoded {
         let answer = Conversation::with(Fake::new()).answer(sample.frame(&sample.body).freeze()).await;
         assert!(matches!(answer, Ok(Response::Frame { .. })), "{:?} v{}", sample.served.api, sample.version);
@@ -123,5 +123,12 @@ async fn ask_everything(running: &Running) {
     in_every_version(&mut c, renew_delegation_token, &mut asked).await;
     in_every_version(&mut c, expire_delegation_token, &mut asked).await;
     in_every_version(&mut c, describe_delegation_token, &mut asked).await;
+    in_every_version(&mut c, share_group_heartbeat, &mut asked).await;
+    in_every_version(&mut c, share_group_describe, &mut asked).await;
+    in_every_version(&mut c, share_fetch, &mut asked).await;
+    in_every_version(&mut c, share_acknowledge, &mut asked).await;
+    in_every_version(&mut c, describe_share_group_offsets, &mut asked).await;
+    in_every_version(&mut c, alter_share_group_offsets, &mut asked).await;
+    in_every_version(&mut c, delete_share_group_offsets, &mut asked).await;
     assert_eq!(asked, crate::versions::SERVED.len());
 }

@@ -298,7 +298,7 @@ async fn api_versions_names_the_table_in_every_version_and_the_features() {
         } else {
             assert_eq!(
                 (features, response.finalized_features_epoch),
-                (vec!["group.version", "metadata.version", "transaction.version"], 0)
+                (vec!["group.version", "metadata.version", "share.version", "transaction.version"], 1)
             );
         }
         assert!(response.unknown_tagged_fields.is_empty());

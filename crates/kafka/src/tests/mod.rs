@@ -21,6 +21,7 @@ mod newer_versions;
 mod order;
 mod quotas;
 mod secrecy;
+mod share_groups;
 mod sharing;
 mod transactions;
 mod unauthenticated;

@@ -23,6 +23,7 @@ use super::{
     client::{Connection, Running, frame_of, until},
     fake::FORBIDDEN,
     samples::*,
+    share_groups::{acknowledging, acquired},
 };
 
 const CLIENT: &[(&str, Option<&str>)] = &[("client-id", Some("test-client"))];
@@ -116,6 +117,21 @@ async fn a_consumer_gets_what_it_may_and_then_nothing_until_it_has_waited() {
         let next = connection.call(version, &fetch_of(version, &[(0, 1)])).await;
         assert_eq!(next.responses[0].partitions[0].records.as_ref().unwrap().len(), 65);
     }
+}
+
+#[tokio::test]
+async fn a_throttled_share_consumer_acknowledges_records_and_acquires_none() {
+    let _still = stop_time();
+    let running = limited("consumer_byte_rate").await;
+    running.node.append(batch(&vec![1; AT_ONCE + 2 * LIMIT as usize]));
+    let mut connection = running.connect().await;
+    assert_eq!(acquired(&connection.call(1, &share_fetch(1)).await), [(0, 0)]);
+    running.node.append(batch(b"next"));
+    let throttled = running.connect().await.call(1, &acknowledging(1, 1)).await;
+    assert!(acquired(&throttled).is_empty() && throttled.throttle_time_ms > 0);
+    assert_eq!(running.node.shares.lock().calls, ["Accept 0"]);
+    wait_out_throttle(throttled.throttle_time_ms).await;
+    assert_eq!(acquired(&connection.call(1, &share_fetch(1).with_share_session_epoch(2)).await), [(0, 1)]);
 }
 
 #[tokio::test]

@@ -52,10 +52,10 @@ const TOPIC_IDS: i16 = 13;
 /// The longest wait. Kafka sets no bound, but a response may be early and empty, and the client then retries.
 /// By default clients give up a request after 30 seconds (Java) or a minute (librdkafka), so hardly any
 /// requests more. This is also how long a Fetch waits for a client whose machine has disappeared.
-const MAX_WAIT: Duration = Duration::from_secs(30);
+pub(super) const MAX_WAIT: Duration = Duration::from_secs(30);
 
 /// How long a Fetch waits for records from the object store at least, like Kafka's `remote.fetch.max.wait.ms`.
-const REMOTE_FETCH_WAIT: Duration = Duration::from_millis(500);
+pub(super) const REMOTE_FETCH_WAIT: Duration = Duration::from_millis(500);
 
 pub(super) fn start<B: Backend>(
     session: &Session<B>,

@@ -10,8 +10,10 @@ use kafka_protocol::{
         DescribeGroupsResponse, GroupId, HeartbeatRequest, HeartbeatResponse, JoinGroupRequest,
         JoinGroupResponse, LeaveGroupRequest, LeaveGroupResponse, ListGroupsRequest, ListGroupsResponse,
         OffsetCommitRequest, OffsetCommitResponse, OffsetDeleteRequest, OffsetDeleteResponse,
-        OffsetFetchRequest, OffsetFetchResponse, SyncGroupRequest, SyncGroupResponse, TopicName,
-        TxnOffsetCommitRequest, TxnOffsetCommitResponse, consumer_group_describe_response as consumer,
+        OffsetFetchRequest, OffsetFetchResponse, ShareGroupDescribeRequest, ShareGroupDescribeResponse,
+        ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse, SyncGroupRequest, SyncGroupResponse,
+        TopicName, TxnOffsetCommitRequest, TxnOffsetCommitResponse,
+        consumer_group_describe_response as consumer,
         delete_groups_response::DeletableGroupResult,
         describe_groups_response::DescribedGroup,
         list_groups_response::ListedGroup,
@@ -21,6 +23,7 @@ use kafka_protocol::{
             OffsetFetchResponseGroup, OffsetFetchResponsePartition, OffsetFetchResponsePartitions,
             OffsetFetchResponseTopic, OffsetFetchResponseTopics,
         },
+        share_group_describe_response as share,
         txn_offset_commit_response::TxnOffsetCommitResponseTopic,
     },
     protocol::Request,
@@ -187,6 +190,27 @@ impl Answered for ConsumerGroupDescribeRequest {
         };
         ConsumerGroupDescribeResponse::default()
             .with_groups(self.group_ids.into_iter().map(described).collect())
+    }
+}
+
+impl Answered for ShareGroupHeartbeatRequest {
+    const NAME: &str = "share heartbeat";
+
+    fn answer(self, _: i16) -> ShareGroupHeartbeatResponse {
+        ShareGroupHeartbeatResponse::default().with_member_id(Some(self.member_id))
+    }
+}
+
+impl Answered for ShareGroupDescribeRequest {
+    const NAME: &str = "share describe";
+
+    fn answer(self, _: i16) -> ShareGroupDescribeResponse {
+        let topic = share::TopicPartitions::default().with_topic_name(topic_name("topic"));
+        let member = share::Member::default()
+            .with_assignment(share::Assignment::default().with_topic_partitions(vec![topic]));
+        let described =
+            |group| share::DescribedGroup::default().with_group_id(group).with_members(vec![member.clone()]);
+        ShareGroupDescribeResponse::default().with_groups(self.group_ids.into_iter().map(described).collect())
     }
 }
 

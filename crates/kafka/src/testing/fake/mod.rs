@@ -4,6 +4,7 @@ mod acls;
 mod admin;
 mod groups;
 mod node;
+mod share;
 mod transactions;
 mod users;
 
@@ -21,7 +22,7 @@ use uuid::Uuid;
 
 pub(crate) use self::node::Node;
 use self::{acls::Acls, admin::Admin};
-use crate::{AuditCounter, Clients, backend::*};
+use crate::{AuditCounter, Clients, ShareSessions, backend::*};
 
 pub(crate) const TOPIC_ID: Uuid = Uuid::from_u128(0x1234);
 /// A partition of "topic" that another broker leads.
@@ -53,6 +54,8 @@ pub(crate) struct Fake {
     pub(crate) generation: AtomicU64,
     /// How many partitions were read.
     pub(crate) reads: AtomicU64,
+    pub(crate) shares: Mutex<share::Shares>,
+    share_sessions: ShareSessions,
 }
 
 struct State {
@@ -113,6 +116,8 @@ impl Fake {
             quorum: tokio::sync::Mutex::default(),
             generation: AtomicU64::new(0),
             reads: AtomicU64::new(0),
+            shares: Mutex::default(),
+            share_sessions: ShareSessions::new(2),
             state: Mutex::new(state),
             appends: watch::Sender::new(0),
             settings,

@@ -4,6 +4,7 @@ mod admin;
 mod cluster;
 mod login;
 mod quotas;
+mod share;
 mod telemetry;
 mod transactions;
 
@@ -25,7 +26,7 @@ use kafka_protocol::{
 };
 use uuid::Uuid;
 
-pub(crate) use self::{admin::*, cluster::*, login::*, quotas::*, telemetry::*, transactions::*};
+pub(crate) use self::{admin::*, cluster::*, login::*, quotas::*, share::*, telemetry::*, transactions::*};
 use super::fake::TOPIC_ID;
 use crate::versions::{Served, served};
 
@@ -97,6 +98,13 @@ pub(crate) static SAMPLES: LazyLock<Vec<Sample>> = LazyLock::new(|| {
     add(&mut all, list_groups);
     add(&mut all, consumer_group_heartbeat);
     add(&mut all, consumer_group_describe);
+    add(&mut all, share_group_heartbeat);
+    add(&mut all, share_group_describe);
+    add(&mut all, share_fetch);
+    add(&mut all, share_acknowledge);
+    add(&mut all, describe_share_group_offsets);
+    add(&mut all, alter_share_group_offsets);
+    add(&mut all, delete_share_group_offsets);
     add(&mut all, api_versions);
     add(&mut all, create_topics);
     add(&mut all, delete_topics);

@@ -1,0 +1,74 @@
+//! The settings, sessions and start offsets of share groups, for Kafka clients.
+
+use std::collections::BTreeSet;
+
+use kafka_protocol::error::ResponseError;
+use uuid::Uuid;
+
+use crate::share_partitions::SharePartitions;
+use crate::{Node, group_config};
+use chronik_kafka::ShareSessions;
+use chronik_kafka::backend::{Identity, ShareGroupApi, SharePosition, ShareSettings};
+use chronik_metadata::SHARE_GROUPS_LEVEL;
+
+impl ShareGroupApi for Node {
+    fn has_share_groups(&self) -> bool {
+        self.context.metadata.image().level() >= SHARE_GROUPS_LEVEL
+    }
+
+    fn share_settings(&self, group: &str) -> ShareSettings {
+        group_config::share_settings(&self.context.config, &self.context.metadata.image(), group)
+    }
+
+    fn share_sessions(&self) -> &ShareSessions {
+        &self.consumer_groups.share_sessions
+    }
+
+    fn share_group_partitions(
+        &self,
+        group: String,
+    ) -> impl Future<Output = Result<Vec<(Uuid, i32)>, ResponseError>> + Send + 'static {
+        let groups = self.consumer_groups.clone();
+        async move { groups.coordinator.share_partitions(&group).await }
+    }
+
+    fn share_positions(
+        &self,
+        group: String,
+        partitions: Vec<(Uuid, i32)>,
+    ) -> impl Future<Output = Vec<Result<SharePosition, ResponseError>>> + Send + 'static {
+        let leaders = SharePartitions::new(self.context.clone());
+        async move {
+            let described = leaders.describe(&group, &partitions).await.into_iter();
+            described
+                .map(|result| {
+                    result.map(|at| SharePosition {
+                        start_offset: at.start_offset,
+                        leader_epoch: at.leader_epoch,
+                        lag: at.lag,
+                    })
+                })
+                .collect()
+        }
+    }
+
+    fn alter_share_offsets(
+        &self,
+        by: Identity,
+        group: String,
+        offsets: Vec<((Uuid, i32), i64)>,
+    ) -> impl Future<Output = Result<(), ResponseError>> + Send + 'static {
+        let groups = self.consumer_groups.clone();
+        async move { groups.alter_share_offsets(&by, &group, offsets).await }
+    }
+
+    fn delete_share_offsets(
+        &self,
+        by: Identity,
+        group: String,
+        topics: BTreeSet<Uuid>,
+    ) -> impl Future<Output = Result<BTreeSet<Uuid>, ResponseError>> + Send + 'static {
+        let groups = self.consumer_groups.clone();
+        async move { groups.delete_share_offsets(&by, &group, topics).await }
+    }
+}

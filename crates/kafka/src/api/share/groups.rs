@@ -1,0 +1,77 @@
+//! `ShareGroupHeartbeat` and `ShareGroupDescribe`. Both also need the right to describe the topics that they name.
+
+use chronik_acl::{Operation, ResourceType};
+use futures::FutureExt;
+use kafka_protocol::messages::{
+    GroupId, ShareGroupDescribeRequest, ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse,
+    share_group_describe_response::DescribedGroup,
+};
+
+use super::access::{check_group, check_member};
+use crate::{
+    api::{Pending, budgeted::before_encoding, each_once, failed, later, now, operations::on_group},
+    backend::{Backend, Client, Failure},
+    request::Envelope,
+    response::Response,
+    rights::{Rights, rejection},
+    session::Session,
+};
+
+pub(super) fn heartbeat<B: Backend>(
+    session: &Session<B>,
+    rights: &Rights,
+    client: Client,
+    envelope: Envelope,
+    request: ShareGroupHeartbeatRequest,
+) -> Pending {
+    let mut topics = request.subscribed_topic_names.iter().flatten();
+    let (code, message) =
+        failed(match check_member(&*session.node, rights, &request.group_id, &request.member_id) {
+            Err(failure) => failure,
+            Ok(()) if topics.any(|topic| !rights.may_topic(Operation::Describe, topic)) => {
+                rejection(ResourceType::Topic)
+            }
+            Ok(()) => {
+                return before_encoding(session, envelope, session.node.ask_coordinator(client, request));
+            }
+        });
+    now(Response::encode(
+        envelope,
+        &ShareGroupHeartbeatResponse::default().with_error_code(code).with_error_message(message),
+    ))
+}
+
+/// Groups that the client may not see come first in the response, with an error.
+pub(super) fn describe<B: Backend>(
+    session: &Session<B>,
+    rights: Rights,
+    client: Client,
+    envelope: Envelope,
+    mut request: ShareGroupDescribeRequest,
+) -> Pending {
+    let (wants_operations, mut rejected) = (request.include_authorized_operations, Vec::new());
+    for group in each_once(std::mem::take(&mut request.group_ids), Clone::clone) {
+        match check_group(&*session.node, &rights, Operation::Describe, &group) {
+            Ok(()) => request.group_ids.push(group),
+            Err(failure) => rejected.push(undescribed(group, failure)),
+        }
+    }
+    let described = session.node.ask_coordinator(client, request).map(move |mut response| {
+        for group in response.groups.iter_mut().filter(|group| group.error_code == 0) {
+            let mut topics = group.members.iter().flat_map(|member| &member.assignment.topic_partitions);
+            if topics.any(|topic| !rights.may_topic(Operation::Describe, &topic.topic_name)) {
+                *group = undescribed(group.group_id.clone(), rejection(ResourceType::Topic));
+            } else {
+                group.authorized_operations = on_group(&rights, wants_operations, &group.group_id);
+            }
+        }
+        response.groups.splice(..0, rejected);
+        response
+    });
+    later(envelope, described)
+}
+
+fn undescribed(group: GroupId, failure: Failure) -> DescribedGroup {
+    let (code, message) = failed(failure);
+    DescribedGroup::default().with_group_id(group).with_error_code(code).with_error_message(message)
+}

@@ -1,0 +1,164 @@
+//! `DescribeShareGroupOffsets`: start offsets, and from version 1 on the lag (KIP-1226).
+//!
+//! As in Kafka, a group, topic or partition that does not exist has the start offset -1 and no error.
+//!
+//! Must never: report -1 without an error for a partition whose leader did not respond.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
+
+use bytes::BufMut;
+use chronik_acl::Operation;
+use futures::{FutureExt, StreamExt, stream};
+use kafka_protocol::{
+    error::ResponseError,
+    messages::{
+        DescribeShareGroupOffsetsRequest,
+        describe_share_group_offsets_request::{
+            DescribeShareGroupOffsetsRequestGroup as NamedGroup,
+            DescribeShareGroupOffsetsRequestTopic as NamedTopic,
+        },
+    },
+};
+use uuid::Uuid;
+
+use super::access::{check_group, confirm_partitions};
+use crate::{
+    api::{
+        Pending, each_once,
+        topic_lookup::{Named, usable_topic},
+        writer::Writer,
+    },
+    backend::{Backend, Failure, SharePosition, TopicInfo},
+    request::Envelope,
+    response::Hold,
+    rights::Rights,
+    session::Session,
+};
+
+/// The response has the lag from this version on.
+const LAG: i16 = 1;
+/// How many groups of a request are read at a time.
+const CONCURRENT_GROUPS: usize = 16;
+const NO_POSITION: SharePosition = SharePosition { start_offset: -1, leader_epoch: 0, lag: -1 };
+
+/// A topic of the response.
+struct Topic {
+    name: String,
+    info: Result<Arc<TopicInfo>, ResponseError>,
+    partitions: Vec<i32>,
+}
+
+#[derive(Default)]
+struct Description {
+    topics: Vec<Topic>,
+    positions: BTreeMap<(Uuid, i32), Result<SharePosition, ResponseError>>,
+}
+
+pub(super) fn describe<B: Backend>(
+    session: &Session<B>,
+    rights: Rights,
+    envelope: Envelope,
+    request: DescribeShareGroupOffsetsRequest,
+) -> Pending {
+    let node = Arc::clone(&session.node);
+    async move {
+        let groups = each_once(request.groups, |group| group.group_id.clone());
+        let mut frame = Writer::new(envelope);
+        frame.throttle_time();
+        frame.array(groups.len());
+        let (node, rights) = (&*node, &rights);
+        let read =
+            |group: NamedGroup| async move { (group.group_id.clone(), read(node, rights, group).await) };
+        let mut groups = stream::iter(groups).map(read).buffered(CONCURRENT_GROUPS);
+        while let Some((id, result)) = groups.next().await {
+            frame.string(Some(&id));
+            result.as_ref().unwrap_or(&Description::default()).write(&mut frame);
+            frame.error(result.as_ref().err());
+            frame.tags(0);
+        }
+        frame.tags(0);
+        frame.finish().into_response(0, Hold::default(), false)
+    }
+    .boxed()
+}
+
+async fn read(node: &impl Backend, rights: &Rights, group: NamedGroup) -> Result<Description, Failure> {
+    check_group(node, rights, Operation::Describe, &group.group_id)?;
+    let id = group.group_id.to_string();
+    let topics = match group.topics {
+        Some(topics) => named_topics(node, rights, topics).await?,
+        None => visible_topics(node, rights, &node.share_group_partitions(id.clone()).await?),
+    };
+    let mut existing = BTreeSet::new();
+    for topic in &topics {
+        let Ok(info) = &topic.info else { continue };
+        existing.extend(
+            topic
+                .partitions
+                .iter()
+                .filter(|index| info.partition(**index).is_some())
+                .map(|index| (info.id, *index)),
+        );
+    }
+    let positions = node.share_positions(id, existing.iter().copied().collect()).await;
+    Ok(Description { topics, positions: existing.into_iter().zip(positions).collect() })
+}
+
+async fn named_topics(
+    node: &impl Backend,
+    rights: &Rights,
+    topics: Vec<NamedTopic>,
+) -> Result<Vec<Topic>, Failure> {
+    let highest =
+        topics.iter().filter_map(|topic| Some((topic.topic_name.as_str(), *topic.partitions.iter().max()?)));
+    confirm_partitions(node, rights, highest.collect()).await?;
+    let topic = |NamedTopic { topic_name: name, partitions, .. }| {
+        let info = usable_topic(node, Named::Name(&name), |name| rights.may_topic(Operation::Describe, name));
+        Topic { name: name.to_string(), info, partitions }
+    };
+    Ok(topics.into_iter().map(topic).collect())
+}
+
+fn visible_topics(node: &impl Backend, rights: &Rights, partitions: &[(Uuid, i32)]) -> Vec<Topic> {
+    let topic = |ids: &[(Uuid, i32)]| {
+        let info =
+            node.topic_by_id(ids[0].0).filter(|info| rights.could_topic(Operation::Describe, &info.name))?;
+        Some(Topic {
+            name: info.name.clone(),
+            info: Ok(info),
+            partitions: ids.iter().map(|id| id.1).collect(),
+        })
+    };
+    partitions.chunk_by(|one, next| one.0 == next.0).filter_map(topic).collect()
+}
+
+impl Description {
+    fn write(&self, frame: &mut Writer) {
+        frame.array(self.topics.len());
+        for topic in &self.topics {
+            let id = topic.info.as_ref().map(|info| info.id).unwrap_or_default();
+            frame.string(Some(&topic.name));
+            frame.current.put_slice(id.as_bytes());
+            frame.array(topic.partitions.len());
+            for index in &topic.partitions {
+                let result = match topic.info {
+                    Err(error @ ResponseError::TopicAuthorizationFailed) => Err(error),
+                    _ => self.positions.get(&(id, *index)).copied().unwrap_or(Ok(NO_POSITION)),
+                };
+                let position = result.unwrap_or(NO_POSITION);
+                frame.current.put_i32(*index);
+                frame.current.put_i64(position.start_offset);
+                frame.current.put_i32(position.leader_epoch);
+                if frame.envelope.version >= LAG {
+                    frame.current.put_i64(position.lag);
+                }
+                frame.error(result.err().map(Failure::from).as_ref());
+                frame.tags(0);
+            }
+            frame.tags(0);
+        }
+    }
+}
