@@ -69,9 +69,12 @@ fn runs(
     capacity: &mut usize,
 ) -> Result<Vec<Acknowledgement>, &'static str> {
     let (mut runs, mut next) = (Vec::new(), 0);
+    // Kafka requires ascending batches, but franz-go 1.22 sends its gaps last.
+    let mut batches: Vec<_> = batches.iter().collect();
+    batches.sort_by_key(|(first, ..)| *first);
     for &(first, last, ref types) in batches {
         if first < next || last < first || last == i64::MAX {
-            return Err("the offsets of acknowledgement batches must ascend from 0 and must not overlap");
+            return Err("acknowledgement batches must be ranges of valid offsets that do not overlap");
         }
         if types.len() != 1 && types.len() as i64 != last - first + 1 {
             return Err("an acknowledgement batch needs one type, or one for each offset");
@@ -106,6 +109,12 @@ mod tests {
         let runs = runs(&[(0, 9, vec![1]), (20, 23, vec![2, 2, 0, 4])], true, &mut 4).unwrap();
         let runs: Vec<_> = runs.iter().map(|run| (run.first_offset, run.last_offset, run.kind)).collect();
         assert_eq!(runs, [(0, 9, Accept), (20, 21, Release), (22, 22, Gap), (23, 23, Renew)]);
+    }
+
+    #[test]
+    fn batches_may_come_in_any_order() {
+        let runs = runs(&[(5, 9, vec![1]), (4, 4, vec![0])], false, &mut 2).unwrap();
+        assert!(runs.iter().map(|run| (run.first_offset, run.kind)).eq([(4, Gap), (5, Accept)]));
     }
 
     #[test]
