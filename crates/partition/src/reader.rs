@@ -116,6 +116,9 @@ impl From<Entry> for Piece {
 
 /// The maximum number of bytes of log entries that are read at a time. A fetch repeats the read to get more.
 const MAX_READ: usize = 8 * 1024 * 1024;
+/// The maximum number of entries that are read at a time. Share groups can leave millions of tiny ones between two
+/// batches, and each takes far more memory than its bytes.
+pub(super) const MAX_ENTRIES: u64 = 16 * 1024;
 
 impl LivePartition {
     /// Reads whole batches, from the one that contains `offset` on, up to `max_bytes`. With `at_least_one` the first
@@ -255,13 +258,14 @@ async fn read_entries(
     max_bytes: usize,
 ) -> Result<Vec<Entry>, WalError> {
     let max_bytes = max_bytes.clamp(1, MAX_READ);
+    let indexes = |first: u64, last: u64| first..(last + 1).min(first + MAX_ENTRIES);
     if let (Some(first), Some(last)) = (log.locate_hot(from), log.locate_hot(upto - 1)) {
-        return log.read(first..last + 1, max_bytes);
+        return log.read(indexes(first, last), max_bytes);
     }
     // The positions of older entries have to be read from the disk.
     let log = log.clone();
     let read = move || match (log.locate(from)?, log.locate(upto - 1)?) {
-        (Some(first), Some(last)) => log.read(first..last + 1, max_bytes),
+        (Some(first), Some(last)) => log.read(indexes(first, last), max_bytes),
         _ => Ok(Vec::new()),
     };
     blocking::run(read).await.unwrap_or(Ok(Vec::new()))

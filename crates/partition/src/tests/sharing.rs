@@ -167,3 +167,17 @@ async fn records_are_neither_delivered_nor_counted_if_the_leadership_is_not_conf
     node.partition.unsettled.store(false, Ordering::Release);
     assert_eq!(node.acquire(fetch("b")).await, [(0..2, 1)]);
 }
+
+#[tokio::test]
+async fn a_read_does_not_load_a_long_run_of_control_entries() {
+    let node = Node::start().await;
+    node.append(&batch(1)).await.unwrap();
+    for _ in 0..crate::reader::MAX_ENTRIES / 512 {
+        let entries =
+            (0..512).map(|_| node.partition.propose(node.term(), chronik_log::Control::LogStart(0)));
+        futures::future::try_join_all(entries).await.unwrap();
+    }
+    node.append(&batch(1)).await.unwrap();
+    assert_eq!(node.acquire(fetch("a")).await, [(0..1, 1)]);
+    assert_eq!(node.acquire(fetch("a")).await, [(1..2, 1)]);
+}
