@@ -53,6 +53,10 @@ pub fn records() -> Vec<Vec<u8>> {
     let control = Control::LogStart(30).encode();
     let steps = [step(0, 9, &[]), step(1, 0, &control), step(2, 40, &[]), step(3, 2, &small_batch())];
     samples.push([&[4], &*piece(&state), &steps.concat()].concat());
+    let mut shares = chronik_log::share::ShareLeader::new(PartitionState::new().shares());
+    shares.start("queue", 30).expect("the first group");
+    let entry = shares.take_entry().expect("a change");
+    samples.push([&[4], &*piece(&state), &step(1, 0, &entry)].concat());
     samples.push([&[7], &*step(1, 3, &small_batch()), &step(0, 1, &small_batch())].concat());
     samples
 }
