@@ -6,7 +6,9 @@ Each pattern matches lines of the form `API vN case: title .path: Kafka value, C
 KNOWN: dict[str, list[str]] = {
     "client-metrics": [r"^GetTelemetrySubscriptions .*\.(subscription_id|accepted_compression_types|delta_temporality)"],
     "apis": [r"^ApiVersions .* \.(api_keys|finalized_features|supported_features)"],
-    "leader-epoch": [r"^(ListOffsets|Metadata|DescribeTopicPartitions) .*\.leader_epoch: Kafka 0, Chronik 1$"],
+    "leader-epoch": [
+        r"^(ListOffsets|Metadata|Describe(TopicPartitions|ShareGroupOffsets)) .*\.leader_epoch: Kafka 0, Chronik 1$"
+    ],
     "sequence-gap": [
         r"^Produce .*\.error_code: Kafka 45, Chronik 6$",
         r"^Produce .* (idempotence|random\d+): .*\.node_endpoints: Kafka None",
@@ -25,6 +27,11 @@ KNOWN: dict[str, list[str]] = {
     ],
     "repeated-assignment": [r"^ConsumerGroupHeartbeat .*\.assignment: Kafka None, "],
     "former-member": [r"^ConsumerGroupHeartbeat .*epoch of a classic group \.error_code: Kafka 69, Chronik 25$"],
+    "share-group-id": [r"^ShareGroupHeartbeat .*long group id \.error_code: Kafka 0, Chronik 24$"],
+    "share-heartbeat": [r"^ShareGroupHeartbeat .*: first \.heartbeat_interval_ms: Kafka 5000, Chronik 500$"],
+    "share-order": [r"^ShareAcknowledge .*out of order .*\.error_code: Kafka 42, Chronik 0$"],
+    "share-start-offset": [r"^DescribeShareGroupOffsets .*\.start_offset: Kafka 1, Chronik [36]$"],
+    "share-unknown-topic": [r"^ShareFetch .*absent topic \.error_code: Kafka -1, Chronik 0$"],
     "group-settings": [r"^IncrementalAlterConfigs .*short session .*\.error_code: Kafka 40, Chronik 0$"],
     "offsets-in-zookeeper": [r"^Offset(Commit|Fetch) v0 .*\.error_code: Kafka 35, "],
     "offsets-by-segment": [r"^ListOffsets v0 .*\.old_style_offsets: ", r"^ListOffsets v0 list_offsets: twice "],
