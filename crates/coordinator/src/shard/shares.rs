@@ -152,19 +152,18 @@ impl Shard {
         Ok((reply, entry.begin_initialization()))
     }
 
-    /// Returns a share group that has no operation. With `growth`, the partitions that it will list, a missing one is created.
-    fn idle_share_group(
+    /// Returns a share group that can be changed now. With `growth`, the partitions that it will list, a missing one is created.
+    fn changeable_share_group(
         &mut self,
         group: &StrBytes,
         growth: Option<&[Partition]>,
         must_be_empty: bool,
     ) -> Result<&mut ShareGroup, ResponseError> {
         self.check_share_group(group, growth.is_some()).map_err(|rejection| rejection.error)?;
-        let entry = self.groups.get(group);
-        if must_be_empty && entry.is_some_and(Entry::has_members) {
+        if must_be_empty && self.groups.get(group).is_some_and(Entry::has_members) {
             return Err(ResponseError::NonEmptyGroup);
         }
-        if self.is_congested() || entry.is_some_and(Entry::has_operation) {
+        if self.is_congested() {
             return Err(ResponseError::CoordinatorLoadInProgress);
         }
         self.check_share_memory(
@@ -184,7 +183,7 @@ impl Shard {
     ) -> Result<StateOperation, ResponseError> {
         let partitions: Vec<_> = offsets.iter().map(|(partition, _)| *partition).collect();
         let deletions =
-            self.idle_share_group(group, Some(&partitions), true)?.begin_initialization(&partitions);
+            self.changeable_share_group(group, Some(&partitions), true)?.begin_initialization(&partitions);
         let changes = offsets.iter().map(|(partition, offset)| (*partition, StateChange::Reset(*offset)));
         Ok(self.entry(group).begin_operation(deletions, changes.collect()))
     }
@@ -198,7 +197,7 @@ impl Shard {
         group: &StrBytes,
         topics: Option<&BTreeSet<Uuid>>,
     ) -> Result<StateOperation, ResponseError> {
-        let share = self.idle_share_group(group, None, true)?;
+        let share = self.changeable_share_group(group, None, true)?;
         let mut deletions = share.state_topics();
         deletions.retain(|topic| topics.is_none_or(|topics| topics.contains(topic)));
         share.begin_deletion(&deletions);
@@ -214,7 +213,7 @@ impl Shard {
         group: &StrBytes,
         mut partitions: Vec<Partition>,
     ) -> Result<(), ResponseError> {
-        let share = self.idle_share_group(group, Some(&partitions), false)?;
+        let share = self.changeable_share_group(group, Some(&partitions), false)?;
         let deleting = share.begin_initialization(&partitions);
         partitions.retain(|(topic, _)| !deleting.contains(topic));
         share.complete_initialization(&partitions);

@@ -147,3 +147,12 @@ async fn a_group_lists_a_deleted_topic_while_it_can_return() {
     c.forget_deleted_topics().await.unwrap();
     assert_eq!(c.share_partitions("g").await, Ok(vec![]));
 }
+
+#[tokio::test]
+async fn restored_partitions_are_adopted_while_a_member_waits_for_them() {
+    let leaders = Arc::<Leaders>::default();
+    let (c, _gate) = (start(&Arc::default(), &leaders), leaders.gate.lock().await);
+    assert_eq!(beat(&c, 0).await.error_code, 0);
+    assert_eq!(c.adopt_share_partitions("g", vec![(T, 3)]).await, Ok(()));
+    receive(&c, 1).await;
+}
