@@ -49,7 +49,7 @@ async fn produce_bytes(connection: &mut Connection, bytes: usize) -> ProduceResp
 
 /// Stops Tokio's clock, so that only `advance` moves it, however slow the machine is. The clock would advance
 /// by itself if no blocking task were running. This one ends when the guard is dropped, or after a minute.
-fn stop_time() -> mpsc::Sender<()> {
+pub(super) fn stop_time() -> mpsc::Sender<()> {
     let (guard, over) = mpsc::channel();
     pause();
     spawn_blocking(move || over.recv_timeout(Duration::from_mins(1)));

@@ -1,6 +1,6 @@
 //! Share sessions, and fetches that acquire records.
 
-use std::sync::atomic::Ordering;
+use std::{sync::atomic::Ordering, time::Duration};
 
 use kafka_protocol::{
     error::ResponseError,
@@ -14,6 +14,7 @@ use super::{
     acls::errors,
     client::{Running, until},
     fake::ELSEWHERE,
+    quotas::stop_time,
     samples::*,
 };
 use crate::{
@@ -186,4 +187,19 @@ async fn share_groups_wait_for_the_feature_level() {
     ] {
         assert_eq!(codes, [ResponseError::UnsupportedVersion.code()]);
     }
+}
+
+#[tokio::test]
+async fn slow_partitions_do_not_add_up_to_a_request_timeout() {
+    let _still = stop_time();
+    let running = Running::new().await;
+    running.node.shares.lock().delay = Duration::from_secs(6);
+    let mut c = running.connect().await;
+    let correlation = c.send(1, &fetching(0, &[0, 2])).await;
+    while running.node.shares.lock().next.is_empty() {
+        tokio::task::yield_now().await;
+    }
+    tokio::time::advance(Duration::from_secs(7)).await;
+    assert_eq!(errors(&c.receive::<ShareFetchRequest>(1, correlation).await), [0; 0]);
+    assert_eq!(running.node.shares.lock().next.len(), 1);
 }

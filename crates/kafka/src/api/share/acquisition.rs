@@ -31,6 +31,9 @@ use crate::{
 const MAX_BYTES: usize = 4 << 20;
 /// Clients fetch again at once, so a response with errors, but without records or another leader, takes at least this long.
 const ERROR_DELAY: Duration = Duration::from_millis(50);
+/// How long after its deadline a fetch without records tries further partitions. The first fetch in a partition commits the
+/// start offset, so thousands of them would exceed the client's request timeout.
+const MAX_OVERRUN: Duration = Duration::from_secs(5);
 
 /// The limits of a fetch.
 #[derive(Debug, Clone, Copy)]
@@ -155,7 +158,8 @@ impl<B: Backend> Fetch<'_, B> {
         for index in due {
             let (Some(id), Some(topic)) = (ids.get(*index), topics.get(*index)) else { continue };
             let is_full = left.max_records == 0 || (bytes > 0 && left.max_bytes == 0);
-            let is_late = bytes > 0 && Instant::now() >= left.remote_deadline;
+            let is_late =
+                Instant::now() >= left.remote_deadline + if bytes > 0 { Duration::ZERO } else { MAX_OVERRUN };
             if is_full || is_late || shutdown.is_cancelled() || self.session.ended.is_cancelled() {
                 break;
             }

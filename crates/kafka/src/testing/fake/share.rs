@@ -3,9 +3,13 @@
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::Arc,
+    time::Duration,
 };
 
-use futures::future::ready;
+use futures::{
+    FutureExt,
+    future::{OptionFuture, ready},
+};
 use kafka_protocol::error::ResponseError;
 use uuid::Uuid;
 
@@ -15,10 +19,12 @@ use crate::{ShareSessions, backend::*};
 #[derive(Default)]
 pub(crate) struct Shares {
     pub(crate) is_disabled: bool,
+    /// How long an acquisition takes.
+    pub(crate) delay: Duration,
     /// The acknowledgements and releases, in order.
     pub(crate) calls: Vec<String>,
     /// The next offset of each partition.
-    next: BTreeMap<(Uuid, i32), usize>,
+    pub(crate) next: BTreeMap<(Uuid, i32), usize>,
 }
 
 impl ShareApi for Node {
@@ -33,7 +39,8 @@ impl ShareApi for Node {
     ) -> impl Future<Output = Result<Acquisition, ShareFailure>> + Send + 'static {
         if request.partition == ELSEWHERE {
             let leader = Some(LeaderHint { leader: 2, leader_epoch: 5 });
-            return ready(Err(ShareFailure { leader, ..ResponseError::NotLeaderOrFollower.into() }));
+            return ready(Err(ShareFailure { leader, ..ResponseError::NotLeaderOrFollower.into() }))
+                .left_future();
         }
         let (state, mut shares) = (self.0.state.lock(), self.0.shares.lock());
         let (_, logs) = state.topics.iter().find(|(info, _)| info.id == topic.id).unwrap();
@@ -50,7 +57,8 @@ impl ShareApi for Node {
             });
             *next += 1;
         }
-        ready(Ok(acquired))
+        let delay = (!shares.delay.is_zero()).then(|| tokio::time::sleep(shares.delay));
+        OptionFuture::from(delay).map(|_| Ok(acquired)).right_future()
     }
 
     fn acknowledge(
