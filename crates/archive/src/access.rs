@@ -60,6 +60,7 @@ pub fn audited(own: &MetadataImage, command: &Command) -> BTreeSet<(&'static str
         Command::AlterQuotas { changes } => {
             changes.iter().map(|one| ("quota.set", one.entity.to_string())).collect()
         }
+        Command::AlterGroupConfig { group, .. } => [("group.alter", format!("group {group}"))].into(),
         _ => BTreeSet::new(),
     }
 }

@@ -29,6 +29,7 @@
 pub mod access;
 pub mod coverage;
 pub mod gc;
+pub mod group_settings;
 pub mod history;
 mod http;
 pub mod identity;

@@ -3,7 +3,7 @@
 //! Must never: take records for restorable that are not there, or give up all of a log because a part of it
 //! is corrupt.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeSet, HashMap, HashSet};
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -36,7 +36,8 @@ pub struct Search {
     /// The store that is searched.
     pub store: Store,
     cluster: String,
-    at_ms: Option<i64>,
+    /// The time of the search; `None` for the present.
+    pub at_ms: Option<i64>,
     tails: HashMap<PartitionKey, Vec<InTail>>,
     /// The names of the tails that were read; `None` before the first listing.
     read: Option<HashSet<String>>,
@@ -149,6 +150,11 @@ impl Search {
     /// Where a partition began and ended, as far as tails and indexes say.
     pub fn bounds(&self, topic: Uuid, partition: i32) -> Bounds {
         self.bounds.get(&(topic, partition)).copied().unwrap_or_default()
+    }
+
+    /// The partitions of a topic that tails and indexes name.
+    pub fn partitions(&self, topic: Uuid) -> BTreeSet<i32> {
+        self.bounds.keys().filter(|(id, _)| *id == topic).map(|(_, partition)| *partition).collect()
     }
 
     /// Up to where a partition is archived, as far as tails and indexes say.

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
+use crate::group_settings::GroupSettings;
 use crate::{Store, StoreError, names};
 use chronik_acl::Binding;
 use chronik_metadata::MetadataImage;
@@ -25,6 +26,9 @@ pub struct Settings {
     pub acls: Vec<Binding>,
     /// The client quotas.
     pub quotas: Quotas,
+    /// The settings of groups; `None` if the cluster's version did not archive them.
+    #[serde(default)]
+    pub groups: Option<GroupSettings>,
 }
 
 /// The settings of a topic.
@@ -64,6 +68,7 @@ impl Settings {
             users: image.users().clone(),
             acls: image.acls().iter().cloned().collect(),
             quotas: Quotas::clone(image.quotas()),
+            groups: Some(image.group_configs().clone()),
         }
     }
 }

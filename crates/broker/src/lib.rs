@@ -10,7 +10,7 @@
 //! - [`api`]: the adapters for Kafka clients, the admin API and other nodes. [`node`]: connects the services.
 //! - The services: [`status`], [`maintenance`], [`erasure`], [`placement`], [`link`], [`archive`], [`transactions`],
 //!   [`undo`], [`topic_changes`], [`record_access`], [`groups`], [`topics`], [`history`], [`records`],
-//!   [`share_partitions`], [`node_settings`] and [`access`]. Each owns a few fields and is given the services
+//!   [`share_partitions`], [`share_copy`], [`node_settings`] and [`access`]. Each owns a few fields and is given the services
 //!   that it needs.
 //! - What services share: [`errors`] (their error type), [`audit`], [`tracking`] (the values that a change replaces),
 //!   [`log_marks`] (the logs before a destructive change), [`transaction_registrar`], [`state_topic`] (where coordinators store
@@ -44,7 +44,7 @@ mod ports;
 mod record_access;
 mod records;
 mod resources;
-#[allow(dead_code, reason = "the coordinator does not call it yet")]
+mod share_copy;
 mod share_partitions;
 mod startup;
 mod state_topic;

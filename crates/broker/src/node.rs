@@ -19,6 +19,7 @@ use crate::placement::Placement;
 use crate::ports::Ports;
 use crate::record_access::RecordAccess;
 use crate::records::Records;
+use crate::share_copy::ShareCopy;
 use crate::status::StatusService;
 use crate::topic_changes::TopicChanges;
 use crate::topics::Topics;
@@ -86,6 +87,7 @@ impl Node {
             context.clone(),
             audit.clone(),
             consumer_groups.clone(),
+            ShareCopy::new(context.clone(), topics.clone(), records.clone(), consumer_groups.clone()),
             store,
             kept_in.clone(),
         ));

@@ -26,6 +26,7 @@ pub mod records;
 mod service;
 mod shard;
 pub mod share;
+pub mod share_snapshot;
 mod store;
 pub mod transactions;
 mod wire;

@@ -16,7 +16,7 @@ use super::topic_config::{
     MAX_MESSAGE_BYTES, MAX_MESSAGE_BYTES_LIMIT, MAX_TIMESTAMP_AHEAD, PRODUCER, READ_REPLICA_RACKS,
     REMOTE_STORAGE_ENABLE, RETENTION_BYTES, THROTTLES, TIMESTAMP_TYPE, is_compacted,
 };
-use super::topic_name::CLUSTER_HISTORY;
+use super::topic_name::{CLUSTER_HISTORY, SHARE_GROUP_STATE_ID};
 
 /// A feature level.
 pub type Level = u32;
@@ -161,6 +161,7 @@ pub fn level_of(command: &Command) -> Level {
     match command {
         // Builds before this level take it for an ordinary topic.
         Command::CreateTopic { name, .. } if name == CLUSTER_HISTORY => HISTORY_LEVEL,
+        Command::CreateTopic { id, .. } if *id == SHARE_GROUP_STATE_ID => SHARE_GROUPS_LEVEL,
         Command::CreateTopic { config, name: _, id: _, assignment: _, unavailable: _ } => {
             level_of_settings(config.iter().map(|(name, value)| (name, value.as_str())))
         }
@@ -199,6 +200,9 @@ pub fn level_of(command: &Command) -> Level {
         Command::SetTopicAside { id: _, now_ms: _ }
         | Command::ForgetTopics { topics: _ }
         | Command::UndeleteTopic { id: _, name: _ } => UNDELETE_LEVEL,
+        Command::RestoreTopic { partitions, .. } if partitions.iter().any(|from| from.at_ms.is_some()) => {
+            SHARE_GROUPS_LEVEL
+        }
         Command::RestoreTopic { origin: Some(_), .. } => RELINK_LEVEL,
         Command::Link { change } if change.needs_relink_level() => RELINK_LEVEL,
         Command::RestoreTopic {

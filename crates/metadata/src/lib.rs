@@ -67,5 +67,8 @@ pub use topic_config::{
     max_message_bytes, min_insync_replicas, read_racks, retention_bytes, retention_ms, segment_ms, tidy,
     validate_config,
 };
-pub use topic_name::{CLUSTER_HISTORY, CONSUMER_OFFSETS, TRANSACTION_STATE, is_internal};
+pub use topic_name::{
+    CLUSTER_HISTORY, CONSUMER_OFFSETS, SHARE_GROUP_STATE, SHARE_GROUP_STATE_ID, TRANSACTION_STATE,
+    is_internal,
+};
 pub use user::{HidingKey, MAX_USERS};

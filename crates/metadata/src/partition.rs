@@ -73,6 +73,9 @@ pub struct Restoring {
     /// The time in the name of the compacted copy that has the first records; `None` if they come from the original objects.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub copy_ms: Option<i64>,
+    /// The time whose state the share groups get; `None` for the latest.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub at_ms: Option<i64>,
 }
 
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes references")]

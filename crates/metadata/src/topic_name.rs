@@ -1,5 +1,7 @@
 //! The names of internal topics, and collisions between topic names.
 
+use uuid::Uuid;
+
 /// The topic that holds the offsets of consumer groups.
 pub const CONSUMER_OFFSETS: &str = "__consumer_offsets";
 
@@ -9,9 +11,15 @@ pub const TRANSACTION_STATE: &str = "__transaction_state";
 /// The topic that holds the cluster's history: changes by users, and events.
 pub const CLUSTER_HISTORY: &str = "__cluster_history";
 
+/// The topic that holds a copy of the state of share groups.
+pub const SHARE_GROUP_STATE: &str = "__share_group_state";
+
+/// Its id in every cluster, so that a standby finds its records in an archive without reading the settings.
+pub const SHARE_GROUP_STATE_ID: Uuid = Uuid::from_u128(0x7368_6172_6567_4f75_b073_7461_7465_0001);
+
 /// Whether the topic belongs to the brokers themselves.
 pub fn is_internal(name: &str) -> bool {
-    [CONSUMER_OFFSETS, TRANSACTION_STATE, CLUSTER_HISTORY].contains(&name)
+    [CONSUMER_OFFSETS, TRANSACTION_STATE, CLUSTER_HISTORY, SHARE_GROUP_STATE].contains(&name)
 }
 
 /// Returns the name as it appears in metric names. Two topics may not have the same one, because Kafka's tools could

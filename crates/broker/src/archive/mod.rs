@@ -8,7 +8,7 @@
 //! - [`identity`]: whether this node's store has the cluster's archive;
 //! - [`standby`]: a standby cluster;
 //! - [`recovery`]: what is there of partitions that have lost their disks;
-//! - [`restore`]: restoring topics, their records, committed offsets and access rules;
+//! - [`restore`]: restoring topics, their records, committed offsets, share groups and access rules;
 //! - [`remote_read`]: reading what topics with `remote.storage.enable` no longer have on the disks, through a
 //!   cache;
 //! - [`verify`]: which clusters the store has, and whether records can be read back; [`status`]: health and metrics.
@@ -49,6 +49,7 @@ use tracing::{info, warn};
 use crate::audit::Audit;
 use crate::context::Context;
 use crate::groups::ConsumerGroups;
+use crate::share_copy::ShareCopy;
 use chronik_admin::Requester;
 use chronik_archive::lazy_store::LazyStore;
 use chronik_archive::progress::UploadProgress;
@@ -65,6 +66,7 @@ pub(crate) struct Archive {
     context: Arc<Context>,
     audit: Audit,
     consumer_groups: Arc<ConsumerGroups>,
+    share_copy: Arc<ShareCopy>,
     lazy_store: Arc<LazyStore>,
     remote_reader: Arc<RemoteReader>,
     schedule: Schedule,
@@ -109,6 +111,7 @@ impl Archive {
         context: Arc<Context>,
         audit: Audit,
         consumer_groups: Arc<ConsumerGroups>,
+        share_copy: ShareCopy,
         store: Option<Store>,
         cache_dir: Option<PathBuf>,
     ) -> Self {
@@ -121,6 +124,7 @@ impl Archive {
             context,
             audit,
             consumer_groups,
+            share_copy: Arc::new(share_copy),
             lazy_store,
             remote_reader,
             schedule,
@@ -145,6 +149,8 @@ impl Archive {
     /// Starts to archive, if there is an object store, and to restore the records of partitions. Runs until
     /// `stop`.
     pub(crate) fn begin(self: &Arc<Self>, stop: &CancellationToken, tasks: &TaskTracker) {
+        // Kafka's tools read this copy too, so it needs no object store.
+        tasks.spawn(stop.clone().run_until_cancelled_owned(self.share_copy.clone().run()));
         if self.context.config.object_store.is_some() {
             tasks.spawn(upload::note_moments(self.clone(), stop.clone()));
             tasks.spawn(upload::run(self.clone(), stop.clone()));

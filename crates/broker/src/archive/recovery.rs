@@ -44,6 +44,7 @@ impl Archive {
                 missing,
                 follows: false,
                 copy_ms: None,
+                at_ms: None,
             };
             found.insert(partition.group, from);
         }

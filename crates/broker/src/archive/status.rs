@@ -36,7 +36,7 @@ impl Archive {
         let is_standby = self.context.metadata.image().following().is_some();
         Some(ArchiveMetrics {
             lag_seconds: self.behind_since_ms().map_or(0, age),
-            is_failing: !self.errors.lock().is_empty(),
+            is_failing: !self.errors.lock().is_empty() || self.share_copy.error().is_some(),
             lost_records: self.lost().iter().map(|(_, records)| records.unsigned_abs()).sum(),
             requests: [
                 ("put", count(|usage| &usage.puts)),
@@ -58,7 +58,14 @@ impl Archive {
         Some(ArchiveReport {
             store: format!("{} {}", config.backend, config.bucket),
             behind_since_ms: self.behind_since_ms(),
-            trouble: self.errors.lock().values().next_back().cloned().unwrap_or_default(),
+            trouble: self
+                .errors
+                .lock()
+                .values()
+                .next_back()
+                .cloned()
+                .or_else(|| self.share_copy.error())
+                .unwrap_or_default(),
             store_ids: identity.markers,
             is_foreign: identity.is_foreign,
             is_versioned: self.lazy_store.opened().is_some_and(|store| store.is_versioned()),
@@ -68,7 +75,7 @@ impl Archive {
         })
     }
 
-    /// When the oldest record was written that is not in the archive yet, in milliseconds since 1970.
+    /// When the oldest record or change of a share group was written that is not in the archive yet, in milliseconds since 1970.
     pub(super) fn behind_since_ms(&self) -> Option<i64> {
         let uploads = self.uploads.lock().clone();
         let (moments, starts) = (self.moments.lock(), self.starts.lock());
@@ -95,6 +102,6 @@ impl Archive {
             let of_gap = progress.is_some_and(UploadProgress::has_gap).then_some(listed_ms);
             [of_records, of_start, of_gap].into_iter().flatten().min()
         });
-        oldest.min()
+        oldest.chain(self.share_copy.behind_since_ms()).min()
     }
 }

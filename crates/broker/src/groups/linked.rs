@@ -8,6 +8,8 @@ use chronik_metadata::CONSUMER_OFFSETS;
 use chronik_raft::GroupId;
 use kafka_protocol::error::ResponseError;
 use tokio::time::{Instant, sleep};
+use tracing::warn;
+use uuid::Uuid;
 
 use super::ConsumerGroups;
 use super::queries::{GroupQuery, GroupReply, is_retriable};
@@ -32,6 +34,25 @@ impl ConsumerGroups {
             GroupReply::Refused(code) if code == ResponseError::NonEmptyGroup.code() => Ok(false),
             reply => Err(unexpected(&reply)),
         }
+    }
+
+    /// Makes a share group's coordinator list partitions whose state was imported. An error may pass.
+    pub(crate) async fn register_share_partitions(
+        &self,
+        group: &str,
+        partitions: Vec<(Uuid, i32)>,
+    ) -> Result<(), String> {
+        self.topics.ensure_state_topic(CONSUMER_OFFSETS).await.map_err(|error| error.to_string())?;
+        let query = || GroupQuery::RegisterShares(group.to_owned(), partitions.clone());
+        match self.query_coordinator(group, query).await? {
+            GroupReply::Changed => {}
+            reply => warn!(
+                group,
+                "the share group is not listed; a consumer group may have its id: {}",
+                unexpected(&reply)
+            ),
+        }
+        Ok(())
     }
 
     /// Returns the offsets that a consumer of the group would get.

@@ -42,6 +42,8 @@ pub(crate) enum GroupQuery {
     /// Store the offsets that a link has read, and whether it has read them for a promotion. Nodes below feature level 13
     /// do not understand this request.
     CopyOffsets(String, Vec<(String, i32, i64, String)>, bool),
+    /// List these partitions as those of a share group. Nodes below feature level 15 do not understand this request.
+    RegisterShares(String, Vec<(uuid::Uuid, i32)>),
     /// Delete a group.
     Delete(String),
     /// The log start offset and the high watermark of these partitions, as far as the node leads them.
@@ -139,6 +141,9 @@ impl ConsumerGroups {
             }
             GroupQuery::Offsets(group, call) => self.offsets_here(group, call).await.map(GroupReply::Offsets),
             GroupQuery::Steer(group, call) => Ok(GroupReply::Steered(self.steer_here(group, call).await)),
+            GroupQuery::RegisterShares(group, partitions) => {
+                coordinator.adopt_share_partitions(&group, partitions).await.map(|()| GroupReply::Changed)
+            }
             GroupQuery::Delete(group) => {
                 coordinator.delete_group_named(group).await.map(|()| GroupReply::Changed)
             }

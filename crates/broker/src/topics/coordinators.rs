@@ -17,7 +17,7 @@ use chronik_metadata::{
 };
 
 impl Topics {
-    /// Returns one of the two topics, and creates it if need be.
+    /// Returns an internal topic, and creates it if need be.
     pub(crate) async fn ensure_state_topic(&self, name: &str) -> Result<Arc<Topic>, ProposalError> {
         if let Some(topic) = self.context.metadata.image().topic(name) {
             return Ok(topic.clone());

@@ -2,8 +2,13 @@
 //!
 //! Kafka leaves some of this to access rights: there, a user who may alter the cluster can ruin its consumer groups.
 
+use uuid::Uuid;
+
 use super::NewTopic;
-use chronik_metadata::{CLUSTER_HISTORY, Command, MetadataError, MetadataImage, Topic, is_internal};
+use chronik_metadata::{
+    CLUSTER_HISTORY, Command, MetadataError, MetadataImage, SHARE_GROUP_STATE, SHARE_GROUP_STATE_ID, Topic,
+    is_internal,
+};
 
 /// The number of partitions of a topic whose creator does not name one.
 pub(crate) fn usual_partitions(topic: &str, ordinary: i32, internal: i32) -> i32 {
@@ -14,6 +19,24 @@ pub(crate) fn usual_partitions(topic: &str, ordinary: i32, internal: i32) -> i32
 /// be erased.
 const SHORTEST_HISTORY: [(&str, i64); 2] =
     [("retention.ms", 7 * 24 * 60 * 60 * 1000), ("retention.bytes", 64 << 20)];
+
+/// The settings of the share groups' topic. Compaction waits until a refresh has followed any late write of a deposed
+/// leader. Retention removes the snapshots of deleted topics after 30 days.
+const SHARE_STATE_SETTINGS: [(&str, &str); 5] = [
+    ("cleanup.policy", "compact,delete"),
+    ("min.compaction.lag.ms", "7200000"),
+    ("retention.ms", "2592000000"),
+    ("retention.bytes", "-1"),
+    ("max.message.bytes", "8388608"),
+];
+
+/// Gives a topic the settings that its name prescribes, if any, and then returns its prescribed id.
+pub(crate) fn prescribe(new: &mut NewTopic) -> Option<Uuid> {
+    (new.name == SHARE_GROUP_STATE).then(|| {
+        new.config = SHARE_STATE_SETTINGS.map(|(name, value)| (name.to_owned(), value.to_owned())).into();
+        SHARE_GROUP_STATE_ID
+    })
+}
 
 /// Rejects an internal topic with another number of partitions than the brokers are configured for: that
 /// number can never be changed.
@@ -56,12 +79,18 @@ pub(crate) fn check_growth(image: &MetadataImage, command: &Command) -> Result<(
     Err(MetadataError::InternalTopic { reason })
 }
 
-/// Rejects settings of the cluster's history by which it would be deleted, or not be written any more.
+/// Rejects settings by which the cluster's history or the share groups' state would be deleted, or not be written any more.
 pub(crate) fn check_settings(image: &MetadataImage, command: &Command) -> Result<(), MetadataError> {
     let (Command::AlterTopicConfig { topic, changes } | Command::AlterTopic { topic, changes, .. }) = command
     else {
         return Ok(());
     };
+    if *topic == SHARE_GROUP_STATE_ID
+        && let Some((name, _)) = SHARE_STATE_SETTINGS.iter().find(|(name, _)| changes.contains_key(*name))
+    {
+        let reason = format!("backups depend on {SHARE_GROUP_STATE}: its {name} cannot be changed");
+        return Err(MetadataError::InternalTopicSetting { reason });
+    }
     if image.topic_by_id(topic).is_none_or(|topic| topic.name != CLUSTER_HISTORY || !topic.internal) {
         return Ok(());
     }

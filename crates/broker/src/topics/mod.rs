@@ -135,7 +135,7 @@ impl Topics {
             return Err(MetadataError::InvalidRequest { reason }.into());
         }
         let command = Command::CreateTopic {
-            id: id(),
+            id: internal::prescribe(&mut new).unwrap_or_else(id),
             assignment: new.assignment(usual, node.replication_factor)?,
             name: new.name,
             config: new.config,

@@ -12,7 +12,6 @@ use crate::image::MetadataImage;
 use crate::level::RELINK_LEVEL;
 use crate::link::{Fault, Link, LinkChange, LinkedTopic, MAX_LINKS, Origin, PromotedTopic};
 use crate::partition::GroupId;
-use crate::topic_name::is_internal;
 
 type Changed = Result<(), MetadataError>;
 
@@ -195,7 +194,7 @@ impl MetadataImage {
         if self.topic_by_id(&id).is_some() {
             return Ok(());
         }
-        if is_internal(&name) || self.existing_link(linked.link)?.promoted.contains_key(&name) {
+        if self.is_reserved(&name) || self.existing_link(linked.link)?.promoted.contains_key(&name) {
             return Err(rejected(format!("topic '{name}' is internal, or was promoted")));
         }
         self.create_topic(name, id, assignment, linked.settings.clone(), unavailable)?;

@@ -23,6 +23,11 @@ const MAX_PARTITIONS_PER_TOPIC: usize = 10_000;
 const MAX_PARTITIONS: usize = 200_000;
 
 impl MetadataImage {
+    /// Whether only an internal topic can have this name. Earlier commands keep their effect when they are replayed.
+    pub(super) fn is_reserved(&self, name: &str) -> bool {
+        is_internal(name) && (name != crate::SHARE_GROUP_STATE || self.level() >= crate::SHARE_GROUPS_LEVEL)
+    }
+
     pub(super) fn create_topic(
         &mut self,
         name: String,
@@ -58,7 +63,7 @@ impl MetadataImage {
                 replicas
             }
         };
-        let internal = is_internal(&name);
+        let internal = self.is_reserved(&name);
         let partitions = self.open_partitions(replicas);
         let topic = Topic { name, id, internal, partitions, config };
         self.put_topic(topic.clone());
@@ -87,7 +92,7 @@ impl MetadataImage {
         }
         let deleted = self.deleted.get(&id).ok_or(MetadataError::UnknownTopic { id })?;
         self.check_new_name(&name)?;
-        if is_internal(&name) {
+        if self.is_reserved(&name) {
             return Err(reserved_name(name));
         }
         self.broker_settings.check_topic(&name, &deleted.topic.config)?;
@@ -115,7 +120,7 @@ impl MetadataImage {
         partitions: Vec<Restoring>,
         unavailable: &BTreeSet<BrokerId>,
     ) -> Applied {
-        if is_internal(&name) {
+        if self.is_reserved(&name) {
             return Err(reserved_name(name));
         }
         if let Some(wrong) = partitions.iter().find(|from| !(0..=from.end).contains(&from.start)) {

@@ -100,6 +100,16 @@ fn what_a_level_brought_is_rejected_before_it_and_works_from_then_on() {
 }
 
 #[test]
+fn a_topic_that_had_the_name_of_the_share_groups_topic_stays_ordinary() {
+    for (level, is_internal) in [(SHARE_GROUPS_LEVEL - 1, false), (SHARE_GROUPS_LEVEL, true)] {
+        let mut image = cluster_of(&[LEVELS]);
+        image.apply(raise(level)).unwrap();
+        image.apply(create(SHARE_GROUP_STATE, 1, 1, 1)).unwrap();
+        assert_eq!(image.topic(SHARE_GROUP_STATE).unwrap().internal, is_internal);
+    }
+}
+
+#[test]
 fn this_build_knows_the_level_of_everything_that_it_writes() {
     assert_eq!(level_of(&Command::AlterQuotas { changes: Vec::new() }), 4);
     assert_eq!(level_of(&create(CLUSTER_HISTORY, 1, 1, 1)), 5);

@@ -6,7 +6,17 @@ use crate::Restoring;
 fn restore(name: &str, id: u128, bounds: &[(i64, i64)]) -> Command {
     let from = |(partition, &(start, end))| {
         let (cluster, topic) = ("lost".to_owned(), Uuid::from_u128(99));
-        Restoring { cluster, topic, partition, start, end, copy_ms: None, missing: 0, follows: false }
+        Restoring {
+            cluster,
+            topic,
+            partition,
+            start,
+            end,
+            copy_ms: None,
+            at_ms: None,
+            missing: 0,
+            follows: false,
+        }
     };
     Command::RestoreTopic {
         origin: None,

@@ -11,7 +11,7 @@ use super::definitions::{
 };
 use super::{MAX_MESSAGE_BYTES_LIMIT, TopicDefaults};
 use crate::image::Topic;
-use crate::topic_name::CLUSTER_HISTORY;
+use crate::topic_name::{CLUSTER_HISTORY, SHARE_GROUP_STATE};
 
 /// The local retention is that of the topic as a whole.
 const SAME_AS_RETENTION: i64 = -2;
@@ -41,7 +41,7 @@ pub fn is_tiered(topic: &Topic) -> bool {
 }
 
 fn may_expire(topic: &Topic) -> bool {
-    !topic.internal || topic.name == CLUSTER_HISTORY
+    !topic.internal || topic.name == CLUSTER_HISTORY || topic.name == SHARE_GROUP_STATE
 }
 
 /// The age in ms from which on records need not be on the brokers' disks, if the topic is tiered; `None`: they stay.
@@ -84,7 +84,8 @@ pub fn deletes_records(topic: &Topic, defaults: &TopicDefaults) -> bool {
 
 /// Whether the topic is compacted.
 pub(super) fn is_compacted_topic(topic: &Topic, defaults: &TopicDefaults) -> bool {
-    !topic.internal && set(topic, defaults, CLEANUP_POLICY).is_some_and(is_compacted)
+    (!topic.internal || topic.name == SHARE_GROUP_STATE)
+        && set(topic, defaults, CLEANUP_POLICY).is_some_and(is_compacted)
 }
 
 /// `min.insync.replicas` in force for the topic: never more than it has

@@ -10,6 +10,7 @@ mod epochs;
 pub(super) mod offsets;
 mod placeholders;
 pub(super) mod records;
+pub(super) mod shares;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -28,10 +29,11 @@ use chronik_admin::Requester;
 use chronik_archive::access::{self, Way};
 use chronik_archive::search::{Copies, Extent, Search};
 use chronik_archive::settings::{self, Settings, TopicSettings};
-use chronik_archive::{Store, StoreError};
+use chronik_archive::{Store, StoreError, group_settings};
 use chronik_cluster::ProposalError;
 use chronik_metadata::{
-    COMPACTED_COPY_LEVEL, CONSUMER_OFFSETS, Command, MetadataError, RELINK_LEVEL, Restoring,
+    COMPACTED_COPY_LEVEL, CONSUMER_OFFSETS, CONSUMER_PROTOCOL_LEVEL, Command, MetadataError, RELINK_LEVEL,
+    Restoring, SHARE_GROUP_STATE_ID,
 };
 use offsets::{Committed, are_copies, committed};
 
@@ -90,7 +92,13 @@ impl Archive {
         };
         let chosen = choose(&settings, &cluster, topic.as_deref())?;
         let offsets = settings.topics.iter().find(|topic| topic.name == CONSUMER_OFFSETS);
-        let wanted = chosen.iter().copied().chain(offsets).map(|topic| topic.id).collect();
+        let wanted = chosen
+            .iter()
+            .copied()
+            .chain(offsets)
+            .map(|topic| topic.id)
+            .chain([SHARE_GROUP_STATE_ID])
+            .collect();
         let search = Search::begin(store, &cluster, &wanted, at_ms).await.map_err(|e| lost(&e))?;
         let groups = match offsets {
             Some(offsets) => committed(&search, offsets, &chosen).await.map_err(|e| lost(&e))?,
@@ -101,6 +109,13 @@ impl Archive {
         let keeps_all = topic.is_some() || at_ms.is_some();
         let mut answer = RestoreAnswer { cluster: cluster.clone(), ..RestoreAnswer::default() };
         let (mut with_offsets, mut report) = (BTreeSet::new(), RestoreReport::default());
+        let shares = self.check_shares(&search, &chosen).await?;
+        report.warnings.extend(self.share_warning(&shares));
+        // A running group keeps its settings. Others need theirs before the first consumer fetches.
+        if !dry_run && self.context.metadata.image().cluster_id() != Some(&cluster) {
+            let only = topic.as_ref().map(|_| shares.snapshots.all_groups());
+            self.restore_group_settings(&settings, only, &audit_entry(&cluster, &by)).await?;
+        }
         for from in &chosen {
             let name = new_name.as_ref().unwrap_or(&from.name);
             let partitions = self.extents(&search, &cluster, from, follows).await.map_err(|e| lost(&e))?;
@@ -122,7 +137,7 @@ impl Archive {
             // A standby takes the offsets over when it is promoted.
             if obstacle.is_none() && !follows {
                 let (set, warnings) = self.set_offsets(&groups, &from.name, name, &ends, dry_run).await;
-                with_offsets.extend(set);
+                with_offsets.extend(set.into_iter().chain(shares.snapshots.groups(from.id)));
                 report.warnings.extend(warnings);
             }
             answer.topics.push(RestoredTopic {
@@ -208,7 +223,8 @@ impl Archive {
                 (end, missing) = (log.reaches(start), 0);
             }
             let (cluster, topic, copy_ms) = (cluster.to_owned(), topic.id, log.copy.map(|copy| copy.ms));
-            Ok(Restoring { cluster, topic, partition, start, end, missing, follows, copy_ms })
+            let at_ms = search.at_ms.filter(|_| self.has_share_groups());
+            Ok(Restoring { cluster, topic, partition, start, end, missing, follows, copy_ms, at_ms })
         };
         futures::stream::iter(0..topic.partitions).map(extent).buffered(AT_ONCE).try_collect().await
     }
@@ -314,6 +330,27 @@ impl Archive {
         (set, warnings)
     }
 
+    /// Adds the settings that groups lack here. With `only`, it does so for those of these groups that have none.
+    async fn restore_group_settings(
+        &self,
+        settings: &Settings,
+        only: Option<BTreeSet<&str>>,
+        entry: &AuditEntry,
+    ) -> Result<(), ServiceError> {
+        let image = self.context.metadata.image();
+        let mut theirs =
+            settings.groups.clone().filter(|_| image.level() >= CONSUMER_PROTOCOL_LEVEL).unwrap_or_default();
+        if let Some(only) = only {
+            theirs.retain(|group, _| {
+                only.contains(group.as_str()) && !image.group_configs().contains_key(group)
+            });
+        }
+        for command in group_settings::changes(image.group_configs(), &theirs, Way::Add) {
+            self.propose_audited(command, entry).await?;
+        }
+        Ok(())
+    }
+
     /// Adds the quotas that are missing here and, for an admin, the users and ACLs.
     async fn restore_access(
         &self,
@@ -321,9 +358,7 @@ impl Archive {
         cluster: &str,
         by: &Requester,
     ) -> Result<(), ServiceError> {
-        let (key_id, key_name) = (by.key_id.clone(), by.key_name.clone());
-        let reason = format!("restored from the archive of cluster {cluster}");
-        let entry = AuditEntry { key_id, key_name, reason, ..AuditEntry::default() };
+        let entry = audit_entry(cluster, by);
         for command in access::changes(&self.context.metadata.image(), settings, Way::Add) {
             if by.is_admin || matches!(command, Command::AlterQuotas { .. }) {
                 self.propose_audited(command, &entry).await?;
@@ -346,6 +381,12 @@ impl Archive {
         self.audit.end_all(notes, &done.clone().map_err(failure));
         done
     }
+}
+
+fn audit_entry(cluster: &str, by: &Requester) -> AuditEntry {
+    let (key_id, key_name) = (by.key_id.clone(), by.key_name.clone());
+    let reason = format!("restored from the archive of cluster {cluster}");
+    AuditEntry { key_id, key_name, reason, ..AuditEntry::default() }
 }
 
 /// The topics to restore: the one that is named, or all that are not the brokers' own.

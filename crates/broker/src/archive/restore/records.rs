@@ -17,6 +17,7 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 use tracing::{info, warn};
 
+use super::shares::{SharesByTime, read_by_time};
 use crate::archive::Archive;
 use crate::archive::standby::log_start::follow_start;
 use crate::archive::standby::records::{Followed, compacted_log};
@@ -24,8 +25,8 @@ use chronik_archive::search::{ArchivedLog, Copies, Search};
 use chronik_archive::{Store, StoreError};
 use chronik_log::{BatchHeader, patched_prefix};
 use chronik_metadata::link::{Fault, FaultKind, LinkChange};
-use chronik_metadata::{Command, RELINK_LEVEL, Restoring};
-use chronik_partition::{AppendError, DeleteError, LivePartition};
+use chronik_metadata::{Command, RELINK_LEVEL, Restoring, SHARE_GROUP_STATE_ID};
+use chronik_partition::{AppendError, DeleteError, LivePartition, ShareError};
 
 /// How often partitions without their records are looked for.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
@@ -51,6 +52,8 @@ pub(in crate::archive) enum RestoreError {
     Append(#[from] AppendError),
     #[error(transparent)]
     Begin(#[from] DeleteError),
+    #[error("its share groups cannot be stored: {0}")]
+    Share(#[from] ShareError),
     #[error("its log has different records at offset {0}")]
     Taken(i64),
     #[error("{0} archived records are no longer in the archive")]
@@ -136,13 +139,14 @@ impl Archive {
         }
         let mut is_well = true;
         for (cluster, wanted) in by_cluster {
-            let topics = wanted.iter().map(|one| one.from.topic).collect();
-            let search = match self.store().await {
-                Ok(store) => Search::begin(store, &cluster, &topics, None).await,
-                Err(e) => Err(e),
+            let topics = wanted.iter().map(|one| one.from.topic).chain([SHARE_GROUP_STATE_ID]).collect();
+            let read = async {
+                let search = Search::begin(self.store().await?, &cluster, &topics, None).await?;
+                let shares = read_by_time(&search, wanted.iter().map(|one| &one.from).collect()).await?;
+                Ok::<_, StoreError>((search, shares))
             };
-            let search = match search {
-                Ok(search) => search,
+            let (search, shares) = match read.await {
+                Ok(read) => read,
                 Err(e) => {
                     warn!(cluster, "cannot restore partitions; retrying: {e}");
                     is_well = false;
@@ -159,28 +163,34 @@ impl Archive {
             let groups: BTreeSet<_> = wanted.iter().map(|one| one.partition.id()).collect();
             let mut wanted = self.led_from_archive(|_, _, _| true);
             wanted.retain(|one| groups.contains(&one.partition.id()));
-            let restore_records = async |one: LedPartition| match self.restore_records(&search, &one).await {
-                Ok(()) => {
-                    info!(partition = one.name, end = one.partition.bounds().1, "restored");
-                    true
-                }
-                Err(e) => {
-                    warn!(partition = one.name, "cannot restore the partition; retrying: {e}");
-                    // What is behind that can never be appended.
-                    let is_own = one.from.topic == one.partition.topic();
-                    if matches!(e, RestoreError::Taken(_)) && (is_own || self.is_promoted(&one)) {
-                        self.go_on_without(&one).await;
+            let restore_records =
+                async |one: LedPartition| match self.restore_records(&search, &shares, &one).await {
+                    Ok(()) => {
+                        info!(partition = one.name, end = one.partition.bounds().1, "restored");
+                        true
                     }
-                    false
-                }
-            };
+                    Err(e) => {
+                        warn!(partition = one.name, "cannot restore the partition; retrying: {e}");
+                        // What is behind that can never be appended.
+                        let is_own = one.from.topic == one.partition.topic();
+                        if matches!(e, RestoreError::Taken(_)) && (is_own || self.is_promoted(&one)) {
+                            self.go_on_without(&one).await;
+                        }
+                        false
+                    }
+                };
             let done = futures::stream::iter(wanted).map(restore_records).buffer_unordered(AT_ONCE);
             is_well &= done.all(std::future::ready).await;
         }
         is_well
     }
 
-    async fn restore_records(&self, search: &Search, one: &LedPartition) -> Result<(), RestoreError> {
+    async fn restore_records(
+        &self,
+        search: &Search,
+        shares: &SharesByTime,
+        one: &LedPartition,
+    ) -> Result<(), RestoreError> {
         let LedPartition { partition, from, .. } = one;
         let mut log = search.log(from.topic, from.partition, Copies::Only(from.copy_ms)).await?;
         let at = partition.bounds().1.max(from.start);
@@ -212,6 +222,7 @@ impl Archive {
                 other => other?,
             }
         }
+        self.import_shares(shares.get(&from.at_ms).ok_or(RestoreError::Over)?, partition, from).await?;
         self.finish(one).await
     }
 

@@ -25,11 +25,13 @@ use tracing::info;
 
 use super::Archive;
 use super::restore::offsets::{are_copies, committed};
+use super::restore::shares::ArchivedShares;
 use crate::errors::{ServiceError, conflict, unavailable};
 use chronik_archive::StoreError;
 use chronik_archive::search::{Copies, Search};
 use chronik_archive::settings::{self, TopicSettings};
-use chronik_metadata::{CONSUMER_OFFSETS, Command, MetadataImage};
+use chronik_archive::standby::followed;
+use chronik_metadata::{CONSUMER_OFFSETS, Command, MetadataImage, SHARE_GROUP_STATE_ID};
 
 /// How long the metadata may take.
 const METADATA_TIMEOUT: Duration = Duration::from_secs(10);
@@ -69,6 +71,7 @@ impl Archive {
             let lost = |e: StoreError| archive_lost(&e);
             obstacles = self.follow_topics(&cluster, &mut None).await.map_err(lost)?;
             groups = self.follow_offsets(&cluster, &mut obstacles).await.map_err(lost)?;
+            groups += self.count_share_groups(&cluster, &mut obstacles).await.map_err(lost)?;
         }
         let end = Command::Follow { cluster: None };
         self.context.metadata.propose(end, METADATA_TIMEOUT).await?;
@@ -114,6 +117,20 @@ impl Archive {
             }
         }
         Ok(count)
+    }
+
+    /// Counts the share groups that the partitions import with their last records.
+    async fn count_share_groups(
+        &self,
+        cluster: &str,
+        obstacles: &mut Vec<String>,
+    ) -> Result<u64, StoreError> {
+        let mut shares = ArchivedShares::of(followed(&self.context.metadata.image(), cluster).into_keys());
+        shares
+            .read(&Search::begin(self.store().await?, cluster, &[SHARE_GROUP_STATE_ID].into(), None).await?)
+            .await?;
+        obstacles.extend(self.share_warning(&shares));
+        Ok(shares.snapshots.all_groups().len() as u64)
     }
 
     /// Up to where the archive has the records of a partition, or this node.

@@ -21,9 +21,11 @@ use super::METADATA_TIMEOUT;
 use super::log_start::follow_start;
 use crate::archive::Archive;
 use crate::archive::restore::records::{LedPartition, RestoreError};
+use crate::archive::restore::shares::ArchivedShares;
 use crate::archive::upload::UPLOAD_INTERVAL;
 use chronik_archive::search::{ArchivedLog, Copies, Search};
 use chronik_cluster::now_ms;
+use chronik_metadata::SHARE_GROUP_STATE_ID;
 use chronik_partition::LivePartition;
 use chronik_raft::GroupId;
 
@@ -47,6 +49,7 @@ pub(in crate::archive) struct Followed {
 
 struct StandbyPartition {
     search: Search,
+    shares: ArchivedShares,
     /// The partitions led here, with the terms. Of others, nothing is remembered.
     led: HashSet<(GroupId, u64)>,
     looks: HashMap<GroupId, Look>,
@@ -106,11 +109,21 @@ impl Archive {
         let led = followers.iter().map(|one| (one.partition.id(), one.term)).collect();
         if known.as_ref().is_none_or(|known| known.led != led) {
             let looks = known.take().map(|known| known.looks).unwrap_or_default();
-            *known = Some(StandbyPartition { search: Search::new(self.store().await?, cluster), led, looks });
+            let shares = ArchivedShares::of(followers.iter().map(|one| one.from.topic));
+            *known = Some(StandbyPartition {
+                search: Search::new(self.store().await?, cluster),
+                shares,
+                led,
+                looks,
+            });
         }
-        let Some(StandbyPartition { search, looks, .. }) = known else { return Ok(Vec::new()) };
+        let Some(StandbyPartition { search, shares, looks, .. }) = known else { return Ok(Vec::new()) };
         let wanted: HashSet<_> = followers.iter().map(|one| (one.from.topic, one.from.partition)).collect();
-        search.refresh(|topic, partition| wanted.contains(&(topic, partition))).await?;
+        search
+            .refresh(|topic, partition| topic == SHARE_GROUP_STATE_ID || wanted.contains(&(topic, partition)))
+            .await?;
+        let read = shares.read(search).await;
+        let shares = &*shares;
         let has_no_start = |one: &&LedPartition| {
             let bounds = search.bounds(one.from.topic, one.from.partition);
             bounds.start.is_none() && one.partition.bounds().1 > 0
@@ -124,6 +137,8 @@ impl Archive {
             let start = all.bounds(one.from.topic, one.from.partition).start;
             let moved =
                 OptionFuture::from(start.map(|start| follow_start(one, start.offset, start.kept))).await;
+            let imported =
+                self.import_shares(shares, &one.partition, &one.from).await.map_err(RestoreError::from);
             match &result {
                 Ok(()) => look.stuck = None,
                 Err(RestoreError::Missing(_) | RestoreError::Corrupt(_)) => {
@@ -135,7 +150,7 @@ impl Archive {
             (
                 one.partition.id(),
                 look,
-                result.and(moved.unwrap_or(Ok(()))).map_err(|e| format!("{}: {e}", one.name)),
+                result.and(moved.unwrap_or(Ok(()))).and(imported).map_err(|e| format!("{}: {e}", one.name)),
             )
         };
         let done: Vec<_> =
@@ -146,7 +161,8 @@ impl Archive {
         // A promotion may not reach the archive.
         self.raise_leader_epochs(search, &followers).await;
         looks.clear();
-        let mut errors = Vec::new();
+        let mut errors =
+            Vec::from_iter(read.err().map(|e| e.to_string()).or_else(|| self.share_warning(shares)));
         for (group, look, result) in done {
             looks.insert(group, look);
             errors.extend(result.err());

@@ -15,7 +15,7 @@ use chronik_archive::access::{self, Way};
 use chronik_archive::search::Search;
 use chronik_archive::settings::{self, TopicSettings};
 use chronik_archive::standby::{alteration, followed, origin_change};
-use chronik_archive::{Store, StoreError};
+use chronik_archive::{Store, StoreError, group_settings};
 use chronik_cluster::now_ms;
 use chronik_common::admin::v1::AuditEntry;
 use chronik_metadata::Command;
@@ -92,6 +92,14 @@ impl Archive {
             .collect();
         // First those that go: a new one may have the name.
         let mut commands = access::changes(&image, &theirs, Way::Mirror);
+        if let Some(groups) = &theirs.groups {
+            // Consumer groups that read only here keep their settings.
+            let mut own = image.group_configs().clone();
+            own.retain(|group, values| {
+                groups.contains_key(group) || values.keys().any(|name| !name.starts_with("consumer."))
+            });
+            commands.extend(group_settings::changes(&own, groups, Way::Mirror));
+        }
         for (id, topic) in followed {
             let theirs = theirs.topics.iter().find(|theirs| theirs.id == id);
             commands.extend(theirs.and_then(|theirs| origin_change(&image, topic, theirs)));
