@@ -22,6 +22,7 @@ mod readiness;
 mod reattach;
 mod runs;
 mod seal;
+mod share_groups;
 mod status;
 mod survey;
 mod verify;

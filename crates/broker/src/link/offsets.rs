@@ -18,12 +18,14 @@ use futures::future::join_all;
 use futures::{StreamExt, stream};
 use tokio::time::{Instant, sleep};
 
-use super::Links;
 use super::runs::Gauge;
+use super::{Links, share_groups};
 
 /// How many groups one request to the source names, and how many such requests are in flight.
 const GROUPS_PER_REQUEST: usize = 250;
 const REQUESTS_AT_ONCE: usize = 2;
+/// Each share group takes requests of its own.
+const SHARE_GROUPS_AT_ONCE: usize = 16;
 /// How many groups are stored or read here at the same time. After as many failures, the others are not tried.
 const AT_ONCE: usize = 64;
 /// How often offsets that differ are compared again.
@@ -66,15 +68,7 @@ pub(super) async fn list(
     let mut groups = Vec::new();
     for listed in join_all(topology.brokers.iter().copied().map(|broker| source.groups(broker))).await {
         let listed = listed.map_err(|error| note_failure("group offsets", error, round)).unwrap_or_default();
-        for group in listed.into_iter().filter(|group| matches(&link.options.groups, &group.name)) {
-            if group.is_share_group {
-                round
-                    .not_copied
-                    .push(not_copied(format_args!("group {}", group.name), "share groups are not supported"));
-            } else {
-                groups.push(group);
-            }
-        }
+        groups.extend(listed.into_iter().filter(|group| matches(&link.options.groups, &group.name)));
     }
     groups
 }
@@ -88,7 +82,8 @@ pub(super) async fn read(
     gauge: &Gauge,
     round: &mut Round,
 ) -> Committed {
-    let (mut committed, mut done) = (Vec::new(), 0);
+    let (shares, groups): (Vec<_>, Vec<_>) = groups.iter().cloned().partition(|group| group.is_share_group);
+    let (mut committed, mut done) = (read_share_groups(source, shares, topics, stable, round).await, 0);
     let by_broker: Vec<_> = groups.chunk_by(|one, next| one.coordinator == next.coordinator).collect();
     for of_broker in by_broker {
         let requests = of_broker.chunks(GROUPS_PER_REQUEST).map(|batch| async move {
@@ -109,6 +104,28 @@ pub(super) async fn read(
             }
             done += batch.len();
             show(gauge, "Reading the source's offsets", done, groups.len());
+        }
+    }
+    committed
+}
+
+async fn read_share_groups(
+    source: &Source,
+    groups: Vec<SourceGroup>,
+    topics: &BTreeSet<String>,
+    is_promotion: bool,
+    round: &mut Round,
+) -> Committed {
+    let read = |group: SourceGroup| async move {
+        (group.name.clone(), share_groups::read(source, group, topics, is_promotion).await)
+    };
+    let (mut responses, mut committed) =
+        (stream::iter(groups).map(read).buffered(SHARE_GROUPS_AT_ONCE), Vec::new());
+    while let Some((name, response)) = responses.next().await {
+        match response {
+            Ok((_, offsets)) if offsets.is_empty() => {}
+            Ok(group) => committed.push(group),
+            Err(error) => note_failure(&format!("group {name}"), error, round),
         }
     }
     committed
@@ -167,7 +184,8 @@ impl Links {
         }
     }
 
-    /// Limits offsets to the `ends`. Leaves out other partitions, and those that were promoted in the meantime.
+    /// Limits offsets to the `ends`. Leaves out other partitions, those that were promoted in the meantime, and those
+    /// in which a share group has not begun.
     fn limited(&self, offsets: &[Offset], ends: &Ends) -> Vec<Offset> {
         let image = self.context.metadata.image();
         let limit = |(name, partition, offset, metadata): &Offset| {
@@ -176,7 +194,7 @@ impl Links {
             let end = ends.get(&topic.partitions.get(*partition as usize)?.group)?;
             Some((name.clone(), *partition, *offset.min(end), metadata.clone()))
         };
-        offsets.iter().filter_map(limit).collect()
+        offsets.iter().filter(|(_, _, offset, _)| *offset >= 0).filter_map(limit).collect()
     }
 
     /// Stores offsets up to the `ends`. Returns the groups that take none, because they have begun here.
@@ -188,14 +206,27 @@ impl Links {
         gauge: &Gauge,
         round: &mut Round,
     ) -> BTreeSet<String> {
-        let store = |at: usize| {
+        let store = |at: usize| async move {
             let (group, offsets) = &committed[at];
-            self.consumer_groups.store_linked_offsets(&group.name, self.limited(offsets, ends), is_last)
+            let limited = self.limited(offsets, ends);
+            if group.is_share_group {
+                self.store_share_group(group, offsets, &limited).await
+            } else {
+                self.consumer_groups.store_linked_offsets(&group.name, limited, is_last).await
+            }
         };
         let results = for_each_group(committed, (gauge, "Copying offsets"), &mut round.errors, store).await;
         round.groups += results.iter().filter(|(_, is_stored)| *is_stored).count() as u64;
         let begun = results.into_iter().filter(|(_, is_stored)| !is_stored);
         begun.map(|(at, _)| committed[at].0.name.clone()).collect()
+    }
+
+    async fn stored(&self, (group, offsets): &(SourceGroup, Vec<Offset>)) -> Result<Vec<Offset>, String> {
+        if group.is_share_group {
+            self.stored_start_offsets(&group.name, offsets).await
+        } else {
+            self.consumer_groups.stored_offsets(&group.name).await
+        }
     }
 
     /// Returns the groups whose offsets here differ from the source's until the `deadline`, and counts the others.
@@ -213,7 +244,7 @@ impl Links {
         }
         loop {
             let is_last = Instant::now() >= deadline;
-            let fetch = |at: usize| self.consumer_groups.stored_offsets(&committed[at].0.name);
+            let fetch = |at: usize| self.stored(&committed[at]);
             let mut stored =
                 for_each_group(&committed, (gauge, "Comparing offsets"), &mut round.errors, fetch).await;
             let compared = stored.len();

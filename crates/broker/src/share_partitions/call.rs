@@ -50,6 +50,8 @@ pub(crate) struct ShareOffsets {
     pub(crate) leader_epoch: i32,
     /// The number of unfinished offsets, or -1.
     pub(crate) lag: i64,
+    /// Whether the group has a start offset that is not an unused copy from another cluster.
+    pub(crate) has_begun: bool,
 }
 
 /// The committed state after an operation.
@@ -72,6 +74,7 @@ impl Outcome {
             start_offset: lag.and(state.start_offset()).unwrap_or(-1),
             leader_epoch: leader_epoch(partition.applied_term()),
             lag: lag.unwrap_or(-1),
+            has_begun: state.start_offset().is_some() && !state.is_imported(),
         };
         Self { offsets, revision: state.revision(), is_applied }
     }

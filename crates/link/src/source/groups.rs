@@ -28,8 +28,10 @@ pub struct SourceGroup {
     pub coordinator: i32,
     /// Whether it is known to have members.
     pub is_active: bool,
-    /// Whether it is a share group, which has no committed offsets.
+    /// Whether it is a share group, which has start offsets in place of committed ones.
     pub is_share_group: bool,
+    /// The settings of a share group, once they are read.
+    pub settings: BTreeMap<String, String>,
 }
 
 type Offsets = Result<Vec<Offset>, SourceError>;
@@ -47,6 +49,7 @@ impl Source {
             coordinator: broker,
             is_active: !matches!(group.group_state.as_str(), "" | "Empty" | "Dead"),
             is_share_group: group.group_type.eq_ignore_ascii_case("share"),
+            settings: BTreeMap::new(),
         });
         Ok(groups.collect())
     }

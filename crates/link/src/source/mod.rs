@@ -2,6 +2,7 @@
 //!
 //! - [`topology`]: its brokers, topics and leaders; [`records`]: fetches and offsets;
 //! - [`configuration`]: topic settings, ACLs, quotas and users; [`groups`]: committed offsets;
+//! - [`share_groups`]: start offsets and group settings;
 //! - [`fetch_size`]: how much one fetch asks for.
 //!
 //! Must never: change anything there. Even a read can: a metadata request may create the topics that it names, and a
@@ -11,6 +12,7 @@ mod configuration;
 mod fetch_size;
 mod groups;
 mod records;
+mod share_groups;
 #[cfg(test)]
 mod tests;
 mod topology;

@@ -1,0 +1,123 @@
+//! Copies the start offsets and the settings of the source's share groups. Records beyond a start offset that were
+//! finished at the source are delivered again here.
+//!
+//! Must never: change a group in a partition in which it has begun here.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use chronik_link::source::{Offset, Source, SourceError, SourceGroup};
+use chronik_metadata::{Command, SHARE_GROUPS_LEVEL};
+use kafka_protocol::error::ResponseError;
+use uuid::Uuid;
+
+use super::Links;
+use crate::group_config;
+use crate::share_partitions::{ShareOffsets, SharePartitions};
+
+const METADATA_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Reads a group's start offsets in these topics and, if it has any, its settings.
+pub(super) async fn read(
+    source: &Source,
+    mut group: SourceGroup,
+    topics: &BTreeSet<String>,
+    is_promotion: bool,
+) -> Result<(SourceGroup, Vec<Offset>), SourceError> {
+    let mut offsets = source.start_offsets(&group, topics).await?;
+    if !offsets.is_empty() {
+        group.settings = source.share_settings(&group).await?;
+    }
+    // Such a group gets the end of the copy, or it would skip what is written here before its first fetch.
+    if is_promotion && group.settings.get("share.auto.offset.reset").is_none_or(|reset| reset == "latest") {
+        for (_, _, offset, _) in offsets.iter_mut().filter(|(_, _, offset, _)| *offset < 0) {
+            *offset = i64::MAX;
+        }
+    }
+    Ok((group, offsets))
+}
+
+fn all<T>(results: Vec<Result<T, ResponseError>>) -> Result<Vec<T>, String> {
+    let results: Result<_, _> = results.into_iter().collect();
+    results.map_err(|error| format!("a partition here responds with {error:?}"))
+}
+
+impl Links {
+    /// Stores the `limited` start offsets and the settings. Returns false, and leaves the settings, if the group has
+    /// begun here in a partition of its `offsets`.
+    pub(super) async fn store_share_group(
+        &self,
+        group: &SourceGroup,
+        offsets: &[Offset],
+        limited: &[Offset],
+    ) -> Result<bool, String> {
+        let has_begun =
+            self.describe_shares(&group.name, offsets).await?.iter().any(|(_, here)| here.has_begun);
+        let starts = limited.iter().filter_map(|offset| Some((self.topic_id(offset)?, offset.1, offset.2)));
+        let starts: Vec<_> = starts.collect();
+        let imported = all(SharePartitions::new(self.context.clone()).import(&group.name, &starts).await)?;
+        if has_begun || imported.contains(&false) {
+            return Ok(false);
+        }
+        self.store_share_settings(group).await.map(|()| true)
+    }
+
+    /// Returns the group's start offsets here, in the partitions of these `offsets`.
+    pub(super) async fn stored_start_offsets(
+        &self,
+        group: &str,
+        offsets: &[Offset],
+    ) -> Result<Vec<Offset>, String> {
+        let begun = self
+            .describe_shares(group, offsets)
+            .await?
+            .into_iter()
+            .filter(|(_, here)| here.start_offset >= 0);
+        Ok(begun.map(|((topic, index, ..), here)| (topic, index, here.start_offset, String::new())).collect())
+    }
+
+    /// The id of the offset's topic, if its partition exists here.
+    fn topic_id(&self, (topic, index, ..): &Offset) -> Option<Uuid> {
+        let id = self.context.metadata.image().topic(topic)?.id;
+        self.context.group_of(&id, *index).map(|_| id)
+    }
+
+    async fn describe_shares(
+        &self,
+        group: &str,
+        offsets: &[Offset],
+    ) -> Result<Vec<(Offset, ShareOffsets)>, String> {
+        if self.context.metadata.image().level() < SHARE_GROUPS_LEVEL {
+            return Err("share groups are copied once all nodes here are upgraded".to_owned());
+        }
+        let (offsets, partitions): (Vec<_>, Vec<_>) = offsets
+            .iter()
+            .filter_map(|offset| Some((offset.clone(), (self.topic_id(offset)?, offset.1))))
+            .unzip();
+        let described = all(SharePartitions::new(self.context.clone()).describe(group, &partitions).await)?;
+        Ok(offsets.into_iter().zip(described).collect())
+    }
+
+    async fn store_share_settings(
+        &self,
+        SourceGroup { name, settings, .. }: &SourceGroup,
+    ) -> Result<(), String> {
+        let image = self.context.metadata.image();
+        let theirs: BTreeMap<_, _> =
+            settings.iter().map(|(name, value)| (name.clone(), Some(value.clone()))).collect();
+        let mut changes =
+            group_config::validated(&self.context.config, &image, name, theirs).map_err(|failure| {
+                format!(
+                    "its settings cannot be copied: {}; change them at the source",
+                    failure.message.unwrap_or_default()
+                )
+            })?;
+        let own = image.group_configs().get(name);
+        changes.retain(|name, value| own.and_then(|own| own.get(name)) != value.as_ref());
+        if changes.is_empty() {
+            return Ok(());
+        }
+        let command = Command::AlterGroupConfig { group: name.clone(), changes };
+        self.context.metadata.propose(command, METADATA_TIMEOUT).await.map(drop).map_err(|e| e.to_string())
+    }
+}

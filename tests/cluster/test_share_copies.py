@@ -1,0 +1,159 @@
+"""A share group keeps its backlog in a restored cluster, a promoted standby and a promoted link, and after an upgrade.
+
+The groups use `share.auto.offset.reset=latest`, so one that has lost its state skips the backlog."""
+
+import json
+import subprocess
+
+import checker
+import clients
+import cluster as clusters
+import linking
+import messages
+import pytest
+import s3
+import wire
+from test_share import GROUP_RESOURCE, Worker, produce
+from waiting import until
+
+STATE_TOPIC = "__share_group_state"
+SMALL = clusters.merged(clusters.UNHURRIED, {"broker": {"offsets_topic_num_partitions": 2}})
+FORMATTER = "org.apache.kafka.tools.consumer.group.share.ShareGroupStateMessageFormatter"
+
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(400)]
+
+
+def call(side, api, version, **fields):
+    with messages.Connection(side.bootstrap.split(",")[0]) as connection:
+        return connection.ask(api, version, **fields)
+
+
+def set_settings(side, group, settings):
+    configs = [{"name": name, "config_operation": 0, "value": value} for name, value in settings.items()]
+    resource = {"resource_type": GROUP_RESOURCE, "resource_name": group, "configs": configs}
+    assert call(side, "IncrementalAlterConfigs", 1, resources=[resource])["responses"][0]["error_code"] == 0
+
+
+def share_groups(side):
+    return [group["group_id"] for group in call(side, "ListGroups", 5, types_filter=["share"])["groups"]]
+
+
+def leave_backlog(side, topic):
+    """Offsets 0 to 4 are accepted. After them wait two records, an aborted one, its marker, and offset 9."""
+    set_settings(side, topic, {"share.auto.offset.reset": "earliest", "share.isolation.level": "read_committed"})
+    produce(side, topic, ["job"] * 5)
+    with Worker(side, topic) as worker:
+        worker.wait_confirmed(4)
+    set_settings(side, topic, {"share.auto.offset.reset": "latest"})
+    produce(side, topic, ["job"] * 2)
+    producer = linking.begin_transaction(side, topic)
+    linking.send(producer, topic, ["job"])
+    producer.abort_transaction(linking.SECONDS)
+    with wire.Connection(side.bootstrap) as connection:
+        until(lambda: connection.list_offset(topic, 0, wire.LATEST) == 9, "the marker is written")
+    produce(side, topic, ["job"])
+
+
+def assert_backlog(cluster, topic):
+    until(lambda: share_groups(cluster) == [topic], "the group is listed before it has a member")
+    produce(cluster, topic, ["job"])
+    with Worker(cluster, topic) as worker:
+        worker.wait_confirmed(10)
+    assert [offset for offset, _ in worker.delivered] == [5, 6, 9, 10]
+
+
+def wait_archived(cluster, topic):
+    def has_records():
+        plan = json.loads(cluster.nodes[0].ctl("restore", topic, "--as", "other", "--dry-run", "-o", "json").stdout or "{}")
+        return [planned["records"] for planned in plan.get("topics", [])] == [10]
+
+    until(has_records, "the records are archived", 90, 0.5)
+    until(lambda: linking.ctl(cluster, "backup", "status").get("behind_ms") == 0, "everything is archived", 90, 0.5)
+
+
+def test_a_restored_cluster_and_a_promoted_standby_deliver_the_backlog(topic):
+    with s3.Store() as store:
+        settings = clusters.merged(SMALL, store.settings)
+        with clusters.Cluster(1, settings=settings) as primary:
+            checker.create(primary, topic, 1, 1)
+            leave_backlog(primary, topic)
+            wait_archived(primary, topic)
+            lost = ["--all", "--cluster", primary.status()["cluster_id"], "--yes"]
+        with clusters.Cluster(1, settings=settings) as restored:
+            assert linking.ctl(restored, "restore", *lost)["groups"] == 1
+            assert_backlog(restored, topic)
+        with clusters.Cluster(1, settings=settings) as standby:
+            linking.ctl(standby, "restore", *lost, "--follow")
+            until(lambda: share_groups(standby) == [topic], "the standby has the group", 60)
+            store.refuses = 403
+            linking.ctl(standby, "promote", "--without-archive", "--yes")
+            assert_backlog(standby, topic)
+
+
+def test_kafkas_formatter_reads_the_state_topic(topic):
+    with clusters.Cluster(1, settings=SMALL) as cluster:
+        checker.create(cluster, topic, 1, 1)
+        leave_backlog(cluster, topic)
+        tool = [clients.TESTS / "bin" / "kafka-console-consumer", "--bootstrap-server", cluster.bootstrap]
+        options = ["--topic", STATE_TOPIC, "--from-beginning", "--formatter", FORMATTER, "--timeout-ms", "10000"]
+
+        def snapshots():
+            printed = subprocess.run([*tool, *options], capture_output=True, text=True, timeout=120, check=True).stdout
+            records = json.loads("[" + printed[printed.find("{") :].replace("}{", "},{") + "]")
+            return [(record["key"]["data"]["groupId"], record["value"]["data"]["startOffset"]) for record in records]
+
+        until(lambda: (topic, 5) in snapshots(), "a snapshot has the start offset", 180)
+
+
+@pytest.mark.parametrize("kind", ["chronik", "kafka"])
+def test_a_link_copies_the_start_offsets_and_the_settings(kind, topic, tmp_path):
+    with linking.running_source(kind, tmp_path) as source, clusters.Cluster(1, settings=SMALL) as cluster:
+        source.create([topic])
+        leave_backlog(source, topic)
+        with linking.Link(cluster, source, topic) as link:
+            link.wait_copied(topic)
+            assert link.promote()["groups"] == 1
+            assert_backlog(cluster, topic)
+
+
+def test_a_link_leaves_a_group_that_has_begun_here_and_names_it(topic, tmp_path):
+    with linking.running_source("chronik", tmp_path) as source, clusters.Cluster(1, settings=SMALL) as cluster:
+        source.create([topic])
+        leave_backlog(source, topic)
+        with linking.Link(cluster, source, topic) as link:
+            link.wait_copied(topic)
+            until(lambda: share_groups(cluster) == [topic], "the group is copied")
+            with Worker(cluster, topic) as worker:
+                worker.wait_confirmed(9)
+            for options in (["--dry-run"], []):
+                assert "is 5 at the source, and 10 here; it has begun here" in "\n".join(link.promote(*options)["warnings"])
+
+
+class Upgradable(clusters.Node):
+    is_upgraded = False
+
+    def environment(self):
+        return super().environment() | ({} if self.is_upgraded else {"CHRONIK_NEWEST_FEATURE_LEVEL": "14"})
+
+
+@pytest.mark.kills
+def test_share_groups_are_offered_when_the_last_node_is_upgraded(topic):
+    def offers(node):
+        with messages.Connection(node.address) as connection:
+            response = connection.ask("ApiVersions", 3, client_software_name="test", client_software_version="1")
+        return "share.version" in [feature["name"] for feature in response["finalized_features"]]
+
+    with clusters.Cluster(3, Upgradable, clusters.merged(SMALL, {"feature_level_after_ms": 0})) as cluster:
+        checker.create(cluster, topic, 1, 3)
+        produce(cluster, topic, ["job"] * 3)
+        set_settings(cluster, topic, {"share.auto.offset.reset": "earliest"})
+        for node in cluster.nodes:
+            assert not any(map(offers, cluster.nodes))
+            node.kill()
+            node.is_upgraded = True
+            node.start()
+            cluster.wait_ready(node)
+        until(lambda: all(map(offers, cluster.nodes)), "all nodes offer share groups", 60)
+        with Worker(cluster, topic) as worker:
+            until(lambda: len(dict(worker.confirmed)) == 3, "the records from before the upgrade are accepted", 90)
+        assert worker.delivered[0] == (0, 1)
