@@ -33,6 +33,9 @@ for name in "${names[@]}"; do
     if [[ $name == archive-* ]]; then options=(--archive --minutes 70); fi
     if [[ $name == liveness-* ]]; then options=(--minutes 0); fi
     if [[ $name == groups-* ]]; then options=(--groups --minutes 10 --faults-every 8); fi
+    if [[ $name == shares-* ]]; then options=(--shares --minutes 15 --faults-every 8); fi
+    if [[ $name == shares-archive-* ]]; then options=(--shares --archive --minutes 25 --liveness-rounds 0); fi
+    if [[ $name == shares-link-* ]]; then options=(--shares --link --minutes 1 --liveness-rounds 0); fi
     if [[ $name == verdicts-* ]]; then options=(--verdicts --minutes 20); fi
     if [[ $name == health-* ]]; then options=(--minutes 0 --liveness-rounds 0 --health-rounds 6); fi
     for seed in $(seq "$most_runs"); do

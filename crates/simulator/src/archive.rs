@@ -58,7 +58,13 @@ impl Region {
 }
 
 /// Runs the clusters. Returns a summary in one line, and what was wrong, in whole sentences.
-pub fn run(plan: Plan, trace: &Trace, has_link: bool, restores_copies: bool) -> (String, Vec<String>) {
+pub fn run(
+    plan: Plan,
+    trace: &Trace,
+    has_link: bool,
+    restores_copies: bool,
+    has_shares: bool,
+) -> (String, Vec<String>) {
     let (began, mut random) = (processor_time(), StdRng::seed_from_u64(plan.seed));
     let store = SharedStore::new(random.next_u64());
     // A restore to a time goes by the clocks of the nodes. So runs in which dates jump restore only the latest state.
@@ -77,6 +83,7 @@ pub fn run(plan: Plan, trace: &Trace, has_link: bool, restores_copies: bool) -> 
     let (mut primary, mut standby) = (found(std::time::Duration::ZERO), found(std::time::Duration::ZERO));
     let mut workload = Workload::new(plan.seed, store.objects.clone(), has_true_clocks, plan.time);
     workload.restores_copies = restores_copies;
+    workload.shares = has_shares.then(Default::default);
     let standby_was_full = workload.standby_was_full.clone();
     let (mut findings, mut faults) = (Vec::new(), 0);
     let mut cuts = Cuts::new(StdRng::seed_from_u64(plan.seed));
@@ -135,20 +142,12 @@ pub fn run(plan: Plan, trace: &Trace, has_link: bool, restores_copies: bool) -> 
             ("restore", workload.restores)
         };
         findings.extend((count == 0).then(|| format!("The run has completed no {kind}.")));
+        findings.extend(workload.shares.as_ref().and_then(|notes| notes.lock().counts.missing()));
     }
     findings.append(&mut standby.cluster.findings);
     let (virtually, really) =
         (primary.cluster.now.as_secs_f64(), processor_time().saturating_sub(began).as_secs_f64());
-    let checks = if restores_copies {
-        let Workload { comparisons, restores, resumed_copies, tiered_copies, .. } = workload;
-        format!(
-            "{comparisons} comparisons, {tiered_copies} tiered and {resumed_copies} resumed copies, {restores} restores"
-        )
-    } else if has_link {
-        format!("{} comparisons, {} topics copied again", workload.comparisons, workload.copied_again)
-    } else {
-        format!("{} restores", workload.restores)
-    };
+    let checks = completed_checks(&workload, has_link);
     let line = format!(
         "seed {}: {}, {checks}, {} promotions, {} faults and {liveness} in {:.0} virtual minutes, {:.0} times as fast as the clock, trace {:08x}",
         plan.seed,
@@ -160,4 +159,21 @@ pub fn run(plan: Plan, trace: &Trace, has_link: bool, restores_copies: bool) -> 
         trace.checksum()
     );
     (line, findings)
+}
+
+fn completed_checks(workload: &Workload, has_link: bool) -> String {
+    let checks = if workload.restores_copies {
+        let Workload { comparisons, restores, resumed_copies, tiered_copies, .. } = workload;
+        format!(
+            "{comparisons} comparisons, {tiered_copies} tiered and {resumed_copies} resumed copies, {restores} restores"
+        )
+    } else if has_link {
+        format!("{} comparisons, {} topics copied again", workload.comparisons, workload.copied_again)
+    } else {
+        format!("{} restores", workload.restores)
+    };
+    match &workload.shares {
+        Some(notes) => format!("{}, {checks}", notes.lock().counts),
+        None => checks,
+    }
 }

@@ -12,11 +12,13 @@ use chronik_broker::last_lines::LastLines;
 use chronik_broker::{Host, Node, StartError, start};
 use chronik_cluster::identity::IdentityError;
 use chronik_config::{Advertised, Formation, NodeConfig, Peer};
-use chronik_util::{HostPort, clock};
+use chronik_kafka::{Limits, Server};
+use chronik_util::{DEFAULT_LISTENER, HostPort, clock};
 use chronik_wal::disk::{Access, Disk, MemoryDisk, is_unreadable};
 use parking_lot::Mutex;
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
+use tokio::io::DuplexStream;
 use tokio::runtime::{Builder, Handle, Runtime};
 use tokio::sync::Notify;
 use tokio::time::Instant;
@@ -72,8 +74,11 @@ struct Process {
 #[derive(Default)]
 struct Life {
     node: Mutex<Option<Node>>,
+    /// Serves the connections of [`Endpoint::dial`].
+    server: Mutex<Option<Arc<Server<Node>>>>,
     /// Set when the process would have ended by itself: nothing that it does from then on happens.
     is_over: AtomicBool,
+    has_failed: AtomicBool,
     ending: Mutex<Option<Ending>>,
     stop: Notify,
     is_frozen: AtomicBool,
@@ -114,6 +119,23 @@ impl Endpoint {
     /// Whether the process stands still.
     pub fn is_frozen(&self) -> bool {
         self.life.is_frozen.load(Ordering::Relaxed)
+    }
+
+    /// Whether the process has ended by itself, so that what it has sent since does not count.
+    pub fn has_failed(&self) -> bool {
+        self.life.has_failed.load(Ordering::Relaxed)
+    }
+
+    /// Opens a connection to the node's Kafka server. It ends with the process.
+    pub fn dial(&self) -> DuplexStream {
+        let (client, stream) = tokio::io::duplex(4 << 20);
+        let (node, life) = (self.node.clone(), self.life.clone());
+        self.runtime.spawn(async move {
+            let new = || Server::new(Arc::new(node), Limits::default(), Arc::default());
+            let server = life.server.lock().get_or_insert_with(new).clone();
+            server.serve_stream(DEFAULT_LISTENER, stream, ([10, 0, 0, 1], 1).into()).await;
+        });
+        client
     }
 
     /// Asks the node. `None`: it has died before the answer.
@@ -230,6 +252,7 @@ impl Machine {
             let dying = about.clone();
             host.wal.on_fatal = Arc::new(move |why| {
                 dying.is_over.store(true, Ordering::Relaxed);
+                dying.has_failed.store(true, Ordering::Relaxed);
                 *dying.ending.lock() = Some(Ending::Failed(why.to_owned()));
             });
             (host.network, host.store, host.resolver) = (Some(network), store, resolver);
@@ -238,6 +261,14 @@ impl Machine {
             Instant::now()
         });
         self.process = Some(Process { runtime, ran_until, life });
+    }
+
+    /// Starts again with an empty disk, and with a version that has no feature level above this one.
+    pub fn reinstall(&mut self, level: u32) {
+        self.kill();
+        self.lose_disk();
+        self.config.newest_feature_level = Some(level);
+        self.start();
     }
 
     /// Installs the newest version, which the next process runs. Returns whether it was another one before.
@@ -301,6 +332,7 @@ impl Machine {
         if let Some(Process { runtime, life, .. }) = self.process.take() {
             life.is_over.store(true, Ordering::Relaxed);
             *life.node.lock() = None;
+            *life.server.lock() = None;
             drop(runtime);
         }
         self.frozen_since = None;

@@ -10,6 +10,7 @@
 //! - [`liveness`]: lasting faults of one node, during which the others must serve; [`drive`]: the speed of a disk.
 //! - [`health`]: compares the reported health with the outcome of client operations.
 //! - [`groups`]: a run that checks the readers and positions of steered consumer groups.
+//! - [`shares`]: a run that checks the deliveries and acknowledgements of share groups.
 //! - [`ambush`]: faults in the middle of each step of a transaction.
 //! - [`archive`]: a run of a cluster and its standby; [`store`]: their object store; [`link`]: a cluster link in
 //!   place of the standby.
@@ -36,6 +37,7 @@ mod machine;
 mod nemesis;
 mod network;
 mod run;
+mod shares;
 mod store;
 mod system;
 mod trace;
@@ -103,6 +105,9 @@ struct Args {
     /// With --link: also tier the copies, and restore them from the archive
     #[arg(long, requires = "link")]
     restores: bool,
+    /// Consume with share groups, and check every delivery; also with --archive or --link
+    #[arg(long, conflicts_with_all = ["beyond", "ambush", "restores", "expiry", "groups", "verdicts", "health_rounds"])]
+    shares: bool,
     /// Write a trickle of records, and check when they become unreadable and when their bytes are gone
     #[arg(long, conflicts_with_all = ["beyond", "ambush", "archive", "link"])]
     expiry: bool,
@@ -159,8 +164,11 @@ fn simulate(args: &Args) -> ExitCode {
         let (line, findings) = if args.expiry {
             expiry::run(plan, &trace)
         } else {
-            archive::run(plan, &trace, args.link, args.restores)
+            archive::run(plan, &trace, args.link, args.restores, args.shares)
         };
+        (line, findings.join("\n"), findings.is_empty())
+    } else if args.shares {
+        let (line, findings) = shares::run(plan, &trace);
         (line, findings.join("\n"), findings.is_empty())
     } else if args.groups {
         let (line, findings) = groups::run(plan, &trace);

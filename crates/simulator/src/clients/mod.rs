@@ -17,6 +17,7 @@ pub mod patient;
 pub mod probes;
 mod producer;
 mod session;
+pub mod shares;
 mod table;
 pub mod transactions;
 pub mod verdicts;

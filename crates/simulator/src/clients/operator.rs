@@ -161,7 +161,7 @@ async fn choose_read_racks(session: &mut Session, name: String) {
     session.ask(&endpoint, async move |node| node.alter_topic(name, request).await).await;
 }
 
-async fn transfer_leader(session: &mut Session, name: &str) {
+pub async fn transfer_leader(session: &mut Session, name: &str) {
     let partition = session.random.random_range(0..PARTITIONS);
     let to = session.some_nodes(1).pop();
     session.tell(format_args!("makes {to:?} the leader of {name}-{partition}"));

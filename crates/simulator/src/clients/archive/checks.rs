@@ -18,7 +18,9 @@ use rand::seq::{IndexedRandom, IteratorRandom};
 use tokio::time::sleep;
 
 use super::super::session::Session;
+use super::super::shares::Queues;
 use super::model::Topic;
+use super::queues::inherit;
 use super::requests::until;
 use super::{TABLE, Workload};
 use crate::store::KEEP_DELETED;
@@ -38,6 +40,7 @@ pub struct Checkpoint {
     at_ms: i64,
     cluster: String,
     topics: BTreeMap<&'static str, Topic>,
+    queues: Queues,
 }
 
 impl Workload {
@@ -59,6 +62,7 @@ impl Workload {
             at_ms,
             cluster: self.cluster.clone(),
             topics: self.topics.clone(),
+            queues: self.shares.as_ref().map(|notes| notes.lock().queues.clone()).unwrap_or_default(),
         });
         Ok(())
     }
@@ -162,7 +166,9 @@ impl Workload {
         });
         session.tell(format_args!("is promoted"));
         for (name, topic) in &mut self.topics {
-            topic.id = until!(format!("the promoted cluster has {name}"), session.agreed_id(name).await?);
+            let id = until!(format!("the promoted cluster has {name}"), session.agreed_id(name).await?);
+            inherit(self.shares.as_ref(), None, topic.id, id);
+            topic.id = id;
             let (offsets, found) = until!(format!("{name} is read"), session.read_all(name, topic.id).await);
             // Retention continues in the promoted cluster.
             if offsets.end != topic.offsets.end || offsets.start < topic.offsets.start {
@@ -256,6 +262,7 @@ impl Workload {
             ));
         }
         source.check(offsets.clone(), &found).map_err(|wrong| format!("After {what}, {wrong}."))?;
+        inherit(self.shares.as_ref(), Some(&from.queues), source.id, id);
         source.id = id;
         self.topics.insert(target, source);
         self.restores += 1;

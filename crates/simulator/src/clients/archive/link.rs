@@ -23,6 +23,7 @@ use tokio::time::sleep;
 
 use super::super::session::Session;
 use super::linked_archive::RESTORED;
+use super::queues::inherit;
 use super::requests::{batch, until};
 use super::{TABLE, Workload};
 use crate::dns::Dns;
@@ -128,10 +129,7 @@ impl Workload {
             if pauses {
                 both.pause(true).await?;
             }
-            for _ in 0..self.random.random_range(5..60) {
-                self.step(both.source).await?;
-                both.source.rest().await;
-            }
+            self.round(both.source).await?;
             if pauses {
                 both.pause(false).await?;
             }
@@ -273,6 +271,7 @@ impl Workload {
             }
             check_epochs(both, name, theirs.end).await?;
             topic.check(offsets, &found).map_err(|wrong| format!("In the promoted {name}, {wrong}."))?;
+            inherit(self.shares.as_ref(), None, topic.id, id);
             // The producers begin again at the sequence number 0, which is a duplicate unless they were forgotten.
             topic.id = id;
         }
@@ -284,7 +283,11 @@ impl Workload {
             deleted.err().is_none_or(|problem| problem.status == 404).then_some(())
         });
         (self.transactional, self.promotions) = (None, self.promotions + 1);
-        self.write(both.target, TABLE, 1).await
+        if let Some(notes) = &self.shares {
+            notes.lock().queues.values_mut().for_each(|queue| queue.ledger.forget_window());
+        }
+        self.write(both.target, TABLE, 1).await?;
+        self.drain_queues(both.target).await
     }
 }
 

@@ -8,9 +8,11 @@ mod checks;
 mod link;
 mod linked_archive;
 mod model;
+mod queues;
 mod requests;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
@@ -27,10 +29,12 @@ use rand::{Rng, RngExt, SeedableRng};
 use uuid::Uuid;
 
 use super::session::Session;
+use super::shares::SharedNotes;
 use super::{operator, table};
 use crate::judge::PERMANENT_KEY;
 use checks::Checkpoint;
-use model::{Record, Topic};
+use model::Topic;
+pub use model::{Record, Records};
 use requests::{TRANSACTIONAL_ID, batch, until};
 
 /// The topic that is always compacted, and never deleted.
@@ -87,6 +91,8 @@ pub struct Workload {
     pub restores_copies: bool,
     pub tiered_copies: u64,
     pub resumed_copies: u64,
+    /// The notes of the share consumers, if the run has any.
+    pub shares: Option<SharedNotes>,
 }
 
 impl Workload {
@@ -111,6 +117,7 @@ impl Workload {
             restores_copies: false,
             tiered_copies: 0,
             resumed_copies: 0,
+            shares: None,
         }
     }
 
@@ -129,17 +136,31 @@ impl Workload {
         self.create_topics(primary).await?;
         self.follow(primary, standby).await?;
         loop {
-            for _ in 0..self.random.random_range(5..60) {
-                self.step(primary).await?;
-                primary.rest().await;
-            }
+            self.round(primary).await?;
             self.checkpoint(primary).await?;
             self.check_standby(primary, standby).await?;
-            if primary.now() >= self.ends_at || self.random.random_ratio(1, 25) {
+            // Rounds with share consumers are longer.
+            let rounds = if self.shares.is_some() { 3 } else { 25 };
+            if primary.now() >= self.ends_at || self.random.random_ratio(1, rounds) {
                 return self.checkpoint(primary).await;
             }
             self.check_archive(primary).await?;
         }
+    }
+
+    async fn round(&mut self, session: &mut Session) -> Result<(), String> {
+        match self.shares.clone() {
+            Some(notes) => self.round_with_consumers(session, &notes).await,
+            None => self.steps(session, 5..60).await,
+        }
+    }
+
+    async fn steps(&mut self, session: &mut Session, count: Range<i32>) -> Result<(), String> {
+        for _ in 0..self.random.random_range(count) {
+            self.step(session).await?;
+            session.rest().await;
+        }
+        Ok(())
     }
 
     async fn step(&mut self, session: &mut Session) -> Result<(), String> {
@@ -304,6 +325,8 @@ impl Workload {
         // A standby whose date is ahead has forgotten the records already.
         if self.has_true_clocks && deleted.is_some_and(|deleted| deleted.is_ok()) && self.random.random() {
             tokio::time::sleep(Duration::from_secs(self.random.random_range(0..30))).await;
+            // Retention may have deleted further records, which come back too.
+            self.topics.entry(name).and_modify(|topic| topic.undeleted_below = offsets.end);
             let request = UndeleteTopicRequest { records: true, ..UndeleteTopicRequest::default() };
             let undeleted =
                 session.ask_any(async move |node| node.undelete_topic(name.to_owned(), request).await).await;

@@ -13,6 +13,13 @@ pub struct Record {
     pub value: Option<u64>,
 }
 
+impl Record {
+    pub fn parse(key: Option<&[u8]>, value: Option<&[u8]>) -> Option<Self> {
+        let value = value.and_then(<[u8]>::first_chunk).copied().map(u64::from_be_bytes);
+        Some(Self { key: *key?.first()?, value })
+    }
+}
+
 /// Records by offset.
 pub type Records = BTreeMap<i64, Record>;
 
@@ -24,6 +31,8 @@ pub struct Topic {
     pub records: Records,
     /// Whether the topic, or the one that it was restored from, has ever been compacted.
     pub was_compacted: bool,
+    /// Records below this offset may have been deleted for a while.
+    pub undeleted_below: i64,
     /// Its offsets at the last checkpoint.
     pub offsets: Range<i64>,
 }

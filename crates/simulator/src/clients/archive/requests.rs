@@ -150,10 +150,9 @@ impl Session {
                     continue;
                 }
                 for record in RecordSet::open(&bytes[range], usize::MAX).ok()?.iter().flatten() {
-                    let value = record.value.and_then(<[u8]>::first_chunk).copied().map(u64::from_be_bytes);
                     let offset = header.base_offset + i64::from(record.offset_delta);
                     found.extend(
-                        (offset >= from).then_some((offset, Record { key: *record.key?.first()?, value })),
+                        (offset >= from).then_some((offset, Record::parse(record.key, record.value)?)),
                     );
                 }
             }
