@@ -179,7 +179,7 @@ fi
 once .venv clients/requirements.txt -- python_environment
 once clients/js/node_modules clients/js/package.json clients/js/package-lock.json -- kafkajs
 once .deps/franz-go clients/go/main.go clients/go/go.mod clients/go/go.sum -- go_build clients/go franz-go .
-once .deps/load clients/go/load/main.go clients/go/go.mod clients/go/go.sum -- go_build clients/go load ./load
+once .deps/load clients/go/load/*.go clients/go/go.mod clients/go/go.sum -- go_build clients/go load ./load
 once .deps/share-worker clients/go/shareworker/main.go clients/go/go.mod clients/go/go.sum -- go_build clients/go share-worker ./shareworker
 java_packages clients/java/pom.xml .deps/kafka
 once .deps/kafka.jsa clients/java/pom.xml clients/java/run -- class_archive

@@ -37,6 +37,9 @@ class Settings:
     transactions_warm_seconds: float
     transactions_seconds: float  # of each of twelve loads
 
+    share_records: int  # the backlog that each group drains
+    share_warm_seconds: float
+
     idle_partitions: int
     idle_settle_seconds: float
     idle_seconds: float
@@ -70,6 +73,8 @@ SHORT = Settings(
     archived_bytes=1000 * MIB,
     transactions_warm_seconds=45,
     transactions_seconds=4,
+    share_records=3_000_000,
+    share_warm_seconds=60,
     idle_partitions=100,
     idle_settle_seconds=3,
     idle_seconds=5,
@@ -101,6 +106,8 @@ FULL = Settings(
     archived_bytes=3000 * MIB,
     transactions_warm_seconds=150,
     transactions_seconds=15,
+    share_records=15_000_000,
+    share_warm_seconds=150,
     idle_partitions=1000,
     idle_settle_seconds=10,
     idle_seconds=30,

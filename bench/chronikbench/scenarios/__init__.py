@@ -1,6 +1,6 @@
 """What is measured, in the order of the table. Each scenario is a list of cases; what loads a cluster finds it warm."""
 
-from chronikbench.scenarios import active, archive, catch_up, compaction, compression, failover, floor, groups, idle, latency, moves, page, resting, rounds, silence, startup, tail, throughput, transactions
+from chronikbench.scenarios import active, archive, catch_up, compaction, compression, failover, floor, groups, idle, latency, moves, page, resting, rounds, shares, silence, startup, tail, throughput, transactions
 
 SCENARIOS = {
     "floor": floor.CASES,
@@ -23,6 +23,7 @@ SCENARIOS = {
     "archive": archive.CASES,
     "transactions": transactions.CASES,
     "groups": groups.CASES,
+    "shares": shares.CASES,
     "page": page.CASES,
 }
 # What docs/performance.md says; the others are everything else, of which `page` is an extract.

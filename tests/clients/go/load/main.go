@@ -49,11 +49,15 @@ func main() {
 	flag.Parse()
 	// The heap is small, so the default would collect it many times a second.
 	debug.SetGCPercent(400)
-	run := produce
-	if *consumed > 0 {
-		run = consume
+	report := func(result any) { check(json.NewEncoder(os.Stdout).Encode(result)) }
+	switch {
+	case *shareGroups != "":
+		acceptRecords(report)
+	case *consumed > 0:
+		report(consume())
+	default:
+		report(produce())
 	}
-	check(json.NewEncoder(os.Stdout).Encode(run()))
 }
 
 func check(err error) {
