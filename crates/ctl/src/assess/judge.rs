@@ -136,9 +136,10 @@ fn groups(facts: &Facts) -> Vec<Finding> {
         is_missing.then(|| Finding::new(verdict, message).about("groups", groups))
     };
     let classic = "set group.protocol=classic in these clients";
-    let share = ApiKey::ShareGroupHeartbeat as i16;
+    let share = of(Protocol::Share);
+    let repeats = "a link copies only the start offsets of share groups, so records finished beyond them are delivered again";
     [
-        missing(Protocol::Share, share, Verdict::NotYet, "share groups (KIP-932) are not supported yet"),
+        (!share.is_empty()).then(|| Finding::new(Verdict::Note, repeats).about("groups", share)),
         missing(
             Protocol::Streams,
             STREAMS_GROUP_HEARTBEAT,
