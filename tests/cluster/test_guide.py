@@ -35,6 +35,7 @@ NOT_RUN = {
     ("troubleshooting.md", "sh"): "the journal and the log file of a real host",
     ("backup.md", "sh"): "a standby takes a second cluster; test_archive.py has both",
     ("client-metrics.md", "sh"): "it needs running clients; test_client_metrics.py has the tool and the clients",
+    ("share-groups.md", "sh"): "they need running share consumers; test_share_operations.py has them",
     ("schemas.md", "sh"): "they need a schema registry; test_schemas.py starts one",
 }
 # The help of every command, with its examples.

@@ -24,6 +24,7 @@ mod api;
 mod archive;
 mod audit;
 mod context;
+mod dead_letters;
 mod erasure;
 mod errors;
 mod expiry;

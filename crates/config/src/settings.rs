@@ -109,6 +109,12 @@ declare! {
     /// minutes.
     AUTO_CREATE_TOPICS: bool = ("broker.auto_create_topics_enable", "CHRONIK_AUTO_CREATE_TOPICS_ENABLE", Values::Boolean(true), live);
 
+    /// Create a share group's dead-letter topic if it does not exist, unless it was deleted in the last ten minutes.
+    AUTO_CREATE_DEAD_LETTER_TOPICS: bool = ("broker.dead_letter_auto_create_topics", "CHRONIK_DEAD_LETTER_AUTO_CREATE_TOPICS", Values::Boolean(false));
+
+    /// The prefix that the names of dead-letter topics must have; `dlq.` if unset. `""` in the file allows any name.
+    DEAD_LETTER_TOPIC_PREFIX: Option<String> = ("broker.dead_letter_topic_prefix", "CHRONIK_DEAD_LETTER_TOPIC_PREFIX", Values::Text);
+
     /// Maximum record batch size for topics without an override, in bytes.
     MESSAGE_MAX_BYTES: i32 = ("broker.message_max_bytes", "CHRONIK_MESSAGE_MAX_BYTES", integer(1, MAX_MESSAGE_BYTES_LIMIT as i64, (1 << 20) + 12));
 

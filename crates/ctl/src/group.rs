@@ -1,12 +1,12 @@
-//! `group`: consumer groups, their lag and their offsets.
+//! `group`: consumer groups and share groups, their lag and their offsets.
 
 use std::cmp::Reverse;
 
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::units::{count, duration, seconds_between};
 use chronik_common::admin::v1::{
-    DeleteGroupRequest, GroupDetail, GroupPartition, Groups, OffsetChange, OffsetsAnswer, PARTLY_PAUSED,
-    ResetOffsetsRequest, ResetTo,
+    DeleteGroupRequest, GroupDescription, GroupDetail, GroupListing, GroupPartition, OffsetChange,
+    OffsetsAnswer, PARTLY_PAUSED, ResetOffsetsRequest, ResetTo,
 };
 use chronik_common::now_ms;
 use chronik_common::screen::{line, paragraph, width};
@@ -17,6 +17,7 @@ use crate::call::{Call, answer, help_end};
 use crate::complete;
 use crate::copy_offsets::CopyArgs;
 use crate::guard::{ChangeArgs, Risk};
+use crate::share::{self, DiscardedArgs, RedeliverArgs};
 use crate::steering::{self, PauseArgs, SkipArgs};
 use crate::table::{Column, facts, known, missing, number, prose, quantity, render, text};
 use crate::time;
@@ -25,20 +26,24 @@ use crate::undo;
 /// The subcommands for consumer groups.
 #[derive(Debug, Clone, Subcommand)]
 pub enum GroupCommand {
-    /// List consumer groups: state, members, lag and stuck partitions
+    /// List consumer groups and share groups: state, members, lag and stuck partitions
     List(ListArgs),
-    /// Show one group: members, and the lag of every partition
+    /// Show one group: members, the lag of every partition, and a share group's records in flight
     Describe(DescribeArgs),
     /// Set the committed offsets of a group, or create a group
     ResetOffsets(ResetArgs),
     /// Copy the committed offsets of one group to another
     CopyOffsets(CopyArgs),
-    /// Take partitions away from a running group until it is resumed; needs the consumer protocol
+    /// Take partitions away from a running group until it is resumed; not for classic groups
     Pause(PauseArgs),
     /// Give paused partitions back to their group
     Resume(PauseArgs),
     /// Move a group past a record that its consumers cannot process
     Skip(SkipArgs),
+    /// List or print the records that a share group has rejected, skipped or given up on
+    Discarded(DiscardedArgs),
+    /// Deliver discarded records to their share group again
+    Redeliver(RedeliverArgs),
     /// Delete a group that has no members, and its offsets
     Delete(DeleteArgs),
 }
@@ -87,7 +92,7 @@ pub struct ResetArgs {
     #[arg(long, value_name = "NUMBERS", value_delimiter = ',', requires = "topics")]
     pub partitions: Vec<i32>,
 
-    /// Also while the group has members, which continue at the new offsets; needs the consumer protocol
+    /// Also while the group has members, which continue at the new offsets; not for classic groups
     #[arg(long)]
     pub live: bool,
 
@@ -170,6 +175,8 @@ impl GroupCommand {
             Self::Pause(args) => args.run(call, true).await,
             Self::Resume(args) => args.run(call, false).await,
             Self::Skip(args) => args.run(call).await,
+            Self::Discarded(args) => args.run(call).await,
+            Self::Redeliver(args) => args.run(call).await,
             Self::Delete(args) => args.run(call).await,
         }
     }
@@ -178,7 +185,8 @@ impl GroupCommand {
 impl ListArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let client = call.client(&self.common)?;
-        let groups = client.groups().await?;
+        let listing = client.group_listing().await?;
+        let groups = &listing.all;
         call.warn_if_stale(&client);
         let names = || groups.groups.iter().map(|group| group.group.clone()).collect();
         let table = |width| match &*groups.groups {
@@ -187,23 +195,24 @@ impl ListArgs {
                 "topic clients NAME",
                 &self.common,
             ),
-            _ => list(&groups, now_ms(), width),
+            _ => list(&listing, now_ms(), width),
         };
-        answer(&self.common, "Groups", &groups, table, names)
+        answer(&self.common, "Groups", &listing, table, names)
     }
 }
 
 impl DescribeArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let client = call.client(&self.common)?;
-        let group = client.group(&self.group).await?;
+        let group = client.group_description(&self.group).await?;
         call.warn_if_stale(&client);
         let paused = if group.summary.state == PARTLY_PAUSED && self.common.output.is_for_people() {
             format!("\n{}", steering::describe(&client.group_pause(&self.group).await?, false))
         } else {
             String::new()
         };
-        let table = |width| describe(&group, now_ms(), width) + &paused;
+        let next = group.share.as_ref().map(|it| share::describe::next_steps(&group, it, call, &self.common));
+        let table = |width| describe(&group, now_ms(), width) + &paused + &next.unwrap_or_default();
         answer(&self.common, "Group", &group, table, || vec![self.group.clone()])
     }
 }
@@ -319,13 +328,18 @@ fn about(age: &str) -> String {
     age.split(' ').take(2).collect::<Vec<_>>().join(" ")
 }
 
-fn list(groups: &Groups, now_ms: i64, width: Option<u16>) -> String {
+fn list(
+    GroupListing { all: groups, share_groups }: &GroupListing,
+    now_ms: i64,
+    width: Option<u16>,
+) -> String {
     let mut worst_first: Vec<_> = groups.groups.iter().collect();
     worst_first.sort_by_key(|group| Reverse(group.lag));
     let rows: Vec<_> = worst_first
         .into_iter()
         .map(|group| {
-            vec![
+            let is_share_group = share_groups.binary_search(&group.group).is_ok();
+            let mut row = vec![
                 group.group.clone(),
                 group.state.clone(),
                 group.members.to_string(),
@@ -335,10 +349,18 @@ fn list(groups: &Groups, now_ms: i64, width: Option<u16>) -> String {
                 known(group.max_lag, |lag| lag.to_string()),
                 group.coordinator.to_string(),
                 group.topics.join(", "),
-            ]
+            ];
+            if !share_groups.is_empty() {
+                row.insert(1, if is_share_group { "share" } else { "consumer" }.to_owned());
+            }
+            row
         })
         .collect();
-    render(&LIST, &rows, width)
+    let mut columns = Vec::from(LIST);
+    if !share_groups.is_empty() {
+        columns.insert(1, text("TYPE", 1));
+    }
+    render(&columns, &rows, width)
         + &missing(&groups.missing_nodes, "the groups that they coordinate are missing", width)
 }
 
@@ -354,9 +376,37 @@ const PARTITIONS: [Column; 7] = [
 const MEMBERS: [Column; 5] =
     [text("MEMBER", 0), text("CLIENT", 1), text("HOST", 1), text("INSTANCE", 3), prose("ASSIGNED", 2)];
 
-fn describe(group: &GroupDetail, now_ms: i64, width: Option<u16>) -> String {
+fn describe(group: &GroupDescription, now_ms: i64, width: Option<u16>) -> String {
+    let (mut head, partitions) = match &group.share {
+        Some(it) => (
+            share::describe::head(group, it, now_ms, width),
+            share::describe::tables(group, it, now_ms, width),
+        ),
+        None => (head(group, now_ms), partitions(group, now_ms, width)),
+    };
+    for (partition, expiring) in group.partitions.iter().filter_map(|p| Some((p, p.expiring?))) {
+        let (name, records) = (name(partition), count(expiring.records.unsigned_abs(), "unread record"));
+        let left = duration(seconds_between(now_ms, expiring.at_ms));
+        line(&mut head, format_args!("Retention deletes {records} of {name}, the first in {left}."));
+    }
+    let members: Vec<_> = group
+        .members_detail
+        .iter()
+        .map(|m| {
+            let instance = known(m.instance_id.as_ref(), ToString::to_string);
+            vec![m.member_id.clone(), m.client_id.clone(), m.host.clone(), instance, m.assignment.join(", ")]
+        })
+        .collect();
+    let members = match &*members {
+        [] => "The group has no active members.\n".to_owned(),
+        members => render(&MEMBERS, members, width),
+    };
+    format!("{head}\n{partitions}\n{members}")
+}
+
+fn head(group: &GroupDetail, now_ms: i64) -> String {
     let summary = &group.summary;
-    let mut head = facts(&[
+    facts(&[
         ("Group", summary.group.clone()),
         ("State", summary.state.clone()),
         ("Coordinator", format!("node {}", summary.coordinator)),
@@ -364,12 +414,10 @@ fn describe(group: &GroupDetail, now_ms: i64, width: Option<u16>) -> String {
         ("Lag", known(summary.lag, |lag| count(lag.unsigned_abs(), "record"))),
         ("Time lag", behind(summary.first_unread_ms, summary.lag, now_ms)),
         ("Stuck on", known(summary.stuck_on.as_ref(), Clone::clone)),
-    ]);
-    for (partition, expiring) in group.partitions.iter().filter_map(|p| Some((p, p.expiring?))) {
-        let (name, records) = (name(partition), count(expiring.records.unsigned_abs(), "unread record"));
-        let left = duration(seconds_between(now_ms, expiring.at_ms));
-        line(&mut head, format_args!("Retention deletes {records} of {name}, the first in {left}."));
-    }
+    ])
+}
+
+fn partitions(group: &GroupDetail, now_ms: i64, width: Option<u16>) -> String {
     let mut worst_first: Vec<_> = group.partitions.iter().collect();
     worst_first.sort_by_key(|partition| Reverse(partition.lag));
     let partitions: Vec<_> = worst_first
@@ -386,23 +434,10 @@ fn describe(group: &GroupDetail, now_ms: i64, width: Option<u16>) -> String {
             ]
         })
         .collect();
-    let members: Vec<_> = group
-        .members_detail
-        .iter()
-        .map(|m| {
-            let instance = known(m.instance_id.as_ref(), ToString::to_string);
-            vec![m.member_id.clone(), m.client_id.clone(), m.host.clone(), instance, m.assignment.join(", ")]
-        })
-        .collect();
-    let partitions = match &*partitions {
+    match &*partitions {
         [] => "The group has no committed offsets.\n".to_owned(),
         partitions => render(&PARTITIONS, partitions, width),
-    };
-    let members = match &*members {
-        [] => "The group has no active members.\n".to_owned(),
-        members => render(&MEMBERS, members, width),
-    };
-    format!("{head}\n{partitions}\n{members}")
+    }
 }
 
 fn name(partition: &GroupPartition) -> String {
@@ -451,12 +486,14 @@ fn out_of_range(changes: &[OffsetChange]) -> String {
 
 #[cfg(test)]
 mod tests {
+    use chronik_common::admin::v1::Groups;
+
     use super::*;
     use crate::table::at_each_width;
 
     const NOW: i64 = 7_201_000;
 
-    fn detail() -> GroupDetail {
+    fn detail() -> GroupDescription {
         serde_json::from_value(serde_json::json!({
             "group": "billing", "state": "Stable", "coordinator": 2, "members": 1, "topics": ["orders"],
             "lag": "1200", "max_lag": "1000", "first_unread_ms": 1_000, "stuck_on": "orders-0", "protocol": "range",
@@ -476,8 +513,11 @@ mod tests {
 
     #[test]
     fn lists_tell_lag_and_what_is_missing() {
-        let groups = Groups { groups: vec![detail().summary], missing_nodes: vec![3] };
+        let all = Groups { groups: vec![detail().detail.summary], missing_nodes: vec![3] };
+        let mut groups = GroupListing { all, share_groups: Vec::new() };
         insta::assert_snapshot!("group_list", at_each_width(|width| list(&groups, NOW, width)));
+        groups.share_groups.push("billing".into());
+        assert!(list(&groups, NOW, Some(80)).contains("billing  share  Stable"));
     }
 
     #[test]

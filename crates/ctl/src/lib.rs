@@ -47,6 +47,7 @@ mod restart_plan;
 mod restore;
 mod scale_down;
 mod schema_registry;
+mod share;
 mod steering;
 mod table;
 mod time;

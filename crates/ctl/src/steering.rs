@@ -3,7 +3,6 @@
 use std::time::{Duration, Instant};
 
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
-use chronik_common::admin::units::count;
 use chronik_common::admin::v1::{GroupPause, PauseGroupRequest, SkipRequest};
 use chronik_common::screen::{line, width};
 use clap::Args;
@@ -11,13 +10,12 @@ use clap::Args;
 use crate::call::{Call, answer, help_end};
 use crate::guard::{ChangeArgs, Risk};
 use crate::partition::topic_partition;
+use crate::table::listed;
 use crate::{complete, group};
 
 /// How long `pause` waits for the members: three of their default heartbeat intervals.
 const WAIT: Duration = Duration::from_secs(15);
 const POLL: Duration = Duration::from_millis(200);
-/// The most partitions that a sentence lists.
-const MAX_LISTED: usize = 10;
 
 /// The arguments of `group pause` and `group resume`.
 #[derive(Debug, Clone, Args)]
@@ -120,15 +118,6 @@ pub(crate) fn describe(pause: &GroupPause, is_plan: bool) -> String {
         line(&mut out, format_args!("Its members {what} {}.", listed(&pause.still_held)));
     }
     out
-}
-
-fn listed(partitions: &[String]) -> String {
-    match partitions.split_at_checked(MAX_LISTED) {
-        Some((first, more)) if !more.is_empty() => {
-            format!("{} and {}", first.join(", "), count(more.len() as u64, "other partition"))
-        }
-        _ => partitions.join(", "),
-    }
 }
 
 impl SkipArgs {

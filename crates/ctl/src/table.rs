@@ -1,7 +1,7 @@
 //! What the tables and lists of `chronikctl` have in common. The layout of a table is decided in
 //! `chronik_common::admin::table`.
 
-use chronik_common::admin::units::grouped;
+use chronik_common::admin::units::{count, grouped};
 use chronik_common::screen::{hanging, line};
 
 pub use chronik_common::admin::ids;
@@ -9,6 +9,8 @@ pub use chronik_common::admin::table::{Column, number, prose, quantity, render, 
 
 /// The most rows that a node returns at once.
 const MAX_LISTED: u64 = 10_000;
+/// The most partitions that a sentence lists.
+const MAX_NAMED: usize = 10;
 
 /// Renders a value, or `-` if the value is not known.
 pub fn known<T>(value: Option<T>, text: impl FnOnce(T) -> String) -> String {
@@ -59,6 +61,16 @@ pub fn more(shown: usize, total: u64) -> String {
         _ => format!("--limit {} shows more", total.min(MAX_LISTED)),
     };
     format!("\n{} of {} are shown; {hint}.\n", grouped(shown), grouped(total))
+}
+
+/// Names the first few partitions, and counts the others.
+pub fn listed(partitions: &[String]) -> String {
+    match partitions.split_at_checked(MAX_NAMED) {
+        Some((first, more)) if !more.is_empty() => {
+            format!("{} and {}", first.join(", "), count(more.len() as u64, "other partition"))
+        }
+        _ => partitions.join(", "),
+    }
 }
 
 /// Names the nodes that did not respond, and says what is missing for that reason. Empty if all nodes

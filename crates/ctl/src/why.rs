@@ -4,14 +4,15 @@ use std::time::Duration;
 
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::units::count;
-use chronik_common::admin::v1::{ConnectionsWithMetrics, GroupDetail, Moment, Timeline};
-use chronik_common::admin::{AdminClient, AdminError, explain_stuck};
+use chronik_common::admin::v1::{ConnectionsWithMetrics, GroupDescription, Moment, Timeline};
+use chronik_common::admin::{AdminClient, AdminError, explain_share, explain_stuck};
 use chronik_common::screen::hanging;
 use chronik_common::{CommandLine, now_ms};
 use clap::Args;
 use serde::Serialize;
 
 use crate::call::{Call, answer, help_end};
+use crate::share::describe::{next_steps, total};
 use crate::table::{Column, missing, prose, render, text};
 use crate::time;
 use crate::{client_metrics, complete};
@@ -27,7 +28,7 @@ struct Explanation {
     #[serde(flatten)]
     timeline: Timeline,
     #[serde(skip_serializing_if = "Option::is_none")]
-    group: Option<GroupDetail>,
+    group: Option<GroupDescription>,
     #[serde(skip_serializing_if = "Option::is_none")]
     consumers: Option<ConnectionsWithMetrics>,
 }
@@ -86,7 +87,9 @@ impl WhyArgs {
                 }
                 _ => render_timeline(timeline, width),
             };
-            state.unwrap_or_default() + &history
+            let next =
+                group.as_ref().and_then(|it| Some(next_steps(it, it.share.as_ref()?, call, &self.common)));
+            state.unwrap_or_default() + &history + &next.unwrap_or_default()
         };
         answer(&self.common, "Timeline", &explanation, table, names)
     }
@@ -110,8 +113,8 @@ fn render_timeline(timeline: &Timeline, width: Option<u16>) -> String {
 }
 
 /// Returns the state of a consumer group, `None` if there is no such group, or the reason why that is unknown.
-async fn group_state(client: &AdminClient, name: &str) -> Result<Option<GroupDetail>, String> {
-    match tokio::time::timeout(GROUP_TIMEOUT, client.group(name)).await {
+async fn group_state(client: &AdminClient, name: &str) -> Result<Option<GroupDescription>, String> {
+    match tokio::time::timeout(GROUP_TIMEOUT, client.group_description(name)).await {
         Ok(Ok(group)) => Ok(Some(group)),
         Ok(Err(AdminError::Refused { problem, .. })) if problem.status == 404 => Ok(None),
         Ok(Err(error)) => Err(error.to_string()),
@@ -140,17 +143,25 @@ fn render_consumers(consumers: &ConnectionsWithMetrics, width: Option<u16>) -> S
     out + &missing(&consumers.missing_nodes, "the consumers that report to them are missing.", width)
 }
 
-fn render_group(group: &GroupDetail, now_ms: i64, width: Option<u16>) -> String {
+fn render_group(group: &GroupDescription, now_ms: i64, width: Option<u16>) -> String {
     let summary = &group.summary;
     let lag = summary.lag.map_or("unknown".to_owned(), |lag| count(lag.unsigned_abs(), "record"));
     let members = count(summary.members, "member");
     let mut sentences = vec![format!("Group {}: {}, {members}, lag {lag}.", summary.group, summary.state)];
-    sentences.extend(explain_stuck(group, now_ms));
-    if summary.stuck_on.is_none() && summary.lag.is_some() {
+    let problems = match &group.share {
+        Some(share) => {
+            let (acquired, discarded) = (total(share, |p| p.acquired), total(share, |p| p.discarded));
+            sentences
+                .push(format!("It is a share group that holds {acquired} and has discarded {discarded}."));
+            explain_share(group, share, now_ms)
+        }
+        None => explain_stuck(group, now_ms),
+    };
+    if problems.is_empty() && summary.stuck_on.is_none() && summary.lag.is_some() {
         sentences.push("It is not stuck.".to_owned());
     }
     let mut out = String::new();
-    for sentence in sentences {
+    for sentence in sentences.into_iter().chain(problems) {
         hanging(&mut out, "", &sentence, width);
     }
     out
@@ -163,7 +174,7 @@ mod tests {
 
     #[test]
     fn a_group_is_stuck_only_if_the_node_reports_it() {
-        let mut group: GroupDetail = serde_json::from_value(serde_json::json!({
+        let mut group: GroupDescription = serde_json::from_value(serde_json::json!({
             "group": "billing", "state": "Stable", "coordinator": 1, "members": 1, "lag": "940",
             "stuck_on": "orders-1",
             "members_detail": [{ "member_id": "m", "client_id": "app\u{1b}[2J", "host": "10.0.0.7" }],
@@ -180,7 +191,7 @@ mod tests {
              Stuck on orders-1: committed offset 5 has not advanced for 1 min 15 s (lag: 40 records).\n\
              The partition is assigned to app\\u001b[2J on 10.0.0.7.\n"
         );
-        group.summary.stuck_on = None;
+        group.detail.summary.stuck_on = None;
         assert!(render_group(&group, 75_000, None).ends_with("940 records.\nIt is not stuck.\n"));
     }
 

@@ -188,6 +188,7 @@ pub fn sentence(change: &AuditEntry) -> String {
         "group.reset_offsets" | "group.reset_live_offsets" => "offsets changed",
         "group.pause" => "paused",
         "group.resume" => "resumed",
+        "group.redeliver" => "records redelivered",
         "group.skip" => "records skipped",
         "group.copy_offsets" => "offsets copied",
         "group.delete_offsets" => "some offsets deleted",

@@ -113,6 +113,9 @@ pub struct NodeReport {
     /// The stuck consumer groups that the node coordinates.
     #[prost(message, repeated, tag = "50")]
     pub stuck_groups: Vec<StuckGroupReport>,
+    /// The share groups that the node coordinates and that need attention.
+    #[prost(message, repeated, tag = "70")]
+    pub share_groups: Vec<ShareGroupReport>,
     /// Present if the node's last attempt to read the keys for tokens failed.
     #[prost(message, optional, tag = "51")]
     pub token_keys: Option<TokenKeysReport>,
@@ -151,6 +154,23 @@ pub struct StuckGroupReport {
     /// Whether a member of the group should be reading the partition.
     #[prost(bool, tag = "3")]
     pub has_consumer: bool,
+}
+
+/// What needs attention in a share group, in words.
+#[derive(Clone, PartialEq, Eq, Message)]
+pub struct ShareGroupReport {
+    /// The share group.
+    #[prost(string, tag = "1")]
+    pub group: String,
+    /// The record that holds up a full window, such as `jobs-3 at offset 17`.
+    #[prost(string, optional, tag = "2")]
+    pub blocking_record: Option<String>,
+    /// Why its dead letters cannot be written.
+    #[prost(string, optional, tag = "3")]
+    pub dead_letter_error: Option<String>,
+    /// How many discarded records it lists, if it has discarded one within the last day.
+    #[prost(string, optional, tag = "4")]
+    pub discarded: Option<String>,
 }
 
 /// A failure to read the keys that verify OAUTHBEARER tokens.

@@ -115,7 +115,7 @@ impl Acts for AdminClient {
         async move {
             match question {
                 Question::Group(name) => {
-                    self.group(&name).await.ok().map(|group| Answer::Group(Box::new(group)))
+                    self.group_description(&name).await.ok().map(|group| Answer::Group(Box::new(group)))
                 }
                 Question::CanStop(node) => self.can_stop(node).await.ok().map(Answer::CanStop),
             }

@@ -57,7 +57,7 @@ pub enum Question {
 #[serde(rename_all = "snake_case")]
 pub enum Answer {
     /// The response to [`Question::Group`].
-    Group(Box<v1::GroupDetail>),
+    Group(Box<v1::GroupDescription>),
     /// The response to [`Question::CanStop`].
     CanStop(v1::CanStop),
 }

@@ -33,6 +33,7 @@ mod replacement;
 mod right;
 mod scrub;
 mod settings;
+mod share;
 mod steering;
 mod stopping;
 mod topic;
@@ -96,6 +97,11 @@ pub use scrub::{Difference, Scrubbed};
 pub use settings::{
     AlterSettingsRequest, AlteredSettings, AlteredSettingsWithEffect, LiveSetting, LiveSettings,
     settings_scope,
+};
+pub use share::{
+    DiscardCause, DiscardFilter, DiscardedRange, DiscardedRecords, GroupDescription, GroupListing,
+    InFlightRecords, InFlightState, PartitionRedelivery, RedeliverRequest, Redelivery, ShareDetail,
+    SharePartition,
 };
 pub use steering::{GroupPause, PARTLY_PAUSED, PAUSED, PauseGroupRequest, SkipRequest};
 pub use stopping::CanStop;

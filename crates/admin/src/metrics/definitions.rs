@@ -211,6 +211,15 @@ families! {
     GROUP_EXPIRING: Gauge "chronik_consumer_group_expiring_records" ["group", "topic"],
         "Unread records of a consumer group that time-based retention will delete within a quarter of \
          retention.ms or a day, whichever is shorter";
+    SHARE_ACQUIRED: Gauge "chronik_share_group_acquired_records" ["group", "topic"],
+        "Records that the members of a share group hold; the group's backlog and its age are in the \
+         lag metrics of consumer groups";
+    SHARE_ARCHIVING: Gauge "chronik_share_group_pending_dead_letters" ["group", "topic"],
+        "Records of a share group whose dead letter is not written yet";
+    SHARE_FULL_WINDOWS: Gauge "chronik_share_group_full_windows" ["group", "topic"],
+        "Partitions in which a share group gets no new records until it finishes its oldest one";
+    SHARE_DISCARDED: Counter "chronik_share_group_discarded_records_total" ["group", "topic", "cause"],
+        "Records that a share group has discarded; the cause is rejected, delivery_limit, skipped or retention";
     PARTITIONS_OMITTED: Gauge "chronik_partition_metrics_omitted" [],
         "Partitions on this node that are omitted from the per-partition metrics, which cover at most 2000";
     TERM: Gauge "chronik_raft_current_term" ["topic", "partition"], "Raft term";

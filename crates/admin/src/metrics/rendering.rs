@@ -194,7 +194,21 @@ impl MetricsSnapshot {
         sheet.each(&table::GROUP_OFFSET, committed)?;
         self.per_group_and_topic(sheet, &table::GROUP_LAG, |lag| lag.records)?;
         self.per_group_and_topic(sheet, &table::GROUP_LAG_SECONDS, |lag| Some(lag.age?.as_secs_f64()))?;
-        self.per_group_and_topic(sheet, &table::GROUP_EXPIRING, |lag| lag.expiring)
+        self.per_group_and_topic(sheet, &table::GROUP_EXPIRING, |lag| lag.expiring)?;
+        self.share_groups(sheet)
+    }
+
+    fn share_groups(&self, sheet: &mut Sheet<'_>) -> fmt::Result {
+        self.per_group_and_topic(sheet, &table::SHARE_ACQUIRED, |lag| Some(lag.share.as_ref()?.acquired))?;
+        self.per_group_and_topic(sheet, &table::SHARE_ARCHIVING, |lag| Some(lag.share.as_ref()?.archiving))?;
+        self.per_group_and_topic(sheet, &table::SHARE_FULL_WINDOWS, |lag| {
+            Some(lag.share.as_ref()?.full_windows)
+        })?;
+        let discarded = self.group_lags.iter().flat_map(|lag| {
+            let causes = lag.share.iter().flat_map(|share| &share.discarded);
+            causes.map(|(cause, records)| ([lag.group.clone(), lag.topic.clone(), cause.clone()], *records))
+        });
+        sheet.each(&table::SHARE_DISCARDED, discarded)
     }
 
     fn per_group_and_topic<N: Into<Number>>(

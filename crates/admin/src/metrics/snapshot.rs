@@ -150,6 +150,21 @@ pub struct GroupLag {
     pub age: Option<Duration>,
     /// Unread records that retention will delete soon.
     pub expiring: Option<u64>,
+    /// Present for a share group, if the leaders of all its partitions in the topic responded.
+    pub share: Option<ShareMetrics>,
+}
+
+/// The delivery state of a share group in a topic.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct ShareMetrics {
+    /// Records that members hold.
+    pub acquired: u64,
+    /// Records whose dead letter is not written yet.
+    pub archiving: u64,
+    /// Partitions whose window is full.
+    pub full_windows: u64,
+    /// Records that were ever discarded, by cause.
+    pub discarded: std::collections::BTreeMap<String, u64>,
 }
 
 /// Counters of the WAL since this node started.

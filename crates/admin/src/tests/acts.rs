@@ -3,10 +3,10 @@
 use chronik_admin_types::v1::{
     AbortTransactionRequest, AbortedTransaction, AlterTopicRequest, ArchivedClusters, CreateTopicRequest,
     DeleteGroupRequest, DeleteTopicRequest, DeletedTopics, DrainAnswer, DrainRequest, EraseTopicRequest,
-    GroupAnswer, GroupDetail, GroupSummary, Groups, LeadershipMove, MoveReplicasRequest, NodeReplacement,
-    PromoteRequest, Promoted, RecoveryAnswer, RecoveryRequest, ResetOffsetsRequest, ResetTo, RestoreReport,
-    RestoreRequest, TopicAnswer, TopicClients, TopicErasures, TransferLeaderAnswer, TransferLeaderRequest,
-    UndeleteTopicRequest, UnfinishedTransactions, VerifiedLog,
+    GroupAnswer, GroupDescription, GroupDetail, GroupListing, GroupSummary, Groups, LeadershipMove,
+    MoveReplicasRequest, NodeReplacement, PromoteRequest, Promoted, RecoveryAnswer, RecoveryRequest,
+    ResetOffsetsRequest, ResetTo, RestoreReport, RestoreRequest, TopicAnswer, TopicClients, TopicErasures,
+    TransferLeaderAnswer, TransferLeaderRequest, UndeleteTopicRequest, UnfinishedTransactions, VerifiedLog,
 };
 use chronik_admin_types::v1::{
     CopyOffsetsRequest, OffsetsAnswer, TrimTopicAnswer, TrimTopicRequest, UndoReport,
@@ -117,19 +117,19 @@ impl Act for FakeNode {
         self.changes((drained, request), node != 9, answer)
     }
 
-    fn list_groups(&self) -> Answer<Groups> {
+    fn list_groups(&self) -> Answer<GroupListing> {
         let groups = Groups { groups: vec![group("billing")], missing_nodes: vec![3] };
-        Box::pin(std::future::ready(Ok(groups)))
+        Box::pin(std::future::ready(Ok(GroupListing { all: groups, share_groups: vec![] })))
     }
 
-    fn describe_group(&self, name: String) -> Answer<GroupDetail> {
-        let answer = GroupDetail {
+    fn describe_group(&self, name: String) -> Answer<GroupDescription> {
+        let detail = GroupDetail {
             summary: group(&name),
             protocol: "range".into(),
             members_detail: vec![],
             partitions: vec![],
         };
-        self.changes(&name, name != "9", answer)
+        self.changes(&name, name != "9", GroupDescription { detail, share: None })
     }
 
     fn reset_offsets(&self, name: String, request: ResetOffsetsRequest) -> Answer<OffsetsAnswer> {

@@ -96,6 +96,12 @@ fn everything() -> MetricsSnapshot {
             committed: vec![("orders".into(), 2, 35)],
         }],
         group_lags: vec![GroupLag {
+            share: Some(crate::ShareMetrics {
+                acquired: 4,
+                archiving: 1,
+                full_windows: 1,
+                discarded: [("rejected".into(), 2)].into(),
+            }),
             group: "billing".into(),
             topic: "orders".into(),
             records: Some(41),

@@ -1,7 +1,8 @@
 //! A backend without groups that can be steered. `tests/cluster/test_steering.py` tests the routes.
 
 use chronik_admin_types::v1::{
-    GroupPause, OffsetsAnswer, PauseGroupRequest, ResetOffsetsRequest, SkipRequest,
+    DiscardFilter, DiscardedRecords, GroupPause, OffsetsAnswer, PauseGroupRequest, RedeliverRequest,
+    Redelivery, ResetOffsetsRequest, SkipRequest,
 };
 use futures::future::ready;
 
@@ -19,6 +20,14 @@ impl Steering for FakeNode {
 
     fn skip_records(&self, group: String, _: SkipRequest) -> Answer<OffsetsAnswer> {
         Box::pin(ready(Ok(OffsetsAnswer { group, ..OffsetsAnswer::default() })))
+    }
+
+    fn discarded_records(&self, group: String, _: DiscardFilter, _: usize) -> Answer<DiscardedRecords> {
+        Box::pin(ready(Ok(DiscardedRecords { group, ..DiscardedRecords::default() })))
+    }
+
+    fn redeliver(&self, group: String, _: RedeliverRequest) -> Answer<Redelivery> {
+        Box::pin(ready(Ok(Redelivery { group, ..Redelivery::default() })))
     }
 
     fn reset_live_offsets(&self, group: String, _: ResetOffsetsRequest) -> Answer<OffsetsAnswer> {

@@ -6,10 +6,10 @@ use chronik_admin_types::OperationView;
 use chronik_admin_types::v1::{
     AbortTransactionRequest, AbortedTransaction, AlterTopicRequest, ArchivedClusters, CreateTopicRequest,
     DeleteGroupRequest, DeleteTopicRequest, DeletedTopics, DrainAnswer, DrainRequest, EraseTopicRequest,
-    GroupAnswer, GroupDetail, Groups, MoveReplicasRequest, NodeReplacement, PromoteRequest, Promoted,
-    RecoveryAnswer, RecoveryRequest, ResetOffsetsRequest, RestoreReport, RestoreRequest, TopicAnswer,
-    TopicClients, TopicErasures, TransferLeaderAnswer, TransferLeaderRequest, UndeleteTopicRequest,
-    UnfinishedTransactions, VerifiedLog,
+    GroupAnswer, GroupDescription, GroupListing, MoveReplicasRequest, NodeReplacement, PromoteRequest,
+    Promoted, RecoveryAnswer, RecoveryRequest, ResetOffsetsRequest, RestoreReport, RestoreRequest,
+    TopicAnswer, TopicClients, TopicErasures, TransferLeaderAnswer, TransferLeaderRequest,
+    UndeleteTopicRequest, UnfinishedTransactions, VerifiedLog,
 };
 use chronik_admin_types::v1::{
     CopyOffsetsRequest, OffsetsAnswer, TrimTopicAnswer, TrimTopicRequest, UndoReport,
@@ -80,9 +80,9 @@ pub trait Act {
     /// Moves the leaderships of a node away and keeps them away (`drained`), or allows them to return.
     fn drain(&self, node: i32, drained: bool, request: DrainRequest) -> Answer<DrainAnswer>;
     /// The consumer groups of all coordinators.
-    fn list_groups(&self) -> Answer<Groups>;
+    fn list_groups(&self) -> Answer<GroupListing>;
     /// Describes one group. Problems: `coordinator_unavailable` (503).
-    fn describe_group(&self, group: String) -> Answer<GroupDetail>;
+    fn describe_group(&self, group: String) -> Answer<GroupDescription>;
     /// Sets committed offsets of a group without members. Problems: `group_not_empty`, `nothing_committed` (409),
     /// `leaderless`, `coordinator_unavailable` (503).
     fn reset_offsets(&self, group: String, request: ResetOffsetsRequest) -> Answer<OffsetsAnswer>;

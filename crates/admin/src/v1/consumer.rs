@@ -4,8 +4,8 @@ use axum::Json;
 use axum::body::Body;
 use axum::extract::State;
 use chronik_admin_types::v1::{
-    ChangedValue, CopyOffsetsRequest, DeleteGroupRequest, GroupAnswer, GroupDetail, Groups, OffsetsAnswer,
-    ResetOffsetsRequest,
+    ChangedValue, CopyOffsetsRequest, DeleteGroupRequest, GroupAnswer, GroupDescription, GroupListing,
+    OffsetsAnswer, ResetOffsetsRequest,
 };
 
 use crate::api_error::ApiError;
@@ -28,11 +28,11 @@ impl RequestBody for ResetOffsetsRequest {
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        Route::json::<Groups>("consumer groups", "get", "/admin/v1/groups")
-            .summary("List consumer groups with their lag.")
+        Route::json::<GroupListing>("consumer groups", "get", "/admin/v1/groups")
+            .summary("List consumer groups and share groups with their lag.")
             .handler(list),
-        Route::json::<GroupDetail>("consumer groups", "get", "/admin/v1/groups/{group}")
-            .summary("Describe a consumer group.")
+        Route::json::<GroupDescription>("consumer groups", "get", "/admin/v1/groups/{group}")
+            .summary("Describe a consumer group or a share group.")
             .query(&[NAME])
             .handler(describe),
         Route::json::<GroupAnswer>("consumer groups", "delete", "/admin/v1/groups/{group}")
@@ -57,11 +57,11 @@ pub(super) fn routes() -> Vec<Route> {
     ]
 }
 
-async fn list(State(backend): Backend) -> Result<Json<Groups>, ApiError> {
+async fn list(State(backend): Backend) -> Result<Json<GroupListing>, ApiError> {
     Ok(Json(backend.list_groups().await?))
 }
 
-async fn describe(State(backend): Backend, Name(group): Name) -> Result<Json<GroupDetail>, ApiError> {
+async fn describe(State(backend): Backend, Name(group): Name) -> Result<Json<GroupDescription>, ApiError> {
     Ok(Json(backend.describe_group(group).await?))
 }
 

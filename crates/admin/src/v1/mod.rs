@@ -4,6 +4,7 @@
 
 mod act;
 mod consumer;
+mod discarded;
 mod drain;
 mod erasure;
 mod link;
@@ -43,6 +44,7 @@ pub(super) fn routes() -> Vec<Route> {
         replacement::routes,
         consumer::routes,
         steering::routes,
+        discarded::routes,
         undo::routes,
         transaction::routes,
     ];

@@ -4,7 +4,8 @@ use axum::Json;
 use axum::body::Body;
 use axum::extract::State;
 use chronik_admin_types::v1::{
-    ChangedValue, GroupPause, OffsetsAnswer, PauseGroupRequest, ResetOffsetsRequest, SkipRequest,
+    ChangedValue, DiscardFilter, DiscardedRecords, GroupPause, OffsetsAnswer, PauseGroupRequest,
+    RedeliverRequest, Redelivery, ResetOffsetsRequest, SkipRequest,
 };
 
 use super::consumer::offsets;
@@ -28,6 +29,15 @@ pub trait Steering: Send + Sync + 'static {
     /// Sets offsets of a group that may have members. Problems: as for a reset, `offset_moved`, `unsteerable_client` (409),
     /// `unstable_offsets` (503).
     fn reset_live_offsets(&self, group: String, request: ResetOffsetsRequest) -> Answer<OffsetsAnswer>;
+    /// Returns up to `limit` ranges of the records that a share group has discarded. Problem: `not_a_share_group` (409).
+    fn discarded_records(
+        &self,
+        group: String,
+        filter: DiscardFilter,
+        limit: usize,
+    ) -> Answer<DiscardedRecords>;
+    /// Delivers discarded records to their share group again. Problem: `not_a_share_group` (409).
+    fn redeliver(&self, group: String, request: RedeliverRequest) -> Answer<Redelivery>;
 }
 
 impl RequestBody for PauseGroupRequest {

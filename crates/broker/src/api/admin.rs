@@ -9,10 +9,10 @@ use bytes::Bytes;
 use chronik_common::admin::v1::{
     AbortTransactionRequest, AbortedTransaction, AlterTopicRequest, ArchivedClusters, ConfigView,
     CreateTopicRequest, DeleteGroupRequest, DeleteTopicRequest, DeletedTopics, DrainAnswer, DrainRequest,
-    EraseTopicRequest, GroupAnswer, GroupDetail, Groups, HealthReport, MoveReplicasRequest, NodeReplacement,
-    Past, PromoteRequest, Promoted, RecoveryAnswer, RecoveryRequest, ResetOffsetsRequest, RestoreReport,
-    RestoreRequest, TopicAnswer, TopicClients, TopicErasures, TransferLeaderAnswer, TransferLeaderRequest,
-    UndeleteTopicRequest, UnfinishedTransactions, VerifiedLog,
+    EraseTopicRequest, GroupAnswer, GroupDescription, GroupListing, HealthReport, MoveReplicasRequest,
+    NodeReplacement, Past, PromoteRequest, Promoted, RecoveryAnswer, RecoveryRequest, ResetOffsetsRequest,
+    RestoreReport, RestoreRequest, TopicAnswer, TopicClients, TopicErasures, TransferLeaderAnswer,
+    TransferLeaderRequest, UndeleteTopicRequest, UnfinishedTransactions, VerifiedLog,
 };
 use chronik_common::admin::v1::{
     CopyOffsetsRequest, OffsetsAnswer, TrimTopicAnswer, TrimTopicRequest, UndoReport,
@@ -137,12 +137,12 @@ impl Act for Node {
         Box::pin(async move { placement.drain(node, drained, request.dry_run).await.map_err(problem) })
     }
 
-    fn list_groups(&self) -> Answer<Groups> {
+    fn list_groups(&self) -> Answer<GroupListing> {
         let groups = self.consumer_groups.clone();
         Box::pin(async move { Ok(groups.list_groups().await) })
     }
 
-    fn describe_group(&self, group: String) -> Answer<GroupDetail> {
+    fn describe_group(&self, group: String) -> Answer<GroupDescription> {
         let groups = self.consumer_groups.clone();
         Box::pin(async move { groups.describe_group(&group).await.map_err(problem) })
     }

@@ -2,7 +2,8 @@
 
 use chronik_admin::{Answer, Steering};
 use chronik_common::admin::v1::{
-    GroupPause, OffsetsAnswer, PauseGroupRequest, ResetOffsetsRequest, SkipRequest,
+    DiscardFilter, DiscardedRecords, GroupPause, OffsetsAnswer, PauseGroupRequest, RedeliverRequest,
+    Redelivery, ResetOffsetsRequest, SkipRequest,
 };
 
 use super::problem::problem;
@@ -22,6 +23,21 @@ impl Steering for Node {
     fn skip_records(&self, group: String, request: SkipRequest) -> Answer<OffsetsAnswer> {
         let (groups, records) = (self.consumer_groups.clone(), self.record_access.clone());
         Box::pin(async move { groups.skip(&records, group, request).await.map_err(problem) })
+    }
+
+    fn discarded_records(
+        &self,
+        group: String,
+        filter: DiscardFilter,
+        limit: usize,
+    ) -> Answer<DiscardedRecords> {
+        let groups = self.consumer_groups.clone();
+        Box::pin(async move { groups.discarded_records(group, filter, limit).await.map_err(problem) })
+    }
+
+    fn redeliver(&self, group: String, request: RedeliverRequest) -> Answer<Redelivery> {
+        let groups = self.consumer_groups.clone();
+        Box::pin(async move { groups.redeliver(group, request).await.map_err(problem) })
     }
 
     fn reset_live_offsets(&self, group: String, request: ResetOffsetsRequest) -> Answer<OffsetsAnswer> {

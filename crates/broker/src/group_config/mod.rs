@@ -6,7 +6,7 @@ mod duration;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use chronik_common::config::NodeConfig;
+use chronik_common::config::{NodeConfig, settings};
 use chronik_coordinator::GroupSettings;
 use chronik_kafka::backend::{
     ConfigEntry, ConfigKind, ConfigSource, Failure, ShareOffsetReset, ShareSettings,
@@ -60,6 +60,11 @@ pub(crate) fn share_settings(config: &NodeConfig, image: &MetadataImage, group: 
             .map(Into::into),
         copies_dead_letters: DEAD_LETTER_COPY.get(values) == "true",
     }
+}
+
+/// The prefix that the names of dead-letter topics must have.
+pub(crate) fn dead_letter_prefix(config: &NodeConfig) -> String {
+    config.get(&settings::DEAD_LETTER_TOPIC_PREFIX).unwrap_or_else(|| "dlq.".to_owned())
 }
 
 /// Describes the settings of a group.

@@ -49,7 +49,7 @@ impl ConsumerGroups {
     }
 
     /// Sends each leader one request about all the partitions that it leads.
-    async fn ask_leaders<T>(
+    pub(super) async fn ask_leaders<T>(
         &self,
         asked: impl IntoIterator<Item = T>,
         group: impl Fn(&T) -> GroupId,

@@ -18,14 +18,15 @@ use tokio::time::{Instant, timeout, timeout_at};
 
 use super::ConsumerGroups;
 use super::offsets::stuck_on;
+use super::share_ops::GroupShares;
 use super::steering::is_paused;
-use chronik_admin::GroupLag;
+use chronik_admin::{GroupLag, ShareMetrics};
 use chronik_cluster::now_ms;
 use chronik_coordinator::GroupReport;
 use chronik_log::batches;
 use chronik_partition::LivePartition;
 use chronik_raft::GroupId;
-use chronik_status::{ExpiringReport, StuckGroupReport};
+use chronik_status::{ExpiringReport, ShareGroupReport, StuckGroupReport};
 
 /// Answers of the leaders are used again while they are younger than this.
 const FRESH: Duration = Duration::from_secs(5);
@@ -94,6 +95,9 @@ pub(crate) struct TopicLag {
     partitions: Vec<i32>,
     /// Where the group is stuck, in any of its topics. Only its first topic has this.
     stuck: Option<StuckGroupReport>,
+    /// What else health reports about a share group. Only its first topic has this.
+    share_findings: Option<ShareGroupReport>,
+    share_metrics: Option<ShareMetrics>,
 }
 
 impl ConsumerGroups {
@@ -194,17 +198,30 @@ impl ConsumerGroups {
         if let Some(known) = self.last_lags(FRESH) {
             return Some(known);
         }
-        let groups = self.coordinated_partitions().await?;
-        let known =
-            Arc::new(groups.iter().flat_map(|(group, partitions)| lags_of(group, partitions)).collect());
+        let (groups, shares) = self.coordinated_partitions().await?;
+        let known = Arc::new(
+            groups
+                .iter()
+                .flat_map(|(group, partitions)| lags_of(group, partitions, shares.get(&group.group)))
+                .collect(),
+        );
         *self.lags.last.lock() = Some((Instant::now(), Arc::clone(&known)));
         Some(known)
     }
 }
 
-fn lags_of(report: &GroupReport, partitions: &[GroupPartition]) -> Vec<TopicLag> {
+fn lags_of(
+    report: &GroupReport,
+    partitions: &[GroupPartition],
+    shares: Option<&GroupShares>,
+) -> Vec<TopicLag> {
     let mut topics = by_topic(&report.group, partitions);
-    if let Some(first) = topics.first_mut() {
+    if let (Some(shares), Some(first)) = (shares, topics.first_mut()) {
+        (first.stuck, first.share_findings) = shares.findings(report, partitions, now_ms());
+        for topic in &mut topics {
+            topic.share_metrics = shares.metrics(&topic.topic);
+        }
+    } else if let Some(first) = topics.first_mut() {
         let awaits_assignment =
             !report.members.is_empty() && report.members.iter().all(|member| member.assignment.is_empty());
         let unpaused: Vec<_> =
@@ -233,6 +250,13 @@ fn find_stuck(
 pub(crate) fn stuck_groups(topics: &[TopicLag]) -> Vec<StuckGroupReport> {
     let mut reports: Vec<_> = topics.iter().filter_map(|topic| topic.stuck.as_ref()).collect();
     reports.sort_by_key(|stuck| (!stuck.has_consumer, &stuck.group));
+    reports.into_iter().take(MAX_REPORTED).cloned().collect()
+}
+
+/// The share groups that need attention. Those that have only discarded records come last.
+pub(crate) fn share_findings(topics: &[TopicLag]) -> Vec<ShareGroupReport> {
+    let mut reports: Vec<_> = topics.iter().filter_map(|topic| topic.share_findings.as_ref()).collect();
+    reports.sort_by_key(|it| (it.blocking_record.is_none() && it.dead_letter_error.is_none(), &it.group));
     reports.into_iter().take(MAX_REPORTED).cloned().collect()
 }
 
@@ -275,6 +299,7 @@ impl TopicLag {
                 .records
                 .filter(|_| !self.is_partial)
                 .map(|_| self.expiring.map_or(0, |expiring| whole(expiring.records))),
+            share: self.share_metrics.clone(),
         }
     }
 }

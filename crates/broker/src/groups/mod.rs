@@ -4,7 +4,7 @@
 //! - [`reset`], [`offsets`]: where a reset takes their offsets; [`steering`]: changes to running groups;
 //! - [`restore`], [`linked`]: offsets from a backup or a link; [`share`]: share groups at their coordinator;
 //! - [`offset_changes`]: operators' changes of offsets; [`revisions`]: their execution at the coordinator;
-//! - [`lags`]: how far they are behind.
+//! - [`lags`]: how far they are behind; [`share_ops`]: share groups for operators.
 
 mod bounds;
 mod lags;
@@ -17,6 +17,7 @@ mod reset;
 mod restore;
 mod revisions;
 mod share;
+mod share_ops;
 mod steering;
 
 use std::sync::Arc;
@@ -30,6 +31,7 @@ use tracing::warn;
 
 use crate::audit::Audit;
 use crate::context::Context;
+use crate::dead_letters::DeadLetterErrors;
 use crate::records::Records;
 use crate::state_topic::StateTopic;
 use crate::topics::Topics;
@@ -40,7 +42,7 @@ use chronik_kafka::backend::Identity;
 use chronik_metadata::CONSUMER_OFFSETS;
 
 use lags::Lags;
-pub(crate) use lags::{TopicLag, TopicLags, USABLE, expiring, stuck_groups};
+pub(crate) use lags::{TopicLag, TopicLags, USABLE, expiring, share_findings, stuck_groups};
 pub(crate) use offsets::unread;
 
 /// The service for consumer groups: this node's coordinator, and the way to the others.
@@ -53,6 +55,8 @@ pub(crate) struct ConsumerGroups {
     /// Coordinates the groups whose partition of `__consumer_offsets` this node leads.
     pub(crate) coordinator: Coordinator<StateTopic>,
     lags: Lags,
+    quiet_times: share_ops::QuietTimes,
+    pub(crate) dead_letter_errors: Arc<DeadLetterErrors>,
     /// Held while this node reads and replaces offsets for an operator.
     changing_offsets: tokio::sync::Mutex<()>,
 }
@@ -88,6 +92,8 @@ impl ConsumerGroups {
             records,
             coordinator,
             lags: Lags::default(),
+            quiet_times: share_ops::QuietTimes::default(),
+            dead_letter_errors: Arc::default(),
             changing_offsets: tokio::sync::Mutex::default(),
         }
     }

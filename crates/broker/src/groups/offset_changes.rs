@@ -7,6 +7,7 @@ use chronik_common::admin::units::count;
 use chronik_common::admin::v1::{
     ChangedValue, CopyOffsetsRequest, GroupAnswer, OffsetChange, OffsetsAnswer, UndoAnswer,
 };
+use chronik_coordinator::GroupReport;
 use chronik_history::ExactChange;
 use chronik_history::exact::{self, Committed, OffsetsRevision};
 use chronik_metadata::{BrokerId, CONSUMER_OFFSETS, MetadataImage, REVISION_LEVEL};
@@ -31,23 +32,37 @@ impl ConsumerGroups {
     ) -> Result<GroupAnswer, ServiceError> {
         let (coordinator, report) = self.group_report(&group).await?;
         require_empty(&report)?;
-        let offsets = chronik_common::admin::units::count(report.offsets.len() as u64, "committed offset");
+        let offsets = if report.is_share_group {
+            format!("delivery state in {}", count(report.share_partitions.len() as u64, "partition"))
+        } else {
+            count(report.offsets.len() as u64, "committed offset")
+        };
         if dry_run {
             let message = format!("group '{group}' and its {offsets} would be deleted");
             return Ok(GroupAnswer { group, message });
         }
-        self.remove_group(coordinator, &group).await?;
+        if report.is_share_group {
+            self.change_group(coordinator, &group, GroupQuery::Delete(group.clone())).await?;
+        } else {
+            self.remove_group(coordinator, &group).await?;
+        }
         Ok(GroupAnswer { message: format!("group '{group}' and its {offsets} were deleted"), group })
     }
 
-    /// The committed offsets of a group that is about to get new ones; `None` if it does not exist and may be created.
+    /// The report of a group that is about to get new offsets in these topics; `None` if it does not exist and may be
+    /// created.
     pub(super) async fn offsets_to_replace(
         &self,
         group: &str,
         may_create: bool,
-    ) -> Result<Option<Vec<(String, i32, i64)>>, ServiceError> {
+        topics: Option<&[String]>,
+    ) -> Result<Option<GroupReport>, ServiceError> {
         match self.group_report(group).await {
-            Ok((_, report)) => require_empty(&report).map(|()| Some(report.offsets)),
+            Ok((_, mut report)) => {
+                require_empty(&report)?;
+                self.add_start_offsets(&mut report, topics).await?;
+                Ok(Some(report))
+            }
             Err(error) if error.code != "unknown_group" => Err(error),
             Err(_) if may_create && !group.is_empty() => Ok(None),
             Err(error) => {
@@ -58,15 +73,20 @@ impl ConsumerGroups {
     }
 
     /// Commits offsets for a group without members.
-    pub(super) async fn store_offsets(&self, group: &str, offsets: Vec<Offset>) -> Result<(), ServiceError> {
+    pub(super) async fn store_offsets(
+        &self,
+        group: &str,
+        offsets: Vec<Offset>,
+        is_share_group: bool,
+    ) -> Result<(), ServiceError> {
         self.topics.ensure_state_topic(CONSUMER_OFFSETS).await?;
         let coordinator = self.wait_for_coordinator(group).await?;
-        if self.tracks_offsets() {
+        if self.tracks_offsets() && !is_share_group {
             return self.revise(coordinator, group, OffsetsCall::Set(offsets)).await;
         }
         let offsets = offsets.into_iter().map(|(topic, partition, offset, _)| (topic, partition, offset));
-        self.change_group(coordinator, group, GroupQuery::SetOffsets(group.to_owned(), offsets.collect()))
-            .await
+        let query = if is_share_group { GroupQuery::SetStartOffsets } else { GroupQuery::SetOffsets };
+        self.change_group(coordinator, group, query(group.to_owned(), offsets.collect())).await
     }
 
     /// Deletes a group without members.
@@ -87,10 +107,13 @@ impl ConsumerGroups {
             return Err(invalid("invalid_request", detail, "name another group to copy the offsets to"));
         }
         let image = self.context.metadata.image();
-        let offsets = self.offsets_to_copy(&image, &source, topics).await?;
-        let existing = self.offsets_to_replace(&group, true).await?;
-        let committed: BTreeMap<(&str, i32), i64> =
-            existing.iter().flatten().map(|(topic, p, offset)| ((topic.as_str(), *p), *offset)).collect();
+        let (offsets, from_share_group) = self.offsets_to_copy(&image, &source, topics.clone()).await?;
+        let existing = self.offsets_to_replace(&group, true, topics.as_deref()).await?;
+        let committed: BTreeMap<(&str, i32), i64> = existing
+            .iter()
+            .flat_map(|report| &report.offsets)
+            .map(|(topic, p, offset)| ((topic.as_str(), *p), *offset))
+            .collect();
         let bounds =
             self.bounds_of(&image, offsets.iter().map(|(topic, p, ..)| (topic.as_str(), *p)).collect()).await;
         let mut changes = Vec::with_capacity(offsets.len());
@@ -103,17 +126,19 @@ impl ConsumerGroups {
             changes.push(OffsetChange { topic, partition, from, to, skipped, out_of_range: None });
         }
         if !dry_run {
-            self.store_offsets(&group, offsets).await?;
+            let is_share_group = existing.as_ref().map_or(from_share_group, |report| report.is_share_group);
+            self.store_offsets(&group, offsets, is_share_group).await?;
         }
         Ok(OffsetsAnswer { group, changes, creates_group: existing.is_none() })
     }
 
+    /// Also returns whether the source is a share group.
     async fn offsets_to_copy(
         &self,
         image: &MetadataImage,
         source: &str,
         topics: Option<Vec<String>>,
-    ) -> Result<Vec<Offset>, ServiceError> {
+    ) -> Result<(Vec<Offset>, bool), ServiceError> {
         if !self.tracks_offsets() {
             let detail = format!(
                 "copying offsets needs feature level {REVISION_LEVEL}, and the cluster is at level {}",
@@ -125,9 +150,15 @@ impl ConsumerGroups {
                 "upgrade all nodes: see chronikctl status",
             ));
         }
-        let (coordinator, _) = self.group_report(source).await?;
-        let OffsetsReply::Fetched(mut offsets) = self.call(coordinator, source, OffsetsCall::Fetch).await?
-        else {
+        let (coordinator, mut report) = self.group_report(source).await?;
+        let mut offsets = if report.is_share_group {
+            self.add_start_offsets(&mut report, topics.as_deref()).await?;
+            report.offsets.into_iter().map(|(topic, p, offset)| (topic, p, offset, String::new())).collect()
+        } else if let OffsetsReply::Fetched(offsets) =
+            self.call(coordinator, source, OffsetsCall::Fetch).await?
+        {
+            offsets
+        } else {
             return Err(no_coordinator());
         };
         let nothing = |place: &str| {
@@ -142,7 +173,7 @@ impl ConsumerGroups {
                 return Err(nothing(&format!(" in topic {}", topic_named(image, missing)?.name)));
             }
         }
-        if offsets.is_empty() { Err(nothing("")) } else { Ok(offsets) }
+        if offsets.is_empty() { Err(nothing("")) } else { Ok((offsets, report.is_share_group)) }
     }
 
     /// Restores the offsets that a change replaced, unless one of them has changed since.

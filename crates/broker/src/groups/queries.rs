@@ -15,6 +15,7 @@ use serde::{Deserialize, Serialize};
 use super::ConsumerGroups;
 use super::lags::Unread;
 use super::revisions::{OffsetsCall, OffsetsReply};
+use super::share_ops::{ShareReply, ShareTask};
 use super::steering::SteeringCall;
 use crate::errors::{ServiceError, conflict, unavailable};
 
@@ -53,6 +54,10 @@ pub(crate) enum GroupQuery {
     /// What there is to read from these offsets on, in these partitions, as far as the node leads them. Older
     /// versions do not understand this request.
     Unread(Vec<(GroupId, i64)>),
+    /// Read or change share groups in the partitions that the node leads. Only nodes of feature level 15 have any.
+    Share(Vec<ShareTask>),
+    /// Like `SetOffsets`, for the start offsets of a share group.
+    SetStartOffsets(String, Vec<(String, i32, i64)>),
 }
 
 /// The answer to a [`GroupQuery`].
@@ -64,6 +69,7 @@ pub(crate) enum GroupReply {
     Offsets(OffsetsReply),
     Bounds(Vec<(GroupId, i64, i64)>),
     Unread(Vec<Unread>),
+    Share(Vec<(usize, ShareReply)>),
     /// An error code of the Kafka protocol.
     Refused(i16),
 }
@@ -152,6 +158,10 @@ impl ConsumerGroups {
                 let confirmed = Vec::from_iter(self.context.confirm_leaderships(groups).await);
                 Ok(GroupReply::Bounds(self.bounds_here(&confirmed)))
             }
+            GroupQuery::Share(tasks) => Ok(GroupReply::Share(self.share_tasks_here(tasks).await)),
+            GroupQuery::SetStartOffsets(group, offsets) => {
+                self.set_start_offsets_here(&group, offsets).await.map(|()| GroupReply::Changed)
+            }
             GroupQuery::Unread(offsets) => Ok(GroupReply::Unread(self.unread_here(&offsets).await)),
         };
         answered.unwrap_or_else(|error| GroupReply::Refused(error.code()))
@@ -172,7 +182,7 @@ pub(super) fn not_empty(group: &str) -> ServiceError {
     conflict(
         "group_not_empty",
         detail,
-        "stop its consumers and wait until their sessions have expired; with group.protocol=consumer, reset-offsets --live works while they run",
+        "stop its consumers and wait until their sessions have expired; with group.protocol=consumer or in a share group, reset-offsets --live works while they run",
     )
 }
 

@@ -5,7 +5,9 @@
 use std::collections::{BTreeSet, HashMap};
 
 use chronik_cluster::now_ms;
-use chronik_common::admin::v1::{GroupDetail, GroupMember, GroupPartition, GroupSummary, Groups};
+use chronik_common::admin::v1::{
+    GroupDescription, GroupDetail, GroupListing, GroupMember, GroupPartition, GroupSummary, Groups,
+};
 use chronik_common::nearest;
 use chronik_coordinator::{GroupReport, MemberReport};
 use chronik_metadata::{BrokerId, CONSUMER_OFFSETS, MetadataImage};
@@ -14,25 +16,38 @@ use futures::future::join_all;
 use super::bounds::{PartitionStates, raft_group};
 use super::offsets::{lags, stuck_on, unread};
 use super::queries::{GroupQuery, GroupReply, no_coordinator};
+use super::share_ops::{GroupShares, MAX_IN_FLIGHT, SharesByGroup};
 use super::{ConsumerGroups, steering};
 use crate::errors::{ServiceError, shortened, unknown};
+use crate::group_config::share_settings;
 
 impl ConsumerGroups {
     /// The groups of all coordinators that answer, with their lags.
-    pub(crate) async fn list_groups(&self) -> Groups {
+    pub(crate) async fn list_groups(&self) -> GroupListing {
         let image = self.context.metadata.image();
-        let (found, missing_nodes) = self.group_reports().await;
+        let (mut found, missing_nodes) = self.coordinator_reports().await;
+        let shares = self.gather_shares(found.iter_mut().map(|(_, report)| report).collect(), 0).await;
         let states = self.partition_states(&image, found.iter().map(|(_, report)| report)).await;
         let summary = |(node, report): &(BrokerId, GroupReport)| {
-            summary(report, *node, &partitions(&image, report, &states))
+            let shares = shares.get(&report.group);
+            summary(report, *node, &partitions(&image, report, &states, shares), shares)
         };
         let mut groups: Vec<GroupSummary> = found.iter().map(summary).collect();
         groups.sort_by(|a, b| a.group.cmp(&b.group));
-        Groups { groups, missing_nodes }
+        let mut share_groups: Vec<_> = shares.into_keys().collect();
+        share_groups.sort();
+        GroupListing { all: Groups { groups, missing_nodes }, share_groups }
+    }
+
+    /// Like [`Self::coordinator_reports`], with the start offsets of share groups as their offsets.
+    pub(crate) async fn group_reports(&self) -> (Vec<(BrokerId, GroupReport)>, Vec<BrokerId>) {
+        let (mut reports, missing_nodes) = self.coordinator_reports().await;
+        self.gather_shares(reports.iter_mut().map(|(_, report)| report).collect(), 0).await;
+        (reports, missing_nodes)
     }
 
     /// What the coordinators know of their groups, and the nodes that do not answer.
-    pub(crate) async fn group_reports(&self) -> (Vec<(BrokerId, GroupReport)>, Vec<BrokerId>) {
+    async fn coordinator_reports(&self) -> (Vec<(BrokerId, GroupReport)>, Vec<BrokerId>) {
         let image = self.context.metadata.image();
         let asked = image.brokers().keys().copied().map(|node| async move {
             let alive = self.context.liveness.is_alive(node);
@@ -50,31 +65,43 @@ impl ConsumerGroups {
         (found, missing_nodes)
     }
 
-    pub(crate) async fn describe_group(&self, group: &str) -> Result<GroupDetail, ServiceError> {
+    pub(crate) async fn describe_group(&self, group: &str) -> Result<GroupDescription, ServiceError> {
         let image = self.context.metadata.image();
-        let (coordinator, report) = self.group_report(group).await?;
+        let (coordinator, mut report) = self.group_report(group).await?;
+        let shares = self.shares_of(&mut report, MAX_IN_FLIGHT).await;
         let states = self.partition_states(&image, [&report]).await;
-        let partitions = partitions(&image, &report, &states);
-        Ok(GroupDetail {
-            summary: summary(&report, coordinator, &partitions),
-            protocol: if report.is_consumer_group {
+        let partitions = partitions(&image, &report, &states, shares.as_ref());
+        let detail = GroupDetail {
+            summary: summary(&report, coordinator, &partitions, shares.as_ref()),
+            protocol: if report.is_share_group {
+                "share".to_owned()
+            } else if report.is_consumer_group {
                 format!("consumer:{}", report.protocol)
             } else {
                 report.protocol
             },
             members_detail: report.members.into_iter().map(member).collect(),
             partitions,
-        })
+        };
+        let share =
+            shares.map(|shares| shares.into_detail(&share_settings(&self.context.config, &image, group)));
+        Ok(GroupDescription { detail, share })
     }
 
     /// The partitions in which the groups that this node coordinates have committed offsets, by group. `None` while they are not
     /// known: a group's partition may be loading.
-    pub(crate) async fn coordinated_partitions(&self) -> Option<Vec<(GroupReport, Vec<GroupPartition>)>> {
+    pub(crate) async fn coordinated_partitions(
+        &self,
+    ) -> Option<(Vec<(GroupReport, Vec<GroupPartition>)>, SharesByGroup)> {
         let image = self.context.metadata.image();
-        let reports = self.coordinator.report().await.ok()?;
+        let mut reports = self.coordinator.report().await.ok()?;
+        let shares = self.gather_shares(reports.iter_mut().collect(), 0).await;
         let states = self.partition_states(&image, &reports).await;
-        let each: Vec<_> = reports.iter().map(|report| partitions(&image, report, &states)).collect();
-        Some(reports.into_iter().zip(each).collect())
+        let each: Vec<_> = reports
+            .iter()
+            .map(|report| partitions(&image, report, &states, shares.get(&report.group)))
+            .collect();
+        Some((reports.into_iter().zip(each).collect(), shares))
     }
 
     /// Returns the group's coordinator, and what it knows of the group.
@@ -94,14 +121,19 @@ impl ConsumerGroups {
     }
 
     pub(super) async fn unknown_group(&self, group: &str) -> ServiceError {
-        let known = self.list_groups().await;
+        let known = self.list_groups().await.all;
         let names: Vec<&str> = known.groups.iter().map(|g| g.group.as_str()).collect();
         let detail = format!("group '{}' does not exist", shortened(group));
         unknown("unknown_group", detail, nearest(group, &names), "chronikctl group list")
     }
 }
 
-fn partitions(image: &MetadataImage, report: &GroupReport, states: &PartitionStates) -> Vec<GroupPartition> {
+fn partitions(
+    image: &MetadataImage,
+    report: &GroupReport,
+    states: &PartitionStates,
+    shares: Option<&GroupShares>,
+) -> Vec<GroupPartition> {
     let assigned = report.members.iter().flat_map(|m| m.assignment.iter().map(|at| (at, &m.member_id)));
     let readers: HashMap<(&str, i32), &String> =
         assigned.map(|((topic, partition), member)| ((topic.as_str(), *partition), member)).collect();
@@ -113,7 +145,7 @@ fn partitions(image: &MetadataImage, report: &GroupReport, states: &PartitionSta
         let is_abandoned = report.members.is_empty() && bounds.is_some_and(|b| *committed < b.log_start);
         let found = group.and_then(|group| states.unread.get(&(group, *committed)));
         let markers = found.map_or(0, |found| found.markers);
-        GroupPartition {
+        let position = GroupPartition {
             topic: topic.clone(),
             partition: *partition,
             committed: *committed,
@@ -123,12 +155,21 @@ fn partitions(image: &MetadataImage, report: &GroupReport, states: &PartitionSta
             committed_since_ms: report.since_ms.get(index).copied(),
             expiring: found.and_then(|found| found.expiring).filter(|_| !is_abandoned),
             member_id: readers.get(&(topic.as_str(), *partition)).map(ToString::to_string),
+        };
+        match shares {
+            Some(shares) => shares.refine(position, markers),
+            None => position,
         }
     });
     shown.collect()
 }
 
-fn summary(report: &GroupReport, coordinator: BrokerId, partitions: &[GroupPartition]) -> GroupSummary {
+fn summary(
+    report: &GroupReport,
+    coordinator: BrokerId,
+    partitions: &[GroupPartition],
+    shares: Option<&GroupShares>,
+) -> GroupSummary {
     let (lag, max_lag) = lags(partitions);
     let topics: BTreeSet<&String> = partitions.iter().map(|p| &p.topic).collect();
     GroupSummary {
@@ -140,10 +181,13 @@ fn summary(report: &GroupReport, coordinator: BrokerId, partitions: &[GroupParti
         lag,
         max_lag,
         first_unread_ms: partitions.iter().filter_map(|p| p.first_unread_ms).min(),
-        stuck_on: stuck_on(
-            partitions.iter().filter(|p| !steering::is_paused(report, &p.topic, p.partition)),
-            now_ms(),
-        ),
+        stuck_on: match shares {
+            Some(shares) => shares.stuck_on(partitions, now_ms()),
+            None => stuck_on(
+                partitions.iter().filter(|p| !steering::is_paused(report, &p.topic, p.partition)),
+                now_ms(),
+            ),
+        },
     }
 }
 

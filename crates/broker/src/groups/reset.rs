@@ -19,12 +19,19 @@ impl ConsumerGroups {
         group: String,
         request: ResetOffsetsRequest,
     ) -> Result<OffsetsAnswer, ServiceError> {
-        let existing = self.offsets_to_replace(&group, request.topics.is_some()).await?;
-        let changes = self.plan_reset(&group, existing.as_deref().unwrap_or_default(), &request).await?;
+        let existing =
+            self.offsets_to_replace(&group, request.topics.is_some(), request.topics.as_deref()).await?;
+        let committed = existing.as_ref().map_or(&[][..], |report| &report.offsets);
+        let changes = self.plan_reset(&group, committed, &request).await?;
         if !request.dry_run && !changes.is_empty() {
             let offsets =
                 changes.iter().map(|c| (c.topic.clone(), c.partition, c.to, String::new())).collect();
-            self.store_offsets(&group, offsets).await?;
+            self.store_offsets(
+                &group,
+                offsets,
+                existing.as_ref().is_some_and(|report| report.is_share_group),
+            )
+            .await?;
         }
         Ok(OffsetsAnswer { creates_group: existing.is_none() && !changes.is_empty(), group, changes })
     }
@@ -103,7 +110,7 @@ pub(super) struct Selected {
     pub(super) topic: String,
     pub(super) partition: i32,
     group: GroupId,
-    committed: Option<i64>,
+    pub(super) committed: Option<i64>,
 }
 
 /// The partitions that a reset is about: those that are named, all of the named topics, or by default those with a committed

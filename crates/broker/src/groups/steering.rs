@@ -67,7 +67,8 @@ fn pause_of(report: &GroupReport) -> GroupPause {
 
 impl ConsumerGroups {
     pub(crate) async fn paused(&self, group: &str) -> Result<GroupPause, ServiceError> {
-        Ok(pause_of(&self.group_report(group).await?.1))
+        let (_, report) = self.group_report(group).await?;
+        Ok(if report.is_share_group { self.share_pause(report).await } else { pause_of(&report) })
     }
 
     pub(crate) async fn pause(
@@ -77,6 +78,9 @@ impl ConsumerGroups {
         pauses: bool,
     ) -> Result<GroupPause, ServiceError> {
         let (coordinator, mut report) = self.group_report(group).await?;
+        if report.is_share_group {
+            return self.pause_shares(report, request, pauses).await;
+        }
         if !report.is_consumer_group {
             return Err(rejection(group, SteeringError::ClassicGroup));
         }
@@ -110,6 +114,12 @@ impl ConsumerGroups {
     ) -> Result<OffsetsAnswer, ServiceError> {
         let (coordinator, report) = match self.group_report(&group).await {
             Err(error) if error.code == "unknown_group" => return self.reset_offsets(group, request).await,
+            Ok((_, report)) if report.is_share_group && report.members.is_empty() => {
+                return self.reset_offsets(group, request).await;
+            }
+            Ok((_, report)) if report.is_share_group => {
+                return self.reset_running_shares(report, request).await;
+            }
             found => found?,
         };
         check_offsets_can_change(&report)?;
@@ -126,7 +136,7 @@ impl ConsumerGroups {
         group: String,
         request: SkipRequest,
     ) -> Result<OffsetsAnswer, ServiceError> {
-        let (coordinator, report) = self.group_report(&group).await?;
+        let (coordinator, mut report) = self.group_report(&group).await?;
         check_offsets_can_change(&report)?;
         let (topic, partition) = match (request.topic, request.partition) {
             (Some(topic), Some(partition)) => (topic, partition),
@@ -139,6 +149,9 @@ impl ConsumerGroups {
                 ));
             }
         };
+        if report.is_share_group {
+            self.prepare_skip(&mut report, &topic, partition).await?;
+        }
         let committed = report.offsets.iter().find(|(name, index, _)| (name, *index) == (&topic, partition));
         let from = committed.map_or(-1, |(_, _, offset)| *offset);
         if request.through.is_none() {
@@ -160,11 +173,13 @@ impl ConsumerGroups {
         let (topics, partitions, to) =
             (Some(vec![topic.clone()]), Some(vec![partition]), ResetTo::Offset(through.saturating_add(1)));
         let reset = ResetOffsetsRequest { topics, partitions, to, dry_run: request.dry_run, reason: None };
-        let changes = self.plan_reset(&group, &report.offsets, &reset).await?;
+        let mut changes = self.plan_reset(&group, &report.offsets, &reset).await?;
         if changes.iter().any(|change| change.out_of_range.is_some()) {
             return Err(nothing(format!("has no offset {through}")));
         }
-        if !request.dry_run {
+        if let (true, [change]) = (report.is_share_group, &mut *changes) {
+            self.skip_shares(&group, change, request.dry_run).await?;
+        } else if !request.dry_run {
             self.apply(coordinator, &report, &changes, true).await?;
         }
         Ok(OffsetsAnswer { group, changes, creates_group: false })
@@ -195,7 +210,7 @@ impl ConsumerGroups {
     }
 
     async fn stuck_partition(&self, group: &str) -> Result<(String, i32), ServiceError> {
-        let detail = self.describe_group(group).await?;
+        let detail = self.describe_group(group).await?.detail;
         let stuck = detail
             .partitions
             .into_iter()
@@ -224,7 +239,7 @@ impl ConsumerGroups {
             let offsets = changes
                 .iter()
                 .map(|change| (change.topic.clone(), change.partition, change.to, String::new()));
-            return self.store_offsets(&report.group, offsets.collect()).await;
+            return self.store_offsets(&report.group, offsets.collect(), false).await;
         }
         let live = |change: &OffsetChange| LiveOffset {
             topic: change.topic.clone(),
@@ -293,7 +308,7 @@ async fn first_record(
 }
 
 fn check_offsets_can_change(report: &GroupReport) -> Result<(), ServiceError> {
-    if !report.is_consumer_group && !report.members.is_empty() {
+    if !report.is_consumer_group && !report.is_share_group && !report.members.is_empty() {
         return Err(rejection(&report.group, SteeringError::ClassicGroup));
     }
     let (cause, remedy) = match &report.steering_obstacle {

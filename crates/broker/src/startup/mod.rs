@@ -259,6 +259,16 @@ fn begin(node: &Node, serving: &Handle, stop: &CancellationToken, tasks: &TaskTr
     // It starts the tasks of the coordinators, which belong where their clients are served.
     tasks.spawn_on(follow_leadership(node.clone(), stop.clone()), serving);
     tasks.spawn(watch_the_cluster(node.history.clone(), stop.clone()));
+    let writer = crate::dead_letters::Writer {
+        context: node.context.clone(),
+        topics: node.topics.clone(),
+        records: node.record_access.clone(),
+    };
+    tasks.spawn(crate::dead_letters::run(
+        writer,
+        node.consumer_groups.dead_letter_errors.clone(),
+        stop.clone(),
+    ));
     tasks.spawn(crate::audit::run(node.audit.clone(), stop.clone()));
     tasks.spawn(crate::history::record(node.history.clone(), stop.clone()));
     tasks.spawn(status::measure(node.status.clone(), stop.clone()));

@@ -129,8 +129,8 @@ impl StatusService {
         let mut remaining = SHOWN;
         let mut shown = Vec::new();
         let mut omitted = 0;
-        for GroupReport { group, members, offsets, .. } in groups {
-            match remaining.checked_sub(offsets.len()) {
+        for GroupReport { group, members, offsets, share_partitions, .. } in groups {
+            match remaining.checked_sub(offsets.len() + share_partitions.len()) {
                 Some(left) => {
                     remaining = left;
                     shown.push(GroupMetrics { group, members: members.len() as u64, committed: offsets });

@@ -30,7 +30,7 @@ use crate::access::Tokens;
 use crate::archive::Archive;
 use crate::context::Context;
 use crate::errors::{ServiceError, unavailable};
-use crate::groups::{ConsumerGroups, TopicLags, USABLE, expiring, stuck_groups};
+use crate::groups::{ConsumerGroups, TopicLags, USABLE, expiring, share_findings, stuck_groups};
 use crate::link::Links;
 use crate::machine;
 use crate::maintenance::ScrubStates;
@@ -330,6 +330,7 @@ impl StatusService {
             certificate_expires_ms: self.ports.certificate_expires_ms(),
             certificate_problems: self.ports.certificate_problems(now_ms()),
             token_keys: self.tokens.as_ref().and_then(|tokens| tokens.failure()),
+            share_groups: lags.as_ref().map(|lags| share_findings(lags)).unwrap_or_default(),
             stuck_groups: lags.as_ref().map(|lags| stuck_groups(lags)).unwrap_or_default(),
             expiring: lags.map(|lags| expiring(&lags)).unwrap_or_default(),
             held_back: self.transactions.held_back(),

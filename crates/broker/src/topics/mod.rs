@@ -46,7 +46,7 @@ const PRODUCER_ID_RANGE: u32 = 1000;
 /// The size from which a command about a topic is checked before it is proposed, in bytes.
 const LARGE_COMMAND: usize = 16 << 10;
 /// How long a change of the metadata may take if no client has set a timeout for it.
-const METADATA_TIMEOUT: Duration = Duration::from_secs(10);
+pub(crate) const METADATA_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A topic that is to be created. Where a value is `None`, the configuration of the brokers decides.
 #[derive(Debug, Clone, Default)]

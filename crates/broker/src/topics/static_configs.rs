@@ -36,6 +36,16 @@ pub(super) fn static_configs(
         ),
         ("default.replication.factor", config.replication_factor.to_string(), Int),
         (
+            "errors.deadletterqueue.auto.create.topics.enable",
+            config.get(&settings::AUTO_CREATE_DEAD_LETTER_TOPICS).to_string(),
+            Boolean,
+        ),
+        (
+            "errors.deadletterqueue.topic.name.prefix",
+            crate::group_config::dead_letter_prefix(config),
+            ConfigKind::String,
+        ),
+        (
             "group.consumer.assignment.interval.ms",
             number(&settings::GROUP_CONSUMER_ASSIGNMENT_INTERVAL_MS),
             Int,

@@ -17,6 +17,7 @@ pub use client::{
     REQUEST_TIMEOUT, StreamEvent, Subscription, WatchItem,
 };
 pub use render::{
-    explain_stuck, human_bytes, human_duration, ids, problems, progress_line, render_added, render_operation,
-    render_operations, render_plan, render_status, stuck_partition, table,
+    explain_share, explain_stuck, holder, human_bytes, human_duration, ids, in_flight, offset_range,
+    problems, progress_line, render_added, render_operation, render_operations, render_plan, render_status,
+    stuck_partition, table,
 };

@@ -4,12 +4,14 @@
 //!   and [`summary`] reports what was not read. [`conditions`] reads what a search looks for.
 //! - [`produce`] splits its input into [`lines`], turns each into a record ([`parse`]), and passes them to the
 //!   [`writer`]. [`expiry`] finds those that retention would delete at once.
+//! - [`discarded`] prints the records that a share group has discarded.
 //! - [`decode`] turns keys and values that have a schema into JSON.
 //! - [`partitioner`] maps keys to partitions as Kafka's clients do.
 
 mod conditions;
 mod consume;
 mod decode;
+mod discarded;
 mod expiry;
 mod lines;
 mod parse;
@@ -30,7 +32,10 @@ use chronik_common::admin::command::Console;
 use chronik_common::admin::v1::RecordHeader;
 
 pub use consume::ConsumeArgs;
+pub(crate) use discarded::print_discarded;
+pub use print::PrintArgs;
 pub use produce::ProduceArgs;
+pub(crate) use scan::INCOMPLETE;
 pub use search::SearchArgs;
 
 /// The most requests that a command has in flight.
@@ -49,7 +54,7 @@ fn header(text: &str) -> RecordHeader {
 }
 
 /// Writes a message to standard error, as JSON if programs read it.
-fn notify(console: &dyn Console, is_structured: bool, message: &str) {
+pub(crate) fn notify(console: &dyn Console, is_structured: bool, message: &str) {
     if is_structured {
         console.note(&serde_json::json!({ "kind": "Notice", "version": 2, "message": message }).to_string());
     } else {

@@ -8,6 +8,8 @@ use super::kinds::{Accepts, Definition};
 pub(super) const MIN_INSYNC_REPLICAS: &str = "min.insync.replicas";
 pub(crate) const MAX_MESSAGE_BYTES: &str = "max.message.bytes";
 pub(super) const MAX_RECORD_BYTES: &str = "max.decompressed.message.bytes";
+/// The setting with which a topic accepts the dead letters of share groups.
+pub const DEAD_LETTERS_ENABLE: &str = "errors.deadletterqueue.group.enable";
 pub(crate) const MAX_TIMESTAMP_AHEAD: &str = "message.timestamp.after.max.ms";
 pub(super) const MAX_TIMESTAMP_BEHIND: &str = "message.timestamp.before.max.ms";
 pub(crate) const TIMESTAMP_TYPE: &str = "message.timestamp.type";
@@ -75,8 +77,8 @@ pub(super) const DEFINITIONS: [Definition; 37] = [
     Definition::long(DELETE_RETENTION_MS, FROM_0, "86400000")
         .of_brokers("log.cleaner.delete.retention.ms")
         .on_compacted("On compacted topics: how long a tombstone is retained after it is first compacted, in ms."),
-    Definition::boolean("errors.deadletterqueue.group.enable")
-        .without_effect("Accepted and without effect: it applies to share groups, which are not supported."),
+    Definition::boolean(DEAD_LETTERS_ENABLE)
+        .doc("Whether share groups may write their dead letters to the topic."),
     Definition::long("file.delete.delay.ms", FROM_0, "60000")
         .of_brokers("log.segment.delete.delay.ms")
         .without_effect(ON_FILES),

@@ -29,7 +29,7 @@ pub async fn wait_for_nodes(session: Session, patience: Duration) -> Vec<String>
 /// Whether a finding shows no fault of the cluster. The simulated groups commit arbitrary offsets, so they can
 /// be stuck.
 pub fn is_harmless(finding: &Finding) -> bool {
-    finding.severity == Severity::Info || finding.code == "stuck_groups"
+    finding.severity == Severity::Info || matches!(&*finding.code, "stuck_groups" | "share_window_blocked")
 }
 
 async fn wait(

@@ -1,4 +1,4 @@
-//! Findings about consumer groups.
+//! Findings about consumer groups and share groups.
 
 use chronik_admin_types::units::{duration, seconds_between};
 use chronik_admin_types::v1::Severity;
@@ -6,11 +6,41 @@ use chronik_util::CommandLine;
 
 use super::health::Findings;
 use super::partitions::name;
-use crate::{ClusterSnapshot, ExpiringReport, StuckGroupReport};
+use crate::{ClusterSnapshot, ExpiringReport, ShareGroupReport, StuckGroupReport};
 
 pub(super) fn about_groups(findings: &mut Findings, snapshot: &ClusterSnapshot) {
     about_stuck(findings, snapshot);
     about_expiring(findings, snapshot);
+    about_share_groups(findings, snapshot);
+}
+
+/// Discarded records do not change the verdict: rejecting a record is a normal decision of an application.
+fn about_share_groups(findings: &mut Findings, snapshot: &ClusterSnapshot) {
+    let mut all: Vec<_> = snapshot.reports.values().flat_map(|report| &report.node.share_groups).collect();
+    all.sort_by_key(|report| &report.group);
+    all.dedup_by(|a, b| a.group == b.group);
+    let mut add = |code, severity, state: &str, command, detail: fn(&ShareGroupReport) -> Option<&String>| {
+        let affected: Vec<_> =
+            all.iter().filter_map(|report| Some((&report.group, detail(report)?))).collect();
+        let subject = match &*affected {
+            [] => return,
+            [(group, _)] => format!("share group {group}"),
+            several => format!("{} share groups", several.len()),
+        };
+        let objects = affected.iter().map(|(group, detail)| format!("group {group}: {detail}")).collect();
+        let next = CommandLine::new(command).operand(affected[0].0).to_string();
+        findings.add(code, severity, objects, |_| format!("{subject} {state}"), &next);
+    };
+    let blocked = "stuck: one unfinished record holds up a full window";
+    add("share_window_blocked", Severity::Warning, blocked, "group describe", |it| {
+        it.blocking_record.as_ref()
+    });
+    let failing = "cannot write dead letters";
+    add("dead_letters_failing", Severity::Warning, failing, "group describe", |it| {
+        it.dead_letter_error.as_ref()
+    });
+    let discarded = "discarded records within the last day";
+    add("share_records_discarded", Severity::Info, discarded, "group discarded", |it| it.discarded.as_ref());
 }
 
 /// A group without a consumer does not change the verdict: every finished batch job leaves one behind.

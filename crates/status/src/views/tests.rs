@@ -9,8 +9,8 @@ use chronik_metadata::{Command, MetadataImage, RecoverRequest, Replica};
 use super::*;
 use crate::ClusterSnapshot;
 use crate::messages::{
-    CopyReport, DifferenceReport, ExpiringReport, NodeReport, RaftGroupReport, StuckGroupReport,
-    TokenKeysReport,
+    CopyReport, DifferenceReport, ExpiringReport, NodeReport, RaftGroupReport, ShareGroupReport,
+    StuckGroupReport, TokenKeysReport,
 };
 use crate::samples::{LAST, change_known, cluster_snapshot, groups, without_node_3};
 
@@ -384,6 +384,38 @@ fn a_stuck_group_degrades_the_cluster_if_it_has_a_consumer() {
         let finding = report(&snapshot).findings.remove(0);
         assert!(finding.message.starts_with("group a: b "), "{finding:?}");
         assert_eq!(finding.next.unwrap(), "group describe 'a: b'");
+    }
+}
+
+#[test]
+fn a_share_group_degrades_the_cluster_unless_it_only_discards_records() {
+    let group = || ShareGroupReport { group: "a b".into(), ..ShareGroupReport::default() };
+    let detail = || Some("x".to_owned());
+    for (share, expected, command) in [
+        (
+            ShareGroupReport { blocking_record: detail(), ..group() },
+            "Degraded; share_window_blocked",
+            "describe",
+        ),
+        (
+            ShareGroupReport { dead_letter_error: detail(), ..group() },
+            "Degraded; dead_letters_failing",
+            "describe",
+        ),
+        (
+            ShareGroupReport { discarded: detail(), ..group() },
+            "Healthy; share_records_discarded",
+            "discarded",
+        ),
+    ] {
+        let mut snapshot = cluster_snapshot();
+        for coordinator in [1, 2] {
+            change_node_report(&mut snapshot, coordinator, |report| {
+                report.share_groups = vec![share.clone()];
+            });
+        }
+        assert_eq!(outline(&snapshot), format!("{expected} group a b: x"));
+        assert_eq!(report(&snapshot).findings.remove(0).next.unwrap(), format!("group {command} 'a b'"));
     }
 }
 

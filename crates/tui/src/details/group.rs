@@ -1,9 +1,13 @@
 //! The details of a consumer group: what holds it up and at which member, how much is left to read in each partition,
-//! and the members.
+//! the members, and a share group's records in flight.
+
+use std::collections::HashMap;
 
 use chronik_common::admin::units::{count, duration, grouped, seconds_between};
-use chronik_common::admin::v1::{GroupDetail, GroupPartition, GroupSummary};
-use chronik_common::admin::{explain_stuck, stuck_partition};
+use chronik_common::admin::v1::{
+    GroupDescription, GroupDetail, GroupPartition, GroupSummary, ShareDetail, SharePartition,
+};
+use chronik_common::admin::{explain_share, explain_stuck, holder, in_flight, offset_range, stuck_partition};
 use chronik_common::screen::visible;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -30,11 +34,12 @@ pub(crate) enum Part {
     Culprit,
     Unread,
     Lag,
+    InFlight,
     Members,
     Partitions,
 }
 
-fn get(look: Look<'_>, index: usize) -> Option<(&GroupSummary, Option<&GroupDetail>)> {
+fn get(look: Look<'_>, index: usize) -> Option<(&GroupSummary, Option<&GroupDescription>)> {
     let group = look.data.groups().get(index)?;
     // For a past moment only the lag is known.
     Some((group, look.data.answers.group(&group.group).filter(|_| look.state.is_present())))
@@ -46,6 +51,10 @@ pub(super) fn bands(look: Look<'_>, index: usize, width: u16) -> Vec<Band<Part>>
     let unread = Want { panel: Part::Unread, least: 5, best: 9 };
     let lag = Want { panel: Part::Lag, least: 5, best: 9 };
     let mut bands = vec![whole(Part::Culprit, said, said)];
+    if let Some(share) = detail.and_then(|detail| detail.share.as_ref()) {
+        let ranges = share.partitions.iter().map(|one| one.in_flight.len()).sum::<usize>().min(10) as u16;
+        bands.push(whole(Part::InFlight, 2 + ranges.min(2), 2 + ranges));
+    }
     match (detail, width) {
         (None, _) => bands.push(vec![column(1, vec![lag])]),
         (Some(_), 100..) => bands.push(vec![column(1, vec![unread]), column(1, vec![lag])]),
@@ -75,9 +84,12 @@ pub(super) fn draw(look: Look<'_>, index: usize, part: Part, buffer: &mut Buffer
         }
         (Part::Lag, _) => lag(look, group, buffer, area),
         (Part::Unread, Some(detail)) => unread(detail, buffer, area),
+        (Part::InFlight, Some(GroupDescription { detail, share: Some(share) })) => {
+            records_in_flight(detail, share, buffer, area);
+        }
         (Part::Members, Some(detail)) => members(detail, buffer, area),
         (Part::Partitions, Some(detail)) => partitions(detail, look.data.now_ms, buffer, area),
-        (_, None) => {}
+        (Part::InFlight, _) | (_, None) => {}
     }
 }
 
@@ -91,13 +103,19 @@ fn worst(detail: &GroupDetail) -> Option<&GroupPartition> {
 }
 
 /// Says what holds the group up, if anything does.
-fn culprit(look: Look<'_>, group: &GroupSummary, detail: Option<&GroupDetail>) -> Vec<Paragraph> {
+fn culprit(look: Look<'_>, group: &GroupSummary, detail: Option<&GroupDescription>) -> Vec<Paragraph> {
     let said = |mark, marked, text: String| Paragraph {
         mark,
         marked,
         text: visible(&text).into_owned(),
         style: INK,
     };
+    if let Some(GroupDescription { detail, share: Some(share) }) = detail {
+        let problems = explain_share(detail, share, look.data.now_ms);
+        if !problems.is_empty() {
+            return problems.into_iter().map(|text| said("!", WARNING, text)).collect();
+        }
+    }
     let explained = detail.map(|detail| explain_stuck(detail, look.data.now_ms)).unwrap_or_default();
     let mut all = vec![match Progress::of(look.data, group) {
         Progress::Stuck(_) if !explained.is_empty() => {
@@ -122,7 +140,7 @@ fn culprit(look: Look<'_>, group: &GroupSummary, detail: Option<&GroupDetail>) -
         all.push(said("", DIM, format!("{}: {share:.0}% of total lag.", title(worst))));
         let reader =
             detail.members_detail.iter().find(|member| Some(&member.member_id) == worst.member_id.as_ref());
-        if let Some(reader) = reader {
+        if let Some(reader) = reader.filter(|_| detail.share.is_none()) {
             all.push(said(
                 "",
                 DIM,
@@ -188,13 +206,56 @@ const PARTITIONS: [Heading; 6] = [
 const MEMBERS: [Heading; 4] =
     [("client", 24, false), ("host", 18, false), ("partitions", 10, true), ("lag (records)", 15, true)];
 
+const IN_FLIGHT: [Heading; 5] = [
+    ("partition", 14, false),
+    ("offsets", 17, true),
+    ("deliveries", 10, true),
+    ("held by", 26, false),
+    ("lock", 6, true),
+];
+
+fn records_in_flight(detail: &GroupDetail, share: &ShareDetail, buffer: &mut Buffer, area: Rect) {
+    let total = |field: fn(&SharePartition) -> u64| grouped(share.partitions.iter().map(field).sum());
+    let bound = if share.unavailable.is_empty() { "" } else { "at least " };
+    let note =
+        format!("{bound}{} acquired · {} discarded", total(|one| one.acquired), total(|one| one.discarded));
+    rule(buffer, area, "in flight", &note, false);
+    let rows = in_flight(share).into_iter().map(|(one, records)| {
+        [
+            Some(format!("{}-{}", one.topic, one.partition)),
+            Some(offset_range(records.first_offset, records.last_offset)),
+            Some(format!("{} of {}", records.delivery_count, share.delivery_count_limit)),
+            holder(detail, records).or_else(|| Some(format!("({})", records.state.name()))),
+            records.lock_left_ms.map(|ms| roughly(ms.div_ceil(1000) as f64)),
+        ]
+    });
+    table(IN_FLIGHT, rows, buffer, area);
+}
+
+/// Returns the lag of each member or, in a share group, the records that it holds.
+fn records_by_member(detail: &GroupDescription) -> HashMap<Option<&str>, i64> {
+    let mut sums = HashMap::new();
+    let mut add = |member, records: i64| *sums.entry(member).or_default() += records;
+    match &detail.share {
+        Some(share) => {
+            for range in share.partitions.iter().flat_map(|one| &one.in_flight) {
+                add(range.member_id.as_deref(), range.last_offset - range.first_offset + 1);
+            }
+        }
+        None => detail.partitions.iter().for_each(|one| add(one.member_id.as_deref(), one.lag.unwrap_or(0))),
+    }
+    sums
+}
+
 /// Draws the members. Those with the most to read come first.
-fn members(detail: &GroupDetail, buffer: &mut Buffer, area: Rect) {
-    rule(buffer, area, "members", "highest lag first", false);
-    let lag = |member: &str| -> i64 {
-        let read = detail.partitions.iter().filter(|one| one.member_id.as_deref() == Some(member));
-        read.filter_map(|one| one.lag).sum()
-    };
+fn members(detail: &GroupDescription, buffer: &mut Buffer, area: Rect) {
+    let (mut headings, mut order) = (MEMBERS, "highest lag first");
+    if detail.share.is_some() {
+        (headings[3].0, order) = ("acquired", "most records first");
+    }
+    rule(buffer, area, "members", order, false);
+    let records = records_by_member(detail);
+    let lag = |member: &str| records.get(&Some(member)).copied().unwrap_or(0);
     let mut members: Vec<_> =
         detail.members_detail.iter().map(|member| (lag(&member.member_id), member)).collect();
     members.sort_by_key(|(lag, _)| -lag);
@@ -210,11 +271,11 @@ fn members(detail: &GroupDetail, buffer: &mut Buffer, area: Rect) {
             Some(grouped((*lag).max(0) as u64)),
         ]
     });
-    table(MEMBERS, rows, buffer, area);
+    table(headings, rows, buffer, area);
 }
 
 /// Draws the group's position in each partition: the stuck one first, then those with the highest lag.
-fn partitions(detail: &GroupDetail, now_ms: i64, buffer: &mut Buffer, area: Rect) {
+fn partitions(detail: &GroupDescription, now_ms: i64, buffer: &mut Buffer, area: Rect) {
     rule(buffer, area, "partitions", "highest lag first", false);
     let stuck = stuck_partition(detail);
     let mut partitions: Vec<&GroupPartition> = detail.partitions.iter().collect();
@@ -225,14 +286,18 @@ fn partitions(detail: &GroupDetail, now_ms: i64, buffer: &mut Buffer, area: Rect
             detail.members_detail.iter().find(|member| Some(&member.member_id) == one.member_id.as_ref());
         [
             Some(title(one)),
-            Some(number(one.committed)),
+            (one.committed >= 0).then(|| number(one.committed)),
             one.high_watermark.map(number),
             one.lag.map(number),
             one.first_unread_ms.map(|at| roughly(seconds_between(at, now_ms) as f64)),
             member.map(|member| member.client_id.clone()),
         ]
     });
-    table(PARTITIONS, rows, buffer, area);
+    let mut headings = PARTITIONS;
+    if detail.share.is_some() {
+        (headings[1].0, headings[5].0) = ("start offset", "oldest held by");
+    }
+    table(headings, rows, buffer, area);
 }
 
 /// Draws headings and rows below a rule, as far as they fit.

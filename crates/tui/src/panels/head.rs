@@ -279,7 +279,8 @@ fn all(data: Data<'_>) -> Vec<Counter> {
         Some(finding) if finding.severity < Severity::Critical => Some(WARNING_CHIP),
         _ => Some(BAD_CHIP),
     };
-    let stuck = finding("stuck_groups").map_or(0, |finding| finding.count);
+    let stuck =
+        ["stuck_groups", "share_window_blocked"].into_iter().filter_map(finding).map(|it| it.count).sum();
     let faulty = (0..data.groups().len()).filter(|index| View::Groups.rows().faulty(data, *index)).count();
     vec![
         Counter {

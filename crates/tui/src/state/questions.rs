@@ -1,7 +1,7 @@
 //! Queries for data that is not in the stream, sent while it is shown: a consumer group's partitions, and
 //! whether a node can be stopped.
 
-use chronik_common::admin::v1::{CanStop, GroupDetail};
+use chronik_common::admin::v1::{CanStop, GroupDescription};
 
 use super::State;
 use crate::event::{Answer, Question};
@@ -29,7 +29,7 @@ impl Answers {
     }
 
     /// Returns the partitions and members of a group, if the last response was about that group.
-    pub fn group(&self, name: &str) -> Option<&GroupDetail> {
+    pub fn group(&self, name: &str) -> Option<&GroupDescription> {
         match &self.received {
             Some(Answer::Group(group)) if group.summary.group == name => Some(group),
             _ => None,

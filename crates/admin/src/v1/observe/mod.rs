@@ -8,7 +8,7 @@
 mod dashboard;
 mod events;
 mod handlers;
-mod query;
+pub(super) mod query;
 mod stream;
 
 use std::sync::Arc;

@@ -9,13 +9,13 @@ use chronik_status::ClusterSnapshot;
 use chronik_status::select::{MAX_LIMIT, Selection, Sort, state_named};
 
 /// The query parameters of a request.
-pub(super) struct Query {
+pub(crate) struct Query {
     pairs: Vec<(String, String)>,
 }
 
 impl Query {
     /// Parses the query of an address. `known` are the parameters that the route has.
-    pub(super) fn of(uri: &Uri, known: &[&str]) -> Result<Self, ApiError> {
+    pub(crate) fn of(uri: &Uri, known: &[&str]) -> Result<Self, ApiError> {
         let parsed = axum::extract::Query::<Vec<(String, String)>>::try_from_uri(uri);
         let axum::extract::Query(pairs) =
             parsed.map_err(|e| refused(format!("invalid query string: {e}"), known))?;
@@ -28,12 +28,12 @@ impl Query {
     }
 
     /// Returns the value of a parameter. If it is given several times, the last one counts.
-    pub(super) fn get(&self, name: &str) -> Option<&str> {
+    pub(crate) fn get(&self, name: &str) -> Option<&str> {
         self.pairs.iter().rev().find(|(n, _)| n == name).map(|(_, value)| value.as_str())
     }
 
     /// Returns the value of a numeric parameter, if it is given.
-    pub(super) fn number<T: std::str::FromStr>(&self, name: &str) -> Result<Option<T>, ApiError> {
+    pub(crate) fn number<T: std::str::FromStr>(&self, name: &str) -> Result<Option<T>, ApiError> {
         self.get(name).map(|text| text.parse().map_err(|_| bad(name, text, "an integer"))).transpose()
     }
 
@@ -47,7 +47,7 @@ impl Query {
     }
 
     /// The size of a page.
-    pub(super) fn limit(&self, usual: usize) -> Result<usize, ApiError> {
+    pub(crate) fn limit(&self, usual: usize) -> Result<usize, ApiError> {
         let limit = self.number("limit")?.unwrap_or(usual);
         if (1..=MAX_LIMIT).contains(&limit) {
             return Ok(limit);
@@ -106,7 +106,7 @@ pub(super) fn check_consistency(query: &Query, snapshot: &ClusterSnapshot) -> Re
     .into())
 }
 
-fn bad(name: &str, value: &str, wanted: &str) -> ApiError {
+pub(crate) fn bad(name: &str, value: &str, wanted: &str) -> ApiError {
     let value: String = value.chars().take(100).collect();
     ApiError::invalid_request(
         StatusCode::BAD_REQUEST,

@@ -42,7 +42,7 @@ pub(super) fn check(change: &Change) -> Result<(Arc<ExactChange>, &'static str),
             }
             None => {
                 let why = "has no exact earlier values: the change was made before the cluster reached feature level \
-                           12, or by a restore or standby";
+                           12, by a restore or standby, or to a share group";
                 reject("no_earlier_values", why, SET_DIRECTLY)
             }
         };
@@ -87,10 +87,11 @@ fn alternative(change: &Change) -> Option<&'static str> {
         | "group.copy_offsets"
         | "group.delete"
         | "group.delete_offsets" => return None,
+        "group.redeliver" => "use chronikctl group skip for the records that are still unfinished",
         "group.pause" => "use chronikctl group resume",
         "group.resume" => "use chronikctl group pause",
         "group.skip" | "group.reset_live_offsets" => {
-            "use chronikctl group reset-offsets --live with the earlier offsets"
+            "use chronikctl group reset-offsets --live with the earlier offsets; after a skip in a share group, use chronikctl group redeliver"
         }
         "subscription.alter" => "use kafka-client-metrics",
         "group.alter" => "use kafka-configs --entity-type groups",

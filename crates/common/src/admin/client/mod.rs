@@ -16,6 +16,7 @@ mod link;
 mod records;
 mod replacement;
 mod settings;
+mod share;
 mod sse;
 mod steering;
 mod stream;

@@ -9,8 +9,8 @@ use super::{AdminClient, AdminError};
 use crate::admin::v1::{GroupPause, OffsetsAnswer, PauseGroupRequest, ResetOffsetsRequest, SkipRequest};
 
 /// How long a node may take. It may have to wait for a transaction.
-const TIMEOUT: Duration = Duration::from_secs(30);
-const GROUPS: &str = "admin/v1/groups";
+pub(super) const TIMEOUT: Duration = Duration::from_secs(30);
+pub(super) const GROUPS: &str = "admin/v1/groups";
 
 impl AdminClient {
     /// Returns what is paused of a group.

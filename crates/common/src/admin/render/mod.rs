@@ -6,6 +6,7 @@ mod lag;
 mod operation;
 mod plan;
 mod progress;
+mod share;
 mod status;
 pub mod table;
 
@@ -17,6 +18,7 @@ pub use group::{explain_stuck, stuck_partition};
 pub use operation::{render_added, render_operation, render_operations};
 pub use plan::{render_plan, render_plan_within};
 pub use progress::progress_line;
+pub use share::{explain_share, holder, in_flight, offset_range};
 pub use status::{is_behind, problems, render_status};
 
 /// Renders node ids as `1,2,3`.

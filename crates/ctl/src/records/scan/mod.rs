@@ -27,7 +27,7 @@ use super::{INTERRUPTED, PARALLEL_REQUESTS, PAUSE, conditions, notify, stdout};
 use crate::call::Call;
 
 /// The exit code if a fault kept records from being read.
-const INCOMPLETE: u8 = 10;
+pub(crate) const INCOMPLETE: u8 = 10;
 /// With `--follow`, a partition is reported once it has been unavailable for this long.
 const REPORT_AFTER: Duration = Duration::from_secs(3);
 /// The time between lines of progress, where they are not rewritten.

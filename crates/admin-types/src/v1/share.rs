@@ -1,0 +1,263 @@
+//! Share groups: their records in flight, and the records that they have discarded.
+
+use std::collections::BTreeMap;
+use std::ops::Deref;
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use super::{GroupDetail, Groups};
+
+/// `GET /admin/v1/groups`: consumer groups and share groups.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct GroupListing {
+    /// All groups.
+    #[serde(flatten)]
+    pub all: Groups,
+    /// The names of those that are share groups, sorted.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub share_groups: Vec<String>,
+}
+
+/// `GET /admin/v1/groups/{group}`. In the partitions of a share group, `committed` is the start offset (-1 if the
+/// leader did not respond), `lag` counts the unfinished records, and `member_id` holds the oldest of them.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct GroupDescription {
+    /// What all groups have.
+    #[serde(flatten)]
+    pub detail: GroupDetail,
+    /// Present for a share group.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub share: Option<ShareDetail>,
+}
+
+impl Deref for GroupDescription {
+    type Target = GroupDetail;
+
+    fn deref(&self) -> &GroupDetail {
+        &self.detail
+    }
+}
+
+/// The settings and the delivery state of a share group.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct ShareDetail {
+    /// `share.delivery.count.limit`.
+    pub delivery_count_limit: i16,
+    /// `share.record.lock.duration.ms`.
+    pub lock_duration_ms: u64,
+    /// `share.partition.max.record.locks`: the size of each partition's window.
+    pub max_record_locks: u32,
+    /// `errors.deadletterqueue.topic.name`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub dead_letter_topic: Option<String>,
+    /// The partitions whose leader responded, by topic and number.
+    pub partitions: Vec<SharePartition>,
+    /// The other partitions, such as `jobs-3`.
+    #[serde(default)]
+    pub unavailable: Vec<String>,
+}
+
+/// The delivery state of a share group in one partition.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(default)]
+pub struct SharePartition {
+    /// The topic.
+    pub topic: String,
+    /// The partition's number.
+    pub partition: i32,
+    /// Whether an operator has stopped its deliveries.
+    pub paused: bool,
+    /// Whether records cannot be delivered until the oldest unfinished one is finished.
+    pub window_full: bool,
+    /// The number of records that members hold.
+    pub acquired: u64,
+    /// The number of records whose dead letter is not written yet.
+    pub archiving: u64,
+    /// The unfinished records of the window, oldest first.
+    pub in_flight: Vec<InFlightRecords>,
+    /// The number of further ranges, which are not listed.
+    pub in_flight_omitted: u64,
+    /// The number of discarded records that can be listed.
+    pub discarded: u64,
+    /// When the last of them was discarded, in milliseconds since 1970.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub last_discarded_ms: Option<i64>,
+    /// How many records were ever discarded, by cause.
+    pub discarded_total: BTreeMap<String, u64>,
+    /// Why its dead letters cannot be written, and the remedy.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub dead_letter_error: Option<String>,
+}
+
+/// Consecutive unfinished records in the same state.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct InFlightRecords {
+    /// The offset of the first.
+    pub first_offset: i64,
+    /// The offset of the last.
+    pub last_offset: i64,
+    /// Their state.
+    pub state: InFlightState,
+    /// How often they have been delivered.
+    pub delivery_count: i16,
+    /// The member that holds them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub member_id: Option<String>,
+    /// The time until their lock expires, in milliseconds.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub lock_left_ms: Option<u64>,
+}
+
+/// The state of an unfinished record.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum InFlightState {
+    /// It waits for a member.
+    Available,
+    /// A member holds it.
+    Acquired,
+    /// Its dead letter is being written.
+    Archiving,
+}
+
+impl InFlightState {
+    /// Its name in JSON.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Available => "available",
+            Self::Acquired => "acquired",
+            Self::Archiving => "archiving",
+        }
+    }
+}
+
+/// Why a share group has finished a record that no member accepted.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum DiscardCause {
+    /// A member rejected it.
+    Rejected,
+    /// It reached `share.delivery.count.limit`.
+    DeliveryLimit,
+    /// An operator skipped it.
+    Skipped,
+    /// It was deleted from the log.
+    Retention,
+}
+
+impl DiscardCause {
+    /// All causes.
+    pub const ALL: &[Self] = &[Self::Rejected, Self::DeliveryLimit, Self::Skipped, Self::Retention];
+
+    /// Its name in JSON.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Rejected => "rejected",
+            Self::DeliveryLimit => "delivery_limit",
+            Self::Skipped => "skipped",
+            Self::Retention => "retention",
+        }
+    }
+}
+
+/// Selects discarded records. A record must meet all conditions.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct DiscardFilter {
+    /// Only this topic.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub topic: Option<String>,
+    /// Only this partition; needs `topic`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub partition: Option<i32>,
+    /// Only from this offset on; needs `partition`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub first_offset: Option<i64>,
+    /// Only up to and including this offset; needs `partition`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub last_offset: Option<i64>,
+    /// Only this cause.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub cause: Option<DiscardCause>,
+    /// Only records discarded at or after this time, in milliseconds since 1970.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub since_ms: Option<i64>,
+}
+
+/// `GET /admin/v1/groups/{group}/discarded`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct DiscardedRecords {
+    /// The group.
+    pub group: String,
+    /// The selected ranges up to the limit, most recently discarded first.
+    pub ranges: Vec<DiscardedRange>,
+    /// The number of selected ranges.
+    pub total: u64,
+    /// Records of the selected partitions that were discarded too long ago to be listed.
+    pub unlisted: u64,
+    /// The selected partitions whose leader did not respond, such as `jobs-3`.
+    pub unavailable: Vec<String>,
+}
+
+/// Consecutive records that were discarded for the same cause.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct DiscardedRange {
+    /// The topic.
+    pub topic: String,
+    /// The partition's number.
+    pub partition: i32,
+    /// The offset of the first.
+    pub first_offset: i64,
+    /// The offset of the last.
+    pub last_offset: i64,
+    /// The cause.
+    pub cause: DiscardCause,
+    /// How often they had been delivered.
+    pub delivery_count: i16,
+    /// When they were discarded, in milliseconds since 1970.
+    pub at_ms: i64,
+    /// Whether they are below the log start offset, and so can be neither read nor redelivered.
+    pub deleted: bool,
+}
+
+/// `POST /admin/v1/groups/{group}/redeliver`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct RedeliverRequest {
+    /// The discarded records to deliver again; absent: all.
+    pub filter: DiscardFilter,
+    /// Only report what would be done.
+    pub dry_run: bool,
+    /// Reason to record in the audit log.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub reason: Option<String>,
+}
+
+/// The response to a [`RedeliverRequest`].
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct Redelivery {
+    /// The group.
+    pub group: String,
+    /// The partitions that have selected records.
+    pub partitions: Vec<PartitionRedelivery>,
+    /// The partitions whose leader did not confirm the request, such as `jobs-3`. It may have taken effect.
+    pub unconfirmed: Vec<String>,
+}
+
+/// What a redelivery does in one partition.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct PartitionRedelivery {
+    /// The topic.
+    pub topic: String,
+    /// The partition's number.
+    pub partition: i32,
+    /// The number of records that are available to the group again.
+    pub records: u64,
+    /// The first ten of their ranges, such as `7, 12-15`.
+    pub offsets: String,
+    /// The number of selected records that are no longer in the log.
+    pub deleted: u64,
+    /// The number of selected records that stay discarded because too many others wait for redelivery.
+    pub deferred: u64,
+}

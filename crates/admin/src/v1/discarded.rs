@@ -1,0 +1,92 @@
+//! The records that a share group has discarded: listing and redelivering them.
+
+use axum::Json;
+use axum::body::Body;
+use axum::extract::State;
+use axum::http::Uri;
+use chronik_admin_types::units::count;
+use chronik_admin_types::v1::{
+    ChangedValue, DiscardCause, DiscardFilter, DiscardedRecords, RedeliverRequest, Redelivery,
+};
+
+use super::observe::query::{Query, bad};
+use crate::api_error::ApiError;
+use crate::audit::{Audit, MAX_VALUES};
+use crate::body::{RequestBody, read};
+use crate::name::Name;
+use crate::route::{Backend, NAME, Route};
+
+const CAUSES: &str = "rejected, delivery_limit, skipped or retention";
+const PARAMETERS: [(&str, &str); 8] = [
+    NAME,
+    ("topic", "only this topic"),
+    ("partition", "only this partition of the topic"),
+    ("first_offset", "only from this offset of the partition on"),
+    ("last_offset", "only up to and including this offset of the partition"),
+    ("cause", CAUSES),
+    ("since_ms", "only records discarded at or after this time, in milliseconds since 1970"),
+    ("limit", "the most ranges to return, up to 10000; 1000 by default"),
+];
+
+impl RequestBody for RedeliverRequest {
+    const EXAMPLE: &str = r#"{"filter": {"topic": "jobs", "cause": "delivery_limit"}, "dry_run": true}"#;
+}
+
+pub(super) fn routes() -> Vec<Route> {
+    const TAG: &str = "consumer groups";
+    vec![
+        Route::json::<DiscardedRecords>(TAG, "get", "/admin/v1/groups/{group}/discarded")
+            .summary("List the offsets of the records that a share group has discarded.")
+            .query(&PARAMETERS)
+            .handler(list),
+        Route::json::<Redelivery>(TAG, "post", "/admin/v1/groups/{group}/redeliver")
+            .summary("Deliver discarded records to their share group again.")
+            .query(&[NAME])
+            .body::<RedeliverRequest>()
+            .handler(redeliver),
+    ]
+}
+
+async fn list(
+    State(backend): Backend,
+    Name(group): Name,
+    uri: Uri,
+) -> Result<Json<DiscardedRecords>, ApiError> {
+    let query = Query::of(&uri, &PARAMETERS.map(|(name, _)| name))?;
+    let cause = |name| {
+        DiscardCause::ALL
+            .iter()
+            .copied()
+            .find(|cause| cause.name() == name)
+            .ok_or_else(|| bad("cause", name, CAUSES))
+    };
+    let filter = DiscardFilter {
+        topic: query.get("topic").map(str::to_owned),
+        partition: query.number("partition")?,
+        first_offset: query.number("first_offset")?,
+        last_offset: query.number("last_offset")?,
+        cause: query.get("cause").map(cause).transpose()?,
+        since_ms: query.number("since_ms")?,
+    };
+    Ok(Json(backend.discarded_records(group, filter, query.limit(1_000)?).await?))
+}
+
+async fn redeliver(
+    State(backend): Backend,
+    Name(group): Name,
+    body: Body,
+) -> Result<Json<Redelivery>, ApiError> {
+    let request: RedeliverRequest = read(body).await?;
+    let audit =
+        Audit::new("group.redeliver", format!("group {group}"), request.dry_run, request.reason.as_ref());
+    audit.record_values(backend.redeliver(group, request), audited_values).await.map(Json)
+}
+
+fn audited_values(redelivery: &Redelivery) -> Vec<ChangedValue> {
+    let unconfirmed = redelivery.unconfirmed.iter().map(|name| (name.clone(), "unconfirmed".to_owned()));
+    let confirmed = redelivery.partitions.iter().filter(|p| p.records > 0).map(|p| {
+        (format!("{}-{}", p.topic, p.partition), format!("{} at {}", count(p.records, "record"), p.offsets))
+    });
+    let values = unconfirmed.chain(confirmed).take(MAX_VALUES);
+    values.map(|(name, value)| ChangedValue { name, old: None, new: Some(value) }).collect()
+}

@@ -1,0 +1,15 @@
+//! Share groups for operators. The coordinator knows a group's members and partitions, and each partition's leader
+//! has its delivery state.
+//!
+//! - [`leader`]: what a leader reports and changes; [`states`]: its reports, gathered for whole groups;
+//! - [`changes`]: pausing, skipping and resetting; [`discarded`]: listing and redelivering; [`ranges`]: their arithmetic.
+
+mod changes;
+mod discarded;
+mod leader;
+mod ranges;
+mod states;
+
+pub(super) use leader::QuietTimes;
+pub(crate) use leader::{ShareReply, ShareTask};
+pub(super) use states::{GroupShares, MAX_IN_FLIGHT, SharesByGroup};

@@ -1,0 +1,48 @@
+//! The calls that know share groups.
+
+use reqwest::Method;
+
+use super::steering::{GROUPS, TIMEOUT};
+use super::v1::named;
+use super::{AdminClient, AdminError};
+use crate::admin::v1::{
+    DiscardFilter, DiscardedRecords, GroupDescription, GroupListing, RedeliverRequest, Redelivery,
+};
+
+impl AdminClient {
+    /// Like [`Self::groups`], with the names of the share groups.
+    pub async fn group_listing(&self) -> Result<GroupListing, AdminError> {
+        self.fresh(GROUPS, &[]).await
+    }
+
+    /// Like [`Self::group`], with the delivery state of a share group.
+    pub async fn group_description(&self, group: &str) -> Result<GroupDescription, AdminError> {
+        self.fresh(&named(GROUPS, group, ""), &[]).await
+    }
+
+    /// Returns up to `limit` ranges of the records that a share group has discarded.
+    pub async fn discarded_records(
+        &self,
+        group: &str,
+        filter: &DiscardFilter,
+        limit: u16,
+    ) -> Result<DiscardedRecords, AdminError> {
+        let number = |value: Option<i64>| value.map(|value| value.to_string());
+        let query = [
+            ("topic", filter.topic.clone()),
+            ("partition", number(filter.partition.map(i64::from))),
+            ("first_offset", number(filter.first_offset)),
+            ("last_offset", number(filter.last_offset)),
+            ("cause", filter.cause.map(|cause| cause.name().to_owned())),
+            ("since_ms", number(filter.since_ms)),
+            ("limit", Some(limit.to_string())),
+        ];
+        let query: Vec<_> = query.into_iter().filter_map(|(name, value)| Some((name, value?))).collect();
+        self.fresh(&named(GROUPS, group, "/discarded"), &query).await
+    }
+
+    /// Delivers discarded records to their share group again.
+    pub async fn redeliver(&self, group: &str, request: &RedeliverRequest) -> Result<Redelivery, AdminError> {
+        self.change_within(TIMEOUT, Method::POST, &named(GROUPS, group, "/redeliver"), request).await
+    }
+}
