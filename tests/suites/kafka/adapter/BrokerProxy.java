@@ -2,6 +2,7 @@ package chronik.adapter;
 
 import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.Proxy;
+import java.util.List;
 import kafka.server.KafkaBroker;
 import org.apache.kafka.metadata.LeaderAndIsr;
 import org.apache.kafka.metadata.MetadataCache;
@@ -28,6 +29,7 @@ final class BrokerProxy {
 
     private static MetadataCache metadataCache(Node node) {
         return proxy(MetadataCache.class, (self, method, arguments) -> switch (method.getName()) {
+            case "getAliveBrokerNodes" -> List.copyOf(node.metadata().brokers());
             case "numPartitions" -> node.topic((String) arguments[0]).map(topic -> topic.partitions().size());
             case "getLeaderAndIsr" -> node.topic((String) arguments[0]).stream()
                 .flatMap(topic -> topic.partitions().stream())

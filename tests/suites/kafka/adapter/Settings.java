@@ -18,6 +18,14 @@ final class Settings {
         "group.max.session.timeout.ms",
         "group.max.size",
         "group.min.session.timeout.ms",
+        "group.share.assignment.interval.ms",
+        "group.share.delivery.count.limit",
+        "group.share.heartbeat.interval.ms",
+        "group.share.max.share.sessions",
+        "group.share.max.size",
+        "group.share.partition.max.record.locks",
+        "group.share.record.lock.duration.ms",
+        "group.share.session.timeout.ms",
         "message.max.bytes",
         "num.partitions",
         "offset.metadata.max.bytes",
@@ -32,7 +40,8 @@ final class Settings {
         "auto.leader.rebalance.enable", "auto_leader_rebalance",
         "default.replication.factor", "replication_factor",
         "log.retention.ms", "log_retention_ms",
-        "min.insync.replicas", "min_insync_replicas");
+        "min.insync.replicas", "min_insync_replicas",
+        "share.coordinator.state.topic.num.partitions", "broker.offsets_topic_num_partitions");
 
     /** Topic defaults, which Chronik accepts only through Kafka's API. */
     static final Set<String> DYNAMIC = Set.of("log.cleanup.policy", "log.message.timestamp.after.max.ms");
