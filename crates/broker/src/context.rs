@@ -16,6 +16,7 @@ use crate::errors::{ServiceError, unavailable};
 use crate::partitions::Partitions;
 use crate::resources::Resources;
 use chronik_cluster::MetadataLog;
+use chronik_cluster::automation::Automation;
 use chronik_cluster::calls::Caller;
 use chronik_cluster::live_config::LiveConfig;
 use chronik_cluster::read_index::ReadIndex;
@@ -47,6 +48,7 @@ pub(crate) struct Context {
     pub(crate) liveness: Liveness,
     pub(crate) partitions: Partitions,
     pub(crate) caller: Caller,
+    pub(crate) automation: Automation,
     pub(crate) new_id: NewId,
     /// The memory and file descriptors that the node may use.
     pub(crate) resources: Resources,

@@ -17,12 +17,14 @@
 //!   cluster, made from the metadata, the nodes' [`reports`] and the [`loads`] of what they lead.
 //! - [`mover`]: carries these moves out, on each partition's leader; [`leaders`]: hands leaderships to preferred
 //!   leaders.
+//! - [`automation`]: the notices and records of automatic actions.
 //!
 //! Must never: know Kafka's protocol.
 
 pub mod address_book;
 pub mod admission;
 pub mod announcer;
+pub mod automation;
 pub mod bootstrap;
 pub mod calls;
 pub mod controller;

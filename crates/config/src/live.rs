@@ -114,6 +114,19 @@ impl NodeConfig {
         Err(LiveError::Unknown { name, similar })
     }
 
+    /// Switches `auto_repair` off unless the operator has set it, as in a cluster that is older than the setting.
+    #[must_use]
+    pub fn without_default_repair(mut self) -> Self {
+        let key = &settings::AUTO_REPAIR;
+        if self.origins.declared.origin(key).is_none()
+            && let Ok(value) = read(&key.0, "false")
+        {
+            self.origins.declared.set(&key.0, value);
+            self.origins.live.insert(key.0.name, "default of an upgraded cluster".to_owned());
+        }
+        self
+    }
+
     /// Returns this configuration with the values that are set for `all` nodes and for this node (`own`). A value
     /// that only another version accepts is skipped, and its error is returned.
     pub fn with_live_values(

@@ -237,6 +237,18 @@ declare! {
     /// Rebalance replicas and leaders after a node joins.
     AUTO_REBALANCE: bool = ("auto_rebalance", "CHRONIK_AUTO_REBALANCE", Values::Boolean(true), live);
 
+    /// Repair the cluster automatically; see self-repair.md. In a cluster that was created below feature level
+    /// 15, the default is `false`.
+    AUTO_REPAIR: bool = ("auto_repair", "CHRONIK_AUTO_REPAIR", Values::Boolean(true), live);
+
+    /// How long a node must be missing before its replicas are rebuilt elsewhere, and back before it gets its
+    /// share again, in ms.
+    REPAIR_AFTER: Duration = ("repair_after_ms", "CHRONIK_REPAIR_AFTER_MS", integer(1000, 30 * DAY_MS, 900_000), live);
+
+    /// How full a disk may be, in percent, before its node gives replicas away; 100 for never. No repair fills
+    /// a disk beyond this.
+    REPAIR_DISK_PERCENT: u64 = ("repair_disk_percent", "CHRONIK_REPAIR_DISK_PERCENT", integer(60, 100, 80), live);
+
     /// Return leadership to the preferred leader automatically.
     AUTO_LEADER_REBALANCE: bool = ("auto_leader_rebalance", "CHRONIK_AUTO_LEADER_REBALANCE", Values::Boolean(true), live);
 

@@ -17,6 +17,7 @@ use super::link::{LinkChange, Origin};
 use super::operation::{Operation, OperationKind, OperationResult, Progress};
 use super::partition::{GroupId, Partition, Replica, Restoring};
 use super::read_replicas::ReadReplicaRequest;
+use super::repair::RepairPhase;
 use super::revision::Revision;
 use super::user::HidingKey;
 
@@ -284,6 +285,13 @@ pub enum Command {
         /// The partition. No effect if it was deleted.
         group: GroupId,
     },
+    /// Records how far the automatic repair of a broker has come. No effect if the broker is not registered.
+    SetRepairPhase {
+        /// The broker.
+        id: BrokerId,
+        /// `None`: nothing is left to do.
+        phase: Option<RepairPhase>,
+    },
     /// Records which object store has the cluster's archive. No effect if one is recorded.
     SetArchiveId {
         /// The last component of the name of the store's marker object.
@@ -512,6 +520,8 @@ pub enum Outcome {
     PartitionRestored,
     /// The standby's source cluster has changed.
     FollowingChanged,
+    /// The phase of the repair is recorded.
+    RepairPhaseSet,
     /// The cluster has an archive id.
     ArchiveIdSet,
     /// The link or its topic is as described.

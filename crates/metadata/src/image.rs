@@ -24,6 +24,7 @@ use super::node_settings::NodeSettings;
 use super::operation::Operation;
 use super::partition::{FIRST_PARTITION_GROUP, GroupId, Partition, Replica};
 use super::placement::{Candidate, Load};
+use super::repair::Repairs;
 use super::topic_config::BrokerSettings;
 use super::topic_name::folded;
 use super::user::HidingKey;
@@ -124,6 +125,7 @@ pub struct MetadataImage {
     pub(super) archive_id: Option<String>,
     pub(super) following: Option<String>,
     pub(super) links: Arc<Links>,
+    pub(super) repairs: Arc<Repairs>,
     pub(super) deleted: Arc<BTreeMap<Uuid, Arc<DeletedTopic>>>,
     pub(super) tombstones: Arc<Vec<TopicTombstone>>,
     pub(super) kept_groups: Arc<BTreeSet<GroupId>>,

@@ -230,6 +230,7 @@ pub fn level_of(command: &Command) -> Level {
         Command::EraseTopics { topics: _ }
         | Command::ConfirmErasure { topics: _, broker: _, unverified: _ } => EXPIRY_LEVEL,
         Command::Link { change } => level_of_link_change(change),
+        Command::SetRepairPhase { id: _, phase: _ } => REPAIR_LEVEL,
         Command::SetArchiveId { id: _ } => ARCHIVE_ID_LEVEL,
         Command::Follow { cluster: _ } => STANDBY_LEVEL,
         Command::FinishRestore { group: _ } => RESTORE_LEVEL,

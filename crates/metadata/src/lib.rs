@@ -26,6 +26,7 @@ mod operation;
 mod partition;
 mod placement;
 mod read_replicas;
+mod repair;
 mod revision;
 mod snapshot;
 mod topic_config;
@@ -57,6 +58,7 @@ pub use partition::{
 };
 pub use placement::{Candidate, Load, place};
 pub use read_replicas::ReadReplicaRequest;
+pub use repair::RepairPhase;
 pub use revision::{Revision, Subject};
 pub use snapshot::level_of_snapshot;
 pub use topic_config::{

@@ -24,6 +24,7 @@ use super::link::Links;
 use super::node_settings::NodeSettings;
 use super::operation::Operation;
 use super::partition::GroupId;
+use super::repair::Repairs;
 use super::topic_config::BrokerSettings;
 use super::user::HidingKey;
 
@@ -66,6 +67,8 @@ struct SerializeView<'a> {
     archive_id: Option<&'a str>,
     #[serde(skip_serializing_if = "Links::is_empty")]
     links: &'a Links,
+    #[serde(skip_serializing_if = "Repairs::is_empty")]
+    repairs: &'a Repairs,
     topics: Vec<&'a Topic>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     deleted: Vec<&'a DeletedTopic>,
@@ -120,6 +123,8 @@ struct Read {
     archive_id: Option<String>,
     #[serde(default)]
     links: Links,
+    #[serde(default)]
+    repairs: Repairs,
     topics: Vec<Topic>,
     #[serde(default)]
     deleted: Vec<DeletedTopic>,
@@ -176,6 +181,7 @@ impl Serialize for MetadataImage {
             archive_id: self.archive_id(),
             following: self.following(),
             links: &self.links,
+            repairs: &self.repairs,
             topics: self.topics().map(AsRef::as_ref).collect(),
             tombstones: &self.tombstones,
             deleted: self.deleted.values().map(AsRef::as_ref).collect(),
@@ -216,6 +222,7 @@ impl TryFrom<Read> for MetadataImage {
         image.archive_id = read.archive_id;
         image.following = read.following;
         image.links = Arc::new(read.links);
+        image.repairs = Arc::new(read.repairs);
         image.brokers = Arc::new(read.brokers.into_iter().map(|b| (b.id, b)).collect());
         image.invited = Arc::new(read.invited);
         image.retired = Arc::new(read.retired);

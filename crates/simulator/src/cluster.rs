@@ -216,6 +216,8 @@ fn configuration(id: MachineId, formation: Formation, initial_voters: Option<Mac
             .or("CHRONIK_JOIN_SECRET", "the secret of the simulation")
     });
     let environment = environment.or("CHRONIK_ERASE_WITHIN_MS", ERASE_WITHIN.as_millis().to_string());
+    // A run that checks automatic repair switches it on.
+    let environment = environment.or("CHRONIK_AUTO_REPAIR", "false");
     let mut config = load(&Flags::default(), &environment).expect("the settings are consistent");
     config.node_id = id;
     config.rack = Some(format!("rack-{id}"));

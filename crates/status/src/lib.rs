@@ -36,7 +36,8 @@ pub use known::{Known, NodeReports};
 pub use ledger::{Ledger, Seen};
 pub use messages::{
     ArchiveReport, CopyReport, DifferenceReport, ExpiringReport, FollowerReport, LinkReadiness, LinkReport,
-    NodeReport, NodeReportRequest, RaftGroupReport, ShareGroupReport, StuckGroupReport, TokenKeysReport,
+    NodeReport, NodeReportRequest, NoticeReport, RaftGroupReport, ShareGroupReport, StuckGroupReport,
+    TokenKeysReport,
 };
 pub use rates::Rates;
 pub use since::Since;

@@ -122,6 +122,9 @@ pub struct NodeReport {
     /// What is wrong with the certificates of the node's ports, other than their expiry; each in words.
     #[prost(string, repeated, tag = "52")]
     pub certificate_problems: Vec<String>,
+    /// The automatic actions that the node has scheduled, runs or holds back.
+    #[prost(message, repeated, tag = "60")]
+    pub notices: Vec<NoticeReport>,
     /// The cluster links, as far as the node leads their partitions.
     #[prost(message, repeated, tag = "40")]
     pub links: Vec<LinkReport>,
@@ -171,6 +174,26 @@ pub struct ShareGroupReport {
     /// How many discarded records it lists, if it has discarded one within the last day.
     #[prost(string, optional, tag = "4")]
     pub discarded: Option<String>,
+}
+
+/// An automatic action. It is running if it has neither a start time nor a reason to wait.
+#[derive(Clone, PartialEq, Eq, Message)]
+pub struct NoticeReport {
+    /// The node that it concerns.
+    #[prost(int32, tag = "1")]
+    pub node: i32,
+    /// The action in words.
+    #[prost(string, tag = "2")]
+    pub action: String,
+    /// The uptime of the reporting node, in milliseconds, at which it starts.
+    #[prost(uint64, optional, tag = "3")]
+    pub starts_at_ms: Option<u64>,
+    /// Why it waits.
+    #[prost(string, tag = "4")]
+    pub reason: String,
+    /// The command that helps while it waits.
+    #[prost(string, tag = "5")]
+    pub next: String,
 }
 
 /// A failure to read the keys that verify OAUTHBEARER tokens.

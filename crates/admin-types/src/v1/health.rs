@@ -57,6 +57,7 @@ pub struct Finding {
     /// `replicas_differ`, `long_transactions`, `unsupported_requests`, `archive_incomplete`, `archive_split`, `archive_versioned`,
     /// `offset_memory_full`, `read_replicas_behind`, `read_rack_empty`, `link`, `link_failing`, `link_stopped`,
     /// `link_overtaken`, `link_unverified`, `link_restored`, `link_source_written`, `link_deleted`, `node_overloaded`,
+    /// `repair_scheduled`, `repair_running`, `repair_waiting`,
     /// `disk_stalled`, `disk_slow`, `thread_blocked`, `wal_port_unreachable`, `raft_port_unreachable`,
     /// `commits_stuck`, `blocked_partitions`, `listener_missing`, `token_keys_missing`, `token_keys_stale`,
     /// `share_window_blocked`, `dead_letters_failing`, `share_records_discarded`,

@@ -101,6 +101,23 @@ pub(crate) async fn record(history: Arc<History>, stop: CancellationToken) {
     stop.run_until_cancelled(writing).await;
 }
 
+/// Turns the records of automatic actions into events, until `stop`.
+pub(crate) async fn record_automation(history: Arc<History>, stop: CancellationToken) {
+    let History { context, recorder, .. } = &*history;
+    while let Some((node, message)) = stop.run_until_cancelled(context.automation.next_record()).await {
+        recorder.record(Entry::Event(Event {
+            id: recorder.ids().next(),
+            at_ms: now_ms(),
+            // A further kind would break programs that match on the released enum.
+            kind: EventKind::Other,
+            object: format!("node {node}"),
+            message,
+            by: Some("auto_repair".to_owned()),
+            ..Event::default()
+        }));
+    }
+}
+
 impl History {
     /// The topic, if it exists. A topic of that name that is not internal was created by a user before the cluster had a history.
     fn history_topic(&self) -> Option<Arc<Topic>> {

@@ -39,6 +39,7 @@ use crate::partitions::Partitions;
 use crate::ports::Ports;
 use crate::{Node, status};
 use chronik_admin::{Api, Readiness};
+use chronik_cluster::automation::Automation;
 use chronik_cluster::calls::Caller;
 use chronik_cluster::controller::Controller;
 use chronik_cluster::leaders::Leaders;
@@ -183,6 +184,7 @@ async fn bring_up(mut config: NodeConfig, host: Host, last_lines: LastLines) -> 
         liveness,
         partitions,
         caller,
+        automation: Automation::default(),
         new_id,
         resources,
     };
@@ -271,6 +273,7 @@ fn begin(node: &Node, serving: &Handle, stop: &CancellationToken, tasks: &TaskTr
     ));
     tasks.spawn(crate::audit::run(node.audit.clone(), stop.clone()));
     tasks.spawn(crate::history::record(node.history.clone(), stop.clone()));
+    tasks.spawn(crate::history::record_automation(node.history.clone(), stop.clone()));
     tasks.spawn(status::measure(node.status.clone(), stop.clone()));
     tasks.spawn(status::judge(node.status.clone(), stop.clone()));
     tasks.spawn(crate::transactions::watch(node.transactions.clone(), stop.clone()));

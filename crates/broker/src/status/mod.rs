@@ -12,6 +12,7 @@ mod call;
 mod health_history;
 mod load_history;
 mod metrics;
+mod notices;
 mod quorum;
 mod storage;
 mod summary;
@@ -326,6 +327,7 @@ impl StatusService {
             is_starting: !self.ports.is_serving.load(Ordering::Acquire),
             archive: self.archive.report(),
             links: self.links.node_report(),
+            notices: self.notices(),
             open_ports: self.context.config.open_ports().iter().map(ToString::to_string).collect(),
             certificate_expires_ms: self.ports.certificate_expires_ms(),
             certificate_problems: self.ports.certificate_problems(now_ms()),

@@ -114,6 +114,7 @@ impl MetadataImage {
     pub(super) fn retire(&mut self, id: BrokerId) {
         if let Some(broker) = Arc::make_mut(&mut self.brokers).remove(&id) {
             Arc::make_mut(&mut self.broker_settings).forget(id);
+            self.set_repair_phase(id, None);
             Arc::make_mut(&mut self.node_settings).replace(Some(id), BTreeMap::new());
             Arc::make_mut(&mut self.retired).insert(broker.directory_id, id);
         }

@@ -17,12 +17,13 @@ mod topics;
 mod users;
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use super::broker::Broker;
 use super::command::{Command, Outcome};
 use super::error::MetadataError;
 use super::image::{AdminKey, MetadataImage};
-use super::level::Level;
+use super::level::{Level, REPAIR_LEVEL};
 
 pub use acls::{MAX_ACLS, check_acl};
 pub use quotas::MAX_QUOTAS;
@@ -62,6 +63,7 @@ impl MetadataImage {
             Command::InviteBroker { id, endpoints } => self.invite_broker(id, endpoints),
             Command::CancelInvitation { id } => Ok(self.cancel_invitation(id)),
             Command::RemoveBroker { id } => self.remove_broker(id),
+            Command::SetRepairPhase { id, phase } => Ok(self.set_repair_phase(id, phase)),
             Command::SetDrained { id, drained } => self.set_drained(id, drained),
             Command::CreateTopic { name, id, assignment, config, unavailable } => {
                 self.create_topic(name, id, assignment, config, &unavailable)
@@ -142,6 +144,7 @@ impl MetadataImage {
     fn set_cluster_id(&mut self, proposed: String, level: Level) -> Applied {
         if self.cluster_id.is_none() {
             self.raise_level(level)?;
+            Arc::make_mut(&mut self.repairs).is_default = level >= REPAIR_LEVEL;
         }
         Ok(Outcome::ClusterId { cluster_id: self.cluster_id.get_or_insert(proposed).clone() })
     }

@@ -11,6 +11,7 @@ use chronik_metadata::{GroupId, METADATA_GROUP};
 use chronik_util::CommandLine;
 
 use super::access::about_access;
+use super::automation::about_automation;
 use super::backup::about_the_archive;
 use super::clients::about_clients;
 use super::differences::about_differences;
@@ -48,6 +49,7 @@ pub fn health(
     about_read_replicas(&mut findings, snapshot);
     about_losses(&mut findings, snapshot, partitions);
     about_nodes(&mut findings, snapshot, nodes);
+    about_automation(&mut findings, snapshot);
     about_missing_reports(&mut findings, snapshot);
     about_access(&mut findings, snapshot);
     about_groups(&mut findings, snapshot);
@@ -103,6 +105,9 @@ pub(crate) fn is_reported_by_nodes(code: &str) -> bool {
         "operation_blocked",
         "unread_records_expire",
         "replicas_differ",
+        "repair_scheduled",
+        "repair_running",
+        "repair_waiting",
         "link_failing",
         "link_source_written",
         "long_transactions",

@@ -1,6 +1,7 @@
 //! The views of a [`ClusterSnapshot`](super::ClusterSnapshot) that the admin API returns.
 
 mod access;
+mod automation;
 mod backup;
 mod clients;
 mod differences;

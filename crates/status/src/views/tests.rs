@@ -40,6 +40,27 @@ fn a_healthy_cluster_has_no_findings() {
 }
 
 #[test]
+fn automatic_actions_are_announced_without_changing_the_verdict() {
+    let mut snapshot = cluster_snapshot();
+    let notice = |starts_at_ms, reason: &str| crate::NoticeReport {
+        node: 3,
+        action: "rebuilding".into(),
+        starts_at_ms,
+        reason: reason.into(),
+        next: "node list".into(),
+    };
+    change_node_report(&mut snapshot, 2, |node| {
+        let due = Some(node.uptime_ms + 124_500);
+        node.notices = vec![notice(due, ""), notice(None, ""), notice(None, "it is drained")];
+    });
+    assert_eq!(codes(&snapshot), ["repair_scheduled", "repair_running", "repair_waiting"]);
+    let report = report(&snapshot);
+    assert_eq!(report.verdict, Verdict::Healthy);
+    assert!(report.findings[0].message.starts_with("rebuilding starts in 2 min 5 s"));
+    assert_eq!(report.findings[2].message, "rebuilding waits: it is drained");
+}
+
+#[test]
 fn a_wrong_peer_at_the_address_of_a_node_is_reported_and_the_cluster_stays_healthy() {
     let mut snapshot = cluster_snapshot();
     snapshot.wrong_answers.insert(4, "permission denied".into());

@@ -1,0 +1,63 @@
+//! What the cluster stores about automatic repair, so that a new controller can continue it.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use super::broker::BrokerId;
+use super::command::Outcome;
+use super::image::MetadataImage;
+
+/// How far the automatic repair of a broker has come.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum RepairPhase {
+    /// Its replicas are being rebuilt on other brokers, because it was missing.
+    Rebuilding,
+    /// The rebuild has ended. It gets its share of the replicas back once it is stable.
+    Rebuilt,
+    /// It is giving replicas away, because its disk is filling up.
+    Relieving,
+    /// The relief has ended. It gets its share back if much of its disk becomes free.
+    Relieved,
+    /// It is getting its share back.
+    Refilling,
+    /// It is getting its share of the read replicas in its rack.
+    BalancingReads,
+}
+
+/// The stored state of automatic repair.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Repairs {
+    pub(super) is_default: bool,
+    pub(super) phases: BTreeMap<BrokerId, RepairPhase>,
+}
+
+impl Repairs {
+    pub(super) fn is_empty(&self) -> bool {
+        *self == Self::default()
+    }
+}
+
+impl MetadataImage {
+    /// Whether the cluster was created at [`REPAIR_LEVEL`](super::REPAIR_LEVEL) or above, rather than upgraded to it.
+    pub fn repairs_by_default(&self) -> bool {
+        self.repairs.is_default
+    }
+
+    /// The phase of the broker's automatic repair, if it has one.
+    pub fn repair_phase(&self, id: BrokerId) -> Option<RepairPhase> {
+        self.repairs.phases.get(&id).copied()
+    }
+
+    pub(super) fn set_repair_phase(&mut self, id: BrokerId, phase: Option<RepairPhase>) -> Outcome {
+        let phase = phase.filter(|_| self.registered(id));
+        let phases = &mut Arc::make_mut(&mut self.repairs).phases;
+        match phase {
+            Some(phase) => phases.insert(id, phase),
+            None => phases.remove(&id),
+        };
+        Outcome::RepairPhaseSet
+    }
+}
