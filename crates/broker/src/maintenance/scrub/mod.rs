@@ -6,13 +6,13 @@
 //!
 //! 1. Each leader takes its groups in turn, the one that has waited longest first, each of them once per interval. It goes through
 //!    the entries that were committed when the turn began, a [`PIECE`] at a time, and pauses after each: see `scrub_rate`.
-//! 2. It asks the nodes of all voters for one checksum of these entries, read from the disk ([`reading`]). What one of them has
+//! 2. It asks the nodes of all replicas for one checksum of these entries, read from the disk ([`reading`]). What one of them has
 //!    purged is left out. A node that does not answer, or is older than this call, is not compared, and the group is scrubbed
 //!    again soon.
 //! 3. [`verdict`] decides. If an entry fails its own checksum, [`repair`](super::repair) replaces the
 //!    replica, as it always does. If intact copies differ, the leader finds the first entry that does, and
 //!    notifies all nodes of the group.
-//! 4. A copy that a majority of all replicas disagrees with counts as corrupt from then on: its node hands
+//! 4. A copy that a majority of all voters disagrees with counts as corrupt from then on: its node hands
 //!    over what it leads there, and has the replica replaced, by the same steps and under the same conditions
 //!    as any corrupt one. Without such a majority all copies are kept, and health asks the operator to
 //!    choose.
@@ -46,7 +46,7 @@ use chronik_cluster::view::{raft_id, replica};
 use chronik_common::admin::v1::Difference;
 use chronik_common::blocking;
 use chronik_common::config::settings;
-use chronik_metadata::Replica;
+use chronik_metadata::{Replica, brokers_of};
 use chronik_raft::{Group, GroupId};
 use chronik_wal::{EntryHeader, GroupLog, WalError};
 
@@ -196,19 +196,27 @@ impl Maintenance {
     /// Asks all replicas for the checksum of these entries.
     async fn compare(&self, group: &Group, entries: Range<u64>) -> Verdict {
         let cleaned_below = self.cleaned_below(group.id());
-        let answers = group.voters().into_iter().map(|voter| {
-            let (id, replica) = (group.id(), replica(voter));
+        let readers = self.read_replicas(group);
+        let answers = group.voters().into_iter().chain(readers.iter().copied().map(raft_id)).map(|member| {
+            let (id, replica) = (group.id(), replica(member));
             let question = ChecksumRequest { group: id, replica, entries: entries.clone(), cleaned_below };
             async move {
-                let answer = if voter == group.me() {
+                let answer = if member == group.me() {
                     self.answer(question).await
                 } else {
-                    self.context.caller.call_within(TIMEOUT, voter.broker(), question).await
+                    self.context.caller.call_within(TIMEOUT, member.broker(), question).await
                 };
-                (voter.broker(), answer.unwrap_or(Answer::Missing))
+                (member.broker(), answer.unwrap_or(Answer::Missing))
             }
         });
-        judge(&join_all(answers).await.into_iter().collect())
+        judge(&join_all(answers).await.into_iter().collect(), &brokers_of(&readers))
+    }
+
+    /// The group's read replicas, without one on the broker of a voter that is leaving.
+    fn read_replicas(&self, group: &Group) -> Vec<Replica> {
+        let (image, voters) = (self.context.metadata.image(), group.voters());
+        let readers = image.partition(group.id()).into_iter().flat_map(|(_, _, p)| &p.read_replicas);
+        readers.copied().filter(|reader| voters.iter().all(|voter| voter.broker() != reader.broker)).collect()
     }
 
     /// Finds the first of these entries that differs. `None` if a replica does not answer any more.
@@ -255,9 +263,10 @@ impl Maintenance {
     /// hands over to one that knows whether its own is.
     async fn share(&self, group: &Group, state: ScrubState) {
         let news = |replica| ScrubUpdate { group: group.id(), replica, state: state.clone() };
-        let others = group.voters().into_iter().filter(|voter| *voter != group.me());
+        let readers = self.read_replicas(group).into_iter().map(raft_id);
+        let others = group.voters().into_iter().chain(readers).filter(|member| *member != group.me());
         let calls = others
-            .map(|voter| self.context.caller.call_within(TIMEOUT, voter.broker(), news(replica(voter))));
+            .map(|member| self.context.caller.call_within(TIMEOUT, member.broker(), news(replica(member))));
         join_all(calls).await;
         self.take_in(news(replica(group.me())));
     }

@@ -1,6 +1,7 @@
 //! What follows from what the replicas of a group answer about the same entries. Pure.
 //!
-//! Must never: outvote a copy without a majority of all replicas. One that does not answer counts as a replica, too.
+//! Must never: outvote a copy without a majority of all voters, including those that do not respond. Read replicas are
+//! compared, but decide nothing.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -36,13 +37,14 @@ pub(super) enum Verdict {
 /// Different copies of the same entries.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Copies {
-    /// The nodes, those with the same copy together. The most frequent copy comes first.
+    /// The nodes, those with the same copy together. The copy that most voters have comes first.
     pub(super) nodes: Vec<Vec<BrokerId>>,
-    /// Whether a majority of all replicas has the first copy.
+    /// Whether a majority of all voters has the first copy.
     pub(super) is_decided: bool,
 }
 
-pub(super) fn judge(answers: &BTreeMap<BrokerId, Answer>) -> Verdict {
+pub(super) fn judge(answers: &BTreeMap<BrokerId, Answer>, read_replicas: &[BrokerId]) -> Verdict {
+    let votes = |nodes: &[BrokerId]| nodes.iter().filter(|node| !read_replicas.contains(node)).count();
     let mut copies: BTreeMap<u64, Vec<BrokerId>> = BTreeMap::new();
     let mut purged = None;
     for (node, answer) in answers {
@@ -56,10 +58,10 @@ pub(super) fn judge(answers: &BTreeMap<BrokerId, Answer>) -> Verdict {
         return Verdict::Purged { first };
     }
     let mut nodes: Vec<Vec<BrokerId>> = copies.into_values().collect();
-    nodes.sort_by_key(|nodes| (Reverse(nodes.len()), nodes.first().copied()));
+    nodes.sort_by_key(|nodes| (Reverse(votes(nodes)), nodes.first().copied()));
     match &*nodes {
         [most, _, ..] => {
-            let is_decided = 2 * most.len() > answers.len();
+            let is_decided = 2 * votes(most) + read_replicas.len() > answers.len();
             Verdict::Differ(Copies { nodes, is_decided })
         }
         same => Verdict::Same { of_all: same.concat().len() == answers.len() },
@@ -73,7 +75,7 @@ mod tests {
 
     /// Judges the answers of nodes 1, 2, 3 …
     fn judged(answers: &[Answer]) -> Verdict {
-        judge(&(1..).zip(answers.iter().copied()).collect())
+        judge(&(1..).zip(answers.iter().copied()).collect(), &[])
     }
 
     fn differ(nodes: &[&[BrokerId]], is_decided: bool) -> Verdict {
@@ -112,6 +114,13 @@ mod tests {
             let two_of_five = [Sum(7), Sum(7), Sum(8), other, other];
             assert_eq!(judged(&two_of_five), differ(&[&[1, 2], &[3]], false));
         }
+    }
+
+    #[test]
+    fn read_replicas_are_outvoted_and_never_outvote() {
+        let judged = |sums: [u64; 4], readers| judge(&(1..).zip(sums.map(Sum)).collect(), readers);
+        assert_eq!(judged([8, 8, 8, 7], &[1, 2, 3]), differ(&[&[4], &[1, 2, 3]], true));
+        assert_eq!(judged([7, 8, 8, 8], &[3, 4]), differ(&[&[1], &[2, 3, 4]], false));
     }
 
     #[test]
