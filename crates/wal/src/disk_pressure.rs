@@ -83,12 +83,19 @@ pub struct Gauge {
     limits: Limits,
     free: Mutex<Free>,
     level: AtomicU8,
+    /// See [`Wal::reclaim_eagerly_above`](super::Wal::reclaim_eagerly_above).
+    eager_percent: AtomicU8,
 }
 
 impl Gauge {
     /// Returns the gauge of a WAL with files of `size` bytes.
     pub fn new(size: u64) -> Self {
-        Self { limits: Limits::for_files_of(size), free: Mutex::default(), level: AtomicU8::new(0) }
+        Self {
+            limits: Limits::for_files_of(size),
+            free: Mutex::default(),
+            level: AtomicU8::new(0),
+            eager_percent: AtomicU8::new(100),
+        }
     }
 
     /// The current level.
@@ -98,6 +105,23 @@ impl Gauge {
             1 => DiskSpaceLevel::Low,
             _ => DiskSpaceLevel::Full,
         }
+    }
+
+    /// Returns the bytes in use on the disk of `dir`, and those at which the level is about to be low.
+    pub fn usage(&self, disk: &dyn Disk, dir: &Path) -> io::Result<(u64, u64)> {
+        let space = disk.space(dir)?;
+        Ok((space.total.saturating_sub(space.free), space.total.saturating_sub(self.limits.low)))
+    }
+
+    /// Sets the usage above which the disk [is filling](Self::is_filling).
+    pub fn set_eager_percent(&self, percent: u64) {
+        self.eager_percent.store(percent.min(100) as u8, Relaxed);
+    }
+
+    /// Whether space is worth more copying than usual, although the level may not be low yet.
+    pub fn is_filling(&self, disk: &dyn Disk, dir: &Path) -> bool {
+        let percent = u64::from(self.eager_percent.load(Relaxed));
+        percent < 100 && self.usage(disk, dir).is_ok_and(|(used, capacity)| used > capacity / 100 * percent)
     }
 
     /// Whether the next file is allocated.

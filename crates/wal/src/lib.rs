@@ -435,6 +435,17 @@ impl Wal {
         self.inner.shared.gauge.room()
     }
 
+    /// Returns the bytes in use on the disk of `dir`, the WAL's directory, and the disk's capacity: its size
+    /// without the space that must be free for [`DiskSpaceLevel::Ample`].
+    pub fn disk_usage(&self, dir: &Path) -> std::io::Result<(u64, u64)> {
+        self.inner.shared.gauge.usage(&*self.inner.shared.options.disk, dir)
+    }
+
+    /// Frees dead bytes as on a low disk while more than this percentage of the capacity is in use; 100 for never.
+    pub fn reclaim_eagerly_above(&self, percent: u64) {
+        self.inner.shared.gauge.set_eager_percent(percent);
+    }
+
     /// Whether more than [`Options::queue_bytes`] wait for the disk. Callers that can delay their own clients should do
     /// so until this is false.
     pub fn is_congested(&self) -> bool {

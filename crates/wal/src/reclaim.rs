@@ -153,6 +153,9 @@ impl Reclaimer {
         let slack = self.shared.options.clamped_file_size();
         let (files, segments) = (usage.file_uses(), usage.segment_uses());
         let plan = match self.shared.gauge.room() {
+            DiskSpaceLevel::Ample if self.shared.gauge.is_filling(self.disk(), &self.dir) => {
+                policy::plan(&files, &segments, slack).or_else(|| policy::plan_when_low(&files, &segments))
+            }
             DiskSpaceLevel::Ample => policy::plan(&files, &segments, slack),
             DiskSpaceLevel::Low | DiskSpaceLevel::Full => policy::plan_when_low(&files, &segments),
         };

@@ -66,6 +66,29 @@ fn a_quiet_group_does_not_hold_back_the_files_of_busy_ones() {
     }
 }
 
+#[test]
+fn a_filling_disk_frees_a_minority_of_dead_bytes_before_it_is_low() {
+    let disk = crate::disk::MemoryDisk::default();
+    let options = Options {
+        disk: Arc::new(disk.clone()),
+        file_size: 1 << 20,
+        threads: Threads::Writer,
+        ..Options::default()
+    };
+    let (wal, _) = Wal::open(Path::new("/wal"), options).unwrap();
+    (0..120).for_each(|n| write(&wal.group(1 + n % 3), 50_000));
+    purge_all_but(&wal.group(1), 0);
+    let size = |percent, free| {
+        disk.set_free_space(free);
+        wal.reclaim_eagerly_above(percent);
+        wal.reclaim().unwrap();
+        wal.space().disk_bytes
+    };
+    let before = size(100, Some(1 << 30));
+    assert_eq!(size(80, None), before);
+    assert!(size(80, Some(1 << 30)) < before - (1 << 20));
+}
+
 /// The names of the files in `dir`.
 pub fn files_in(dir: &Path) -> Vec<String> {
     let Ok(files) = fs::read_dir(dir) else { return vec![] };
