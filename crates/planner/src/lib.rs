@@ -10,6 +10,7 @@
 //!   ([`Goal::RemoveNode`]);
 //! - `factor`, `spread`, `bytes`, `leaders` and `load` are the steps of [`Goal::Rebalance`]; `load` alone is
 //!   [`Goal::EvenLoad`];
+//! - [`relocation`] plans automatic repairs;
 //! - [`metadata_voters`] chooses the voters of the metadata group, [`leadership_moves`] the leaderships that go back
 //!   to preferred leaders.
 
@@ -19,6 +20,7 @@ mod factor;
 mod leaders;
 mod leadership;
 mod load;
+pub mod relocation;
 mod repair;
 mod spread;
 #[cfg(test)]

@@ -3,6 +3,7 @@
 mod balance;
 mod load;
 mod properties;
+mod relocation;
 mod repair;
 
 use std::collections::BTreeMap;
