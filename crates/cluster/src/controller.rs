@@ -10,11 +10,14 @@
 //!
 //! Once a rolling upgrade is over, the controller raises the cluster to the newer feature level ([`feature_level`]).
 //!
+//! It moves replicas away from missing nodes and filling disks without an operation ([`auto_repair`]).
+//!
 //! While the cluster is otherwise idle, it balances leaders by load ([`balance`]) on the schedule in
 //! [`balance_schedule`].
 //!
 //! Must never: act when it does not lead the metadata group (its proposals would be passed on, and be made twice).
 
+mod auto_repair;
 mod balance;
 mod balance_schedule;
 mod feature_level;
@@ -26,6 +29,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use auto_repair::AutoRepair;
 use balance_schedule::BalanceSchedule;
 use feature_level::FeatureLevelUpgrade;
 use joined_brokers::{JoinedBrokers, Seen};
@@ -36,6 +40,7 @@ use tokio_util::sync::CancellationToken;
 use tracing::{info, warn};
 use uuid::Uuid;
 
+use super::automation::Automation;
 use super::calls::Caller;
 use super::leaders::may_lead;
 use super::live_config::LiveConfig;
@@ -70,6 +75,7 @@ pub struct Controller {
     caller: Caller,
     loads: Loads,
     config: Arc<LiveConfig>,
+    auto_repair: AutoRepair,
     /// When leaders are spread by load.
     balance_schedule: BalanceSchedule,
     /// Decides when to raise the feature level.
@@ -106,6 +112,7 @@ impl Controller {
         caller: Caller,
         loads: Loads,
         config: Arc<LiveConfig>,
+        automation: Automation,
     ) -> Self {
         let upkeep = config.get().upkeep.clone();
         Self {
@@ -115,6 +122,7 @@ impl Controller {
             caller,
             loads,
             config,
+            auto_repair: AutoRepair::new(automation),
             balance_schedule: BalanceSchedule::new(None),
             level_upgrade: FeatureLevelUpgrade::new(upkeep.feature_level_after),
             undelete_within: upkeep.undelete_within.unwrap_or_default(),
@@ -141,8 +149,9 @@ impl Controller {
                 () = stop.cancelled() => return,
                 _ = tick.tick() => {}
             }
-            let leads = self.groups.get(METADATA_GROUP).is_some_and(|g| g.leads().is_some());
-            if !leads {
+            self.observe_presences();
+            if !self.leads() {
+                self.auto_repair.forget();
                 (self.reports, self.sound) = (None, None);
                 self.forget_operation();
                 self.balance_schedule.forget();
@@ -164,7 +173,17 @@ impl Controller {
         }
     }
 
+    fn leads(&self) -> bool {
+        self.groups.get(METADATA_GROUP).is_some_and(|group| group.leads().is_some())
+    }
+
     async fn look(&mut self) -> Result<(), ProposalError> {
+        if let Err(e) = self.repair_automatically().await {
+            info!("automatic repair is replanning: {e}");
+        }
+        if !self.leads() {
+            return Ok(());
+        }
         let generation = self.metadata.generation();
         let image = self.metadata.image();
         self.note_joined_brokers(&image);
@@ -368,7 +387,10 @@ impl Controller {
             return Ok(());
         }
         let newcomer = image.brokers().values().find(|b| {
-            let is_new = self.joined_brokers.waits(b.id, b.incarnation);
+            // A broker that a repair has emptied gets its share back only once it is stable.
+            let is_repaired =
+                image.repair_phase(b.id).is_some() && self.config.get().get(&settings::AUTO_REPAIR);
+            let is_new = self.joined_brokers.waits(b.id, b.incarnation) && !is_repaired;
             is_new && b.incarnation > FIRST_INCARNATION && !b.draining && self.liveness.is_alive(b.id)
         });
         let newcomer = newcomer.filter(|b| self.follows_the_metadata(b.id));

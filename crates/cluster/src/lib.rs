@@ -17,6 +17,7 @@
 //!   cluster, made from the metadata, the nodes' [`reports`] and the [`loads`] of what they lead.
 //! - [`mover`]: carries these moves out, on each partition's leader; [`leaders`]: hands leaderships to preferred
 //!   leaders.
+//! - `repair`: decides on automatic repairs, from the nodes' presence and [`disk_usage`].
 //! - [`automation`]: the notices and records of automatic actions.
 //!
 //! Must never: know Kafka's protocol.
@@ -30,6 +31,7 @@ pub mod calls;
 pub mod controller;
 mod deleted;
 pub mod discovery;
+pub mod disk_usage;
 pub mod identity;
 pub mod invitation;
 pub mod join_secret;
@@ -41,6 +43,7 @@ pub mod metadata_log;
 pub mod metadata_state;
 pub mod mover;
 pub mod read_index;
+mod repair;
 pub mod reports;
 pub mod retirement;
 pub mod view;

@@ -170,6 +170,17 @@ mod tests {
     }
 
     #[test]
+    fn an_upgraded_cluster_repairs_only_if_the_operator_says_so() {
+        let load = |environment| crate::load(&crate::Flags::default(), &environment).unwrap();
+        let repairs = |config: NodeConfig| config.without_default_repair().get(&settings::AUTO_REPAIR);
+        let default = load(Environment::default());
+        assert!(default.get(&settings::AUTO_REPAIR) && !repairs(default.clone()));
+        assert!(repairs(load(Environment::default().or("CHRONIK_AUTO_REPAIR", "true"))));
+        let set = [("auto_repair".to_owned(), "true".to_owned())].into();
+        assert!(repairs(default.with_live_values(&set, &BTreeMap::new()).0));
+    }
+
+    #[test]
     fn a_live_value_of_the_node_precedes_that_of_all_nodes_and_the_variable() {
         let config = started_with(&[("CHRONIK_REPLICA_MOVE_RATE", "1")]);
         let rate = |value| values(&[("replica_move_rate", value)]);

@@ -1,6 +1,7 @@
 //! Places read replicas: one in each rack that a topic names, for each partition that has no voter there.
 //!
-//! Must never: move a read replica that is where it belongs, even while its broker is down.
+//! Must never: move a read replica that is where it belongs, even while its broker is down. Automatic repair
+//! decides that.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -87,6 +87,7 @@ pub fn changes() -> Vec<Command> {
         Command::InviteBroker { id: 5, endpoints: endpoints(5) },
         Command::CancelInvitation { id: 5 },
         Command::SetDrained { id: 2, drained: true },
+        Command::SetRepairPhase { id: 2, phase: Some(chronik_metadata::RepairPhase::Rebuilding) },
         Command::MoveReplicas { moves: vec![MoveRequest::asked(1, vec![1, 2, 4])] },
         Command::FinishMove {
             read_replicas: Vec::new(),

@@ -28,6 +28,7 @@ use parking_lot::Mutex;
 use crate::archive::Archive;
 use crate::audit::Audit;
 use crate::context::Context;
+use chronik_cluster::disk_usage::{self, DiskUsage, DiskUsageRequest};
 use chronik_cluster::loads::Loads;
 use chronik_cluster::reports::{self, Report, ReportRequest, Reports};
 use chronik_metadata::MetadataImage;
@@ -57,5 +58,12 @@ impl Placement {
     /// This node's part of the reports, for another node.
     pub(crate) async fn report(self: Arc<Self>, ReportRequest: ReportRequest) -> Result<Report, String> {
         Ok(reports::local(&self.context.groups, &self.context.metadata.image(), &self.loads).await)
+    }
+
+    /// Responds to the controller's request for the usage of this node's disk.
+    pub(crate) async fn report_disk_usage(self: Arc<Self>, _: DiskUsageRequest) -> Result<DiskUsage, String> {
+        let Context { groups, config, metadata, .. } = &*self.context;
+        let usage = disk_usage::local(groups, &config.wal_dir, &metadata.image()).await;
+        usage.ok_or_else(|| "the disk's usage cannot be measured".to_owned())
     }
 }

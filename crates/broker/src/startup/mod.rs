@@ -248,6 +248,7 @@ fn begin(node: &Node, serving: &Handle, stop: &CancellationToken, tasks: &TaskTr
         caller.clone(),
         node.maintenance.loads().clone(),
         live_config.clone(),
+        node.context.automation.clone(),
     );
     tasks.spawn(controller.run(stop.clone()));
     let leaders = Leaders {

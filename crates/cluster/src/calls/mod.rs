@@ -69,6 +69,8 @@ pub enum Method {
     LogMarks = 70,
     /// Restore the records that a change of settings has deleted, at the leader of the partitions.
     UndoDeletions = 71,
+    /// Report how full the node's disk is.
+    DiskUsage = 110,
     /// Report the compaction progress of the node's replica of a partition.
     Cleaned = 23,
     /// Add partitions to a transaction, at its coordinator.
@@ -113,6 +115,7 @@ impl Method {
             | Self::LogMarks
             | Self::UndoDeletions
             | Self::Report
+            | Self::DiskUsage
             | Self::Groups
             | Self::Survey
             | Self::Admin

@@ -11,7 +11,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use chronik_metadata::{BrokerId, MetadataImage, Partition, Replica};
+use chronik_metadata::{BrokerId, MetadataImage, Partition, RepairPhase, Replica};
 use chronik_raft::GroupId;
 use tokio::time::Instant;
 
@@ -44,9 +44,15 @@ impl MoveSlots {
     }
 }
 
-/// Whether a move replaces a lost replica.
+/// Whether a move replaces a lost replica, or belongs to an automatic repair.
 pub(crate) fn is_repair(image: &MetadataImage, partition: &Partition) -> bool {
-    partition.replicas.iter().any(|r| image.is_lost(r))
+    let phase = |r: &Replica| image.repair_phase(r.broker);
+    let is_given_up = |r: &Replica| {
+        matches!(phase(r), Some(RepairPhase::Rebuilding | RepairPhase::Relieving))
+            && !partition.target().contains(r)
+    };
+    partition.replicas.iter().any(|r| image.is_lost(r) || is_given_up(r))
+        || newcomers(partition).any(|r| phase(r) == Some(RepairPhase::Refilling))
 }
 
 /// Returns the replicas that a partition gets by its move.

@@ -23,6 +23,7 @@ mod operations;
 mod quotas;
 mod read_replicas;
 mod recovery;
+mod repair;
 mod restoring;
 mod revisions;
 mod settings;

@@ -13,20 +13,19 @@ const STOP: &str = "config set auto_repair=false";
 pub(super) fn about_automation(findings: &mut Findings, snapshot: &ClusterSnapshot) {
     for report in snapshot.reports.values() {
         for NoticeReport { node, action, starts_at_ms, reason, next } in &report.node.notices {
-            let (code, state, next) = match starts_at_ms {
-                Some(at_ms) => {
-                    let left = duration(at_ms.saturating_sub(report.node.uptime_ms).div_ceil(1000));
-                    (
-                        "repair_scheduled",
-                        format!("starts in {left}, unless auto_repair is switched off"),
-                        STOP,
-                    )
-                }
-                None if reason.is_empty() => ("repair_running", "is in progress".to_owned(), "events"),
-                None => ("repair_waiting", format!("waits: {reason}"), next.as_str()),
-            };
-            let message = |_: &str| format!("{action} {state}");
-            findings.add(code, Severity::Info, vec![format!("node {node}")], message, next);
+            let nodes = vec![format!("node {node}")];
+            if let Some(at_ms) = starts_at_ms {
+                let left = duration(at_ms.saturating_sub(report.node.uptime_ms).div_ceil(1000));
+                let message =
+                    |_: &str| format!("{action} starts in {left}, unless auto_repair is switched off");
+                findings.add("repair_scheduled", Severity::Info, nodes, message, STOP);
+            } else if reason.is_empty() {
+                let message = |_: &str| format!("{action} is in progress");
+                findings.add("repair_running", Severity::Info, nodes, message, "events");
+            } else {
+                let message = |_: &str| format!("{action} waits: {reason}");
+                findings.add("repair_waiting", Severity::Info, nodes, message, next);
+            }
         }
     }
 }

@@ -1,0 +1,76 @@
+//! How full the nodes' disks are. Unlike a [report](super::reports), this costs nothing per partition.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::time::Duration;
+
+use chronik_metadata::{BrokerId, METADATA_GROUP, MetadataImage};
+use chronik_raft::Groups;
+use chronik_raft::liveness::Liveness;
+use chronik_util::blocking;
+use futures::future::join_all;
+use serde::{Deserialize, Serialize};
+
+use super::calls::{Caller, JsonCall, Method};
+
+const TIMEOUT: Duration = Duration::from_secs(1);
+
+/// Requests a node's [`DiskUsage`].
+#[derive(Debug, Serialize, Deserialize)]
+pub struct DiskUsageRequest;
+
+impl JsonCall for DiskUsageRequest {
+    const METHOD: Method = Method::DiskUsage;
+    type Reply = DiskUsage;
+}
+
+/// The disk of a node's WAL, in bytes.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DiskUsage {
+    /// The usage at which the node rejects records.
+    pub capacity: u64,
+    /// The present usage, including dead entries that the WAL has not freed yet.
+    pub used: u64,
+    /// What no move can free: other files, the metadata log, and topics that can be undeleted.
+    pub fixed: u64,
+}
+
+impl DiskUsage {
+    /// The bytes that are this percentage of the capacity.
+    pub fn share(&self, percent: u64) -> u64 {
+        (u128::from(self.capacity) * u128::from(percent) / 100) as u64
+    }
+
+    /// The usage as a percentage of the capacity.
+    pub fn percent(&self) -> u64 {
+        (u128::from(self.used) * 100 / u128::from(self.capacity.max(1))).min(100) as u64
+    }
+}
+
+/// Measures this node's disk. `None` if the file system fails or stalls.
+pub async fn local(groups: &Groups, wal_dir: &Path, image: &MetadataImage) -> Option<DiskUsage> {
+    let (wal, dir, deleted) = (groups.wal().clone(), wal_dir.to_owned(), image.kept_groups().clone());
+    let measure = move || {
+        let (used, capacity) = wal.disk_usage(&dir).ok()?;
+        let stats = wal.stats();
+        let mut immovable = if deleted.is_empty() { vec![METADATA_GROUP] } else { wal.groups() };
+        immovable.retain(|group| *group == METADATA_GROUP || deleted.contains(group));
+        let logs: u64 = immovable.into_iter().map(|group| wal.group(group).bytes(0..u64::MAX)).sum();
+        let fixed = used.saturating_sub(stats.disk_bytes + stats.segment_bytes).saturating_add(logs);
+        Some(DiskUsage { capacity, used, fixed })
+    };
+    tokio::time::timeout(TIMEOUT, blocking::run(measure)).await.ok()?.flatten()
+}
+
+/// Returns the usage of the other members that respond in time.
+pub(crate) async fn collect(
+    caller: &Caller,
+    image: &MetadataImage,
+    liveness: &Liveness,
+) -> BTreeMap<BrokerId, DiskUsage> {
+    let others =
+        image.brokers().keys().copied().filter(|id| *id != caller.me() && liveness.is_reachable(*id));
+    let calls =
+        others.map(|id| async move { Some((id, caller.call_within(TIMEOUT, id, DiskUsageRequest).await?)) });
+    join_all(calls).await.into_iter().flatten().collect()
+}
