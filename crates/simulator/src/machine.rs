@@ -206,6 +206,11 @@ impl Machine {
         self.config.formation = formation;
     }
 
+    /// Changes the node's rack, from its next start on.
+    pub fn set_rack(&mut self, rack: String) {
+        self.config.rack = Some(rack);
+    }
+
     /// Writes the current addresses of all machines into the configuration, for the next start.
     pub fn update_addresses(&mut self) {
         let (dns, config) = (self.network.dns(), &mut self.config);

@@ -11,6 +11,7 @@
 //! - [`health`]: compares the reported health with the outcome of client operations.
 //! - [`groups`]: a run that checks the readers and positions of steered consumer groups.
 //! - [`shares`]: a run that checks the deliveries and acknowledgements of share groups.
+//! - [`repair`]: a run in which the cluster must repair itself.
 //! - [`ambush`]: faults in the middle of each step of a transaction.
 //! - [`archive`]: a run of a cluster and its standby; [`store`]: their object store; [`link`]: a cluster link in
 //!   place of the standby.
@@ -36,6 +37,7 @@ mod liveness;
 mod machine;
 mod nemesis;
 mod network;
+mod repair;
 mod run;
 mod shares;
 mod store;
@@ -96,6 +98,9 @@ struct Args {
     /// Steer groups of members that behave like the Java client and librdkafka, and check their readers and positions
     #[arg(long, conflicts_with_all = ["beyond", "ambush", "archive", "link", "expiry"])]
     groups: bool,
+    /// Let nodes fail, flap, slow down and fill up, and check the automatic repairs
+    #[arg(long, conflicts_with_all = ["beyond", "ambush", "archive", "link", "expiry", "groups", "verdicts", "shares", "nodes"])]
+    repair: bool,
     /// Run a cluster and its standby with an object store, and check restores and promotions
     #[arg(long, conflicts_with_all = ["beyond", "ambush"])]
     archive: bool,
@@ -169,6 +174,9 @@ fn simulate(args: &Args) -> ExitCode {
         (line, findings.join("\n"), findings.is_empty())
     } else if args.shares {
         let (line, findings) = shares::run(plan, &trace);
+        (line, findings.join("\n"), findings.is_empty())
+    } else if args.repair {
+        let (line, findings) = repair::run(plan, &trace);
         (line, findings.join("\n"), findings.is_empty())
     } else if args.groups {
         let (line, findings) = groups::run(plan, &trace);

@@ -16,6 +16,7 @@ mod operator;
 pub mod patient;
 pub mod probes;
 mod producer;
+pub mod repair;
 mod session;
 pub mod shares;
 mod table;
