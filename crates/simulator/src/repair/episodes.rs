@@ -25,7 +25,7 @@ pub enum Episode {
     Flapping,
     /// Two nodes fail together.
     Outage,
-    /// A node is cut off from the metadata leader only.
+    /// Every node is cut off from another, so the metadata leader cannot hand over to one that reaches all.
     CutLink,
     /// A node fails while the disk of another is slow.
     SlowDisk,
@@ -81,10 +81,10 @@ impl Run {
                 self.pass(2 * AFTER)
             }
             Episode::CutLink => {
-                let (leader, node) = (self.leader, if one == self.leader { other } else { one });
-                self.rules.quiet_until = Duration::MAX;
-                self.mark(node, "is cut off from the metadata leader");
-                self.cut(node, leader);
+                (self.rules.quiet_until, self.serves_since) = (Duration::MAX, Duration::MAX);
+                for pair in nodes.chunks(2) {
+                    self.cut(pair[0], pair.get(1).copied().unwrap_or(one));
+                }
                 self.pass(2 * AFTER)
             }
             Episode::SlowDisk => {

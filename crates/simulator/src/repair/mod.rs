@@ -41,9 +41,8 @@ struct Run {
     observations: Shared,
     /// The nodes without a fault.
     sound: Endpoints,
-    /// The metadata, its leader and its notices in the newest snapshot.
+    /// The metadata and the notices in the newest snapshot.
     image: Arc<MetadataImage>,
-    leader: MachineId,
     notices: Vec<String>,
     /// From when on writes are bounded.
     serves_since: Duration,
@@ -85,7 +84,6 @@ impl Run {
             observations: Shared::default(),
             sound: Endpoints::default(),
             image: Arc::default(),
-            leader: 1,
             notices: Vec::new(),
             serves_since: Duration::MAX,
             episodes: 0,
@@ -202,7 +200,6 @@ impl Run {
             self.cluster.trace.line(self.cluster.now, format_args!("notices: {notices:?}"));
         }
         (self.image, self.notices) = (snapshot.image.clone(), notices);
-        self.leader = snapshot.leader.unwrap_or(self.leader);
         self.rules.check(&snapshot, self.cluster.now)
     }
 
