@@ -22,6 +22,7 @@ mod balance;
 mod balance_schedule;
 mod feature_level;
 mod joined_brokers;
+mod leader_racks;
 mod move_slots;
 mod read_replicas;
 
@@ -90,6 +91,8 @@ pub struct Controller {
     sound: Option<(u64, BTreeSet<BrokerId>)>,
     /// The metadata generation and the available brokers for which all read replicas were in place.
     read_replicas_placed: Option<(u64, BTreeSet<BrokerId>)>,
+    /// The metadata generation and the live brokers for which all replicas were in the order of their leader racks.
+    leader_racks_applied: Option<(u64, BTreeSet<BrokerId>)>,
     /// The id of the operation that was running at the last tick.
     operation: Option<u64>,
     /// Since when the running operation has had nothing left to move.
@@ -131,6 +134,7 @@ impl Controller {
             reports: None,
             sound: None,
             read_replicas_placed: None,
+            leader_racks_applied: None,
             operation: None,
             settled: None,
             pending_moves: Vec::new(),
@@ -200,6 +204,7 @@ impl Controller {
         if let Some(operation) = image.running_operation() {
             return self.advance_operation(&image, operation).await;
         }
+        self.apply_leader_racks(&image, generation).await?;
         self.rebalance_for_new_broker(&image, generation).await?;
         let upkeep = self.config.get().upkeep.clone();
         self.balance_schedule

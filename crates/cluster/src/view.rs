@@ -105,6 +105,7 @@ pub fn view(
             load: reports.load(p.group),
             replicas: p.target().iter().map(|r| planner_replica(image, *r)).collect(),
             avoided: image.read_rack_brokers(topic),
+            leader_candidates: image.leader_candidates(&topic.config),
             fixed: is_move_in_progress(image, p) || !selection.includes(topic, p),
             wanted: selection.factor(topic, p, targets),
             allow_shrink: topic.internal,

@@ -6,8 +6,8 @@ use std::collections::BTreeMap;
 
 use chronik_admin_types::v1::NotCopied;
 use chronik_metadata::{
-    READ_REPLICA_RACKS, REMOTE_STORAGE_ENABLE, Topic, TopicDefaults, built_in, compaction, describe,
-    is_tiered, tidy, validate_config,
+    LEADER_RACKS, READ_REPLICA_RACKS, REMOTE_STORAGE_ENABLE, Topic, TopicDefaults, built_in, compaction,
+    describe, is_tiered, tidy, validate_config,
 };
 
 use crate::not_copied;
@@ -85,7 +85,7 @@ pub fn copied(
             Ok(()) if is_tiering => {
                 left_out.push(not_copied(object, "tiering here follows the link's --local-retention"));
             }
-            Ok(()) if one.contains_key(READ_REPLICA_RACKS) => {
+            Ok(()) if one.contains_key(READ_REPLICA_RACKS) || one.contains_key(LEADER_RACKS) => {
                 left_out.push(not_copied(object, "it names racks of the source; set it here"));
             }
             Ok(()) => settings.extend(one),

@@ -426,6 +426,7 @@ impl MetadataImage {
                 id: b.id,
                 rack: b.rack.as_deref(),
                 unavailable: unavailable.contains(&b.id),
+                is_preferred: false,
                 load: self.load(b.id),
             })
             .collect()

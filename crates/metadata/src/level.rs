@@ -12,7 +12,7 @@ use chronik_util::VersionRange;
 use super::command::Command;
 use super::link::LinkChange;
 use super::topic_config::{
-    CLEANUP_POLICY, COMPRESSION_TYPE, CREATE_TIME, LOCAL_RETENTION_BYTES, LOCAL_RETENTION_MS,
+    CLEANUP_POLICY, COMPRESSION_TYPE, CREATE_TIME, LEADER_RACKS, LOCAL_RETENTION_BYTES, LOCAL_RETENTION_MS,
     MAX_MESSAGE_BYTES, MAX_MESSAGE_BYTES_LIMIT, MAX_TIMESTAMP_AHEAD, PRODUCER, READ_REPLICA_RACKS,
     REMOTE_STORAGE_ENABLE, RETENTION_BYTES, THROTTLES, TIMESTAMP_TYPE, is_compacted,
 };
@@ -56,6 +56,7 @@ pub const FIRST_LEVEL: Level = 1;
 /// The store of the archive is recorded ([`Command::SetArchiveId`]).
 /// 15: the controller can repair the cluster automatically.
 /// Clients can use share groups.
+/// Slow nodes are demoted, and topics can prefer racks for their leaders (`leader.preferred.racks`).
 pub const LEVELS: VersionRange = VersionRange { oldest: FIRST_LEVEL, newest: 15 };
 
 /// The level from which the controller can repair the cluster automatically.
@@ -72,6 +73,8 @@ pub const PRODUCER_EXPIRY_LEVEL: Level = 14;
 const CLIENT_METRICS_LEVEL: Level = 14;
 /// The level from which links can use credentials on the nodes, map principals and exclude linked topics.
 pub(crate) const MANAGED_SOURCE_LEVEL: Level = 14;
+/// The level from which topics can prefer racks for their leaders.
+const LEADER_RACKS_LEVEL: Level = 15;
 /// The level that introduced read replicas.
 const READ_REPLICA_LEVEL: Level = 13;
 /// The level from which on the second replica varies among the new partitions of a leader.
@@ -303,6 +306,7 @@ fn level_of_settings<'a>(settings: impl Iterator<Item = (&'a String, &'a str)>) 
         TIMESTAMP_TYPE if value != CREATE_TIME => SETTINGS_LEVEL,
         RETENTION_BYTES if value.parse::<i64>().is_ok_and(|bytes| bytes < -1) => SETTINGS_LEVEL,
         MAX_MESSAGE_BYTES if is_above_limit(value) => WIDER_SETTINGS_LEVEL,
+        LEADER_RACKS => LEADER_RACKS_LEVEL,
         MAX_TIMESTAMP_AHEAD => 2,
         READ_REPLICA_RACKS => READ_REPLICA_LEVEL,
         REMOTE_STORAGE_ENABLE | LOCAL_RETENTION_MS | LOCAL_RETENTION_BYTES => TIERING_LEVEL,

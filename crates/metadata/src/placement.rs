@@ -31,6 +31,8 @@ pub struct Candidate<'a> {
     pub rack: Option<&'a str>,
     /// The broker is believed to be down: it is chosen only if no other broker is left.
     pub unavailable: bool,
+    /// Whether the topic prefers its rack for leaders.
+    pub is_preferred: bool,
     /// What it carries before this placement.
     pub load: Load,
 }
@@ -71,7 +73,7 @@ pub fn vary_successors(brokers: &[Candidate<'_>], placed: &mut [Vec<BrokerId>]) 
 fn place_one(brokers: &mut [Candidate<'_>], replication_factor: usize) -> Option<Vec<BrokerId>> {
     let leader = (0..brokers.len()).min_by_key(|&i| {
         let b = &brokers[i];
-        (b.unavailable, b.load.leaders, b.load.replicas, b.id)
+        (b.unavailable, !b.is_preferred, b.load.leaders, b.load.replicas, b.id)
     })?;
     let mut chosen = vec![leader];
     while chosen.len() < replication_factor {
@@ -105,7 +107,13 @@ mod tests {
     fn brokers(racks: &[Option<&'static str>]) -> Vec<Candidate<'static>> {
         (1..)
             .zip(racks)
-            .map(|(id, rack)| Candidate { id, rack: *rack, unavailable: false, load: Load::default() })
+            .map(|(id, rack)| Candidate {
+                id,
+                rack: *rack,
+                unavailable: false,
+                is_preferred: false,
+                load: Load::default(),
+            })
             .collect()
     }
 

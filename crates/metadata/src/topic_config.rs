@@ -32,11 +32,11 @@ pub(super) use self::definitions::{
     CLEANUP_POLICY, COMPRESSION_TYPE, CREATE_TIME, LOCAL_RETENTION_BYTES, LOCAL_RETENTION_MS,
     MAX_MESSAGE_BYTES, MAX_TIMESTAMP_AHEAD, PRODUCER, RETENTION_BYTES, TIMESTAMP_TYPE,
 };
-pub use self::definitions::{DEAD_LETTERS_ENABLE, READ_REPLICA_RACKS, REMOTE_STORAGE_ENABLE};
+pub use self::definitions::{DEAD_LETTERS_ENABLE, LEADER_RACKS, READ_REPLICA_RACKS, REMOTE_STORAGE_ENABLE};
 use self::definitions::{DEFINITIONS, EXTENSIONS, definition};
 pub use self::describe::{ConfigEntry, ConfigSource, Synonym, describe, describe_defaults};
 pub use self::in_force::{
-    deletes_records, is_tiered, local_retention_bytes, local_retention_ms, max_message_bytes,
+    deletes_records, is_tiered, leader_racks, local_retention_bytes, local_retention_ms, max_message_bytes,
     min_insync_replicas, read_racks, retention_bytes, retention_ms,
 };
 pub use self::incoming::{Incoming, incoming};

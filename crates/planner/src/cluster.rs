@@ -176,12 +176,35 @@ impl<'a> Cluster<'a> {
         used + usize::from(is_avoided) * (self.nodes.len() + 1)
     }
 
-    /// Returns the best broker for one more replica beside `others`: in the rack that they use least, then the one
-    /// that carries least.
+    /// Whether `node` is in a rack that the partition prefers for its leader.
+    pub fn is_leader_candidate(&self, p: usize, node: usize) -> bool {
+        self.partitions[p].given.leader_candidates.contains(&self.nodes[node].id)
+    }
+
+    /// Whether `node` is in such a rack, and no other of `replicas` is.
+    pub fn is_only_leader_candidate(&self, p: usize, replicas: &[usize], node: usize) -> bool {
+        self.is_leader_candidate(p, node)
+            && replicas.iter().all(|n| *n == node || !self.is_leader_candidate(p, *n))
+    }
+
+    /// Whether the partition's preferred racks allow its replica on `node` to become the preferred leader.
+    pub fn accepts_leader(&self, p: usize, node: usize) -> bool {
+        self.is_leader_candidate(p, node)
+            || !self.partitions[p].replicas.iter().any(|n| self.is_leader_candidate(p, *n))
+    }
+
+    /// Returns the best broker for one more replica beside `others`: in the rack that they use least, then in a
+    /// preferred rack if they are in none, then the one that carries least.
     pub fn best_beside(&self, p: usize, others: &[usize]) -> Option<usize> {
-        (0..self.nodes.len())
-            .filter(|n| self.nodes[*n].may_get_replicas() && !others.contains(n))
-            .min_by_key(|n| (self.rack_use(p, others, *n), self.nodes[*n].load()))
+        (0..self.nodes.len()).filter(|n| self.nodes[*n].may_get_replicas() && !others.contains(n)).min_by_key(
+            |n| {
+                (
+                    self.rack_use(p, others, *n),
+                    !self.is_only_leader_candidate(p, others, *n),
+                    self.nodes[*n].load(),
+                )
+            },
+        )
     }
 
     /// Returns the replica that a partition can best do without: one that is lost or whose broker is down or leaving,
@@ -194,6 +217,7 @@ impl<'a> Cluster<'a> {
                 !lost.contains(n),
                 alive,
                 staying,
+                self.is_only_leader_candidate(p, replicas, *n),
                 Reverse((self.rack_use(p, replicas, *n), self.nodes[*n].load())),
             )
         })
@@ -223,7 +247,7 @@ impl<'a> Cluster<'a> {
             to,
             renew,
             bytes: p.given.bytes.saturating_mul(copies as u64),
-            why: if reordered && why != Why::Load { Why::Leaders } else { why },
+            why: if reordered && !matches!(why, Why::Load | Why::LeaderRacks) { Why::Leaders } else { why },
         })
     }
 

@@ -77,7 +77,7 @@ impl<'c, 'v> Assignment<'c, 'v> {
     fn assign(&mut self, p: usize, leader: usize) {
         self.leaders[p] = leader;
         let replicas = &self.cluster.partitions[p].replicas;
-        for &follower in replicas.iter().filter(|n| **n != leader) {
+        for &follower in replicas.iter().filter(|n| **n != leader && self.cluster.accepts_leader(p, **n)) {
             let cost_index = 1 + usize::from(leader == replicas[0]) - usize::from(follower == replicas[0]);
             self.offers[leader * self.counts.len() + follower][cost_index].push(p);
         }

@@ -11,12 +11,14 @@
 //! - `factor`, `spread`, `bytes`, `leaders` and `load` are the steps of [`Goal::Rebalance`]; `load` alone is
 //!   [`Goal::EvenLoad`];
 //! - [`relocation`] plans automatic repairs;
+//! - `leader_racks` is [`Goal::LeaderRacks`], and also a step of a rebalance;
 //! - [`metadata_voters`] chooses the voters of the metadata group, [`leadership_moves`] the leaderships that go back
 //!   to preferred leaders.
 
 mod bytes;
 mod cluster;
 mod factor;
+mod leader_racks;
 mod leaders;
 mod leadership;
 mod load;
@@ -76,6 +78,8 @@ pub struct Partition {
     pub replicas: Vec<Replica>,
     /// The brokers in the racks of the partition's read replicas. They get its replicas only if no other broker can.
     pub avoided: Vec<i32>,
+    /// The brokers in the racks that the topic prefers for its leaders, none of them avoided. Empty if it prefers none.
+    pub leader_candidates: Vec<i32>,
     /// Whether the partition stays as it is and is only counted: it is being moved already, or the operator did not
     /// ask to rebalance it.
     pub fixed: bool,
@@ -110,6 +114,8 @@ pub enum Goal {
         /// Whether only the order of the replicas may change, so that nothing is copied.
         leaders_only: bool,
     },
+    /// The replicas on [`Partition::leader_candidates`] come first. Only the order of replicas changes.
+    LeaderRacks,
     /// No broker leads much more load than the others. Only the order of replicas changes.
     EvenLoad {
         /// The most exchanges of preferred leaders that the plan may contain.
@@ -156,6 +162,8 @@ pub enum Why {
     ReplicationFactor,
     /// The replicas can be spread more evenly over the racks.
     Racks,
+    /// The topic prefers other racks for its leaders.
+    LeaderRacks,
     /// Some brokers held more replicas than others.
     Replicas,
     /// Some brokers held more bytes than others.
@@ -205,6 +213,7 @@ pub fn plan(view: &View, goal: Goal) -> Plan {
         Goal::RemoveNode(broker) => repair::remove_node(&mut cluster, broker),
         Goal::Rebalance { leaders_only: true } => spread_leaders(&mut cluster),
         Goal::Rebalance { leaders_only: false } => rebalance(&mut cluster),
+        Goal::LeaderRacks => leader_racks::order(&mut cluster),
         Goal::EvenLoad { exchanges } => load::even_out(&mut cluster, exchanges),
     }
     cluster.into_plan()
@@ -220,9 +229,10 @@ fn rebalance(cluster: &mut Cluster) {
     spread_leaders(cluster);
 }
 
-/// Evens out the number of preferred leaders per broker, then the load that they lead. The second step keeps the
-/// numbers as even as they are.
+/// Evens out the number of preferred leaders per broker, then the load that they lead, within the racks that the
+/// topics prefer. The last step keeps the numbers as even as they are.
 fn spread_leaders(cluster: &mut Cluster) {
+    leader_racks::order(cluster);
     leaders::spread(cluster);
     load::even_out(cluster, usize::MAX);
 }
@@ -241,6 +251,7 @@ impl fmt::Display for Why {
             Self::Drain => "its broker is being removed",
             Self::ReplicationFactor => "changes the replication factor",
             Self::Racks => "spreads the replicas over more racks",
+            Self::LeaderRacks => "its topic prefers other racks for its leaders",
             Self::Replicas => "balances the number of replicas per broker",
             Self::Bytes => "balances the bytes per broker",
             Self::Asked => "requested by an operator",

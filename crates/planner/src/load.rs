@@ -246,7 +246,8 @@ fn ways(cluster: &Cluster, p: usize) -> Vec<usize> {
     let nodes = &cluster.nodes;
     match &*cluster.partitions[p].replicas {
         [leader, followers @ ..] if nodes[*leader].may_lead() => {
-            let targets = followers.iter().filter(|n| nodes[**n].may_lead());
+            let targets =
+                followers.iter().filter(|n| nodes[**n].may_lead() && cluster.accepts_leader(p, **n));
             targets.map(|target| leader * nodes.len() + target).collect()
         }
         _ => Vec::new(),

@@ -61,22 +61,25 @@ impl<'c, 'v> Spread<'c, 'v> {
             if !self.cluster.is_settled(p) {
                 continue;
             }
-            while let Some((from, to)) = self.rack_move(p) {
-                self.shift(p, from, to, Why::Racks);
+            while let Some((from, to, why)) = self.rack_move(p) {
+                self.shift(p, from, to, why);
                 changed = true;
             }
         }
         changed
     }
 
-    /// Finds a move that spreads a partition more evenly over the racks: the broker that gives a replica, and the one
-    /// that gets it.
-    fn rack_move(&self, p: usize) -> Option<(usize, usize)> {
+    /// Finds a move that spreads a partition more evenly over the racks, or gives it a replica in a rack that it
+    /// prefers for its leader: the broker that gives a replica, and the one that gets it.
+    fn rack_move(&self, p: usize) -> Option<(usize, usize, Why)> {
         let (cluster, replicas) = (&*self.cluster, &self.cluster.partitions[p].replicas);
         let open = replicas.iter().copied().filter(|n| cluster.nodes[*n].open());
         let from = open.max_by_key(|n| (cluster.rack_use(p, replicas, *n), cluster.nodes[*n].load()))?;
         let to = cluster.best_beside(p, replicas)?;
-        (cluster.rack_use(p, replicas, to) + 1 < cluster.rack_use(p, replicas, from)).then_some((from, to))
+        if cluster.rack_use(p, replicas, to) + 1 < cluster.rack_use(p, replicas, from) {
+            return Some((from, to, Why::Racks));
+        }
+        cluster.is_only_leader_candidate(p, replicas, to).then_some((from, to, Why::LeaderRacks))
     }
 
     /// Moves replicas from brokers with many replicas to brokers with few, until the counts differ by at most one or
@@ -196,7 +199,11 @@ impl<'c, 'v> Spread<'c, 'v> {
         let (rack_from, rack_to) = (self.cluster.nodes[from].rack, self.cluster.nodes[to].rack);
         let racks_fit = || self.cluster.rack_use(p, replicas, to) < self.cluster.rack_use(p, replicas, from);
         let takes_it = self.cluster.nodes[to].may_get_replicas() && !replicas.contains(&to);
-        takes_it && (rack_from == rack_to || racks_fit())
+        let keeps_leader_rack = || {
+            !self.cluster.is_only_leader_candidate(p, replicas, from)
+                || self.cluster.is_leader_candidate(p, to)
+        };
+        takes_it && (rack_from == rack_to || (racks_fit() && keeps_leader_rack()))
     }
 
     /// Adds the possible moves of a partition to the counts, or subtracts them if `sign` is negative.

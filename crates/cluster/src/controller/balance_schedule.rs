@@ -99,6 +99,7 @@ mod tests {
             fixed: false,
             wanted: None,
             avoided: Vec::new(),
+            leader_candidates: Vec::new(),
             allow_shrink: false,
             is_recovered: false,
         };

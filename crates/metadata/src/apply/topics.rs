@@ -283,7 +283,9 @@ impl MetadataImage {
         if candidates.iter().filter(|broker| !is_in_read_rack(broker)).count() >= wanted {
             candidates.retain(|broker| !is_in_read_rack(broker));
         }
+        let preferred = self.leader_candidates(config);
         for broker in &mut candidates {
+            broker.is_preferred = preferred.contains(&broker.id);
             broker.unavailable |= is_in_read_rack(broker);
         }
         let mut placed = place(candidates.clone(), partitions, wanted);

@@ -120,3 +120,18 @@ fn the_setting_needs_its_level_and_names_of_racks() {
         assert!(message.contains("use up to 8 values of broker.rack"), "{message}");
     }
 }
+
+#[test]
+fn new_partitions_are_led_in_the_preferred_racks_unless_these_are_for_read_replicas() {
+    let mut image = with_topic(1, 3);
+    assert_eq!(level_of(&set(1, LEADER_RACKS, Some("far"))), 15);
+    image.apply(set(1, LEADER_RACKS, Some("far,nowhere"))).unwrap();
+    assert_eq!(image.leader_candidates(&image.topic("a").unwrap().config), [0; 0]);
+    let mut command = create("b", 2, 4, 1);
+    if let Command::CreateTopic { config, .. } = &mut command {
+        config.insert(LEADER_RACKS.into(), "far,nowhere".into());
+    }
+    image.apply(command).unwrap();
+    let leaders: Vec<_> = image.topic("b").unwrap().partitions.iter().map(|p| p.replicas[0].broker).collect();
+    assert_eq!(leaders, [4, 5, 4, 5]);
+}

@@ -22,6 +22,8 @@ pub(crate) const RETENTION_BYTES: &str = "retention.bytes";
 pub const REMOTE_STORAGE_ENABLE: &str = "remote.storage.enable";
 /// The racks in which the partitions of a topic have read replicas.
 pub const READ_REPLICA_RACKS: &str = "read.replica.racks";
+/// The racks that a topic prefers for its leaders.
+pub const LEADER_RACKS: &str = "leader.preferred.racks";
 pub(super) const REMOTE_COPY_DISABLE: &str = "remote.log.copy.disable";
 pub(crate) const LOCAL_RETENTION_MS: &str = "local.retention.ms";
 pub(crate) const LOCAL_RETENTION_BYTES: &str = "local.retention.bytes";
@@ -174,8 +176,12 @@ pub(super) const DEFINITIONS: [Definition; 37] = [
 ];
 
 /// The settings that Kafka lacks. They are described only where they are set, because tools copy settings to Kafka.
-pub(super) const EXTENSIONS: [Definition; 1] = [Definition::list(READ_REPLICA_RACKS, Accepts::Racks, "")
-    .doc("The racks in which each partition gets a read replica, which serves consumers there and neither votes nor leads.")];
+pub(super) const EXTENSIONS: [Definition; 2] = [
+    Definition::list(LEADER_RACKS, Accepts::Racks, "")
+        .doc("The racks in which the partitions are led while a replica there can lead. All are equally preferred."),
+    Definition::list(READ_REPLICA_RACKS, Accepts::Racks, "")
+        .doc("The racks in which each partition gets a read replica, which serves consumers there and neither votes nor leads."),
+];
 
 /// Returns the definition of a setting; `None` if there is no such setting.
 pub(super) fn definition(name: &str) -> Option<&'static Definition> {

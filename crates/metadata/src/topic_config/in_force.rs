@@ -5,7 +5,7 @@ use std::str::FromStr;
 
 use super::compaction::is_compacted;
 use super::definitions::{
-    CLEANUP_POLICY, DELETE, LOCAL_RETENTION_BYTES, LOCAL_RETENTION_MS, MAX_MESSAGE_BYTES,
+    CLEANUP_POLICY, DELETE, LEADER_RACKS, LOCAL_RETENTION_BYTES, LOCAL_RETENTION_MS, MAX_MESSAGE_BYTES,
     MIN_INSYNC_REPLICAS, READ_REPLICA_RACKS, REMOTE_COPY_DISABLE, REMOTE_STORAGE_ENABLE, RETENTION_BYTES,
     RETENTION_MS, definition,
 };
@@ -30,7 +30,16 @@ pub fn retention_bytes(topic: &Topic, defaults: &TopicDefaults) -> Option<u64> {
 
 /// The racks in which a topic with these settings has read replicas.
 pub fn read_racks(config: &BTreeMap<String, String>) -> BTreeSet<&str> {
-    let racks = config.get(READ_REPLICA_RACKS).into_iter().flat_map(|racks| racks.split(','));
+    racks(config.get(READ_REPLICA_RACKS))
+}
+
+/// The racks that a topic with these settings prefers for its leaders.
+pub fn leader_racks(config: &BTreeMap<String, String>) -> BTreeSet<&str> {
+    racks(config.get(LEADER_RACKS))
+}
+
+fn racks(list: Option<&String>) -> BTreeSet<&str> {
+    let racks = list.into_iter().flat_map(|racks| racks.split(','));
     racks.map(str::trim).filter(|rack| !rack.is_empty()).collect()
 }
 

@@ -1,6 +1,7 @@
 //! What the planner promises: examples of each goal, and laws that hold for all views.
 
 mod balance;
+mod leader_racks;
 mod load;
 mod properties;
 mod relocation;
@@ -41,6 +42,7 @@ fn partition(group: u64, replicas: &[i32]) -> Partition {
         fixed: false,
         wanted: None,
         avoided: Vec::new(),
+        leader_candidates: Vec::new(),
         allow_shrink: false,
         is_recovered: false,
     }

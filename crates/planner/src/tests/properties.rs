@@ -44,6 +44,7 @@ fn any_partition(ids: Vec<i32>, sizes: Vec<u64>, sound: bool) -> impl Strategy<V
                 fixed: fixed && !sound,
                 wanted: wanted.filter(|_| !sound),
                 avoided: Vec::new(),
+                leader_candidates: Vec::new(),
                 allow_shrink,
                 is_recovered: false,
             }
@@ -59,7 +60,7 @@ fn numbered(brokers: Vec<Broker>, mut partitions: Vec<Partition>) -> View {
 }
 
 /// A cluster in any state: brokers down and drained, brokers unknown, replicas lost, partitions fixed.
-fn views() -> impl Strategy<Value = View> {
+pub(super) fn views() -> impl Strategy<Value = View> {
     (1i32..8).prop_flat_map(|count| {
         let brokers: Vec<_> = (1..=count).map(any_broker).collect();
         let sizes = vec![0, 1, 1000, 1 << 27, 1 << 30, 1 << 34, u64::MAX];
@@ -69,7 +70,7 @@ fn views() -> impl Strategy<Value = View> {
 }
 
 /// Sound partitions of one size on `count` brokers that are all up and in racks of equal size, if in any.
-fn healthy_views() -> impl Strategy<Value = View> {
+pub(super) fn healthy_views() -> impl Strategy<Value = View> {
     (
         select(vec![(1, 3), (1, 5), (1, 7), (2, 1), (2, 2), (2, 3), (3, 1), (3, 2), (4, 2)]),
         select(vec![0, 1 << 32]),
@@ -100,7 +101,7 @@ fn is_degraded(view: &View, partition: &Partition) -> bool {
 }
 
 /// Replicas per rack, the fullest first.
-fn rack_use(view: &View, partition: &Partition) -> Vec<usize> {
+pub(super) fn rack_use(view: &View, partition: &Partition) -> Vec<usize> {
     let mut racks: BTreeMap<_, usize> = BTreeMap::new();
     for broker in view.brokers.iter().filter(|b| holds(partition, b.id)) {
         *racks.entry(&broker.rack).or_default() += 1;

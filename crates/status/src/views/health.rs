@@ -16,6 +16,7 @@ use super::backup::about_the_archive;
 use super::clients::about_clients;
 use super::differences::about_differences;
 use super::groups::about_groups;
+use super::leader_racks::about_leader_racks;
 use super::links::about_links;
 use super::partitions::name;
 use super::progress::about_progress;
@@ -47,6 +48,7 @@ pub fn health(
     about_partitions(&mut findings, snapshot, partitions);
     about_differences(&mut findings, snapshot, partitions);
     about_read_replicas(&mut findings, snapshot);
+    about_leader_racks(&mut findings, snapshot);
     about_losses(&mut findings, snapshot, partitions);
     about_nodes(&mut findings, snapshot, nodes);
     about_automation(&mut findings, snapshot);

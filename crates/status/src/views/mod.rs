@@ -7,6 +7,7 @@ mod clients;
 mod differences;
 mod groups;
 mod health;
+mod leader_racks;
 mod links;
 mod nodes;
 mod partitions;
