@@ -56,6 +56,7 @@ QUESTIONS = {
     "raft list": "raft list --topic orders",
     "raft describe": "raft describe orders-0",
     "doctor": "doctor",
+    "traffic": "traffic",
     "config view": "config view 1",
 }
 

@@ -42,11 +42,12 @@ mod stale_metadata;
 mod status;
 #[cfg(test)]
 mod tests;
+mod traffic;
 mod unauthenticated;
 mod users;
 mod v1;
 
-use chronik_admin_types::v1::ConfigView;
+use chronik_admin_types::v1::{ConfigView, RackTraffic, TrafficFilter};
 use chronik_admin_types::{
     AddNodeAnswer, AddNodeRequest, Health, Members, OperationView, Operations, Problem, RebalanceRequest,
     RemoveNodeRequest, Status, StorageReport,
@@ -133,6 +134,8 @@ pub trait AdminBackend:
     fn config(&self) -> ConfigView;
     /// The open connections of Kafka clients to this node.
     fn connections(&self) -> Vec<std::sync::Arc<chronik_kafka::ConnectionStats>>;
+    /// The traffic within and between racks. Problems: `unknown_node`, `unknown_topic` (404).
+    fn traffic(&self, filter: TrafficFilter) -> Answer<RackTraffic>;
     /// The last lines of this node's log, oldest first, without secrets.
     fn last_lines(&self) -> Vec<String>;
     /// What the files of this node's WAL hold.

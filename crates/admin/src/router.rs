@@ -18,7 +18,7 @@ use super::route::Route;
 use super::v1::Dashboards;
 use super::{
     AdminBackend, acls, audit, bundle, changes, config, connections, keys, openapi, probes, quotas, settings,
-    stale_metadata, status, users, v1,
+    stale_metadata, status, traffic, users, v1,
 };
 
 /// All routes.
@@ -30,6 +30,7 @@ pub(super) fn routes() -> Vec<Route> {
         v1::routes,
         records::routes,
         connections::routes,
+        traffic::routes,
         config::routes,
         settings::routes,
         keys::routes,

@@ -10,7 +10,7 @@ use super::layer::{Located, Origin, Setting};
 use super::outside::{Environment, boolean, host, whole_number};
 use super::section::Section;
 use super::settings::ALL;
-use super::{LogLevels, Secret, log_level};
+use super::{LogLevels, Secret, client_racks, log_level};
 
 /// The length of the shortest secret. A proof of a shorter one could be used to guess it.
 const MIN_SECRET_LENGTH: usize = 16;
@@ -47,6 +47,8 @@ pub(super) enum Values {
     Host,
     /// A log level, and levels for modules.
     LogLevels,
+    /// Address ranges with their racks.
+    ClientRacks,
     /// It cannot be set in the file, and is never shown.
     Secret,
 }
@@ -116,6 +118,7 @@ impl Declaration {
             Values::Boolean(_) => wrap(section.boolean(key)?, Value::Boolean),
             Values::Text => wrap(section.text(key)?, Value::Text),
             Values::LogLevels => wrap(section.text(key)?.map(log_level::read).transpose()?, Value::Text),
+            Values::ClientRacks => wrap(section.text(key)?.map(client_racks::read).transpose()?, Value::Text),
             Values::Host => wrap(section.expanded(key)?.map(host).transpose()?, Value::Text),
             Values::Secret => {
                 let Some(origin) = section.origin_of(key) else { return Ok(None) };
@@ -139,6 +142,7 @@ impl Declaration {
             Values::Boolean(_) => wrap(boolean(text)?, Value::Boolean),
             Values::Text => wrap(text, Value::Text),
             Values::LogLevels => wrap(text.map(log_level::read).transpose()?, Value::Text),
+            Values::ClientRacks => wrap(text.map(client_racks::read).transpose()?, Value::Text),
             Values::Host => wrap(environment.expanded(self.variable)?.map(host).transpose()?, Value::Text),
             Values::Secret => wrap(text.map(secret).transpose()?, Value::Secret),
         })
@@ -150,7 +154,7 @@ impl Declaration {
                 Some(Value::Integer(default))
             }
             Values::Boolean(default) => Some(Value::Boolean(default)),
-            Values::Text | Values::Host | Values::LogLevels | Values::Secret => None,
+            Values::Text | Values::Host | Values::LogLevels | Values::ClientRacks | Values::Secret => None,
         }
     }
 

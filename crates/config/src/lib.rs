@@ -11,6 +11,7 @@
 mod acl;
 mod addresses;
 mod api_key;
+mod client_racks;
 mod data_dir;
 mod declaration;
 mod discovery;
@@ -49,6 +50,7 @@ use std::time::Duration;
 
 pub use acl::AclConfig;
 pub use api_key::{ApiKey, ApiKeyError};
+pub use client_racks::ClientRacks;
 pub use declaration::{FromValue, Key};
 pub use discovery::DnsName;
 pub use error::{ConfigError, ConfigErrorKind};

@@ -203,6 +203,7 @@ mod tests {
             let text = match setting.values {
                 Values::Integer { default, .. } => (default + 1).to_string(),
                 Values::Boolean(default) => (!default).to_string(),
+                Values::ClientRacks => "10.0.0.0/8=a".to_owned(),
                 _ => "debug".to_owned(),
             };
             let (live, skipped) =

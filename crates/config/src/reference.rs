@@ -144,6 +144,7 @@ fn settings() -> Vec<Setting> {
             Values::Integer { min, max, default } => (Takes::Number(min, max), default.to_string()),
             Values::RetentionLimit(default) => (Takes::Limit, default.to_string()),
             Values::Boolean(default) => (Takes::Boolean, default.to_string()),
+            Values::ClientRacks => (Takes::Text, "\"10.0.0.0/20=zone-a\"".into()),
             Values::LogLevels => (Takes::Text, "\"info,raft=debug\"".into()),
             Values::Text | Values::Host | Values::Secret => (Takes::Text, "\"some.name.example.com\"".into()),
         };

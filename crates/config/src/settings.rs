@@ -10,7 +10,7 @@ use std::marker::PhantomData;
 use std::time::Duration;
 
 use super::declaration::{Declaration, Key, Values};
-use super::{LogLevels, MAX_MESSAGE_BYTES_LIMIT, Secret};
+use super::{ClientRacks, LogLevels, MAX_MESSAGE_BYTES_LIMIT, Secret};
 
 const DAY_MS: i64 = 24 * 60 * 60 * 1000;
 /// The largest value of an integer setting in Kafka.
@@ -101,6 +101,10 @@ declare! {
 
     /// The rack or zone; replicas are spread over racks.
     RACK: Option<String> = ("broker.rack", "CHRONIK_RACK", Values::Text);
+
+    /// The racks of Kafka clients by their addresses, for counting the traffic between racks:
+    /// `10.0.0.0/20=zone-a,10.0.16.0/20=zone-b`. See rack-traffic.md.
+    CLIENT_RACKS: ClientRacks = ("broker.client_racks", "CHRONIK_CLIENT_RACKS", Values::ClientRacks, live);
 
     /// Default number of partitions for new topics.
     NUM_PARTITIONS: i32 = ("broker.num_partitions", "CHRONIK_NUM_PARTITIONS", integer(1, 10_000, 1), live);

@@ -41,6 +41,7 @@ use crate::restart_plan::RestartPlanArgs;
 use crate::restore::{PromoteArgs, RestoreArgs};
 use crate::top::TopArgs;
 use crate::topic::{self, TopicCommand};
+use crate::traffic::TrafficArgs;
 use crate::transaction::TransactionCommand;
 use crate::undo::UndoArgs;
 use crate::user::UserCommand;
@@ -88,6 +89,8 @@ pub enum Command {
     /// List the connections of Kafka clients
     #[command(subcommand)]
     Client(ClientCommand),
+    /// Show the traffic between racks by topic and client, and how to reduce it
+    Traffic(TrafficArgs),
     /// List unfinished transactions, and abort one
     #[command(subcommand)]
     Transaction(TransactionCommand),
@@ -141,7 +144,7 @@ pub enum Command {
     /// Save connection settings for clusters, and switch between them
     #[command(subcommand, after_help = SELECTION_HELP)]
     Context(ContextCommand),
-    /// Check configuration, ports, peers, versions, clocks and disks, and suggest fixes
+    /// Check configuration, ports, peers, versions, clocks, disks and traffic, and suggest fixes
     Doctor(DoctorArgs),
     /// Collect diagnostics from the nodes
     #[command(subcommand)]
@@ -278,6 +281,7 @@ impl Command {
             Self::Cert(command) => command.run(call),
             Self::Config(command) => command.run(call).await,
             Self::Context(command) => command.run(call),
+            Self::Traffic(args) => args.run(call).await,
             Self::Doctor(args) => args.run(call).await,
             Self::Debug(command) => command.run(call).await,
             Self::Assess(args) => args.run(call).await,

@@ -10,6 +10,7 @@ use serde::Serialize;
 
 use crate::call::{Call, answer, help_end};
 use crate::table::{Column, known, missing, number, prose, quantity, render, shortened, text, word};
+use crate::traffic::Excerpt;
 use crate::{client_metrics, complete};
 
 /// The subcommands for clients.
@@ -93,6 +94,11 @@ pub struct ListArgs {
 impl ClientCommand {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let Self::List(args) = self;
+        // Traffic is counted by node and client id, so the other filters cannot apply to it.
+        let has_traffic =
+            [&args.listener, &args.principal, &args.software] == [&None; 3] && args.host.is_none();
+        let mut traffic_query = vec![("client_id", args.client_id.clone().unwrap_or_default())];
+        traffic_query.extend(args.node.map(|id| ("node", id.to_string())));
         let query = [
             ("node", args.node.map(|id| id.to_string())),
             ("listener", args.listener),
@@ -104,9 +110,21 @@ impl ClientCommand {
             ("limit", Some(args.limit.to_string())),
         ];
         let query: Vec<_> = query.into_iter().filter_map(|(name, value)| Some((name, value?))).collect();
-        let list = call.client(&args.common)?.connections_with_metrics(&query).await?;
+        let client = call.client(&args.common)?;
+        let list = client.connections_with_metrics(&query).await?;
+        let traffic = if has_traffic {
+            Excerpt::fetch(&client, &args.common, traffic_query).await
+        } else {
+            Excerpt::default()
+        };
         let names = || list.connections.iter().map(|it| it.connection.address.clone()).collect();
-        answer(&args.common, "ClientConnections", &list, |width| table(&list, width), names)
+        answer(
+            &args.common,
+            "ClientConnections",
+            &list,
+            |width| table(&list, width) + &traffic.render(width),
+            names,
+        )
     }
 }
 

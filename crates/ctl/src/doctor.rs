@@ -8,7 +8,7 @@ use std::time::Duration;
 use chronik_common::admin::AdminClient;
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::units::bytes;
-use chronik_common::admin::v1::{Finding, HealthReport, NodeView, Severity};
+use chronik_common::admin::v1::{Finding, HealthReport, NodeView, RackTraffic, Severity};
 use chronik_common::now_ms;
 use chronik_common::screen::hanging;
 use clap::Args;
@@ -17,6 +17,8 @@ use tokio::net::TcpStream;
 use tokio::time::timeout;
 
 use crate::call::{Call, answer, help_end};
+use crate::table::ids;
+use crate::traffic::{NAME_RACKS, describe, total};
 
 /// The exit code when something fails.
 const FAILED: u8 = 10;
@@ -34,6 +36,10 @@ const CHECKED_SEPARATELY: [&str; 8] = [
     "certificate_expiring",
 ];
 const DAY_MS: i64 = 24 * 60 * 60 * 1000;
+/// Traffic is worth a warning from this rate on, in bytes per second: about 250 GiB a month.
+const NOTABLE_RATE: u64 = 100 << 10;
+/// The most savings that are named.
+const SAVINGS: usize = 5;
 
 /// The arguments of `doctor`.
 #[derive(Debug, Clone, Args)]
@@ -63,7 +69,7 @@ struct Check {
     found: String,
     /// What to do about it; empty if nothing.
     #[serde(skip_serializing_if = "str::is_empty")]
-    remedy: &'static str,
+    remedy: String,
 }
 
 /// The results of all checks.
@@ -73,9 +79,9 @@ struct Checks {
     checks: Vec<Check>,
 }
 
-fn check(check: &'static str, outcome: Outcome, found: impl Into<String>, remedy: &'static str) -> Check {
+fn check(check: &'static str, outcome: Outcome, found: impl Into<String>, remedy: &str) -> Check {
     let remedy = if outcome == Outcome::Ok { "" } else { remedy };
-    Check { check, outcome, found: found.into(), remedy }
+    Check { check, outcome, found: found.into(), remedy: remedy.into() }
 }
 
 impl DoctorArgs {
@@ -122,6 +128,15 @@ impl DoctorArgs {
                             error.to_string(),
                             "retry, or try another node",
                         ));
+                    }
+                }
+                if nodes.nodes.iter().any(|node| node.rack != nodes.nodes[0].rack) {
+                    match client.traffic(&[("limit", SAVINGS.to_string())]).await {
+                        Ok(report) => checks.extend(traffic(&report)),
+                        Err(error) => {
+                            let remedy = "retry, or try another node";
+                            checks.push(check("traffic", Outcome::Warn, format!("unknown: {error}"), remedy));
+                        }
                     }
                 }
             }
@@ -236,6 +251,27 @@ fn health(report: &HealthReport) -> Check {
     check("health", worst, found, "see \"chronikctl health\"")
 }
 
+/// Names the largest avoidable traffic between racks, and the traffic that cannot be judged.
+fn traffic(report: &RackTraffic) -> Vec<Check> {
+    let warn = |found: String, remedy| check("traffic", Outcome::Warn, found, remedy);
+    let notable = report.savings.iter().filter(|saving| saving.bytes_per_second >= NOTABLE_RATE);
+    let mut checks: Vec<_> = notable.map(|saving| warn(describe(saving), saving.remedy.as_str())).collect();
+    let unknown = total(report, None);
+    if unknown >= NOTABLE_RATE {
+        checks.push(warn(format!("{}/s comes from or goes to an unknown rack", bytes(unknown)), NAME_RACKS));
+    }
+    if !report.missing_nodes.is_empty() {
+        let found = format!("unknown for these nodes: {}", ids(&report.missing_nodes));
+        checks.push(warn(found, "start or upgrade them"));
+    }
+    if checks.is_empty() {
+        let (between, notable) = (bytes(total(report, Some(true))), bytes(NOTABLE_RATE));
+        let found = format!("{between}/s between racks; no setting would save {notable}/s");
+        checks.push(check("traffic", Outcome::Ok, found, ""));
+    }
+    checks
+}
+
 /// Returns the worst outcome of the findings with these codes.
 fn outcome(report: &HealthReport, codes: &[&str]) -> Outcome {
     let about = report.findings.iter().filter(|f| codes.contains(&f.code.as_str()));
@@ -312,6 +348,17 @@ mod tests {
         ]);
         checks.extend(judged(&nodes, &report, 0));
         insta::assert_snapshot!("doctor", at_each_width(|width| render(&checks, width)));
+    }
+
+    #[test]
+    fn traffic_is_well_only_if_it_is_known_and_little_is_avoidable() {
+        let mut report = crate::traffic::tests::sample();
+        let mut checks = traffic(&report);
+        report.savings[0].bytes_per_second = NOTABLE_RATE - 1;
+        report.pairs.pop();
+        report.missing_nodes.clear();
+        checks.extend(traffic(&report));
+        insta::assert_snapshot!("doctor_traffic", render(&checks, Some(80)));
     }
 
     #[test]

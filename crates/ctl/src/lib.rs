@@ -53,6 +53,7 @@ mod table;
 mod time;
 mod top;
 mod topic;
+mod traffic;
 mod transaction;
 mod trim;
 mod undelete;

@@ -23,6 +23,7 @@ use crate::health::{INTERRUPTED, TIMED_OUT, deadline_in, until};
 use crate::replace::ReplaceArgs;
 use crate::scale_down::ScaleDownArgs;
 use crate::table::{Column, facts, known, number, quantity, render, text, whole, word};
+use crate::traffic::Excerpt;
 
 /// The subcommands for nodes.
 #[derive(Debug, Clone, Subcommand)]
@@ -162,7 +163,9 @@ impl DescribeArgs {
         let node = client.node(self.node_id).await?;
         call.warn_if_stale(&client);
         let body = Body { node: &node };
-        answer(&self.common, "Node", &body, |_| describe(&node), || vec![node.node_id.to_string()])
+        let traffic = Excerpt::fetch(&client, &self.common, vec![("node", node.node_id.to_string())]).await;
+        let table = |width| describe(&node) + &traffic.render(width);
+        answer(&self.common, "Node", &body, table, || vec![node.node_id.to_string()])
     }
 }
 

@@ -23,6 +23,7 @@ use crate::preview::{self, Preview, Warning};
 use crate::purge::PurgeArgs;
 use crate::records::{ConsumeArgs, ProduceArgs, SearchArgs};
 use crate::table::{Column, facts, missing, number, quantity, render, text, whole};
+use crate::traffic::Excerpt;
 use crate::trim::TrimArgs;
 use crate::undelete::{self, UndeleteArgs};
 use crate::undo;
@@ -263,7 +264,9 @@ impl DescribeArgs {
         let client = call.client(&self.common)?;
         let topic = client.topic(&self.topic).await?;
         call.warn_if_stale(&client);
-        answer(&self.common, "Topic", &topic, |width| describe(&topic, width), || vec![self.topic.clone()])
+        let traffic = Excerpt::fetch(&client, &self.common, vec![("topic", self.topic.clone())]).await;
+        let table = |width| describe(&topic, width) + &traffic.render(width);
+        answer(&self.common, "Topic", &topic, table, || vec![self.topic.clone()])
     }
 }
 

@@ -55,7 +55,7 @@ const NOT_CHANGING: &str = "\
     debug bundle, demo, diff, doctor, events, export, group describe, group list, health, key list, link describe, \
     link list, link verify, node can-stop, node describe, node list, operation list, operation show, \
     operation watch, partition describe, partition list, quota list, raft describe, raft list, restart-plan, status, \
-    top, topic clients, topic consume, topic describe, topic list, topic search, transaction list, user list, why";
+    top, topic clients, topic consume, topic describe, topic list, topic search, traffic, transaction list, user list, why";
 
 #[test]
 fn every_changing_command_takes_dry_run_reason_and_yes() {

@@ -1,6 +1,6 @@
 //! Describes each open connection for operators: who the client is, and how much it sends and receives.
 //!
-//! Only a connection's own task writes its counters, with relaxed atomic operations. Texts are copied once. The
+//! Only a connection's own task writes its counters, so it does not wait for others. Texts are copied once. The
 //! table of all connections is locked only to open, close and list them.
 //!
 //! Must never: keep more than a bounded prefix of a text that a client has chosen.
@@ -19,8 +19,10 @@ use std::{
 use kafka_protocol::messages::{ApiKey, ApiVersionsRequest};
 use parking_lot::Mutex;
 use tokio::time::Instant;
+use uuid::Uuid;
 
 use super::{
+    record_bytes::{BytesByTopic, ClientBytes, RecordApi},
     request::Incoming,
     telemetry::{ClientReport, FiguresByClient, Instance},
 };
@@ -29,6 +31,8 @@ use super::{
 const MAX_NAME: usize = 250;
 /// The longest part of a software's name or version that is kept, in bytes.
 const MAX_SOFTWARE: usize = 64;
+/// The most closed connections whose record bytes wait to be taken. Those of further ones are not counted.
+const MAX_CLOSED: usize = 20_000;
 
 /// What is known of one connection.
 #[derive(Debug)]
@@ -44,6 +48,8 @@ pub struct ConnectionStats {
     requests: AtomicU64,
     received: AtomicU64,
     sent: AtomicU64,
+    rack: OnceLock<String>,
+    records: Mutex<BytesByTopic>,
     pub(crate) telemetry: Mutex<Instance>,
 }
 
@@ -61,6 +67,8 @@ impl ConnectionStats {
             requests: AtomicU64::new(0),
             received: AtomicU64::new(0),
             sent: AtomicU64::new(0),
+            rack: OnceLock::new(),
+            records: Mutex::default(),
             telemetry: Mutex::default(),
         }
     }
@@ -128,6 +136,28 @@ impl ConnectionStats {
         self.sent.fetch_add(bytes as u64, Relaxed);
     }
 
+    pub(crate) fn count_records(&self, topic: Uuid, api: RecordApi, bytes: usize) {
+        if bytes > 0 {
+            *self.records.lock().entry((topic, api)).or_default() += bytes as u64;
+        }
+    }
+
+    pub(crate) fn set_rack(&self, rack: &str) {
+        if !rack.is_empty() {
+            self.rack.get_or_init(|| prefix(rack, MAX_NAME));
+        }
+    }
+
+    fn take_record_bytes(&self) -> Option<ClientBytes> {
+        let topics = std::mem::take(&mut *self.records.lock());
+        (!topics.is_empty()).then(|| ClientBytes {
+            address: self.peer.ip(),
+            client_id: self.client_id().unwrap_or_default().to_owned(),
+            rack: self.rack.get().cloned(),
+            topics,
+        })
+    }
+
     pub(crate) fn count_request(&self, now: Instant) {
         self.requests.fetch_add(1, Relaxed);
         self.last_request_ms.store(now.saturating_duration_since(self.opened).as_millis() as u64, Relaxed);
@@ -166,6 +196,7 @@ fn prefix(text: &str, bytes: usize) -> String {
 pub(crate) struct ConnectionTable {
     next_id: AtomicU64,
     open: Mutex<HashMap<u64, Arc<ConnectionStats>>>,
+    closed: Mutex<Vec<ClientBytes>>,
 }
 
 impl ConnectionTable {
@@ -181,6 +212,12 @@ impl ConnectionTable {
 
     pub(crate) fn all(&self) -> Vec<Arc<ConnectionStats>> {
         self.open.lock().values().cloned().collect()
+    }
+
+    pub(crate) fn take_record_bytes(&self) -> Vec<ClientBytes> {
+        let mut all: Vec<_> = self.all().iter().filter_map(|stats| stats.take_record_bytes()).collect();
+        all.extend(std::mem::take(&mut *self.closed.lock()));
+        all
     }
 
     /// Merges what the clients have pushed. The oldest connections come first, so that new ones displace no series.
@@ -213,6 +250,10 @@ impl Deref for TableEntry<'_> {
 
 impl Drop for TableEntry<'_> {
     fn drop(&mut self) {
+        let mut closed = self.table.closed.lock();
+        if closed.len() < MAX_CLOSED {
+            closed.extend(self.stats.take_record_bytes());
+        }
         self.table.open.lock().remove(&self.id);
     }
 }

@@ -11,6 +11,7 @@ use kafka_protocol::messages::ApiKey;
 use tokio::time::Instant;
 
 use super::connection_stats::{ConnectionStats, ConnectionTable};
+use super::record_bytes::ClientBytes;
 use super::response::Response;
 use super::telemetry::FiguresByClient;
 use super::unsupported::{UnsupportedCount, UnsupportedRequests};
@@ -96,6 +97,11 @@ impl Traffic {
     /// The open connections, in no order.
     pub fn connections(&self) -> Vec<Arc<ConnectionStats>> {
         self.open.all()
+    }
+
+    /// Returns the bytes of records since the last call, also of connections that have closed. Visits every connection.
+    pub fn take_record_bytes(&self) -> Vec<ClientBytes> {
+        self.open.take_record_bytes()
     }
 
     /// Counts a request of this many bytes that has just arrived.

@@ -7,7 +7,7 @@
 //! sorts and pages partitions, [`board`] caches the partitions for dashboards, and [`delta`] is the
 //! difference between two states of a dashboard. [`hour`] holds a node's measurements of the last hour, and
 //! [`since`] tracks when the cluster entered its current state. [`elections`] distinguishes a change of
-//! leader from an outage.
+//! leader from an outage. [`traffic`] counts the bytes between racks.
 //!
 //! Everything here is pure. Must never: contact a node or read a clock; a snapshot contains all that is
 //! needed.
@@ -27,6 +27,7 @@ pub mod samples;
 pub mod select;
 pub mod since;
 pub mod snapshot;
+pub mod traffic;
 pub mod views;
 
 pub use board::Board;

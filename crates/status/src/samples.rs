@@ -27,7 +27,7 @@ pub const NODES: [BrokerId; 3] = [1, 2, 3];
 /// Last index of every group.
 pub const LAST: u64 = 99;
 
-fn endpoints(id: BrokerId) -> Endpoints {
+pub(crate) fn endpoints(id: BrokerId) -> Endpoints {
     let at = |port| HostPort::new(format!("host{id}"), port);
     Endpoints { kafka: at(9092), wal: at(9291), raft: at(5001), admin: at(10_000 + id as u16) }
 }

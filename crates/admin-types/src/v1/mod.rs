@@ -37,6 +37,7 @@ mod share;
 mod steering;
 mod stopping;
 mod topic;
+mod traffic;
 mod transaction;
 mod trim;
 mod undo;
@@ -109,6 +110,7 @@ pub use topic::{
     AlterTopicRequest, CreateTopicRequest, DeleteTopicRequest, DeletedTopicView, DeletedTopics, TopicAnswer,
     TopicConfigEntry, TopicConfigs, TopicDefinition, TopicDetail, TopicView, Topics, UndeleteTopicRequest,
 };
+pub use traffic::{RackTraffic, TrafficFilter, TrafficFlow, TrafficKind, TrafficPath, TrafficSaving};
 pub use transaction::{
     AbortTransactionRequest, AbortedTransaction, TransactionPartition, TransactionState, TransactionView,
     UnfinishedTransactions,

@@ -173,6 +173,12 @@ families! {
     REQUEST_LATENCY: Histogram "chronik_kafka_request_latency_ms" ["api"],
         "Milliseconds from the arrival of a request until its response is ready, including the time \
          that a fetch waits for records or a member waits for its group";
+    RACK_TRAFFIC: Counter "chronik_rack_traffic_bytes_total" ["kind", "from_rack", "to_rack"],
+        "Bytes of records that this node exchanged with clients or sent to other nodes; an unknown rack is empty";
+    CROSS_RACK_TOPIC: Counter "chronik_topic_cross_rack_bytes_total" ["kind", "topic"],
+        "Bytes of a topic that passed between different racks; beyond 500 label sets, the topic is (other)";
+    CROSS_RACK_CLIENT: Counter "chronik_client_cross_rack_bytes_total" ["kind", "client_id"],
+        "Bytes that this node exchanged with clients in other racks; beyond 500 label sets, the client id is (other)";
     CLIENTS_OMITTED: Gauge "chronik_client_metrics_omitted" [],
         "Clients of this node that are omitted from the per-client metrics, which cover at most 500 client ids";
     CLIENT_PRODUCE_LATENCY: Gauge "chronik_client_produce_latency_ms" ["client_id"],

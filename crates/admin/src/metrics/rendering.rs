@@ -43,6 +43,7 @@ impl Collector for MetricsSnapshot {
         self.wal(&mut sheet)?;
         self.machine(&mut sheet)?;
         self.rpc(&mut sheet)?;
+        self.racks(&mut sheet)?;
         self.clients(&mut sheet)?;
         self.pushed_by_clients(&mut sheet)?;
         self.groups(&mut sheet)?;
@@ -124,6 +125,12 @@ impl MetricsSnapshot {
         sheet.one(&table::OPEN_FDS, process.and_then(|p| p.open_fds))?;
         sheet.one(&table::CORES, process.and_then(|p| p.cores).map(u64::from))?;
         sheet.one(&table::MEMORY_TOTAL, process.and_then(|p| p.memory_total_bytes))
+    }
+
+    fn racks(&self, sheet: &mut Sheet<'_>) -> fmt::Result {
+        sheet.each(&table::RACK_TRAFFIC, self.rack_traffic.pairs.iter().cloned())?;
+        sheet.each(&table::CROSS_RACK_TOPIC, self.rack_traffic.topics.iter().cloned())?;
+        sheet.each(&table::CROSS_RACK_CLIENT, self.rack_traffic.clients.iter().cloned())
     }
 
     fn rpc(&self, sheet: &mut Sheet<'_>) -> fmt::Result {

@@ -71,6 +71,8 @@ pub struct MetricsSnapshot {
     pub kafka: Option<TrafficReport>,
     /// What its Kafka clients have pushed.
     pub client_figures: Option<FiguresByClient>,
+    /// The traffic within and between racks.
+    pub rack_traffic: chronik_status::traffic::Counters,
     /// The consumer groups that this node coordinates; empty while they are not known.
     pub consumer_groups: Vec<GroupMetrics>,
     /// The lag of these groups in each topic, from the latest answers of the partition leaders.

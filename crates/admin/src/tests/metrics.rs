@@ -90,6 +90,11 @@ fn everything() -> MetricsSnapshot {
             }],
         }),
         client_figures: Some(client_figures()),
+        rack_traffic: chronik_status::traffic::Counters {
+            pairs: vec![(["fetch", "a", "b"].map(Into::into), 7)],
+            topics: vec![(["fetch", "orders"].map(Into::into), 7)],
+            clients: vec![(["fetch", "shop"].map(Into::into), 7)],
+        },
         consumer_groups: vec![GroupMetrics {
             group: "billing".into(),
             members: 34,

@@ -162,6 +162,10 @@ impl AdminBackend for FakeNode {
         ConfigView { node_id: self.node_id(), entries: vec![] }
     }
 
+    fn traffic(&self, _: TrafficFilter) -> Answer<RackTraffic> {
+        Box::pin(async { Ok(RackTraffic::default()) })
+    }
+
     fn connections(&self) -> Vec<Arc<chronik_kafka::ConnectionStats>> {
         vec![Arc::new(chronik_kafka::ConnectionStats::new("default".into(), ([10, 0, 0, 1], 40_000).into()))]
     }

@@ -10,9 +10,10 @@ use chronik_common::admin::v1::{
     AbortTransactionRequest, AbortedTransaction, AlterTopicRequest, ArchivedClusters, ConfigView,
     CreateTopicRequest, DeleteGroupRequest, DeleteTopicRequest, DeletedTopics, DrainAnswer, DrainRequest,
     EraseTopicRequest, GroupAnswer, GroupDescription, GroupListing, HealthReport, MoveReplicasRequest,
-    NodeReplacement, Past, PromoteRequest, Promoted, RecoveryAnswer, RecoveryRequest, ResetOffsetsRequest,
-    RestoreReport, RestoreRequest, TopicAnswer, TopicClients, TopicErasures, TransferLeaderAnswer,
-    TransferLeaderRequest, UndeleteTopicRequest, UnfinishedTransactions, VerifiedLog,
+    NodeReplacement, Past, PromoteRequest, Promoted, RackTraffic, RecoveryAnswer, RecoveryRequest,
+    ResetOffsetsRequest, RestoreReport, RestoreRequest, TopicAnswer, TopicClients, TopicErasures,
+    TrafficFilter, TransferLeaderAnswer, TransferLeaderRequest, UndeleteTopicRequest, UnfinishedTransactions,
+    VerifiedLog,
 };
 use chronik_common::admin::v1::{
     CopyOffsetsRequest, OffsetsAnswer, TrimTopicAnswer, TrimTopicRequest, UndoReport,
@@ -273,6 +274,11 @@ impl AdminBackend for Node {
 
     fn config(&self) -> ConfigView {
         self.context.live_config.get().view()
+    }
+
+    fn traffic(&self, filter: TrafficFilter) -> Answer<RackTraffic> {
+        let status = self.status.clone();
+        Box::pin(async move { status.traffic(filter).await.map_err(problem) })
     }
 
     fn connections(&self) -> Vec<Arc<chronik_kafka::ConnectionStats>> {

@@ -47,6 +47,7 @@ pub(crate) fn serve(node: &Node, handlers: &Handlers) {
     handlers.serve(&node.status, StatusService::report_status);
     handlers.serve(&node.status, StatusService::report_health_history);
     handlers.serve(&node.archive, Archive::fence_for_peer);
+    handlers.serve(&node.status, StatusService::report_traffic);
     handlers.serve(&node.links, Links::answer_peer);
     handlers.serve(&node.history, History::read_for_peer);
     handlers.serve(&node.maintenance, Maintenance::verify_replica);

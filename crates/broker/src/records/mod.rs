@@ -17,9 +17,11 @@ mod produce;
 mod undeletion;
 mod waiting;
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use crate::context::Context;
@@ -40,6 +42,7 @@ pub(crate) struct Records {
     preparing: Arc<Preparing>,
     registrar: Arc<Registrar>,
     waiting: WaitingBatches,
+    forwarded_bytes: Mutex<BTreeMap<(GroupId, i32), u64>>,
 }
 
 impl Records {
@@ -48,12 +51,23 @@ impl Records {
             context.config.thread_count().get(),
             context.resources.waiting_batches(),
         ));
-        Self { context, preparing, registrar, waiting: WaitingBatches::default() }
+        Self {
+            context,
+            preparing,
+            registrar,
+            waiting: WaitingBatches::default(),
+            forwarded_bytes: Mutex::default(),
+        }
     }
 
     /// The number of produced batches that have waited here for more than `limit`.
     pub(crate) fn batches_older_than(&self, limit: Duration) -> usize {
         self.waiting.older_than(limit, Instant::now())
+    }
+
+    /// Returns the bytes that were forwarded since the last call, by group and leader.
+    pub(crate) fn take_forwarded_bytes(&self) -> BTreeMap<(GroupId, i32), u64> {
+        std::mem::take(&mut self.forwarded_bytes.lock())
     }
 
     /// The group's leader, for a client that has asked the wrong node.

@@ -363,6 +363,7 @@ impl Records {
     ) -> impl Future<Output = Result<Appended, Failure>> + Send + 'static {
         let Offered { records, acks, insists, writer, .. } = offered;
         let timeout_ms = timeout.as_millis() as u64;
+        *self.forwarded_bytes.lock().entry((group, leader)).or_default() += records.len() as u64;
         let batch = ForwardedBatch { group, acks, timeout_ms, insists, writer, records };
         let answer = self.context.caller.call(leader, batch);
         async move {

@@ -23,7 +23,11 @@ pub(crate) async fn measure(status: Arc<StatusService>, stop: CancellationToken)
     tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
     while stop.run_until_cancelled(tick.tick()).await.is_some() {
         let measured = status.clone();
-        if let Some((reading, _)) = blocking::compute(move || measured.read_counters()).await {
+        let read = move || {
+            measured.update_traffic();
+            measured.read_counters()
+        };
+        if let Some((reading, _)) = blocking::compute(read).await {
             status.past.hour.lock().note(reading);
         }
     }

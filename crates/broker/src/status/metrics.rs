@@ -91,6 +91,7 @@ impl StatusService {
             overdue_batches: Some(self.records.batches_older_than(views::OVERDUE) as u64),
             kafka: Some(self.ports.traffic.report()),
             client_figures: Some(self.ports.traffic.client_figures()),
+            rack_traffic: self.traffic_counters(),
             certificate_expires: self.ports.certificate_expires_ms().map(|at| at / 1000),
             process: process_metrics(),
             partitions_omitted: Some(omitted),

@@ -2,6 +2,7 @@
 //! from all nodes that are alive: at most once a second, however many callers there are.
 //!
 //! - [`summary`], [`storage`], [`metrics`]: what a single node answers;
+//! - [`traffic`]: the bytes within and between racks;
 //! - [`load_history`]: this node's measurements of the last hour; [`health_history`]: the cluster's health in
 //!   the last hour, and since when it has been as it is.
 //!
@@ -16,6 +17,7 @@ mod notices;
 mod quorum;
 mod storage;
 mod summary;
+mod traffic;
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
@@ -114,6 +116,7 @@ pub(crate) struct StatusService {
     tokens: Option<Arc<Tokens>>,
     last_look: LastLook,
     past: health_history::Memory,
+    traffic: parking_lot::Mutex<traffic::TrafficState>,
 }
 
 impl StatusService {
@@ -146,6 +149,7 @@ impl StatusService {
             tokens,
             last_look,
             past,
+            traffic: parking_lot::Mutex::default(),
         }
     }
 

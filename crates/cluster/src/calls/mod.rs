@@ -52,6 +52,10 @@ pub enum Method {
     History = 11,
     /// Report the node's own measurements of the last hour.
     Past = 12,
+    /// Report the traffic that the node has counted.
+    Traffic = 95,
+    /// Respond at once, so that the caller can measure the round trip.
+    Echo = 96,
     /// Read a range of a group's log from disk and return its checksum.
     Scrub = 13,
     /// Deliver the result of comparing a group's replicas.
@@ -123,6 +127,8 @@ impl Method {
             | Self::Logs
             | Self::History
             | Self::Past
+            | Self::Traffic
+            | Self::Echo
             | Self::Scrub
             | Self::Scrubbed
             | Self::Cleaned

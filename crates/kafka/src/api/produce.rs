@@ -29,6 +29,7 @@ use super::{
     super::{
         backend::{Backend, ClusterInfo, Failure, InTransaction, ProduceOptions, ProduceOutcome, TopicInfo},
         clients::{UsageRecorder, Use},
+        record_bytes::RecordApi,
         request::Envelope,
         response::Response,
         rights::Rights,
@@ -78,6 +79,8 @@ pub(super) fn start<B: Backend>(
             };
             if let Ok(topic) = &topic {
                 noting.note(topic.id, Use::Write);
+                let bytes = partition_data.iter().filter_map(|it| it.records.as_ref()).map(Bytes::len).sum();
+                session.stats.count_records(topic.id, RecordApi::Produce, bytes);
             }
             let partitions =
                 partition_data.into_iter().map(|PartitionProduceData { index, records, .. }| {

@@ -35,6 +35,8 @@ use super::{
         backend::{Backend, ReadOutcome, ReadRequest, Watch},
         budget::{Account, ELEMENT_BYTES, Held, Share},
         clients::{UsageRecorder, Use},
+        connection_stats::ConnectionStats,
+        record_bytes::RecordApi,
         request::Envelope,
         response::Hold,
         rights::Rights,
@@ -96,6 +98,7 @@ pub(super) fn start<B: Backend>(
         // Without a throttle time, clients take a response without their partitions for an error.
         return now(frame::nothing(envelope, None, id, quota.throttle_time_ms().max(1)));
     }
+    session.stats.set_rack(&request.rack_id);
     let (before, turn) = session.turn();
     let mut fetch = Fetch::new(session, envelope, quota, &request, state);
     if fetch.state.begin_full_read(&fetch.conditions) {
@@ -119,6 +122,7 @@ struct Fetch<B: Backend> {
     node: Arc<B>,
     listener: Arc<str>,
     account: Arc<Account>,
+    connection: Arc<ConnectionStats>,
     shutdown: CancellationToken,
     envelope: Envelope,
     quota: Quota,
@@ -151,6 +155,7 @@ impl<B: Backend> Fetch<B> {
         };
         Self {
             account: Arc::clone(&session.account),
+            connection: Arc::clone(&session.stats),
             shutdown: session.shutdown.clone(),
             listener: Arc::clone(&session.listener),
             near: (!conditions.rack.is_empty() && !conditions.is_follower).then(|| {
@@ -216,6 +221,11 @@ impl<B: Backend> Fetch<B> {
         }
         self.confirm_unknown().await;
         let FetchState { id, selection, watch, .. } = &mut self.state;
+        for partition in selection.due_partitions() {
+            if let Ok(topic) = &selection.topics[partition.topic].found {
+                self.connection.count_records(topic.id, RecordApi::Fetch, partition.outcome.size());
+            }
+        }
         let framed =
             frame::frame(self.envelope, *id, || self.node.cluster(&self.listener), selection, read_committed);
         if *id != 0 {

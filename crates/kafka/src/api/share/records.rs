@@ -25,6 +25,7 @@ use crate::{
     backend::{Backend, Failure, ShareFailure, ShareMember},
     budget::Held,
     clients::{RecordedTopics, Use},
+    record_bytes::RecordApi,
     request::{Envelope, Request},
     response::Hold,
     rights::Rights,
@@ -132,6 +133,11 @@ pub(in crate::api) fn fetch<B: Backend>(
         );
         let (mut acknowledged, (mut acquired, share)) = join(commits, fetch.run(&rights)).await;
         join(confirm_unknown(node, &mut acknowledged), confirm_unknown(node, &mut acquired)).await;
+        for ((topic, _), result) in &acquired {
+            if let Ok(records) = result {
+                connection.stats.count_records(*topic, RecordApi::ShareFetch, records.size());
+            }
+        }
         let framed = frame(envelope, settings.lock_duration, &acquired, &acknowledged, || {
             node.cluster(&connection.listener)
         });
