@@ -1,6 +1,6 @@
 //! Leadership transfers. Where this node is a non-preferred leader, it transfers leadership back once the
-//! preferred leader has been up for a while. While this node is drained, its disk is slow or nearly full, or
-//! its `wal` port is cut off, it transfers all its leaderships, the metadata group last.
+//! preferred leader has been up for a while. While this node is drained or [demoted](crate::demotion), its disk
+//! is nearly full, or its `wal` port is cut off, it transfers all its leaderships, the metadata group last.
 //!
 //! Must never: touch a partition that is being moved, or leave one without a leader (see [`Group::hand_over`]).
 //!
@@ -65,7 +65,7 @@ impl Leaders {
             let generations = (self.metadata.generation(), self.liveness.generation());
             let image = self.metadata.image();
             self.reconnect_metadata(&image).await;
-            if !may_lead(&image, &self.liveness, self.liveness.me()) {
+            if !may_lead(&image, &self.liveness, self.liveness.me()) && !self.is_merely_slow(&image) {
                 if self.drain_leaderships(&image).await {
                     tick.reset_immediately();
                 }
@@ -86,6 +86,15 @@ impl Leaders {
                 self.restore(&image, &non_preferred_leaders, &up_for, settled).await;
             }
         }
+    }
+
+    /// Whether this node's only fault is a slow disk. It then gets no leaderships, but keeps its own until it is demoted.
+    fn is_merely_slow(&self, image: &MetadataImage) -> bool {
+        let (liveness, me) = (&self.liveness, self.liveness.me());
+        liveness.impairment(me) == Some(Impairment::DiskSlow)
+            && liveness.is_connected(me)
+            && liveness.room(me) == DiskSpaceLevel::Ample
+            && !(liveness.is_demoted(me) || liveness.is_unresponsive(me) || is_drained(image, me))
     }
 
     /// Hands over what this node leads although it should not, where a more suitable broker is in the ISR. Returns
@@ -206,16 +215,18 @@ pub fn is_drained(image: &MetadataImage, broker: BrokerId) -> bool {
     image.broker(broker).is_some_and(|b| b.drained)
 }
 
-/// Whether the broker should lead: it is not drained, it is fit, and its disk has space for records.
+/// Whether the broker should lead: it is not drained or demoted, it is fit, and its disk has space for records.
 pub fn may_lead(image: &MetadataImage, liveness: &Liveness, broker: BrokerId) -> bool {
     suitability(image, liveness, broker) == Suitability::Suitable
 }
 
-/// How suitable a broker is as a leader, the least suitable first. Clients can still use a drained leader.
+/// How suitable a broker is as a leader, the least suitable first. Clients can still use a drained leader. A
+/// demoted broker takes over from a drained one, which is about to stop.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Suitability {
     Impaired,
     Drained,
+    Demoted,
     Suitable,
 }
 
@@ -224,6 +235,8 @@ fn suitability(image: &MetadataImage, liveness: &Liveness, broker: BrokerId) -> 
         Suitability::Impaired
     } else if is_drained(image, broker) {
         Suitability::Drained
+    } else if liveness.is_demoted(broker) {
+        Suitability::Demoted
     } else {
         Suitability::Suitable
     }

@@ -11,6 +11,7 @@
 //! - [`metadata_state`]: the state machine of the metadata group; [`metadata_log`]: proposals to the group from any
 //!   node.
 //! - [`read_index`]: confirms that this node's metadata is current.
+//! - [`demotion`]: keeps leaderships away from this node while it is slow.
 //! - [`deleted`]: the names of topics that were deleted a short while ago.
 //! - [`calls`]: requests that one node makes of another over the peer streams.
 //! - [`controller`]: decides on the metadata leader which replicas move. The planner works on a [`view`] of the
@@ -30,6 +31,7 @@ pub mod bootstrap;
 pub mod calls;
 pub mod controller;
 mod deleted;
+pub mod demotion;
 pub mod discovery;
 pub mod disk_usage;
 pub mod identity;

@@ -73,6 +73,8 @@ pub const PRODUCER_EXPIRY_LEVEL: Level = 14;
 const CLIENT_METRICS_LEVEL: Level = 14;
 /// The level from which links can use credentials on the nodes, map principals and exclude linked topics.
 pub(crate) const MANAGED_SOURCE_LEVEL: Level = 14;
+/// The level from which every node keeps leaderships away from a demoted node.
+pub const DEMOTION_LEVEL: Level = 15;
 /// The level from which topics can prefer racks for their leaders.
 const LEADER_RACKS_LEVEL: Level = 15;
 /// The level that introduced read replicas.

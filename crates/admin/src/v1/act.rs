@@ -46,7 +46,7 @@ pub trait Act {
     /// The clients that wrote to or read from a topic on any node in the last minutes.
     fn topic_clients(&self, topic: String) -> Answer<TopicClients>;
     /// Transfers the leadership of a partition. Problems: `not_a_replica` (422), `not_in_sync`, `node_down`,
-    /// `node_drained` (409), `leaderless`, `transfer_failed` (503).
+    /// `node_drained`, `node_demoted` (409), `leaderless`, `transfer_failed` (503).
     fn transfer_leader(
         &self,
         topic: String,

@@ -24,6 +24,7 @@ use crate::undo::Undo;
 /// Lets the services answer calls from other nodes. Proposals to the metadata are answered already, and `serve_admin` adds those
 /// of the admin API.
 pub(crate) fn serve(node: &Node, handlers: &Handlers) {
+    chronik_cluster::demotion::serve_echo(handlers);
     handlers.serve(&node.context.read_index, ReadIndex::respond);
     handlers.serve(&node.context, Context::report_log_marks);
     handlers.serve(&node.records, Records::append_forwarded);

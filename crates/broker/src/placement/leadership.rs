@@ -92,6 +92,11 @@ impl Placement {
         };
         if from != to {
             transferee.check()?;
+            if self.context.liveness.is_demoted(to) {
+                let detail = format!("node {to} is or recently was slow: leaderships are kept away from it");
+                let hint = "choose another replica, or see chronikctl health for when it may lead again";
+                return Err(conflict("node_demoted", detail, hint));
+            }
         }
         if request.dry_run {
             return Ok(answer(format!("node {to} would lead {name}, nothing was done")));

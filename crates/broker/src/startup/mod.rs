@@ -42,6 +42,7 @@ use chronik_admin::{Api, Readiness};
 use chronik_cluster::automation::Automation;
 use chronik_cluster::calls::Caller;
 use chronik_cluster::controller::Controller;
+use chronik_cluster::demotion::Demotion;
 use chronik_cluster::leaders::Leaders;
 use chronik_cluster::live_config::LiveConfig;
 use chronik_cluster::mover::Mover;
@@ -258,6 +259,16 @@ fn begin(node: &Node, serving: &Handle, stop: &CancellationToken, tasks: &TaskTr
         config: live_config.clone(),
     };
     tasks.spawn(leaders.run(stop.clone()));
+    let demotion = Demotion {
+        metadata: metadata.clone(),
+        liveness: liveness.clone(),
+        caller: caller.clone(),
+        config: live_config.clone(),
+        automation: node.context.automation.clone(),
+    };
+    let context = node.context.clone();
+    let commits = move || (context.partitions.commits().snapshot(), context.partitions.appended_bytes());
+    tasks.spawn(demotion.run(commits, stop.clone()));
     tasks.spawn(follow_metadata(node.clone(), stop.clone()));
     // It starts the tasks of the coordinators, which belong where their clients are served.
     tasks.spawn_on(follow_leadership(node.clone(), stop.clone()), serving);

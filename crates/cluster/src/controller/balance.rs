@@ -45,8 +45,8 @@ impl Controller {
         self.start(requests(image, moves), room).await
     }
 
-    /// Whether nothing moves, no broker is drained or being removed, and all have been up long enough to know their
-    /// load.
+    /// Whether nothing moves, no broker is drained, demoted or being removed, and all have been up long enough to
+    /// know their load.
     fn is_stable(&self, image: &MetadataImage) -> bool {
         let up_for = |broker: BrokerId| {
             let me = broker == self.caller.me();
@@ -54,7 +54,8 @@ impl Controller {
         };
         let knows = |id| up_for(id).is_some_and(|up| self.balance_schedule.knows_its_load(up));
         let mut brokers = image.brokers().values();
-        image.moves().next().is_none() && brokers.all(|b| !b.draining && !b.drained && knows(b.id))
+        image.moves().next().is_none()
+            && brokers.all(|b| !b.draining && !b.drained && !self.liveness.is_demoted(b.id) && knows(b.id))
     }
 }
 

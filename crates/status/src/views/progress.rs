@@ -30,6 +30,11 @@ pub(super) fn about_progress(findings: &mut Findings, snapshot: &ClusterSnapshot
         "with a disk that is much slower than the others: check the disk",
     );
     add(
+        "commits_slow",
+        nodes(&|condition| condition.performance.has_slow_commits),
+        "much slower to commit and to reach than the others: check the network and the CPU",
+    );
+    add(
         "thread_blocked",
         impaired(Impairment::ThreadBlocked),
         "with a blocked thread: check the CPU, memory and disk, or restart",
