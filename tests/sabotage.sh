@@ -33,6 +33,7 @@ for name in "${names[@]}"; do
     if [[ $name == repair-* ]]; then options=(--repair --minutes 25); fi
     if [[ $name == archive-* ]]; then options=(--archive --minutes 70); fi
     if [[ $name == liveness-* ]]; then options=(--minutes 0); fi
+    if [[ $name == demotion-* ]]; then options=(--slow-nodes --minutes 0); fi
     if [[ $name == groups-* ]]; then options=(--groups --minutes 10 --faults-every 8); fi
     if [[ $name == shares-* ]]; then options=(--shares --minutes 15 --faults-every 8); fi
     if [[ $name == shares-archive-* ]]; then options=(--shares --archive --minutes 25 --liveness-rounds 0); fi

@@ -9,6 +9,7 @@
 //! - [`clients`]: what clients do, and the history that they write. [`nemesis`]: what breaks. [`judge`]: what must hold.
 //! - [`liveness`]: lasting faults of one node, during which the others must serve; [`drive`]: the speed of a disk.
 //! - [`health`]: compares the reported health with the outcome of client operations.
+//! - [`slow_nodes`]: a run that checks when slow nodes lose and regain their leaderships.
 //! - [`groups`]: a run that checks the readers and positions of steered consumer groups.
 //! - [`shares`]: a run that checks the deliveries and acknowledgements of share groups.
 //! - [`repair`]: a run in which the cluster must repair itself.
@@ -40,6 +41,7 @@ mod network;
 mod repair;
 mod run;
 mod shares;
+mod slow_nodes;
 mod store;
 mod system;
 mod trace;
@@ -101,6 +103,9 @@ struct Args {
     /// Let nodes fail, flap, slow down and fill up, and check the automatic repairs
     #[arg(long, conflicts_with_all = ["beyond", "ambush", "archive", "link", "expiry", "groups", "verdicts", "shares", "nodes"])]
     repair: bool,
+    /// Slow down disks and networks, and check when nodes lose and regain their leaderships
+    #[arg(long, conflicts_with_all = ["beyond", "ambush", "archive", "link", "expiry", "groups", "verdicts", "repair", "shares", "health_rounds"])]
+    slow_nodes: bool,
     /// Run a cluster and its standby with an object store, and check restores and promotions
     #[arg(long, conflicts_with_all = ["beyond", "ambush"])]
     archive: bool,
@@ -177,6 +182,9 @@ fn simulate(args: &Args) -> ExitCode {
         (line, findings.join("\n"), findings.is_empty())
     } else if args.repair {
         let (line, findings) = repair::run(plan, &trace);
+        (line, findings.join("\n"), findings.is_empty())
+    } else if args.slow_nodes {
+        let (line, findings) = slow_nodes::run(plan, &trace);
         (line, findings.join("\n"), findings.is_empty())
     } else if args.groups {
         let (line, findings) = groups::run(plan, &trace);

@@ -53,6 +53,8 @@ struct State {
     cuts: BTreeSet<(MachineId, MachineId)>,
     port_cuts: BTreeSet<Flow>,
     delays: Delays,
+    /// How much longer everything takes from and to a machine.
+    machine_delays: BTreeMap<MachineId, Duration>,
     dns: Dns,
 }
 
@@ -137,6 +139,7 @@ impl Network {
             cuts: BTreeSet::new(),
             port_cuts: BTreeSet::new(),
             delays: Delays::SHORT,
+            machine_delays: BTreeMap::new(),
             dns: Dns::default(),
         })))
     }
@@ -183,6 +186,11 @@ impl Network {
         self.0.lock().delays = delays;
     }
 
+    /// Sets how much longer everything takes from and to one machine.
+    pub fn set_machine_delay(&self, machine: MachineId, delay: Duration) {
+        self.0.lock().machine_delays.insert(machine, delay);
+    }
+
     /// Lets everything arrive that is due at `now`.
     pub fn deliver(&self, now: Duration) {
         let mut state = self.0.lock();
@@ -222,6 +230,8 @@ impl State {
     fn send(&mut self, id: u64, parcel: Packet) {
         let due = self.now + self.delay();
         let Some(pipe) = self.pipes.get_mut(&id) else { return };
+        let ends = [pipe.flow.client, pipe.flow.server];
+        let due = due + ends.iter().filter_map(|end| self.machine_delays.get(end)).sum::<Duration>();
         let due = pipe.sent.back().map_or(due, |(last, _)| due.max(*last));
         if let Packet::Bytes(bytes) = &parcel {
             pipe.sent_bytes += bytes.len();

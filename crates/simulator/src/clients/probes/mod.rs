@@ -80,6 +80,18 @@ impl Clients {
         self.keep(use_new_topics(probe("new-topic")));
     }
 
+    /// Starts only the probes that produce.
+    pub fn start_produce_probes(&self, cluster: &mut Cluster, topic: &Topic) {
+        self.keep(create_topic(self.session_in(cluster, "operator".into()), topic.name));
+        for partition in 0..PARTITIONS {
+            self.keep(produce(
+                self.probe(cluster, topic, &format!("produce-{partition}")),
+                topic.clone(),
+                partition,
+            ));
+        }
+    }
+
     /// Links `target` to the topic of `source`, and starts the probes that read the copy.
     pub fn start_copy_probes(&self, source: &Cluster, target: &mut Cluster, topic: &Topic) {
         let address = |id| source.network.dns().address(id, 9092).to_string();
