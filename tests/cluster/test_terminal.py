@@ -56,7 +56,7 @@ QUESTIONS = {
     "raft list": "raft list --topic orders",
     "raft describe": "raft describe orders-0",
     "doctor": "doctor",
-    "traffic": "traffic",
+    "traffic": "traffic --client-id retired",
     "config view": "config view 1",
 }
 

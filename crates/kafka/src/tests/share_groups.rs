@@ -18,7 +18,7 @@ use super::{
     samples::*,
 };
 use crate::{
-    Limits,
+    Limits, RecordApi,
     share_messages::{ShareAcknowledge, ShareFetch},
 };
 
@@ -63,6 +63,23 @@ async fn a_fetch_waits_for_records() {
     assert_eq!((acquired(&response), response.acquisition_lock_timeout_ms), (vec![(0, 0)], 30_000));
     assert_eq!(response.responses[0].partitions[0].records, Some(batch(&[7; 5_000])));
     assert_eq!(c.call(1, &fetching(1, &[])).await.responses, []);
+}
+
+#[tokio::test]
+async fn record_bytes_are_counted_once_by_request_and_outlive_their_connection() {
+    let running = Running::new().await;
+    let mut c = running.connect().await;
+    c.call(12, &produce_of(12, &[(0, batch(b"a"))])).await;
+    c.call(12, &fetch_of(12, &[(0, 0)])).await;
+    c.call(1, &fetching(0, &[0])).await;
+    drop(c);
+    until(|| running.traffic.connections().is_empty()).await;
+    let topics = running.traffic.take_record_bytes().into_iter().flat_map(|client| client.topics);
+    assert_eq!(
+        topics.map(|((_, api), bytes)| (api, bytes as usize)).collect::<Vec<_>>(),
+        [RecordApi::Produce, RecordApi::Fetch, RecordApi::ShareFetch].map(|api| (api, batch(b"a").len()))
+    );
+    assert_eq!(running.traffic.take_record_bytes(), []);
 }
 
 #[tokio::test]
