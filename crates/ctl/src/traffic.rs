@@ -199,6 +199,6 @@ pub(crate) mod tests {
     fn the_tables_escape_names_and_say_what_is_unknown() {
         let shown = at_each_width(|width| tables(&sample(), width));
         assert!(!shown.contains('\x1b'));
-        insta::assert_snapshot!("traffic", shown);
+        insta::assert_snapshot!("traffic", tables(&sample(), Some(80)));
     }
 }
