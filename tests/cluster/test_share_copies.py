@@ -13,10 +13,13 @@ import messages
 import pytest
 import s3
 import wire
+from primitives import compact_array, compact_string
 from test_share import GROUP_RESOURCE, Worker, produce
 from waiting import until
 
+DESCRIBE_SHARE_GROUP_OFFSETS = 90
 STATE_TOPIC = "__share_group_state"
+START_OFFSET = slice(14, 22)  # in the value of a snapshot
 SMALL = clusters.merged(clusters.UNHURRIED, {"broker": {"offsets_topic_num_partitions": 2}})
 FORMATTER = "org.apache.kafka.tools.consumer.group.share.ShareGroupStateMessageFormatter"
 
@@ -38,6 +41,17 @@ def share_groups(side):
     return [group["group_id"] for group in call(side, "ListGroups", 5, types_filter=["share"])["groups"]]
 
 
+def start_offset(side, group):
+    """That of the group's only partition."""
+    with wire.Connection(side.bootstrap) as connection:
+        request = compact_array([compact_string(group) + b"\0\0"]) + b"\0"
+        response = connection.call(DESCRIBE_SHARE_GROUP_OFFSETS, 0, request, True)
+    response.i32(), response.uvarint(), response.compact_string()  # throttle time, groups, group id
+    response.uvarint(), response.compact_string(), response.take(16)  # topics, name, id
+    response.uvarint(), response.i32()  # partitions, index
+    return response.i64()
+
+
 def leave_backlog(side, topic):
     """Offsets 0 to 4 are accepted. After them wait two records, an aborted one, its marker, and offset 9."""
     set_settings(side, topic, {"share.auto.offset.reset": "earliest", "share.isolation.level": "read_committed"})
@@ -54,12 +68,12 @@ def leave_backlog(side, topic):
     produce(side, topic, ["job"])
 
 
-def assert_backlog(cluster, topic):
+def assert_backlog(cluster, topic, start=5):
     until(lambda: share_groups(cluster) == [topic], "the group is listed before it has a member")
     produce(cluster, topic, ["job"])
     with Worker(cluster, topic) as worker:
         worker.wait_confirmed(10)
-    assert [offset for offset, _ in worker.delivered] == [5, 6, 9, 10]
+    assert [offset for offset, _ in worker.delivered] == [*range(start, 7), 9, 10]
 
 
 def wait_archived(cluster, topic):
@@ -94,15 +108,18 @@ def test_kafkas_formatter_reads_the_state_topic(topic):
     with clusters.Cluster(1, settings=SMALL) as cluster:
         checker.create(cluster, topic, 1, 1)
         leave_backlog(cluster, topic)
-        tool = [clients.TESTS / "bin" / "kafka-console-consumer", "--bootstrap-server", cluster.bootstrap]
-        options = ["--topic", STATE_TOPIC, "--from-beginning", "--formatter", FORMATTER, "--timeout-ms", "10000"]
 
         def snapshots():
-            printed = subprocess.run([*tool, *options], capture_output=True, text=True, timeout=120, check=True).stdout
-            records = json.loads("[" + printed[printed.find("{") :].replace("}{", "},{") + "]")
-            return [(record["key"]["data"]["groupId"], record["value"]["data"]["startOffset"]) for record in records]
+            values = [record[3] for part in linking.records(cluster, [STATE_TOPIC], 2).values() for record in part]
+            return values if values and int.from_bytes(values[-1][START_OFFSET]) == 5 else None
 
-        until(lambda: (topic, 5) in snapshots(), "a snapshot has the start offset", 180)
+        count = len(until(snapshots, "the acknowledgements are copied"))
+        tool = [clients.TESTS / "bin" / "kafka-console-consumer", "--bootstrap-server", cluster.bootstrap]
+        options = ["--topic", STATE_TOPIC, "--from-beginning", "--formatter", FORMATTER, "--max-messages", str(count)]
+        finished = subprocess.run([*tool, *options], capture_output=True, text=True, timeout=180, check=True)
+    assert '{"key"' in finished.stdout, finished
+    last = json.loads(finished.stdout[finished.stdout.rfind('{"key"') :])
+    assert (last["key"]["data"]["groupId"], last["value"]["data"]["startOffset"]) == (topic, 5)
 
 
 @pytest.mark.parametrize("kind", ["chronik", "kafka"])
@@ -113,7 +130,10 @@ def test_a_link_copies_the_start_offsets_and_the_settings(kind, topic, tmp_path)
         with linking.Link(cluster, source, topic) as link:
             link.wait_copied(topic)
             assert link.promote()["groups"] == 1
-            assert_backlog(cluster, topic)
+            # The start offset that Kafka reports does not include the last acknowledgement.
+            start = start_offset(source, topic)
+            assert start == 5 or (kind == "kafka" and start in range(5))
+            assert_backlog(cluster, topic, start)
 
 
 def test_a_link_leaves_a_group_that_has_begun_here_and_names_it(topic, tmp_path):
