@@ -108,6 +108,8 @@ group reset-offsets g --to-earliest --live --yes
 group pause g --topic orders --partitions 0,3 --yes
 group resume g
 group skip g orders-3 --through 7 --yes
+group discarded g orders-3 --offsets 7-9 --cause rejected --limit 5
+group redeliver g --topic orders --cause delivery_limit --yes
 group delete g --yes
 client list
 client list --node 2 --listener outside --host ::1 --principal alice --client-id a&b --software java --sort IDLE --limit 5

@@ -186,6 +186,29 @@ fn requested_details_are_shown() {
 }
 
 #[test]
+fn a_share_group_shows_its_records_in_flight() {
+    let mut state = story::at(View::Groups, story::CATCHING_UP);
+    types(&mut state, "/billing");
+    state.on(Event::Key(Key::Enter));
+    story::stuck(&mut state, story::CATCHING_UP);
+    let mut group = state.data().answers.group("billing").unwrap().clone();
+    group.share = serde_json::from_value(serde_json::json!({
+        "delivery_count_limit": 5, "lock_duration_ms": 30_000, "max_record_locks": 2000,
+        "partitions": [{
+            "topic": "orders", "partition": 17, "window_full": true, "acquired": 1, "discarded": 12,
+            "in_flight": [
+                { "first_offset": 1_000_000, "last_offset": 1_000_000, "state": "acquired", "delivery_count": 4,
+                  "member_id": "b", "lock_left_ms": 14_200 },
+                { "first_offset": 1_000_040, "last_offset": 1_000_044, "state": "available", "delivery_count": 1 },
+            ]
+        }]
+    }))
+    .unwrap();
+    state.on(Event::Answered(crate::event::Answer::Group(Box::new(group))));
+    insta::assert_snapshot!("share_group", screen(&state, 120, 36));
+}
+
+#[test]
 fn a_cluster_without_topics_says_how_to_begin() {
     let mut state = dashboard(View::Overview, false);
     let mut empty = snapshot(0);
