@@ -52,7 +52,8 @@ fn commands(command: &clap::Command) -> Vec<Vec<String>> {
 const NOT_CHANGING: &str = "\
     acl list, assess, audit, backup list, backup status, backup verify, cert create, cert renew, client list, \
     completions, config list, config view, context add, context list, context remove, context show, context use, \
-    debug bundle, demo, diff, doctor, events, export, group describe, group list, health, key list, link describe, \
+    debug bundle, demo, diff, doctor, events, export, group describe, group discarded, group list, health, \
+    key list, link describe, \
     link list, link verify, node can-stop, node describe, node list, operation list, operation show, \
     operation watch, partition describe, partition list, quota list, raft describe, raft list, restart-plan, status, \
     top, topic clients, topic consume, topic describe, topic list, topic search, traffic, transaction list, user list, why";

@@ -154,6 +154,12 @@ families! {
          entries once they are on its disk";
     RPC_ERRORS: Counter "chronik_raft_rpc_errors_total" ["peer"],
         "Raft messages that failed because the peer was not connected, rejected them, or disconnected before responding";
+    RACK_TRAFFIC: Counter "chronik_rack_traffic_bytes_total" ["kind", "from_rack", "to_rack"],
+        "Bytes of records that this node exchanged with clients or sent to other nodes; an unknown rack is empty";
+    CROSS_RACK_TOPIC: Counter "chronik_topic_cross_rack_bytes_total" ["kind", "topic"],
+        "Bytes of a topic that passed between different racks; beyond 500 label sets, the topic is (other)";
+    CROSS_RACK_CLIENT: Counter "chronik_client_cross_rack_bytes_total" ["kind", "client_id"],
+        "Bytes that this node exchanged with clients in other racks; beyond 500 label sets, the client id is (other)";
     CONNECTIONS: Gauge "chronik_kafka_connections" [], "Open Kafka client connections to this node";
     RECEIVED: Counter "chronik_kafka_received_bytes_total" [], "Bytes of requests received from Kafka clients";
     SENT: Counter "chronik_kafka_sent_bytes_total" [], "Bytes of responses sent to Kafka clients";
@@ -173,12 +179,6 @@ families! {
     REQUEST_LATENCY: Histogram "chronik_kafka_request_latency_ms" ["api"],
         "Milliseconds from the arrival of a request until its response is ready, including the time \
          that a fetch waits for records or a member waits for its group";
-    RACK_TRAFFIC: Counter "chronik_rack_traffic_bytes_total" ["kind", "from_rack", "to_rack"],
-        "Bytes of records that this node exchanged with clients or sent to other nodes; an unknown rack is empty";
-    CROSS_RACK_TOPIC: Counter "chronik_topic_cross_rack_bytes_total" ["kind", "topic"],
-        "Bytes of a topic that passed between different racks; beyond 500 label sets, the topic is (other)";
-    CROSS_RACK_CLIENT: Counter "chronik_client_cross_rack_bytes_total" ["kind", "client_id"],
-        "Bytes that this node exchanged with clients in other racks; beyond 500 label sets, the client id is (other)";
     CLIENTS_OMITTED: Gauge "chronik_client_metrics_omitted" [],
         "Clients of this node that are omitted from the per-client metrics, which cover at most 500 client ids";
     CLIENT_PRODUCE_LATENCY: Gauge "chronik_client_produce_latency_ms" ["client_id"],

@@ -26,8 +26,6 @@ pub enum Verdict {
     Note,
     /// It works after a change of settings.
     Change,
-    /// Chronik lacks something that it needs.
-    NotYet,
 }
 
 /// Something that would be different on Chronik.

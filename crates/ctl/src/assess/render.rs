@@ -35,7 +35,6 @@ pub fn render(assessment: &Assessment, width: Option<u16>) -> String {
     for finding in &assessment.findings {
         page.gap();
         let word = match finding.verdict {
-            Verdict::NotYet => "NOT YET",
             Verdict::Change => "CHANGE",
             Verdict::Note | Verdict::Works => "note",
         };
@@ -66,7 +65,7 @@ fn seen(assessment: &Assessment) -> String {
     format!("The Kafka cluster at {bootstrap} has {}.", parts.join(", "))
 }
 
-/// `41 of 44 topics would work on Chronik as they are, 1 after a change, 2 not yet.`
+/// `41 of 44 topics would work on Chronik as they are, 1 after a change, 2 cannot be assessed.`
 fn summary(assessment: &Assessment) -> String {
     let count = |wanted: &[Option<Verdict>]| {
         assessment.topics.iter().filter(|topic| wanted.contains(&topic.verdict)).count()
@@ -75,11 +74,8 @@ fn summary(assessment: &Assessment) -> String {
     if total == 0 {
         return "No topics are visible.".into();
     }
-    let others = [
-        (count(&[Some(Verdict::Change)]), "after a change"),
-        (count(&[Some(Verdict::NotYet)]), "not yet"),
-        (count(&[None]), "cannot be assessed"),
-    ];
+    let others =
+        [(count(&[Some(Verdict::Change)]), "after a change"), (count(&[None]), "cannot be assessed")];
     let others = others.iter().filter(|(count, _)| *count > 0).map(|(count, how)| format!("{count} {how}"));
     let works = format!("{works} of {total} topics would work on Chronik as they are");
     std::iter::once(works).chain(others).collect::<Vec<_>>().join(", ") + "."
