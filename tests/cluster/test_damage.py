@@ -113,7 +113,7 @@ def test_a_node_that_lost_its_wal_does_not_come_back_as_if_nothing_had_happened(
 # While the node runs
 
 RECORD_BYTES = 50_000
-OLD = 250  # a node keeps the last 160 of so many records in memory
+OLD = 750  # a node keeps the last 670 of so many records in memory
 DAMAGED = 30
 
 

@@ -68,6 +68,16 @@ impl Resources {
         (self.memory / 8).clamp(64 * MIB, 256 * MIB) as u64
     }
 
+    /// Bytes for the newest entries of all partitions.
+    pub(crate) fn wal_cache(self) -> u64 {
+        (self.memory / 64).clamp(8 * MIB, 32 * MIB) as u64
+    }
+
+    /// Bytes for further entries of the partitions whose consumers lag.
+    pub(crate) fn wal_lag_cache(self) -> u64 {
+        (self.memory / 8) as u64
+    }
+
     /// Bytes for the members of consumer groups.
     pub(crate) fn group_members(self) -> usize {
         (self.memory / 16).min(256 * MIB)
@@ -102,6 +112,8 @@ mod tests {
         // Decoded requests may take half of the request budget again, and fetch sessions a quarter.
         let all = request_budget * 7 / 4 + answer_budget + state + small.waiting_batches();
         assert!(all < small.memory * 6 / 10, "{all}");
+        let wal = (small.wal_queue() + small.wal_cache() + small.wal_lag_cache()) as usize;
+        assert!(all + wal < small.memory * 9 / 10, "{wal}");
 
         let (large, usual) = (Resources::default().kafka_limits(), Limits::default());
         assert_eq!(format!("{large:?}"), format!("{usual:?}"));

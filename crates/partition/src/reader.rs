@@ -260,12 +260,12 @@ async fn read_entries(
     let max_bytes = max_bytes.clamp(1, MAX_READ);
     let indexes = |first: u64, last: u64| first..(last + 1).min(first + MAX_ENTRIES);
     if let (Some(first), Some(last)) = (log.locate_hot(from), log.locate_hot(upto - 1)) {
-        return log.read(indexes(first, last), max_bytes);
+        return log.consume(indexes(first, last), max_bytes);
     }
     // The positions of older entries have to be read from the disk.
     let log = log.clone();
     let read = move || match (log.locate(from)?, log.locate(upto - 1)?) {
-        (Some(first), Some(last)) => log.read(indexes(first, last), max_bytes),
+        (Some(first), Some(last)) => log.consume(indexes(first, last), max_bytes),
         _ => Ok(Vec::new()),
     };
     blocking::run(read).await.unwrap_or(Ok(Vec::new()))

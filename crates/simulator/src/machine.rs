@@ -253,6 +253,10 @@ impl Machine {
         let (uplink, dialer) = (self.uplink.clone(), self.uplink.dialer(self.id, self.life));
         let ran_until = runtime.block_on(async move {
             let mut host = Host::simulated(disk.clone(), seed);
+            if seed.is_multiple_of(3) {
+                // Simulated clients write too little to fill the usual caches.
+                (host.wal.cache_bytes, host.wal.lag_cache_bytes) = (16 << 10, 64 << 10);
+            }
             drive.attach(&mut host, disk);
             let dying = about.clone();
             host.wal.on_fatal = Arc::new(move |why| {

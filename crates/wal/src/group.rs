@@ -5,10 +5,12 @@
 
 use std::collections::VecDeque;
 use std::ops::Range;
+use std::time::Instant;
 
 use bytes::Bytes;
 use parking_lot::{Mutex, MutexGuard};
 
+use super::cache::{ENTRY_OVERHEAD, release_spare};
 use super::extent::{Extent, Located};
 use super::frame::{FrameType, Header};
 use super::index::LogIndex;
@@ -147,6 +149,10 @@ pub struct Log {
     hot: VecDeque<Entry>,
     /// Hot entries below this index are on disk and in `durable.index`.
     flushed_next: u64,
+    /// Hot entries below this index are in the [lag cache](super::cache).
+    lag_cache_next: u64,
+    /// When a consumer last read entries that the lag cache had, or could have had.
+    pub lagged_at: Option<Instant>,
     /// The number of truncations. Entries that were written for an older version may have been truncated
     /// since.
     pub version: u64,
@@ -171,6 +177,8 @@ impl Group {
             flushed_next: durable.state.next_index(),
             durable,
             hot: VecDeque::new(),
+            lag_cache_next: 0,
+            lagged_at: None,
             version: 0,
             removed: false,
         };
@@ -320,6 +328,7 @@ impl Log {
         self.state.last = last;
         self.state.end = base;
         self.flushed_next = self.flushed_next.min(from);
+        self.lag_cache_next = self.lag_cache_next.min(from);
         self.version += 1;
         let (term, leader) = last.map_or((0, 0), |last| (last.term, last.leader));
         let frame = Header::new(FrameType::Truncate, group);
@@ -379,6 +388,24 @@ impl Log {
                 break;
             }
         }
+        release_spare(&mut self.hot);
+    }
+
+    /// Index of the first entry in the [window](super::cache).
+    pub fn window_first(&self) -> u64 {
+        self.hot_first().max(self.lag_cache_next)
+    }
+
+    /// Gives the durable entries of the window up to `upto` memory of their own. Returns its size.
+    pub fn move_to_lag_cache(&mut self, upto: u64) -> u64 {
+        let (hot_first, mut bytes) = (self.hot_first(), 0);
+        for index in self.window_first()..self.durable_end().min(upto + 1) {
+            let body = &mut self.hot[(index - hot_first) as usize].body;
+            *body = Bytes::from(body.chunks().concat()).into();
+            bytes += body.len() as u64 + ENTRY_OVERHEAD;
+            self.lag_cache_next = index + 1;
+        }
+        bytes
     }
 
     /// Cuts `range` at the end of the log. The error is [`WalError::Purged`] if the range begins before the log does.

@@ -39,6 +39,7 @@
 //! corruption, and `reclaim.rs` what is on disk at each step of a relocation.
 
 mod batch;
+mod cache;
 mod checkpoint;
 mod codec;
 mod contents;

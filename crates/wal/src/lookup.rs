@@ -49,6 +49,26 @@ impl GroupLog {
         }
     }
 
+    /// Like [`read`](Self::read), for a consumer, which will continue after these entries. If it lags, but not by
+    /// much more than [`Options::lag_cache_bytes`](super::Options::lag_cache_bytes), the group's next entries stay in
+    /// memory longer.
+    pub fn consume(&self, range: Range<u64>, max_bytes: usize) -> Result<Vec<Entry>, WalError> {
+        let options = &self.shared.options;
+        let is_recent = |file: u64| {
+            let tail = self.shared.files.read().last_key_value().map_or(0, |(seq, _)| *seq);
+            let reach = options.lag_cache_bytes.div_ceil(options.clamped_file_size());
+            (tail.saturating_sub(reach)..=tail).contains(&file)
+        };
+        let (mut log, first) = (self.group.lock(), range.start);
+        if first < log.window_first()
+            && (first >= log.hot_first() || log.on_disk(first).is_some_and(|extent| is_recent(extent.file)))
+        {
+            log.lagged_at = Some(options.clock.now());
+        }
+        drop(log);
+        self.read(range, max_bytes)
+    }
+
     /// Reads entries from the disk, even those that are in memory, and verifies them: from `range.start` on, as many as
     /// [`read`](Self::read) would return. The result is empty if no entry there is on disk yet. What is read does not
     /// displace what others read from the page cache.

@@ -18,6 +18,8 @@ pub struct Options {
     pub file_size: u64,
     /// The maximum memory for the newest entries of all groups together, in bytes.
     pub cache_bytes: u64,
+    /// The maximum further memory for recent entries of groups whose consumers lag, in bytes.
+    pub lag_cache_bytes: u64,
     /// The maximum memory for the positions of older entries of all groups together, in bytes.
     pub index_bytes: u64,
     /// The number of bytes waiting for the disk at which callers should pause. At four times this number
@@ -86,6 +88,7 @@ impl Default for Options {
         Self {
             file_size: 256 * MIB,
             cache_bytes: 8 * MIB,
+            lag_cache_bytes: 64 * MIB,
             index_bytes: 16 * MIB,
             queue_bytes: 256 * MIB,
             relocation_bytes_per_second: 0,
@@ -118,6 +121,7 @@ impl fmt::Debug for Options {
         f.debug_struct("Options")
             .field("file_size", &self.file_size)
             .field("cache_bytes", &self.cache_bytes)
+            .field("lag_cache_bytes", &self.lag_cache_bytes)
             .field("index_bytes", &self.index_bytes)
             .field("queue_bytes", &self.queue_bytes)
             .field("relocation_bytes_per_second", &self.relocation_bytes_per_second)

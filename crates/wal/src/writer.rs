@@ -31,6 +31,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::time::Instant;
 
 use super::batch::Batch;
+use super::cache::{Cache, ENTRY_OVERHEAD};
 use super::disk_pressure::is_out_of_space;
 use super::file::{PAGE, WalFile};
 use super::frame::{FrameType, Header};
@@ -54,13 +55,6 @@ struct Piece {
     done: Option<Done>,
 }
 
-/// Entries of one group that are in memory and on disk.
-struct Cached {
-    group: Arc<Group>,
-    upto: u64,
-    bytes: u64,
-}
-
 /// The writer.
 pub struct Writer {
     shared: Arc<Shared>,
@@ -78,9 +72,7 @@ pub struct Writer {
     /// The groups that the next mark must list.
     changes: Changes,
     pieces: Vec<Piece>,
-    /// Durable entries that are still in memory, oldest first, and their size.
-    cache: VecDeque<Cached>,
-    cached_bytes: u64,
+    cache: Cache,
     /// When the last flush ended.
     flushed: Instant,
     /// When the oldest of the requests that are being written was queued.
@@ -105,8 +97,7 @@ impl Writer {
             ops: VecDeque::new(),
             changes: Changes::default(),
             pieces: Vec::new(),
-            cache: VecDeque::new(),
-            cached_bytes: 0,
+            cache: Cache::default(),
             flushed,
             requested: flushed,
         };
@@ -239,7 +230,7 @@ impl Writer {
         }
         let queued = &self.shared.counters.queued_bytes;
         queued.fetch_sub(flushed_bytes, Relaxed);
-        self.evict();
+        self.cache.evict(&self.shared.options, self.shared.options.clock.now());
         self.shared.gauge.tail(self.capacity.saturating_sub(self.end));
         for done in callbacks {
             done(Ok(()));
@@ -283,7 +274,7 @@ impl Writer {
             match header.frame {
                 FrameType::AppState => log.durable.app = Some(body.to_bytes()),
                 FrameType::Entry => {
-                    entry_bytes += header.frame_len();
+                    entry_bytes += u64::from(header.len) + ENTRY_OVERHEAD;
                     records += u64::from(header.count);
                     upto = header.index;
                 }
@@ -297,8 +288,7 @@ impl Writer {
         drop(log);
         if entry_bytes > 0 {
             self.shared.counters.records.fetch_add(records, Relaxed);
-            self.cached_bytes += entry_bytes;
-            self.cache.push_back(Cached { group: group.clone(), upto, bytes: entry_bytes });
+            self.cache.add(group.clone(), upto, entry_bytes, self.flushed);
         }
     }
 
@@ -310,16 +300,6 @@ impl Writer {
             live.write().remove(&group.id);
         } else if !live.read().contains_key(&group.id) {
             live.write().insert(group.id, group.clone());
-        }
-    }
-
-    /// Drops the oldest durable entries from memory until the others fit into the cache.
-    fn evict(&mut self) {
-        while self.cached_bytes > self.shared.options.cache_bytes
-            && let Some(oldest) = self.cache.pop_front()
-        {
-            self.cached_bytes -= oldest.bytes;
-            oldest.group.lock().evict(oldest.upto);
         }
     }
 

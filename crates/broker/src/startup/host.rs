@@ -70,7 +70,12 @@ impl Host {
         let rest = Arc::new(|| REST);
         let resources = Resources::claim();
         Ok(Self {
-            wal: Options { queue_bytes: resources.wal_queue(), ..Options::default() },
+            wal: Options {
+                queue_bytes: resources.wal_queue(),
+                cache_bytes: resources.wal_cache(),
+                lag_cache_bytes: resources.wal_lag_cache(),
+                ..Options::default()
+            },
             rest,
             is_disk_ready: Arc::new(|_| true),
             runtimes,

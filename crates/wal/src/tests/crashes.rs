@@ -117,6 +117,14 @@ impl Machine {
             self.changed();
         }
         self.wal.group(group).append(entries, self.done()).unwrap();
+        let log = self.wal.group(group);
+        let consumed = log.consume(log.state().first_index()..u64::MAX, usize::MAX).unwrap();
+        assert!(
+            consumed
+                .iter()
+                .map(|entry| (entry.id, entry.body.to_bytes()))
+                .eq(self.model.groups[&group].1.iter().map(|entry| (entry.id, entry.body.to_bytes())))
+        );
     }
 
     fn purge(&mut self, group: GroupId, upto: u64, beyond: bool) {

@@ -59,7 +59,7 @@ fn nothing_is_done_before_a_step_and_all_when_the_wal_is_closed() {
     assert_eq!(everything(&open(&options)), expected);
 }
 
-struct Stopped(Mutex<Instant>);
+pub struct Stopped(pub Mutex<Instant>);
 
 impl Clock for Stopped {
     fn now(&self) -> Instant {

@@ -1,6 +1,7 @@
 //! Tests of the WAL as a whole.
 
 mod basics;
+mod caching;
 mod corruption;
 mod crashes;
 mod erasure;

@@ -1,0 +1,89 @@
+//! Decides how long durable entries stay in memory, where readers get them without a copy.
+//!
+//! Every entry first stays in the *window*, in the buffers in which it arrived. If a consumer of its group has
+//! lately lagged behind the window, the entry then moves to the *lag cache*. It is copied for that, because it may be
+//! a small part of its buffers. Groups without such consumers, as on most followers, take no memory there.
+//!
+//! Must never: admit an entry that was read from the disk. A replay of old entries would displace the new ones.
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use super::Options;
+use super::group::Group;
+
+/// How long a group's entries move to the lag cache after a lagging read, and how long they stay there at most.
+pub const MAX_LAG: Duration = Duration::from_mins(1);
+/// The approximate memory for an entry beside its body, in bytes.
+pub const ENTRY_OVERHEAD: u64 = 256;
+
+/// The durable entries that are in memory. The groups hold the entries; this has their order and size.
+#[derive(Default)]
+pub struct Cache {
+    window: Fifo,
+    lag: Fifo,
+}
+
+#[derive(Default)]
+struct Fifo {
+    appends: VecDeque<Append>,
+    bytes: u64,
+}
+
+/// Entries of one group, up to and including an index.
+struct Append {
+    group: Arc<Group>,
+    upto: u64,
+    bytes: u64,
+    added: Instant,
+}
+
+impl Cache {
+    /// Adds entries that have become durable.
+    pub fn add(&mut self, group: Arc<Group>, upto: u64, bytes: u64, now: Instant) {
+        self.window.push(Append { group, upto, bytes, added: now });
+    }
+
+    /// Drops the oldest entries from memory until the others are within the limits.
+    pub fn evict(&mut self, options: &Options, now: Instant) {
+        let is_recent = |time: Instant| now.duration_since(time) < MAX_LAG;
+        while self.window.bytes > options.cache_bytes
+            && let Some(oldest) = self.window.pop()
+        {
+            let mut log = oldest.group.lock();
+            if log.lagged_at.is_some_and(is_recent) {
+                let bytes = log.move_to_lag_cache(oldest.upto).max(ENTRY_OVERHEAD);
+                drop(log);
+                self.lag.push(Append { bytes, added: now, ..oldest });
+            } else {
+                log.evict(oldest.upto);
+            }
+        }
+        while let Some(added) = self.lag.appends.front().map(|oldest| oldest.added)
+            && (self.lag.bytes > options.lag_cache_bytes || !is_recent(added))
+            && let Some(oldest) = self.lag.pop()
+        {
+            oldest.group.lock().evict(oldest.upto);
+        }
+    }
+}
+
+impl Fifo {
+    fn push(&mut self, append: Append) {
+        self.bytes += append.bytes;
+        self.appends.push_back(append);
+    }
+
+    fn pop(&mut self) -> Option<Append> {
+        release_spare(&mut self.appends);
+        self.appends.pop_front().inspect(|oldest| self.bytes -= oldest.bytes)
+    }
+}
+
+/// Frees the memory of a queue that was much longer before.
+pub fn release_spare<T>(queue: &mut VecDeque<T>) {
+    if queue.capacity() > 4 * queue.len().max(4) {
+        queue.shrink_to(2 * queue.len());
+    }
+}
