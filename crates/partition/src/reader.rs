@@ -10,6 +10,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use chronik_util::blocking;
+use tokio::sync::oneshot;
 
 use super::LivePartition;
 use chronik_log::batch::PREFIX_LEN;
@@ -264,11 +265,23 @@ async fn read_entries(
     }
     // The positions of older entries have to be read from the disk.
     let log = log.clone();
-    let read = move || match (log.locate(from)?, log.locate(upto - 1)?) {
-        (Some(first), Some(last)) => log.consume(indexes(first, last), max_bytes),
-        _ => Ok(Vec::new()),
+    let (sender, mut receiver) = oneshot::channel();
+    let read = move || {
+        let ends = log.locate(from).and_then(|first| Ok(first.zip(log.locate(upto - 1)?)));
+        let Ok(Some((first, last))) = ends else { return drop(sender.send(ends.map(|_| Vec::new()))) };
+        let entries = log.consume(indexes(first, last), max_bytes);
+        let count = entries.as_ref().map_or(0, Vec::len) as u64;
+        // The disk loads the next entries while these are on their way to the consumer.
+        if sender.send(entries).is_ok() && count > 0 {
+            log.read_ahead(indexes(first + count, last), max_bytes);
+        }
     };
-    blocking::run(read).await.unwrap_or(Ok(Vec::new()))
+    let entries = tokio::select! {
+        biased;
+        _ = blocking::run(read) => receiver.try_recv().ok(),
+        entries = &mut receiver => entries.ok(),
+    };
+    entries.unwrap_or(Ok(Vec::new()))
 }
 
 pub(super) fn slice(

@@ -105,6 +105,7 @@ fn read(wal: &Wal, step: usize) -> Result<u64> {
         for (log, next) in &mut positions {
             let entries = log.read(*next..u64::MAX, FETCH_BYTES)?;
             *next += entries.len() as u64;
+            log.read_ahead(*next..u64::MAX, FETCH_BYTES);
             bytes += entries.iter().map(|entry| entry.body.len() as u64).sum::<u64>();
         }
         positions.retain(|(log, next)| *next < log.state().next_index());

@@ -14,6 +14,7 @@
 //! ```
 
 use std::io::{self, IoSlice};
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -226,17 +227,13 @@ impl WalFile {
         self.with(|file| file.read_vec_at(len, offset))
     }
 
-    /// Begins to load `len` bytes from `offset` that hold entries of one group. What follows them belongs to other groups,
-    /// and this avoids the kernel's read-ahead. Small reads keep it, because the disk would get too many requests otherwise.
-    pub fn prefetch_entries(&self, offset: u64, len: u64) {
-        const SMALL: u64 = 12 << 10;
-        if len > SMALL {
-            // The read that follows reports what is wrong.
-            drop(self.with(|file| {
-                file.prefetch(offset, len);
-                Ok(())
-            }));
-        }
+    /// Begins to load these bytes: see [`DiskFile::prefetch`].
+    pub fn prefetch(&self, bytes: Range<u64>) {
+        // The read that follows reports what is wrong.
+        drop(self.with(|file| {
+            file.prefetch(bytes.start, bytes.end - bytes.start);
+            Ok(())
+        }));
     }
 
     /// Reads `len` bytes from `offset` that no other reader needs soon: see [`DiskFile::read_once_at`].

@@ -69,6 +69,7 @@ mod policy;
 mod preallocator;
 mod queue;
 mod read;
+mod read_ahead;
 mod reclaim;
 mod recover;
 mod relocate;
@@ -117,6 +118,7 @@ use disk_pressure::{Gauge, is_out_of_space};
 use file::WalFile;
 use group::{Durable, Group};
 use queue::Queue;
+use read_ahead::ReadAhead;
 use reclaim::Reclaimer;
 use segment::Segment;
 use slots::SlotCache;
@@ -152,6 +154,7 @@ struct Shared {
     segments: RwLock<BTreeMap<u64, Arc<Segment>>>,
     /// The positions of entries in sealed files that were looked up lately.
     slots: SlotCache,
+    read_ahead: ReadAhead,
     /// Triggers the reclaimer when entries may have been discarded, so that space can perhaps be freed.
     reclaim: Trigger,
     /// The erasure that the reclaimer works on.
@@ -266,6 +269,7 @@ impl Wal {
         let next = next.map_err(WalError::io("begin a file in", dir))?;
         let shared = Arc::new(Shared {
             slots: SlotCache::new(options.index_bytes),
+            read_ahead: ReadAhead::new(options.clock.clone()),
             queue: Queue::new(options.clock.clone()),
             options,
             counters: Counters::default(),

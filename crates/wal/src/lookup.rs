@@ -12,7 +12,7 @@ use super::extent::{Extent, Located};
 use super::file::WalFile;
 use super::group::{Log, Lookup};
 use super::handle::GroupLog;
-use super::read::{Failed, Planned, Reading, fetch};
+use super::read::{Failed, Planned, Reading, fetch, prefetch};
 use super::segment::is_sealed;
 use super::slots::SlotReader;
 use super::{Entry, EntryHeader, LogId, WalError};
@@ -35,7 +35,13 @@ impl GroupLog {
     /// hot](Self::is_hot).
     pub fn read(&self, mut range: Range<u64>, max_bytes: usize) -> Result<Vec<Entry>, WalError> {
         loop {
-            let read = || fetch(self.group.id, self.plan(range.clone(), max_bytes)?, Reading::Cached);
+            let read = || {
+                fetch(
+                    self.group.id,
+                    self.plan(range.clone(), max_bytes)?,
+                    Reading::Cached(&self.shared.read_ahead),
+                )
+            };
             match self.retry_if_outdated(read) {
                 Err(error @ WalError::Corrupt { index, .. }) => {
                     self.shared.note_corruption(&error);
@@ -67,6 +73,14 @@ impl GroupLog {
         }
         drop(log);
         self.read(range, max_bytes)
+    }
+
+    /// Begins to load the entries that [`read`](Self::read) would return, and does not wait for them. May read
+    /// their positions from the disk. Errors are left to that read.
+    pub fn read_ahead(&self, range: Range<u64>, max_bytes: usize) {
+        if !self.is_hot(range.start) {
+            prefetch(self.plan(range, max_bytes).unwrap_or_default(), &self.shared.read_ahead);
+        }
     }
 
     /// Reads entries from the disk, even those that are in memory, and verifies them: from `range.start` on, as many as

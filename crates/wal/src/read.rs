@@ -1,6 +1,7 @@
 //! Reads entries from the disk: neighbouring entries with one read, each verified before it is returned.
 
 use std::io;
+use std::ops::Range;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -9,6 +10,7 @@ use super::disk::is_unreadable;
 use super::extent::Located;
 use super::file::WalFile;
 use super::frame::{FrameType, HEADER_LEN, Header};
+use super::read_ahead::ReadAhead;
 use super::{Entry, EntryHeader, GroupId, LogId, WalError};
 
 /// Two entries of a group are read at once if at most this many bytes lie between them. Copying more costs more than
@@ -87,10 +89,10 @@ impl From<WalError> for Failed {
 }
 
 /// How entries are read.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Reading {
-    /// Through the page cache. The disk gets all requests before the first is awaited.
-    Cached,
+#[derive(Clone, Copy)]
+pub enum Reading<'a> {
+    /// Through the page cache. The disk gets many requests before the first is awaited.
+    Cached(&'a ReadAhead),
     /// Without displacing other pages from the cache.
     Once,
 }
@@ -102,9 +104,39 @@ enum Part {
     Run(Arc<WalFile>, Vec<Located>),
 }
 
+impl Part {
+    fn place(&self) -> Option<(&WalFile, Range<u64>)> {
+        let Self::Run(file, run) = self else { return None };
+        Some((file, run.first()?.offset..run.last()?.end()))
+    }
+}
+
 /// Returns the planned entries in order, and reads those that are on disk.
-pub fn fetch(group: GroupId, sources: Vec<Planned>, reading: Reading) -> Result<Vec<Entry>, Failed> {
+pub fn fetch(group: GroupId, sources: Vec<Planned>, reading: Reading<'_>) -> Result<Vec<Entry>, Failed> {
     let mut entries = Vec::with_capacity(sources.len());
+    let (mut parts, mut requested) = (parts(sources).into_iter(), 0_usize);
+    loop {
+        if let (0, Reading::Cached(read_ahead), [Part::Run(..), ..]) = (requested, reading, parts.as_slice())
+        {
+            requested = read_ahead.request(parts.as_slice().iter().map_while(Part::place));
+        }
+        match parts.next() {
+            Some(Part::Hot(entry)) => entries.push(entry),
+            Some(Part::Run(file, run)) => read_run(&file, group, &run, reading, &mut entries)?,
+            None => return Ok(entries),
+        }
+        requested = requested.saturating_sub(1);
+    }
+}
+
+/// Begins to load the first of the planned entries, if they are on disk. Returns their number.
+pub fn prefetch(sources: impl IntoIterator<Item = Planned>, read_ahead: &ReadAhead) -> usize {
+    let parts = parts(sources);
+    let requested = read_ahead.request(parts.iter().map_while(Part::place));
+    parts[..requested].iter().map(|part| if let Part::Run(_, run) = part { run.len() } else { 0 }).sum()
+}
+
+fn parts(sources: impl IntoIterator<Item = Planned>) -> Vec<Part> {
     let mut parts = Vec::new();
     for source in sources {
         match (source, parts.last_mut()) {
@@ -115,20 +147,7 @@ pub fn fetch(group: GroupId, sources: Vec<Planned>, reading: Reading) -> Result<
             (Planned::Hot(entry), _) => parts.push(Part::Hot(entry)),
         }
     }
-    for part in parts.iter().filter(|_| reading == Reading::Cached) {
-        if let Part::Run(file, run) = part
-            && let (Some(first), Some(last)) = (run.first(), run.last())
-        {
-            file.prefetch_entries(first.offset, last.end() - first.offset);
-        }
-    }
-    for part in parts {
-        match part {
-            Part::Hot(entry) => entries.push(entry),
-            Part::Run(file, run) => read_run(&file, group, &run, reading, &mut entries)?,
-        }
-    }
-    Ok(entries)
+    parts
 }
 
 fn continues(run: &[Located], next: &Located) -> bool {
@@ -153,7 +172,7 @@ fn read_run(
     file: &Arc<WalFile>,
     group: GroupId,
     run: &[Located],
-    reading: Reading,
+    reading: Reading<'_>,
     out: &mut Vec<Entry>,
 ) -> Result<(), Failed> {
     let (Some(first), Some(last)) = (run.first(), run.last()) else {
@@ -166,7 +185,7 @@ fn read_run(
     }
     let len = (last.end() - first.offset) as usize;
     let read = match reading {
-        Reading::Cached => file.read_vec(len, first.offset),
+        Reading::Cached(_) => file.read_vec(len, first.offset),
         Reading::Once => file.read_once(len, first.offset),
     };
     let bytes = match read {

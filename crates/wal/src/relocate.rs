@@ -23,13 +23,15 @@ use super::file::{PAGE, WalFile};
 use super::frame::{FrameType, Header, body_crc, padding};
 use super::group::Group;
 use super::index::LogIndex;
-use super::read::Failed;
+use super::read::{Failed, Planned, prefetch};
 use super::segment::{self, Name, Segment};
 use super::slots::SlotReader;
 use super::{Body, EntryHeader, GroupId, Options, Shared, WalError, policy, sealing};
 
 /// The number of bytes that are read and written at once.
 const BUFFER: usize = 1 << 20;
+/// The most entries that are requested from the disk at once.
+const PREFETCH: usize = 256;
 /// The copy is synced each time this many bytes have been written, so that the writer's own syncs never wait for a
 /// whole segment.
 const SYNC_EVERY: u64 = 4 << 20;
@@ -161,9 +163,16 @@ impl Selection {
             let file = shared.file(extent.file).ok_or(gone)?;
             let mut source = Source::new(&file);
             let mut slots = SlotReader::new(self.group.id, &file, extent, None);
+            let mut requested_next = 0;
             for index in extent.first.max(self.first)..extent.next() {
                 let entry = slots.get(index).map_err(Failed::into_error);
                 let entry = entry.inspect_err(|error| shared.note_corruption(error))?;
+                if index >= requested_next {
+                    let following =
+                        (index..extent.next()).take(PREFETCH).map_while(|index| slots.get_cached(index));
+                    let planned = following.map(|entry| Planned::Cold(file.clone(), entry));
+                    requested_next = index + prefetch(planned, &shared.read_ahead) as u64;
+                }
                 source.ahead(&slots, &entry)?;
                 if !copy.entry(self.group.id, &mut source, &entry, rewrite.as_deref_mut())? {
                     shared.note_corruption(&entry.corrupt(self.group.id, &file));
