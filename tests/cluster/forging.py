@@ -2,8 +2,11 @@
 
 The layouts are those of crates/wal/src/file.rs and frame.rs."""
 
+import mmap
+import os
 import struct
 
+from cluster import until
 from wire import crc32c
 
 PAGE, ALIGN, HEADER = 4096, 8, 64
@@ -25,11 +28,20 @@ def forge(node, value, other):
         seed = crc32c(data[SALT])
         frame = next(begin for begin in range(at // ALIGN * ALIGN, PAGE - 1, -ALIGN) if is_entry(data, begin, seed))
         forged = with_value(data[frame:], at - frame, other)
-        with path.open("r+b") as file:
-            file.seek(frame)
-            file.write(sealed(forged, frame, seed))
+        overwrite(path, frame, sealed(forged, frame, seed))
         return
     raise AssertionError(f"{value!r} is not in the WAL of node {node.id}")
+
+
+def overwrite(path, at, content):
+    """Writes with direct I/O, as the node does. Waits until the node has left these pages, since it writes its last one again."""
+    start, end = at - at % PAGE, at + len(content) + -(at + len(content)) % PAGE
+    with path.open("rb") as file, mmap.mmap(-1, end - start) as pages:
+        until(lambda: any(os.pread(file.fileno(), PAGE, end)), "the log has reached the next page")
+        pages[:] = os.pread(file.fileno(), end - start, start)
+        pages[at - start : at - start + len(content)] = content
+        with open(os.open(path, os.O_WRONLY | os.O_DIRECT), "wb", buffering=0) as direct:
+            os.pwrite(direct.fileno(), pages, start)
 
 
 def is_entry(data, begin, seed):

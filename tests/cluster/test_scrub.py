@@ -28,7 +28,7 @@ def wrong(topic):
 
 
 def values(topic):
-    return [b"before", right(topic), b"behind"]
+    return [b"before", right(topic), b"behind" * 1000]
 
 
 def written(cluster, topic, replicas):

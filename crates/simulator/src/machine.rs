@@ -257,6 +257,7 @@ impl Machine {
                 // Simulated clients write too little to fill the usual caches.
                 (host.wal.cache_bytes, host.wal.lag_cache_bytes) = (16 << 10, 64 << 10);
             }
+            disk.set_direct_alignment(MemoryDisk::DIRECT_ALIGNMENTS[seed as usize % 4]);
             drive.attach(&mut host, disk);
             let dying = about.clone();
             host.wal.on_fatal = Arc::new(move |why| {

@@ -1,10 +1,10 @@
-//! The frames of one flush. Each gets its offset when it is added; one gathering write then writes them all, without
-//! copying the bodies.
+//! The frames of one flush. Each gets its offset when it is added; one gathering write then writes them all.
 
 use std::io::{self, IoSlice};
 use std::ops::Range;
 
 use super::Body;
+use super::appender::Appender;
 use super::file::WalFile;
 use super::frame::{HEADER_LEN, Header, padding};
 
@@ -53,10 +53,19 @@ impl Batch {
         self.frames.get(range).unwrap_or_default()
     }
 
-    /// Writes all frames to `file`.
+    /// Writes all frames to `file`, through the page cache.
     pub fn write(&self, file: &WalFile) -> io::Result<()> {
+        self.encode(file.seed, |slices| file.write_all(slices, self.start))
+    }
+
+    /// Appends all frames to `file`, which `appender` has begun.
+    pub fn append(&self, file: &WalFile, appender: &mut Appender) -> io::Result<()> {
+        self.encode(file.seed, |slices| appender.append(file, slices, self.start))
+    }
+
+    fn encode(&self, seed: u32, write: impl FnOnce(&mut [IoSlice<'_>]) -> io::Result<()>) -> io::Result<()> {
         let headers: Vec<[u8; HEADER_LEN]> =
-            self.frames.iter().map(|(offset, header, _)| header.encode(file.seed, *offset)).collect();
+            self.frames.iter().map(|(offset, header, _)| header.encode(seed, *offset)).collect();
         let mut slices = Vec::with_capacity(self.frames.len() * 3);
         for (header, (_, _, body)) in headers.iter().zip(&self.frames) {
             slices.push(IoSlice::new(header));
@@ -68,6 +77,6 @@ impl Batch {
                 zeros => slices.push(IoSlice::new(zeros)),
             }
         }
-        file.write_all(&mut slices, self.start)
+        write(&mut slices)
     }
 }

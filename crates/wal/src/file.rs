@@ -162,6 +162,11 @@ impl WalFile {
         Ok(if intact { Opened::Intact(file) } else { Opened::Corrupt(file) })
     }
 
+    /// Opens the file again: see [`Disk::open_direct`].
+    pub fn open_direct(&self) -> io::Result<Box<dyn DiskFile>> {
+        self.disk.open_direct(&self.path)
+    }
+
     /// Length on disk in bytes.
     pub fn len(&self) -> u64 {
         self.len.load(Ordering::Relaxed)

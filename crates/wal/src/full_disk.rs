@@ -34,7 +34,11 @@ pub fn retry_until_space<T>(shared: &Shared, mut act: impl FnMut() -> io::Result
 
 /// Calls `act`. While it fails for lack of space, frees a part of the `next` file and tries again. `size` is
 /// the regular size of WAL files.
-pub fn borrowing(next: Option<&WalFile>, size: u64, act: impl Fn() -> io::Result<()>) -> io::Result<()> {
+pub fn borrowing(
+    next: Option<&WalFile>,
+    size: u64,
+    mut act: impl FnMut() -> io::Result<()>,
+) -> io::Result<()> {
     loop {
         match (act(), next) {
             (Err(error), Some(next)) if is_out_of_space(&error) && lend(next, size)? => {}

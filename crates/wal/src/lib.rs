@@ -38,6 +38,7 @@
 //! `recover.rs` describes how start-up reads this, `scan.rs` how a torn tail is distinguished from
 //! corruption, and `reclaim.rs` what is on disk at each step of a relocation.
 
+mod appender;
 mod batch;
 mod cache;
 mod checkpoint;

@@ -20,7 +20,7 @@ pub struct Stats {
     pub records: u64,
     /// Bytes written.
     pub bytes: u64,
-    /// Time spent in fsync.
+    /// Time spent in fsync, and in the write before it.
     pub fsync_total: Duration,
     /// The longest fsync.
     pub fsync_max: Duration,

@@ -23,13 +23,14 @@
 //! groups.
 
 use std::collections::VecDeque;
-use std::io::{self, IoSlice};
+use std::io;
 use std::ops::Range;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Instant;
 
+use super::appender::Appender;
 use super::batch::Batch;
 use super::cache::{Cache, ENTRY_OVERHEAD};
 use super::disk_pressure::is_out_of_space;
@@ -61,6 +62,7 @@ pub struct Writer {
     dir: PathBuf,
     preallocator: Preallocator,
     file: Arc<WalFile>,
+    appender: Appender,
     /// Where the next flush begins. `end` lies after it if a mark has opened that flush already.
     flush_start: u64,
     end: u64,
@@ -90,6 +92,7 @@ impl Writer {
             dir,
             preallocator,
             file,
+            appender: Appender::default(),
             flush_start: 0,
             end: 0,
             capacity: 0,
@@ -168,10 +171,10 @@ impl Writer {
     }
 
     /// Writes zeros over the first unused page of the file, and syncs it. The file's content does not change.
-    fn probe(&self) -> io::Result<()> {
+    fn probe(&mut self) -> io::Result<()> {
         let page = self.end.next_multiple_of(PAGE);
         if page + PAGE <= self.capacity {
-            match self.file.write_all(&mut [IoSlice::new(&[0; PAGE as usize])], page) {
+            match self.appender.clear_page(&self.file, page) {
                 Err(error) if is_out_of_space(&error) => {}
                 written => written?,
             }
@@ -240,9 +243,12 @@ impl Writer {
 
     fn write_batch(&mut self) -> io::Result<()> {
         let counters = &self.shared.counters;
-        retry_until_space(&self.shared, || self.batch.write(&self.file))?;
         let clock = &self.shared.options.clock;
-        let begun = clock.now();
+        // A direct write does the work that the sync does otherwise, so its time counts as that of the sync.
+        let begun = retry_until_space(&self.shared, || {
+            let begun = clock.now();
+            self.batch.append(&self.file, &mut self.appender).map(|()| begun)
+        })?;
         self.file.sync()?;
         self.flushed = clock.now();
         self.shared.queue.note_flush(self.flushed.duration_since(self.requested), self.batch.len());
@@ -307,7 +313,8 @@ impl Writer {
     fn rotate(&mut self, frame_len: u64) -> io::Result<()> {
         let next = self.preallocator.take(&self.shared)?.ok_or(io::ErrorKind::StorageFull)?;
         let size = self.shared.options.clamped_file_size();
-        retry_until_space(&self.shared, || borrowing(Some(&next), size, || self.seal()))?;
+        let shared = self.shared.clone();
+        retry_until_space(&shared, || borrowing(Some(&next), size, || self.seal()))?;
         self.file = adopt(&*self.shared.options.disk, &self.dir, next)?;
         self.begin_file()?;
         self.shared.reclaim.want();
@@ -320,12 +327,14 @@ impl Writer {
     }
 
     /// Writes and syncs the footer of the file, then frees the unused space after it.
-    fn seal(&self) -> io::Result<()> {
+    fn seal(&mut self) -> io::Result<()> {
+        self.appender.finish(&self.file)?;
         sealing::seal(&self.file, self.flush_start, self.end, &self.shared.live_groups())
     }
 
     /// Writes the checkpoint to the new file and syncs it. From then on the file is part of the WAL.
     fn begin_file(&mut self) -> io::Result<()> {
+        self.appender.begin(&self.file);
         (self.flush_start, self.end) = (PAGE, PAGE);
         self.batch = Batch::new(PAGE, PAGE);
         add_checkpoint(&self.shared, &mut self.batch);
@@ -357,7 +366,7 @@ impl Writer {
         let mut mark = Batch::new(self.flush_start, page);
         let (header, body) = self.changes.mark(page, |group, app| state_at_mark(&self.shared, group, app));
         mark.add(header, body);
-        match mark.write(&self.file) {
+        match mark.append(&self.file, &mut self.appender) {
             // The mark only helps recovery; the log is complete without it.
             Err(error) if is_out_of_space(&error) => return Ok(()),
             written => written?,

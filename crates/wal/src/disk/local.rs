@@ -7,7 +7,7 @@ use std::os::unix::fs::{DirBuilderExt, FileExt, OpenOptionsExt, PermissionsExt};
 use std::path::{self, Path};
 
 use rustix::buffer::spare_capacity;
-use rustix::fs::{Advice, FallocateFlags, FlockOperation, SeekFrom};
+use rustix::fs::{Advice, FallocateFlags, FlockOperation, Mode, OFlags, SeekFrom};
 use rustix::io::{Errno, ReadWriteFlags};
 
 use super::{Access, Disk, DiskFile, DiskLock, DiskSpace, Metadata};
@@ -29,6 +29,11 @@ impl Disk for LocalDisk {
             restrict_to_owner(&file, path)?;
         }
         Ok(Box::new(LocalFile(file)))
+    }
+
+    fn open_direct(&self, path: &Path) -> io::Result<Box<dyn DiskFile>> {
+        let file = rustix::fs::open(path, OFlags::WRONLY | OFlags::DIRECT | OFlags::CLOEXEC, Mode::empty())?;
+        Ok(Box::new(LocalFile(file.into())))
     }
 
     fn metadata(&self, path: &Path) -> io::Result<Metadata> {

@@ -11,6 +11,7 @@ use parking_lot::Mutex;
 
 use super::content::Content;
 use super::{Access, Disk, DiskFile, DiskLock, DiskSpace, Metadata, unreadable};
+use crate::file::PAGE;
 
 /// A disk in memory. Clones are the same disk.
 ///
@@ -25,6 +26,16 @@ pub struct MemoryDisk {
     changes_left: Arc<Mutex<Option<u64>>>,
     /// Whether the next sync fails.
     fails_to_sync: Arc<AtomicBool>,
+    direct_alignment: Arc<Mutex<DirectAlignment>>,
+}
+
+/// See [`MemoryDisk::set_direct_alignment`].
+struct DirectAlignment(Option<u64>);
+
+impl Default for DirectAlignment {
+    fn default() -> Self {
+        Self(Some(PAGE))
+    }
 }
 
 type Inode = Arc<Mutex<Content>>;
@@ -49,9 +60,19 @@ struct Names {
 struct MemoryFile {
     disk: MemoryDisk,
     content: Inode,
+    /// The alignment of writes, if the file is open for direct I/O.
+    alignment: Option<u64>,
 }
 
 impl MemoryDisk {
+    /// The alignments that simulations draw from. With half of them, the WAL falls back to the page cache.
+    pub const DIRECT_ALIGNMENTS: [Option<u64>; 4] = [Some(PAGE), Some(PAGE), Some(4 * PAGE), None];
+
+    /// Sets the alignment that direct I/O needs until the next crash or kill; `None`: the disk has no direct I/O.
+    pub fn set_direct_alignment(&self, alignment: Option<u64>) {
+        self.direct_alignment.lock().0 = alignment;
+    }
+
     /// Returns the disk as it is after a crash of the machine at this moment. `keeps` decides about each part of what
     /// was not synced.
     ///
@@ -219,7 +240,12 @@ impl Disk for MemoryDisk {
             self.take_change()?;
             content.lock().set_size(0);
         }
-        Ok(Box::new(MemoryFile { disk: self.clone(), content }))
+        Ok(Box::new(MemoryFile { disk: self.clone(), content, alignment: None }))
+    }
+
+    fn open_direct(&self, path: &Path) -> io::Result<Box<dyn DiskFile>> {
+        let alignment = Some(self.direct_alignment.lock().0.ok_or(io::ErrorKind::InvalidInput)?);
+        Ok(Box::new(MemoryFile { disk: self.clone(), content: self.names.lock().file(path)?, alignment }))
     }
 
     fn metadata(&self, path: &Path) -> io::Result<Metadata> {
@@ -303,6 +329,14 @@ impl Disk for MemoryDisk {
 }
 
 impl MemoryFile {
+    fn check_alignment(&self, slice: &[u8], offset: u64) -> io::Result<()> {
+        let Some(alignment) = self.alignment else { return Ok(()) };
+        let place = offset | slice.len() as u64;
+        // No error, because the caller's fallback would hide the mistake.
+        assert!((place | slice.as_ptr().addr() as u64).is_multiple_of(PAGE), "a direct write is not aligned");
+        if place.is_multiple_of(alignment) { Ok(()) } else { Err(io::ErrorKind::InvalidInput.into()) }
+    }
+
     /// Checks that the disk has the space for the file to grow to `size` bytes.
     fn check_space(&self, size: u64) -> io::Result<()> {
         let growth = size.saturating_sub(self.size()?);
@@ -321,6 +355,7 @@ impl DiskFile for MemoryFile {
     }
 
     fn write_at(&self, slices: &[IoSlice<'_>], offset: u64) -> io::Result<usize> {
+        slices.iter().try_for_each(|slice| self.check_alignment(slice, offset))?;
         self.disk.take_change()?;
         let bytes = slices.iter().fold(Vec::new(), |mut bytes, slice| {
             bytes.extend_from_slice(slice);

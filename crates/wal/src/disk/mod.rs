@@ -21,6 +21,11 @@ pub trait Disk: fmt::Debug + Send + Sync {
     /// Opens the file at `path`. Its name is durable once the directory has been synced.
     fn open(&self, path: &Path, access: Access) -> io::Result<Box<dyn DiskFile>>;
 
+    /// Opens an existing file for writes that bypass the page cache. Their offsets, lengths and memory must be aligned
+    /// to 4096 bytes; they fail with [`io::ErrorKind::InvalidInput`] if the disk needs more. Other handles of the file
+    /// read what was written, and their sync makes it durable.
+    fn open_direct(&self, path: &Path) -> io::Result<Box<dyn DiskFile>>;
+
     /// What is at `path`; [`io::ErrorKind::NotFound`] if nothing is.
     fn metadata(&self, path: &Path) -> io::Result<Metadata>;
 

@@ -46,6 +46,7 @@ fn start(random: &mut StdRng, mut disk: MemoryDisk) -> (MemoryDisk, Wal) {
     loop {
         disk = if random.random() { disk.crash(|| random.random()) } else { disk.kill() };
         disk.fail_after(lifetime(random));
+        disk.set_direct_alignment(MemoryDisk::DIRECT_ALIGNMENTS[random.random_range(0..4)]);
         let salts = Mutex::new(StdRng::seed_from_u64(random.random()));
         let options = Options {
             disk: Arc::new(disk.clone()),

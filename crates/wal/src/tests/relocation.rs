@@ -446,6 +446,8 @@ fn an_entry_that_is_corrupt_moves_as_such_and_holds_nothing_back() {
         let wal = manual_steps(dir.path());
         let log = wal.group(1);
         (0..3).for_each(|_| write(&log, 100));
+        // The next flush would repair the last page.
+        write(&wal.group(2), 6000);
         flip(&dir.path().join(file_name(1)), place(&wal, 1, 1) + at, 3);
         churn(&wal.group(2), 3);
         wal.reclaim().unwrap();
@@ -466,6 +468,7 @@ fn a_file_that_the_disk_could_not_read_whole_is_kept() {
     let dir = scratch();
     let wal = manual_steps(dir.path());
     (0..3).for_each(|_| write(&wal.group(1), 100));
+    write(&wal.group(2), 6000);
     let at = place(&wal, 1, 1);
     flip(&dir.path().join(file_name(1)), at + 70, 3);
     wal.inner.shared.file(1).unwrap().cannot_be_read_before(at + 4096);
