@@ -1,4 +1,15 @@
-//! Reading fixed-width integers off untrusted bytes, without ever panicking.
+//! Reading integers off untrusted bytes, without ever panicking.
+
+use bytes::BufMut;
+
+/// Writes an integer in LEB128: seven bits per byte, the lowest first.
+pub fn put_varint(out: &mut impl BufMut, mut value: u64) {
+    while value >= 0x80 {
+        out.put_u8(value as u8 | 0x80);
+        value >>= 7;
+    }
+    out.put_u8(value as u8);
+}
 
 /// A position in untrusted bytes.
 #[derive(Debug)]
@@ -26,6 +37,19 @@ impl<'a> Cursor<'a> {
     /// The next 8 bytes.
     pub fn u64(&mut self) -> Option<u64> {
         self.array().map(u64::from_le_bytes)
+    }
+
+    /// The next integer of [`put_varint`].
+    pub fn varint(&mut self) -> Option<u64> {
+        let (mut value, mut shift) = (0, 0);
+        loop {
+            let [byte] = self.array()?;
+            value |= u64::from(byte & 0x7f).checked_shl(shift)?;
+            if byte < 0x80 {
+                return Some(value);
+            }
+            shift += 7;
+        }
     }
 
     /// A count of things that take at least `each` bytes: rejected if the rest cannot hold them, so that it

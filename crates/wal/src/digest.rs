@@ -4,8 +4,11 @@
 use std::ops::Range;
 
 use bytes::{BufMut, BytesMut};
+use smallvec::SmallVec;
 
+use super::codec::{Cursor, put_varint};
 use super::extent::{Size, Slot};
+use super::frame::{ALIGN, HEADER_LEN};
 
 /// The number of slots in a block. Slots are read back a block at a time.
 pub const BLOCK: usize = if cfg!(test) { 3 } else { 2048 };
@@ -13,7 +16,7 @@ pub const BLOCK: usize = if cfg!(test) { 3 } else { 2048 };
 pub const SLOT: usize = 13;
 
 /// The digest of the slots of one extent.
-#[derive(Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Digest {
     /// The offset of the first slot in the file.
     at: u64,
@@ -24,11 +27,11 @@ pub struct Digest {
     /// Base after the last entry.
     pub end: u64,
     /// The blocks; the last may be shorter than [`BLOCK`].
-    blocks: Vec<Block>,
+    blocks: SmallVec<[Block; 1]>,
 }
 
 /// The digest of a block.
-#[derive(Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 struct Block {
     /// Base of the first entry, relative to the extent's.
     base: u32,
@@ -44,7 +47,7 @@ impl Digest {
     /// index relies on: there is at least one, and the bases ascend from 0 and stay within the extent.
     pub fn of(encoded: &[u8], at: u64, base: u64, end: u64) -> Option<Self> {
         let parts = encoded.chunks(BLOCK * SLOT);
-        let (mut blocks, mut begin, mut last) = (Vec::with_capacity(parts.len()), None, 0);
+        let (mut blocks, mut begin, mut last) = (SmallVec::<[Block; 1]>::with_capacity(parts.len()), None, 0);
         for part in parts {
             let slots: Vec<Slot> = decode(part).collect();
             let first = slots.first()?;
@@ -57,6 +60,41 @@ impl Digest {
         }
         let sane = blocks.first()?.base == 0 && u64::from(last) <= end.checked_sub(base)?;
         sane.then_some(Self { at, count: encoded.len() / SLOT, begin: begin?, end, blocks })
+    }
+
+    /// Encodes the digest of an extent that begins at `base`.
+    pub fn pack(&self, base: u64, out: &mut impl BufMut) {
+        for number in [self.at, self.count as u64, self.begin.into(), self.end - base] {
+            put_varint(out, number);
+        }
+        for (number, Block { base, crc, size }) in self.blocks.iter().enumerate() {
+            if number > 0 {
+                put_varint(out, u64::from(*base));
+            }
+            out.put_u32_le(*crc);
+            put_varint(out, size.bodies);
+            put_varint(out, size.frames - size.bodies - (self.slots_of(number).len() * HEADER_LEN) as u64);
+        }
+    }
+
+    /// Decodes what [`pack`](Self::pack) has written. `None` unless some slots can have this digest.
+    pub fn unpack(base: u64, cursor: &mut Cursor<'_>) -> Option<Self> {
+        let (at, count) = (cursor.varint()?, u32::try_from(cursor.varint()?).ok()? as usize);
+        let (begin, records) = (cursor.varint()?.try_into().ok()?, cursor.varint()?);
+        at.checked_add((count * SLOT) as u64)?;
+        let mut digest = Self { at, count, begin, end: base.checked_add(records)?, blocks: SmallVec::new() };
+        for number in 0..count.div_ceil(BLOCK) {
+            let base = if number > 0 { cursor.varint()?.try_into().ok()? } else { 0 };
+            let (crc, bodies, padding) = (cursor.u32()?, cursor.varint()?, cursor.varint()?);
+            let slots = digest.slots_of(number).len() as u64;
+            if bodies > slots * u64::from(u32::MAX) || padding >= slots * ALIGN {
+                return None;
+            }
+            let size = Size { bodies, frames: bodies + padding + slots * HEADER_LEN as u64 };
+            digest.blocks.push(Block { base, crc, size });
+        }
+        let ascends = digest.blocks.is_sorted_by_key(|block| block.base);
+        (ascends && u64::from(digest.blocks.last()?.base) <= records).then_some(digest)
     }
 
     /// The size of all entries.

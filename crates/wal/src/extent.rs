@@ -5,8 +5,10 @@
 //! entries. [`slots`](super::slots) reads slots back when they are needed.
 
 use std::ops::Range;
-use std::sync::Arc;
 
+use smallvec::{SmallVec, smallvec};
+
+use super::codec::{Cursor, put_varint};
 use super::digest::{BLOCK, Digest};
 use super::frame::{ALIGN, frame_len};
 use super::{EntryHeader, LogId};
@@ -47,7 +49,7 @@ pub struct Extent {
     /// Index after the last entry.
     next: u64,
     /// Their terms and leaders; the first run begins at `first`.
-    runs: Arc<[Run]>,
+    runs: SmallVec<[Run; 1]>,
     slots: Slots,
     /// The size of the entries in `counted`: those that were live when the extent was last counted.
     size: Size,
@@ -60,7 +62,7 @@ enum Slots {
     /// In memory, with the base after the last entry.
     InMemory(Vec<Slot>, u64),
     /// In the footer of the file. The footer may have more slots at the end, of entries that are discarded.
-    InFooter(Arc<Digest>),
+    InFooter(Digest),
 }
 
 /// The size of some entries, in bytes.
@@ -128,14 +130,14 @@ impl Located {
 impl Extent {
     /// An extent to be filled from the entry at index `first` on, which has base `base`.
     pub fn empty(file: u64, first: u64, base: u64) -> Self {
-        let (runs, slots, size) = (Arc::default(), Slots::InMemory(Vec::new(), base), Size::default());
+        let (runs, slots, size) = (SmallVec::new(), Slots::InMemory(Vec::new(), base), Size::default());
         Self { file, first, base, next: first, runs, slots, size, counted: first..first }
     }
 
     /// An extent whose slots are in the footer of its file.
-    pub fn filed(file: u64, first: u64, base: u64, runs: Vec<Run>, digest: Digest) -> Self {
+    pub fn filed(file: u64, first: u64, base: u64, runs: SmallVec<[Run; 1]>, digest: Digest) -> Self {
         let (next, size) = (first + digest.count as u64, digest.size());
-        let (runs, slots) = (runs.into(), Slots::InFooter(Arc::new(digest)));
+        let slots = Slots::InFooter(digest);
         Self { file, first, base, next, runs, slots, size, counted: first..next }
     }
 
@@ -167,7 +169,7 @@ impl Extent {
 
     /// Drops the slots from memory. They must be durable in the footer.
     pub fn move_slots_to_footer(&mut self, digest: Digest) {
-        self.slots = Slots::InFooter(Arc::new(digest));
+        self.slots = Slots::InFooter(digest);
     }
 
     /// Whether `other` has the same entries, wherever the slots are.
@@ -288,7 +290,7 @@ impl Extent {
             *end = void.first().map_or(*end, |slot| self.base + u64::from(slot.base));
             self.size = self.size.minus(Size::of(&void));
             self.counted.end = index;
-            self.runs = self.runs.iter().filter(|run| run.first < index).copied().collect();
+            self.runs.retain(|run| run.first < index);
         }
     }
 
@@ -306,8 +308,7 @@ impl Extent {
         let Slots::InMemory(slots, end) = &mut self.slots else { return };
         let EntryHeader { id, base, count, .. } = entry.header;
         if self.runs.last().is_none_or(|run| (run.term, run.leader) != (id.term, id.leader)) {
-            let run = Run { first: id.index, term: id.term, leader: id.leader };
-            self.runs = self.runs.iter().copied().chain([run]).collect();
+            self.runs.push(Run { first: id.index, term: id.term, leader: id.leader });
         }
         let slot = entry.slot(self.base);
         slots.push(slot);
@@ -315,6 +316,93 @@ impl Extent {
         self.next += 1;
         self.size = self.size.plus(slot.size());
         self.counted.end = self.next;
+    }
+}
+
+/// Encodes or decodes the extents of a log, each by its difference from the one before. The encoding is used in
+/// memory only.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct DeltaCodec {
+    file: u64,
+    next: u64,
+    end: u64,
+    term: u64,
+    leader: u64,
+}
+
+impl DeltaCodec {
+    /// The extent does not begin where the one before ends.
+    const GAP: u64 = 1;
+    /// It has entries of another term or leader.
+    const NEW_RUNS: u64 = 2;
+    /// Some of its entries are purged or truncated.
+    const PARTIAL: u64 = 4;
+
+    /// Index after the last extent.
+    pub fn next(&self) -> u64 {
+        self.next
+    }
+
+    /// Encodes an extent that has this digest.
+    pub fn encode(&mut self, extent: &Extent, digest: &Digest, out: &mut Vec<u8>) {
+        let Extent { file, first, base, next, ref runs, size, ref counted, .. } = *extent;
+        let has_gap = (first, base) != (self.next, self.end);
+        let has_new_runs = runs[..] != [Run { first, term: self.term, leader: self.leader }];
+        let is_partial =
+            next - first != digest.count as u64 || *counted != (first..next) || size != digest.size();
+        let flags = u64::from(has_gap) * Self::GAP
+            + u64::from(has_new_runs) * Self::NEW_RUNS
+            + u64::from(is_partial) * Self::PARTIAL;
+        let put = |out: &mut Vec<u8>, numbers: &[u64]| {
+            for number in numbers {
+                put_varint(out, *number);
+            }
+        };
+        put(out, &[flags, file.wrapping_sub(self.file)]);
+        if has_gap {
+            put(out, &[first, base]);
+        }
+        if has_new_runs {
+            put(out, &[runs.len() as u64]);
+            for run in runs {
+                put(out, &[run.first, run.term, run.leader]);
+            }
+        }
+        digest.pack(base, out);
+        if is_partial {
+            put(out, &[next, counted.start, counted.end, size.bodies, size.frames]);
+        }
+        self.advance(extent);
+    }
+
+    /// Decodes the next extent; `None` at the end of the bytes.
+    pub fn decode(&mut self, cursor: &mut Cursor<'_>) -> Option<Extent> {
+        let (flags, file) = (cursor.varint()?, self.file.wrapping_add(cursor.varint()?));
+        let has = |flag| flags & flag != 0;
+        let (first, base) =
+            if has(Self::GAP) { (cursor.varint()?, cursor.varint()?) } else { (self.next, self.end) };
+        let runs = if has(Self::NEW_RUNS) {
+            (0..cursor.varint()?)
+                .map(|_| {
+                    Some(Run { first: cursor.varint()?, term: cursor.varint()?, leader: cursor.varint()? })
+                })
+                .collect::<Option<_>>()?
+        } else {
+            smallvec![Run { first, term: self.term, leader: self.leader }]
+        };
+        let mut extent = Extent::filed(file, first, base, runs, Digest::unpack(base, cursor)?);
+        if has(Self::PARTIAL) {
+            extent.next = cursor.varint()?;
+            extent.counted = cursor.varint()?..cursor.varint()?;
+            extent.size = Size { bodies: cursor.varint()?, frames: cursor.varint()? };
+        }
+        self.advance(&extent);
+        Some(extent)
+    }
+
+    fn advance(&mut self, extent: &Extent) {
+        let (term, leader) = extent.runs.last().map_or((0, 0), |run| (run.term, run.leader));
+        *self = Self { file: extent.file, next: extent.next, end: extent.end(), term, leader };
     }
 }
 

@@ -4,6 +4,7 @@
 //! and the checkpoint of the newest, start-up knows where every entry is without reading one.
 
 use bytes::{BufMut, Bytes, BytesMut};
+use smallvec::SmallVec;
 
 use super::codec::Cursor;
 use super::digest::{self, Digest, SLOT};
@@ -71,7 +72,7 @@ pub fn decode(body: &Bytes, at: u64, file: u64) -> Option<Vec<(GroupId, Extent)>
 fn decode_extent(cursor: &mut Cursor<'_>, end: u64, file: u64) -> Option<Extent> {
     let (first, base, end_base) = (cursor.u64()?, cursor.u64()?, cursor.u64()?);
     let count = cursor.count(RUN)?;
-    let mut runs = Vec::with_capacity(count);
+    let mut runs = SmallVec::<[Run; 1]>::with_capacity(count);
     for _ in 0..count {
         runs.push(Run { first: cursor.u64()?, term: cursor.u64()?, leader: cursor.u64()? });
     }

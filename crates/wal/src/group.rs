@@ -3,6 +3,7 @@
 //! The two differ by the changes that wait in the queue. Callers change the first at once. Once the frames of a change
 //! are durable, the writer replays them into the second, with the same code that recovery uses.
 
+use std::borrow::Cow;
 use std::collections::VecDeque;
 use std::ops::Range;
 use std::time::Instant;
@@ -115,8 +116,8 @@ impl Durable {
         let (first, last) = (self.index.at(entries.start), self.index.at(entries.end - 1));
         let (Some(first), Some(last)) = (first, last) else { return Ok(false) };
         Ok(last.id(entries.end - 1) == self.state.last
-            && base_at(first, entries.start)? == Some(self.state.purged_base)
-            && base_at(last, entries.end)? == Some(self.state.end)
+            && base_at(&first, entries.start)? == Some(self.state.purged_base)
+            && base_at(&last, entries.end)? == Some(self.state.end)
             && self.index.covers(entries))
     }
 }
@@ -166,7 +167,7 @@ pub enum Lookup<'a> {
     /// The number.
     Is(u64),
     /// Only the disk has it, in the slots of this extent.
-    In(&'a Extent),
+    In(Cow<'a, Extent>),
 }
 
 impl Group {
@@ -225,7 +226,7 @@ impl Log {
     }
 
     /// The extent with the entry at `index`, if the log holds it and it is durable.
-    pub fn on_disk(&self, index: u64) -> Option<&Extent> {
+    pub fn on_disk(&self, index: u64) -> Option<Cow<'_, Extent>> {
         let on_disk = self.state.first_index()..self.durable_end();
         on_disk.contains(&index).then(|| self.durable.index.at(index))?
     }
@@ -233,7 +234,7 @@ impl Log {
     /// Returns the sum of the body lengths of the entries in `range` that the log holds; the part of the
     /// range that is on disk; and the extents that the sum leaves out, because only the disk knows how much
     /// of them is in the range.
-    pub fn bytes(&self, range: Range<u64>) -> (u64, Range<u64>, Vec<&Extent>) {
+    pub fn bytes(&self, range: Range<u64>) -> (u64, Range<u64>, Vec<Extent>) {
         let start = range.start.max(self.state.first_index());
         let end = range.end.min(self.state.next_index());
         let durable = start..end.min(self.flushed_next);

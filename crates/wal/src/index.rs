@@ -5,23 +5,25 @@
 //! discards everything at its index and behind: **the live entry at an index is the last one written there**.
 //! That one rule makes footers of different files mergeable.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::borrow::Cow;
+use std::collections::BTreeSet;
 use std::ops::Range;
 
 use super::digest::Digest;
 use super::extent::{Extent, Located, Size};
+use super::extent_list::ExtentList;
 
 /// Where a group's entries lie.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default)]
 pub struct LogIndex {
-    extents: VecDeque<Extent>,
+    extents: ExtentList,
 }
 
 impl LogIndex {
     /// Adds an entry; it discards what was at its index and behind.
     pub fn push(&mut self, entry: &Located) {
         self.truncate(entry.header.id.index);
-        if let Some(last) = self.extents.back_mut()
+        if let Some(last) = self.extents.last_mut()
             && last.takes(entry)
         {
             return last.push(entry);
@@ -29,83 +31,94 @@ impl LogIndex {
         let (id, base) = (entry.header.id, entry.header.base);
         let mut extent = Extent::empty(entry.file, id.index, base);
         extent.push(entry);
-        self.extents.push_back(extent);
+        self.extents.push(extent);
     }
 
     /// Adds an extent written later than all others.
     pub fn extend(&mut self, extent: Extent) {
         self.truncate(extent.first);
-        self.extents.push_back(extent);
+        self.extents.push(extent);
     }
 
     /// Discards entries from `index` on.
     pub fn truncate(&mut self, index: u64) {
-        while self.extents.back().is_some_and(|extent| extent.first >= index) {
-            self.extents.pop_back();
+        if self.range().is_none_or(|range| range.end <= index) {
+            return;
         }
-        if let Some(last) = self.extents.back_mut() {
-            last.truncate(index);
-        }
+        self.extents.edit(&(index..u64::MAX), |extents| {
+            while extents.pop_back_if(|extent| extent.first >= index).is_some() {}
+            if let Some(last) = extents.back_mut() {
+                last.truncate(index);
+            }
+        });
     }
 
     /// Forgets the extents that end before `first`.
     pub fn purge(&mut self, first: u64) {
-        while self.extents.front().is_some_and(|extent| extent.next() <= first) {
-            self.extents.pop_front();
-        }
+        self.extents.edit(&(0..first), |extents| {
+            while extents.pop_front_if(|extent| extent.next() <= first).is_some() {}
+        });
     }
 
     /// The extent with the entry at `index`.
-    pub fn at(&self, index: u64) -> Option<&Extent> {
-        let after = self.extents.partition_point(|extent| extent.first <= index);
-        self.extents.get(after.checked_sub(1)?).filter(|extent| index < extent.next())
+    pub fn at(&self, index: u64) -> Option<Cow<'_, Extent>> {
+        self.extents.last_where(|first, _| first <= index).filter(|extent| index < extent.next())
     }
 
     /// The extent with the last entry whose base is at most `offset`.
-    pub fn with_offset(&self, offset: u64) -> Option<&Extent> {
-        let after = self.extents.partition_point(|extent| extent.base <= offset);
-        self.extents.get(after.checked_sub(1)?)
+    pub fn with_offset(&self, offset: u64) -> Option<Cow<'_, Extent>> {
+        self.extents.last_where(|_, base| base <= offset)
+    }
+
+    /// Changes the extent in `file` that begins at `first`, if there is one.
+    fn update(&mut self, file: u64, first: u64, change: impl FnOnce(&mut Extent)) {
+        self.extents.edit(&(first..first.saturating_add(1)), |extents| {
+            extents.iter_mut().rfind(|extent| (extent.file, extent.first) == (file, first)).map(change)
+        });
     }
 
     /// Must be called when the slots of the extent that begins at `first` are durable in the footer of
     /// `file`: only their digest stays in memory.
     pub fn move_slots_to_footer(&mut self, file: u64, first: u64, digest: Digest) {
-        let is_expected = |extent: &&mut Extent| extent.file == file && extent.first == first;
-        if let Some(extent) = self.extents.iter_mut().rev().find(is_expected) {
-            extent.move_slots_to_footer(digest);
-        }
+        self.update(file, first, |extent| extent.move_slots_to_footer(digest));
     }
 
     /// Replaces an extent by `filed`, which has the same entries and was read from a footer.
     pub fn replace(&mut self, filed: Extent) {
-        if let Some(extent) = self.extents.iter_mut().rev().find(|extent| extent.is_like(&filed)) {
-            *extent = filed;
-        }
+        self.update(filed.file, filed.first, |extent| {
+            if extent.is_like(&filed) {
+                *extent = filed;
+            }
+        });
     }
 
     /// Sets the size of the live entries of `counted`, which are those in `range`.
     pub fn count(&mut self, counted: &Extent, range: Range<u64>, size: Size) {
-        let is_expected = |extent: &&mut Extent| {
-            (extent.file, extent.first, extent.next()) == (counted.file, counted.first, counted.next())
-        };
-        if let Some(extent) = self.extents.iter_mut().find(is_expected) {
-            extent.count(range, size);
-        }
+        self.update(counted.file, counted.first, |extent| {
+            if extent.next() == counted.next() {
+                extent.count(range, size);
+            }
+        });
     }
 
     /// The range from the first to the last entry of the index; `None` if it has no entries.
     pub fn range(&self) -> Option<Range<u64>> {
-        Some(self.extents.front()?.first..self.extents.back()?.next())
+        self.extents.range()
     }
 
     /// The extents, in order.
-    pub fn extents(&self) -> impl DoubleEndedIterator<Item = &Extent> {
+    pub fn extents(&self) -> impl Iterator<Item = Cow<'_, Extent>> {
         self.extents.iter()
     }
 
+    /// The extents, the last one first.
+    pub fn newest_first(&self) -> impl Iterator<Item = Cow<'_, Extent>> {
+        self.extents.newest_first()
+    }
+
     /// The extents, in order.
-    pub fn into_extents(self) -> VecDeque<Extent> {
-        self.extents
+    pub fn into_extents(self) -> Vec<Extent> {
+        self.extents().map(Cow::into_owned).collect()
     }
 
     /// Points the index to `copies`, for the entries that still lie in the files `from`: others may have been
@@ -115,16 +128,18 @@ impl LogIndex {
         let copied = |extent: &Extent| {
             from.contains(&extent.file) && extent.first < range.end && range.start < extent.next()
         };
-        let Some(start) = self.extents.iter().position(copied) else { return false };
-        let mut rest = self.extents.split_off(start);
-        let mut end = range.start;
-        while let Some(extent) = rest.pop_front_if(|extent| copied(extent)) {
-            end = extent.next();
-        }
-        copies.truncate(end);
-        self.extents.append(&mut copies.extents);
-        self.extents.append(&mut rest);
-        true
+        self.extents.edit(&range, |extents| {
+            let Some(start) = extents.iter().position(copied) else { return false };
+            let mut rest = extents.split_off(start);
+            let mut end = range.start;
+            while let Some(extent) = rest.pop_front_if(|extent| copied(extent)) {
+                end = extent.next();
+            }
+            copies.truncate(end);
+            extents.extend(copies.into_extents());
+            extents.append(&mut rest);
+            true
+        })
     }
 
     /// Uses the entries of `segment` in place of the same ones in the WAL file `origin` and in older ones, from which they were copied:
@@ -134,36 +149,39 @@ impl LogIndex {
     /// since. An extent has the same entries if its last one has the same id: Raft's Log Matching Property
     /// guarantees that.
     pub fn prefer(&mut self, mut segment: Self, origin: u64, first: u64) {
-        let (Some(range), Some(file)) = (segment.range(), segment.extents.back().map(|last| last.file))
+        let (Some(range), Some(file)) =
+            (segment.range(), segment.newest_first().next().map(|last| last.file))
         else {
             return;
         };
-        let Some(start) = self.extents.iter().position(|one| one.next() > range.start) else { return };
-        let mut next = self.extents[start].first;
-        if next != range.start && range.start > first {
-            return;
-        }
-        let is_same = |one: &&Extent| {
-            let last = one.next() - 1;
-            let follows = one.first == std::mem::replace(&mut next, one.next());
-            let is_older = one.file == file || one.file <= origin;
-            follows && is_older && segment.at(last).is_some_and(|same| same.id(last) == one.id(last))
-        };
-        let same: Vec<&Extent> = self.extents.range(start..).take_while(is_same).collect();
-        let Some(next) = same.last().map(|last| last.next()) else { return };
-        if same.iter().any(|one| one.file != file) {
-            let rest = self.extents.split_off(start + same.len());
-            self.extents.truncate(start);
-            segment.truncate(next);
-            self.extents.extend(segment.extents);
-            self.extents.extend(rest);
-        }
+        self.extents.edit(&range, |extents| {
+            let Some(start) = extents.iter().position(|one| one.next() > range.start) else { return };
+            let mut next = extents[start].first;
+            if next != range.start && range.start > first {
+                return;
+            }
+            let is_same = |one: &&Extent| {
+                let last = one.next() - 1;
+                let follows = one.first == std::mem::replace(&mut next, one.next());
+                let is_older = one.file == file || one.file <= origin;
+                follows && is_older && segment.at(last).is_some_and(|same| same.id(last) == one.id(last))
+            };
+            let same: Vec<&Extent> = extents.range(start..).take_while(is_same).collect();
+            let Some(next) = same.last().map(|last| last.next()) else { return };
+            if same.iter().any(|one| one.file != file) {
+                let rest = extents.split_off(start + same.len());
+                extents.truncate(start);
+                segment.truncate(next);
+                extents.extend(segment.into_extents());
+                extents.extend(rest);
+            }
+        });
     }
 
     /// Whether all entries of `range` are there.
     pub fn covers(&self, range: Range<u64>) -> bool {
         let mut next = range.start;
-        for extent in &self.extents {
+        for extent in self.extents() {
             if extent.first <= next {
                 next = next.max(extent.next());
             }
@@ -173,22 +191,13 @@ impl LogIndex {
 
     /// Returns the size of the entries with an index in `range`, and the extents that it leaves out, because
     /// only the disk knows how much of them is in the range.
-    pub fn size_of(&self, range: &Range<u64>) -> (Size, Vec<&Extent>) {
-        let first = self.extents.partition_point(|extent| extent.next() <= range.start);
-        let within = self.extents.range(first..).take_while(|extent| extent.first < range.end);
-        let (mut size, mut unknown) = (Size::default(), Vec::new());
-        for extent in within {
-            match extent.size_of(range) {
-                Some(known) => size = size.plus(known),
-                None => unknown.push(extent),
-            }
-        }
-        (size, unknown)
+    pub fn size_of(&self, range: &Range<u64>) -> (Size, Vec<Extent>) {
+        self.extents.size_of(range)
     }
 
-    /// The extents in `file`.
+    /// The extents in `file`, which is not sealed.
     pub fn in_file(&self, file: u64) -> impl Iterator<Item = &Extent> {
-        self.extents.iter().filter(move |extent| extent.file == file)
+        self.extents.unpacked().filter(move |extent| extent.file == file)
     }
 }
 

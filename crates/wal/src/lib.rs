@@ -51,6 +51,7 @@ mod disk_pressure;
 mod erasure;
 mod error;
 mod extent;
+mod extent_list;
 mod failed_flush;
 mod file;
 mod footer;

@@ -117,8 +117,8 @@ impl GroupLog {
     pub fn sealed_next(&self) -> u64 {
         let tail = self.shared.files.read().last_key_value().map_or(0, |(seq, _)| *seq);
         let log = self.group.lock();
-        let mut sealed = log.durable.index.extents().rev().skip_while(|extent| !is_sealed(extent.file, tail));
-        sealed.next().map_or(log.state.first_index(), Extent::next)
+        let mut sealed = log.durable.index.newest_first().skip_while(|extent| !is_sealed(extent.file, tail));
+        sealed.next().map_or(log.state.first_index(), |extent| extent.next())
     }
 
     /// Returns the sum of the body lengths of the entries in `range` that the log holds. May read the disk if the range
@@ -127,7 +127,7 @@ impl GroupLog {
         let counted = self.retry_if_outdated(|| {
             let log = self.group.lock();
             let (mut bytes, durable, unknown) = log.bytes(range.clone());
-            let unknown: Vec<_> = unknown.into_iter().map(|extent| self.with_file(extent)).collect();
+            let unknown: Vec<_> = unknown.into_iter().map(|extent| self.with_file(&extent)).collect();
             drop(log);
             for extent in unknown {
                 let (file, extent) = extent?;
@@ -161,7 +161,7 @@ impl GroupLog {
             let (file, extent) = match log.locate(offset) {
                 None => return Ok(None),
                 Some(Lookup::Is(index)) => return Ok(Some(index)),
-                Some(Lookup::In(extent)) => self.with_file(extent)?,
+                Some(Lookup::In(extent)) => self.with_file(&extent)?,
             };
             drop(log);
             self.slots(&file, &extent).locate(offset).map(Some)
@@ -204,7 +204,7 @@ impl GroupLog {
                     Some((version, of, base)) if (version, of) == (log.version, index) => {
                         return Ok((log, Some(base)));
                     }
-                    _ => self.with_file(extent)?,
+                    _ => self.with_file(&extent)?,
                 },
             };
             let version = log.version;
@@ -242,7 +242,7 @@ impl GroupLog {
             let upto = if hot { end.min(log.hot_first()) } else { end }.min(extent.next());
             if extent.digest().is_some() {
                 bytes += extent.size_at_least(&(index..upto)).bodies as usize;
-                sources.push(Source::InFooter(file, extent.clone(), index..upto));
+                sources.push(Source::InFooter(file, extent.into_owned(), index..upto));
                 index = upto;
                 continue;
             }

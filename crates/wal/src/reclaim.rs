@@ -47,7 +47,7 @@ use super::file::{FIRST_SEGMENT, WalFile};
 use super::policy::{self, Reclamation};
 use super::relocate::{Copied, Rewrite, Selection};
 use super::segment::{self, Segment};
-use super::space::Holder;
+use super::space::movable_groups;
 use super::usage::Usage;
 use super::{DiskSpaceLevel, GroupId, Shared, Threads, WalError, disk_pressure, parallel};
 
@@ -166,7 +166,7 @@ impl Reclaimer {
                 // No file is deleted before all copies exist.
                 let budget = disk_pressure::free(self.disk(), &self.dir).unwrap_or(0) / 4;
                 let horizon = policy::horizon(&files, budget).max(erasure.horizon(&files, budget));
-                self.relocate(file, horizon.unwrap_or(file).max(file), &usage)
+                self.relocate(file, horizon.unwrap_or(file).max(file))
             }
         }
     }
@@ -205,7 +205,7 @@ impl Reclaimer {
     /// incomplete.
     fn delete_segments(&mut self, usage: &mut Usage) -> Result<(), WalError> {
         let is_dead = |segment: &Arc<Segment>| {
-            usage.holders_of(segment.name.number).is_empty()
+            usage.holders_of(segment.name.number).begin.is_none()
                 && !usage.quarantined.contains(&segment.name.group)
         };
         let (dead, kept) = usage.segments.iter().cloned().partition::<Vec<_>, _>(is_dead);
@@ -231,8 +231,7 @@ impl Reclaimer {
         if usage.quarantined.is_empty() && self.is_dir(&self.aside()) {
             self.disk().remove_dir(&self.aside()).map_err(WalError::io("delete", &self.aside()))?;
         }
-        let is_over =
-            |file: &&Arc<WalFile>| usage.holders_of(file.seq).iter().all(|holder| holder.quarantined);
+        let is_over = |file: &&Arc<WalFile>| usage.holders_of(file.seq).movable_groups == 0;
         let over = usage.files.iter().take_while(is_over).count();
         for file in usage.files.drain(..over).collect::<Vec<_>>() {
             self.release_file(&file, !usage.quarantined.is_empty() && file.seq < self.begun)?;
@@ -291,20 +290,17 @@ impl Reclaimer {
 
     /// Writes one segment for each group with live entries in the files from `first` to `horizon`. That empties at
     /// least the first of them. Returns false if some entries could not be moved.
-    fn relocate(&mut self, first: u64, horizon: u64, usage: &Usage) -> Result<bool, WalError> {
+    fn relocate(&mut self, first: u64, horizon: u64) -> Result<bool, WalError> {
         self.prepare()?;
-        let (mut jobs, mut groups) = (Vec::new(), HashSet::new());
-        for file in first..=horizon {
-            let mut holders = usage.holders_of(file).to_vec();
-            holders.retain(|holder| !holder.quarantined && groups.insert(holder.group));
-            if !holders.is_empty() {
-                jobs.extend(self.select(file, horizon, &holders));
-            }
+        let (mut jobs, mut groups) = (Vec::new(), 0);
+        for (file, holders) in movable_groups(&self.shared, &(first..=horizon)) {
+            groups += holders.len();
+            jobs.extend(self.select(file, horizon, &holders));
         }
         let is_behind = horizon > first && self.shared.options.threads == Threads::All;
         let threads = if is_behind { jobs.len().div_ceil(GROUPS_PER_THREAD).min(MAX_THREADS) } else { 1 };
         let (copied, copying) = self.copy_all(jobs, threads);
-        let all = copied.len() == groups.len();
+        let all = copied.len() == groups;
         Ok(self.install(copied, copying)? && all)
     }
 
@@ -360,13 +356,13 @@ impl Reclaimer {
     }
 
     /// Plans a segment for each holder of `file`.
-    fn select(&mut self, file: u64, horizon: u64, holders: &[Holder]) -> Vec<CopyJob> {
+    fn select(&mut self, file: u64, horizon: u64, holders: &[GroupId]) -> Vec<CopyJob> {
         let merged_up_to = self.shared.options.clamped_file_size() / 8;
-        let mut states = self.states_at_head(file, holders.iter().map(|holder| holder.group).collect());
+        let mut states = self.states_at_head(file, holders.iter().copied().collect());
         let jobs = holders.iter().filter_map(|holder| {
-            let group = self.shared.live.read().get(&holder.group).cloned()?;
+            let group = self.shared.live.read().get(holder).cloned()?;
             let selection = Selection::of(&group, file, horizon, merged_up_to)?;
-            let state = states.remove(&holder.group).filter(|_| selection.head() == Some(file));
+            let state = states.remove(holder).filter(|_| selection.head() == Some(file));
             Some(self.job(selection, state))
         });
         jobs.collect()

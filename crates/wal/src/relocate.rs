@@ -72,7 +72,8 @@ impl Selection {
     pub fn of(group: &Arc<Group>, file: u64, horizon: u64, limit: u64) -> Option<Self> {
         let log = group.lock();
         let first = log.durable.state.first_index();
-        let all: Vec<&Extent> = log.durable.index.extents().collect();
+        let decoded: Vec<_> = log.durable.index.extents().collect();
+        let all: Vec<&Extent> = decoded.iter().map(AsRef::as_ref).collect();
         let begin = all.iter().position(|extent| extent.file == file)?;
         let mut end = all.iter().rposition(|extent| extent.file == file)? + 1;
         let live = |extents: &[&Extent]| {
@@ -104,7 +105,7 @@ impl Selection {
         let log = group.lock();
         let first = log.durable.state.first_index();
         let sealed = log.durable.index.extents().take_while(|extent| segment::is_sealed(extent.file, tail));
-        let all: Vec<&Extent> = sealed.collect();
+        let all: Vec<_> = sealed.collect();
         let files = all.chunk_by(|one, other| one.file == other.file && segment::is_segment(one.file));
         let (mut chosen, mut bytes): (Vec<&Extent>, u64) = (Vec::new(), 0);
         for file in files {
@@ -113,7 +114,7 @@ impl Selection {
                 continue;
             }
             bytes += file.iter().map(|extent| extent.live_size(&(first..u64::MAX)).frames).sum::<u64>();
-            chosen.extend(file);
+            chosen.extend(file.iter().map(AsRef::as_ref));
         }
         let consecutive = chosen.is_sorted_by(|one, next| one.next() == next.first);
         let movable = !log.durable.quarantined && consecutive && !chosen.is_empty();

@@ -42,7 +42,7 @@ pub fn seal_segment(
     let mut footer = FooterBuilder::new(end);
     let mut digests = Vec::new();
     for extent in index.extents() {
-        digests.push((extent.first, footer.add(group, extent).ok_or_else(no_slots)?));
+        digests.push((extent.first, footer.add(group, &extent).ok_or_else(no_slots)?));
     }
     close(file, end, end, footer, origin)?;
     for (first, digest) in digests {

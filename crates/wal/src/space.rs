@@ -1,12 +1,12 @@
 //! The use of the disk: how many live bytes each group has in each file.
 
-use std::collections::HashMap;
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, HashMap};
+use std::ops::RangeInclusive;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use super::extent::Extent;
 use super::file::WalFile;
-use super::group::Log;
 use super::slots::SlotReader;
 use super::{GroupId, Shared};
 
@@ -53,23 +53,38 @@ pub enum FileKind {
     Segment,
 }
 
-/// A group's share of a file.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Holder {
-    /// The group.
-    pub group: GroupId,
-    /// Length of its live frames there.
+/// The groups with live entries in a file, according to what is durable. Its size does not depend on their number.
+#[derive(Clone, Debug, Default)]
+pub struct Holders {
+    /// The number of groups that are not quarantined.
+    pub movable_groups: u64,
+    /// Length of their live frames.
+    pub movable_bytes: u64,
+    /// Whether some of their entries are not committed.
+    pub has_uncommitted: bool,
+    /// Length of the live frames of all groups.
     pub live: u64,
-    /// Offset of its first entry there.
-    pub begin: u64,
-    /// Whether all its entries there are committed.
-    pub committed: bool,
-    /// Whether the group is quarantined: its index may be incomplete.
-    pub quarantined: bool,
+    /// Offset of the first entry; `None` if no group has one.
+    pub begin: Option<u64>,
+    /// See [`FileSpace::pinned_by`].
+    largest: Vec<(GroupId, u64)>,
 }
 
-/// The shares of the groups in each file, by the file's number, according to what is durable.
-pub type Holders = HashMap<u64, Vec<Holder>>;
+impl Holders {
+    fn add_group(&mut self, group: GroupId, live: u64, is_movable: bool) {
+        self.live += live;
+        if is_movable {
+            self.movable_groups += 1;
+            self.movable_bytes += live;
+        }
+        let rank =
+            self.largest.partition_point(|&(other, bytes)| (Reverse(bytes), other) < (Reverse(live), group));
+        if rank < NAMED {
+            self.largest.truncate(NAMED - 1);
+            self.largest.insert(rank, (group, live));
+        }
+    }
+}
 
 /// Updates the size of the live entries in the groups' indexes. If a part of an extent has been purged, the
 /// size of the rest must be read from the disk. Must be called without any lock. An extent that cannot be
@@ -79,7 +94,7 @@ pub fn count_live(shared: &Shared) {
         let (live, unknown) = {
             let log = group.lock();
             let live = log.durable.state.first_index()..u64::MAX;
-            let unknown = log.durable.index.size_of(&live).1.into_iter().cloned().collect::<Vec<_>>();
+            let unknown = log.durable.index.size_of(&live).1;
             (live, unknown)
         };
         for extent in unknown {
@@ -92,32 +107,39 @@ pub fn count_live(shared: &Shared) {
     }
 }
 
-/// Returns the shares of all groups in all files. Does not read the disk.
-pub fn holders(shared: &Shared) -> Holders {
-    let mut holders = Holders::new();
+/// Returns the holders of each file that has any, by the file's number. Does not read the disk.
+pub fn holders(shared: &Shared) -> HashMap<u64, Holders> {
+    let mut holders = HashMap::<_, Holders>::new();
     for group in shared.live_groups() {
         let log = group.lock();
-        for extent in log.durable.index.extents() {
-            let share = share(group.id, &log, extent);
+        let (entries, is_movable) = (log.durable.state.first_index()..u64::MAX, !log.durable.quarantined);
+        let committed = log.state.committed.map_or(0, |id| id.index.saturating_add(1));
+        let (mut extents, mut live) = (log.durable.index.extents().peekable(), 0);
+        while let Some(extent) = extents.next() {
             let of_file = holders.entry(extent.file).or_default();
-            match of_file.last_mut().filter(|last| last.group == group.id) {
-                Some(last) => {
-                    last.live += share.live;
-                    last.begin = last.begin.min(share.begin);
-                    last.committed &= share.committed;
-                }
-                None => of_file.push(share),
+            of_file.begin = Some(of_file.begin.unwrap_or(u64::MAX).min(extent.begin()));
+            of_file.has_uncommitted |= is_movable && extent.next() > committed;
+            live += extent.live_size(&entries).frames;
+            if extents.peek().is_none_or(|next| next.file != extent.file) {
+                of_file.add_group(group.id, std::mem::take(&mut live), is_movable);
             }
         }
     }
     holders
 }
 
-fn share(group: GroupId, log: &Log, extent: &Extent) -> Holder {
-    let live = extent.live_size(&(log.durable.state.first_index()..u64::MAX)).frames;
-    let committed = log.state.committed.map_or(0, |id| id.index.saturating_add(1));
-    let (committed, quarantined) = (extent.next() <= committed, log.durable.quarantined);
-    Holder { group, live, begin: extent.begin(), committed, quarantined }
+/// Returns the groups that have entries in `files` and are not quarantined, each under the oldest of its files.
+pub fn movable_groups(shared: &Shared, files: &RangeInclusive<u64>) -> BTreeMap<u64, Vec<GroupId>> {
+    let mut groups = BTreeMap::<_, Vec<_>>::new();
+    for group in shared.live_groups() {
+        let durable = &group.lock().durable;
+        let oldest =
+            durable.index.extents().map(|extent| extent.file).filter(|file| files.contains(file)).min();
+        if let Some(file) = oldest.filter(|_| !durable.quarantined) {
+            groups.entry(file).or_default().push(group.id);
+        }
+    }
+    groups
 }
 
 impl Space {
@@ -137,18 +159,8 @@ impl Space {
         space
     }
 
-    fn add(
-        &mut self,
-        kind: FileKind,
-        group: Option<GroupId>,
-        file: &Arc<WalFile>,
-        holders: Option<Vec<Holder>>,
-    ) {
-        let mut pinned_by: Vec<_> =
-            holders.unwrap_or_default().iter().map(|holder| (holder.group, holder.live)).collect();
-        let live_bytes = pinned_by.iter().map(|(_, live)| live).sum();
-        pinned_by.sort_by_key(|(group, live)| (u64::MAX - live, *group));
-        pinned_by.truncate(NAMED);
+    fn add(&mut self, kind: FileKind, group: Option<GroupId>, file: &Arc<WalFile>, holders: Option<Holders>) {
+        let Holders { live: live_bytes, largest: pinned_by, .. } = holders.unwrap_or_default();
         let (seq, path, bytes_on_disk) = (file.seq, file.path.clone(), file.len());
         self.disk_bytes += bytes_on_disk;
         self.live_bytes += live_bytes;

@@ -18,6 +18,7 @@
 //! be compared with segments: they lack the entries that were truncated after it, and nothing is wrong with
 //! that.
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::contents::Hole;
@@ -58,7 +59,9 @@ impl SuspectRanges {
         }
         for run in extent.runs() {
             let Some(before) = run.first.checked_sub(1) else { continue };
-            let Some(holder) = (if before < extent.first { index.at(before) } else { Some(extent) }) else {
+            let Some(holder) =
+                (if before < extent.first { index.at(before) } else { Some(Cow::Borrowed(extent)) })
+            else {
                 continue;
             };
             let is_same_leader =
@@ -79,7 +82,8 @@ impl SuspectRanges {
         let remains = |suspect: &&SuspectRange| {
             groups.get(&suspect.group).is_some_and(|group| {
                 let first = group.state.first_index();
-                let is_older = |extent: &Extent| extent.file < suspect.file || is_segment(extent.file);
+                let is_older =
+                    |extent: Cow<'_, Extent>| extent.file < suspect.file || is_segment(extent.file);
                 first < suspect.next.min(group.state.next_index())
                     && group.index.at(first).is_some_and(is_older)
             })

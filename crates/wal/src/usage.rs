@@ -1,13 +1,13 @@
 //! The live data in each file, as input for the reclaimer.
 
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
 use super::file::{PAGE, WalFile};
 use super::group::Group;
 use super::policy::{FileUse, SegmentUse};
 use super::segment::Segment;
-use super::space::{self, Holder, Holders};
+use super::space::{self, Holders};
 use super::{GroupId, Shared};
 
 /// The use of the disk at the beginning of a reclaimer's step.
@@ -16,7 +16,7 @@ pub struct Usage {
     pub files: Vec<Arc<WalFile>>,
     /// The segments, oldest first.
     pub segments: Vec<Arc<Segment>>,
-    holders: Holders,
+    holders: HashMap<u64, Holders>,
     /// The groups that are quarantined.
     pub quarantined: HashSet<GroupId>,
 }
@@ -38,13 +38,13 @@ impl Usage {
     /// The files, as the policy sees them.
     pub fn file_uses(&self) -> Vec<FileUse> {
         let describe = |file: &Arc<WalFile>| {
-            let holders = self.holders_of(file.seq).iter().filter(|holder| !holder.quarantined);
+            let holders = self.holders_of(file.seq);
             FileUse {
                 seq: file.seq,
                 bytes: file.len(),
-                live: holders.clone().map(|holder| holder.live).sum(),
-                groups: holders.clone().count() as u64,
-                settled: holders.clone().all(|holder| holder.committed),
+                live: holders.movable_bytes,
+                groups: holders.movable_groups,
+                settled: !holders.has_uncommitted,
             }
         };
         self.files.iter().map(describe).collect()
@@ -56,19 +56,19 @@ impl Usage {
             let number = segment.name.number;
             let holders = self.holders_of(number);
             // The state at its head is rewritten with the entries.
-            let head = holders.iter().map(|holder| holder.begin - PAGE).min().unwrap_or(0);
+            let head = holders.begin.unwrap_or(0).saturating_sub(PAGE);
             SegmentUse {
                 number,
                 bytes: segment.file.len().saturating_sub(head),
-                live: holders.iter().map(|holder| holder.live).sum(),
-                movable: !holders.is_empty() && !holders.iter().any(|holder| holder.quarantined),
+                live: holders.live,
+                movable: holders.movable_groups > 0,
             }
         };
         self.segments.iter().map(describe).collect()
     }
 
     /// The groups with live entries in `file`.
-    pub fn holders_of(&self, file: u64) -> &[Holder] {
-        self.holders.get(&file).map(Vec::as_slice).unwrap_or_default()
+    pub fn holders_of(&self, file: u64) -> Holders {
+        self.holders.get(&file).cloned().unwrap_or_default()
     }
 }

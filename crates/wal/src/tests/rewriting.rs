@@ -134,7 +134,7 @@ fn a_long_body_that_goes_bad_behind_its_check_gets_no_new_checksum() {
     let wal = manual_steps(dir.path());
     let log = wal.group(1);
     write(&log, 3 << 19);
-    let extent = log.group.lock().durable.index.at(0).unwrap().clone();
+    let extent = log.group.lock().durable.index.at(0).unwrap().into_owned();
     let file = log.shared.file(extent.file).unwrap();
     let Ok(entry) = SlotReader::new(1, &file, &extent, None).get(0) else { panic!("it has a slot") };
     let mut source = Source::new(&file);

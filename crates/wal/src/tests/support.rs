@@ -162,7 +162,7 @@ pub fn place_of(
     file: impl Fn(u64) -> Option<Arc<WalFile>>,
 ) -> Located {
     let extent = index.at(entry).unwrap();
-    SlotReader::new(group, &file(extent.file).unwrap(), extent, None).get(entry).unwrap()
+    SlotReader::new(group, &file(extent.file).unwrap(), &extent, None).get(entry).unwrap()
 }
 
 /// The frames of the newest file, with their offsets.
