@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use super::extent::Extent;
 use super::file::WalFile;
-use super::footer;
+use super::footer::{self, Form};
 use super::frame::FrameType;
 use super::group::located;
 use super::index::LogIndex;
@@ -65,10 +65,16 @@ impl Contents {
     }
 }
 
-/// Returns the extents in the footer of a sealed file; `None` if it has no intact footer.
+/// Returns the extents in the footer of a sealed file; `None` if it has neither an intact summary nor
+/// an intact footer.
 pub fn in_footer(file: &WalFile) -> Result<Option<Vec<(GroupId, Extent)>>, WalError> {
-    let footer = read_footer(file).map_err(WalError::io("read", &file.path))?;
-    Ok(footer.and_then(|(at, body)| footer::decode(&body, at, file.seq)))
+    for form in [Form::Summary, Form::Full] {
+        let footer = read_footer(file, form).map_err(WalError::io("read", &file.path))?;
+        if let Some(extents) = footer.and_then(|(at, body)| footer::decode(&body, at, file.seq, form)) {
+            return Ok(Some(extents));
+        }
+    }
+    Ok(None)
 }
 
 /// Indexes the entries of all groups from their own frames, and lists what is corrupt.

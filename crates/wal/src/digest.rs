@@ -62,7 +62,7 @@ impl Digest {
         sane.then_some(Self { at, count: encoded.len() / SLOT, begin: begin?, end, blocks })
     }
 
-    /// Encodes the digest of an extent that begins at `base`.
+    /// Encodes the digest of an extent that begins at `base`. Summaries store this encoding.
     pub fn pack(&self, base: u64, out: &mut impl BufMut) {
         for number in [self.at, self.count as u64, self.begin.into(), self.end - base] {
             put_varint(out, number);
@@ -118,9 +118,18 @@ impl Digest {
         self.at + (start * SLOT) as u64..self.at + (end * SLOT) as u64
     }
 
-    /// Whether these are the bytes of the block.
-    pub fn is_intact(&self, block: usize, encoded: &[u8]) -> bool {
+    /// Whether the slots end at or before this offset of the file.
+    pub fn lies_before(&self, offset: u64) -> bool {
+        self.at + (self.count * SLOT) as u64 <= offset
+    }
+
+    /// Whether these are the bytes of the block, in an extent that begins at `base`. The order of the slots is
+    /// checked too, because start-up has not read those of a summary.
+    pub fn is_intact(&self, block: usize, encoded: &[u8], base: u64) -> bool {
+        let after = self.base_of(block + 1).map_or(self.end - base, u64::from);
         self.blocks.get(block).is_some_and(|known| known.crc == crc32c::crc32c(encoded))
+            && decode(encoded).next().map(|slot| slot.base) == self.base_of(block)
+            && decode(encoded).map(|slot| u64::from(slot.base)).chain([after]).is_sorted()
     }
 
     /// The relative base of the first entry in the block.

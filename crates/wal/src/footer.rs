@@ -2,6 +2,10 @@
 //!
 //! The footer lists the entries that were live when the file was sealed. With the footers of the older files
 //! and the checkpoint of the newest, start-up knows where every entry is without reading one.
+//!
+//! A footer has a slot for each entry, which start-up needs only to compute the [`Digest`]. A large footer is
+//! therefore followed by its *summary*: a second footer frame, with the digests in place of the slots. The summary
+//! is optional. Without an intact one, start-up reads the footer.
 
 use bytes::{BufMut, Bytes, BytesMut};
 use smallvec::SmallVec;
@@ -13,11 +17,23 @@ use super::frame::HEADER_LEN;
 use super::{Body, GroupId};
 
 const RUN: usize = 8 * 3;
+/// A smaller footer gets no summary, because reading it takes no longer.
+const MIN_SUMMARISED: usize = 16 << 10;
+
+/// How a footer frame describes the entries of an extent.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Form {
+    /// By their slots.
+    Full,
+    /// By the digest of the slots.
+    Summary,
+}
 
 /// The body of the footer frame.
 #[derive(Debug)]
 pub struct FooterBuilder {
     out: BytesMut,
+    summary: BytesMut,
     /// Where the body begins in the file.
     at: u64,
 }
@@ -25,7 +41,7 @@ pub struct FooterBuilder {
 impl FooterBuilder {
     /// The footer of a file whose frames end at `end`.
     pub fn new(end: u64) -> Self {
-        Self { out: BytesMut::new(), at: end + HEADER_LEN as u64 }
+        Self { out: BytesMut::new(), summary: BytesMut::new(), at: end + HEADER_LEN as u64 }
     }
 
     /// Adds an extent of `group`. Returns the digest that replaces the slots in memory once the footer is
@@ -33,6 +49,7 @@ impl FooterBuilder {
     pub fn add(&mut self, group: GroupId, extent: &Extent) -> Option<Digest> {
         let slots = extent.kept()?;
         let out = &mut self.out;
+        let start = out.len();
         out.put_u64_le(group);
         out.put_u64_le(extent.first);
         out.put_u64_le(extent.base);
@@ -43,10 +60,20 @@ impl FooterBuilder {
             out.put_u64_le(run.term);
             out.put_u64_le(run.leader);
         }
+        let head = start..out.len();
         out.put_u32_le(slots.len() as u32);
         let at = out.len();
         digest::encode(slots, out);
-        Digest::of(&out[at..], self.at + at as u64, extent.base, extent.end())
+        let digest = Digest::of(&out[at..], self.at + at as u64, extent.base, extent.end())?;
+        self.summary.put_slice(&out[head]);
+        digest.pack(extent.base, &mut self.summary);
+        Some(digest)
+    }
+
+    /// The body of the summary, if it spares start-up enough reading.
+    pub fn summary(&self) -> Option<Body> {
+        let pays = self.out.len() >= MIN_SUMMARISED.max(2 * self.summary.len());
+        pays.then(|| self.summary.clone().freeze().into())
     }
 
     /// The finished body.
@@ -56,12 +83,12 @@ impl FooterBuilder {
 }
 
 /// Reads the body of the footer of `file`, which begins at `at`. `None` if it is malformed.
-pub fn decode(body: &Bytes, at: u64, file: u64) -> Option<Vec<(GroupId, Extent)>> {
+pub fn decode(body: &Bytes, at: u64, file: u64, form: Form) -> Option<Vec<(GroupId, Extent)>> {
     let end = at + body.len() as u64;
     let mut cursor = Cursor::new(body);
     let mut extents = Vec::new();
     while let Some(group) = cursor.u64() {
-        extents.push((group, decode_extent(&mut cursor, end, file)?));
+        extents.push((group, decode_extent(&mut cursor, end, file, form)?));
     }
     cursor.rest().is_empty().then_some(extents)
 }
@@ -69,19 +96,26 @@ pub fn decode(body: &Bytes, at: u64, file: u64) -> Option<Vec<(GroupId, Extent)>
 /// Reads an extent of a footer whose body ends at `end`. Returns `None` unless the extent is what the index
 /// relies on: it has entries and a run that begins with the first of them, runs and bases ascend, and nothing
 /// overflows.
-fn decode_extent(cursor: &mut Cursor<'_>, end: u64, file: u64) -> Option<Extent> {
+fn decode_extent(cursor: &mut Cursor<'_>, end: u64, file: u64, form: Form) -> Option<Extent> {
     let (first, base, end_base) = (cursor.u64()?, cursor.u64()?, cursor.u64()?);
     let count = cursor.count(RUN)?;
     let mut runs = SmallVec::<[Run; 1]>::with_capacity(count);
     for _ in 0..count {
         runs.push(Run { first: cursor.u64()?, term: cursor.u64()?, leader: cursor.u64()? });
     }
-    let count = cursor.count(SLOT)?;
-    let at = end - cursor.left() as u64;
-    let digest = Digest::of(cursor.bytes(count * SLOT)?, at, base, end_base)?;
+    let digest = match form {
+        Form::Full => {
+            let count = cursor.count(SLOT)?;
+            let at = end - cursor.left() as u64;
+            Digest::of(cursor.bytes(count * SLOT)?, at, base, end_base)?
+        }
+        Form::Summary => {
+            Digest::unpack(base, cursor).filter(|digest| digest.end == end_base && digest.lies_before(end))?
+        }
+    };
     let sane = runs.first()?.first == first
         && runs.is_sorted_by(|a, b| a.first < b.first)
-        && first.checked_add(count as u64).is_some();
+        && first.checked_add(digest.count as u64).is_some();
     sane.then(|| Extent::filed(file, first, base, runs, digest))
 }
 
@@ -112,8 +146,9 @@ mod tests {
             (group, extent)
         });
         assert!(footer.add(9, &filed[0].1).is_none(), "its slots are not in memory");
+        assert_eq!(decode(&footer.summary.clone().freeze(), 9000, 4, Form::Summary).unwrap(), filed);
         let body = footer.finish().to_bytes();
-        let found = decode(&body, 5064, 4).unwrap();
+        let found = decode(&body, 5064, 4, Form::Full).unwrap();
         assert_eq!(found, filed);
         assert!(found.iter().all(|(_, found)| found.is_like(&extent())));
         let place = found[1].1.digest().unwrap().place_of(0);
@@ -125,16 +160,17 @@ mod tests {
         #[test]
         fn hostile_bytes_never_panic(
             patches in proptest::collection::vec((any::<usize>(), any::<u8>()), 0..8), cut: usize,
+            form in proptest::sample::select(&[Form::Full, Form::Summary][..]),
         ) {
             let mut footer = FooterBuilder::new(0);
             footer.add(7, &extent());
-            let mut bytes = footer.finish().to_bytes().to_vec();
+            let mut bytes = if form == Form::Full { footer.out } else { footer.summary }.to_vec();
             for (at, byte) in patches {
                 let at = at % bytes.len();
                 bytes[at] = byte;
             }
             bytes.truncate(cut % (bytes.len() + 1));
-            for (_, extent) in decode(&Bytes::from(bytes), 64, 4).unwrap_or_default() {
+            for (_, extent) in decode(&Bytes::from(bytes), 64, 4, form).unwrap_or_default() {
                 prop_assert!(extent.next() > extent.first && extent.id(extent.first).is_some());
             }
         }

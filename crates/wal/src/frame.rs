@@ -56,9 +56,10 @@ pub enum FrameType {
     CheckpointGroup = 9,
     /// Ends a checkpoint: lists the groups again.
     CheckpointTail = 10,
-    /// The index of a sealed file.
+    /// The index of a sealed file, or the summary of that index.
     Footer = 11,
-    /// The last frame of a sealed file: `index` is the footer's offset. In a segment, `base` is its origin.
+    /// The last frame of a sealed file: `index` is the footer's offset, and `term` that of its summary, or 0.
+    /// In a segment, `base` is its origin.
     Trailer = 12,
     /// A mark: everything before this frame is durable. A mark is the first frame of a flush. It may begin on the page
     /// after the place where the flush began; nothing was ever written in the gap. `mark.rs` has the body; it lists the

@@ -17,6 +17,7 @@
 use std::io;
 
 use super::file::{PAGE, WalFile};
+use super::footer::Form;
 use super::frame::{ALIGN, FrameType, HEADER_LEN, Header};
 
 /// The next item that the scanner finds.
@@ -268,9 +269,14 @@ pub fn read_trailer(file: &WalFile) -> io::Result<Option<Header>> {
 
 /// The footer of a file that was sealed and cut, found from its last frame: where its body begins, and the body. `None` if
 /// either is not intact.
-pub fn read_footer(file: &WalFile) -> io::Result<Option<(u64, bytes::Bytes)>> {
+pub fn read_footer(file: &WalFile, form: Form) -> io::Result<Option<(u64, bytes::Bytes)>> {
     let Some(trailer) = read_trailer(file)? else { return Ok(None) };
-    let (mut scanner, offset) = (Scanner::new(file), trailer.index);
+    let offset = match form {
+        Form::Full => trailer.index,
+        Form::Summary if (trailer.index + 1..file.len()).contains(&trailer.term) => trailer.term,
+        Form::Summary => return Ok(None),
+    };
+    let mut scanner = Scanner::new(file);
     let Some(footer) = scanner.header_at(offset)?.filter(|header| header.frame == FrameType::Footer) else {
         return Ok(None);
     };

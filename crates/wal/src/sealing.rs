@@ -54,10 +54,15 @@ pub fn seal_segment(
 /// Writes the footer and the trailer of `file`, whose frames end at `end`, syncs the file, and frees the
 /// unused space after them.
 fn close(file: &WalFile, flush_start: u64, end: u64, footer: FooterBuilder, origin: u64) -> io::Result<()> {
-    let footer = footer.finish();
+    let (summary, footer) = (footer.summary(), footer.finish());
     let mut batch = Batch::new(flush_start, end);
     batch.add(Header::with_body(FrameType::Footer, 0, &footer), footer);
-    batch.add(Header { index: end, base: origin, ..Header::new(FrameType::Trailer, 0) }, Body::empty());
+    let mut trailer = Header { index: end, base: origin, ..Header::new(FrameType::Trailer, 0) };
+    if let Some(summary) = summary {
+        trailer.term = batch.end();
+        batch.add(Header::with_body(FrameType::Footer, 0, &summary), summary);
+    }
+    batch.add(trailer, Body::empty());
     batch.write(file)?;
     file.sync()?;
     if file.len() > batch.end() {

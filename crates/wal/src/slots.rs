@@ -202,7 +202,7 @@ impl<'a> SlotReader<'a> {
         let place = digest.place_of(number);
         let mut encoded = vec![0; (place.end - place.start) as usize];
         match self.file.read_exact(&mut encoded, place.start) {
-            Ok(()) if digest.is_intact(number, &encoded) => {
+            Ok(()) if digest.is_intact(number, &encoded, self.extent.base) => {
                 let slots = digest::decode(&encoded).collect();
                 self.keep(digest, number, &slots);
                 Ok(slots)

@@ -16,4 +16,5 @@ mod relocation;
 mod revived;
 mod rewriting;
 mod segments;
+mod summaries;
 mod support;
