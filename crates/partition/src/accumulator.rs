@@ -19,6 +19,7 @@ use parking_lot::Mutex;
 use tokio::runtime::Handle;
 use tokio::sync::{Notify, oneshot};
 
+use super::linger::Urgency;
 use super::{LivePartition, proposer};
 use chronik_log::{BatchSummary, NewMarker};
 use chronik_raft::Group;
@@ -146,7 +147,17 @@ impl LivePartition {
         self.append_registered(batch, None)
     }
 
+    /// Like [`append`](Self::append), for a producer that sends further batches without waiting for this one. The
+    /// batch may wait some milliseconds for them.
+    pub fn append_pipelined(self: &Arc<Self>, batch: NewBatch) -> Appending {
+        self.enqueue_with(Item::Batch(batch, None), Urgency::Pipelined)
+    }
+
     pub(super) fn enqueue(self: &Arc<Self>, item: Item) -> Appending {
+        self.enqueue_with(item, Urgency::Urgent)
+    }
+
+    fn enqueue_with(self: &Arc<Self>, item: Item, urgency: Urgency) -> Appending {
         let (answer, receiver) = oneshot::channel();
         let size = item.bytes();
         let start = {
@@ -170,6 +181,7 @@ impl LivePartition {
             inner.waiting.push_back(Queued { item, answer });
             !std::mem::replace(&mut inner.running, true)
         };
+        self.node.tick.note_arrival(size, urgency);
         if start {
             let runtime = self.group().map_or_else(Handle::current, |group| group.runtime().clone());
             runtime.spawn(proposer::run(self.clone()));

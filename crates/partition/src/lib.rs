@@ -24,6 +24,7 @@ mod deletion;
 mod expiry;
 mod fence;
 mod leadership;
+mod linger;
 mod machine;
 mod offsets;
 mod prefix;

@@ -5,16 +5,19 @@
 //! single record on an idle node is therefore sent at once, and the busier the CPU and disks are, the more
 //! each tick carries. A slow proposal delays the others by at most [`MAX_INTERVAL`].
 //!
-//! Must never: let a proposal wait while no other is in flight.
+//! Must never: let a proposal wait while no other is in flight, except to [linger](super::linger).
 
 use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::{Notify, mpsc, oneshot};
+use tokio::time::Instant;
 
-/// The longest time from one tick to the next. tokio's timers add up to a millisecond.
+use super::linger::{Linger, Urgency};
+
+/// The longest time that a tick waits for the last one. tokio's timers add up to a millisecond.
 const MAX_INTERVAL: Duration = Duration::from_millis(2);
 
 /// Permission to begin a proposal. The next tick waits until it is dropped.
@@ -27,9 +30,19 @@ pub(super) struct Permit {
 pub(super) struct BatchingTick {
     /// The waiters for the next tick; `None` while no task drives the tick.
     waiting: Mutex<Option<Vec<oneshot::Sender<Permit>>>>,
+    linger: Mutex<Linger>,
+    /// Ends the wait of a tick that lingers.
+    hurry: Notify,
 }
 
 impl BatchingTick {
+    /// Must be called for each item that a partition queues.
+    pub(super) fn note_arrival(&self, bytes: usize, urgency: Urgency) {
+        if self.linger.lock().arrive(bytes, urgency, Instant::now()) {
+            self.hurry.notify_waiters();
+        }
+    }
+
     /// Waits for the next tick. There is no permit if the runtime that drove the tick is shutting down.
     pub(super) async fn next(self: &Arc<Self>) -> Option<Permit> {
         let (sender, turn) = oneshot::channel();
@@ -44,7 +57,9 @@ impl BatchingTick {
     }
 
     async fn drive(self: Arc<Self>) {
-        while let Some(waiting) = self.take_waiting() {
+        while let Some(mut waiting) = self.take_waiting() {
+            self.linger().await;
+            waiting.extend(self.waiting.lock().iter_mut().flat_map(std::mem::take));
             let (in_flight, mut all_ended) = mpsc::channel(1);
             for sender in waiting {
                 drop(sender.send(Permit { _in_flight: in_flight.clone() }));
@@ -52,6 +67,15 @@ impl BatchingTick {
             drop(in_flight);
             let _ = tokio::time::timeout(MAX_INTERVAL, all_ended.recv()).await;
         }
+    }
+
+    async fn linger(&self) {
+        let (hurry, since) = (self.hurry.notified(), Instant::now());
+        let deadline = self.linger.lock().deadline(since);
+        if let Some(deadline) = deadline {
+            let _ = tokio::time::timeout_at(deadline, hurry).await;
+        }
+        self.linger.lock().tick(deadline.map(|_| since), Instant::now());
     }
 
     /// Takes the waiters. If there are none, the task has to end.
@@ -66,9 +90,56 @@ impl BatchingTick {
 #[cfg(test)]
 mod tests {
     use futures::future::join_all;
-    use tokio::time::Instant;
+    use tokio::time::sleep;
 
     use super::*;
+    use crate::linger::INTERVAL;
+
+    const MS: Duration = Duration::from_millis(1);
+
+    /// Queues an item after `delay`. Returns its tick and how long it has waited for it.
+    async fn send(
+        tick: &Arc<BatchingTick>,
+        delay: Duration,
+        bytes: usize,
+        urgency: Urgency,
+    ) -> (Instant, Duration) {
+        sleep(delay).await;
+        let sent = Instant::now();
+        tick.note_arrival(bytes, urgency);
+        tick.next().await;
+        (Instant::now(), sent.elapsed())
+    }
+
+    /// Queues a hundred items, one each millisecond. Returns the number of their ticks, and the longest wait.
+    async fn stream(tick: &Arc<BatchingTick>, bytes: usize) -> (usize, Duration) {
+        let sent = join_all((0..100).map(|at| send(tick, MS * at, bytes, Urgency::Pipelined))).await;
+        (sent.chunk_by(|one, next| one.0 == next.0).count(), sent.iter().map(|one| one.1).max().unwrap())
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_light_stream_shares_ticks_and_a_heavy_one_does_not_wait() {
+        let (ticks, longest) = stream(&Arc::default(), 1000).await;
+        assert!(ticks <= 26 && longest <= INTERVAL, "{ticks} {longest:?}");
+        assert_eq!(stream(&Arc::default(), 40_000).await, (100, Duration::ZERO));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn urgent_items_do_not_wait_beside_a_light_stream() {
+        let tick = Arc::default();
+        let urgent = join_all((0..9).map(|at| send(&tick, MS * 11 * at, 100, Urgency::Urgent)));
+        let ((ticks, _), urgent) = tokio::join!(stream(&tick, 1000), urgent);
+        assert!(ticks < 50 && urgent.iter().all(|(_, waited)| waited.is_zero()), "{ticks} {urgent:?}");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_client_that_only_seems_to_pipeline_loses_less_than_two_percent_of_its_time() {
+        let (tick, start) = (Arc::default(), Instant::now());
+        for _ in 0..3000 {
+            send(&tick, MS, 100, Urgency::Pipelined).await;
+        }
+        assert!(start.elapsed() < MS * 3060, "{:?}", start.elapsed());
+    }
 
     #[tokio::test(start_paused = true)]
     async fn proposals_one_after_the_other_never_wait() {

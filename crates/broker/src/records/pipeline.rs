@@ -26,6 +26,7 @@ use std::collections::HashMap;
 
 use parking_lot::Mutex;
 
+use super::overlap::Overlap;
 use chronik_log::Sequenced;
 use chronik_raft::GroupId;
 
@@ -52,6 +53,7 @@ pub struct Pipeline {
     lines: Mutex<HashMap<GroupId, Line>>,
     /// Held by the batch of this connection that is next to be [prepared](super::preparing).
     pub(super) awaits_worker: tokio::sync::Mutex<()>,
+    pub(super) overlap: Overlap,
 }
 
 impl Pipeline {

@@ -54,12 +54,18 @@ fn append(
     batch: Prepared,
     insists: bool,
     registered: Option<i64>,
+    is_pipelined: bool,
 ) -> Result<Appending, Failure> {
     let (bytes, summary) = batch.map_err(|e| {
         let error = ResponseError::try_from_code(e.kafka_code()).unwrap_or(ResponseError::CorruptMessage);
         Failure { records: e.records(), ..failed(error, e.to_string()) }
     })?;
-    Ok(partition.append_registered(NewBatch { bytes, summary, only_in_term: None, insists }, registered))
+    let batch = NewBatch { bytes, summary, only_in_term: None, insists };
+    Ok(if is_pipelined {
+        partition.append_pipelined(batch)
+    } else {
+        partition.append_registered(batch, registered)
+    })
 }
 
 /// Waits until a queued batch is committed.
@@ -114,7 +120,7 @@ impl Records {
         let outcome = self.append_anywhere(conn, group, offered, timeout);
         let (records, conn) = (self.clone(), conn.clone());
         async move {
-            let outcome = outcome.await;
+            let outcome = conn.overlap.track(outcome).await;
             match sequenced.filter(|_| is_out_of_order(&outcome)) {
                 Some(batch) if conn.reports_out_of_order(group, batch) => outcome,
                 Some(_) => records.send_again(group),
@@ -216,10 +222,13 @@ impl Records {
     ) -> impl Future<Output = Result<AppendedAt, Failure>> + Send + 'static {
         let Arrival { partition, records, rules, insists, writer, conn } = arrival;
         let source = (group, BatchHeader::parse(&records).map_or(-1, |header| header.producer_id));
+        // The commit of a transaction waits for its batches.
+        let is_pipelined = writer.is_none()
+            && conn.as_ref().is_some_and(|conn| conn.overlap.arrive(tokio::time::Instant::now()));
         let newcomer = writer.filter(|writer| !partition.is_in_transaction(writer.producer));
         let ready = match prepare_if_cheap(&records, &rules) {
             Some(batch) if newcomer.is_none() && !self.preparing.is_busy(source) => {
-                return Either::Left(answer(append(&partition, batch, insists, None)));
+                return Either::Left(answer(append(&partition, batch, insists, None, is_pipelined)));
             }
             ready => ready,
         };
@@ -236,7 +245,9 @@ impl Records {
             turn.wait().await;
             let registered = OptionFuture::from(registering).await.transpose().map_err(not_registered)?;
             let lost = || failed(ResponseError::UnknownServerError, "the batch could not be prepared");
-            prepared.ok_or_else(lost).and_then(|batch| append(&partition, batch, insists, registered))
+            prepared
+                .ok_or_else(lost)
+                .and_then(|batch| append(&partition, batch, insists, registered, is_pipelined))
         });
         Either::Right(
             queued.then(|queued| {

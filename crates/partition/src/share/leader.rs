@@ -25,6 +25,7 @@ use tokio::time::{Instant, sleep, sleep_until};
 use super::ShareError;
 use super::turns::Turns;
 use crate::LivePartition;
+use crate::linger::Urgency;
 use crate::proposer::next_permit;
 
 /// The pause after a round that failed although this node still leads, as during a handover.
@@ -202,7 +203,12 @@ impl Leader {
 
     async fn round(&self, partition: &LivePartition) -> bool {
         let has_changes = self.inner.lock().core.has_changes();
-        let _permit = if has_changes { next_permit(partition).await } else { None };
+        let _permit = if has_changes {
+            partition.node.tick.note_arrival(0, Urgency::Urgent);
+            next_permit(partition).await
+        } else {
+            None
+        };
         let entry = self.inner.lock().begin_round();
         match entry {
             Some(entry) => partition.propose_body(self.term, entry.into()).await.is_ok(),
