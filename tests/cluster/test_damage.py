@@ -121,7 +121,7 @@ DAMAGED = 30
 def small_files():
     """Three nodes that all of these tests leave alive and healthy. Who leads stays the leader, however busy it is, and only
     reads find damage."""
-    still = {"leader_load_check_interval_ms": 0, "scrub_interval_ms": 0}
+    still = {"leader_load_check_interval_ms": 0, "scrub_interval_ms": 0, "leader_cache_bytes": 0}
     with clusters.Cluster(3, settings=clusters.merged(clusters.SMALL_FILES, clusters.UNHURRIED, still)) as running:
         yield running
 

@@ -281,4 +281,7 @@ declare! {
     /// The time within which the bytes of permanently deleted records leave this node's files, in ms; 0: only
     /// when that frees much space. Records that are kept for more than 70% of this time are copied once.
     ERASE_WITHIN: Option<Duration> = ("erase_within_ms", "CHRONIK_ERASE_WITHIN_MS", integer(0, 366 * DAY_MS, 12 * DAY_MS));
+    /// Memory for the last minute's records of the partitions that this node leads, in bytes; at most an eighth
+    /// of its memory is used. New consumers read older records from the disk.
+    LEADER_CACHE_BYTES: u64 = ("leader_cache_bytes", "CHRONIK_LEADER_CACHE_BYTES", integer(0, i64::MAX, 256 << 20));
 }

@@ -157,6 +157,7 @@ impl<'a> Proposer<'a> {
             proposed: Instant::now(),
             _permit: permit,
         });
+        self.group.log().note_leadership();
         let (group, term) = (self.group.clone(), self.term);
         self.proposals
             .push_back(async move { group.propose(term, Command { count, base: 0, body }).await }.boxed());

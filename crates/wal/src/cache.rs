@@ -2,7 +2,8 @@
 //!
 //! Every entry first stays in the *window*, in the buffers in which it arrived. If a consumer of its group has
 //! lately lagged behind the window, the entry then moves to the *lag cache*. It is copied for that, because it may be
-//! a small part of its buffers. Groups without such consumers, as on most followers, take no memory there.
+//! a small part of its buffers. A part of the space that lagging consumers leave holds entries of the groups that this
+//! node leads, for consumers that are yet to come. A follower without consumers takes no memory there.
 //!
 //! Must never: admit an entry that was read from the disk. A replay of old entries would displace the new ones.
 
@@ -23,6 +24,8 @@ pub const ENTRY_OVERHEAD: u64 = 256;
 pub struct Cache {
     window: Fifo,
     lag: Fifo,
+    /// The entries that are in the lag cache only because this node leads their groups.
+    led: Fifo,
 }
 
 #[derive(Default)]
@@ -52,24 +55,31 @@ impl Cache {
             && let Some(oldest) = self.window.pop()
         {
             let mut log = oldest.group.lock();
-            if log.lagged_at.is_some_and(is_recent) {
+            let lags = log.lagged_at.is_some_and(is_recent);
+            if lags || (log.led_at.is_some_and(is_recent) && options.leader_cache_bytes > 0) {
                 let bytes = log.move_to_lag_cache(oldest.upto).max(ENTRY_OVERHEAD);
                 drop(log);
-                self.lag.push(Append { bytes, added: now, ..oldest });
+                let fifo = if lags { &mut self.lag } else { &mut self.led };
+                fifo.push(Append { bytes, added: now, ..oldest });
             } else {
                 log.evict(oldest.upto);
             }
         }
-        while let Some(added) = self.lag.appends.front().map(|oldest| oldest.added)
-            && (self.lag.bytes > options.lag_cache_bytes || !is_recent(added))
-            && let Some(oldest) = self.lag.pop()
-        {
-            oldest.group.lock().evict(oldest.upto);
-        }
+        self.lag.evict(options.lag_cache_bytes, now);
+        self.led.evict(options.leader_cache_bytes.min(options.lag_cache_bytes - self.lag.bytes), now);
     }
 }
 
 impl Fifo {
+    fn evict(&mut self, limit: u64, now: Instant) {
+        while let Some(added) = self.appends.front().map(|oldest| oldest.added)
+            && (self.bytes > limit || now.duration_since(added) >= MAX_LAG)
+            && let Some(oldest) = self.pop()
+        {
+            oldest.group.lock().evict(oldest.upto);
+        }
+    }
+
     fn push(&mut self, append: Append) {
         self.bytes += append.bytes;
         self.appends.push_back(append);

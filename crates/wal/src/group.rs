@@ -154,6 +154,8 @@ pub struct Log {
     lag_cache_next: u64,
     /// When a consumer last read entries that the lag cache had, or could have had.
     pub lagged_at: Option<Instant>,
+    /// When this node last proposed an entry as the leader.
+    pub led_at: Option<Instant>,
     /// The number of truncations. Entries that were written for an older version may have been truncated
     /// since.
     pub version: u64,
@@ -180,6 +182,7 @@ impl Group {
             hot: VecDeque::new(),
             lag_cache_next: 0,
             lagged_at: None,
+            led_at: None,
             version: 0,
             removed: false,
         };

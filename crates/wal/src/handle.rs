@@ -77,6 +77,12 @@ impl GroupLog {
         Ok(())
     }
 
+    /// Notes that this node leads the group now, so that consumers will read its new entries here: see
+    /// [`Options::leader_cache_bytes`](super::Options::leader_cache_bytes).
+    pub fn note_leadership(&self) {
+        self.group.lock().led_at = Some(self.shared.options.clock.now());
+    }
+
     /// Wakes the writer to flush what all groups have appended without waking it.
     pub fn wake_writer(&self) {
         self.shared.queue.wake();

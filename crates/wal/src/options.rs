@@ -20,6 +20,8 @@ pub struct Options {
     pub cache_bytes: u64,
     /// The maximum further memory for recent entries of groups whose consumers lag, in bytes.
     pub lag_cache_bytes: u64,
+    /// How much of that, if it is free, holds recent entries of the other groups that this node leads.
+    pub leader_cache_bytes: u64,
     /// The maximum memory for the positions of older entries of all groups together, in bytes.
     pub index_bytes: u64,
     /// The number of bytes waiting for the disk at which callers should pause. At four times this number
@@ -89,6 +91,7 @@ impl Default for Options {
             file_size: 256 * MIB,
             cache_bytes: 8 * MIB,
             lag_cache_bytes: 64 * MIB,
+            leader_cache_bytes: 0,
             index_bytes: 16 * MIB,
             queue_bytes: 256 * MIB,
             relocation_bytes_per_second: 0,
@@ -122,6 +125,7 @@ impl fmt::Debug for Options {
             .field("file_size", &self.file_size)
             .field("cache_bytes", &self.cache_bytes)
             .field("lag_cache_bytes", &self.lag_cache_bytes)
+            .field("leader_cache_bytes", &self.leader_cache_bytes)
             .field("index_bytes", &self.index_bytes)
             .field("queue_bytes", &self.queue_bytes)
             .field("relocation_bytes_per_second", &self.relocation_bytes_per_second)

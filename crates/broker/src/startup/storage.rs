@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use bytes::Bytes;
-use chronik_common::config::NodeConfig;
+use chronik_common::config::{NodeConfig, settings};
 use tokio_util::task::AbortOnDropHandle;
 use tracing::{error, warn};
 use uuid::Uuid;
@@ -33,7 +33,11 @@ impl Storage {
         }
         let data_dir = DataDir::new(disk.clone(), &config.data_dir);
         let known = data_dir.identity(config.node_id)?;
-        let options = Options { file_size: config.wal_file_size, ..host.wal.clone() };
+        let options = Options {
+            file_size: config.wal_file_size,
+            leader_cache_bytes: config.get(&settings::LEADER_CACHE_BYTES),
+            ..host.wal.clone()
+        };
         let (wal, recovered) = Wal::open(&config.wal_dir, options)?;
         for damage in &recovered.corruptions {
             error!("WAL corruption: {damage:?}; this node does not serve the affected groups");

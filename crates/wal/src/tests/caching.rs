@@ -12,7 +12,7 @@ use crate::cache::{ENTRY_OVERHEAD, MAX_LAG};
 use crate::disk::MemoryDisk;
 use crate::{Entry, GroupId, Options, Threads, Wal};
 
-/// A WAL whose window holds 4 entries of [`write`], and whose lag cache holds 16.
+/// A WAL whose window holds 4 entries of [`write`], and whose lag cache holds 16, or 8 for leaders.
 fn open() -> Wal {
     let (disk, clock) = (Arc::new(MemoryDisk::default()), Arc::new(Stopped(Mutex::new(Instant::now()))));
     Wal::open(Path::new("/wal"), Options { disk, clock, threads: Threads::None, ..tiny() }).unwrap().0
@@ -78,4 +78,15 @@ fn the_lag_cache_holds_no_buffer_of_a_producer_and_empties_when_the_consumer_has
     assert_eq!(cached(&wal), [0, 4]);
     write(&wal, &[1], 10);
     assert_eq!(cached(&wal), [4, 0]);
+}
+
+#[test]
+fn a_leader_keeps_entries_for_new_consumers_until_lagging_ones_need_the_space() {
+    let wal = open();
+    wal.group(1).note_leadership();
+    write(&wal, &[1, 2], 20);
+    assert_eq!(cached(&wal), [10, 2]);
+    consume(&wal, 2, 5);
+    write(&wal, &[1, 2], 20);
+    assert_eq!(cached(&wal), [2, 18]);
 }

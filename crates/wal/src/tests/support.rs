@@ -42,6 +42,7 @@ pub fn tiny() -> Options {
         file_size: 64 << 10,
         cache_bytes: 8 << 10,
         lag_cache_bytes: 32 << 10,
+        leader_cache_bytes: 16 << 10,
         index_bytes: 100,
         quiet: Duration::MAX,
         ..Options::default()
