@@ -414,6 +414,19 @@ impl AsyncWrite for Connection {
         Poll::Ready(Ok(taken))
     }
 
+    /// One write is one packet, with one delay, however many pieces it has.
+    fn poll_write_vectored(
+        self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        pieces: &[io::IoSlice<'_>],
+    ) -> Poll<io::Result<usize>> {
+        let mut packet = Vec::new();
+        for piece in pieces {
+            packet.extend_from_slice(&piece[..piece.len().min(WINDOW - packet.len())]);
+        }
+        self.poll_write(cx, &packet)
+    }
+
     fn poll_flush(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<io::Result<()>> {
         Poll::Ready(Ok(()))
     }

@@ -6,10 +6,11 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
-use chronik_tls::{NodeStream, NodeTls};
+use chronik_tls::NodeTls;
 use chronik_util::HostPort;
 use hyper_util::client::legacy::connect::HttpConnector;
 use hyper_util::rt::TokioIo;
+use tokio::time::timeout;
 use tonic::codegen::http::Uri;
 use tonic::codegen::{BoxFuture, Service, StdError};
 use tonic::transport::{Channel, Endpoint};
@@ -66,31 +67,42 @@ impl Dialer {
         self.tls.is_some()
     }
 
-    /// Connects to `address`, `host:port`.
+    /// Connects to the gRPC service at `address`, `host:port`.
     pub(super) async fn connect(&self, address: &str) -> Result<Channel, ConnectError> {
-        let endpoint = endpoint(address)?;
-        if let Some(network) = self.network.clone() {
-            let connector = CustomConnector { network, address: address.to_owned() };
-            return Ok(endpoint.connect_with_connector(connector).await?);
+        let connector = Connector { dialer: self.clone(), address: address.to_owned() };
+        endpoint(address)?.connect_with_connector(connector).await.map_err(|e| ConnectError::caused_by(&e))
+    }
+
+    /// Opens a stream of bytes to `address`, `host:port`.
+    pub(super) async fn open(&self, address: &str) -> Result<PeerStream, ConnectError> {
+        let uri = endpoint(address)?.uri().clone();
+        let dialled = timeout(DIAL_TIMEOUT, self.dial(address, uri)).await;
+        dialled.map_err(|e| ConnectError::caused_by(&e))?.map_err(|e| ConnectError::caused_by(&*e))
+    }
+
+    async fn dial(&self, address: &str, uri: Uri) -> Result<PeerStream, StdError> {
+        if let Some(network) = &self.network {
+            return Ok(timeout(CONNECT_TIMEOUT, network.connect(address)).await??);
         }
         let mut tcp = HttpConnector::new();
         tcp.set_nodelay(true);
         tcp.set_connect_timeout(Some(CONNECT_TIMEOUT));
-        let Some(tls) = self.tls.clone() else { return Ok(endpoint.connect_with_connector(tcp).await?) };
-        let mut node: HostPort = address.parse().map_err(|e| ConnectError::new(format!("{address}: {e}")))?;
+        let Some(tls) = &self.tls else { return Ok(PeerStream::new(tcp.call(uri).await?.into_inner())) };
+        let mut node: HostPort = address.parse().map_err(|e| format!("{address}: {e}"))?;
         node.host = self.server_name.clone().unwrap_or(node.host);
-        Ok(endpoint.connect_with_connector(TlsConnector { tls, node, tcp }).await?)
+        let stream = tcp.call(uri).await?.into_inner();
+        Ok(PeerStream::new(timeout(HANDSHAKE_TIMEOUT, tls.connect(&node, stream)).await??))
     }
 }
 
-/// Connects to one node over a network other than TCP.
+/// Connects a gRPC channel to one node.
 #[derive(Clone)]
-struct CustomConnector {
-    network: Arc<dyn PeerNetwork>,
+struct Connector {
+    dialer: Dialer,
     address: String,
 }
 
-impl Service<Uri> for CustomConnector {
+impl Service<Uri> for Connector {
     type Response = TokioIo<PeerStream>;
     type Error = StdError;
     type Future = BoxFuture<Self::Response, StdError>;
@@ -99,35 +111,9 @@ impl Service<Uri> for CustomConnector {
         Poll::Ready(Ok(()))
     }
 
-    fn call(&mut self, _: Uri) -> Self::Future {
-        let connecting = tokio::time::timeout(CONNECT_TIMEOUT, self.network.connect(&self.address));
-        Box::pin(async move { Ok(TokioIo::new(connecting.await??)) })
-    }
-}
-
-/// Connects to one node over TLS.
-#[derive(Clone)]
-struct TlsConnector {
-    tls: Arc<NodeTls>,
-    node: HostPort,
-    tcp: HttpConnector,
-}
-
-impl Service<Uri> for TlsConnector {
-    type Response = TokioIo<NodeStream>;
-    type Error = StdError;
-    type Future = BoxFuture<Self::Response, StdError>;
-
-    fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), StdError>> {
-        Poll::Ready(Ok(()))
-    }
-
     fn call(&mut self, uri: Uri) -> Self::Future {
-        let Self { tls, node, mut tcp } = self.clone();
-        Box::pin(async move {
-            let stream = tcp.call(uri).await?.into_inner();
-            Ok(TokioIo::new(tokio::time::timeout(HANDSHAKE_TIMEOUT, tls.connect(&node, stream)).await??))
-        })
+        let Self { dialer, address } = self.clone();
+        Box::pin(async move { dialer.dial(&address, uri).await.map(TokioIo::new) })
     }
 }
 
@@ -146,7 +132,7 @@ pub(super) fn message_of(status: &Status) -> String {
     said.chars().take(LONGEST).map(|c| if c.is_control() { ' ' } else { c }).collect()
 }
 
-/// The transport settings of every connection between nodes.
+/// The transport settings of every gRPC connection between nodes.
 fn endpoint(address: &str) -> Result<Endpoint, ConnectError> {
     let endpoint = Endpoint::from_shared(format!("http://{address}"))
         .map_err(|e| ConnectError::new(format!("{address}: {e}")))?;
@@ -217,14 +203,12 @@ impl ConnectError {
             _ => Self::wrong_answer(what),
         }
     }
-}
 
-impl From<tonic::transport::Error> for ConnectError {
     /// The innermost cause says what has happened.
-    fn from(e: tonic::transport::Error) -> Self {
+    fn caused_by(error: &(dyn std::error::Error + 'static)) -> Self {
         let mut kind = ErrorKind::Other;
-        let mut what = e.to_string();
-        let mut source = std::error::Error::source(&e);
+        let mut what = String::new();
+        let mut source = Some(error);
         while let Some(cause) = source {
             let io = cause.downcast_ref::<std::io::Error>();
             kind = match io.map(std::io::Error::kind) {

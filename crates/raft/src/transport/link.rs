@@ -11,6 +11,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::TryStreamExt;
 use parking_lot::Mutex;
 use prost::Message;
 use tokio::runtime::Handle;
@@ -18,14 +19,14 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
 use tokio::time::Instant;
 use tokio_util::sync::{CancellationToken, DropGuard};
 use tracing::{debug, info, warn};
-use uuid::Uuid;
 
-use super::dial::{CONNECT_TIMEOUT, ConnectError, Dialer, ErrorKind};
+use super::dial::{ConnectError, ErrorKind};
+use super::direct::stream::Frames;
 use super::meter::RpcMeter;
+use super::target::FrameSender;
+pub use super::target::Target;
 use super::wire::envelope::Body;
-use super::wire::peer_client::PeerClient;
 use super::wire::{Envelope, Frame, Ping};
-use super::{Class, MAX_FRAME_BYTES, PROTOCOLS, handshake};
 
 /// Frames are filled up to this size while messages wait.
 pub const FRAME_BYTES: usize = 1024 * 1024;
@@ -49,25 +50,6 @@ pub enum LinkError {
     /// The peer answered that it cannot process the request.
     #[error("node {0} rejected the request: {1}")]
     Refused(i32, String),
-}
-
-/// The peer that a link connects to, and what this node says about itself.
-#[derive(Clone)]
-pub struct Target {
-    /// This node's broker id.
-    pub me: i32,
-    /// The peer's broker id.
-    pub peer: i32,
-    /// `host:port`.
-    pub address: String,
-    /// How the connection is opened.
-    pub dialer: Dialer,
-    /// The cluster both must belong to.
-    pub cluster_id: String,
-    /// This node's data directory.
-    pub directory_id: Uuid,
-    /// Which stream this is.
-    pub class: Class,
 }
 
 /// Receives the events of a link. The end of the link is not an event.
@@ -339,7 +321,7 @@ impl Runner {
         let mut pause = RECONNECT_MIN;
         let mut last_error = String::new();
         loop {
-            match self.connect().await {
+            match self.target.connect().await {
                 Ok((frames, answers)) => {
                     pause = RECONNECT_MIN;
                     last_error.clear();
@@ -368,64 +350,23 @@ impl Runner {
         }
     }
 
-    async fn connect(&self) -> Result<(mpsc::Sender<Frame>, tonic::Streaming<Frame>), ConnectError> {
-        let channel = self.target.dialer.connect(&self.target.address).await?;
-        let mut client = PeerClient::new(channel)
-            .max_decoding_message_size(MAX_FRAME_BYTES)
-            .max_encoding_message_size(MAX_FRAME_BYTES);
-        let (frames, rx) = mpsc::channel(2);
-        let mut request = tonic::Request::new(tokio_stream::wrappers::ReceiverStream::new(rx));
-        let meta = request.metadata_mut();
-        handshake::advertise_protocols(meta);
-        for (key, value) in [
-            (handshake::CLUSTER, self.target.cluster_id.clone()),
-            (handshake::FROM, self.target.me.to_string()),
-            (handshake::TO, self.target.peer.to_string()),
-            (handshake::CLASS, self.target.class.to_string()),
-            (handshake::DIRECTORY, self.target.directory_id.to_string()),
-        ] {
-            meta.insert(key, value.parse().map_err(|_| ConnectError::new(format!("{key} is not ASCII")))?);
-        }
-        if let Some(Ok(address)) =
-            self.target.dialer.sender.as_ref().map(|address| address.to_string().parse())
-        {
-            meta.insert(handshake::ADDRESS, address);
-        }
-        let response = tokio::time::timeout(CONNECT_TIMEOUT, client.link(request))
-            .await
-            .map_err(|_| {
-                ConnectError::wrong_answer("it accepted the connection but does not respond".into())
-            })?
-            .map_err(|status| ConnectError::refusal(&status, &self.target.directory_id))?;
-        let speaks = handshake::protocols(response.metadata());
-        let protocol = handshake::agree(self.target.me, PROTOCOLS, self.target.peer, speaks)
-            .map_err(ConnectError::wrong_answer)?;
-        debug!(peer = self.target.peer, class = %self.target.class, protocol, "connected");
-        Ok((frames, response.into_inner()))
-    }
-
     /// Sends and receives until either direction of the stream ends.
     async fn exchange_frames(
         &self,
         queue: &mut mpsc::UnboundedReceiver<Outgoing>,
-        frames: mpsc::Sender<Frame>,
-        mut answers: tonic::Streaming<Frame>,
+        frames: FrameSender,
+        mut answers: Frames,
     ) {
         {
             let mut shared = self.shared.lock();
             (shared.up, shared.wrong_answer) = (true, None);
         }
         (self.on_event)(LinkEvent::Changed(LinkState::Up));
-        let send = async {
-            while let Some(first) = queue.recv().await {
-                if frames.send(pack(first, queue)).await.is_err() {
-                    return;
-                }
-            }
-        };
+        let send = frames
+            .run(futures::stream::poll_fn(|cx| queue.poll_recv(cx).map(|first| Some(pack(first?, queue)))));
         let receive = async {
             loop {
-                match answers.message().await {
+                match answers.try_next().await {
                     Ok(Some(frame)) => self.deliver(frame),
                     Ok(None) => return,
                     Err(status) => {

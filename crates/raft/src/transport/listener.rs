@@ -1,25 +1,30 @@
-//! Accepts the connections of other nodes, with or without TLS.
+//! Accepts the connections of other nodes, with or without TLS. The first byte distinguishes gRPC from a
+//! direct stream.
 //!
 //! Must never: let silent unauthenticated connections delay a node or exhaust the file descriptors, or accept
 //! a connection that [`NodeTls`] rejects.
 
 use std::collections::VecDeque;
 use std::io;
-use std::net::SocketAddr;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
-use chronik_tls::{Certificate, NodeStream, NodeTls};
-use futures::Stream;
-use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
-use tokio::net::{TcpListener, TcpStream};
+use chronik_tls::{Certificate, NodeTls};
+use futures::future::BoxFuture;
+use futures::stream::{BoxStream, Stream, StreamExt};
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, ReadBuf};
+use tokio::net::TcpListener;
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{Instant, timeout};
 use tonic::Request;
+use tonic::metadata::MetadataMap;
 use tonic::transport::server::Connected;
 use tracing::warn;
+
+use super::direct::opening;
+use super::peer_network::PeerStream;
 
 /// How long a handshake may take. The connecting side gives up earlier.
 const TIMEOUT: Duration = Duration::from_secs(5);
@@ -31,8 +36,58 @@ const LOG_PAUSE: Duration = Duration::from_secs(10);
 /// How long the listener waits when it cannot accept connections, for example for lack of file descriptors.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
+/// Where connections come from.
+pub(super) enum Source {
+    Tcp(TcpListener, Option<Arc<NodeTls>>),
+    Network(BoxStream<'static, io::Result<PeerStream>>),
+}
+
+type Handshake = BoxFuture<'static, io::Result<Connection>>;
+
+impl Source {
+    /// Returns the origin of the next connection, and its handshake.
+    async fn accept(&mut self) -> io::Result<(String, Handshake)> {
+        match self {
+            Self::Tcp(socket, tls) => {
+                let ((stream, from), tls) = (socket.accept().await?, tls.clone());
+                let handshake = async move {
+                    stream.set_nodelay(true)?;
+                    let Some(tls) = tls else { return Connection::open(PeerStream::new(stream), None).await };
+                    let stream = tls.accept(stream).await?;
+                    let certificate = chronik_tls::shown(&stream);
+                    Connection::open(PeerStream::new(stream), certificate).await
+                };
+                Ok((from.to_string(), Box::pin(handshake)))
+            }
+            Self::Network(streams) => match streams.next().await {
+                Some(stream) => Ok(("simulated".into(), Box::pin(Connection::open(stream?, None)))),
+                None => std::future::pending().await,
+            },
+        }
+    }
+}
+
 /// An accepted connection.
-pub(super) struct Connection(NodeStream);
+pub(super) struct Connection {
+    pub stream: PeerStream,
+    /// The certificate of the other side; `None` without TLS.
+    pub certificate: Option<Certificate>,
+    /// The headers of the handshake, if this is a direct stream.
+    pub direct: Option<MetadataMap>,
+    /// The first byte of the stream, until it is read again.
+    peeked: Option<u8>,
+}
+
+impl Connection {
+    async fn open(mut stream: PeerStream, certificate: Option<Certificate>) -> io::Result<Self> {
+        let first = stream.read_u8().await?;
+        let mut connection = Self { stream, certificate, direct: None, peeked: Some(first) };
+        if first == opening::PREFACE[0] {
+            connection.direct = Some(opening::read(&mut connection).await?.metadata().clone());
+        }
+        Ok(connection)
+    }
+}
 
 /// The certificate of the other side; `None` without TLS.
 #[derive(Clone)]
@@ -43,26 +98,21 @@ pub(super) fn certificate<T>(of: &Request<T>) -> Option<Certificate> {
     of.extensions().get::<PeerCertificate>()?.0.clone()
 }
 
-/// The connections to the listener whose handshakes succeed. Without TLS, the first byte counts as the handshake.
-pub(super) fn connections(
-    listener: TcpListener,
-    tls: Option<Arc<NodeTls>>,
-) -> impl Stream<Item = io::Result<Connection>> {
+/// The connections whose handshakes succeed. That of a gRPC connection ends with its first byte.
+pub(super) fn connections(source: Source) -> impl Stream<Item = Connection> {
     let listener = Listener {
-        socket: listener,
-        tls,
+        source,
         handshakes: JoinSet::new(),
         oldest_first: VecDeque::new(),
         logged: None,
         unlogged: 0,
     };
-    futures::stream::unfold(listener, |mut listener| async { Some((Ok(listener.accept().await), listener)) })
+    futures::stream::unfold(listener, |mut listener| async { Some((listener.accept().await, listener)) })
 }
 
 struct Listener {
-    socket: TcpListener,
-    tls: Option<Arc<NodeTls>>,
-    handshakes: JoinSet<Result<Connection, (SocketAddr, io::Error)>>,
+    source: Source,
+    handshakes: JoinSet<Result<Connection, (String, io::Error)>>,
     oldest_first: VecDeque<AbortHandle>,
     /// When a refused connection was last logged.
     logged: Option<Instant>,
@@ -74,8 +124,8 @@ impl Listener {
     async fn accept(&mut self) -> Connection {
         loop {
             tokio::select! {
-                accepted = self.socket.accept() => match accepted {
-                    Ok((stream, from)) => self.begin(stream, from),
+                accepted = self.source.accept() => match accepted {
+                    Ok((from, handshake)) => self.begin(from, handshake),
                     Err(error) => {
                         warn!(%error, "cannot accept a connection from another node");
                         tokio::time::sleep(ACCEPT_PAUSE).await;
@@ -83,7 +133,7 @@ impl Listener {
                 },
                 Some(ended) = self.handshakes.join_next() => match ended {
                     Ok(Ok(connection)) => return connection,
-                    Ok(Err((from, error))) => self.log(from, &error),
+                    Ok(Err((from, error))) => self.log(&from, &error),
                     // The handshake was aborted to make room for another one.
                     Err(_) => {}
                 },
@@ -91,27 +141,19 @@ impl Listener {
         }
     }
 
-    fn begin(&mut self, stream: TcpStream, from: SocketAddr) {
+    fn begin(&mut self, from: String, handshake: Handshake) {
         self.oldest_first.retain(|handshake| !handshake.is_finished());
         if self.oldest_first.len() >= HANDSHAKES
             && let Some(oldest) = self.oldest_first.pop_front()
         {
             oldest.abort();
         }
-        let tls = self.tls.clone();
-        let handshake = async move {
-            stream.set_nodelay(true)?;
-            if let Some(tls) = tls {
-                return timeout(TIMEOUT, tls.accept(stream)).await?.map(Connection);
-            }
-            timeout(TIMEOUT, stream.peek(&mut [0])).await??;
-            Ok(Connection(NodeStream::Left(stream)))
-        };
+        let handshake = async move { timeout(TIMEOUT, handshake).await? };
         let handshake = async move { handshake.await.map_err(|error| (from, error)) };
         self.oldest_first.push_back(self.handshakes.spawn(handshake));
     }
 
-    fn log(&mut self, from: SocketAddr, error: &io::Error) {
+    fn log(&mut self, from: &str, error: &io::Error) {
         // The other side hung up by itself, as a mere check of the port does.
         if error.kind() == io::ErrorKind::UnexpectedEof {
             return;
@@ -130,7 +172,7 @@ impl Connected for Connection {
     type ConnectInfo = PeerCertificate;
 
     fn connect_info(&self) -> PeerCertificate {
-        PeerCertificate(chronik_tls::shown(&self.0))
+        PeerCertificate(self.certificate.clone())
     }
 }
 
@@ -140,13 +182,17 @@ impl AsyncRead for Connection {
         cx: &mut Context<'_>,
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.0).poll_read(cx, buffer)
+        if let Some(first) = self.peeked.take_if(|_| buffer.remaining() > 0) {
+            buffer.put_slice(&[first]);
+            return Poll::Ready(Ok(()));
+        }
+        Pin::new(&mut self.stream).poll_read(cx, buffer)
     }
 }
 
 impl AsyncWrite for Connection {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
-        Pin::new(&mut self.0).poll_write(cx, bytes)
+        Pin::new(&mut self.stream).poll_write(cx, bytes)
     }
 
     fn poll_write_vectored(
@@ -154,18 +200,18 @@ impl AsyncWrite for Connection {
         cx: &mut Context<'_>,
         pieces: &[io::IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
-        Pin::new(&mut self.0).poll_write_vectored(cx, pieces)
+        Pin::new(&mut self.stream).poll_write_vectored(cx, pieces)
     }
 
     fn is_write_vectored(&self) -> bool {
-        self.0.is_write_vectored()
+        self.stream.is_write_vectored()
     }
 
     fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.0).poll_flush(cx)
+        Pin::new(&mut self.stream).poll_flush(cx)
     }
 
     fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.0).poll_shutdown(cx)
+        Pin::new(&mut self.stream).poll_shutdown(cx)
     }
 }

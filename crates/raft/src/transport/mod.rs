@@ -1,12 +1,13 @@
-//! Communication between nodes: one long-lived gRPC stream per peer pair, direction and port, shared by all groups.
+//! Communication between nodes: one long-lived stream per peer pair, direction and port, shared by all groups.
 //!
 //! - [`peer_network`]: a simulation's replacement for TCP. [`dial`]: outgoing connections; [`listener`]:
 //!   incoming ones, with TLS.
 //! - [`handshake`]: the handshake that opens a stream.
+//! - [`direct`]: the framing of bulk streams, which copies no records. Everything else is gRPC.
 //! - [`hello`]: a new node's requests: whether there is a cluster, and whether it may join.
 //! - [`announce`]: a member's statement of where it listens.
 //! - [`link`]: the requesting side of a stream: many requests in flight, answers matched by id, a byte
-//!   budget.
+//!   budget. [`target`] opens its stream.
 //! - [`meter`]: latency and errors of Raft's calls to a peer, for the metrics.
 //! - [`peers`]: the two links to every peer (control on the `raft` port, bulk on the `wal` port).
 //! - [`server`]: the responding side and its admission checks; [`session`]: one open stream.
@@ -17,6 +18,7 @@
 
 pub mod announce;
 mod dial;
+mod direct;
 pub(crate) mod handshake;
 pub mod hello;
 pub mod link;
@@ -26,6 +28,7 @@ mod peer_network;
 pub mod peers;
 pub mod server;
 mod session;
+mod target;
 
 use chronik_util::VersionRange;
 

@@ -3,7 +3,7 @@
 //! Must never: talk to a node of another cluster, to a node that expects another node here, to one that speaks no common
 //! protocol, to one with a data directory that the cluster has retired, or to one that shows another node's certificate.
 
-use std::future::Future;
+use std::future::{Future, ready};
 use std::io;
 use std::pin::Pin;
 use std::sync::Arc;
@@ -11,7 +11,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use chronik_tls::{Certificate, NodeTls};
 use chronik_wal::Wal;
-use futures::stream::BoxStream;
+use futures::stream::{BoxStream, StreamExt};
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 use tokio_util::sync::CancellationToken;
@@ -21,8 +21,10 @@ use tonic::{Code, Request, Response, Status, Streaming};
 use tracing::debug;
 
 use super::announce::{AnnounceOutcome, Announcement, Credentials};
+use super::direct::{opening, stream};
 use super::hello::{Announced, Introduction, Verdict};
 use super::link::{FRAME_BYTES, LinkState};
+use super::listener::{Connection, Source};
 use super::peer_network::PeerStream;
 use super::session::Session;
 use super::wire::envelope::Body;
@@ -145,7 +147,7 @@ pub async fn serve(
     service: Service,
     stop: impl Future<Output = ()>,
 ) -> Result<(), tonic::transport::Error> {
-    router(service).serve_with_incoming_shutdown(listener::connections(listener, tls), stop).await
+    serve_source(Source::Tcp(listener, tls), service, stop).await
 }
 
 /// Like [`serve`], for the connections of a simulated network.
@@ -154,7 +156,22 @@ pub async fn serve_network(
     service: Service,
     stop: impl Future<Output = ()>,
 ) -> Result<(), tonic::transport::Error> {
-    router(service).serve_with_incoming_shutdown(network, stop).await
+    serve_source(Source::Network(network.fuse().boxed()), service, stop).await
+}
+
+async fn serve_source(
+    source: Source,
+    service: Service,
+    stop: impl Future<Output = ()>,
+) -> Result<(), tonic::transport::Error> {
+    let router = router(service.clone());
+    let grpc = listener::connections(source).filter_map(move |mut connection| {
+        let Some(headers) = connection.direct.take() else { return ready(Some(io::Result::Ok(connection))) };
+        let serving = service.clone().serve_direct(connection, headers);
+        tokio::spawn(service.stop.clone().run_until_cancelled_owned(serving));
+        ready(None)
+    });
+    router.serve_with_incoming_shutdown(grpc, stop).await
 }
 
 fn router(service: Service) -> Router {
@@ -206,17 +223,9 @@ impl Peer for Service {
     type LinkStream = ReceiverStream<Result<Frame, Status>>;
 
     async fn link(&self, request: Request<Streaming<Frame>>) -> Result<Response<Self::LinkStream>, Status> {
-        let Sender { id: from, directory, address, class, protocol } = self.check(request.metadata())?;
-        let certificate = listener::certificate(&request);
-        self.check_certificate(from, certificate.as_ref())?;
-        self.check_address(from, &address)?;
-        if self.parts.get().is_none() {
-            return Err(self.still_starting());
-        }
+        let session = self.admit(request.metadata(), listener::certificate(&request))?;
         let (out, rx) = mpsc::channel(2);
-        debug!(peer = from, %class, protocol, "incoming stream");
-        let session = Session { service: self.clone(), from, directory, address, class, certificate };
-        tokio::spawn(session.run(request.into_inner(), out));
+        tokio::spawn(session.run(request.into_inner().boxed(), out));
         let mut response = Response::new(ReceiverStream::new(rx));
         handshake::advertise_protocols(response.metadata_mut());
         Ok(response)
@@ -235,6 +244,39 @@ pub(super) struct Sender {
 }
 
 impl Service {
+    /// Checks the node that opens a stream of either kind.
+    fn admit(&self, headers: &MetadataMap, certificate: Option<Certificate>) -> Result<Session, Status> {
+        let Sender { id: from, directory, address, class, protocol } = self.check(headers)?;
+        self.check_certificate(from, certificate.as_ref())?;
+        self.check_address(from, &address)?;
+        if self.parts.get().is_none() {
+            return Err(self.still_starting());
+        }
+        debug!(peer = from, %class, protocol, "incoming stream");
+        Ok(Session { service: self.clone(), from, directory, address, class, certificate })
+    }
+
+    async fn serve_direct(self, connection: Connection, headers: MetadataMap) -> io::Result<()> {
+        let Connection { stream: mut socket, certificate, .. } = connection;
+        let admitted = self.admit(&headers, certificate).and_then(|session| match session.class {
+            Class::Bulk => Ok(session),
+            Class::Control => Err(Status::invalid_argument("a control stream must use gRPC")),
+        });
+        let session = match admitted {
+            Ok(session) => session,
+            Err(rejection) => return opening::write(&mut socket, &rejection).await,
+        };
+        let mut headers = MetadataMap::new();
+        handshake::advertise_protocols(&mut headers);
+        opening::write(&mut socket, &opening::with_headers(headers)).await?;
+        let (writer, requests) = stream::split(socket, session.from);
+        let (out, responses) = mpsc::channel(2);
+        // A later rejection only ends the stream. The peer gets the reason when it reconnects.
+        let responses = tokio_stream::StreamExt::map_while(ReceiverStream::new(responses), Result::ok);
+        tokio::select! { () = session.run(requests, out) => {}, () = writer.run(responses) => {} }
+        Ok(())
+    }
+
     fn still_starting(&self) -> Status {
         Status::unavailable(format!("node {} is still starting", self.me))
     }

@@ -12,12 +12,13 @@ use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
 use chronik_tls::Certificate;
-use futures::stream::{FuturesUnordered, StreamExt};
+use futures::stream::{FuturesUnordered, StreamExt, TryStreamExt};
 use tokio::sync::mpsc;
-use tonic::{Status, Streaming};
+use tonic::Status;
 use tracing::{debug, warn};
 
 use super::Class;
+use super::direct::stream::Frames;
 use super::link::FRAME_BYTES;
 use super::server::{BoxFuture, Parts, Service};
 use super::wire::envelope::Body;
@@ -113,7 +114,7 @@ impl Pending {
 }
 
 impl Session {
-    pub async fn run(self, inbound: Streaming<Frame>, out: mpsc::Sender<Result<Frame, Status>>) {
+    pub async fn run(self, inbound: Frames, out: mpsc::Sender<Result<Frame, Status>>) {
         let Some(parts) = self.service.parts.get() else { return };
         if self.class == Class::Control {
             parts.events.session_started(self.from);
@@ -128,7 +129,7 @@ impl Session {
     async fn exchange_frames(
         &self,
         parts: &Parts,
-        mut inbound: Streaming<Frame>,
+        mut inbound: Frames,
         out: mpsc::Sender<Result<Frame, Status>>,
     ) {
         let mut pending = Pending::default();
@@ -146,7 +147,7 @@ impl Session {
                         return;
                     }
                 }
-                message = inbound.message(), if self.may_read(parts, &pending) => match message {
+                message = inbound.try_next(), if self.may_read(parts, &pending) => match message {
                     Ok(Some(frame)) => {
                         if let Err(retired) = self.service.check_standing_on_gossip(self.from, &self.directory, &frame) {
                             drop(out.send(Err(retired)).await);

@@ -1,5 +1,6 @@
 //! Links over real loopback streams, to peers that the test controls.
 
+mod bulk;
 mod secured;
 mod service;
 

@@ -11,9 +11,9 @@ use crate::transport::announce::{AnnounceOutcome, Announcement, Credentials};
 use crate::transport::server::{BoxFuture, Service};
 use crate::transport::wire::peer_client::PeerClient;
 
-const HERE: &[&str] = &["127.0.0.1"];
+pub(super) const HERE: &[&str] = &["127.0.0.1"];
 
-fn tls(config: &NodeTlsConfig) -> Arc<NodeTls> {
+pub(super) fn tls(config: &NodeTlsConfig) -> Arc<NodeTls> {
     Arc::new(NodeTls::open(config, Vec::new()).unwrap())
 }
 
@@ -22,7 +22,7 @@ fn lenient(config: &NodeTlsConfig) -> Arc<NodeTls> {
     tls(&NodeTlsConfig { required: false, ..config.clone() })
 }
 
-fn dialer(tls: &Arc<NodeTls>) -> Dialer {
+pub(super) fn dialer(tls: &Arc<NodeTls>) -> Dialer {
     Dialer::new(Some(tls.clone()))
 }
 
@@ -35,7 +35,9 @@ impl Puppet {
         let puppet = PeerServer::new(Self { manner: Manner::Mute, streams });
         let server = tonic::transport::Server::builder()
             .add_service(puppet.max_decoding_message_size(MAX_FRAME_BYTES));
-        tokio::spawn(server.serve_with_incoming(listener::connections(listener, Some(tls.clone()))));
+        let connections = listener::connections(listener::Source::Tcp(listener, Some(tls.clone())));
+        let connections = futures::StreamExt::map(connections, std::io::Result::Ok);
+        tokio::spawn(server.serve_with_incoming(connections));
         (address, opened)
     }
 }
@@ -165,7 +167,7 @@ async fn unauthenticated_peers_that_say_nothing_keep_no_node_waiting() {
 }
 
 /// An admission that knows node 2 by the host name `node2`.
-struct Register;
+pub(super) struct Register;
 
 impl Admission for Register {
     fn join(&self, _: Bytes, _: String, credentials: Credentials) -> BoxFuture<hello::Verdict> {
