@@ -1,8 +1,10 @@
 """The command: what to run, where results go, and that everything ends when it ends."""
 
 import argparse
+import contextlib
 import dataclasses
 import datetime
+import math
 import os
 import pathlib
 import shlex
@@ -11,7 +13,7 @@ import signal
 import subprocess
 import sys
 
-from chronikbench import machine, published, results, settings, table
+from chronikbench import machine, memory, published, results, settings, table
 from chronikbench.paths import BENCH, REPOSITORY
 from chronikbench.runner import Bench
 from chronikbench.scenarios import ALL, OF_THE_PAGE, SCENARIOS, floor
@@ -30,12 +32,12 @@ def parse(arguments):
         prog="bench/run",
         description="Runs a three-node Chronik and a three-node Apache Kafka in turn, same machine, disk and load, and"
         " prints one table of ratios.",
-        epilog=f"Scenarios: {', '.join(SCENARIOS)}. Systems: {', '.join(SYSTEMS)}.",
+        epilog=f"Scenarios: {', '.join(SCENARIOS)}. Systems: {', '.join(SYSTEMS)}. Settings: {', '.join(settings.NUMBERS)}.",
     )
     length = parser.add_mutually_exclusive_group()
     length.add_argument("--short", action="store_true", help="seconds of everything (default)")
     length.add_argument("--full", action="store_true", help="three rounds of longer runs: hours")
-    length.add_argument("--page", action="store_true", help="what the table of docs/performance.md says: about 25 minutes")
+    length.add_argument("--page", action="store_true", help="what the table of docs/performance.md says: under an hour")
     parser.add_argument(
         "--cold",
         action="store_true",
@@ -58,7 +60,26 @@ def parse(arguments):
     parser.add_argument(
         "--publish", type=pathlib.Path, metavar="FILE", help="only write these results of --page into docs/performance.md"
     )
-    return parser.parse_args(arguments)
+    parser.add_argument(
+        "--set", type=setting, action="append", default=[], metavar="SETTING=NUMBER", help="another size or duration: size_bytes=3e9"
+    )
+    parser.add_argument(
+        "--cgroup", type=pathlib.Path, metavar="DIR", help="limit each node to node_memory_bytes (3 GiB), in a new cgroup under this one"
+    )
+    options = parser.parse_args(arguments)
+    if "node_memory_bytes" in dict(options.set) and not options.cgroup:
+        parser.error("node_memory_bytes needs --cgroup")
+    return options
+
+
+def setting(text):
+    name, _, value = text.partition("=")
+    if name not in settings.NUMBERS:
+        raise argparse.ArgumentTypeError(f"{name}: not one of {', '.join(settings.NUMBERS)}")
+    with contextlib.suppress(ValueError):
+        if 0 <= float(value) < math.inf:
+            return name, settings.NUMBERS[name](float(value))
+    raise argparse.ArgumentTypeError(f"{name}: expected a non-negative number such as 20 or 3e9, got {value!r}")
 
 
 def listed(known):
@@ -96,6 +117,13 @@ def interrupt(_number, _frame):
 
 def measure(options):
     chosen = settings.FULL if options.full else settings.PAGE if options.page else settings.SHORT
+    chosen = dataclasses.replace(chosen, **dict(options.set))
+    if options.cgroup:
+        try:
+            memory.ControlGroup(options.cgroup, chosen.node_memory_bytes).close()
+        except Failed as refused:
+            say(f"--cgroup: {refused}")
+            return 2
     scenarios = options.only or (OF_THE_PAGE if options.page else ALL)
     rounds = options.rounds or chosen.rounds
     systems = options.systems or list(chosen.systems)
@@ -116,6 +144,7 @@ def measure(options):
         command=shlex.join(["bench/run", *sys.argv[1:]]),
         settings=dataclasses.asdict(chosen),
         systems={name: SYSTEMS[name].told for name in systems},
+        memory=describe_memory(chosen, options),
         is_cold=options.cold,
         busy_cores=busy_cores,
         load_before=COLD if options.cold else (WARM_FOR_PAGE if scenarios[-1] == "page" else WARM).format(chosen.warm_seconds),
@@ -133,6 +162,11 @@ def measure(options):
     print(table.render(*results.load(output)), end="")
     say(f"Results: {output} (bench/run --report prints the table again)")
     return ended
+
+
+def describe_memory(chosen, options):
+    limit = f"Each node is limited to {chosen.node_memory_bytes / 2**30:.3g} GiB" if options.cgroup else "No node has a memory limit"
+    return f"{limit}, and the page cache is {'' if chosen.page_cache_bytes else 'not '}filled before each load."
 
 
 def the_server(given, copy):

@@ -12,6 +12,8 @@ import time
 
 from chronikbench.paths import KAFKA_JARS, REPOSITORY
 
+from waiting import Failed
+
 
 def describe(server, data_directory):
     """{what: text}; what cannot be found out is said to be unknown."""
@@ -39,6 +41,13 @@ def busy_cores(seconds=2):
     before = used()
     time.sleep(seconds)
     return (used() - before) / seconds
+
+
+def require_space(directory, data_bytes):
+    """Failed unless the disk has space for the data, and for the files that the nodes preallocate or keep free."""
+    needed, free = data_bytes + 2e9, shutil.disk_usage(directory).free
+    if free < needed:
+        raise Failed(f"{directory} has {free / 1e9:.0f} GB free, and this needs {needed / 1e9:.0f} GB; use --data-dir or --set")
 
 
 def processor():

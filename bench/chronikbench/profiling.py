@@ -21,7 +21,7 @@ from chronikbench.runner import Run, reason
 from chronikbench.scenarios import SCENARIOS
 from chronikbench.systems.chronik import Chronik
 
-PROFILED = [name for name in SCENARIOS if name not in ("floor", "startup", "failover", "silence")]
+PROFILED = [name for name in SCENARIOS if name not in ("floor", "startup", "failover", "silence", "size", "soak")]
 SAMPLES_PER_SECOND = 199
 STACK_BYTES = 32 << 10  # of each sample: futures in futures are deep
 PRINT_SECONDS = 300
@@ -66,14 +66,14 @@ class ProfiledRun(Run):
     def make_cluster(self, name):
         if name != Chronik.name:
             return super().make_cluster(name)
-        return Profiled(self.bench.data_directory, self.bench.options)
+        return self.configure(Profiled(self.bench.data_directory, self.bench.options))
 
 
 def profile(case, stage):
     """({layer: share}, samples) of one case."""
     with tempfile.TemporaryDirectory(dir=stage.data_directory) as directory:
         stage.options.recordings = pathlib.Path(directory)
-        case.run(ProfiledRun(stage, Chronik.name, f"profile, {case.scenario}, {case.name}"))
+        case.run(ProfiledRun(stage, Chronik.name, f"profile, {case.scenario}, {case.name}", case.retention_check_ms))
         return layers.shares("".join(printed(recording) for recording in sorted(stage.options.recordings.iterdir())))
 
 
@@ -89,6 +89,7 @@ def main():
     parser.add_argument("--case", metavar="TEXT", default="", help="of these, only the cases whose name contains this")
     parser.add_argument("--data-dir", type=pathlib.Path, default=BENCH / "data", metavar="DIR", help="where the nodes keep their data")
     parser.add_argument("--server", type=pathlib.Path, metavar="PATH", help="this chronik-server, instead of CHRONIK_SERVER or a fresh build")
+    parser.set_defaults(cgroup=None)
     options = parser.parse_args()
     allow_many_files()
     directory = options.data_dir.absolute()

@@ -8,7 +8,7 @@ import statistics
 
 from chronikbench import table
 from chronikbench.paths import REPOSITORY
-from chronikbench.scenarios import failover, page, startup
+from chronikbench.scenarios import costs, failover, floor, page, startup
 
 from waiting import Failed
 
@@ -22,23 +22,30 @@ MOST_GAIN = 1.1
 
 (START,), (KILL,) = startup.CASES, failover.CASES
 PACED, READING, KEYED = page.AT_RATE.name, page.READING.name, page.PRODUCING[-1].name
-CPU = "CPU s/GB"
+CPU, ESTIMATE = "CPU s/GB", "Estimated limit of the busiest thread, MB/s"
 # (case, metric): what the page calls it
 ROWS = {
     **{
         (case.name, metric.name): what
         for case in page.PRODUCING
-        for metric, what in ((page.THROUGHPUT, f"**{case.name}**, MB/s"), (page.CPU, CPU))
+        for metric, what in ((page.THROUGHPUT, f"**{case.name}**, MB/s"), (page.CPU, CPU), (costs.THREAD_LIMIT, ESTIMATE))
     },
     (KEYED, page.MEMORY.name): "Memory of all nodes, MB",
     (KEYED, "disk bytes per byte and replica"): "Bytes written per byte and replica",
     (PACED, page.P99.name): f"**{PACED}**, p99 in ms",
     (PACED, page.P50.name): "p50 in ms",
     (PACED, page.CPU.name): CPU,
+    (PACED, page.PACED_DISK.name): "Bytes written per byte and replica",
+    (page.AFTER_LOAD.name, page.P99.name): "From 4 producers, just after heavy load, p99 in ms",
     (READING, page.CACHED.name): f"**{READING}**, from the page cache, MB/s",
     (READING, "CPU per GB consumed"): CPU,
     (READING, page.UNCACHED.name): "From the disk, MB/s",
+    (READING, page.UNCACHED_CPU.name): CPU,
     (READING, page.READ_PER_BYTE.name): "Bytes read from the disk per byte",
+    (page.NEW_CONSUMER.name, page.READ_RATE.name): f"**{page.NEW_CONSUMER.name}**, MB/s",
+    (page.NEW_CONSUMER.name, page.READ_CPU.name): CPU,
+    (page.TAIL.name, page.TAIL_CPU.name): f"**{page.TAIL.name}**, CPU s/GB consumed",
+    (page.TAIL.name, page.END_TO_END.name): "End to end p99 in ms",
     (KILL.name, "worst partition"): "**Failover** of all partitions after `kill -9`, s",
     (START.name, "until acks=all is accepted"): "**Start** of three empty nodes, until the first record, s",
     (START.name, "memory of all nodes"): "Memory of all nodes, MB",
@@ -52,9 +59,11 @@ def block(header, values):
     systems = list(header["systems"])
     layouts = [name for name in systems if name.startswith(table.SUBJECT)]
     columns = [*systems, *(f"{name} ÷ kafka" for name in layouts)]
-    lines = [table.row(["", *columns, f"Goal for {table.SUBJECT}"]), table.row(["---", *["---:"] * len(columns), "---"])]
+    goals = [f"Goal for {name}" for name in layouts]
+    lines = [table.row(["", *columns, *goals]), table.row(["---", *["---:"] * len(columns), *["---"] * len(goals)])]
     lines += [row(what, rows[key], systems, layouts) for key, what in ROWS.items()]
-    return "\n".join([*lines, "", source(header, values)]) + "\n"
+    notes = share_of_disk(rows, layouts) + ([header["memory"]] if "memory" in header else [])
+    return "\n".join([*lines, "", *notes, source(header, values)]) + "\n"
 
 
 def check(header, rows):
@@ -80,8 +89,24 @@ def row(what, rounds, systems, layouts):
     ratios = [table.ratios(rounds, "kafka", layout) for layout in layouts]
     medians = [table.figure(statistics.median(found)) if found else "" for found in ratios]
     cells = [cell([value for value in rounds if value["system"] == name]) for name in systems]
-    verdicts = table.verdicts(rounds[0]["metric"], rounds, {"kafka": table.ratios(rounds, "kafka")})
-    return table.row([what, *cells, *medians, verdicts])
+    verdicts = []
+    for layout in layouts:
+        others = {other: table.ratios(rounds, other, layout) for other in systems if other != layout}
+        verdicts.append(table.verdicts(rounds[0]["metric"], rounds, others, layout))
+    return table.row([what, *cells, *medians, *verdicts])
+
+
+def share_of_disk(rows, layouts):
+    """The line that compares the largest batches with the `floor` scenario, if both were measured."""
+
+    def median(key, system):
+        good = [value["value"] for value in rows.get(key, ()) if value["system"] == system and value["value"]]
+        return statistics.median(good) if good else None
+
+    disk = median((floor.SEQUENTIAL, "rate"), floor.SYSTEM)
+    rates = {name: median((page.PRODUCING[0].name, page.THROUGHPUT.name), name) for name in layouts}
+    shares = ", ".join(f"{costs.REPLICAS * rate / disk:.0%} ({name})" for name, rate in rates.items() if rate and disk)
+    return [f"The disk alone writes {table.figure(disk)} MB/s. With 1 MB batches, the three replicas reach {shares}."] if shares else []
 
 
 def cell(values):

@@ -44,6 +44,7 @@ class Case:
     run: Callable
     flushes: bool = True  # whether it matters here if Kafka waits for the disk
     only_chronik: bool = False  # it is about a setting that Kafka does not have
+    retention_check_ms: int | None = None  # instead of five minutes; the same for all cases that share a cluster
 
 
 class Results:

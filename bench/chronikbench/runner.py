@@ -6,7 +6,7 @@ import pathlib
 import time
 import traceback
 
-from chronikbench import process, results
+from chronikbench import memory, process, results
 from chronikbench.systems import SYSTEMS
 from chronikbench.warm import WarmClusters
 
@@ -16,12 +16,22 @@ from waiting import Failed
 class Run:
     """One case on one system: what the case needs to make and measure its cluster."""
 
-    def __init__(self, bench, system, label):
+    def __init__(self, bench, system, label, retention_check_ms=None):
         self.bench, self.system, self.label = bench, system, label
-        self.settings = bench.settings
+        self.settings, self.retention_check_ms = bench.settings, retention_check_ms
 
     def make_cluster(self, name):
-        return SYSTEMS[name](self.bench.data_directory, self.bench.options)
+        return self.configure(SYSTEMS[name](self.bench.data_directory, self.bench.options))
+
+    def configure(self, cluster):
+        cluster.retention_check_ms = self.retention_check_ms
+        if self.bench.options.cgroup:
+            cluster.memory_limit = (self.bench.options.cgroup.absolute(), self.settings.node_memory_bytes)
+        return cluster
+
+    def fill_page_cache(self):
+        if self.settings.page_cache_bytes:
+            self.bench.filler.fill(self.settings.page_cache_bytes)
 
     def save_logs(self, cluster):
         cluster.save_logs(self.bench.logs / f"{self.label} on {cluster.name}")
@@ -78,6 +88,7 @@ class Bench:
         self.logs = output.with_suffix(".logs")
         self.data_directory, self.say = data_directory, say
         self.known = {}
+        self.filler = memory.PageCacheFiller(data_directory)
         self.warm = None if options.cold else WarmClusters()
         process.allow_many_files()
 
@@ -99,7 +110,7 @@ class Bench:
     def run_case(self, number, case, system):
         began = time.monotonic()
         try:
-            measured, error = case.run(Run(self, system, f"round {number}, {case.scenario}, {case.name}")), None
+            measured, error = case.run(Run(self, system, f"round {number}, {case.scenario}, {case.name}", case.retention_check_ms)), None
         except Exception as failure:  # noqa: BLE001  whatever it is: it is the result of this case, and the next one runs
             measured, error = {}, reason(failure)
         took = time.monotonic() - began

@@ -49,6 +49,22 @@ class Settings:
 
     floor_seconds: float  # of each measure
 
+    node_memory_bytes: int = 3072 * MIB  # applies with --cgroup
+    page_cache_bytes: int = 0  # the most free memory that is filled before a load
+
+    read_bytes: int = 400_000_000
+    new_consumer_bytes: int = 300_000_000
+    busy_topic_rate: int = 10_000  # records per second
+
+    size_bytes: int = 30_000_000_000
+    size_settle_seconds: float = 20  # until the partitions have quiesced and freed their memory
+
+    soak_seconds: float = 3600
+    soak_samples: int = 60
+    soak_rate: int = 2000  # records per second, of all topics
+
+
+NUMBERS = {field.name: field.type for field in dataclasses.fields(Settings) if field.type in (int, float)}
 
 SHORT = Settings(
     name="short",
@@ -122,6 +138,7 @@ PAGE = dataclasses.replace(
     rounds=3,
     systems=("chronik", "chronik-threads", "kafka"),
     warm_seconds=420,
+    page_cache_bytes=1 << 40,
     flood_warmup_seconds=3,
     flood_seconds=8,
 )

@@ -17,6 +17,7 @@ def render(header, values, remarks):
     lines += [f"command: `{header.get('command')}`  ", ""]
     lines += [f"{name}: {told}  " for name, told in header.get("systems", {}).items()]
     lines += [f"before cases with load: {header['load_before']}  "] if "load_before" in header else []
+    lines += [f"{header['memory']}  "] if "memory" in header else []
     lines += ["", "Cells: min / median / max over the rounds; ratios are taken within each round.", ""]
     lines += table(header, values, failures)
     if failures:
@@ -58,7 +59,8 @@ def cells(rounds, systems, others, failures, judged):
     ratio_lists = {other: ratios(rounds, other) for other in others}
     texts += [spread(ratio_lists[other]) for other in others]
     if judged:
-        texts.append(verdicts(metric, rounds, ratio_lists))
+        subject = SUBJECT if SUBJECT in systems else next((name for name in systems if name.startswith(SUBJECT)), SUBJECT)
+        texts.append(verdicts(metric, rounds, ratio_lists, subject))
     return texts
 
 
@@ -88,7 +90,7 @@ def ratios(rounds, other, subject=SUBJECT):
     return [mine / theirs for mine, theirs in pairs if mine is not None and theirs]
 
 
-def verdicts(metric, rounds, ratio_lists):
+def verdicts(metric, rounds, ratio_lists, subject=SUBJECT):
     """What was aimed at, and whether the median is there."""
     texts = []
     for goal in metric.goals:
@@ -96,7 +98,7 @@ def verdicts(metric, rounds, ratio_lists):
             found = ratio_lists[goal.system]
             texts.append(f"{goal}: {judgement(found, goal.met_by)}")
     if metric.most is not None:
-        mine = [value["value"] for value in rounds if value["system"] == SUBJECT and value["error"] is None]
+        mine = [value["value"] for value in rounds if value["system"] == subject and value["error"] is None]
         texts.append(f"≤ {metric.most:g} {metric.unit}: {judgement(mine, lambda value: value <= metric.most)}")
     return "; ".join(texts)
 

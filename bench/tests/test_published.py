@@ -30,14 +30,21 @@ def row(block, name):
 
 def test_the_page_has_medians_and_says_which_goal_is_missed():
     block = published.block(HEADER, list(lines()))
-    assert row(block, "**1 MB") == ["2.00", "4.00", "8.00", "0.222", "0.5", "≥ 3 × kafka: MISSED"]
+    assert row(block, "**1 MB") == ["2.00", "4.00", "8.00", "0.222", "0.5", "≥ 3 × kafka: MISSED; ≤ 1.176 × chronik-threads: met", "≥ 3 × kafka: MISSED"]
     assert len(re.findall("^[|]", block, re.M)) == len(published.ROWS) + 2
     assert "Medians of 3 rounds, 2026-12-17" in block
 
 
+def test_the_page_has_the_share_of_the_disk_and_the_memory_limit():
+    floor = [results.value_line(1, case, *case.metrics, "machine", value=24) | {"metric": case.metrics[0]} for case in SCENARIOS["floor"]]
+    block = published.block(HEADER | {"memory": "No limit."}, [*floor, *lines()])
+    assert "reach 25% (chronik), 50% (chronik-threads).\nNo limit.\n" in block
+
+
 def test_a_failure_is_in_the_page_too():
     block = published.block(HEADER, list(lines((9, 8, 7), failing=[(3, "kafka"), (1, "chronik"), (2, "chronik"), (3, "chronik")])))
-    assert row(block, "**1 MB") == ["failed 3 of 3", "4.00", "8.50 failed 1 of 3", "", "0.472", "≥ 3 × kafka: not measured"]
+    goals = ["≥ 3 × kafka: not measured; ≤ 1.176 × chronik-threads: not measured", "≥ 3 × kafka: MISSED"]
+    assert row(block, "**1 MB") == ["failed 3 of 3", "4.00", "8.50 failed 1 of 3", "", "0.472", *goals]
 
 
 def test_figures_of_a_busy_machine_are_refused():

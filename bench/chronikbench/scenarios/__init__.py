@@ -1,6 +1,6 @@
 """What is measured, in the order of the table. Each scenario is a list of cases; what loads a cluster finds it warm."""
 
-from chronikbench.scenarios import active, archive, catch_up, compaction, compression, failover, floor, groups, idle, latency, moves, page, resting, rounds, shares, silence, startup, tail, throughput, transactions
+from chronikbench.scenarios import active, archive, catch_up, compaction, compression, failover, floor, groups, idle, latency, moves, page, resting, rounds, shares, silence, size, soak, startup, tail, throughput, transactions
 
 SCENARIOS = {
     "floor": floor.CASES,
@@ -25,7 +25,9 @@ SCENARIOS = {
     "groups": groups.CASES,
     "shares": shares.CASES,
     "page": page.CASES,
+    "size": size.CASES,
+    "soak": soak.CASES,
 }
 # What docs/performance.md says; the others are everything else, of which `page` is an extract.
 OF_THE_PAGE = ("floor", "startup", "failover", "page")
-ALL = tuple(name for name in SCENARIOS if name != "page")
+ALL = tuple(name for name in SCENARIOS if name not in ("page", "size", "soak"))

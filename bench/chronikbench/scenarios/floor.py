@@ -14,6 +14,7 @@ from chronikbench.results import Case, Metric
 
 CHUNK = 1 << 20
 FILE_BYTES = 256 << 20  # preallocated, as the WAL's files are
+SEQUENTIAL = "sequential write, fdatasync every 256 MiB"
 SYSTEM = "machine"
 
 
@@ -79,6 +80,6 @@ def case(name, unit, measure):
 CASES = [
     case("pwrite + fdatasync, 4 KiB", "1/s", lambda run: synced_writes(4 << 10, run)),
     case("pwrite + fdatasync, 1 MiB", "1/s", lambda run: synced_writes(CHUNK, run)),
-    case("sequential write, fdatasync every 256 MiB", "MB/s", sequential_write),
+    case(SEQUENTIAL, "MB/s", sequential_write),
     case("loopback TCP, one connection", "MB/s", loopback),
 ]

@@ -1,5 +1,6 @@
 """The loads of the table in docs/performance.md. All come from franz-go, with records of 1 KB."""
 
+import dataclasses
 import functools
 import statistics
 import time
@@ -9,6 +10,10 @@ from chronikbench.load import franz
 from chronikbench.load.franz import Load
 from chronikbench.results import Case, Goal, Metric
 from chronikbench.scenarios import costs, topics
+from chronikbench.scenarios.archive import at_leader
+
+import wire
+from waiting import Failed, until
 
 TOPIC = "load"
 LARGE_BATCH = 1_000_000
@@ -21,21 +26,32 @@ UNTHROTTLED = {
 PACED = Load(100, keyed=True, rate=5000)
 # The seconds of each load in one cycle of the warm-up.
 WARMING_SECONDS = 6
-FILLING_SECONDS, READ_BYTES, CACHED_READS = 4, 400_000_000, 4
+CACHED_READS, TAIL_CONSUMERS = 4, 10
+CONNECTING_SECONDS = 0.5
+RETENTION_CHECK_MS = 5000
 
 
 def at_most(share):
     return (Goal("kafka", share, at_least=False),)
 
 
-THROUGHPUT = Metric("throughput", "MB/s", higher_is_better=True, goals=(Goal("kafka", 3, at_least=True),))
+# threads = 4 reaches at least 85% of the small layout.
+LAYOUTS = Goal("chronik-threads", 1.176, at_least=False)
+FASTER_READS = (Goal("kafka", 1.2, at_least=True),)
+THROUGHPUT = Metric("throughput", "MB/s", higher_is_better=True, goals=(Goal("kafka", 3, at_least=True), LAYOUTS))
 CPU = Metric(costs.CPU_PER_GB_PRODUCED.name, "s/GB", goals=at_most(0.333))
 MEMORY = Metric(costs.MEMORY.name, "MB", goals=at_most(0.25))
 OF_PRODUCING = (CPU, costs.DISK_PER_BYTE, MEMORY, costs.GENERATOR)
 P50, P99 = Metric("produce p50", "ms"), Metric("produce p99", "ms", goals=at_most(0.2))
-CACHED = Metric("from the page cache", "MB/s", higher_is_better=True, goals=(Goal("kafka", 1, at_least=True),))
-UNCACHED = Metric("from the disk", "MB/s", higher_is_better=True)
+CACHED = Metric("from the page cache", "MB/s", higher_is_better=True, goals=FASTER_READS)
+UNCACHED = Metric("from the disk", "MB/s", higher_is_better=True, goals=FASTER_READS)
 READ_PER_BYTE = Metric("disk bytes read per byte", "B/B", most=1.2)
+PACED_CPU, PACED_DISK = dataclasses.replace(CPU, goals=at_most(0.5)), dataclasses.replace(costs.DISK_PER_BYTE, most=1.2)
+READ_RATE = Metric("throughput", "MB/s", higher_is_better=True, goals=FASTER_READS)
+READ_CPU = dataclasses.replace(costs.CPU_PER_GB_CONSUMED, goals=at_most(1))
+UNCACHED_CPU = Metric("CPU per GB from the disk", "s/GB", goals=at_most(1))
+TAIL_CPU = Metric("CPU per GB consumed, producing included", "s/GB", goals=at_most(0.5))
+END_TO_END = Metric("end to end p99", "ms")
 
 
 def warm_up(cluster, settings):
@@ -64,17 +80,76 @@ def produce(load, run):
             done = franz.produce(cluster, TOPIC, load, run.settings.flood_seconds, run.settings.flood_warmup_seconds)
         calls.verify_arrived(cluster, TOPIC, done.records)
     figures = {THROUGHPUT.name: done.megabytes_per_second, P50.name: done.p50_ms, P99.name: done.p99_ms}
-    return costs.of_producing(spent, done.bytes) | figures
+    return costs.of_producing(spent, done.bytes) | costs.of_threads(run, spent, done) | figures
+
+
+def after_heavy_load(run):
+    """Nothing waits between the loads, so the second one meets whatever the first has left to do."""
+    seconds = run.settings.flood_seconds
+    with run.cluster(warm=warm_up) as cluster:
+        topics.make(run, cluster, TOPIC, PACED.partitions)
+        heavy = franz.produce(cluster, TOPIC, Load(PACED.partitions, batch_bytes=LARGE_BATCH), seconds)
+        done = franz.produce(cluster, TOPIC, dataclasses.replace(PACED, producers=4), seconds, CONNECTING_SECONDS)
+        calls.verify_arrived(cluster, TOPIC, heavy.records + done.records)
+    return {P50.name: done.p50_ms, P99.name: done.p99_ms}
+
+
+def new_consumer(run):
+    """The topic gets three times what the consumer reads, and retains half of that."""
+    size, loads = run.settings.new_consumer_bytes, [Load(10, batch_bytes=LARGE_BATCH), Load(10)] * 6
+    retained = size * 3 // 2 // 10
+    with run.cluster(warm=warm_up) as cluster:
+        topics.make(run, cluster, TOPIC, 10, {"retention.bytes": retained, "segment.bytes": max(retained // 4, 1 << 20)})
+        records = sum(franz.fill(cluster, TOPIC, load, 3 * size // len(loads)).records for load in loads)
+        calls.verify_arrived(cluster, TOPIC, records)
+        until(lambda: deleted_records(cluster), "retention has deleted records", 120, 0.5)
+        # After one more check, no log start moves under the consumer.
+        time.sleep(RETENTION_CHECK_MS / 1000)
+        if (left := (records - deleted_records(cluster)) * franz.RECORD_BYTES) < size:
+            raise Failed(f"retention has left {left} bytes, and the consumer needs {size}")
+        with costs.spending(cluster) as spent:
+            done = franz.consume(cluster, TOPIC, size // franz.RECORD_BYTES)
+    return {
+        READ_RATE.name: done.megabytes_per_second,
+        READ_CPU.name: spent.usage.cpu_seconds / (done.bytes / costs.GB),
+        READ_PER_BYTE.name: spent.usage.read_bytes / done.bytes,
+    }
+
+
+def deleted_records(cluster):
+    total = 0
+    for partition in range(10):
+        with at_leader(cluster, TOPIC, partition) as connection:
+            total += connection.list_offset(TOPIC, partition, wire.EARLIEST)
+    return total
+
+
+def tail(run):
+    """Each consumer reads every record. The rate is fixed, so all systems do the same work."""
+    rate, warm_up_seconds = run.settings.busy_topic_rate, run.settings.flood_warmup_seconds
+    records = int(rate * (warm_up_seconds + run.settings.flood_seconds))
+    options = {"consume": records, "consumers": TAIL_CONSUMERS, "warm-up": f"{warm_up_seconds}s"}
+    with run.cluster(warm=warm_up) as cluster:
+        topics.make(run, cluster, TOPIC, 10)
+        with costs.spending(cluster) as spent, franz.Generator(cluster, TOPIC, options) as consumers:
+            franz.fill(cluster, TOPIC, Load(10, rate=rate), records * franz.RECORD_BYTES)
+            done = consumers.result()
+        calls.verify_arrived(cluster, TOPIC, records)
+    gigabytes = done.bytes / costs.GB
+    return {
+        TAIL_CPU.name: spent.usage.cpu_seconds / gigabytes,
+        END_TO_END.name: done.p99_ms,
+        costs.GENERATOR.name: spent.generator_seconds / gigabytes,
+    }
 
 
 def read(run):
     with run.cluster(warm=warm_up) as cluster:
         topics.make(run, cluster, TOPIC, 10)
-        records = 0
-        while records * franz.RECORD_BYTES < READ_BYTES:
-            records += franz.produce(cluster, TOPIC, Load(10), FILLING_SECONDS).records
+        records = franz.fill(cluster, TOPIC, Load(10), run.settings.read_bytes).records
         calls.verify_arrived(cluster, TOPIC, records)
         cluster.forget_cached_files()
+        run.fill_page_cache()
         with costs.spending(cluster) as uncached_spent:
             uncached = franz.consume(cluster, TOPIC, records)
         with costs.spending(cluster) as spent:
@@ -85,13 +160,23 @@ def read(run):
         costs.CPU_PER_GB_CONSUMED.name: spent.usage.cpu_seconds / gigabytes,
         costs.GENERATOR.name: spent.generator_seconds / gigabytes,
         UNCACHED.name: uncached.megabytes_per_second,
+        UNCACHED_CPU.name: uncached_spent.usage.cpu_seconds / (uncached.bytes / costs.GB),
         READ_PER_BYTE.name: uncached_spent.usage.read_bytes / uncached.bytes,
     }
 
 
-PRODUCING = [Case("page", name, (THROUGHPUT, *OF_PRODUCING), functools.partial(produce, load)) for name, load in UNTHROTTLED.items()]
-AT_RATE = Case("page", "5,000 keyed records/s, 100 partitions", (P50, P99, *OF_PRODUCING), functools.partial(produce, PACED))
-READING = Case(
-    "page", "Reading 16 KB batches, 10 partitions", (CACHED, costs.CPU_PER_GB_CONSUMED, costs.GENERATOR, UNCACHED, READ_PER_BYTE), read
+def case(name, metrics, measure):
+    return Case("page", name, metrics, measure, retention_check_ms=RETENTION_CHECK_MS)
+
+
+PRODUCING = [case(name, (THROUGHPUT, *OF_PRODUCING, *costs.OF_THREADS), functools.partial(produce, load)) for name, load in UNTHROTTLED.items()]
+AT_RATE = case(
+    "5,000 keyed records/s, 100 partitions",
+    (P50, P99, PACED_CPU, PACED_DISK, MEMORY, costs.GENERATOR, costs.SWITCHES),
+    functools.partial(produce, PACED),
 )
-CASES = [*PRODUCING, AT_RATE, READING]
+AFTER_LOAD = case("5,000 keyed records/s from 4 producers, just after heavy load", (P50, P99), after_heavy_load)
+READING = case("Reading 16 KB batches, 10 partitions", (CACHED, READ_CPU, costs.GENERATOR, UNCACHED, UNCACHED_CPU, READ_PER_BYTE), read)
+NEW_CONSUMER = case("A new consumer, 1 MB and 16 KB batches, with retention.bytes", (READ_RATE, READ_CPU, READ_PER_BYTE), new_consumer)
+TAIL = case(f"{TAIL_CONSUMERS} consumers at the end of a busy topic", (TAIL_CPU, END_TO_END, costs.GENERATOR), tail)
+CASES = [*PRODUCING, AT_RATE, AFTER_LOAD, READING, NEW_CONSUMER, TAIL]

@@ -11,11 +11,11 @@ REST_CORES = 0.75  # Kafka's fetchers keep half a core busy with 1,000 empty par
 REST_SECONDS, REST_LIMIT = 1, 60
 
 
-def make(run, cluster, topic, partitions):
+def make(run, cluster, topic, partitions, settings=None):
     """Creates a topic, in place of the one that the last case left. A cluster that does not come to rest afterwards is
     loaded all the same, and that is told."""
     calls.delete_topic(cluster, topic, CREATE_SECONDS)
-    calls.create_topic(cluster, topic, partitions, CREATE_SECONDS)
+    calls.create_topic(cluster, topic, partitions, CREATE_SECONDS, settings)
     cpu = cluster.usage().cpu_seconds
     used = float("inf")
 
@@ -31,3 +31,4 @@ def make(run, cluster, topic, partitions):
     except Failed:
         cluster.must_run()
         run.remark(f"{run.label}, {run.system}: {used:.1f} cores were busy {REST_LIMIT} s after the topic was created")
+    run.fill_page_cache()

@@ -13,6 +13,7 @@ class Chronik(Cluster):
     name = "chronik"
     told = "defaults, except that deleted topics are not kept; every acknowledgement after the fsync of a quorum"
     node_class = Node
+    retention_check_setting = "retention_check_interval_ms"
 
     def make_node(self, node_id):
         node = super().make_node(node_id)

@@ -4,7 +4,7 @@ import contextlib
 import os
 import subprocess
 
-from chronikbench import calls
+from chronikbench import calls, memory, threads
 
 import server
 import wire
@@ -23,11 +23,24 @@ class Cluster(server.Cluster):
 
     name = told = ""
     has_jit = False
+    retention_check_setting, retention_check_ms = "", None
+    memory_limit = None  # the parent cgroup, and the bytes for each node
 
     def __init__(self, data_directory, options):
         data_directory.mkdir(parents=True, exist_ok=True)
         super().__init__(data_directory)
         self.options = options
+        self.control_groups = []
+
+    def make_node(self, node_id, node_class=None):
+        node = super().make_node(node_id, node_class)
+        if self.retention_check_ms:
+            node.settings = node.settings | {self.retention_check_setting: self.retention_check_ms}
+        if self.memory_limit:
+            group, command = memory.ControlGroup(*self.memory_limit), node.command
+            self.control_groups.append(group)
+            node.command = lambda: group.wrap(command())
+        return node
 
     def prepare(self):
         super().prepare(SIZE)
@@ -78,6 +91,9 @@ class Cluster(server.Cluster):
     def usage_of_each(self):
         return [node.usage() for node in self.nodes]
 
+    def threads_of_each(self):
+        return [threads.of_process(node.process.pid) for node in self.nodes]
+
     @contextlib.contextmanager
     def watched(self):
         """Around what is measured of the nodes."""
@@ -107,6 +123,8 @@ class Cluster(server.Cluster):
 
     def close(self):
         super().close()
+        while self.control_groups:
+            self.control_groups.pop().close()
         sync_disk(self.directory.parent)
 
 

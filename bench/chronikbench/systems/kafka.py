@@ -74,6 +74,7 @@ class Kafka(Cluster):
     told = "as it ships, -Xmx1G -Xms1G; acknowledges from the page cache"
     node_class = KafkaNode
     has_jit = True
+    retention_check_setting = "log.retention.check.interval.ms"
 
     def prepare(self):
         """Kafka wants its directories formatted before the first start; no time that is measured."""

@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -34,6 +35,14 @@ var (
 	rate       = flag.Float64("rate", 0, "records per second of all producers; 0 for no limit")
 	warmUp     = flag.Duration("warm-up", 0, "load before the measurement")
 	duration   = flag.Duration("duration", time.Second, "of the measurement")
+
+	recordLimit        = flag.Int("records", 0, "each producer stops after this many; 0 for no limit")
+	keyCount           = flag.Uint64("keys", 1<<63, "the number of different keys")
+	transactionRecords = flag.Int("transaction-records", 0, "records per transaction of one producer; every tenth aborts")
+	windows            = flag.Int("windows", 1, "parts of the measurement, each with its own p99")
+	consumers          = flag.Int("consumers", 1, "clients that each read -consume records, or the members of -group")
+	consumerGroup      = flag.String("group", "", "with -consume: read in this group for -duration")
+	lifetime           = flag.Duration("lifetime", time.Minute, "the mean time until a member is replaced; the first one stays")
 )
 
 type result struct {
@@ -41,8 +50,12 @@ type result struct {
 	Records          int     `json:"records"`
 	RecordsPerSecond float64 `json:"records_per_second"`
 	// With a rate: from the time at which a record was due until its acknowledgement.
-	P50 float64 `json:"p50_ms"`
-	P99 float64 `json:"p99_ms"`
+	// For consumers: the age of the oldest record in each partition of a response.
+	P50       float64   `json:"p50_ms"`
+	P99       float64   `json:"p99_ms"`
+	WindowP99 []float64 `json:"window_p99_ms"`
+	// Produce requests, including those of the warm-up.
+	Requests int64 `json:"requests"`
 }
 
 func main() {
@@ -73,38 +86,69 @@ func connect(options ...kgo.Opt) *kgo.Client {
 	return client
 }
 
-// What one producer has counted. franz-go calls the callbacks of one client one at a time.
+// What one client has counted. franz-go calls the callbacks of one client one at a time.
 type tally struct {
-	acknowledged, measured int
-	latencies              []time.Duration
+	records, measured int
+	// By window.
+	latencies [][]time.Duration
+	requests  atomic.Int64
+}
+
+func (t *tally) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, err error) {
+	const produceKey = 0
+	if key == produceKey && err == nil {
+		t.requests.Add(1)
+	}
+}
+
+// Runs the clients side by side. `elapsed` returns the time in which they counted `measured`.
+func runClients(count int, run func(int, *tally), elapsed func() time.Duration) (all result) {
+	tallies := make([]tally, count)
+	var running sync.WaitGroup
+	for index := range tallies {
+		tallies[index].latencies = make([][]time.Duration, *windows)
+		running.Go(func() { run(index, &tallies[index]) })
+	}
+	running.Wait()
+	seconds, byWindow := elapsed().Seconds(), make([][]time.Duration, *windows)
+	for index := range tallies {
+		one := &tallies[index]
+		all.Records += one.records
+		all.RecordsPerSecond += float64(one.measured) / seconds
+		all.Requests += one.requests.Load()
+		for window, latencies := range one.latencies {
+			byWindow[window] = append(byWindow[window], latencies...)
+		}
+	}
+	for _, latencies := range byWindow {
+		all.WindowP99 = append(all.WindowP99, percentile(latencies, 99))
+	}
+	latencies := slices.Concat(byWindow...)
+	all.P50, all.P99 = percentile(latencies, 50), percentile(latencies, 99)
+	return all
 }
 
 func produce() result {
-	tallies := make([]tally, *producers)
 	start := time.Now()
-	var running sync.WaitGroup
-	for index := range tallies {
-		running.Go(func() { tallies[index].produce(start) })
-	}
-	running.Wait()
-	var all tally
-	for _, one := range tallies {
-		all = tally{all.acknowledged + one.acknowledged, all.measured + one.measured, append(all.latencies, one.latencies...)}
-	}
-	slices.Sort(all.latencies)
-	return result{all.acknowledged, float64(all.measured) / duration.Seconds(), all.percentile(50), all.percentile(99)}
+	elapsed := func() time.Duration { return min(*duration, time.Since(start)-*warmUp) }
+	return runClients(*producers, func(_ int, t *tally) { t.produce(start) }, elapsed)
 }
 
 // Idempotent, with acks=all. Both are the defaults of franz-go.
 func (t *tally) produce(start time.Time) {
-	client := connect(
+	options := []kgo.Opt{
+		kgo.WithHooks(t),
 		kgo.DefaultProduceTopic(*topic),
 		kgo.ProducerLinger(time.Millisecond),
 		kgo.ProducerBatchMaxBytes(int32(*batchBytes)),
 		kgo.ProducerBatchCompression(kgo.NoCompression()),
-		kgo.MaxBufferedRecords(bufferBytes/recordBytes / *producers),
+		kgo.MaxBufferedRecords(bufferBytes / recordBytes / *producers),
 		kgo.RecordPartitioner(kgo.StickyKeyPartitioner(nil)),
-	)
+	}
+	if *transactionRecords > 0 {
+		options = append(options, kgo.TransactionalID(*topic))
+	}
+	client := connect(options...)
 	defer client.Close()
 	value := make([]byte, recordBytes)
 	for index := range value {
@@ -114,15 +158,16 @@ func (t *tally) produce(start time.Time) {
 	acknowledge := func(record *kgo.Record, err error) {
 		check(err)
 		now := time.Now()
-		t.acknowledged++
+		t.records++
 		if now.After(from) && now.Before(until) {
 			t.measured++
 		}
 		if *rate > 0 && record.Timestamp.After(from) {
-			t.latencies = append(t.latencies, now.Sub(record.Timestamp))
+			window := min(int(record.Timestamp.Sub(from)*time.Duration(*windows) / *duration), *windows-1)
+			t.latencies[window] = append(t.latencies[window], now.Sub(record.Timestamp))
 		}
 	}
-	for sent := 0; ; sent++ {
+	for sent := 0; *recordLimit == 0 || sent < *recordLimit; sent++ {
 		due := time.Now()
 		if *rate > 0 {
 			due = start.Add(time.Duration(float64(sent**producers) / *rate * float64(time.Second)))
@@ -131,32 +176,82 @@ func (t *tally) produce(start time.Time) {
 		if due.After(until) {
 			break
 		}
+		if size := *transactionRecords; size > 0 && sent%size == 0 {
+			finishRecords(client, sent/size%10 != 0)
+			check(client.BeginTransaction())
+		}
 		record := &kgo.Record{Value: value, Timestamp: due}
 		if *keyed {
-			record.Key = binary.BigEndian.AppendUint64(nil, rand.Uint64())
+			record.Key = binary.BigEndian.AppendUint64(nil, rand.Uint64N(*keyCount))
 		}
 		client.Produce(context.Background(), record, acknowledge)
 	}
-	check(client.Flush(context.Background()))
+	finishRecords(client, kgo.TryCommit)
 }
 
-func (t *tally) percentile(percent int) float64 {
-	if len(t.latencies) == 0 {
+// Waits for all acknowledgements, and ends the transaction if one is open.
+func finishRecords(client *kgo.Client, end kgo.TransactionEndTry) {
+	check(client.Flush(context.Background()))
+	if *transactionRecords > 0 {
+		check(client.EndTransaction(context.Background(), end))
+	}
+}
+
+func percentile(latencies []time.Duration, percent int) float64 {
+	if len(latencies) == 0 {
 		return 0
 	}
-	return t.latencies[len(t.latencies)*percent/100].Seconds() * 1000
+	slices.Sort(latencies)
+	return latencies[len(latencies)*percent/100].Seconds() * 1000
 }
 
-// The time includes connecting, and finding the partitions.
+// The time includes connecting, and finding the partitions. It ends with the last record, before the clients close.
 func consume() result {
 	start := time.Now()
-	client := connect(kgo.ConsumeTopics(*topic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
-	defer client.Close()
-	read := 0
-	for read < *consumed {
+	ends := make([]time.Duration, *consumers)
+	run := func(index int, t *tally) {
+		if *consumerGroup != "" {
+			t.churn(start.Add(*duration), index == 0)
+		} else {
+			client := connect(kgo.ConsumeTopics(*topic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
+			defer client.Close()
+			t.consume(client, start.Add(*warmUp))
+		}
+		t.measured, ends[index] = t.records, time.Since(start)
+	}
+	return runClients(*consumers, run, func() time.Duration { return slices.Max(ends) })
+}
+
+func (t *tally) consume(client *kgo.Client, from time.Time) {
+	for t.records < *consumed {
 		fetches := client.PollFetches(context.Background())
 		check(fetches.Err())
-		read += fetches.NumRecords()
+		t.records += fetches.NumRecords()
+		fetches.EachPartition(func(partition kgo.FetchTopicPartition) {
+			if len(partition.Records) > 0 && partition.Records[0].Timestamp.After(from) {
+				t.latencies[0] = append(t.latencies[0], time.Since(partition.Records[0].Timestamp))
+			}
+		})
 	}
-	return result{Records: read, RecordsPerSecond: float64(read) / time.Since(start).Seconds()}
+}
+
+// Runs one member of the group after another.
+func (t *tally) churn(until time.Time, stays bool) {
+	for time.Now().Before(until) {
+		life := time.Until(until)
+		if !stays {
+			life = min(life, *lifetime/2+rand.N(*lifetime))
+		}
+		alive, cancel := context.WithTimeout(context.Background(), life)
+		client := connect(kgo.ConsumeTopics(*topic), kgo.ConsumerGroup(*consumerGroup), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+		for alive.Err() == nil {
+			fetches := client.PollFetches(alive)
+			if alive.Err() == nil {
+				check(fetches.Err())
+			}
+			t.records += fetches.NumRecords()
+		}
+		cancel()
+		client.Close()
+	}
 }

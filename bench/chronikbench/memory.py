@@ -1,0 +1,64 @@
+"""Equal memory for all systems: a limit for each node, and a page cache that is full before a load begins."""
+
+import os
+import pathlib
+import tempfile
+
+from waiting import Failed
+
+# Of cgroup v2 and v1.
+LIMIT_FILES = ("memory.max", "memory.limit_in_bytes")
+CHUNK = 1 << 20
+
+
+def field_bytes(path: str, name: str) -> int:
+    """A field of /proc/meminfo or /proc/PID/status."""
+    fields = dict(line.split(":", 1) for line in pathlib.Path(path).read_text().splitlines())
+    return int(fields[name].split()[0]) * 1024
+
+
+def anonymous_bytes(pid: int) -> int:
+    """Resident memory without the pages of the program, which come and go with the page cache."""
+    return field_bytes(f"/proc/{pid}/status", "RssAnon")
+
+
+class ControlGroup:
+    """A new cgroup for one node. Its limit includes the node's share of the page cache."""
+
+    def __init__(self, parent: pathlib.Path, limit: int) -> None:
+        try:
+            self.path = pathlib.Path(tempfile.mkdtemp(prefix="chronik-bench-", dir=parent))
+        except OSError as error:
+            raise Failed(f"cannot create a cgroup in {parent}: {error.strerror}; pass one that you own") from error
+        files = [self.path / name for name in LIMIT_FILES if (self.path / name).exists()]
+        if not files:
+            self.close()
+            raise Failed(f"{parent} has no memory controller for its children; add +memory to its cgroup.subtree_control")
+        files[0].write_text(str(limit))
+
+    def wrap(self, command: list[object]) -> list[object]:
+        """The process joins before the program starts, because a node sizes its caches by the limit."""
+        return ["sh", "-c", 'echo $$ >"$0" && exec "$@"', self.path / "cgroup.procs", *command]
+
+    def close(self) -> None:
+        self.path.rmdir()
+
+
+class PageCacheFiller:
+    """Occupies free memory with the pages of a sparse file, which take no disk space.
+
+    The host of a virtual machine may supply a free page only at its first use. A page that the kernel takes from the page
+    cache has no such cost.
+    """
+
+    def __init__(self, directory: pathlib.Path) -> None:
+        self.file, name = tempfile.mkstemp(dir=directory)
+        os.unlink(name)
+
+    def fill(self, most_bytes: int) -> None:
+        start = os.fstat(self.file).st_size
+        end = start + min(most_bytes, field_bytes("/proc/meminfo", "MemFree"))
+        os.ftruncate(self.file, end)
+        buffer = bytearray(CHUNK)
+        for offset in range(start, end, CHUNK):
+            os.preadv(self.file, [buffer], offset)
