@@ -50,7 +50,16 @@ def all_blocks(*kinds):
     return [block for page in pages() for block in blocks(page) if block.kind in kinds]
 
 
-PAGES = [page for page in pages() if any(map(is_run, blocks(page)))]
+# The pages in the table of this index continue each other, so they run in its order on one cluster.
+DAY_2 = "day-2.md"
+DAY_2_PAGES = re.findall(r"^\|.*\]\(([\w-]+\.md)", (DOCS / DAY_2).read_text(), re.M)
+
+
+def blocks_of_run(page):
+    return [block for part in [page, *(DAY_2_PAGES if page == DAY_2 else [])] for block in blocks(part)]
+
+
+PAGES = [page for page in pages() if page not in DAY_2_PAGES and any(map(is_run, blocks_of_run(page)))]
 
 
 @pytest.fixture
@@ -65,7 +74,7 @@ def test_the_blocks_of_a_page_run(page, shell):
     for block in list(filter(is_run, blocks(QUICK_START)))[: BEGINS_AFTER.get(page)]:
         shell.run(block)
     printed = []
-    for block in blocks(page):
+    for block in blocks_of_run(page):
         if is_run(block):
             printed = [line.split() for line in shell.run(block).splitlines()]
         elif block.kind == "console":
@@ -170,8 +179,20 @@ def test_every_test_that_is_named_exists():
             assert not unknown, f"docs/{page}:{number}: there is no {unknown}"
 
 
+def test_the_index_lists_every_page():
+    assert set(re.findall(r"\]\(([\w-]+\.md)", (DOCS / "README.md").read_text())) == set(pages()) - {"README.md"}
+
+
+def test_every_page_that_a_program_or_deployment_file_names_exists():
+    names = {path.name for path in [*DOCS.rglob("*.md"), *REPOSITORY.glob("*.md")]}
+    for path in filter(lambda path: path.is_file(), [*REPOSITORY.glob("crates/*/src/**/*.rs"), *REPOSITORY.glob("deploy/**/*")]):
+        missing = set(re.findall(r"(?:docs/|\b[Ss]ee |\bin |guide's )([\w-]+\.md)\b", path.read_text(errors="replace"))) - names
+        assert not missing, f"{path}: there is no {missing}"
+
+
 def test_every_link_leads_somewhere():
-    for page in sorted(str(path.relative_to(DOCS)) for path in DOCS.rglob("*.md")):
+    patterns = ("**/*.md", "../*.md", "../bench/*.md", "../crates/*/*.md", "../tests/suites/*/*.md")
+    for page in sorted(str(path.relative_to(DOCS)) for pattern in patterns for path in DOCS.glob(pattern)):
         for _, line in prose(page):
             for target, anchor in re.findall(r"\]\((?!https?:)([^)#\s]*)(?:#([^)\s]+))?\)", line):
                 file = (DOCS / page).parent / target if target else DOCS / page

@@ -264,7 +264,7 @@ declare! {
     LEADER_LOAD_CHECK_INTERVAL: Option<Duration> = ("leader_load_check_interval_ms", "CHRONIK_LEADER_LOAD_CHECK_INTERVAL_MS", integer(0, DAY_MS, 60_000), live);
 
     /// How long all nodes must run a newer version before the cluster raises its feature level, in ms. Until
-    /// then a node can be downgraded. See day-2.md.
+    /// then a node can be downgraded. See upgrade.md.
     FEATURE_LEVEL_AFTER: Duration = ("feature_level_after_ms", "CHRONIK_FEATURE_LEVEL_AFTER_MS", integer(0, DAY_MS, 600_000));
 
     /// How often all replicas of a partition are read in full and compared, in ms; 0 for never.
