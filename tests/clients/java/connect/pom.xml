@@ -1,6 +1,6 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- Kafka Connect with its file connectors, and MirrorMaker 2; fetched by tests/install.sh. CI's package cache lacks those of 4.4,
-     and these do not work with 4.4's clients: so they have a class path of their own. -->
+<!-- Kafka Connect with its file connectors, and MirrorMaker 2; fetched by tests/install.sh. These versions do not work with
+     the clients of Kafka 4.4, so they have a class path of their own. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>chronik.tests</groupId>
