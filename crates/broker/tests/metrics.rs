@@ -23,10 +23,10 @@ fn reference() -> String {
     let mut text = String::from(
         "# Metrics\n\n\
          Generated from the broker's table by `UPDATE=1 cargo test -p chronik-broker --test metrics`.\n\n\
-         Every node answers `GET /metrics` on its admin port, without a key, in OpenMetrics text. It shows what it has \
-         measured and nothing else: a family that is not there was not measured. What is said of the whole cluster \
-         every node shows: take `max`, not `sum`. Of each partition every node with a replica shows the term and the \
-         offsets; in-sync replicas and lag come from the leader alone.\n\n\
+         Every node serves `GET /metrics` on its admin port, without a key, in OpenMetrics text. A family that \
+         the node has not measured is absent. Every node reports the cluster-wide values, so take their \
+         `max`, not their `sum`. Each replica reports its partition's term and offsets; only the leader \
+         reports in-sync replicas and lag.\n\n\
          A histogram is queried as `NAME_bucket`, `NAME_sum` and `NAME_count`. A dashboard, alerts and an example for \
          Prometheus are in `deploy/`.\n\n\
          | Name | Type | Labels | Meaning |\n|---|---|---|---|\n",
