@@ -1,7 +1,7 @@
 //! What a topic must have, according to the responses that its writer got, and the rules that compare a topic
 //! with that.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use uuid::Uuid;
@@ -38,6 +38,18 @@ pub struct Topic {
 }
 
 impl Topic {
+    /// The offsets of those records in `left` that a share group must have received. Each replica and the archive
+    /// are compacted separately, so the group's `gaps` may show a log that was compacted further than `left`.
+    pub fn owed(&self, left: &Records, gaps: &BTreeSet<i64>) -> Vec<i64> {
+        let compacted_to = gaps.iter().rfind(|gap| self.was_compacted && self.records.contains_key(gap));
+        let last: BTreeMap<u8, i64> =
+            self.records.iter().map(|(offset, record)| (record.key, *offset)).collect();
+        let owed = left.range(self.undeleted_below..).filter(|(offset, record)| {
+            Some(*offset) > compacted_to || (record.value.is_some() && last.get(&record.key) == Some(offset))
+        });
+        owed.map(|(offset, _)| *offset).collect()
+    }
+
     /// Checks what a consumer with `read_committed` has found in these offsets.
     pub fn check(&self, offsets: Range<i64>, found: &Records) -> Result<(), String> {
         let written = || self.records.range(offsets.clone());
@@ -92,5 +104,15 @@ mod tests {
             compacted.check(0..4, &Records::from([(1, records[&1]), (2, record(3, Some(12)))])).is_err(),
             "an aborted record is back"
         );
+    }
+
+    #[test]
+    fn a_share_group_may_miss_only_replaced_records_of_a_log_that_it_saw_compacted() {
+        let records: Records = (0..).zip([1, 2, 2, 2, 2].map(|key| Record { key, value: Some(0) })).collect();
+        let mut topic = Topic { records: records.clone(), ..Topic::default() };
+        assert_eq!(topic.owed(&records, &[2].into()), [0, 1, 2, 3, 4]);
+        topic.was_compacted = true;
+        assert_eq!(topic.owed(&records, &[2].into()), [0, 3, 4]);
+        assert_eq!(topic.owed(&records, &[5].into()), [0, 1, 2, 3, 4], "a marker is no sign of compaction");
     }
 }

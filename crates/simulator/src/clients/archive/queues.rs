@@ -134,7 +134,6 @@ impl Workload {
         }
         consumers.stop().await?;
         for (&name, topic) in &self.topics {
-            // What retention and compaction have left until now was there when the groups passed it.
             let (log, left) = until!(format!("{name} is read"), session.read_all(name, topic.id).await);
             topic.check(log.clone(), &left).map_err(|wrong| format!("In {name}, {wrong}."))?;
             let mut notes = notes.lock();
@@ -148,8 +147,8 @@ impl Workload {
                         )));
                     }
                 }
-                let owed = left.range(topic.undeleted_below..).map(|(offset, _)| *offset);
-                let over_limit = queue.ledger.check_passed(owed, log.end).map_err(wrong)?;
+                let owed = topic.owed(&left, &queue.gaps);
+                let over_limit = queue.ledger.check_passed(owed.into_iter(), log.end).map_err(wrong)?;
                 notes.counts.over_limit += over_limit;
             }
             session.tell(format_args!("has drained {log:?} of {name} ({})", topic.id));

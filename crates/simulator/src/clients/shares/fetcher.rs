@@ -284,8 +284,11 @@ impl Fetcher {
             for offset in offsets {
                 let record = records.get(&offset).copied();
                 self.acquired.entry(topic).or_default().insert(offset, (delivery.clone(), record));
-                let Some(record) = record else { continue };
                 let queue = notes.queue(topic, group);
+                let Some(record) = record else {
+                    queue.gaps.insert(offset);
+                    continue;
+                };
                 queue.delivered.insert(offset, record);
                 if let Err(wrong) = queue.ledger.deliver(offset, delivery.clone(), self.session.now()) {
                     notes.finding.get_or_insert(format!("In group {group:?} and topic {topic}, {wrong}."));

@@ -9,7 +9,7 @@ mod ledger;
 mod member;
 mod wire;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
 
@@ -48,6 +48,8 @@ pub struct Queue {
     pub ledger: Ledger,
     /// The records that were delivered since the last check.
     pub delivered: Records,
+    /// The offsets that were acquired without a record.
+    pub gaps: BTreeSet<i64>,
 }
 
 /// By topic id and group.
