@@ -9,13 +9,16 @@
 
 use std::io::{self, IoSlice};
 
+use memmap2::{Advice, MmapMut};
+
 use super::disk::DiskFile;
 use super::disk_pressure::is_out_of_space;
 use super::file::{self, WalFile};
 
 const PAGE: usize = file::PAGE as usize;
+const HUGE_PAGE: usize = 2 << 20;
 /// The most bytes in one direct write.
-const BUFFER: usize = if cfg!(test) { 3 * PAGE } else { 2 << 20 };
+const BUFFER: usize = if cfg!(test) { 3 * PAGE } else { HUGE_PAGE };
 
 /// Writes the frames of one file after the other.
 #[derive(Default)]
@@ -24,7 +27,7 @@ pub struct Appender {
     direct: Option<Box<dyn DiskFile>>,
     /// Whether the fallback has been logged.
     is_logged: bool,
-    buffer: Vec<u8>,
+    buffer: Option<MmapMut>,
     /// Where the last append ended, and the bytes of that page up to there.
     end: u64,
     last_page: Vec<u8>,
@@ -46,7 +49,7 @@ impl Appender {
             && end.next_multiple_of(file::PAGE) <= file.len()
         {
             let parts = std::iter::once(head).chain(slices.iter().map(|slice| &**slice));
-            match write_pages(&**direct, aligned(&mut self.buffer), parts, offset - head.len() as u64) {
+            match write_pages(&**direct, aligned(&mut self.buffer)?, parts, offset - head.len() as u64) {
                 Ok(last_page) => {
                     last_page.clone_into(&mut self.last_page);
                     self.end = end;
@@ -64,7 +67,7 @@ impl Appender {
     pub fn clear_page(&mut self, file: &WalFile, offset: u64) -> io::Result<()> {
         let zeros = &[0; PAGE][..];
         if let Some(direct) = &self.direct {
-            match write_pages(&**direct, aligned(&mut self.buffer), [zeros], offset) {
+            match write_pages(&**direct, aligned(&mut self.buffer)?, [zeros], offset) {
                 Err(error) if needs_fallback(&error) => self.finish(file)?,
                 written => return written.map(drop),
             }
@@ -99,13 +102,19 @@ fn needs_fallback(error: &io::Error) -> bool {
     error.kind() == io::ErrorKind::InvalidInput || is_out_of_space(error)
 }
 
-/// The part of `buffer` that begins at a page boundary in memory.
-fn aligned(buffer: &mut Vec<u8>) -> &mut [u8] {
-    if buffer.is_empty() {
-        *buffer = vec![0; BUFFER + PAGE];
-    }
-    let start = buffer.as_ptr().addr().wrapping_neg() % PAGE;
-    &mut buffer[start..start + BUFFER]
+/// The buffer for direct writes, which is mapped on first use. It lies in one huge page if the kernel provides one.
+/// The disk then gets one piece of memory instead of one for each page, which a virtual disk writes much faster.
+fn aligned(buffer: &mut Option<MmapMut>) -> io::Result<&mut [u8]> {
+    let map = if let Some(map) = buffer {
+        map
+    } else {
+        let map = MmapMut::map_anon(2 * HUGE_PAGE)?;
+        // This fails on a kernel without huge pages.
+        drop(map.advise(Advice::HugePage));
+        buffer.insert(map)
+    };
+    let start = map.as_ptr().addr().wrapping_neg() % HUGE_PAGE;
+    Ok(&mut map[start..start + BUFFER])
 }
 
 /// Writes the parts from the page at `offset` on, and zeros up to the next page. Returns the bytes of the parts
