@@ -18,9 +18,9 @@ def thread_names(node):
 
 @pytest.mark.parametrize(
     ("threads", "expected"),
-    [(1, ["serving"]), (2, ["serving"]), (3, ["raft-0", "raft-1", "raft-2"])],
+    [(1, ["serving"]), (2, ["serving"]), (3, ["follower", "raft-0"]), (8, ["follower", "raft-0", "raft-1"])],
 )
 def test_raft_groups_have_their_own_threads_from_three_on(threads, expected):
     with clusters.Cluster(1, threads=threads) as cluster:
         names = thread_names(cluster.nodes[0])
-    assert sorted(name for name in names if name.startswith(("serving", "raft-"))) == expected
+    assert sorted({name for name in names if name.startswith(("serving", "raft-", "follower"))}) == expected

@@ -87,8 +87,8 @@ declare! {
     LINK_CREDENTIALS_FILE: Option<String> = ("link_credentials_file", "CHRONIK_LINK_CREDENTIALS_FILE", Values::Text);
 
     /// How many threads serve clients and run the Raft groups; 0 for one per core that the process may use.
-    /// With 1 or 2, one thread does both, which costs the least CPU time per record. With more, each of the two
-    /// jobs has this many threads.
+    /// With 1 or 2, one thread does both, which costs the least CPU time per record. With more, this many
+    /// serve clients, and leaders and followers each get a quarter as many, or at least one.
     THREADS: usize = ("threads", "CHRONIK_THREADS", integer(0, 1024, 0));
 
     /// Do not warn, in `chronikctl health` or the log, about ports that other hosts can reach without TLS or

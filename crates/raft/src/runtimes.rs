@@ -5,9 +5,11 @@
 //! single-threaded runtimes: measured, a group costs half as much there as on a work-stealing runtime at low load, and its batches are
 //! larger.
 //!
-//! To wake another thread costs more than most steps of a round do. So with `threads` at 1 or 2, one thread *serves*: it has the
-//! connections of clients, the groups and the bulk streams, and a record leaves it only for the WAL's writer. With more, the groups get
-//! that many threads, and the node serves on its main runtime.
+//! To wake another thread costs more than most steps of a round do. So with `threads` at 1 or 2, one thread
+//! *serves*: it has the connections of clients, the groups and the bulk streams, and a record leaves it only for
+//! the WAL's writer. With more, the work is divided by role, so that a round still stays on one thread of each
+//! node: clients use the main runtime, the groups share their threads with the outgoing bulk streams, and the
+//! incoming streams have threads of their own.
 //!
 //! A test or a simulation can run all of this on the current runtime instead ([`Runtimes::current`]). Then all time
 //! comes from tokio's clock, which can be paused, and all random numbers follow from a seed.
@@ -22,12 +24,15 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 
 /// Up to this number of threads, one thread serves. The WAL's writer and the kernel need about as much again.
 const SINGLE_THREAD_UP_TO: usize = 2;
+/// For this many threads that serve clients, there is one for the groups and one for the incoming bulk streams.
+const THREADS_PER_ROLE: usize = 4;
 
 /// The runtimes of one node. Whatever runs on threads of their own ends when this value is dropped.
 #[derive(Debug)]
 pub struct Runtimes {
     control: Handle,
     serving: Handle,
+    following: Handle,
     groups: Vec<Handle>,
     seed: u64,
     _threads: Option<DropGuard>,
@@ -41,15 +46,17 @@ impl Runtimes {
     pub fn start(threads: NonZeroUsize) -> io::Result<Self> {
         let end = CancellationToken::new();
         let guard = end.clone().drop_guard();
-        let control = start_thread("control".into(), end.clone())?;
-        let (serving, groups) = if threads.get() <= SINGLE_THREAD_UP_TO {
-            let serving = start_thread("serving".into(), end)?;
-            (serving.clone(), vec![serving])
+        let control = start_runtime("control", 1, &end)?;
+        let (serving, following, groups) = if threads.get() <= SINGLE_THREAD_UP_TO {
+            let serving = start_runtime("serving", 1, &end)?;
+            (serving.clone(), serving.clone(), vec![serving])
         } else {
-            let groups = (0..threads.get()).map(|n| start_thread(format!("raft-{n}"), end.clone()));
-            (Handle::try_current().map_err(io::Error::other)?, groups.collect::<io::Result<_>>()?)
+            let count = (threads.get() / THREADS_PER_ROLE).max(1);
+            let groups = (0..count).map(|n| start_runtime(&format!("raft-{n}"), 1, &end));
+            let serving = Handle::try_current().map_err(io::Error::other)?;
+            (serving, start_runtime("follower", count, &end)?, groups.collect::<io::Result<_>>()?)
         };
-        Ok(Self { control, serving, groups, seed: rand::random(), _threads: Some(guard) })
+        Ok(Self { control, serving, following, groups, seed: rand::random(), _threads: Some(guard) })
     }
 
     /// Runs everything on the current runtime: for tests and simulations. All random numbers follow from `seed`, so nodes that
@@ -62,6 +69,7 @@ impl Runtimes {
         Self {
             control: current.clone(),
             serving: current.clone(),
+            following: current.clone(),
             groups: vec![current],
             seed,
             _threads: None,
@@ -73,9 +81,14 @@ impl Runtimes {
         &self.control
     }
 
-    /// The runtime of the clients' connections and the bulk streams.
+    /// The runtime of the clients' connections.
     pub fn serving(&self) -> &Handle {
         &self.serving
+    }
+
+    /// The runtime of the incoming bulk streams, on which steady followers append.
+    pub fn following(&self) -> &Handle {
+        &self.following
     }
 
     /// The seed of the node's random numbers.
@@ -83,22 +96,26 @@ impl Runtimes {
         self.seed
     }
 
-    /// The runtimes that the groups are spread over; at least one.
+    /// The runtimes that the groups and the outgoing bulk streams are spread over; at least one.
     pub(super) fn groups(&self) -> &[Handle] {
         &self.groups
     }
 }
 
-/// Starts a single-threaded runtime on a thread of its own. Both end when `end` is cancelled.
-fn start_thread(name: String, end: CancellationToken) -> io::Result<Handle> {
-    let runtime = Builder::new_current_thread().enable_all().build()?;
-    let handle = runtime.handle().clone();
+/// Starts a runtime on this many threads of its own. They end when `end` is cancelled.
+fn start_runtime(name: &str, threads: usize, end: &CancellationToken) -> io::Result<Handle> {
+    let runtime = if threads == 1 {
+        Builder::new_current_thread().enable_all().build()?
+    } else {
+        Builder::new_multi_thread().worker_threads(threads).thread_name(name).enable_all().build()?
+    };
+    let (handle, end) = (runtime.handle().clone(), end.clone());
     let run = move || {
         runtime.block_on(end.cancelled());
         // A read may hang on a broken disk: the thread ends all the same.
         runtime.shutdown_background();
     };
-    std::thread::Builder::new().name(name).spawn(run)?;
+    std::thread::Builder::new().name(name.into()).spawn(run)?;
     Ok(handle)
 }
 
@@ -122,10 +139,10 @@ mod tests {
 
     #[tokio::test]
     async fn the_threads_end_with_the_value() {
-        let runtimes = start(4);
+        let runtimes = start(8);
         let here = thread::current().id();
         let (alive, ended): (Sender<()>, Receiver<()>) = channel();
-        for runtime in runtimes.groups().iter().chain([runtimes.control()]) {
+        for runtime in runtimes.groups().iter().chain([runtimes.control(), runtimes.following()]) {
             let alive = alive.clone();
             let where_it_runs = runtime.spawn(async move {
                 ALIVE.set(Some(alive));
@@ -141,10 +158,11 @@ mod tests {
 
     #[tokio::test]
     async fn the_groups_share_the_thread_that_serves_only_with_one_or_two_threads() {
-        for (threads, expected) in [(1, vec![true]), (2, vec![true]), (3, vec![false; 3])] {
+        for (threads, expected) in [(1, vec![true]), (2, vec![true]), (3, vec![false]), (8, vec![false; 2])] {
             let runtimes = start(threads);
             let serves = |runtime: &Handle| runtime.id() == runtimes.serving().id();
             assert_eq!(runtimes.groups().iter().map(serves).collect::<Vec<_>>(), expected);
+            assert_eq!(serves(runtimes.following()), expected[0]);
             assert!(!serves(runtimes.control()));
         }
     }

@@ -238,7 +238,7 @@ async fn serve_peers(
     let runtimes = &host.runtimes;
     let mut listeners = vec![(&config.bind.raft, "Raft", runtimes.control())];
     if config.bind.wal != config.bind.raft {
-        listeners.push((&config.bind.wal, "WAL replication", runtimes.serving()));
+        listeners.push((&config.bind.wal, "WAL replication", runtimes.following()));
     }
     for (address, purpose, runtime) in listeners {
         let (tls, service, stop) = (tls.cloned(), service.clone(), stop.clone());

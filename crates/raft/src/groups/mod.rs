@@ -14,6 +14,7 @@ use std::sync::{Arc, Weak};
 
 use bytes::Bytes;
 use parking_lot::{Mutex, RwLock};
+use tokio::runtime::Handle;
 use tokio::sync::Notify;
 use tracing::error;
 
@@ -74,6 +75,7 @@ struct Inner {
     liveness: Liveness,
     /// One for each runtime of the groups.
     flushes: Vec<Arc<Flushes>>,
+    follower_flushes: Arc<Flushes>,
     groups: RwLock<HashMap<GroupId, Arc<Group>>>,
     /// The groups that are awake or steady, and those that have quiesced since the liveness driver last checked.
     awake: Mutex<BTreeSet<GroupId>>,
@@ -95,11 +97,16 @@ impl Groups {
         runtimes: &Runtimes,
         checkpoints: HashMap<GroupId, Bytes>,
     ) -> io::Result<Self> {
+        let new_flushes = |runtime: &Handle| Arc::new(Flushes::new(runtime.clone()));
+        let flushes: Vec<_> = runtimes.groups().iter().map(new_flushes).collect();
+        let shared = flushes.iter().find(|flushes| flushes.runtime().id() == runtimes.following().id());
+        let follower_flushes = shared.cloned().unwrap_or_else(|| new_flushes(runtimes.following()));
         let inner = Inner {
             wal: wal.clone(),
             common: Common::new(peers, Arc::new(liveness.clone()), timing)?,
             liveness: liveness.clone(),
-            flushes: runtimes.groups().iter().cloned().map(Flushes::new).map(Arc::new).collect(),
+            flushes,
+            follower_flushes,
             groups: RwLock::default(),
             awake: Mutex::default(),
             dirty: Arc::default(),
@@ -233,8 +240,17 @@ impl Groups {
         machine.replay_if_committed().await?;
         let (node, election_timeout) =
             (Arc::<Inner>::downgrade(&self.inner), self.inner.common.timing.election);
-        let group =
-            Arc::new(Group::new(Parts { id, me, preference, node, machine, log, flushes, election_timeout }));
+        let group = Arc::new(Group::new(Parts {
+            id,
+            me,
+            preference,
+            node,
+            machine,
+            log,
+            flushes,
+            follower_flushes: self.inner.follower_flushes.clone(),
+            election_timeout,
+        }));
         group.begin().await?;
         Ok(group)
     }

@@ -90,6 +90,8 @@ pub struct Group {
     pub(crate) machine: Machine,
     log: GroupLog,
     pub(crate) flushes: Arc<Flushes>,
+    /// Those of the runtime on which the entries of a leader arrive.
+    pub(crate) follower_flushes: Arc<Flushes>,
     pub(crate) voted: Arc<Mutex<Option<Voted>>>,
     pub(crate) stepped_down: SteppedDown,
     pub(crate) confirmations: Confirmations,
@@ -118,13 +120,16 @@ pub(crate) struct Parts {
     pub(crate) log: GroupLog,
     /// Of the runtime that the group is to run on.
     pub(crate) flushes: Arc<Flushes>,
+    /// Those of the runtime on which the entries of a leader arrive.
+    pub(crate) follower_flushes: Arc<Flushes>,
     pub(crate) election_timeout: Duration,
 }
 
 impl Group {
     /// Creates a quiesced group.
     pub(crate) fn new(parts: Parts) -> Self {
-        let Parts { id, me, preference, node, machine, log, flushes, election_timeout } = parts;
+        let Parts { id, me, preference, node, machine, log, flushes, follower_flushes, election_timeout } =
+            parts;
         Self {
             id,
             me,
@@ -139,6 +144,7 @@ impl Group {
             log,
             runtime: flushes.runtime().clone(),
             flushes,
+            follower_flushes,
             voted: Arc::default(),
             stepped_down: SteppedDown::new(None),
             confirmations: Confirmations::default(),

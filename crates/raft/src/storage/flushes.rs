@@ -76,14 +76,19 @@ impl Flushes {
         entries: Vec<Entry>,
         flushed: Flushed,
     ) -> Result<(), WalError> {
-        // Held until the entries are queued, so that their batch is not closed before.
-        let mut open = self.open.lock();
-        let bundle = open.get_or_insert_with(|| {
+        let open_batch = || {
             self.runtime.spawn(self.clone().close(log.clone()));
             Arc::new(FlushBatch { runtime: self.runtime.clone(), done: Mutex::default() })
-        });
-        let bundle = bundle.clone();
-        log.append_quietly(entries, Box::new(move |result| bundle.done.lock().push((flushed, result))))
+        };
+        // The lock is not held during the append, which computes the checksums.
+        let batch = self.open.lock().get_or_insert_with(open_batch).clone();
+        let queued =
+            log.append_quietly(entries, Box::new(move |result| batch.done.lock().push((flushed, result))));
+        // Another thread may have closed the batch meanwhile. Any batch that is open now wakes the writer later.
+        if self.open.lock().is_none() {
+            log.wake_writer();
+        }
+        queued
     }
 
     async fn close(self: Arc<Self>, log: GroupLog) {

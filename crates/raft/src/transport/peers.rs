@@ -78,7 +78,7 @@ struct Inner {
     dialer: Dialer,
     events: Arc<dyn PeerEvents>,
     control: Handle,
-    bulk: Handle,
+    bulk: Vec<Handle>,
     peers: RwLock<BTreeMap<i32, Peer>>,
 }
 
@@ -92,7 +92,7 @@ impl Peers {
         events: Arc<dyn PeerEvents>,
         runtimes: &Runtimes,
     ) -> Self {
-        let (control, bulk) = (runtimes.control().clone(), runtimes.serving().clone());
+        let (control, bulk) = (runtimes.control().clone(), runtimes.groups().to_vec());
         let peers = RwLock::default();
         Self { inner: Arc::new(Inner { me, cluster_id, directory_id, dialer, events, control, bulk, peers }) }
     }
@@ -123,7 +123,7 @@ impl Peers {
             let events = self.inner.events.clone();
             let runtime = match class {
                 Class::Control => &self.inner.control,
-                Class::Bulk => &self.inner.bulk,
+                Class::Bulk => &self.inner.bulk[peers.len() % self.inner.bulk.len()],
             };
             let target = Target {
                 me: self.inner.me,

@@ -46,7 +46,12 @@ impl ProgressState {
     pub(super) fn new(timing: Timing, runtimes: &Runtimes) -> Self {
         Self {
             monitor: Mutex::new(Monitor::new(timing.progress_timeout())),
-            runtimes: runtimes.groups().iter().chain([runtimes.serving()]).cloned().collect(),
+            runtimes: runtimes
+                .groups()
+                .iter()
+                .chain([runtimes.serving(), runtimes.following()])
+                .cloned()
+                .collect(),
             thread_probe: Arc::default(),
             reports: Mutex::default(),
             conditions: ArcSwap::default(),

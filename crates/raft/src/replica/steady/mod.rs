@@ -99,7 +99,9 @@ impl Steady {
         flushed: Flushed,
     ) -> Result<(), WalError> {
         let stored = entries.iter().map(|entry| entry_to_wal(entry.clone(), self.leader)).collect();
-        group.flushes.append(group.log(), stored, flushed)?;
+        let flushes =
+            if matches!(flushed, Flushed::Follower(_)) { &group.follower_flushes } else { &group.flushes };
+        flushes.append(group.log(), stored, flushed)?;
         for mut entry in entries.iter().cloned() {
             if let EntryPayload::Normal(command) = &mut entry.payload {
                 command.base = self.end;
