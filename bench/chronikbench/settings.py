@@ -62,6 +62,7 @@ class Settings:
     soak_seconds: float = 3600
     soak_samples: int = 60
     soak_rate: int = 2000  # records per second, of all topics
+    soak_burst: int = 1  # records that a producer sends together; more need less CPU time
 
 
 NUMBERS = {field.name: field.type for field in dataclasses.fields(Settings) if field.type in (int, float)}

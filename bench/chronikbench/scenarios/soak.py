@@ -47,7 +47,7 @@ def soak(run: Any) -> dict[str, float | None]:
             calls.create_topic(cluster, topic, PARTITIONS, settings=settings | {"segment.ms": int(seconds * 1000 / 60)})
         producers, groups, duration = {}, {}, {"duration": f"{seconds}s"}
         for topic, (_, options) in topics.items():
-            producing = duration | {"rate": rate, "keyed": True, "windows": samples} | options
+            producing = duration | {"rate": rate, "burst": run.settings.soak_burst, "keyed": True, "windows": samples} | options
             consuming = duration | {"consume": 1, "group": topic, "consumers": MEMBERS, "lifetime": f"{interval}s"}
             producers[topic] = stack.enter_context(franz.Generator(cluster, topic, producing))
             groups[topic] = stack.enter_context(franz.Generator(cluster, topic, consuming))

@@ -33,6 +33,7 @@ var (
 	batchBytes = flag.Int("batch-bytes", 16384, "the largest batch")
 	keyed      = flag.Bool("keyed", false, "give each record a random key")
 	rate       = flag.Float64("rate", 0, "records per second of all producers; 0 for no limit")
+	burst      = flag.Int("burst", 1, "with a rate: how many records are due at the same time")
 	warmUp     = flag.Duration("warm-up", 0, "load before the measurement")
 	duration   = flag.Duration("duration", time.Second, "of the measurement")
 
@@ -170,7 +171,7 @@ func (t *tally) produce(start time.Time) {
 	for sent := 0; *recordLimit == 0 || sent < *recordLimit; sent++ {
 		due := time.Now()
 		if *rate > 0 {
-			due = start.Add(time.Duration(float64(sent**producers) / *rate * float64(time.Second)))
+			due = start.Add(time.Duration(float64((sent-sent%*burst)**producers) / *rate * float64(time.Second)))
 			time.Sleep(time.Until(due))
 		}
 		if due.After(until) {
