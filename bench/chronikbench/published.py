@@ -37,7 +37,9 @@ ROWS = {
     (PACED, page.CPU.name): CPU,
     (PACED, page.PACED_DISK.name): "Bytes written per byte and replica",
     (page.AFTER_LOAD.name, page.P99.name): "From 4 producers, just after heavy load, p99 in ms",
-    (READING, page.CACHED.name): f"**{READING}**, from the page cache, MB/s",
+    (READING, page.RECENT.name): f"**{READING}**, just written, MB/s",
+    (READING, page.RECENT_CPU.name): CPU,
+    (READING, page.CACHED.name): "Older records, from the page cache, MB/s",
     (READING, "CPU per GB consumed"): CPU,
     (READING, page.UNCACHED.name): "From the disk, MB/s",
     (READING, page.UNCACHED_CPU.name): CPU,
@@ -59,8 +61,7 @@ def block(header, values):
     systems = list(header["systems"])
     layouts = [name for name in systems if name.startswith(table.SUBJECT)]
     columns = [*systems, *(f"{name} ÷ kafka" for name in layouts)]
-    goals = [f"Goal for {name}" for name in layouts]
-    lines = [table.row(["", *columns, *goals]), table.row(["---", *["---:"] * len(columns), *["---"] * len(goals)])]
+    lines = [table.row(["", *columns]), table.row(["---", *["---:"] * len(columns)])]
     lines += [row(what, rows[key], systems, layouts) for key, what in ROWS.items()]
     notes = share_of_disk(rows, layouts) + ([header["memory"]] if "memory" in header else [])
     return "\n".join([*lines, "", *notes, source(header, values)]) + "\n"
@@ -89,11 +90,7 @@ def row(what, rounds, systems, layouts):
     ratios = [table.ratios(rounds, "kafka", layout) for layout in layouts]
     medians = [table.figure(statistics.median(found)) if found else "" for found in ratios]
     cells = [cell([value for value in rounds if value["system"] == name]) for name in systems]
-    verdicts = []
-    for layout in layouts:
-        others = {other: table.ratios(rounds, other, layout) for other in systems if other != layout}
-        verdicts.append(table.verdicts(rounds[0]["metric"], rounds, others, layout))
-    return table.row([what, *cells, *medians, *verdicts])
+    return table.row([what, *cells, *medians])
 
 
 def share_of_disk(rows, layouts):
@@ -122,7 +119,7 @@ def source(header, values):
     rounds = max(value["round"] for value in values)
     return (
         f"Medians of {rounds} rounds, {machine['date']}: {machine['processor']}, {machine['memory']}, Kafka {machine['kafka']}.\n"
-        f"Every round, and all versions: [performance/{ROUNDS.name}](performance/{ROUNDS.name})."
+        f"Every round, the goals and all versions: [performance/{ROUNDS.name}](performance/{ROUNDS.name})."
     )
 
 

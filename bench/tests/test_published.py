@@ -28,9 +28,9 @@ def row(block, name):
     return [cell.strip() for cell in line.strip("|").split("|")][1:]
 
 
-def test_the_page_has_medians_and_says_which_goal_is_missed():
+def test_the_page_has_medians_and_ratios():
     block = published.block(HEADER, list(lines()))
-    assert row(block, "**1 MB") == ["2.00", "4.00", "8.00", "0.222", "0.5", "≥ 3 × kafka: MISSED; ≤ 1.176 × chronik-threads: met", "≥ 3 × kafka: MISSED"]
+    assert row(block, "**1 MB") == ["2.00", "4.00", "8.00", "0.222", "0.5"]
     assert len(re.findall("^[|]", block, re.M)) == len(published.ROWS) + 2
     assert "Medians of 3 rounds, 2026-12-17" in block
 
@@ -43,8 +43,7 @@ def test_the_page_has_the_share_of_the_disk_and_the_memory_limit():
 
 def test_a_failure_is_in_the_page_too():
     block = published.block(HEADER, list(lines((9, 8, 7), failing=[(3, "kafka"), (1, "chronik"), (2, "chronik"), (3, "chronik")])))
-    goals = ["≥ 3 × kafka: not measured; ≤ 1.176 × chronik-threads: not measured", "≥ 3 × kafka: MISSED"]
-    assert row(block, "**1 MB") == ["failed 3 of 3", "4.00", "8.50 failed 1 of 3", "", "0.472", *goals]
+    assert row(block, "**1 MB") == ["failed 3 of 3", "4.00", "8.50 failed 1 of 3", "", "0.472"]
 
 
 def test_figures_of_a_busy_machine_are_refused():

@@ -27,6 +27,7 @@ PACED = Load(100, keyed=True, rate=5000)
 # The seconds of each load in one cycle of the warm-up.
 WARMING_SECONDS = 6
 CACHED_READS, TAIL_CONSUMERS = 4, 10
+DISPLACING_BYTES = 600_000_000
 CONNECTING_SECONDS = 0.5
 RETENTION_CHECK_MS = 5000
 
@@ -43,6 +44,8 @@ CPU = Metric(costs.CPU_PER_GB_PRODUCED.name, "s/GB", goals=at_most(0.333))
 MEMORY = Metric(costs.MEMORY.name, "MB", goals=at_most(0.25))
 OF_PRODUCING = (CPU, costs.DISK_PER_BYTE, MEMORY, costs.GENERATOR)
 P50, P99 = Metric("produce p50", "ms"), Metric("produce p99", "ms", goals=at_most(0.2))
+RECENT = Metric("just written", "MB/s", higher_is_better=True, goals=FASTER_READS)
+RECENT_CPU = Metric("CPU per GB just written", "s/GB", goals=at_most(1))
 CACHED = Metric("from the page cache", "MB/s", higher_is_better=True, goals=FASTER_READS)
 UNCACHED = Metric("from the disk", "MB/s", higher_is_better=True, goals=FASTER_READS)
 READ_PER_BYTE = Metric("disk bytes read per byte", "B/B", most=1.2)
@@ -144,25 +147,34 @@ def tail(run):
 
 
 def read(run):
+    """The older topic is read after other records have displaced it from a broker's own cache."""
+    size, figures = run.settings.read_bytes, {}
     with run.cluster(warm=warm_up) as cluster:
-        topics.make(run, cluster, TOPIC, 10)
-        records = franz.fill(cluster, TOPIC, Load(10), run.settings.read_bytes).records
-        calls.verify_arrived(cluster, TOPIC, records)
+
+        def write(topic, load, size):
+            topics.make(run, cluster, topic, 10)
+            records = franz.fill(cluster, topic, load, size).records
+            calls.verify_arrived(cluster, topic, records)
+            return records
+
+        def measure(topic, records, times, rate, cpu):
+            with costs.spending(cluster) as spent:
+                reads = [franz.consume(cluster, topic, records) for _ in range(times)]
+            figures[rate.name] = statistics.harmonic_mean([done.megabytes_per_second for done in reads])
+            figures[cpu.name] = spent.usage.cpu_seconds / (times * size / costs.GB)
+            return spent
+
+        older = write("older", Load(10), size)
+        write("between", Load(10, batch_bytes=LARGE_BATCH), DISPLACING_BYTES)
+        spent = measure(TOPIC, write(TOPIC, Load(10), size), CACHED_READS, RECENT, RECENT_CPU)
+        figures[costs.GENERATOR.name] = spent.generator_seconds / (CACHED_READS * size / costs.GB)
         cluster.forget_cached_files()
         run.fill_page_cache()
-        with costs.spending(cluster) as uncached_spent:
-            uncached = franz.consume(cluster, TOPIC, records)
-        with costs.spending(cluster) as spent:
-            cached = [franz.consume(cluster, TOPIC, records) for _ in range(CACHED_READS)]
-    gigabytes = CACHED_READS * uncached.bytes / costs.GB
-    return {
-        CACHED.name: CACHED_READS / sum(1 / done.megabytes_per_second for done in cached),
-        costs.CPU_PER_GB_CONSUMED.name: spent.usage.cpu_seconds / gigabytes,
-        costs.GENERATOR.name: spent.generator_seconds / gigabytes,
-        UNCACHED.name: uncached.megabytes_per_second,
-        UNCACHED_CPU.name: uncached_spent.usage.cpu_seconds / (uncached.bytes / costs.GB),
-        READ_PER_BYTE.name: uncached_spent.usage.read_bytes / uncached.bytes,
-    }
+        figures[READ_PER_BYTE.name] = measure("older", older, 1, UNCACHED, UNCACHED_CPU).usage.read_bytes / size
+        measure("older", older, CACHED_READS, CACHED, READ_CPU)
+        for topic in ("older", "between"):
+            calls.delete_topic(cluster, topic, topics.CREATE_SECONDS)
+    return figures
 
 
 def case(name, metrics, measure):
@@ -176,7 +188,11 @@ AT_RATE = case(
     functools.partial(produce, PACED),
 )
 AFTER_LOAD = case("5,000 keyed records/s from 4 producers, just after heavy load", (P50, P99), after_heavy_load)
-READING = case("Reading 16 KB batches, 10 partitions", (CACHED, READ_CPU, costs.GENERATOR, UNCACHED, UNCACHED_CPU, READ_PER_BYTE), read)
+READING = case(
+    "Reading 16 KB batches, 10 partitions",
+    (RECENT, RECENT_CPU, costs.GENERATOR, CACHED, READ_CPU, UNCACHED, UNCACHED_CPU, READ_PER_BYTE),
+    read,
+)
 NEW_CONSUMER = case("A new consumer, 1 MB and 16 KB batches, with retention.bytes", (READ_RATE, READ_CPU, READ_PER_BYTE), new_consumer)
 TAIL = case(f"{TAIL_CONSUMERS} consumers at the end of a busy topic", (TAIL_CPU, END_TO_END, costs.GENERATOR), tail)
 CASES = [*PRODUCING, AT_RATE, AFTER_LOAD, READING, NEW_CONSUMER, TAIL]
