@@ -93,6 +93,8 @@ def test_the_counted_bytes_agree_with_those_of_the_network_namespaces(topic):
             create(cluster, topic)
             for node in cluster.nodes:
                 node.count_packets(cluster.others(node))
+            # The start of the cluster is left out: a node receives metadata before its rack is known.
+            before = bytes_in_the_metrics(cluster, "rack_traffic", "from_rack", "to_rack")
             produce(cluster, topic, "shop")
             consume(cluster, topic, "billing")
             # A new replica gets its entries in another way than one that is in sync.
@@ -100,6 +102,7 @@ def test_the_counted_bytes_agree_with_those_of_the_network_namespaces(topic):
                 cluster.move(topic, 0, replicas)
                 cluster.wait_moved(topic, 0, replicas)
             actual, counted = bytes_on_the_network(cluster), bytes_in_the_metrics(cluster, "rack_traffic", "from_rack", "to_rack")
+            counted -= before
             print({pair: f"{counted[pair] / count:.3f}" for pair, count in actual.items()})
             assert counted["rack-1", "rack-3"] > 2 * RECORD_BYTES * RECORDS / PARTITIONS
             assert dict(counted) == pytest.approx(actual, rel=0.05)
