@@ -2,6 +2,7 @@
 # Shows which faults the simulator finds: puts each patch of tests/sabotage into a copy of the sources, and runs clusters until one
 # breaks a promise. With names, only these: tests/sabotage.sh fsync-forgotten
 # A patch with a line "Test: NAME" is too rarely reached in a whole cluster. That test of crates/broker/tests/raft_integration must fail.
+# With a line "Cluster test: FILE::NAME", that test of tests/cluster must fail.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 readonly most_runs=40
@@ -20,6 +21,17 @@ for name in "${names[@]}"; do
     if test=$(grep -oP -m1 '^Test: \K.*' "$patch"); then
         told=$(cd "$copy" && cargo test --profile quick --locked -p chronik-broker --test raft_integration "$test" 2>&1) || true
         if [[ $told == *"$test ... FAILED"* ]]; then
+            printf '  found by %s\n' "$test"
+        else
+            printf '  NOT found by %s\n' "$test"
+            missed=1
+        fi
+        continue
+    fi
+    if test=$(grep -oP -m1 '^Cluster test: \K.*' "$patch"); then
+        (cd "$copy" && cargo build --quiet --profile quick --locked --bin chronik-server)
+        output=$(CHRONIK_SERVER=$CARGO_TARGET_DIR/quick/chronik-server tests/.venv/bin/pytest -c tests/pytest.ini "tests/cluster/$test") || true
+        if [[ $output == *"1 failed"* ]]; then
             printf '  found by %s\n' "$test"
         else
             printf '  NOT found by %s\n' "$test"

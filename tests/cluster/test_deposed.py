@@ -3,10 +3,15 @@
 from concurrent.futures import ThreadPoolExecutor
 from urllib.error import HTTPError
 
+import checker
 import cluster as clusters
 import messages
 import pytest
 import wire
+from clients import TESTS
+from definitions import Definitions
+from test_differential import served
+from transcript import Client
 from waiting import until
 
 pytestmark = pytest.mark.kills
@@ -105,6 +110,31 @@ def test_a_leader_without_responses_from_its_followers_returns_retriable_errors(
         for follower in followers:
             follower.pause()
         assert responses(leader, topic, epoch) == {name: code for name, (_, code) in EXPECTED.items()}
+
+
+def test_an_unconfirmed_leader_delivers_nothing_to_a_share_group(topic):
+    """A successor may have confirmed the acceptance of those records."""
+    with clusters.Cluster(3, settings=clusters.UNHURRIED) as cluster:
+        checker.create(cluster, topic)
+        leader, definitions = cluster.node(cluster.partitions(topic)[0].leader), Definitions(TESTS / ".deps" / "kafka")
+        client = Client(leader.address, definitions, served(leader.address, definitions), {})
+        (described,) = client.succeed("Metadata", topics=[{"name": topic}])["topics"]
+        fields = {"group_id": "g", "member_id": "m", "max_bytes": 1 << 20, "max_records": 1, "batch_size": 1}
+        fields["topics"] = [{"topic_id": described["topic_id"], "partitions": [{"partition_index": 0}]}]
+
+        def fetch(epoch):
+            client.connection.send_frame(definitions.request("ShareFetch", 1, fields | {"share_session_epoch": epoch}))
+            (partition,) = definitions.response("ShareFetch", 1, client.connection.receive_frame())["responses"][0]["partitions"]
+            return partition["error_code"], len(partition["acquired_records"])
+
+        client.succeed("ShareFetch", 1, **fields)
+        with wire.Connection(leader.address) as connection:
+            assert [connection.produce(topic, 0, wire.record_batch([b"job"])).error for _ in range(2)] == [0, 0]
+        assert fetch(1) == (0, 1)
+        for follower in cluster.others(leader):
+            follower.pause()
+        assert fetch(2) == (NOT_LEADER, 0)
+        client.connection.close()
 
 
 def test_every_node_knows_a_topic_as_soon_as_it_is_created(cluster, topic):
