@@ -5,6 +5,7 @@
 # Kubernetes, for the slow tests.
 # install.sh kafka-suites: only Apache Kafka's integration tests and their adapter; --all includes them.
 # install.sh python: only the Python environment.
+# install.sh release: only the tools of deploy/release.sh and tests/lint-project.sh; --all includes them.
 # Without root it cannot install Debian packages: if clients are missing, it names them and exits with 77.
 set -euo pipefail
 cd "$(dirname "$0")"
@@ -107,11 +108,15 @@ unpacked_package() { # PACKAGE
 
 conda_packages() { # TARGET PACKAGE...
     if ! command -v micromamba >/dev/null; then
-        echo "The slow tests need ${*:2} from conda-forge. Install micromamba first." >&2
+        echo "Install micromamba first: it gets ${*:2} from conda-forge." >&2
         exit 1
     fi
     rm -rf "$1"
     micromamba create --quiet --yes --prefix "$PWD/$1" --override-channels --channel conda-forge "${@:2}" >/dev/null
+}
+
+release_tools() {
+    once .deps/release install.sh -- conda_packages .deps/release actionlint cargo-deny kubernetes-helm syft
 }
 
 faust() {
@@ -171,6 +176,10 @@ if [ "${1:-}" = python ]; then
     once .venv clients/requirements.txt -- python_environment
     exit
 fi
+if [ "${1:-}" = release ]; then
+    release_tools
+    exit
+fi
 debian_packages "$@"
 if [ "${1:-}" = kafka-suites ]; then
     kafka_suites
@@ -195,4 +204,5 @@ if [ "${1:-}" = --all ]; then
     once .deps/minio install.sh -- conda_packages .deps/minio minio-server
     once .deps/kubernetes install.sh -- conda_packages .deps/kubernetes docker-compose etcd kubernetes-helm kubernetes-server
     once .deps/faust clients/faust/requirements.txt -- faust
+    release_tools
 fi

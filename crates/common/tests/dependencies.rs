@@ -1,5 +1,5 @@
 //! Checks the origin and the licence of every crate that the workspace is built from, as `cargo metadata` reports them
-//! for this platform. Needs no network.
+//! for this platform. Unlike cargo-deny, it needs neither a network nor a tool, so every test run has it.
 
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking, in its helpers too")]
 
@@ -10,8 +10,7 @@ use std::str::SplitWhitespace;
 
 use serde_json::Value;
 
-/// They all allow what Apache-2.0 allows, and ask for no more than to be named.
-const LICENCES: [&str; 7] = ["0BSD", "Apache-2.0", "BSD-3-Clause", "ISC", "MIT", "Unicode-3.0", "Zlib"];
+const RULES: &str = include_str!("../../../deny.toml");
 const CRATES_IO: &str = "registry+https://github.com/rust-lang/crates.io-index";
 
 #[test]
@@ -61,6 +60,11 @@ fn suits(expression: &str) -> bool {
     any(&mut words) && words.next().is_none()
 }
 
+fn is_allowed(licence: &str) -> bool {
+    let list = RULES.lines().find_map(|line| line.strip_prefix("allow = ")).unwrap();
+    serde_json::from_str::<Vec<&str>>(list).unwrap().contains(&licence)
+}
+
 type Words<'a> = Peekable<SplitWhitespace<'a>>;
 
 fn any(words: &mut Words<'_>) -> bool {
@@ -84,7 +88,7 @@ fn one(words: &mut Words<'_>) -> bool {
         let suits = any(words);
         return words.next_if_eq(&")").is_some() && suits;
     }
-    let suits = words.next().is_some_and(|licence| LICENCES.contains(&licence));
+    let suits = words.next().is_some_and(is_allowed);
     // An exception only adds permissions.
     if words.next_if_eq(&"WITH").is_some() {
         words.next();
