@@ -76,7 +76,7 @@ debian_package() {
     put deploy/logrotate/chronik -t "$root/etc/logrotate.d"
     put deploy/debian/needrestart.conf "$root/etc/needrestart/conf.d/chronik.conf"
     put "$work"/man/* -t "$root/usr/share/man/man1"
-    put deploy/debian/copyright "$work/NOTICES" -t "$root/usr/share/doc/chronik"
+    put CHANGELOG.md deploy/debian/copyright "$work/NOTICES" -t "$root/usr/share/doc/chronik"
     put deploy/profiles/* deploy/prometheus/* deploy/grafana/* -t "$root/usr/share/doc/chronik/examples"
     gzip -9n "$root"/usr/share/man/man1/* "$root/usr/share/doc/chronik/NOTICES"
     put completions/chronikctl.bash "$root/usr/share/bash-completion/completions/chronikctl"
@@ -101,7 +101,7 @@ libraries() {
 tar_file() {
     local name=chronik-$version-$(uname -m)-linux folder=$work/chronik-$version
     mkdir -p "$folder"/man/man1
-    cp "$work/chronik-server" "$work/chronikctl" "$work/NOTICES" LICENSE "$folder"
+    cp "$work/chronik-server" "$work/chronikctl" "$work/NOTICES" CHANGELOG.md LICENSE "$folder"
     cp -r completions "$folder"
     cp "$work"/man/* "$folder/man/man1"
     cp deploy/profiles/production.toml "$folder/chronik.toml"
