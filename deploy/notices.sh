@@ -6,8 +6,7 @@ cd "$(dirname "$0")/.."
 
 sources=("${CARGO_HOME:-$HOME/.cargo}"/registry/src/*)
 
-cargo tree --locked --offline --edges normal,no-proc-macro --package chronik-broker --package chronik-ctl --prefix none \
-    --no-dedupe --format '{p}|{l}' | grep -v '^chronik-' | sort -u | while IFS='|' read -r crate terms; do
+deploy/crates.sh | grep -v '^chronik-' | while IFS='|' read -r crate terms; do
     read -r name version _ <<<"$crate"
     printf '\n==== %s %s: %s\n\n' "$name" "${version#v}" "$terms"
     for folder in "${sources[@]/%//$name-${version#v}}"; do
