@@ -1,5 +1,8 @@
 """A cluster of the newest release is upgraded node by node under load, and its chronikctl operates the new nodes."""
 
+import re
+import subprocess
+
 import builds
 import checker
 import facts
@@ -9,6 +12,7 @@ import stored
 import transaction_load
 import transactional
 from command_facts import output_facts
+from installation import VERSION
 from node import server_binary
 from waiting import until
 
@@ -35,6 +39,7 @@ def test_nodes_are_upgraded_one_by_one_while_clients_work(tmp_path):
                 node.program = server_binary()
                 cluster.start()
                 cluster.wait_settled()
+                wait_for_versions(cluster)
                 # Each version leads some partitions while the other one follows.
                 for index in range(PARTITIONS):
                     lead(cluster, "plain", index, cluster.nodes[index])
@@ -53,6 +58,19 @@ def test_nodes_are_upgraded_one_by_one_while_clients_work(tmp_path):
             return not facts.broken(released, seen)
 
         until(holds, lambda: f"the old chronikctl shows {facts.broken(released, seen)}", 120, 1)
+
+
+def wait_for_versions(cluster):
+    """Waits until every node, old or new, reports `version_mismatch` exactly if the nodes' versions differ."""
+    versions = {subprocess.check_output([node.program, "--version"], text=True).split()[1] for node in cluster.nodes}
+    expected = [[VERSION] if len(versions) > 1 else []] * len(cluster.nodes)
+
+    def newest_versions():
+        reports = [node.admin("/admin/v1/health", timeout=30)["findings"] for node in cluster.nodes]
+        messages = [" ".join(one["message"] for one in report if one["code"] == "version_mismatch") for report in reports]
+        return [re.findall(r"newest version, (\d+\.\d+\.\d+)", message) for message in messages]
+
+    until(lambda: newest_versions() == expected, lambda: f"the nodes report {expected}, not {newest_versions()}", 60, 1)
 
 
 def lead(cluster, topic, index, node):
