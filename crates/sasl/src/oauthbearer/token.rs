@@ -245,6 +245,41 @@ mod tests {
         assert_eq!(check(demanding), Err(SaslError::Token("it requires an unsupported extension (crit)")));
     }
 
+    /// Python's `cryptography` signed the tokens. The keys have padding, and the modulus has a leading zero.
+    #[test]
+    fn every_algorithm_is_verified_unless_the_key_names_another() {
+        let mut samples: Value = serde_json::from_str(include_str!("test_tokens.json")).unwrap();
+        let keys = KeySet::parse(samples.to_string().as_bytes()).unwrap();
+        samples["keys"].as_array_mut().unwrap().iter_mut().for_each(|key| key["alg"] = "PS384".into());
+        let restricted = KeySet::parse(samples.to_string().as_bytes()).unwrap();
+        let check = |token: &str, keys| rules("sub").check(token, keys, at(1000)).map(|holder| holder.name);
+        let other_claims = URL_SAFE_NO_PAD.encode(r#"{"exp":1100,"sub":"admin"}"#);
+        for algorithm in ["RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384"] {
+            let token = samples["tokens"][algorithm].as_str().unwrap();
+            assert_eq!(check(token, &keys), Ok("alice".into()), "{algorithm}");
+            assert_eq!(check(token, &restricted).is_ok(), algorithm == "PS384", "{algorithm}");
+            let altered = token.replace(token.split('.').nth(1).unwrap(), &other_claims);
+            assert_eq!(check(&altered, &keys), Err(SaslError::UnknownKey), "{algorithm}");
+        }
+    }
+
+    #[test]
+    fn private_header_fields_are_ignored_and_malformed_claims_are_not() {
+        let issuer = Issuer::new();
+        let rules = TokenRules { issuer: Some("us".into()), ..rules("sub") };
+        let is_accepted = |more: &str| {
+            let claims = format!(r#"{{"exp": 1100, "sub": "alice"{more}}}"#);
+            let token = issuer.sign(&json!({"alg": "ES256", "ver": 2, "gty": ["a"]}), &claims);
+            rules.check(&token, &issuer.keys(), at(1000)).is_ok()
+        };
+        assert!(is_accepted(r#", "iss": "us""#));
+        assert!(!is_accepted(""));
+        assert!(!is_accepted(r#", "iss": ["us", "them"]"#));
+        for audience in ["null", "7", "[]", "{}"] {
+            assert!(!is_accepted(&format!(r#", "iss": "us", "aud": {audience}"#)), "{audience}");
+        }
+    }
+
     proptest! {
         #[test]
         fn no_text_and_no_claims_make_it_panic(text in ".*", parts in prop::array::uniform3(".{0,20}"), claims in ".*", seconds: f64) {
