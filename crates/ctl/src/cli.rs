@@ -10,49 +10,49 @@ use chronik_common::config::Environment;
 use clap::parser::ValueSource;
 use clap::{ArgMatches, CommandFactory, FromArgMatches, Parser, Subcommand};
 
-use crate::acl::AclCommand;
-use crate::assess::AssessArgs;
-use crate::audit::AuditArgs;
-use crate::backup::BackupCommand;
-use crate::bundle::DebugCommand;
-use crate::call::Call;
-use crate::cert::CertCommand;
-use crate::client::ClientCommand;
-use crate::cluster::ClusterCommand;
-use crate::complete::{self, CompletionsArgs};
-use crate::config::ConfigCommand;
-use crate::context::{ContextCommand, SELECTION_HELP};
-use crate::contexts::{self, Contexts, File, InUse, choose, overlay};
-use crate::demo::DemoArgs;
-use crate::desired::{ApplyArgs, DiffArgs, ExportArgs};
-use crate::doctor::DoctorArgs;
-use crate::events::EventsArgs;
-use crate::group::GroupCommand;
-use crate::health::HealthArgs;
-use crate::input;
-use crate::key::KeyCommand;
-use crate::link::LinkCommand;
-use crate::node::NodeCommand;
-use crate::partition::PartitionCommand;
-use crate::quota::QuotaCommand;
-use crate::raft::RaftCommand;
-use crate::recover::RecoverArgs;
-use crate::restart_plan::RestartPlanArgs;
-use crate::restore::{PromoteArgs, RestoreArgs};
-use crate::top::TopArgs;
-use crate::topic::{self, TopicCommand};
-use crate::traffic::TrafficArgs;
-use crate::transaction::TransactionCommand;
-use crate::undo::UndoArgs;
-use crate::user::UserCommand;
-use crate::why::WhyArgs;
+use crate::commands::acl::AclCommand;
+use crate::commands::apply::{ApplyArgs, DiffArgs, ExportArgs};
+use crate::commands::assess::AssessArgs;
+use crate::commands::audit::AuditArgs;
+use crate::commands::backup::BackupCommand;
+use crate::commands::cert::CertCommand;
+use crate::commands::client::ClientCommand;
+use crate::commands::cluster::ClusterCommand;
+use crate::commands::config::ConfigCommand;
+use crate::commands::context::{ContextCommand, SELECTION_HELP};
+use crate::commands::debug::DebugCommand;
+use crate::commands::demo::DemoArgs;
+use crate::commands::doctor::DoctorArgs;
+use crate::commands::events::EventsArgs;
+use crate::commands::group::GroupCommand;
+use crate::commands::health::HealthArgs;
+use crate::commands::key::KeyCommand;
+use crate::commands::link::LinkCommand;
+use crate::commands::node::NodeCommand;
+use crate::commands::node::restart_plan::RestartPlanArgs;
+use crate::commands::partition::PartitionCommand;
+use crate::commands::quota::QuotaCommand;
+use crate::commands::raft::RaftCommand;
+use crate::commands::recover::RecoverArgs;
+use crate::commands::restore::{PromoteArgs, RestoreArgs};
+use crate::commands::top::TopArgs;
+use crate::commands::topic::{self, TopicCommand};
+use crate::commands::traffic::TrafficArgs;
+use crate::commands::transaction::TransactionCommand;
+use crate::commands::undo::UndoArgs;
+use crate::commands::user::UserCommand;
+use crate::commands::why::WhyArgs;
+use crate::support::call::Call;
+use crate::support::completion::{self, CompletionsArgs};
+use crate::support::contexts::{self, Contexts, File, InUse, choose, overlay};
+use crate::support::input;
 
 /// Inspect and manage a Chronik cluster.
 #[derive(Debug, Parser)]
 #[command(name = "chronikctl", version, after_help = EXIT_CODES, arg_required_else_help = true)]
 pub struct Cli {
     /// Context to use, instead of the current one
-    #[arg(long, global = true, value_name = "NAME", add = complete::contexts())]
+    #[arg(long, global = true, value_name = "NAME", add = completion::contexts())]
     pub context: Option<String>,
 
     /// What to do.

@@ -1,0 +1,307 @@
+//! `acl`: manages what Kafka clients may do, in the words of `kafka-acls`.
+
+mod entries;
+
+use std::collections::BTreeMap;
+
+use chronik_acl::{Operation, PatternType};
+use chronik_common::admin::Proposal;
+use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::units::grouped;
+use chronik_common::admin::v1::{AclEntry, Acls, ChangedAcls, CreateAclsRequest, DeleteAclsRequest};
+use chronik_common::screen::line;
+use clap::{Args, Subcommand, ValueEnum};
+use entries::{EntryArgs, ResourceArgs, principal};
+use serde::Serialize;
+
+use crate::commands::undo;
+use crate::support::call::{Call, answer, help_end};
+use crate::support::confirm::{ChangeArgs, Risk};
+use crate::support::table::{Column, prose, render, text, word};
+
+/// The subcommands for access control lists.
+#[derive(Debug, Clone, Subcommand)]
+pub enum AclCommand {
+    /// List ACL entries, and show whether they are enforced
+    List(ListArgs),
+    /// Create ACL entries that allow or deny operations
+    Create(CreateArgs),
+    /// Delete the entries that "create" adds with the same arguments; fewer arguments match more entries
+    Delete(DeleteArgs),
+}
+
+/// The arguments of `acl list`.
+#[derive(Debug, Clone, Args)]
+#[command(after_help = help_end(&["acl list", "acl list --topic orders", "acl list --principal User:orders-service"]))]
+pub struct ListArgs {
+    /// Only entries for this principal
+    #[arg(long, value_name = "TYPE:NAME", value_parser = principal)]
+    pub principal: Option<String>,
+
+    /// Only entries about this resource.
+    #[command(flatten)]
+    pub resource: ResourceArgs,
+
+    /// How to match resource names; by default, all entries that apply to the resource
+    #[arg(long, value_enum, ignore_case = true, default_value = "match")]
+    pub pattern_type: Compared,
+
+    /// Connection and output options.
+    #[command(flatten)]
+    pub common: CommonArgs,
+}
+
+/// The arguments of `acl create`.
+#[derive(Debug, Clone, Args)]
+#[command(after_help = help_end(&[
+    "acl create --principal User:orders-service --producer --topic orders",
+    "acl create --principal User:billing --consumer --topic orders --group billing",
+    "acl create --principal User:billing --operation read --topic orders. --pattern-type prefixed",
+    "acl create --principal User:intern --deny --operation delete --topic '*'",
+]))]
+pub struct CreateArgs {
+    /// What to create.
+    #[command(flatten)]
+    pub entries: EntryArgs,
+
+    /// Dry-run and confirmation options.
+    #[command(flatten)]
+    pub change: ChangeArgs,
+
+    /// Connection and output options.
+    #[command(flatten)]
+    pub common: CommonArgs,
+}
+
+/// The arguments of `acl delete`.
+#[derive(Debug, Clone, Args)]
+#[command(after_help = help_end(&[
+    "acl delete --principal User:orders-service --producer --topic orders",
+    "acl delete --principal User:orders-service --dry-run",
+]))]
+pub struct DeleteArgs {
+    /// What to delete.
+    #[command(flatten)]
+    pub entries: EntryArgs,
+
+    /// Dry-run and confirmation options.
+    #[command(flatten)]
+    pub change: ChangeArgs,
+
+    /// Connection and output options.
+    #[command(flatten)]
+    pub common: CommonArgs,
+}
+
+const NO_ENTRIES: &str = "No matching entries. To allow a user to write to a topic";
+const CREATE: &str = "acl create --principal User:NAME --producer --topic TOPIC";
+
+/// Which entries a name selects.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, ValueEnum)]
+#[serde(rename_all = "snake_case")]
+pub enum Compared {
+    /// All entries that apply to the named resource, including prefixes and *
+    Match,
+    /// Literal and prefixed entries with exactly this name
+    Any,
+    /// Literal entries with this name
+    Literal,
+    /// Prefixed entries with this prefix
+    Prefixed,
+}
+
+impl AclCommand {
+    pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        match self {
+            Self::List(args) => args.run(call).await,
+            Self::Create(args) => args.run(call).await,
+            Self::Delete(args) => args.run(call).await,
+        }
+    }
+}
+
+impl ListArgs {
+    async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        let resources = self.resource.named();
+        if resources.len() > 1 {
+            return Err(CommandError::Usage("specify one resource, or none to list all".into()));
+        }
+        let mut query: Vec<_> =
+            self.principal.into_iter().map(|principal| ("principal", principal)).collect();
+        for (kind, name) in resources {
+            query.extend([
+                ("resource_type", word(kind)),
+                ("name", name),
+                ("pattern_type", word(self.pattern_type)),
+            ]);
+        }
+        let client = call.client(&self.common)?;
+        let acls = client.acls(&query).await?;
+        call.warn_if_stale(&client);
+        let table = |width| match &*acls.acls {
+            [] => listed(&acls, width) + &call.next(NO_ENTRIES, CREATE, &self.common),
+            _ => listed(&acls, width),
+        };
+        answer(&self.common, "Acls", &acls, table, || names(&acls.acls))
+    }
+}
+
+impl CreateArgs {
+    async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        let acls = self.entries.to_create()?;
+        let client = call.client(&self.common)?;
+        call.pass(&self.change, "create access control entries", Risk::Harmless)?;
+        let request = CreateAclsRequest { acls, reason: self.change.intent.reason };
+        if self.change.dry_run {
+            client.dry_run(Proposal::CreateAcls(&request)).await?;
+            return changed(
+                &self.common,
+                "AclsPlanned",
+                &ChangedAcls { acls: request.acls },
+                "To be created",
+            );
+        }
+        let created = client.create_acls(&request).await?;
+        Ok(undo::with_hint(
+            changed(&self.common, "AclsCreated", &created, "Created")?,
+            call,
+            &client,
+            &self.common,
+        ))
+    }
+}
+
+impl DeleteArgs {
+    async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        let filters = self.entries.to_delete()?;
+        let client = call.client(&self.common)?;
+        let ChangeArgs { dry_run, intent } = &self.change;
+        let mut request = DeleteAclsRequest { filters, dry_run: true, reason: intent.reason.clone() };
+        let selected = client.delete_acls(&request).await?;
+        if *dry_run || selected.acls.is_empty() {
+            return changed(&self.common, "AclsSelected", &selected, "To be deleted");
+        }
+        let effect = match &*selected.acls {
+            [entry] => format!("delete \"{entry}\""),
+            entries => format!("delete {} access control entries", entries.len()),
+        };
+        call.pass(&self.change, &effect, Risk::Destructive)?;
+        request.dry_run = false;
+        let deleted = client.delete_acls(&request).await?;
+        Ok(undo::with_hint(
+            changed(&self.common, "AclsDeleted", &deleted, "Deleted")?,
+            call,
+            &client,
+            &self.common,
+        ))
+    }
+}
+
+fn names(acls: &[AclEntry]) -> Vec<String> {
+    acls.iter().map(ToString::to_string).collect()
+}
+
+fn changed(common: &CommonArgs, kind: &str, acls: &ChangedAcls, done: &str) -> Result<Report, CommandError> {
+    let told = |width| {
+        if acls.acls.is_empty() {
+            return "No matching entries.\n".to_owned();
+        }
+        format!("{done}:\n{}", table(&acls.acls, width))
+    };
+    answer(common, kind, acls, told, || names(&acls.acls))
+}
+
+fn listed(acls: &Acls, width: Option<u16>) -> String {
+    let mut out = String::new();
+    if acls.applied {
+        line(&mut out, format_args!("Clients may only do what is listed."));
+        if !acls.super_users.is_empty() {
+            line(
+                &mut out,
+                format_args!("Super users, who may do everything: {}.", acls.super_users.join(", ")),
+            );
+        }
+    } else {
+        line(&mut out, format_args!("NOT APPLIED: every client may do everything until acl.enabled = true."));
+    }
+    if !acls.acls.is_empty() {
+        out += &table(&acls.acls, width);
+    }
+    let shown = u64::try_from(acls.acls.len()).unwrap_or(u64::MAX);
+    if shown < acls.count {
+        line(
+            &mut out,
+            format_args!("{} more; filter by principal or resource.", grouped(acls.count - shown)),
+        );
+    }
+    out
+}
+
+const TABLE: [Column; 5] = [
+    text("PRINCIPAL", 0),
+    text("HOST", 0),
+    text("PERMISSION", 0),
+    text("RESOURCE", 0),
+    prose("OPERATIONS", 0),
+];
+
+/// Renders the entries. Everything that a principal may do with one resource is one line.
+fn table(acls: &[AclEntry], width: Option<u16>) -> String {
+    let mut lines: BTreeMap<[String; 4], Vec<Operation>> = BTreeMap::new();
+    for entry in acls {
+        let prefixed = if entry.pattern_type == PatternType::Prefixed { " PREFIXED" } else { "" };
+        let about = [
+            entry.principal.clone(),
+            entry.host.clone(),
+            entry.permission.to_string(),
+            format!("{} {}{prefixed}", entry.resource_type, entry.name),
+        ];
+        lines.entry(about).or_default().push(entry.operation);
+    }
+    let rows: Vec<_> = lines
+        .into_iter()
+        .map(|(about, mut operations)| {
+            operations.sort_unstable();
+            operations.dedup();
+            let operations: Vec<_> = operations.iter().map(|operation| operation.name()).collect();
+            about.into_iter().chain([operations.join(", ")]).collect()
+        })
+        .collect();
+    render(&TABLE, &rows, width)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::support::table::at_each_width;
+
+    fn entry(principal: &str, operation: Operation, name: &str) -> AclEntry {
+        AclEntry {
+            principal: principal.into(),
+            host: "*".into(),
+            permission: chronik_acl::Permission::Allow,
+            operation,
+            resource_type: chronik_acl::ResourceType::Topic,
+            name: name.into(),
+            pattern_type: if name.ends_with('.') { PatternType::Prefixed } else { PatternType::Literal },
+        }
+    }
+
+    #[test]
+    fn the_list_says_whether_it_is_applied_and_has_a_line_for_each_resource() {
+        let entries = [
+            entry("User:orders-service", Operation::Write, "orders"),
+            entry("User:billing", Operation::Read, "orders."),
+            entry("User:orders-service", Operation::Describe, "orders"),
+        ];
+        let mut acls = Acls {
+            applied: true,
+            super_users: vec!["User:admin".into()],
+            acls: entries.to_vec(),
+            count: 12_000,
+        };
+        insta::assert_snapshot!("acl_list", at_each_width(|width| listed(&acls, width)));
+        acls = Acls { applied: false, acls: vec![], count: 0, ..acls };
+        insta::assert_snapshot!("acl_list_not_applied", listed(&acls, Some(100)));
+    }
+}

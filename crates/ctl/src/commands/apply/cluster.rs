@@ -1,0 +1,152 @@
+//! Reads the state of a cluster through the admin API.
+//!
+//! Must never: change anything; return a part of a section as if it were all of it.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use chronik_acl::{Binding, Operation, PatternType, Permission, ResourceType};
+use chronik_common::admin::command::CommandError;
+use chronik_common::admin::units::grouped;
+use chronik_common::admin::v1::{Acls, TopicDefinition, TopicDetail};
+use chronik_common::admin::{AdminClient, AdminError};
+use futures::{StreamExt, stream};
+
+use super::IN_FLIGHT;
+use super::state::{Section, State, Topic};
+use crate::support::table::word;
+
+/// Reads these sections. On an older node the settings of each topic cost a request, so they are read only if `needs_details` says so.
+pub(super) async fn read(
+    client: &AdminClient,
+    sections: &[Section],
+    needs_details: impl Fn(&str, &Topic) -> bool,
+) -> Result<State, CommandError> {
+    let mut state = State::default();
+    let mut forbidden = Vec::new();
+    for &section in sections {
+        let result = async {
+            match section {
+                Section::Topics => state.topics = Some(topics(client, &needs_details).await?),
+                Section::Users => {
+                    state.users =
+                        Some(client.users().await?.users.into_iter().map(|user| user.name).collect());
+                }
+                Section::Acls => state.acls = Some(all_acls(async |query| client.acls(query).await).await?),
+                Section::Quotas => {
+                    let quotas = client.quotas().await?.quotas;
+                    state.quotas =
+                        Some(quotas.into_iter().map(|quota| (quota.entity, quota.limits)).collect());
+                }
+            }
+            Ok(())
+        };
+        match result.await {
+            Err(CommandError::Admin(AdminError::Unauthorized { problem, .. })) if problem.status == 403 => {
+                forbidden.push(section.key());
+            }
+            result => result?,
+        }
+    }
+    if forbidden.is_empty() {
+        return Ok(state);
+    }
+    let readable: Vec<_> = state.sections().into_iter().map(Section::key).collect();
+    let only =
+        if readable.is_empty() { String::new() } else { format!(", or pass --only {}", readable.join(",")) };
+    let text =
+        format!("this API key may not read {}; use a key with the role admin{only}", forbidden.join(", "));
+    Err(CommandError::Foreign { text, code: "forbidden", exit_code: 4 })
+}
+
+async fn topics(
+    client: &AdminClient,
+    needs_details: impl Fn(&str, &Topic) -> bool,
+) -> Result<BTreeMap<String, Topic>, AdminError> {
+    let topic = |TopicDefinition { partitions, replication_factor, config }| Topic {
+        partitions: partitions.try_into().ok(),
+        replication_factor: replication_factor.try_into().ok(),
+        config,
+    };
+    match client.topic_configs().await {
+        Err(AdminError::Refused { problem, .. }) if problem.status == 404 => {
+            one_by_one(client, needs_details).await
+        }
+        all => Ok(all?.topics.into_iter().map(|(name, definition)| (name, topic(definition))).collect()),
+    }
+}
+
+/// Reads the topics of a node that has no route for all their settings.
+async fn one_by_one(
+    client: &AdminClient,
+    needs_details: impl Fn(&str, &Topic) -> bool,
+) -> Result<BTreeMap<String, Topic>, AdminError> {
+    let (mut topics, mut detailed) = (BTreeMap::new(), Vec::new());
+    for view in client.topics(false).await?.topics.into_iter().filter(|view| !view.internal) {
+        let listed = Topic {
+            partitions: view.partitions.try_into().ok(),
+            replication_factor: view.replication_factor.try_into().ok(),
+            config: BTreeMap::new(),
+        };
+        if needs_details(&view.topic, &listed) {
+            detailed.push(view.topic);
+        } else {
+            topics.insert(view.topic, listed);
+        }
+    }
+    let mut details = stream::iter(&detailed).map(|name| client.topic(name)).buffer_unordered(IN_FLIGHT);
+    while let Some(detail) = details.next().await {
+        match detail {
+            Ok(detail) => drop(topics.insert(detail.summary.topic.clone(), topic(detail))),
+            // It was deleted after it was listed.
+            Err(AdminError::Refused { problem, .. }) if problem.code == "unknown_topic" => {}
+            Err(error) => return Err(error),
+        }
+    }
+    Ok(topics)
+}
+
+fn topic(detail: TopicDetail) -> Topic {
+    // During a move, the replicas that count are those that the partition will have.
+    let replicas = detail
+        .partition_views
+        .first()
+        .map(|first| (first.replicas.len() + first.adding.len()).saturating_sub(first.removing.len()));
+    let overrides = detail.config.into_iter().filter(|entry| entry.origin == "topic");
+    Topic {
+        partitions: detail.summary.partitions.try_into().ok(),
+        replication_factor: replicas.and_then(|count| count.try_into().ok()),
+        config: overrides.map(|entry| (entry.name, entry.value)).collect(),
+    }
+}
+
+/// Reads all ACL entries. The list has a limit and no cursor, so a truncated one is read again in parts, by one more
+/// filter each time.
+pub(super) async fn all_acls(
+    list: impl AsyncFn(&[(&'static str, String)]) -> Result<Acls, AdminError>,
+) -> Result<BTreeSet<Binding>, CommandError> {
+    let filters: [(_, Vec<_>); 4] = [
+        ("operation", Operation::VALUES.iter().map(word).collect()),
+        ("resource_type", ResourceType::VALUES.iter().map(word).collect()),
+        ("pattern_type", PatternType::VALUES.iter().map(word).collect()),
+        ("permission", Permission::VALUES.iter().map(word).collect()),
+    ];
+    let (mut acls, mut queries) = (BTreeSet::new(), vec![Vec::new()]);
+    while let Some(query) = queries.pop() {
+        let listed = list(&query).await?;
+        if listed.acls.len() as u64 >= listed.count {
+            acls.extend(listed.acls.into_iter().map(Binding::from));
+            continue;
+        }
+        let Some((name, values)) = filters.get(query.len()) else {
+            let text = format!(
+                "{} ACL entries have the same operation, resource type, pattern type and permission, but a node lists \
+                 only {}; replace some with prefixed entries, or leave acls out with --only",
+                grouped(listed.count),
+                grouped(listed.acls.len() as u64),
+            );
+            return Err(CommandError::Foreign { text, code: "too_many_acls", exit_code: 1 });
+        };
+        queries.extend(values.iter().map(|value| [&query[..], &[(*name, value.clone())]].concat()));
+    }
+    Ok(acls)
+}

@@ -1,0 +1,272 @@
+//! `export`, `diff` and `apply`: keep topics, users, ACLs and quotas in a file.
+//!
+//! The core is pure: `syntax` and `file` read a file, `export` writes one, `plan` compares it with the cluster, and
+//! `render` shows the result. `cluster` and `execute` call the admin API.
+//!
+//! Must never: apply a file to a cluster with another id; apply a part of a plan that has a blocker; return an error in
+//! place of the result once a change was sent, because the result holds the generated passwords.
+
+mod cluster;
+mod execute;
+mod export;
+mod file;
+mod passwords;
+mod plan;
+mod render;
+mod state;
+mod syntax;
+#[cfg(test)]
+mod tests;
+
+use std::io::{self, IsTerminal, Read};
+use std::path::PathBuf;
+
+use chronik_common::admin::AdminClient;
+use chronik_common::admin::command::{CommandError, CommonArgs, Output, Report};
+use chronik_common::screen::{visible, width};
+use clap::{Args, ValueHint};
+
+use self::execute::Sender;
+use self::file::File;
+use self::passwords::Passwords;
+use self::plan::{Plan, Status, Step};
+use self::state::{KIND, Section, Topic};
+use self::syntax::Format;
+use crate::support::call::{Call, answer, help_end};
+use crate::support::confirm::{ChangeArgs, Risk};
+use crate::support::preview::{Warning, later_losses};
+
+/// How many requests are in flight at once. A node accepts 128 admin connections.
+const IN_FLIGHT: usize = 32;
+/// The largest file, in bytes.
+const MAX_FILE: u64 = 64 << 20;
+/// The exit code of a `diff` that finds a difference, and of a dry run that finds a blocker.
+const DIFFERS: u8 = 10;
+
+/// The arguments of `export`.
+#[derive(Debug, Clone, Args)]
+#[command(after_help = help_end(&["export > cluster.yaml", "export --format toml --only topics > topics.toml"]))]
+pub struct ExportArgs {
+    /// Syntax of the file
+    #[arg(long, value_enum, ignore_case = true, default_value = "yaml", conflicts_with = "output")]
+    pub format: Format,
+
+    /// Export only these sections, separated by commas
+    #[arg(long, value_enum, ignore_case = true, value_name = "SECTION", value_delimiter = ',')]
+    pub only: Vec<Section>,
+
+    /// Connection and output options.
+    #[command(flatten)]
+    pub common: CommonArgs,
+}
+
+/// The file, and how it is compared with the cluster.
+#[derive(Debug, Clone, Args)]
+pub struct FileArgs {
+    /// File with the desired state, as "export" prints it; - for standard input
+    #[arg(short, long, value_name = "FILE", value_hint = ValueHint::FilePath)]
+    pub file: PathBuf,
+
+    /// Syntax of the file [default: toml for *.toml, otherwise yaml]
+    #[arg(long, value_enum, ignore_case = true)]
+    pub format: Option<Format>,
+
+    /// Use only these sections of the file, separated by commas
+    #[arg(long, value_enum, ignore_case = true, value_name = "SECTION", value_delimiter = ',')]
+    pub only: Vec<Section>,
+
+    /// Also plan to delete what the file does not list; sections that it omits are left alone
+    #[arg(long)]
+    pub prune: bool,
+
+    /// Expect this cluster id instead of the file's, to use the file on another cluster
+    #[arg(long, value_name = "ID", allow_hyphen_values = true)]
+    pub cluster_id: Option<String>,
+}
+
+/// The arguments of `diff`.
+#[derive(Debug, Clone, Args)]
+#[command(after_help = help_end(&["diff -f cluster.yaml", "diff -f cluster.yaml --prune -o json"]))]
+pub struct DiffArgs {
+    /// The file.
+    #[command(flatten)]
+    pub source: FileArgs,
+
+    /// Connection and output options.
+    #[command(flatten)]
+    pub common: CommonArgs,
+}
+
+/// The arguments of `apply`.
+#[derive(Debug, Clone, Args)]
+#[command(after_help = help_end(&[
+    "apply -f cluster.yaml --dry-run",
+    "apply -f cluster.yaml --prune --yes --reason \"release 12\"",
+]))]
+pub struct ApplyArgs {
+    /// The file.
+    #[command(flatten)]
+    pub source: FileArgs,
+
+    /// Dry-run and confirmation options.
+    #[command(flatten)]
+    pub change: ChangeArgs,
+
+    /// Connection and output options.
+    #[command(flatten)]
+    pub common: CommonArgs,
+}
+
+impl ExportArgs {
+    pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        let client = call.client(&self.common)?;
+        let is_selected = |section: &Section| self.only.is_empty() || self.only.contains(section);
+        let sections: Vec<_> = Section::ALL.into_iter().filter(is_selected).collect();
+        let cluster_id = client.members().await?.cluster_id;
+        let mut state = cluster::read(&client, &sections, |_, _| true).await?;
+        state.cluster_id = cluster_id;
+        call.warn_if_stale(&client);
+        let document = export::document(&state);
+        answer(
+            &self.common,
+            KIND,
+            &document,
+            |_| export::render(&document, self.format),
+            || export::names(&state),
+        )
+    }
+}
+
+impl DiffArgs {
+    pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        let file = self.source.read()?;
+        let client = call.client(&self.common)?;
+        let plan = self.source.plan(&file, &client).await?;
+        call.warn_if_stale(&client);
+        show(&self.common, "Diff", &plan, if plan.is_empty() { 0 } else { DIFFERS })
+    }
+}
+
+impl ApplyArgs {
+    pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        let Self { source, change, common } = self;
+        let file = source.read()?;
+        if source.prune && source.cluster_id.is_none() && file.state.cluster_id.is_none() {
+            return Err(usage(&format!(
+                "--prune needs the id of the cluster, and {} has none; add the cluster_id that chronikctl export prints, \
+                 or pass --cluster-id",
+                file.name
+            )));
+        }
+        let client = call.client(&common)?;
+        let mut plan = source.plan(&file, &client).await?;
+        if client.was_stale() {
+            let text = "no node has a quorum, so nothing can be applied; see chronikctl health".to_owned();
+            return Err(CommandError::Foreign { text, code: "no_leader", exit_code: 1 });
+        }
+        let sender = Sender { client: &client, reason: change.intent.reason.clone() };
+        sender.dry_run(&mut plan, &file).await?;
+        let kind = if change.dry_run { "ApplyPlan" } else { "Applied" };
+        if !plan.blockers.is_empty() {
+            return show(&common, kind, &plan, if change.dry_run { DIFFERS } else { 1 });
+        }
+        if change.dry_run || plan.is_empty() {
+            return show(&common, kind, &plan, 0);
+        }
+
+        let console = call.session.console;
+        if common.output.is_for_people() || console.is_attended() {
+            console.note(&render::plan(&plan, width()));
+        }
+        let confirmation = plan.confirmation();
+        let has_hazards = plan.changes.iter().any(|change| !change.destructive.is_empty());
+        let risk = match &confirmation.phrase {
+            Some(phrase) => Risk::Final(phrase),
+            None if confirmation.is_destructive || (has_hazards && call.decides(&change)) => {
+                Risk::Destructive
+            }
+            None => Risk::Harmless,
+        };
+        call.pass(&change, &confirmation.effect, risk)?;
+
+        let passwords = Passwords::new(common.output, console);
+        let send = async |steps: Vec<Step>| {
+            let password = sender.send(&steps).await?;
+            if let ([Step::CreateUser(user)], Some(password)) = (&*steps, &password) {
+                passwords.generated(user, password);
+            }
+            Ok(password)
+        };
+        let exit_code = execute::apply(&mut plan.changes, console, send).await;
+        if common.output == Output::Name && exit_code != 0 {
+            // A list of names has no place for errors.
+            console.note(render::result(&plan, width()).trim_end());
+        }
+        let names = || {
+            plan.changes.iter().filter(|change| change.status == Status::Done).map(render::title).collect()
+        };
+        let report = answer(&common, kind, &plan, |width| render::result(&plan, width), names)
+            .inspect_err(|_| passwords.print_withheld())?;
+        if !change.intent.yes && !console.is_attended() {
+            let done =
+                plan.changes.iter().filter(|it| it.status == Status::Done && !it.destructive.is_empty());
+            let losses: Vec<_> = done
+                .map(|it| format!("{}: {}", render::title(it), later_losses(&it.destructive).trim()))
+                .collect();
+            Warning((!losses.is_empty()).then(|| losses.join("\n"))).print(call);
+        }
+        Ok(Report { exit_code, ..report })
+    }
+}
+
+impl FileArgs {
+    fn read(&self) -> Result<File, CommandError> {
+        let is_piped = self.file.as_os_str() == "-";
+        if is_piped && io::stdin().is_terminal() {
+            return Err(usage("standard input is a terminal; pipe the file in, or pass its name to --file"));
+        }
+        let name = if is_piped { "standard input".to_owned() } else { self.file.display().to_string() };
+        let mut bytes = Vec::new();
+        let size = if is_piped {
+            io::stdin().take(MAX_FILE + 1).read_to_end(&mut bytes)
+        } else {
+            std::fs::File::open(&self.file).and_then(|file| file.take(MAX_FILE + 1).read_to_end(&mut bytes))
+        };
+        let size = size.map_err(|error| usage(&format!("{name} cannot be read: {error}; check --file")))?;
+        if size as u64 > MAX_FILE {
+            return Err(usage(&format!("{name} is larger than {} MiB; check --file", MAX_FILE >> 20)));
+        }
+        let format = self.format.unwrap_or_else(|| Format::of(&self.file));
+        let mut file = File::parse(&name, &bytes, format).map_err(|error| usage(&error.in_file(&name)))?;
+        if !self.only.is_empty() {
+            file.state.keep_only(&self.only);
+            if file.state.sections().is_empty() {
+                return Err(usage(&format!(
+                    "{name} has none of the sections of --only; name one that it has"
+                )));
+            }
+        }
+        Ok(file)
+    }
+
+    async fn plan(&self, file: &File, client: &AdminClient) -> Result<Plan, CommandError> {
+        let cluster_id = client.members().await?.cluster_id;
+        plan::check_cluster(file, self.cluster_id.as_deref(), cluster_id.as_deref())
+            .map_err(|why| usage(&why))?;
+        let needs_details = |name: &str, listed: &Topic| plan::needs_details(file, name, listed, self.prune);
+        let mut state = cluster::read(client, &file.state.sections(), needs_details).await?;
+        state.cluster_id = cluster_id;
+        Ok(Plan::new(file, &state, self.prune))
+    }
+}
+
+/// The message may quote a file, whose line breaks must not forge lines of their own.
+fn usage(message: &str) -> CommandError {
+    CommandError::Usage(visible(message).into_owned())
+}
+
+fn show(common: &CommonArgs, kind: &str, plan: &Plan, exit_code: u8) -> Result<Report, CommandError> {
+    let names = || plan.changes.iter().map(render::title).collect();
+    let report = answer(common, kind, plan, |width| render::plan(plan, width), names)?;
+    Ok(Report { exit_code, ..report })
+}

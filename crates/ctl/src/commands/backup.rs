@@ -1,0 +1,305 @@
+//! `backup …`: what of the cluster is in an object store.
+
+use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::units::{bytes, duration, grouped};
+use chronik_common::admin::v1::{
+    ArchivedCluster, ArchivedClusters, BackupStatus, Following, RestoreProgress, VerifiedLog,
+};
+use chronik_common::screen::{hanging, line};
+use clap::{Args, Subcommand};
+use serde::Serialize;
+
+use crate::support::call::{Call, answer, help_end};
+use crate::support::table::{Column, known, number, render, text};
+use crate::support::{completion, time};
+
+/// The exit code if a topic cannot be restored, or is corrupt in the archive.
+pub(crate) const BLOCKED: u8 = 10;
+
+/// `backup …`.
+#[derive(Debug, Clone, Subcommand)]
+pub enum BackupCommand {
+    /// Show the backup lag and the archive status of each node
+    #[command(after_help = help_end(&["backup status", "backup status -o json"]))]
+    Status(CommonArgs),
+    /// List the clusters in the object store
+    #[command(after_help = help_end(&["backup list"]))]
+    List(CommonArgs),
+    /// Read this cluster's topics back from the archive and verify their checksums
+    ///
+    /// This reads all archived data, which takes time and may incur charges from the storage provider.
+    Verify(VerifyArgs),
+}
+
+/// The arguments of `backup verify`.
+#[derive(Debug, Clone, Args)]
+#[command(after_help = help_end(&["backup verify orders", "backup verify"]))]
+pub struct VerifyArgs {
+    /// Only this topic
+    #[arg(add = completion::topics())]
+    pub topic: Option<String>,
+
+    /// Connection and output options.
+    #[command(flatten)]
+    pub common: CommonArgs,
+}
+
+impl BackupCommand {
+    pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        match self {
+            Self::Status(common) => status(call, &common).await,
+            Self::List(common) => list(call, &common).await,
+            Self::Verify(args) => args.run(call).await,
+        }
+    }
+}
+
+async fn status(call: &Call<'_>, common: &CommonArgs) -> Result<Report, CommandError> {
+    let client = call.client(common)?;
+    let status = client.backup_status().await?;
+    call.warn_if_stale(&client);
+    let behind = || {
+        let behind = status.nodes.iter().filter(|node| node.behind_ms != Some(0));
+        behind.map(|node| node.node_id.to_string()).collect()
+    };
+    answer(common, "BackupStatus", &status, |width| render_status(&status, width), behind)
+}
+
+async fn list(call: &Call<'_>, common: &CommonArgs) -> Result<Report, CommandError> {
+    let found = call.client(common)?.archived_clusters().await?;
+    let names = || found.clusters.iter().map(|cluster| cluster.cluster.clone()).collect();
+    answer(common, "ArchivedClusters", &found, |width| render_clusters(&found, width), names)
+}
+
+const CLUSTERS: [Column; 5] =
+    [text("CLUSTER", 0), text("", 0), number("TOPICS", 1), text("FROM", 0), text("UNTIL", 0)];
+
+fn render_clusters(found: &ArchivedClusters, width: Option<u16>) -> String {
+    let row = |cluster: &ArchivedCluster| {
+        vec![
+            cluster.cluster.clone(),
+            if cluster.own { "this one".into() } else { String::new() },
+            cluster.topics.to_string(),
+            known(cluster.first_ms, time::moment),
+            known(cluster.last_ms, time::moment),
+        ]
+    };
+    render(&CLUSTERS, &found.clusters.iter().map(row).collect::<Vec<_>>(), width)
+}
+
+/// The output of `backup verify`, which must be an object.
+#[derive(Debug, Serialize)]
+struct VerifiedTopics<'t> {
+    topics: &'t [VerifiedTopic],
+}
+
+/// What was read back of a topic.
+#[derive(Debug, Serialize)]
+struct VerifiedTopic {
+    topic: String,
+    #[serde(flatten)]
+    found: VerifiedLog,
+}
+
+impl VerifyArgs {
+    async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        let client = call.client(&self.common)?;
+        let mut topics = client.topics(true).await?.topics;
+        if let Some(named) = &self.topic {
+            topics = vec![client.topic(named).await?.summary];
+        }
+        let mut all = Vec::new();
+        for topic in topics {
+            let mut found = VerifiedLog::default();
+            for partition in 0..topic.partitions {
+                let mut next = Some(0);
+                while let Some(from) = next {
+                    let VerifiedLog { records, bytes, missing, damaged, next_offset } =
+                        client.verify(&topic.topic, partition, from).await?;
+                    found.records += records;
+                    found.bytes += bytes;
+                    found.missing += missing;
+                    found.damaged.extend(damaged);
+                    next = next_offset;
+                }
+            }
+            all.push(VerifiedTopic { topic: topic.topic, found });
+        }
+        let is_bad = |topic: &&VerifiedTopic| topic.found.missing > 0 || !topic.found.damaged.is_empty();
+        let bad = || all.iter().filter(is_bad).map(|topic| topic.topic.clone()).collect::<Vec<_>>();
+        let body = VerifiedTopics { topics: &all };
+        let report =
+            answer(&self.common, "VerifiedTopics", &body, |width| render_verified(&all, width), bad)?;
+        Ok(Report { exit_code: if bad().is_empty() && !is_empty(&all) { 0 } else { BLOCKED }, ..report })
+    }
+}
+
+/// Whether no record was read, so that nothing is verified.
+fn is_empty(topics: &[VerifiedTopic]) -> bool {
+    topics.iter().all(|topic| topic.found.records == 0)
+}
+
+const VERIFIED: [Column; 5] = [
+    text("TOPIC", 0),
+    number("RECORDS", 0),
+    number("SIZE", 1),
+    number("CORRUPT OBJECTS", 0),
+    number("MISSING", 0),
+];
+
+fn render_verified(topics: &[VerifiedTopic], width: Option<u16>) -> String {
+    let row = |VerifiedTopic { topic, found }: &VerifiedTopic| {
+        let number = |records: i64| grouped(records.unsigned_abs());
+        let damaged = found.damaged.len().to_string();
+        vec![topic.clone(), number(found.records), bytes(found.bytes), damaged, number(found.missing)]
+    };
+    let mut out = render(&VERIFIED, &topics.iter().map(row).collect::<Vec<_>>(), width);
+    for object in topics.iter().flat_map(|topic| &topic.found.damaged) {
+        line(&mut out, format_args!("corrupt: {object}"));
+    }
+    out.push('\n');
+    hanging(
+        &mut out,
+        "",
+        if is_empty(topics) {
+            "Nothing was verified: the archive has no intact record of these topics."
+        } else {
+            "Records of the last minute may not be archived yet."
+        },
+        width,
+    );
+    out
+}
+
+const NODES: [Column; 3] = [number("NODE", 0), text("STORE", 0), text("BEHIND", 0)];
+
+fn render_status(status: &BackupStatus, width: Option<u16>) -> String {
+    let mut out = render_archive(status, width);
+    if let Some(RestoreProgress { partitions, records, restored }) = status.restoring {
+        let number = |records: i64| grouped(records.unsigned_abs());
+        let which = if partitions == 1 {
+            "1 partition is".into()
+        } else {
+            format!("{} partitions are", grouped(partitions))
+        };
+        let told =
+            format!("{which} being restored: {} of {} records done.", number(restored), number(records));
+        hanging(&mut out, "", &told, width);
+    }
+    if let Some(Following { cluster, behind_ms, trouble }) = &status.following {
+        let until = match behind_ms {
+            Some(ms) => format!("standby lag is {}", duration(ms.unsigned_abs().div_ceil(1000))),
+            None => "standby lag is not yet known on all nodes".to_owned(),
+        };
+        hanging(&mut out, "", &format!("This is the standby of cluster {cluster}: {until}."), width);
+        for trouble in trouble {
+            hanging(&mut out, "Not following: ", trouble, width);
+        }
+    }
+    out
+}
+
+fn render_archive(status: &BackupStatus, width: Option<u16>) -> String {
+    if status.nodes.iter().all(|node| node.store.is_none()) {
+        return "The cluster is not archived: no object store is configured.\n".to_owned();
+    }
+    let behind = |ms: i64| match ms.unsigned_abs() / 1000 {
+        0 => "nothing".to_owned(),
+        seconds => duration(seconds),
+    };
+    let rows: Vec<_> = status
+        .nodes
+        .iter()
+        .map(|node| {
+            vec![
+                node.node_id.to_string(),
+                known(node.store.clone(), |store| store),
+                known(node.behind_ms, behind),
+            ]
+        })
+        .collect();
+    let mut out = render(&NODES, &rows, width);
+    out.push('\n');
+    for node in &status.nodes {
+        if let Some(trouble) = &node.trouble {
+            hanging(&mut out, &format!("Node {}: ", node.node_id), trouble, width);
+        }
+    }
+    let told = match status.behind_ms {
+        None => "Not every node is archiving the partitions it leads.".to_owned(),
+        Some(ms) if ms < 1000 => "All records are in the archive.".to_owned(),
+        Some(ms) => format!("Backup lag: {}.", behind(ms)),
+    };
+    line(&mut out, format_args!("{told}"));
+    out
+}
+
+#[cfg(test)]
+mod tests {
+    use chronik_common::admin::v1::NodeBackup;
+
+    use super::*;
+
+    fn node(node_id: i32, behind_ms: Option<i64>, trouble: Option<&str>) -> NodeBackup {
+        let store = behind_ms.map(|_| "s3 chronik-prod-backups".to_owned());
+        NodeBackup { node_id, store, behind_ms, trouble: trouble.map(ToOwned::to_owned) }
+    }
+
+    #[test]
+    fn the_status_says_what_would_be_lost() {
+        let status = |behind_ms, third| BackupStatus {
+            behind_ms,
+            nodes: vec![node(1, Some(0), None), node(2, Some(4200), None), third],
+            restoring: None,
+            following: None,
+        };
+        let following = Following {
+            cluster: "28ec53d931a948c58c8cff9c2c402d97".into(),
+            behind_ms: Some(6_300),
+            trouble: vec!["node 2: topic 'later' already exists".into()],
+        };
+        let restoring = RestoreProgress { partitions: 12, records: 4_000_000, restored: 1_250_000 };
+        let trouble = "the object store: 403 Forbidden: the bucket belongs to somebody else";
+        let shown = [
+            BackupStatus::default(),
+            status(Some(4200), node(3, Some(0), None)),
+            status(Some(7_300_000), node(3, Some(7_300_000), Some(trouble))),
+            status(None, node(3, None, None)),
+            BackupStatus {
+                restoring: Some(restoring),
+                following: Some(following),
+                ..status(Some(0), node(3, Some(0), None))
+            },
+        ];
+        insta::assert_snapshot!(
+            "backup_status",
+            shown.map(|status| render_status(&status, Some(80))).join("\n")
+        );
+    }
+
+    #[test]
+    fn clusters_are_listed_with_their_times_and_topics_with_their_damage() {
+        let cluster = |cluster: &str, own| ArchivedCluster {
+            cluster: cluster.into(),
+            own,
+            topics: 3,
+            first_ms: Some(1_800_000_000_000),
+            last_ms: (!own).then_some(1_800_086_400_000),
+        };
+        let clusters = vec![
+            cluster("28ec53d931a948c58c8cff9c2c402d97", true),
+            cluster("9f3c53d931a948c58c8cff9c2c402d97", false),
+        ];
+        let damaged =
+            vec!["28ec…/log/1hG7…/0/00000000000000000000-00000000000000000700-0000000003".to_owned()];
+        let verified = |topic: &str, damaged| VerifiedTopic {
+            topic: topic.into(),
+            found: VerifiedLog { records: 6_060_051, bytes: 3 << 30, missing: 0, damaged, next_offset: None },
+        };
+        let shown = [
+            render_clusters(&ArchivedClusters { clusters }, Some(120)),
+            render_verified(&[verified("orders", vec![]), verified("payments", damaged)], Some(80)),
+        ];
+        insta::assert_snapshot!("archived", shown.join("\n"));
+    }
+}

@@ -1,0 +1,211 @@
+//! `cert`: creates certificates for nodes and clients, without an external CA, a network or other tools.
+//!
+//! A cluster has two CAs. One signs client-facing certificates. The other signs only those used between
+//! nodes, because any holder of such a certificate can request to join the cluster.
+
+mod folder;
+mod nodes;
+
+use std::path::{Path, PathBuf};
+
+use chronik_common::admin::command::{CommandError, Report};
+use chronik_common::config::{CLUSTER_CONFIG_FILE, Flags, load};
+use chronik_common::screen::{line, visible_lines};
+use clap::{Args, Subcommand};
+use folder::{Entry, Folder, Made};
+use nodes::Node;
+
+use crate::support::call::{Call, help_end};
+
+/// The folder in which a node looks for its files, unless the reader of the guide decides otherwise.
+const ON_A_HOST: &str = "/etc/chronik/tls";
+/// The host name of a node that is the whole cluster.
+const THIS_MACHINE: &str = "localhost";
+
+/// The subcommands for certificates.
+#[derive(Debug, Clone, Subcommand)]
+pub enum CertCommand {
+    /// Create certificates for the nodes of a configuration, for hosts or for clients, and the CAs that sign
+    /// them
+    #[command(
+        long_about = "Create certificates for the nodes of a configuration, for hosts or for clients, and the CAs that sign them.\n\nExisting files in the directory, including the CAs, are kept, so the command can be repeated when a node or a client is added."
+    )]
+    Create(CreateArgs),
+    /// Renew all certificates in a directory for the same hosts; keys and CAs are kept
+    Renew(RenewArgs),
+}
+
+/// The arguments of `cert create`.
+#[derive(Debug, Clone, Args)]
+#[command(after_help = help_end(&[
+    "cert create --config /etc/chronik/chronik.toml",
+    "cert create --host host4.example.com",
+    "cert create --client grafana",
+]))]
+pub struct CreateArgs {
+    /// For all nodes in this configuration file; without --host or --client, defaults to the configuration
+    /// that other commands use
+    #[arg(short, long, value_name = "FILE", conflicts_with = "host")]
+    pub config: Option<PathBuf>,
+
+    /// For the node on this host, given as the name or address that other nodes connect to; may be repeated
+    #[arg(long, value_name = "NAME")]
+    pub host: Vec<String>,
+
+    /// An additional name that clients use for these nodes, such as a load balancer's; may be repeated
+    #[arg(long, value_name = "NAME")]
+    pub alias: Vec<String>,
+
+    /// For a client with this name; may be repeated
+    #[arg(long, value_name = "NAME")]
+    pub client: Vec<String>,
+
+    /// Where the files are and come
+    #[command(flatten)]
+    pub signing: SigningArgs,
+}
+
+/// The arguments of `cert renew`.
+#[derive(Debug, Clone, Args)]
+#[command(after_help = help_end(&["cert renew", "cert renew --dir /root/chronik-tls --days 90"]))]
+pub struct RenewArgs {
+    /// Where the files are.
+    #[command(flatten)]
+    pub signing: SigningArgs,
+}
+
+/// The arguments shared by the commands that sign certificates.
+#[derive(Debug, Clone, Args)]
+pub struct SigningArgs {
+    /// Directory that holds the CAs and all certificates
+    #[arg(long, value_name = "DIR", default_value = "tls")]
+    pub dir: PathBuf,
+
+    /// Validity period of the certificates
+    #[arg(long, default_value_t = 365, value_parser = clap::value_parser!(u32).range(1..=3650))]
+    pub days: u32,
+}
+
+impl CertCommand {
+    pub(crate) fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        match self {
+            Self::Create(args) => args.run(call),
+            Self::Renew(args) => args.run(),
+        }
+    }
+}
+
+impl CreateArgs {
+    fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        let mut nodes = self.nodes(call)?;
+        for node in &mut nodes {
+            for alias in &self.alias {
+                node.clients_reach_it_by(alias);
+            }
+        }
+        let mut entries = Vec::new();
+        for node in &nodes {
+            entries.extend(Entry::of_node(node)?);
+        }
+        for name in &self.client {
+            entries.push(Entry::of_client(name)?);
+        }
+        let folder = Folder(self.signing.dir);
+        let made = folder.create(entries, self.signing.days)?;
+        folder.complete(&nodes)?;
+        let mut text = render_files(&folder, &made, self.signing.days);
+        if !nodes.is_empty() {
+            text += &configuration(&folder, &nodes)?;
+        }
+        Ok(Report { text: visible_lines(&text).into_owned(), exit_code: 0 })
+    }
+
+    fn nodes(&self, call: &Call<'_>) -> Result<Vec<Node>, CommandError> {
+        let is_said = !self.host.is_empty() || !self.client.is_empty();
+        if is_said && self.config.is_none() {
+            return Ok(nodes::on(&self.host));
+        }
+        let of_the_service = Some(PathBuf::from(CLUSTER_CONFIG_FILE)).filter(|file| file.exists());
+        let flags = Flags { config: self.config.clone(), default_config: of_the_service, ..Flags::default() };
+        Ok(nodes::of(&load(&flags, call.session.environment)?))
+    }
+}
+
+impl RenewArgs {
+    fn run(self) -> Result<Report, CommandError> {
+        let SigningArgs { dir, days } = self.signing;
+        let renewed = Folder(dir.clone()).renew(days)?;
+        let text = format!(
+            "Renewed for {days} days, in {}: {}.\nCopy them to where they are used. The keys are unchanged, and no node needs a restart.\n",
+            dir.display(),
+            renewed.join(", ")
+        );
+        Ok(Report { text: visible_lines(&text).into_owned(), exit_code: 0 })
+    }
+}
+
+/// Reports which files exist, and which of them must be kept away from others.
+fn render_files(folder: &Folder, made: &Made, days: u32) -> String {
+    let mut out = String::new();
+    let dir = folder.0.display();
+    for (when, names) in
+        [(format!("New in {dir}, for {days} days"), &made.new), (format!("Unchanged in {dir}"), &made.kept)]
+    {
+        if !names.is_empty() {
+            line(&mut out, format_args!("{when}:"));
+            for name in names {
+                line(&mut out, format_args!("  {name}"));
+            }
+        }
+    }
+    if made.authorities.is_empty() {
+        return out;
+    }
+    out += "\nNew CAs:\n";
+    for (file, does) in &made.authorities {
+        line(&mut out, format_args!("  {:<12}  {does}", format!("{file}.pem")));
+    }
+    let keys: Vec<_> = made.authorities.iter().map(|(file, _)| format!("{dir}/{file}.key")).collect();
+    out += "\n";
+    line(
+        &mut out,
+        format_args!("Keep {} away from the nodes, and a copy in a safe place.", keys.join(" and ")),
+    );
+    out += "Anyone who has a CA key can issue certificates that the cluster trusts.\n";
+    out
+}
+
+/// Returns what has to be added to the configuration of the nodes.
+fn configuration(folder: &Folder, nodes: &[Node]) -> Result<String, CommandError> {
+    let mut out = String::new();
+    let is_here = matches!(nodes, [node] if node.name == THIS_MACHINE);
+    let place = if is_here {
+        let place = folder.0.join(THIS_MACHINE);
+        std::path::absolute(&place).map_err(|error| folder::unusable(&place, &error))?
+    } else {
+        out += "\nCopy each host's directory to that host, readable only by the node's user:\n";
+        for node in nodes {
+            line(&mut out, format_args!("  {}/{}  to {ON_A_HOST}", folder.0.display(), node.name));
+        }
+        PathBuf::from(ON_A_HOST)
+    };
+    out += "\nThen add the following to each node's configuration. To migrate a running cluster\nstep by step, see \"TLS between nodes\" in the guide's security.md.\n\n";
+    Ok(out + &settings(&place))
+}
+
+/// Returns the settings for TLS on all ports of a node whose files are in `place`, and for authentication of
+/// Kafka clients.
+fn settings(place: &Path) -> String {
+    let file = |name: &str| toml::Value::from(place.join(name).display().to_string());
+    let (server, server_key) = (file("server.pem"), file("server.key"));
+    let (node, node_key, nodes_ca) = (file("node.pem"), file("node.key"), file("nodes-ca.pem"));
+    format!(
+        "[admin_tls]\ncert_file = {server}\nkey_file = {server_key}\n\n\
+         [node_tls]\ncert_file = {node}\nkey_file = {node_key}\nca_file = {nodes_ca}\n\n\
+         [[listeners]]\nname = \"default\"\ntls = {{ cert_file = {server}, key_file = {server_key} }}\n\
+         sasl = [\"SCRAM-SHA-512\", \"PLAIN\"]\n"
+    )
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,215 @@
+//! `client`: lists the connections of Kafka clients.
+
+use std::net::IpAddr;
+
+use chronik_common::admin::command::{CommandError, CommonArgs, Report, node_id};
+use chronik_common::admin::units::{bytes, duration, grouped};
+use chronik_common::admin::v1::{ClientConnection, ConnectionsWithMetrics};
+use clap::{Args, Subcommand, ValueEnum};
+use serde::Serialize;
+
+use crate::commands::traffic::Excerpt;
+use crate::support::call::{Call, answer, help_end};
+use crate::support::table::{Column, known, missing, number, prose, quantity, render, shortened, text, word};
+use crate::support::{client_metrics, completion};
+
+/// The subcommands for clients.
+#[derive(Debug, Clone, Subcommand)]
+pub enum ClientCommand {
+    /// List open Kafka connections, with their software, traffic and client metrics
+    List(ListArgs),
+}
+
+/// The order of connections.
+#[derive(Debug, Clone, Copy, ValueEnum, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub enum SortKey {
+    /// Most bytes in both directions first
+    Traffic,
+    /// Most bytes from the client first
+    In,
+    /// Most bytes to the client first
+    Out,
+    /// Most requests first
+    Requests,
+    /// Oldest first
+    Age,
+    /// Longest without a request first
+    Idle,
+    /// Longest reported time to produce or to commit first
+    Latency,
+    /// Consumers that report the least idle time first
+    Busy,
+    /// By client id
+    Client,
+    /// By node and address
+    Node,
+}
+
+/// The arguments of `client list`.
+#[derive(Debug, Clone, Args)]
+#[command(after_help = help_end(&[
+    "client list",
+    "client list --node 2 --sort out --limit 10",
+    "client list --software kafka-python -o wide",
+]))]
+pub struct ListArgs {
+    /// Only connections to this node
+    #[arg(long, value_name = "ID", value_parser = node_id(), add = completion::nodes())]
+    pub node: Option<i32>,
+
+    /// Only connections to this listener
+    #[arg(long, value_name = "NAME")]
+    pub listener: Option<String>,
+
+    /// Only connections from this IP address
+    #[arg(long, value_name = "ADDRESS")]
+    pub host: Option<IpAddr>,
+
+    /// Only principals that contain this text
+    #[arg(long, value_name = "TEXT")]
+    pub principal: Option<String>,
+
+    /// Only client ids that contain this text
+    #[arg(long, value_name = "TEXT")]
+    pub client_id: Option<String>,
+
+    /// Only software whose name and version contain this text
+    #[arg(long, value_name = "TEXT")]
+    pub software: Option<String>,
+
+    /// Order of the list
+    #[arg(long, value_name = "KEY", value_enum, ignore_case = true, default_value = "traffic")]
+    pub sort: SortKey,
+
+    /// Show at most this many connections
+    #[arg(long, value_name = "N", default_value_t = 100, value_parser = clap::value_parser!(u32).range(1..=10_000))]
+    pub limit: u32,
+
+    /// Connection and output options.
+    #[command(flatten)]
+    pub common: CommonArgs,
+}
+
+impl ClientCommand {
+    pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        let Self::List(args) = self;
+        // Traffic is counted by node and client id, so the other filters cannot apply to it.
+        let has_traffic =
+            [&args.listener, &args.principal, &args.software] == [&None; 3] && args.host.is_none();
+        let mut traffic_query = vec![("client_id", args.client_id.clone().unwrap_or_default())];
+        traffic_query.extend(args.node.map(|id| ("node", id.to_string())));
+        let query = [
+            ("node", args.node.map(|id| id.to_string())),
+            ("listener", args.listener),
+            ("host", args.host.map(|host| host.to_string())),
+            ("principal", args.principal),
+            ("client_id", args.client_id),
+            ("software", args.software),
+            ("sort", Some(word(args.sort))),
+            ("limit", Some(args.limit.to_string())),
+        ];
+        let query: Vec<_> = query.into_iter().filter_map(|(name, value)| Some((name, value?))).collect();
+        let client = call.client(&args.common)?;
+        let list = client.connections_with_metrics(&query).await?;
+        let traffic = if has_traffic {
+            Excerpt::fetch(&client, &args.common, traffic_query).await
+        } else {
+            Excerpt::default()
+        };
+        let names = || list.connections.iter().map(|it| it.connection.address.clone()).collect();
+        answer(
+            &args.common,
+            "ClientConnections",
+            &list,
+            |width| table(&list, width) + &traffic.render(width),
+            names,
+        )
+    }
+}
+
+const TABLE: [Column; 11] = [
+    prose("CLIENT ID", 0),
+    number("NODE", 0),
+    text("ADDRESS", 0),
+    text("LISTENER", 6),
+    text("PRINCIPAL", 2),
+    prose("SOFTWARE", 1),
+    number("AGE", 4),
+    number("IDLE", 3),
+    quantity("REQUESTS", 5),
+    number("IN", 0),
+    number("OUT", 0),
+];
+
+fn table(list: &ConnectionsWithMetrics, width: Option<u16>) -> String {
+    let cell = |name: Option<&String>| known(name, |name| shortened(name, width));
+    let row = |connection: &ClientConnection| {
+        vec![
+            cell(connection.client_id.as_ref()),
+            connection.node_id.to_string(),
+            connection.address.clone(),
+            connection.listener.clone(),
+            cell(connection.principal.as_ref()),
+            cell(connection.software().as_ref()),
+            duration(connection.age_ms / 1000),
+            duration(connection.idle_ms / 1000),
+            connection.requests.to_string(),
+            bytes(connection.bytes_in),
+            bytes(connection.bytes_out),
+        ]
+    };
+    let rows: Vec<_> = list.connections.iter().map(|it| row(&it.connection)).collect();
+    let table =
+        if rows.is_empty() { "No matching connections.\n".to_owned() } else { render(&TABLE, &rows, width) };
+    let more = match rows.len() as u64 {
+        shown if shown >= list.total => String::new(),
+        shown => format!(
+            "\n{} of {} are shown; use a filter or a higher --limit.\n",
+            grouped(shown),
+            grouped(list.total)
+        ),
+    };
+    let reason = "they are down or run an older version, and their connections are missing.";
+    table
+        + &client_metrics::tables(&list.connections, width)
+        + &more
+        + &missing(&list.missing_nodes, reason, width)
+}
+
+#[cfg(test)]
+mod tests {
+    use chronik_common::admin::v1::ConnectionWithMetrics;
+
+    use super::*;
+    use crate::support::table::at_each_width;
+
+    #[test]
+    fn the_client_list_escapes_names_and_says_what_is_missing() {
+        let connection = |client_id: &str, software: &str| ClientConnection {
+            node_id: 1,
+            listener: "default".into(),
+            address: "10.0.3.17:51234".into(),
+            principal: Some("User:billing".into()),
+            client_id: Some(client_id.into()),
+            software_name: Some(software.into()),
+            software_version: Some("2.6.1".into()),
+            age_ms: 7_500_000,
+            idle_ms: 1200,
+            requests: 120_345,
+            bytes_in: 5 << 30,
+            bytes_out: 3 << 20,
+        };
+        let connections = [
+            connection("billing-1", "librdkafka"),
+            connection("a\x1b[2J\nb", "\x07"),
+            connection(&"x".repeat(60), "kafka-python"),
+        ];
+        let connections =
+            connections.map(|connection| ConnectionWithMetrics { connection, metrics: None }).into();
+        let list = ConnectionsWithMetrics { connections, total: 1200, missing_nodes: vec![3] };
+        let shown = at_each_width(|width| table(&list, width));
+        assert!(!shown.contains(['\x1b', '\x07']));
+        insta::assert_snapshot!("client_list", shown);
+    }
+}

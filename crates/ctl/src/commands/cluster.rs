@@ -1,0 +1,120 @@
+//! The commands that `chronik-server cluster` has as well, with the flags that every change takes in `chronikctl`.
+//!
+//! They run in scripts, so they are confirmed only if the context asks for it. Except for `remove-node`, `--context` on
+//! the command line is confirmation enough.
+
+use chronik_common::admin::command::{
+    self as shared, AddNodeArgs, CancelArgs, CommandError, ListArgs, RebalanceArgs, RemoveNodeArgs, Report,
+    ShowArgs, StatusArgs, WatchArgs,
+};
+use chronik_common::admin::{CancelRequest, Proposal};
+use clap::{Args, Subcommand};
+
+use crate::support::call::Call;
+use crate::support::confirm::{self, Risk};
+use crate::support::preview::validate;
+
+/// A command about a cluster.
+#[derive(Debug, Clone, Subcommand)]
+pub enum ClusterCommand {
+    /// Show the nodes, the leader, every partition, and any problems
+    Status(StatusArgs),
+    /// Invite a node that has not started yet
+    AddNode(WithDryRun<AddNodeArgs>),
+    /// Decommission a node: move its replicas away, remove it from the cluster, and wait for completion
+    RemoveNode(RemoveNodeArgs),
+    /// Spread replicas and leaders evenly over the nodes, and wait for completion
+    Rebalance(WithYes<RebalanceArgs>),
+    /// List, show, watch and cancel operations, such as replica moves
+    #[command(subcommand)]
+    Operation(OperationCommand),
+}
+
+/// The subcommands of `operation`.
+#[derive(Debug, Clone, Subcommand)]
+pub enum OperationCommand {
+    /// Show the running operation and the latest finished ones
+    List(ListArgs),
+    /// Show an operation's progress, blockers and current moves
+    Show(ShowArgs),
+    /// Wait for an operation to finish
+    Watch(WatchArgs),
+    /// Cancel an operation; completed moves are not undone
+    Cancel(WithDryRun<CancelArgs>),
+}
+
+/// Shared arguments and `--yes`.
+#[derive(Debug, Clone, Args)]
+pub struct WithYes<A: Args> {
+    /// Do not ask for confirmation
+    #[arg(short, long)]
+    pub yes: bool,
+
+    /// The shared arguments.
+    #[command(flatten)]
+    pub args: A,
+}
+
+/// Shared arguments, `--dry-run` and `--yes`.
+#[derive(Debug, Clone, Args)]
+pub struct WithDryRun<A: Args> {
+    /// Show the plan and any blockers without changing anything
+    #[arg(long)]
+    pub dry_run: bool,
+
+    /// The other arguments.
+    #[command(flatten)]
+    pub rest: WithYes<A>,
+}
+
+impl ClusterCommand {
+    pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        let pass = |what: &str, yes, dry_run| {
+            confirm::pass(call.in_use, call.session.console, what, Risk::Harmless, yes, dry_run)
+        };
+        let operation = |command| shared::ClusterCommand::Operation { command };
+        let command = match self {
+            Self::Status(args) => shared::ClusterCommand::Status(args),
+            Self::AddNode(WithDryRun { dry_run, rest: WithYes { args, .. } }) => {
+                let what = format!("invite node {}", args.node_id);
+                if dry_run {
+                    let (client, request) = (call.client(&args.common)?, args.request());
+                    return validate(&client, &args.common, &what, Proposal::AddNode(&request)).await;
+                }
+                pass(&what, true, false)?;
+                shared::ClusterCommand::AddNode(args)
+            }
+            Self::RemoveNode(args) => {
+                pass(&format!("remove node {}", args.node_id), args.yes, args.follow.dry_run)?;
+                shared::ClusterCommand::RemoveNode(args)
+            }
+            Self::Rebalance(WithYes { args, .. }) => {
+                pass("rebalance the cluster", true, args.follow.dry_run)?;
+                shared::ClusterCommand::Rebalance(args)
+            }
+            Self::Operation(OperationCommand::List(args)) => operation(shared::OperationCommand::List(args)),
+            Self::Operation(OperationCommand::Show(args)) => operation(shared::OperationCommand::Show(args)),
+            Self::Operation(OperationCommand::Watch(args)) => {
+                operation(shared::OperationCommand::Watch(args))
+            }
+            Self::Operation(OperationCommand::Cancel(WithDryRun { dry_run, rest: WithYes { args, .. } })) => {
+                let what = format!("cancel operation {}", args.id);
+                if dry_run {
+                    let (client, request) =
+                        (call.client(&args.common)?, CancelRequest { reason: args.reason });
+                    let proposal = Proposal::CancelOperation(args.id, &request);
+                    return validate(
+                        &client,
+                        &args.common,
+                        &format!("{what}, unless it has ended"),
+                        proposal,
+                    )
+                    .await;
+                }
+                pass(&what, true, false)?;
+                operation(shared::OperationCommand::Cancel(args))
+            }
+        };
+        command.answer(call.session).await
+    }
+}

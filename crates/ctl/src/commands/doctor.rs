@@ -1,0 +1,370 @@
+//! `doctor`: checks for the most common problems from this machine, and reports the result, cause and remedy
+//! of each check.
+//!
+//! The verdicts are pure functions of what was found. Nothing is changed.
+
+use std::time::Duration;
+
+use chronik_common::admin::AdminClient;
+use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::units::bytes;
+use chronik_common::admin::v1::{Finding, HealthReport, NodeView, RackTraffic, Severity};
+use chronik_common::now_ms;
+use chronik_common::screen::hanging;
+use clap::Args;
+use serde::Serialize;
+use tokio::net::TcpStream;
+use tokio::time::timeout;
+
+use crate::commands::traffic::{NAME_RACKS, describe, total};
+use crate::support::call::{Call, answer, help_end};
+use crate::support::table::ids;
+
+/// The exit code when something fails.
+const FAILED: u8 = 10;
+/// How long a port has to accept a connection.
+const PORT_TIMEOUT: Duration = Duration::from_secs(2);
+/// Codes of the findings that have a check of their own below. The last check reports the other findings.
+const CHECKED_SEPARATELY: [&str; 8] = [
+    "node_down",
+    "version_mismatch",
+    "clock_skew",
+    "records_refused",
+    "disk_full",
+    "disk_low",
+    "certificate_expired",
+    "certificate_expiring",
+];
+const DAY_MS: i64 = 24 * 60 * 60 * 1000;
+/// Traffic is worth a warning from this rate on, in bytes per second: about 250 GiB a month.
+const NOTABLE_RATE: u64 = 100 << 10;
+/// The most savings that are named.
+const SAVINGS: usize = 5;
+
+/// The arguments of `doctor`.
+#[derive(Debug, Clone, Args)]
+#[command(after_help = help_end(&["doctor", "doctor -o json"]))]
+pub struct DoctorArgs {
+    /// Connection and output options.
+    #[command(flatten)]
+    pub common: CommonArgs,
+}
+
+/// How a check ended.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "snake_case")]
+enum Outcome {
+    Ok,
+    Warn,
+    Fail,
+}
+
+/// The result of one check.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[expect(clippy::struct_field_names, reason = "it is the name in JSON")]
+struct Check {
+    check: &'static str,
+    outcome: Outcome,
+    /// What was found.
+    found: String,
+    /// What to do about it; empty if nothing.
+    #[serde(skip_serializing_if = "str::is_empty")]
+    remedy: String,
+}
+
+/// The results of all checks.
+#[derive(Debug, Serialize)]
+struct Checks {
+    worst: Outcome,
+    checks: Vec<Check>,
+}
+
+fn check(check: &'static str, outcome: Outcome, found: impl Into<String>, remedy: &str) -> Check {
+    let remedy = if outcome == Outcome::Ok { "" } else { remedy };
+    Check { check, outcome, found: found.into(), remedy: remedy.into() }
+}
+
+impl DoctorArgs {
+    pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        let checks = self.examine(call).await;
+        let worst = checks.iter().map(|check| check.outcome).max().unwrap_or(Outcome::Ok);
+        let checks = Checks { worst, checks };
+        let names = || checks.checks.iter().map(|check| check.check.to_owned()).collect();
+        let report = answer(&self.common, "Doctor", &checks, |width| render(&checks.checks, width), names)?;
+        Ok(Report { exit_code: if worst == Outcome::Fail { FAILED } else { 0 }, ..report })
+    }
+
+    /// Makes the checks. What cannot be checked because an earlier check failed is left out.
+    async fn examine(&self, call: &Call<'_>) -> Vec<Check> {
+        let client = match call.client(&self.common) {
+            Ok(client) => client,
+            Err(error) => {
+                let remedy = "correct the flag, variable, context or file named in the error";
+                return vec![check("configuration", Outcome::Fail, error.to_string(), remedy)];
+            }
+        };
+        let mut checks = vec![check("configuration", Outcome::Ok, "nodes and key are known", "")];
+        match client.nodes().await {
+            Err(error) => {
+                checks.push(check(
+                    "admin API",
+                    Outcome::Fail,
+                    error.to_string(),
+                    "start a node, or specify another one",
+                ));
+            }
+            Ok(nodes) => {
+                checks.push(check("admin API", Outcome::Ok, "a node responds and accepts the key", ""));
+                checks.extend(quorum(&client));
+                checks.extend(peers(&nodes.nodes));
+                checks.extend(ports(&nodes.nodes).await);
+                checks.push(versions(&nodes.nodes));
+                match client.health_report().await {
+                    Ok(report) => checks.extend(judged(&nodes.nodes, &report, now_ms())),
+                    Err(error) => {
+                        checks.push(check(
+                            "health",
+                            Outcome::Fail,
+                            error.to_string(),
+                            "retry, or try another node",
+                        ));
+                    }
+                }
+                if nodes.nodes.iter().any(|node| node.rack != nodes.nodes[0].rack) {
+                    match client.traffic(&[("limit", SAVINGS.to_string())]).await {
+                        Ok(report) => checks.extend(traffic(&report)),
+                        Err(error) => {
+                            let remedy = "retry, or try another node";
+                            checks.push(check("traffic", Outcome::Warn, format!("unknown: {error}"), remedy));
+                        }
+                    }
+                }
+            }
+        }
+        checks
+    }
+}
+
+fn quorum(client: &AdminClient) -> Option<Check> {
+    let remedy = "start nodes until a majority of the voters is running";
+    client
+        .was_stale()
+        .then(|| check("quorum", Outcome::Fail, "no node has a quorum: the following may be stale", remedy))
+}
+
+fn peers(nodes: &[NodeView]) -> Vec<Check> {
+    let remedy = "check that it is running and that the other nodes can reach its raft port";
+    let down = nodes.iter().filter(|node| !node.alive).map(|node| {
+        check("peers", Outcome::Fail, format!("lost contact with node {}", node.node_id), remedy)
+    });
+    let down: Vec<_> = down.collect();
+    if down.is_empty() {
+        return vec![check("peers", Outcome::Ok, format!("in contact with all {} nodes", nodes.len()), "")];
+    }
+    down
+}
+
+/// Checks the Kafka and admin ports, because clients use them and this machine is a client. The other ports are for
+/// nodes, and the check `peers` has the nodes' word on them.
+async fn ports(nodes: &[NodeView]) -> Vec<Check> {
+    let mut checks = Vec::new();
+    for node in nodes.iter().filter(|node| node.alive) {
+        for (what, address) in [("Kafka", Some(&node.kafka)), ("admin", node.admin.as_ref())] {
+            let Some(address) = address else { continue };
+            let closed = match timeout(PORT_TIMEOUT, TcpStream::connect(address.to_string())).await {
+                Ok(Ok(_)) => continue,
+                Ok(Err(error)) => error.to_string(),
+                Err(_) => "no response".to_owned(),
+            };
+            let found = format!("the {what} port of node {}, {address}: {closed}", node.node_id);
+            let remedy = "open the port to this machine, or correct the advertised address";
+            checks.push(check("ports", Outcome::Warn, found, remedy));
+        }
+    }
+    if checks.is_empty() {
+        checks.push(check("ports", Outcome::Ok, "Kafka and admin ports accept connections from here", ""));
+    }
+    checks
+}
+
+fn versions(nodes: &[NodeView]) -> Check {
+    let mut versions: Vec<_> =
+        nodes.iter().filter(|n| !n.version.is_empty()).map(|n| n.version.as_str()).collect();
+    versions.sort_unstable();
+    versions.dedup();
+    let outcome = if versions.len() > 1 { Outcome::Warn } else { Outcome::Ok };
+    check("versions", outcome, versions.join(", "), "finish the upgrade")
+}
+
+/// Makes the checks whose verdict comes from the cluster itself, by the limits that it is configured with.
+fn judged(nodes: &[NodeView], report: &HealthReport, now_ms: i64) -> Vec<Check> {
+    vec![clocks(nodes, report), disks(nodes, report), certificates(nodes, report, now_ms), health(report)]
+}
+
+fn clocks(nodes: &[NodeView], report: &HealthReport) -> Check {
+    let told = nodes.iter().filter_map(|n| Some((n.node_id, n.clock_offset_ms?)));
+    let found = match told.max_by_key(|(_, offset)| offset.unsigned_abs()) {
+        Some((node, offset)) => {
+            format!("furthest from node {}'s: node {node}, {offset:+} ms", report.node_id)
+        }
+        None => "no other node reported its clock".into(),
+    };
+    let remedy = "synchronise the clocks, for example with chrony";
+    check("clocks", outcome(report, &["clock_skew"]), found, remedy)
+}
+
+fn disks(nodes: &[NodeView], report: &HealthReport) -> Check {
+    let told = nodes.iter().filter_map(|n| {
+        let (free, total) = n.disk_free_bytes.zip(n.disk_total_bytes)?;
+        Some((u128::from(free) * 100 / u128::from(total.max(1)), n.node_id, free, total))
+    });
+    let found = match told.min() {
+        Some((percent, node, free, total)) => {
+            format!("least free: node {node}, {} of {} ({percent} %)", bytes(free), bytes(total))
+        }
+        None => "no node reported its disk usage".into(),
+    };
+    let remedy = "shorten the retention, delete topics, add nodes and rebalance, or enlarge the disk";
+    check("disks", outcome(report, &["records_refused", "disk_full", "disk_low"]), found, remedy)
+}
+
+fn certificates(nodes: &[NodeView], report: &HealthReport, now_ms: i64) -> Check {
+    let told = nodes.iter().filter_map(|n| Some((n.certificate_expires_ms?, n.node_id)));
+    let found = match told.min() {
+        Some((at, node)) if at < now_ms => format!("the certificate of node {node} has expired"),
+        Some((at, node)) => format!("first to expire: node {node}'s, in {} days", (at - now_ms) / DAY_MS),
+        None => "none: no port uses TLS".into(),
+    };
+    let remedy = "replace the configured certificate and key files; the node reloads them without a restart";
+    check("certificates", outcome(report, &["certificate_expired", "certificate_expiring"]), found, remedy)
+}
+
+fn health(report: &HealthReport) -> Check {
+    let others = report.findings.iter().filter(|f| !CHECKED_SEPARATELY.contains(&f.code.as_str()));
+    let reasons: Vec<_> =
+        others.filter(|f| f.severity != Severity::Info).map(|f| (severity(f), f.message.as_str())).collect();
+    let worst = reasons.iter().map(|(outcome, _)| *outcome).max().unwrap_or(Outcome::Ok);
+    let found = match &*reasons {
+        [] => "no other findings".to_owned(),
+        reasons => reasons.iter().map(|(_, message)| *message).collect::<Vec<_>>().join("; "),
+    };
+    check("health", worst, found, "see \"chronikctl health\"")
+}
+
+/// Names the largest avoidable traffic between racks, and the traffic that cannot be judged.
+fn traffic(report: &RackTraffic) -> Vec<Check> {
+    let warn = |found: String, remedy| check("traffic", Outcome::Warn, found, remedy);
+    let notable = report.savings.iter().filter(|saving| saving.bytes_per_second >= NOTABLE_RATE);
+    let mut checks: Vec<_> = notable.map(|saving| warn(describe(saving), saving.remedy.as_str())).collect();
+    let unknown = total(report, None);
+    if unknown >= NOTABLE_RATE {
+        checks.push(warn(format!("{}/s comes from or goes to an unknown rack", bytes(unknown)), NAME_RACKS));
+    }
+    if !report.missing_nodes.is_empty() {
+        let found = format!("unknown for these nodes: {}", ids(&report.missing_nodes));
+        checks.push(warn(found, "start or upgrade them"));
+    }
+    if checks.is_empty() {
+        let (between, notable) = (bytes(total(report, Some(true))), bytes(NOTABLE_RATE));
+        let found = format!("{between}/s between racks; no setting would save {notable}/s");
+        checks.push(check("traffic", Outcome::Ok, found, ""));
+    }
+    checks
+}
+
+/// Returns the worst outcome of the findings with these codes.
+fn outcome(report: &HealthReport, codes: &[&str]) -> Outcome {
+    let about = report.findings.iter().filter(|f| codes.contains(&f.code.as_str()));
+    about.map(severity).max().unwrap_or(Outcome::Ok)
+}
+
+fn severity(finding: &Finding) -> Outcome {
+    match finding.severity {
+        Severity::Info => Outcome::Ok,
+        Severity::Warning => Outcome::Warn,
+        Severity::Critical => Outcome::Fail,
+    }
+}
+
+fn render(checks: &[Check], width: Option<u16>) -> String {
+    let mut out = String::new();
+    for Check { check, outcome, found, remedy } in checks {
+        let outcome = match outcome {
+            Outcome::Ok => "ok",
+            Outcome::Warn => "WARN",
+            Outcome::Fail => "FAIL",
+        };
+        hanging(&mut out, &format!("{outcome:4}  {check:13}  "), found, width);
+        if !remedy.is_empty() {
+            hanging(&mut out, &format!("{:21}to do: ", ""), remedy, width);
+        }
+    }
+    out
+}
+
+#[cfg(test)]
+mod tests {
+    use chronik_common::admin::v1::Verdict;
+
+    use super::*;
+    use crate::support::table::at_each_width;
+
+    fn node(id: i32, free: u64, offset: i64, version: &str) -> NodeView {
+        serde_json::from_value(serde_json::json!({
+            "node_id": id, "state": "active", "alive": id != 3, "kafka": "h:1", "wal": "h:2", "raft": "h:3",
+            "version": version, "leaders": 0, "replicas": 0, "preferred": 0, "out_of_sync": 0,
+            "disk_free_bytes": free.to_string(), "disk_total_bytes": "1000", "clock_offset_ms": offset
+        }))
+        .unwrap()
+    }
+
+    fn report(findings: &[(&str, Severity)]) -> HealthReport {
+        let finding = |(code, severity): &(&str, Severity)| Finding {
+            code: (*code).to_owned(),
+            severity: *severity,
+            message: format!("this is {code}"),
+            objects: vec![],
+            count: 1,
+            since_ms: None,
+            next: None,
+        };
+        let findings = findings.iter().map(finding).collect();
+        HealthReport { verdict: Verdict::Healthy, since_ms: None, node_id: 1, findings, scrubbed: None }
+    }
+
+    #[test]
+    fn each_check_says_why_and_what_to_do() {
+        let mut nodes = [node(1, 500, 0, "3.0.0"), node(2, 150, -3_000, "3.0.0"), node(3, 10, 3, "2.9.0")];
+        nodes[1].certificate_expires_ms = Some(9 * DAY_MS);
+        let mut checks = peers(&nodes);
+        checks.push(versions(&nodes));
+        let report = report(&[
+            ("disk_full", Severity::Critical),
+            ("leaderless_partitions", Severity::Critical),
+            ("clock_skew", Severity::Warning),
+            ("certificate_expiring", Severity::Warning),
+            ("under_replicated_partitions", Severity::Warning),
+            ("node_drained", Severity::Info),
+        ]);
+        checks.extend(judged(&nodes, &report, 0));
+        insta::assert_snapshot!("doctor", at_each_width(|width| render(&checks, width)));
+    }
+
+    #[test]
+    fn traffic_is_well_only_if_it_is_known_and_little_is_avoidable() {
+        let mut report = crate::commands::traffic::tests::sample();
+        let mut checks = traffic(&report);
+        report.savings[0].bytes_per_second = NOTABLE_RATE - 1;
+        report.pairs.pop();
+        report.missing_nodes.clear();
+        checks.extend(traffic(&report));
+        insta::assert_snapshot!("doctor_traffic", render(&checks, Some(80)));
+    }
+
+    #[test]
+    fn what_the_cluster_finds_well_is_well() {
+        let nodes = [node(1, 1, 0, ""), node(2, 1, -9_000, "")];
+        let report = report(&[("node_drained", Severity::Info), ("node_down", Severity::Warning)]);
+        insta::assert_snapshot!("doctor_well", render(&judged(&nodes, &report, 0), Some(80)));
+    }
+}

@@ -1,0 +1,230 @@
+//! `events`: what happened in the cluster.
+
+use std::collections::HashSet;
+
+use chronik_common::admin::command::{CommandError, CommonArgs, Output, Report};
+use chronik_common::admin::v1::{Event, Events};
+use chronik_common::admin::{AdminClient, EventItem, StreamEvent};
+use chronik_common::screen::visible;
+use clap::Args;
+
+use crate::support::call::{Call, answer, help_end};
+use crate::support::table::{Column, prose, render, text, word};
+use crate::support::time;
+
+/// An id that no node knows: the stream then begins with everything that the node remembers.
+const FROM_THE_START: &str = "0-0";
+/// The exit code of a command that was interrupted.
+const INTERRUPTED: u8 = 130;
+
+/// The arguments of `events`.
+#[derive(Debug, Clone, Args)]
+#[command(after_help = help_end(&["events --since 10m", "events --follow --object orders-3", "events --follow -o json"]))]
+pub struct EventsArgs {
+    /// Only since a time, such as 2026-11-28T08:00:00Z, or 10m for ten minutes ago
+    #[arg(long, value_name = "TIME", value_parser = time::since)]
+    pub since: Option<i64>,
+
+    /// Only events of this kind, as shown in the KIND column
+    #[arg(long)]
+    pub kind: Option<String>,
+
+    /// Only objects whose name contains this text, such as orders-3 or "node 2"
+    #[arg(long)]
+    pub object: Option<String>,
+
+    /// Show at most this many of the newest events
+    #[arg(long, value_name = "N", default_value_t = 1000, value_parser = clap::value_parser!(u32).range(1..=10_000))]
+    pub limit: u32,
+
+    /// Stream new events, one per line; with -o json or -o yaml, one JSON object per line
+    #[arg(short, long)]
+    pub follow: bool,
+
+    /// Connection and output options.
+    #[command(flatten)]
+    pub common: CommonArgs,
+}
+
+impl EventsArgs {
+    fn query(&self) -> Vec<(&'static str, String)> {
+        [
+            ("since_ms", self.since.map(|ms| ms.to_string())),
+            ("kind", self.kind.clone()),
+            ("object", self.object.clone()),
+            ("limit", Some(self.limit.to_string())),
+        ]
+        .into_iter()
+        .filter_map(|(name, value)| Some((name, value?)))
+        .collect()
+    }
+
+    pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        let client = call.client(&self.common)?;
+        if self.follow {
+            return self.follow(&client, call).await;
+        }
+        let events = client.journal(&self.query()).await?;
+        let names = || events.events.iter().map(|event| event.id.clone()).collect();
+        let table = |width| match &*events.events {
+            [] => call.next("No matching events. To see who changed what", "audit", &self.common),
+            _ => table(&events, width),
+        };
+        answer(&self.common, "Events", &events, table, names)
+    }
+
+    /// Whether the event matches the filters of the command line.
+    fn wants(&self, event: &Event) -> bool {
+        self.since.is_none_or(|since| event.at_ms >= since)
+            && self.kind.as_ref().is_none_or(|kind| *kind == word(event.kind))
+            && self.object.as_ref().is_none_or(|part| event.concerns(part))
+    }
+
+    /// Prints the journal, and then new events as they happen, until the user interrupts. While no node
+    /// responds, this waits for one that does.
+    async fn follow(&self, client: &AdminClient, call: &Call<'_>) -> Result<Report, CommandError> {
+        let console = call.session.console;
+        let mut interrupted = console.interrupted();
+        let mut shown = Shown::default();
+        let Events { events, position } = client.journal(&self.query()).await?;
+        let last = position.unwrap_or_else(|| FROM_THE_START.to_owned());
+        for event in events.into_iter().filter(|event| shown.is_new(event)) {
+            print(&line(&event, self.common.output)?)?;
+        }
+        let mut stream = client.events(Some(last));
+        let mut lost = false;
+        loop {
+            let told = tokio::select! {
+                told = stream.next() => told,
+                () = &mut interrupted => return Ok(Report { text: String::new(), exit_code: INTERRUPTED }),
+            };
+            match told {
+                Some(StreamEvent::Item(EventItem::Event(event)))
+                    if self.wants(&event) && shown.is_new(&event) =>
+                {
+                    print(&line(&event, self.common.output)?)?;
+                }
+                Some(StreamEvent::Item(EventItem::Resync)) => {
+                    if !shown.0.is_empty() {
+                        console.note("Events may be missing here.");
+                    }
+                }
+                Some(StreamEvent::Item(EventItem::Event(_))) => {}
+                Some(StreamEvent::Connected { .. }) => lost = false,
+                Some(StreamEvent::Lost { error, .. }) if error.is_passing() => {
+                    if !lost {
+                        console.note(&format!("No update: {error}"));
+                    }
+                    lost = true;
+                }
+                Some(StreamEvent::Lost { error, .. }) => return Err(error.into()),
+                None => return Err(CommandError::Usage("there is no node to connect to".into())),
+            }
+        }
+    }
+}
+
+/// The ids of the events that were printed. An event that waited for a quorum is sent again once it is recorded.
+#[derive(Debug, Default)]
+struct Shown(HashSet<String>);
+
+impl Shown {
+    fn is_new(&mut self, event: &Event) -> bool {
+        self.0.insert(event.id.clone())
+    }
+}
+
+/// Renders an event in one line, so that the reader of a pipe can follow. The JSON is not indented and has no envelope.
+fn line(event: &Event, output: Output) -> Result<String, CommandError> {
+    match output {
+        Output::Json | Output::Yaml => {
+            serde_json::to_string(event).map_err(|error| CommandError::Internal(error.to_string()))
+        }
+        Output::Name => Ok(event.id.clone()),
+        Output::Table | Output::Wide => {
+            let by = event.by.as_ref().map(|by| format!(" (by {by})")).unwrap_or_default();
+            Ok(format!("{}  {}  {}{by}", time::moment(event.at_ms), word(event.kind), event.message))
+        }
+    }
+}
+
+fn print(line: &str) -> Result<(), CommandError> {
+    use std::io::Write;
+    let mut out = std::io::stdout().lock();
+    writeln!(out, "{}", visible(line))
+        .and_then(|()| out.flush())
+        .map_err(|error| CommandError::Internal(error.to_string()))
+}
+
+const TABLE: [Column; 6] = [
+    text("TIME (UTC)", 0),
+    text("KIND", 2),
+    prose("MESSAGE", 0),
+    text("BY", 1),
+    text("OBJECT", 3),
+    text("ID", 4),
+];
+
+fn table(events: &Events, width: Option<u16>) -> String {
+    let rows: Vec<_> = events
+        .events
+        .iter()
+        .map(|event| {
+            let Event { id, at_ms, kind, object, message, by, .. } = event;
+            let by = by.clone().unwrap_or_default();
+            vec![time::moment(*at_ms), word(kind), message.clone(), by, object.clone(), id.clone()]
+        })
+        .collect();
+    render(&TABLE, &rows, width)
+}
+
+#[cfg(test)]
+mod tests {
+    use chronik_common::admin::v1::EventKind;
+
+    use super::*;
+    use crate::support::table::at_each_width;
+
+    fn event(number: i64) -> Event {
+        Event {
+            id: format!("b-{number}"),
+            at_ms: number * 10_000,
+            kind: EventKind::LeaderChanged,
+            object: "orders-3".into(),
+            message: "orders-3: leader node 1 → node 2".into(),
+            ..Event::default()
+        }
+    }
+
+    #[test]
+    fn the_table_tells_when_what_and_where() {
+        let events = Events { events: vec![event(1), event(2)], position: None };
+        insta::assert_snapshot!("events", at_each_width(|width| table(&events, width)));
+        insta::assert_snapshot!("event_line", line(&event(1), Output::Table).unwrap());
+        insta::assert_snapshot!("event_json", line(&event(1), Output::Json).unwrap());
+    }
+
+    #[test]
+    fn an_event_that_is_told_twice_is_shown_once() {
+        let mut shown = Shown::default();
+        assert_eq!([1, 2, 1].map(|number| shown.is_new(&event(number))), [true, true, false]);
+    }
+
+    #[test]
+    fn what_was_not_asked_for_is_left_out() {
+        #[derive(Debug, clap::Parser)]
+        struct Line {
+            #[command(flatten)]
+            args: EventsArgs,
+        }
+        let wants = |words: &[&str]| {
+            let line = <Line as clap::Parser>::try_parse_from([&["events"], words].concat()).unwrap();
+            line.args.wants(&event(1))
+        };
+        assert!(wants(&[]));
+        assert!(wants(&["--kind", "leader_changed", "--object", "orders"]));
+        assert!(!wants(&["--kind", "node_down"]));
+        assert!(!wants(&["--object", "orders-4"]));
+        assert!(!wants(&["--since", "2026-11-28T08:00:00Z"]));
+    }
+}

@@ -1,0 +1,61 @@
+//! `group copy-offsets`: gives a group the committed offsets of another.
+
+use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::v1::CopyOffsetsRequest;
+use chronik_common::screen::width;
+use clap::Args;
+
+use crate::commands::{group, undo};
+use crate::support::call::{Call, help_end};
+use crate::support::completion;
+use crate::support::confirm::{ChangeArgs, Risk};
+
+/// The arguments of `group copy-offsets`.
+#[derive(Debug, Clone, Args)]
+#[command(after_help = help_end(&[
+    "group copy-offsets billing billing-v2 --dry-run",
+    "group copy-offsets billing billing-v2 --topic orders --yes",
+]))]
+pub struct CopyArgs {
+    /// Group to copy from; it may have members
+    #[arg(add = completion::groups())]
+    pub source: String,
+
+    /// Group to copy to; it is created if it does not exist, and must have no members
+    #[arg(add = completion::groups())]
+    pub target: String,
+
+    /// Only this topic; may be repeated
+    #[arg(long = "topic", value_name = "TOPIC", add = completion::topics())]
+    pub topics: Vec<String>,
+
+    /// Dry-run and confirmation options.
+    #[command(flatten)]
+    pub change: ChangeArgs,
+
+    /// Connection and output options.
+    #[command(flatten)]
+    pub common: CommonArgs,
+}
+
+impl CopyArgs {
+    pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        let client = call.client(&self.common)?;
+        let effect = format!("copy the offsets of group {} to group {}", self.source, self.target);
+        let mut request = CopyOffsetsRequest {
+            source: self.source,
+            topics: (!self.topics.is_empty()).then_some(self.topics),
+            dry_run: true,
+            reason: self.change.intent.reason.clone(),
+        };
+        if call.decides(&self.change) {
+            let plan = client.copy_offsets(&self.target, &request).await?;
+            call.session.console.note(&group::new_offsets(&plan, true, width()));
+        }
+        call.pass(&self.change, &effect, Risk::Destructive)?;
+        request.dry_run = self.change.dry_run;
+        let copied = client.copy_offsets(&self.target, &request).await?;
+        let report = group::offsets_report(&self.common, "OffsetsCopied", &copied, request.dry_run)?;
+        Ok(undo::with_hint(report, call, &client, &self.common))
+    }
+}

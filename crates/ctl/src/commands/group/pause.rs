@@ -1,0 +1,144 @@
+//! `group pause`, `resume` and `skip`: changes to a running consumer group.
+
+use std::time::{Duration, Instant};
+
+use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::v1::{GroupPause, PauseGroupRequest, SkipRequest};
+use chronik_common::screen::{line, width};
+use clap::Args;
+
+use crate::commands::group;
+use crate::commands::partition::topic_partition;
+use crate::support::call::{Call, answer, help_end};
+use crate::support::completion;
+use crate::support::confirm::{ChangeArgs, Risk};
+use crate::support::table::listed;
+
+/// How long `pause` waits for the members: three of their default heartbeat intervals.
+const WAIT: Duration = Duration::from_secs(15);
+const POLL: Duration = Duration::from_millis(200);
+
+/// The arguments of `group pause` and `group resume`.
+#[derive(Debug, Clone, Args)]
+#[command(after_help = help_end(&[
+    "group pause billing --reason 'the database is down'",
+    "group pause billing --topic orders --partitions 0,3",
+    "group resume billing",
+]))]
+pub struct PauseArgs {
+    /// Name of the group
+    #[arg(add = completion::groups())]
+    pub group: String,
+
+    /// Only this topic; may be repeated
+    #[arg(long = "topic", value_name = "TOPIC", add = completion::topics())]
+    pub topics: Vec<String>,
+
+    /// Only these partitions of a single topic, separated by commas
+    #[arg(long, value_name = "NUMBERS", value_delimiter = ',', requires = "topics")]
+    pub partitions: Vec<i32>,
+
+    /// Dry-run and confirmation options.
+    #[command(flatten)]
+    pub change: ChangeArgs,
+
+    /// Connection and output options.
+    #[command(flatten)]
+    pub common: CommonArgs,
+}
+
+/// The arguments of `group skip`.
+#[derive(Debug, Clone, Args)]
+#[command(after_help = help_end(&["group skip billing --dry-run", "group skip billing orders-3 --through 1200"]))]
+pub struct SkipArgs {
+    /// Name of the group
+    #[arg(add = completion::groups())]
+    pub group: String,
+
+    /// The partition, such as orders-3 [default: the one that the group is stuck on]
+    #[arg(value_name = "TOPIC-PARTITION", value_parser = topic_partition, add = completion::partitions())]
+    pub partition: Option<(String, i32)>,
+
+    /// Skip all records up to and including this offset [default: only the first uncommitted record]
+    #[arg(long, value_name = "OFFSET", requires = "partition")]
+    pub through: Option<i64>,
+
+    /// Dry-run and confirmation options.
+    #[command(flatten)]
+    pub change: ChangeArgs,
+
+    /// Connection and output options.
+    #[command(flatten)]
+    pub common: CommonArgs,
+}
+
+impl PauseArgs {
+    pub(crate) async fn run(self, call: &Call<'_>, pauses: bool) -> Result<Report, CommandError> {
+        if !self.partitions.is_empty() && self.topics.len() != 1 {
+            return Err(CommandError::Usage("--partitions needs exactly one --topic".into()));
+        }
+        let (client, dry_run) = (call.client(&self.common)?, self.change.dry_run);
+        let (verb, risk) = if pauses { ("pause", Risk::Destructive) } else { ("resume", Risk::Harmless) };
+        let part = if self.topics.is_empty() { "" } else { "partitions of " };
+        call.pass(&self.change, &format!("{verb} {part}group {}", self.group), risk)?;
+        let request = PauseGroupRequest {
+            topics: (!self.topics.is_empty()).then_some(self.topics),
+            partitions: (!self.partitions.is_empty()).then_some(self.partitions),
+            dry_run,
+            reason: self.change.intent.reason,
+        };
+        let (mut now, began) = (client.pause_group(&self.group, &request, pauses).await?, Instant::now());
+        while pauses && !dry_run && !now.still_held.is_empty() && began.elapsed() < WAIT {
+            tokio::time::sleep(POLL).await;
+            // The change is made, so a failed look at its progress does not fail the command.
+            now = client.group_pause(&self.group).await.unwrap_or(now);
+        }
+        let text = |_| {
+            let mut out = describe(&now, dry_run);
+            if dry_run {
+                line(&mut out, format_args!("Nothing was changed: this was a dry run."));
+            }
+            out
+        };
+        answer(&self.common, "GroupPause", &now, text, || now.partitions.clone())
+    }
+}
+
+/// Says what is paused of a group, or what would be.
+pub(crate) fn describe(pause: &GroupPause, is_plan: bool) -> String {
+    let (mut out, group, is) = (String::new(), &pause.group, if is_plan { "would be" } else { "is" });
+    match (pause.all, &*pause.partitions) {
+        (true, _) => line(&mut out, format_args!("Group {group} {is} paused.")),
+        (false, []) => line(&mut out, format_args!("No partition of group {group} {is} paused.")),
+        (false, partitions) => {
+            line(&mut out, format_args!("Group {group} {is} paused on {}.", listed(partitions)));
+        }
+    }
+    if !pause.still_held.is_empty() {
+        let what = if is_plan { "would give up" } else { "have not yet given up" };
+        line(&mut out, format_args!("Its members {what} {}.", listed(&pause.still_held)));
+    }
+    out
+}
+
+impl SkipArgs {
+    pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        let client = call.client(&self.common)?;
+        let (topic, partition) = self.partition.unzip();
+        let reason = self.change.intent.reason.clone();
+        let mut request = SkipRequest { topic, partition, through: self.through, dry_run: true, reason };
+        if call.decides(&self.change) {
+            let plan = client.skip_records(&self.group, &request).await?;
+            call.session.console.note(&group::new_offsets(&plan, true, width()));
+            // The user confirms this record, and not whichever is next by then.
+            if let Some(change) = plan.changes.into_iter().next() {
+                (request.topic, request.partition) = (Some(change.topic), Some(change.partition));
+                request.through = Some(change.to - 1);
+            }
+        }
+        call.pass(&self.change, &format!("make group {} skip records", self.group), Risk::Destructive)?;
+        request.dry_run = self.change.dry_run;
+        let skipped = client.skip_records(&self.group, &request).await?;
+        group::offsets_report(&self.common, "RecordsSkipped", &skipped, request.dry_run)
+    }
+}

@@ -1,0 +1,112 @@
+//! `group redeliver`: makes discarded records available to their share group again.
+
+use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::units::count;
+use chronik_common::admin::v1::{PartitionRedelivery, RedeliverRequest, Redelivery};
+use chronik_common::screen::{hanging, width};
+use clap::Args;
+
+use super::selection::SelectionArgs;
+use crate::support::call::{Call, answer, help_end};
+use crate::support::confirm::{ChangeArgs, Risk};
+use crate::support::records::scan::INCOMPLETE;
+use crate::support::table::{listed, prose, quantity, render, text};
+
+/// The arguments of `group redeliver`.
+#[derive(Debug, Clone, Args)]
+#[command(after_help = help_end(&[
+    "group redeliver workers --dry-run",
+    "group redeliver workers --cause delivery_limit --since 2h --reason 'the database is back'",
+    "group redeliver workers jobs-3 --offsets 120-135",
+]))]
+pub struct RedeliverArgs {
+    /// The records to deliver again.
+    #[command(flatten)]
+    pub selection: SelectionArgs,
+
+    /// Dry-run and confirmation options.
+    #[command(flatten)]
+    pub change: ChangeArgs,
+
+    /// Connection and output options.
+    #[command(flatten)]
+    pub common: CommonArgs,
+}
+
+impl RedeliverArgs {
+    pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        let (client, group) = (call.client(&self.common)?, &self.selection.group);
+        let reason = self.change.intent.reason.clone();
+        let mut request = RedeliverRequest { filter: self.selection.filter(), dry_run: true, reason };
+        if call.decides(&self.change) {
+            call.session.console.note(&table(&client.redeliver(group, &request).await?, true, width()));
+        }
+        call.pass(
+            &self.change,
+            &format!("deliver discarded records to group {group} again"),
+            Risk::Destructive,
+        )?;
+        request.dry_run = self.change.dry_run;
+        let redelivery = client.redeliver(group, &request).await?;
+        let note = if request.dry_run { "Nothing was changed: this was a dry run.\n" } else { "" };
+        let text = |width| table(&redelivery, request.dry_run, width) + note;
+        let names = || redelivery.partitions.iter().filter(|p| p.records > 0).map(name).collect();
+        let mut report = answer(&self.common, "Redelivery", &redelivery, text, names)?;
+        if !redelivery.unconfirmed.is_empty() || redelivery.partitions.iter().any(|p| p.deferred > 0) {
+            report.exit_code = INCOMPLETE;
+        }
+        Ok(report)
+    }
+}
+
+fn name(partition: &PartitionRedelivery) -> String {
+    format!("{}-{}", partition.topic, partition.partition)
+}
+
+fn table(
+    Redelivery { group, partitions, unconfirmed }: &Redelivery,
+    is_plan: bool,
+    width: Option<u16>,
+) -> String {
+    let redelivered = partitions.iter().filter(|p| p.records > 0);
+    let rows: Vec<_> = redelivered.map(|p| vec![name(p), p.records.to_string(), p.offsets.clone()]).collect();
+    let columns = [text("PARTITION", 0), quantity("RECORDS", 0), prose("OFFSETS", 0)];
+    let mut out = if rows.is_empty() { String::new() } else { render(&columns, &rows, width) + "\n" };
+    let records = |field: fn(&PartitionRedelivery) -> u64| {
+        Some(partitions.iter().map(field).sum::<u64>()).filter(|sum| *sum > 0).map(|sum| count(sum, "record"))
+    };
+    let will = if is_plan { "would" } else { "will" };
+    let sentences = [
+        (partitions.is_empty() && unconfirmed.is_empty()).then(|| "No discarded records match.".to_owned()),
+        records(|p| p.records).map(|records| format!("Group {group} {will} receive {records} again.")),
+        records(|p| p.deleted).map(|records| format!("No longer in the log: {records}.")),
+        records(|p| p.deferred).map(|records| {
+            format!("Still discarded: {records}. Repeat the command when the group has finished the others.")
+        }),
+        (!unconfirmed.is_empty()).then(|| {
+            format!(
+                "Not confirmed by the leader: {}. See chronikctl health, and try again.",
+                listed(unconfirmed)
+            )
+        }),
+    ];
+    for sentence in sentences.into_iter().flatten() {
+        hanging(&mut out, "", &sentence, width);
+    }
+    out
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_redelivery_accounts_for_every_selected_record() {
+        let (topic, offsets) = ("jobs".into(), "7, 12-15".into());
+        let partitions =
+            vec![PartitionRedelivery { topic, partition: 0, records: 5, offsets, deleted: 2, deferred: 1 }];
+        let redelivery =
+            Redelivery { group: "workers".into(), partitions, unconfirmed: vec!["jobs-1".into()] };
+        insta::assert_snapshot!("redeliver", table(&redelivery, false, Some(80)));
+    }
+}

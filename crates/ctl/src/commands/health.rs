@@ -1,0 +1,254 @@
+//! `health`: whether the cluster is healthy and, if not, why, where, and what to do.
+
+use std::time::Duration;
+
+use chronik_common::admin::command::{CommandError, CommonArgs, Output, Report, present};
+use chronik_common::admin::units::{duration, grouped, seconds_between};
+use chronik_common::admin::v1::{Finding, HealthReport, Severity, Verdict};
+use chronik_common::admin::{AdminClient, StreamEvent, WatchItem};
+use chronik_common::now_ms;
+use chronik_common::screen::{hanging, line};
+use chronik_util::input::seconds;
+use clap::Args;
+use tokio::time::{Instant, sleep_until};
+
+use crate::support::call::{Call, answer, help_end};
+use crate::support::table::word;
+
+/// The exit code for a cluster that is not healthy.
+const UNHEALTHY: u8 = 10;
+/// The exit code of a wait that took too long.
+pub(crate) const TIMED_OUT: u8 = 11;
+/// The exit code of a wait that was interrupted.
+pub(crate) const INTERRUPTED: u8 = 130;
+
+/// The arguments of `health`.
+#[derive(Debug, Clone, Args)]
+#[command(after_help = help_end(&[
+    "health", "health --watch", "health --exit-when-healthy --timeout 300",
+]))]
+pub struct HealthArgs {
+    /// Stay connected, and report every change in health
+    #[arg(long)]
+    pub watch: bool,
+
+    /// Wait until the cluster is healthy; implies --watch
+    #[arg(long)]
+    pub exit_when_healthy: bool,
+
+    /// Stop watching after this long, such as 90 (seconds) or 5m
+    #[arg(long, value_name = "SECONDS", value_parser = seconds)]
+    pub timeout: Option<u64>,
+
+    /// Connection and output options.
+    #[command(flatten)]
+    pub common: CommonArgs,
+}
+
+impl HealthArgs {
+    pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        let client = call.client(&self.common)?;
+        if self.watch || self.exit_when_healthy {
+            return self.watch(&client, call).await;
+        }
+        self.report(&client.health_report().await?, call)
+    }
+
+    fn report(&self, health: &HealthReport, call: &Call<'_>) -> Result<Report, CommandError> {
+        let next = |words: &str| call.session.command(words, &self.common);
+        let report = answer(
+            &self.common,
+            "Health",
+            health,
+            |width| render(health, now_ms(), next, width),
+            || objects(health),
+        )?;
+        Ok(Report { exit_code: exit_code(health), ..report })
+    }
+
+    /// Reports each new state on standard error until it is time to stop. While no node responds, this waits
+    /// for one that does.
+    async fn watch(&self, client: &AdminClient, call: &Call<'_>) -> Result<Report, CommandError> {
+        let console = call.session.console;
+        let deadline = self.timeout.map(deadline_in);
+        let mut interrupted = console.interrupted();
+        let mut stream = client.watch();
+        let mut told = None;
+        let mut lost = false;
+        loop {
+            let item = tokio::select! {
+                item = stream.next() => item,
+                () = until(deadline) => return Ok(ended_with(TIMED_OUT)),
+                () = &mut interrupted => return Ok(ended_with(INTERRUPTED)),
+            };
+            let health = match item {
+                Some(StreamEvent::Item(WatchItem::Snapshot(snapshot))) => Some(snapshot.health),
+                Some(StreamEvent::Item(WatchItem::Delta(delta))) => delta.health,
+                Some(StreamEvent::Connected { .. } | StreamEvent::Item(WatchItem::Past(_))) => None,
+                Some(StreamEvent::Lost { error, .. }) if error.is_passing() => {
+                    if !lost {
+                        console.note(&format!("No update: {error}"));
+                    }
+                    lost = true;
+                    continue;
+                }
+                Some(StreamEvent::Lost { error, .. }) => return Err(error.into()),
+                None => return Err(CommandError::Usage("there is no node to connect to".into())),
+            };
+            lost = false;
+            let Some(health) = health.filter(|health| told.as_ref() != Some(health)) else { continue };
+            if self.exit_when_healthy && exit_code(&health) == 0 {
+                return self.report(&health, call);
+            }
+            console.note(self.line(&health, call)?.trim_end());
+            told = Some(health);
+        }
+    }
+
+    fn line(&self, health: &HealthReport, call: &Call<'_>) -> Result<String, CommandError> {
+        let next = |words: &str| call.session.command(words, &self.common);
+        let output = if self.common.output == Output::Name { Output::Table } else { self.common.output };
+        present(output, "Health", health, |width| render(health, now_ms(), next, width), Vec::new)
+    }
+}
+
+pub(crate) fn ended_with(exit_code: u8) -> Report {
+    Report { text: String::new(), exit_code }
+}
+
+pub(crate) async fn until(deadline: Option<Instant>) {
+    match deadline {
+        Some(deadline) => sleep_until(deadline).await,
+        None => std::future::pending().await,
+    }
+}
+
+/// Returns the end of a timeout that starts now. The clock overflows with the largest ones, so they end after 136 years.
+pub(crate) fn deadline_in(seconds: u64) -> Instant {
+    Instant::now() + Duration::from_secs(seconds.min(u32::MAX.into()))
+}
+
+fn exit_code(health: &HealthReport) -> u8 {
+    if health.verdict == Verdict::Healthy { 0 } else { UNHEALTHY }
+}
+
+/// Returns everything that is affected, each object once.
+fn objects(health: &HealthReport) -> Vec<String> {
+    let mut objects: Vec<_> = health.findings.iter().flat_map(|f| f.objects.iter().cloned()).collect();
+    objects.sort();
+    objects.dedup();
+    objects
+}
+
+/// Renders the report. `next` turns the words of a command into a complete command line.
+fn render(health: &HealthReport, now_ms: i64, next: impl Fn(&str) -> String, width: Option<u16>) -> String {
+    let scrubbed = health.scrubbed.map(|all| format!("Scrubbed: {}.\n", all.in_words(now_ms)));
+    format!("The cluster {}, as node {} sees it.\n", verdict(health, now_ms), health.node_id)
+        + &scrubbed.unwrap_or_default()
+        + &render_findings(&health.findings, next, width)
+}
+
+/// Returns the verdict, with the time for which it has held if that is known.
+fn verdict(health: &HealthReport, now_ms: i64) -> String {
+    let verdict = word(health.verdict);
+    match health.since_ms {
+        Some(since) if health.verdict != Verdict::Healthy => {
+            format!("has been {verdict} for {}", duration(seconds_between(since, now_ms)))
+        }
+        _ => format!("is {verdict}"),
+    }
+}
+
+/// Shortens a list of objects: consecutive partitions become `orders-3 to orders-11`.
+fn folded(objects: &[String]) -> Vec<String> {
+    let follows = |a: &String, b: &String| match (topic_partition(a), topic_partition(b)) {
+        (Some((topic, number)), Some(next)) => next == (topic, number + 1),
+        _ => false,
+    };
+    let told = |run: &[String]| match run {
+        [first, _, .., last] => vec![format!("{first} to {last}")],
+        few => few.to_vec(),
+    };
+    objects.chunk_by(follows).flat_map(told).collect()
+}
+
+fn topic_partition(object: &str) -> Option<(&str, u64)> {
+    let (topic, number) = object.rsplit_once('-')?;
+    Some((topic, number.parse::<u32>().ok()?.into()))
+}
+
+pub(crate) fn render_findings(
+    findings: &[Finding],
+    next: impl Fn(&str) -> String,
+    width: Option<u16>,
+) -> String {
+    let mut out = String::new();
+    for finding in findings {
+        let severity = match finding.severity {
+            Severity::Info => "info",
+            Severity::Warning => "WARNING",
+            Severity::Critical => "CRITICAL",
+        };
+        out.push('\n');
+        let message = format!("{}: {}", finding.code, finding.message);
+        hanging(&mut out, &format!("{severity}  "), &message, width);
+        if !finding.objects.is_empty() {
+            let shown = u64::try_from(finding.objects.len()).unwrap_or(u64::MAX);
+            let more = match finding.count.checked_sub(shown) {
+                None | Some(0) => String::new(),
+                Some(more) => format!(" and {} more", grouped(more)),
+            };
+            hanging(
+                &mut out,
+                "  affected: ",
+                &format!("{}{more}", folded(&finding.objects).join(", ")),
+                width,
+            );
+        }
+        if let Some(words) = &finding.next {
+            line(&mut out, format_args!("  next: {}", next(words)));
+        }
+    }
+    out
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::support::table::at_each_width;
+    use chronik_common::admin::v1::Scrubbed;
+
+    #[test]
+    fn findings_name_the_reason_the_objects_and_the_next_command() {
+        let finding = Finding {
+            code: "leaderless_partitions".into(),
+            severity: Severity::Critical,
+            message: "1,204 partitions without a leader: nothing is served there until a majority is up"
+                .into(),
+            objects: ["logs-9", "orders-3", "orders-4", "orders-5", "orders-7"].map(str::to_owned).into(),
+            count: 1204,
+            since_ms: None,
+            next: Some("partition list --state leaderless".into()),
+        };
+        let drained = Finding {
+            code: "node_drained".into(),
+            severity: Severity::Info,
+            message: "node 2 is drained".into(),
+            objects: vec!["node 2".into()],
+            count: 1,
+            since_ms: None,
+            next: None,
+        };
+        let health = HealthReport {
+            verdict: Verdict::Critical,
+            since_ms: Some(60_000),
+            node_id: 1,
+            findings: vec![finding, drained],
+            scrubbed: Some(Scrubbed { partitions: 1210, scrubbed: 1200, since_ms: Some(20_000) }),
+        };
+        let next = |words: &str| format!("chronikctl {words} --admin http://host1.example.com:10001");
+        insta::assert_snapshot!("health", at_each_width(|width| render(&health, 200_000, next, width)));
+        assert_eq!(objects(&health), ["logs-9", "node 2", "orders-3", "orders-4", "orders-5", "orders-7"]);
+        assert_eq!(exit_code(&health), 10);
+    }
+}

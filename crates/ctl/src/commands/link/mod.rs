@@ -1,0 +1,137 @@
+//! `link`: copies topics from another Kafka-compatible cluster at the same offsets.
+//!
+//! Must never: print the credentials of the source.
+
+mod define;
+mod progress;
+mod promote;
+mod reattach;
+mod render;
+mod source;
+mod verify;
+
+use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::units::count;
+use chronik_common::admin::v1::{ChangeLinkRequest, LinkAnswer};
+use clap::{Args, Subcommand};
+
+use crate::support::call::{Call, answer, help_end};
+use crate::support::completion;
+use crate::support::confirm::{ChangeArgs, Risk};
+
+/// The commands about cluster links.
+#[derive(Debug, Clone, Subcommand)]
+pub enum LinkCommand {
+    /// Start copying topics, group offsets, ACLs and quotas from another cluster
+    Create(define::CreateArgs),
+    /// List the links with their lag
+    #[command(after_help = help_end(&["link list", "link list -o json"]))]
+    List(CommonArgs),
+    /// Show a link's topics, their lag and problems, and what is not copied
+    Describe(DescribeArgs),
+    /// Change a link's addresses, credentials, patterns or rate
+    Alter(define::AlterArgs),
+    /// Stop reading from the source
+    #[command(after_help = help_end(&["link pause old --reason 'maintenance at the source'"]))]
+    Pause(NamedArgs),
+    /// Resume a link, and try its stopped partitions again
+    #[command(after_help = help_end(&["link resume old"]))]
+    Resume(NamedArgs),
+    /// Compare topics, records and group offsets with the source; exit with 10 if any differs
+    Verify(verify::VerifyArgs),
+    /// Open linked topics for writes; exit with 10 if they are not ready
+    Promote(promote::PromoteArgs),
+    /// End a rehearsal: delete promoted topics here, and copy them again
+    Reattach(reattach::ReattachArgs),
+    /// Delete a link; its topics stay read-only until they are promoted or deleted
+    #[command(after_help = help_end(&["link delete old --dry-run", "link delete old --yes"]))]
+    Delete(NamedArgs),
+}
+
+/// The arguments of `link describe`.
+#[derive(Debug, Clone, Args)]
+#[command(after_help = help_end(&["link describe old", "link describe old -o json"]))]
+pub struct DescribeArgs {
+    /// Name of the link
+    #[arg(add = completion::links())]
+    pub name: String,
+
+    /// Connection and output options.
+    #[command(flatten)]
+    pub common: CommonArgs,
+}
+
+/// The arguments of `link pause`, `resume` and `delete`.
+#[derive(Debug, Clone, Args)]
+pub struct NamedArgs {
+    /// Name of the link
+    #[arg(add = completion::links())]
+    pub name: String,
+
+    /// Dry-run and confirmation options.
+    #[command(flatten)]
+    pub change: ChangeArgs,
+
+    /// Connection and output options.
+    #[command(flatten)]
+    pub common: CommonArgs,
+}
+
+impl LinkCommand {
+    pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        match self {
+            Self::Create(args) => args.run(call).await,
+            Self::Alter(args) => args.run(call).await,
+            Self::Verify(args) => args.run(call).await,
+            Self::Promote(args) => args.run(call).await,
+            Self::Reattach(args) => args.run(call).await,
+            Self::Pause(args) => args.pause(call, true).await,
+            Self::Resume(args) => args.pause(call, false).await,
+            Self::Delete(args) => args.delete(call).await,
+            Self::List(common) => {
+                let links = call.client(&common)?.links().await?;
+                let names = || links.links.iter().map(|link| link.name.clone()).collect();
+                answer(&common, "Links", &links, |width| render::list(&links, width), names)
+            }
+            Self::Describe(DescribeArgs { name, common }) => {
+                let link = call.client(&common)?.describe_link(&name).await?;
+                let names = || link.detail.topics.iter().map(|topic| topic.topic.clone()).collect();
+                answer(&common, "LinkDetail", &link, |width| render::description(&link, width), names)
+            }
+        }
+    }
+}
+
+impl NamedArgs {
+    fn request(&self) -> ChangeLinkRequest {
+        ChangeLinkRequest { dry_run: self.change.dry_run, reason: self.change.intent.reason.clone() }
+    }
+
+    async fn pause(self, call: &Call<'_>, pauses: bool) -> Result<Report, CommandError> {
+        let (client, verb) = (call.client(&self.common)?, if pauses { "pause" } else { "resume" });
+        call.pass(&self.change, &format!("{verb} link {}", self.name), Risk::Harmless)?;
+        let changed = client.pause_link(&self.name, &self.request(), pauses).await?;
+        report(&self.common, &changed, &format!("{verb}d"), "")
+    }
+
+    async fn delete(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        let client = call.client(&self.common)?;
+        call.pass(
+            &self.change,
+            &format!("delete link {}, which cannot be resumed afterwards", self.name),
+            Risk::Destructive,
+        )?;
+        let deleted = client.delete_link(&self.name, &self.request()).await?;
+        let rest = match deleted.topics.len() as u64 {
+            0 => String::new(),
+            topics => format!("Read-only until promoted or deleted: {}.\n", count(topics, "topic")),
+        };
+        report(&self.common, &deleted, "deleted", &rest)
+    }
+}
+
+/// Reports a change. `done` is its past participle, and `rest` follows the first line.
+fn report(common: &CommonArgs, changed: &LinkAnswer, done: &str, rest: &str) -> Result<Report, CommandError> {
+    let text = |width| render::changed(changed, done, rest, width);
+    answer(common, "LinkAnswer", changed, text, || changed.topics.clone())
+}

@@ -1,0 +1,164 @@
+//! `node can-stop`: whether a node can be stopped now without interrupting clients and, if not, why.
+//!
+//! The nodes decide, never the command.
+
+use std::time::Duration;
+
+use chronik_common::admin::AdminClient;
+use chronik_common::admin::command::{CommandError, CommonArgs, Report, node_id};
+use chronik_common::admin::v1::CanStop;
+use chronik_common::screen::{line, width};
+use chronik_util::input::seconds;
+use clap::Args;
+use tokio::time::sleep;
+
+use crate::commands::health::{INTERRUPTED, TIMED_OUT, deadline_in, ended_with, render_findings, until};
+use crate::support::call::{Call, answer, help_end};
+use crate::support::completion;
+use crate::support::table::ids;
+
+/// The exit code of a node that must not be stopped now.
+const BLOCKED: u8 = 10;
+/// The polling interval.
+const POLL: Duration = Duration::from_secs(1);
+
+/// The arguments of `node can-stop`.
+#[derive(Debug, Clone, Args)]
+#[command(after_help = help_end(&[
+    "node can-stop 2", "node can-stop 2 --wait --timeout 600 && ssh host2 sudo systemctl restart chronik",
+]))]
+pub struct CanStopArgs {
+    /// Id of the node
+    #[arg(value_name = "ID", value_parser = node_id(), add = completion::nodes())]
+    pub node_id: i32,
+
+    /// Wait until the node can be stopped, unless waiting cannot help
+    #[arg(long)]
+    pub wait: bool,
+
+    /// Stop waiting after this long, such as 90 (seconds) or 5m
+    #[arg(long, value_name = "SECONDS", value_parser = seconds, requires = "wait")]
+    pub timeout: Option<u64>,
+
+    /// Connection and output options.
+    #[command(flatten)]
+    pub common: CommonArgs,
+}
+
+impl CanStopArgs {
+    pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        let client = call.client(&self.common)?;
+        if !self.wait {
+            let found = client.can_stop(self.node_id).await?;
+            call.warn_if_stale(&client);
+            return self.report(&found, call);
+        }
+        let console = call.session.console;
+        let deadline = self.timeout.map(deadline_in);
+        tokio::select! {
+            found = self.wait_for_it(&client, call) => self.report(&found?, call),
+            () = until(deadline) => Ok(ended_with(TIMED_OUT)),
+            () = console.interrupted() => Ok(ended_with(INTERRUPTED)),
+        }
+    }
+
+    fn report(&self, found: &CanStop, call: &Call<'_>) -> Result<Report, CommandError> {
+        let affected = || found.reasons.iter().flat_map(|reason| reason.objects.iter().cloned()).collect();
+        let report =
+            answer(&self.common, "CanStop", found, |width| self.render(found, call, width), affected)?;
+        Ok(Report { exit_code: if found.can_stop { 0 } else { BLOCKED }, ..report })
+    }
+
+    fn render(&self, found: &CanStop, call: &Call<'_>, width: Option<u16>) -> String {
+        render(found, |words| call.session.command(words, &self.common), width)
+    }
+
+    /// Waits until the node may be stopped, and reports what it is waiting for whenever that changes. Retries
+    /// while no node responds, because the node that is being restarted may be the one that was asked.
+    async fn wait_for_it(&self, client: &AdminClient, call: &Call<'_>) -> Result<CanStop, CommandError> {
+        let mut told = Vec::new();
+        loop {
+            let (waits_for, text) = match client.can_stop(self.node_id).await {
+                Ok(found) if found.can_stop || found.is_for_good => return Ok(found),
+                Ok(found) => (
+                    found.reasons.iter().map(|r| r.code.clone()).collect(),
+                    self.render(&found, call, width()),
+                ),
+                Err(error) if error.is_passing() => (vec![String::new()], format!("No update: {error}")),
+                Err(error) => return Err(error.into()),
+            };
+            if told != waits_for {
+                call.session.console.note(text.trim_end());
+                told = waits_for;
+            }
+            sleep(POLL).await;
+        }
+    }
+}
+
+fn render(found: &CanStop, command: impl Fn(&str) -> String, width: Option<u16>) -> String {
+    let CanStop { node_id, can_stop, alive, reasons, must_stay_up, next, is_for_good: _ } = found;
+    if !can_stop {
+        return format!(
+            "Node {node_id} must not be stopped now.\n{}",
+            render_findings(reasons, command, width)
+        );
+    }
+    let mut out = if *alive {
+        format!("Node {node_id} can be stopped now, without interrupting clients.\n")
+    } else {
+        format!("Node {node_id} is already down: start it.\n")
+    };
+    if !must_stay_up.is_empty() {
+        line(&mut out, format_args!("  must stay up meanwhile: nodes {}", ids(must_stay_up)));
+    }
+    if let Some(words) = next {
+        line(&mut out, format_args!("  next: {}", command(words)));
+    }
+    out
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::support::table::at_each_width;
+
+    fn found(rest: serde_json::Value) -> CanStop {
+        let mut found = serde_json::json!({
+            "node_id": 2, "can_stop": true, "alive": true, "reasons": [], "must_stay_up": []
+        });
+        found.as_object_mut().unwrap().extend(rest.as_object().unwrap().clone());
+        serde_json::from_value(found).unwrap()
+    }
+
+    fn told(found: &CanStop, width: Option<u16>) -> String {
+        render(found, |words| format!("chronikctl {words}"), width)
+    }
+
+    #[test]
+    fn yes_says_what_must_not_happen_meanwhile_and_what_comes_next() {
+        let answers = [
+            serde_json::json!({ "must_stay_up": [1, 3], "next": "node drain 2" }),
+            serde_json::json!({}),
+            serde_json::json!({ "alive": false, "must_stay_up": [1, 3] }),
+        ];
+        insta::assert_snapshot!("can_stop_yes", answers.map(|rest| told(&found(rest), Some(80))).join("\n"));
+    }
+
+    #[test]
+    fn no_says_why() {
+        let reasons = serde_json::json!([
+            {
+                "code": "leaderless_partitions", "severity": "critical", "objects": ["orders-0", "orders-1"], "count": 2,
+                "message": "2 partitions would have no leader: nothing would be served there",
+                "next": "node can-stop 2 --wait"
+            },
+            {
+                "code": "node_down", "severity": "warning", "objects": ["node 3"], "count": 1,
+                "message": "1 node down already", "next": "node list"
+            }
+        ]);
+        let no = found(serde_json::json!({ "can_stop": false, "reasons": reasons }));
+        insta::assert_snapshot!("can_stop_no", at_each_width(|width| told(&no, width)));
+    }
+}

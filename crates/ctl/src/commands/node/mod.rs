@@ -1,0 +1,472 @@
+//! `node`: shows the nodes of the cluster, and moves leaderships off a node.
+
+mod can_stop;
+mod replace;
+pub(crate) mod restart_plan;
+mod scale_down;
+pub(crate) mod settings;
+
+use std::time::Duration;
+
+use chronik_common::admin::command::{
+    AddNodeArgs, CommandError, CommonArgs, RemoveNodeArgs, Report, node_id,
+};
+use chronik_common::admin::units::{bytes, count, duration, grouped};
+use chronik_common::admin::v1::{DrainAnswer, DrainRequest, NodeView};
+use chronik_common::admin::{AdminClient, NodeState};
+use chronik_common::screen::line;
+use chronik_util::input::seconds;
+use clap::{Args, Subcommand};
+use serde::Serialize;
+use tokio::time::sleep;
+
+use self::can_stop::CanStopArgs;
+use self::replace::ReplaceArgs;
+use self::scale_down::ScaleDownArgs;
+use crate::commands::cluster::{ClusterCommand, WithDryRun};
+use crate::commands::health::{INTERRUPTED, TIMED_OUT, deadline_in, until};
+use crate::commands::traffic::Excerpt;
+use crate::support::call::{Call, answer, help_end};
+use crate::support::completion;
+use crate::support::confirm::{ChangeArgs, Risk};
+use crate::support::table::{Column, facts, known, number, quantity, render, text, whole, word};
+
+/// The subcommands for nodes.
+#[derive(Debug, Clone, Subcommand)]
+pub enum NodeCommand {
+    /// List the nodes: state, role, leaders, replicas, free disk space
+    List(ListArgs),
+    /// Show everything about one node
+    Describe(DescribeArgs),
+    /// Invite a node that has not started yet; the same as add-node
+    Add(WithDryRun<AddNodeArgs>),
+    /// Decommission a node, and wait for completion; the same as remove-node
+    Remove(RemoveNodeArgs),
+    /// Replace a node that has lost its disk, and wait until its replicas are rebuilt
+    ///
+    /// Start the node with an empty data directory, before or after this command. With --with, start the new node
+    /// instead: the command invites it, and removes the old node once the new one has joined. Exits with 10 if a
+    /// partition has no majority without the lost disk.
+    Replace(ReplaceArgs),
+    /// Check whether a node can be stopped now without interrupting clients, and if not, why
+    ///
+    /// Exits with 0 if it can be stopped, and with 10 if it cannot or the result is unknown. A node that is
+    /// already down can be stopped and restarted. The other nodes listed must stay up meanwhile: without any
+    /// one of them, the metadata or a partition would have no leader.
+    CanStop(CanStopArgs),
+    /// Move all leaderships off a node so that it can be stopped; its replicas stay (to decommission it, use
+    /// remove-node)
+    Drain(DrainArgs),
+    /// Let a drained node lead partitions again
+    Undrain(UndrainArgs),
+    /// Decommission all nodes above an id, one at a time, and wait for completion
+    ///
+    /// Waits for a running operation first. Does nothing if there is no such node. A dry run shows the plan for the
+    /// first removal.
+    ScaleDown(ScaleDownArgs),
+}
+
+/// The arguments of `node list`.
+#[derive(Debug, Clone, Args)]
+#[command(after_help = help_end(&["node list", "node list -o wide"]))]
+pub struct ListArgs {
+    /// Connection and output options.
+    #[command(flatten)]
+    pub common: CommonArgs,
+}
+
+/// The arguments of `node describe`.
+#[derive(Debug, Clone, Args)]
+#[command(after_help = help_end(&["node describe 2"]))]
+pub struct DescribeArgs {
+    /// Id of the node
+    #[arg(value_name = "ID", value_parser = node_id(), add = completion::nodes())]
+    pub node_id: i32,
+
+    /// Connection and output options.
+    #[command(flatten)]
+    pub common: CommonArgs,
+}
+
+/// The arguments of `node drain`.
+#[derive(Debug, Clone, Args)]
+#[command(after_help = help_end(&[
+    "node drain 2 --dry-run", "node drain 2 --reason \"kernel update\"", "node undrain 2",
+]))]
+pub struct DrainArgs {
+    /// Id of the node
+    #[arg(value_name = "ID", value_parser = node_id(), add = completion::nodes())]
+    pub node_id: i32,
+
+    /// Do not wait until the node leads nothing
+    #[arg(long, conflicts_with_all = ["timeout", "dry_run"])]
+    pub no_wait: bool,
+
+    /// Stop waiting after this long, such as 90 (seconds) or 5m; the leadership transfers continue
+    #[arg(long, value_name = "SECONDS", value_parser = seconds, conflicts_with = "dry_run")]
+    pub timeout: Option<u64>,
+
+    /// Dry-run and confirmation options.
+    #[command(flatten)]
+    pub change: ChangeArgs,
+
+    /// Connection and output options.
+    #[command(flatten)]
+    pub common: CommonArgs,
+}
+
+/// The arguments of `node undrain`.
+#[derive(Debug, Clone, Args)]
+#[command(after_help = help_end(&["node undrain 2"]))]
+pub struct UndrainArgs {
+    /// Id of the node
+    #[arg(value_name = "ID", value_parser = node_id(), add = completion::nodes())]
+    pub node_id: i32,
+
+    /// Dry-run and confirmation options.
+    #[command(flatten)]
+    pub change: ChangeArgs,
+
+    /// Connection and output options.
+    #[command(flatten)]
+    pub common: CommonArgs,
+}
+
+/// The exit code of a drain that cannot be completed, because a partition has no other replica in sync.
+const BLOCKED: u8 = 10;
+/// The pause between two checks of what a node still leads.
+const POLL: Duration = Duration::from_millis(500);
+
+impl NodeCommand {
+    pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        match self {
+            Self::List(args) => args.run(call).await,
+            Self::Describe(args) => args.run(call).await,
+            Self::Add(args) => ClusterCommand::AddNode(args).run(call).await,
+            Self::Remove(args) => ClusterCommand::RemoveNode(args).run(call).await,
+            Self::CanStop(args) => args.run(call).await,
+            Self::Replace(args) => args.run(call).await,
+            Self::Drain(args) => args.run(call).await,
+            Self::Undrain(args) => args.run(call).await,
+            Self::ScaleDown(args) => args.run(call).await,
+        }
+    }
+}
+
+impl ListArgs {
+    async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        let client = call.client(&self.common)?;
+        let nodes = client.nodes().await?;
+        call.warn_if_stale(&client);
+        let names = || nodes.nodes.iter().map(|node| node.node_id.to_string()).collect();
+        answer(&self.common, "Nodes", &nodes, |width| list(&nodes.nodes, width), names)
+    }
+}
+
+impl DescribeArgs {
+    async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        let client = call.client(&self.common)?;
+        let node = client.node(self.node_id).await?;
+        call.warn_if_stale(&client);
+        let body = Body { node: &node };
+        let traffic = Excerpt::fetch(&client, &self.common, vec![("node", node.node_id.to_string())]).await;
+        let table = |width| describe(&node) + &traffic.render(width);
+        answer(&self.common, "Node", &body, table, || vec![node.node_id.to_string()])
+    }
+}
+
+/// The node has a name of its own in the envelope, because its field `version` would hide that of the envelope.
+#[derive(Serialize)]
+struct Body<'n> {
+    node: &'n NodeView,
+}
+
+impl DrainArgs {
+    async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        let client = call.client(&self.common)?;
+        let effect = format!("move all leaderships off node {}", self.node_id);
+        call.pass(&self.change, &effect, Risk::Harmless)?;
+        let dry_run = self.change.dry_run;
+        let request = DrainRequest { dry_run, reason: self.change.intent.reason.clone() };
+        let drained = client.drain(self.node_id, &request).await?;
+        let (stage, exit_code) = if !drained.blocked_on.is_empty() {
+            (if dry_run { Stage::Planned } else { Stage::Moving }, BLOCKED)
+        } else if dry_run {
+            (Stage::Planned, 0)
+        } else if self.no_wait {
+            (Stage::Moving, 0)
+        } else {
+            match self.wait(call, &client).await? {
+                0 => (Stage::Over, 0),
+                exit_code => (Stage::Moving, exit_code),
+            }
+        };
+        show_drain(&self.common, &drained, stage, exit_code)
+    }
+
+    /// Waits until the node leads nothing. Returns the exit code, which is 0 if that was reached.
+    async fn wait(&self, call: &Call<'_>, client: &AdminClient) -> Result<u8, CommandError> {
+        let console = call.session.console;
+        let deadline = self.timeout.map(deadline_in);
+        let leads_nothing = async {
+            loop {
+                match client.node(self.node_id).await {
+                    Ok(node) if node.leaders == 0 => return Ok(0),
+                    Ok(NodeView { node_id, leaders, .. }) => {
+                        console
+                            .progress(&format!("Node {node_id} still leads {}", count(leaders, "partition")));
+                    }
+                    Err(error) if error.is_passing() => console.progress(&format!("No update: {error}")),
+                    Err(error) => return Err(error.into()),
+                }
+                sleep(POLL).await;
+            }
+        };
+        tokio::select! {
+            over = leads_nothing => over,
+            () = until(deadline) => Ok(TIMED_OUT),
+            () = console.interrupted() => Ok(INTERRUPTED),
+        }
+    }
+}
+
+impl UndrainArgs {
+    async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        let client = call.client(&self.common)?;
+        let effect = format!("move leaderships back to node {}", self.node_id);
+        call.pass(&self.change, &effect, Risk::Harmless)?;
+        let dry_run = self.change.dry_run;
+        let request = DrainRequest { dry_run, reason: self.change.intent.reason };
+        let undrained = client.undrain(self.node_id, &request).await?;
+        let stage = if dry_run { Stage::Planned } else { Stage::Moving };
+        let exit_code = if undrained.blocked_on.is_empty() { 0 } else { BLOCKED };
+        show_drain(&self.common, &undrained, stage, exit_code)
+    }
+}
+
+/// How far leaderships have moved.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Stage {
+    Planned,
+    Moving,
+    Over,
+}
+
+fn show_drain(
+    common: &CommonArgs,
+    told: &DrainAnswer,
+    stage: Stage,
+    exit_code: u8,
+) -> Result<Report, CommandError> {
+    let names = || vec![told.node_id.to_string()];
+    let report = answer(common, "NodeDrain", told, |_| render_drain(told, stage), names)?;
+    Ok(Report { exit_code, ..report })
+}
+
+const LIST: [Column; 14] = [
+    number("ID", 0),
+    text("STATE", 0),
+    text("ROLE", 2),
+    quantity("LEADERS", 1),
+    quantity("REPLICAS", 1),
+    quantity("OUT OF SYNC", 1),
+    number("LOG", 3),
+    number("DISK FREE", 2),
+    number("MEMORY", 5),
+    number("CPU", 4),
+    number("UP", 5),
+    text("RACK", 6),
+    text("VERSION", 4),
+    text("KAFKA", 7),
+];
+
+fn list(nodes: &[NodeView], width: Option<u16>) -> String {
+    let (lost, others): (Vec<_>, Vec<_>) = nodes.iter().partition(|node| is_lost(node));
+    let rows: Vec<_> = lost
+        .into_iter()
+        .chain(others)
+        .map(|node| {
+            vec![
+                node.node_id.to_string(),
+                state(node),
+                known(node.role, word),
+                node.leaders.to_string(),
+                node.replicas.to_string(),
+                node.out_of_sync.to_string(),
+                known(node.log_bytes, bytes),
+                known(node.disk_free_bytes, bytes),
+                known(node.memory_bytes, bytes),
+                known(node.cpu_percent, |percent| format!("{percent:.0} %")),
+                known(node.uptime_seconds, duration),
+                known(node.rack.as_ref(), ToString::to_string),
+                node.version.clone(),
+                node.kafka.to_string(),
+            ]
+        })
+        .collect();
+    render(&LIST, &rows, width)
+}
+
+/// Returns the state of a node in words, the worst first.
+fn state(node: &NodeView) -> String {
+    let words = [
+        (is_lost(node), "DOWN"),
+        (node.state == NodeState::Invited, "invited"),
+        (node.state == NodeState::Draining, "removing"),
+        (node.drained, "drained"),
+    ];
+    let words: Vec<_> = words.into_iter().filter_map(|(is_true, word)| is_true.then_some(word)).collect();
+    if words.is_empty() { "up".to_owned() } else { words.join(", ") }
+}
+
+/// Whether the other nodes have lost contact with the node. A node that never started is not lost.
+fn is_lost(node: &NodeView) -> bool {
+    !node.alive && node.state != NodeState::Invited
+}
+
+fn describe(node: &NodeView) -> String {
+    let disk = known(node.disk_free_bytes.zip(node.disk_total_bytes), |(free, total)| {
+        format!("{} free of {}", bytes(free), bytes(total))
+    });
+    let memory = known(node.memory_bytes, |taken| match node.memory_total_bytes {
+        Some(total) => format!("{} of {}", bytes(taken), bytes(total)),
+        None => bytes(taken),
+    });
+    let produce = known(node.produce_p50_us.zip(node.produce_p99_us), |(p50, p99)| {
+        format!("p50 {}, p99 {} in the last minute", milliseconds(p50), milliseconds(p99))
+    });
+    let p99 = |us| known(us, |us| format!("p99 {} in the last minute", milliseconds(us)));
+    facts(&[
+        ("Node", node.node_id.to_string()),
+        ("State", state(node)),
+        ("Role", known(node.role, word)),
+        ("Version", node.version.clone()),
+        ("Rack", known(node.rack.as_ref(), ToString::to_string)),
+        ("Kafka", node.kafka.to_string()),
+        ("WAL", node.wal.to_string()),
+        ("Raft", node.raft.to_string()),
+        ("Admin", known(node.admin.as_ref(), ToString::to_string)),
+        ("Leads", format!("{} (preferred leader of {})", node.leaders, node.preferred)),
+        ("Holds", format!("{} ({} out of sync)", node.replicas, node.out_of_sync)),
+        ("Log", known(node.log_bytes, bytes)),
+        ("WAL files", known(node.wal_bytes, bytes)),
+        ("Disk", disk),
+        ("Memory", memory),
+        ("CPU", known(node.cpu_percent, |percent| format!("{percent:.0} % of a core"))),
+        ("Cores", known(node.cores, |cores| cores.to_string())),
+        ("Uptime", known(node.uptime_seconds, duration)),
+        ("Clock", known(node.clock_offset_ms, |ms| format!("{ms:+} ms"))),
+        ("Bytes in", known(node.bytes_in_per_second, |rate| format!("{}/s", bytes(whole(rate))))),
+        ("Records in", known(node.records_in_per_second, |rate| format!("{}/s", grouped(whole(rate))))),
+        ("Bytes out", known(node.bytes_out_per_second, |rate| format!("{}/s", bytes(whole(rate))))),
+        ("Produce", produce),
+        ("Commit", p99(node.commit_p99_us)),
+        ("Flush", p99(node.fsync_p99_us)),
+    ])
+}
+
+/// `0.9 ms`.
+fn milliseconds(us: u64) -> String {
+    format!("{}.{} ms", us / 1000, us % 1000 / 100)
+}
+
+fn render_drain(answer: &DrainAnswer, stage: Stage) -> String {
+    let DrainAnswer { node_id, drained, moves, moves_total, blocked_on } = answer;
+    let way = if *drained { "off" } else { "back to" };
+    let leaderships = count(*moves_total, "leadership");
+    let mut out = match (stage, moves_total) {
+        (Stage::Over, _) => format!("Node {node_id} leads nothing now: {leaderships} moved off it.\n"),
+        (Stage::Planned, _) => format!("{leaderships} would move {way} node {node_id}.\n"),
+        (Stage::Moving, 1) => format!("1 leadership is moving {way} node {node_id}.\n"),
+        (Stage::Moving, _) => format!("{leaderships} are moving {way} node {node_id}.\n"),
+    };
+    for m in moves {
+        line(
+            &mut out,
+            format_args!(
+                "  {}-{}: leader {} -> {}",
+                m.topic,
+                m.partition,
+                known(m.from, |id| id.to_string()),
+                m.to
+            ),
+        );
+    }
+    if !blocked_on.is_empty() {
+        out += "\nCannot be moved:\n";
+    }
+    for blocker in blocked_on {
+        line(&mut out, format_args!("  {}: {}", blocker.object, blocker.reason));
+    }
+    out
+}
+
+#[cfg(test)]
+mod tests {
+    use chronik_common::admin::BlockedOn;
+    use chronik_common::admin::v1::LeadershipMove;
+
+    use super::*;
+    use crate::support::table::at_each_width;
+
+    pub(crate) fn nodes() -> Vec<NodeView> {
+        let one: NodeView = serde_json::from_value(serde_json::json!({
+            "node_id": 1, "state": "active", "alive": true, "role": "leader", "kafka": "host1.example.com:9092",
+            "wal": "host1.example.com:9291", "raft": "host1.example.com:5001", "admin": "host1.example.com:10001",
+            "rack": "a", "version": "3.0.0", "leaders": 12, "replicas": 36, "preferred": 12, "out_of_sync": 0,
+            "log_bytes": "5368709120", "wal_bytes": "6442450944", "disk_free_bytes": "53687091200",
+            "disk_total_bytes": "107374182400", "memory_bytes": "268435456", "cpu_percent": 12.6,
+            "uptime_seconds": 93_600, "clock_offset_ms": 0, "bytes_in_per_second": 1_048_576.5,
+            "records_in_per_second": 1024.2, "bytes_out_per_second": 2_097_152.5, "cores": 4,
+            "memory_total_bytes": 8_589_934_592_u64, "produce_p50_us": 800, "produce_p99_us": 3100,
+            "commit_p99_us": 2100, "fsync_p99_us": 900
+        }))
+        .unwrap();
+        let mut two = NodeView { node_id: 2, drained: true, rack: None, ..one.clone() };
+        two.leaders = 0;
+        let three = NodeView {
+            node_id: 3,
+            alive: false,
+            state: NodeState::Draining,
+            log_bytes: None,
+            disk_free_bytes: None,
+            memory_bytes: None,
+            produce_p99_us: None,
+            fsync_p99_us: None,
+            cpu_percent: None,
+            uptime_seconds: None,
+            out_of_sync: 36,
+            ..two.clone()
+        };
+        vec![one, two, three]
+    }
+
+    #[test]
+    fn the_list_fits_80_columns_and_wide_shows_all() {
+        insta::assert_snapshot!("node_list", at_each_width(|width| list(&nodes(), width)));
+    }
+
+    #[test]
+    fn a_node_is_described() {
+        insta::assert_snapshot!("node_describe", describe(&nodes()[0]));
+        insta::assert_snapshot!("node_describe_silent", describe(&nodes()[2]));
+    }
+
+    #[test]
+    fn a_drain_tells_what_moves_and_what_stays() {
+        let answer = DrainAnswer {
+            node_id: 2,
+            drained: true,
+            moves: vec![LeadershipMove { topic: "orders".into(), partition: 3, from: Some(2), to: 1 }],
+            moves_total: 1,
+            blocked_on: vec![BlockedOn {
+                object: "logs-0".into(),
+                reason: "no other replica is in sync".into(),
+            }],
+        };
+        insta::assert_snapshot!("node_drain", render_drain(&answer, Stage::Moving));
+        insta::assert_snapshot!("node_drain_plan", render_drain(&answer, Stage::Planned));
+        let over = DrainAnswer { blocked_on: vec![], ..answer };
+        insta::assert_snapshot!("node_drain_over", render_drain(&over, Stage::Over));
+    }
+}

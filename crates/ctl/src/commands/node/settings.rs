@@ -1,0 +1,152 @@
+//! `config list`, `config set` and `config unset` for the settings of nodes and the defaults of topics.
+
+use std::collections::BTreeMap;
+
+use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::v1::{
+    AlterSettingsRequest, AlteredSettingsWithEffect, ChangedValue, LiveSettings, settings_scope,
+};
+use chronik_common::admin::{AdminClient, units};
+use chronik_common::config::live;
+use chronik_common::screen::{hanging, width};
+use chronik_metadata::{built_in, default_names, defaulted_by};
+use clap_complete::engine::{ArgValueCandidates, CompletionCandidate};
+
+use crate::commands::undo;
+use crate::support::call::{Call, answer};
+use crate::support::confirm::{ChangeArgs, Risk};
+use crate::support::effect;
+use crate::support::preview::{self, Preview, Warning};
+use crate::support::table::{Column, prose, render, text};
+
+/// Completes the names of the settings, each followed by `suffix`.
+pub(crate) fn candidates(suffix: &'static str) -> ArgValueCandidates {
+    ArgValueCandidates::new(move || {
+        live::names()
+            .into_iter()
+            .chain(default_names().map(|(_, name)| name))
+            .map(|name| CompletionCandidate::new(format!("{name}{suffix}")))
+            .collect::<Vec<_>>()
+    })
+}
+
+pub(crate) async fn list(call: &Call<'_>, common: &CommonArgs) -> Result<Report, CommandError> {
+    let live = call.client(common)?.live_settings().await?;
+    let names = || live.settings.iter().map(|setting| setting.name.clone()).collect();
+    answer(common, "LiveSettings", &live, |width| render_list(&live, width), names)
+}
+
+pub(crate) async fn alter(
+    call: &Call<'_>,
+    common: &CommonArgs,
+    change: ChangeArgs,
+    node_id: Option<i32>,
+    settings: BTreeMap<String, Option<String>>,
+) -> Result<Report, CommandError> {
+    if let Some(name) = settings.keys().find(|name| built_in(name).is_some() && defaulted_by(name).is_none())
+    {
+        let default = default_names().find(|(of_topics, _)| of_topics == name);
+        let default = default.map(|(_, default)| format!(", or use {default} for the default of all topics"));
+        return Err(CommandError::Usage(format!(
+            "{name} is a topic setting; name the topic with --topic{}",
+            default.unwrap_or_default()
+        )));
+    }
+    let has_defaults = settings.keys().any(|name| defaulted_by(name).is_some());
+    let client = call.client(common)?;
+    let reason = change.intent.reason.clone();
+    let mut request = AlterSettingsRequest { node_id, settings, dry_run: true, reason };
+    let what = format!("change the settings of {}", settings_scope(node_id));
+    let dry_run = async |client: &AdminClient| {
+        let plan = client.alter_settings_with_effect(&request).await?;
+        let deletes_records = plan.effect.as_ref().is_some_and(|effect| effect.records > 0)
+            || effect::starts_compaction(&plan.altered.changes);
+        Ok(Preview { text: render_change(&plan, width()), deletes_records })
+    };
+    let warning = if has_defaults || call.is_protected() {
+        preview::review(call, &client, &change, &what, dry_run).await?
+    } else {
+        call.pass(&change, &what, Risk::Harmless).map(|()| Warning::default())?
+    };
+    request.dry_run = change.dry_run;
+    let done = client.alter_settings_with_effect(&request).await?;
+    warning.print(call);
+    let names = || done.altered.changes.iter().map(|value| value.name.clone()).collect();
+    let report = answer(common, "AlteredSettings", &done, |width| render_change(&done, width), names)?;
+    Ok(undo::with_hint(report, call, &client, common))
+}
+
+const LIST: [Column; 3] = [text("NAME", 0), text("SCOPE", 0), prose("VALUE", 0)];
+
+fn render_list(live: &LiveSettings, width: Option<u16>) -> String {
+    let rows: Vec<_> = live
+        .settings
+        .iter()
+        .map(|set| vec![set.name.clone(), settings_scope(set.node_id), with_unit(&set.name, &set.value)])
+        .collect();
+    let mut out = if rows.is_empty() {
+        "No node setting is set at run time.\n".to_owned()
+    } else {
+        render(&LIST, &rows, width)
+    };
+    out.push('\n');
+    let (defaults, own): (Vec<_>, Vec<_>) =
+        live.changeable.iter().map(String::as_str).partition(|name| defaulted_by(name).is_some());
+    hanging(&mut out, "", &format!("\"config set\" can change: {}.", own.join(", ")), width);
+    if !defaults.is_empty() {
+        hanging(
+            &mut out,
+            "",
+            "It also sets topic defaults, such as log.retention.ms; -o json lists them.",
+            width,
+        );
+    }
+    out
+}
+
+fn render_change(change: &AlteredSettingsWithEffect, width: Option<u16>) -> String {
+    let altered = &change.altered;
+    let scope = settings_scope(altered.node_id);
+    let mut out = match (altered.changes.is_empty(), altered.dry_run) {
+        (true, _) => format!("Nothing to change for {scope}.\n"),
+        (false, true) => format!("Dry run: would change the settings of {scope}:\n"),
+        (false, false) => format!("Changed the settings of {scope}:\n"),
+    };
+    for ChangedValue { name, old, new } in &altered.changes {
+        let [old, new] =
+            [old, new].map(|value| value.as_ref().map_or("not set".into(), |v| with_unit(name, v)));
+        hanging(&mut out, "  ", &format!("{name}: {old} → {new}"), width);
+    }
+    if altered.changes.iter().any(|value| defaulted_by(&value.name).is_some()) {
+        hanging(
+            &mut out,
+            "",
+            "A default applies to all existing and new topics without a value of their own.",
+            width,
+        );
+    }
+    for own in &altered.overridden_by {
+        let (node, value) = (settings_scope(own.node_id), with_unit(&own.name, &own.value));
+        hanging(&mut out, "Note: ", &format!("{node} keeps its own {}: {value}", own.name), width);
+    }
+    if let Some(effect) = &change.effect {
+        let (records, bytes) =
+            (units::count(effect.records.unsigned_abs(), "record"), units::bytes(effect.bytes));
+        hanging(&mut out, "", &format!("The next retention check deletes {records} ({bytes})."), width);
+        out += &effect::details(None, effect, width);
+    }
+    if altered.dry_run && effect::starts_compaction(&altered.changes) {
+        out += effect::COMPACTION;
+    }
+    out
+}
+
+/// Adds the readable form of a rate or a duration: `1048576 (1.0 MiB/s)`.
+fn with_unit(name: &str, value: &str) -> String {
+    match (name.rsplit(['_', '.']).next(), value.parse()) {
+        (Some("rate"), Ok(0)) => "0 (no limit)".to_owned(),
+        (Some("rate"), Ok(bytes)) => format!("{value} ({}/s)", units::bytes(bytes)),
+        (Some("ms"), Ok(ms @ 1000..)) => format!("{value} ({})", units::duration(ms / 1000)),
+        _ => value.to_owned(),
+    }
+}

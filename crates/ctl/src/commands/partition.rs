@@ -1,0 +1,462 @@
+//! `partition`: shows partitions, transfers their leadership and moves their replicas.
+
+use std::cmp::Reverse;
+
+use chronik_common::admin::command::{CommandError, CommonArgs, FollowArgs, Report, conclude, node_id};
+use chronik_common::admin::units::{bytes, duration, grouped};
+use chronik_common::admin::v1::{
+    Difference, MoveReplicasRequest, PartitionView, Recovered, TransferLeaderAnswer, TransferLeaderRequest,
+};
+use clap::{Args, Subcommand, ValueEnum};
+
+use crate::commands::raft;
+use crate::support::call::{Call, answer, help_end};
+use crate::support::confirm::{self, ChangeArgs, Risk};
+use crate::support::table::{Column, facts, ids, known, missing, more, number, render, text, whole};
+use crate::support::{completion, time};
+
+/// The subcommands for partitions.
+#[derive(Debug, Clone, Subcommand)]
+pub enum PartitionCommand {
+    /// List partitions: state, leader, replicas, ISR, lag of the slowest follower
+    List(ListArgs),
+    /// Show one partition, and the lag of each follower
+    Describe(DescribeArgs),
+    /// Transfer the leadership of a partition to another replica, without interruption
+    TransferLeader(TransferArgs),
+    /// Move the replicas of a partition to other nodes, and wait for completion
+    Move(MoveArgs),
+}
+
+/// The arguments of `partition list`.
+#[derive(Debug, Clone, Args)]
+#[command(after_help = help_end(&[
+    "partition list --state under-replicated,leaderless", "partition list --sort lag --limit 20", "partition list --node 3",
+]))]
+pub struct ListArgs {
+    /// Only this topic
+    #[arg(long, add = completion::topics())]
+    pub topic: Option<String>,
+
+    /// Only partitions with a replica on this node
+    #[arg(long, value_name = "ID", value_parser = node_id(), add = completion::nodes())]
+    pub node: Option<i32>,
+
+    /// Only partitions that this node leads
+    #[arg(long, value_name = "ID", value_parser = node_id(), add = completion::nodes())]
+    pub leader: Option<i32>,
+
+    /// Only in these states, separated by commas
+    #[arg(long, value_enum, ignore_case = true, value_delimiter = ',')]
+    pub state: Vec<State>,
+
+    /// Sort by name, lag (highest first), size or rate. By default, tables list out-of-sync partitions first
+    #[arg(long, value_enum, ignore_case = true)]
+    pub sort: Option<Sort>,
+
+    /// Show at most this many
+    #[arg(long, value_name = "N", default_value_t = 1000, value_parser = clap::value_parser!(u32).range(1..=10_000))]
+    pub limit: u32,
+
+    /// Connection and output options.
+    #[command(flatten)]
+    pub common: CommonArgs,
+}
+
+/// A state of a partition.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub enum State {
+    /// All replicas are in sync
+    #[value(alias = "in-sync")]
+    Healthy,
+    /// Replicas are being moved
+    Moving,
+    /// At least one replica is not in sync
+    #[value(alias = "under_replicated")]
+    UnderReplicated,
+    /// Fewer replicas are in sync than min.insync.replicas
+    #[value(alias = "under_min_isr")]
+    UnderMinIsr,
+    /// The partition has no leader
+    Leaderless,
+}
+
+impl State {
+    fn on_the_wire(self) -> &'static str {
+        match self {
+            Self::Healthy => "healthy",
+            Self::Moving => "moving",
+            Self::UnderReplicated => "under_replicated",
+            Self::UnderMinIsr => "under_min_isr",
+            Self::Leaderless => "leaderless",
+        }
+    }
+}
+
+/// The order of a list of partitions.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub enum Sort {
+    Name,
+    Lag,
+    Bytes,
+    Rate,
+}
+
+impl Sort {
+    fn on_the_wire(self) -> &'static str {
+        match self {
+            Self::Name => "name",
+            Self::Lag => "lag",
+            Self::Bytes => "bytes",
+            Self::Rate => "rate",
+        }
+    }
+}
+
+/// A partition on the command line: `orders-3`, or `orders 3`.
+#[derive(Debug, Clone, Args)]
+pub struct PartitionArgs {
+    /// The partition, such as orders-3
+    #[arg(value_name = "TOPIC-PARTITION", value_parser = topic_partition, add = completion::partitions())]
+    pub partition: (String, i32),
+}
+
+/// The arguments of `partition describe`.
+#[derive(Debug, Clone, Args)]
+#[command(after_help = help_end(&["partition describe orders-3"]))]
+pub struct DescribeArgs {
+    /// The partition.
+    #[command(flatten)]
+    pub which: PartitionArgs,
+
+    /// Connection and output options.
+    #[command(flatten)]
+    pub common: CommonArgs,
+}
+
+/// The arguments of `partition transfer-leader`.
+#[derive(Debug, Clone, Args)]
+#[command(after_help = help_end(&["partition transfer-leader orders-3 --to 2", "partition transfer-leader orders-3"]))]
+pub struct TransferArgs {
+    /// The partition.
+    #[command(flatten)]
+    pub which: PartitionArgs,
+
+    /// Node that becomes the leader; it must be in sync [default: the preferred leader]
+    #[arg(long, value_name = "ID", value_parser = node_id(), add = completion::nodes())]
+    pub to: Option<i32>,
+
+    /// Dry-run and confirmation options.
+    #[command(flatten)]
+    pub change: ChangeArgs,
+
+    /// Connection and output options.
+    #[command(flatten)]
+    pub common: CommonArgs,
+}
+
+/// The arguments of `partition move`.
+#[derive(Debug, Clone, Args)]
+#[command(after_help = help_end(&[
+    "partition move orders-3 --replicas 2,3,4 --dry-run", "partition move orders-3 --replicas 2,3,4 --no-wait",
+]))]
+pub struct MoveArgs {
+    /// The partition.
+    #[command(flatten)]
+    pub which: PartitionArgs,
+
+    /// Nodes that will hold the replicas, the preferred leader first
+    #[arg(long, value_name = "IDS", required = true, value_delimiter = ',', value_parser = node_id())]
+    pub replicas: Vec<i32>,
+
+    /// Do not ask for confirmation
+    #[arg(short, long)]
+    pub yes: bool,
+
+    /// Options for following the operation.
+    #[command(flatten)]
+    pub follow: FollowArgs,
+
+    /// Connection and output options.
+    #[command(flatten)]
+    pub common: CommonArgs,
+}
+
+/// Reads a topic and a partition's number. The last dash separates them, because the name of a topic may contain
+/// dashes.
+pub(crate) fn topic_partition(text: &str) -> Result<(String, i32), String> {
+    let parsed = text.rsplit_once('-').and_then(|(topic, number)| Some((topic, number.parse().ok()?)));
+    match parsed {
+        Some((topic, partition)) if !topic.is_empty() => Ok((topic.to_owned(), partition)),
+        _ => Err(format!("\"{text}\" is not a partition; use TOPIC-NUMBER, such as orders-3")),
+    }
+}
+
+impl PartitionCommand {
+    pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        match self {
+            Self::List(args) => args.run(call).await,
+            Self::Describe(args) => args.run(call).await,
+            Self::TransferLeader(args) => args.run(call).await,
+            Self::Move(args) => args.run(call).await,
+        }
+    }
+}
+
+impl ListArgs {
+    /// Whether the list begins with the worst partitions, so that a user does not have to look for them.
+    fn begins_with_worst(&self) -> bool {
+        self.sort.is_none() && self.common.output.is_for_people()
+    }
+
+    fn is_for_all(&self) -> bool {
+        self.topic.is_none() && self.node.is_none() && self.leader.is_none() && self.state.is_empty()
+    }
+
+    fn query(&self) -> Vec<(&'static str, String)> {
+        let sort = self.sort.unwrap_or(if self.begins_with_worst() { Sort::Lag } else { Sort::Name });
+        let states: Vec<_> = self.state.iter().map(|state| state.on_the_wire()).collect();
+        [
+            ("topic", self.topic.clone()),
+            ("node", self.node.map(|id| id.to_string())),
+            ("leader", self.leader.map(|id| id.to_string())),
+            ("state", (!states.is_empty()).then(|| states.join(","))),
+            ("sort", Some(sort.on_the_wire().to_owned())),
+            ("limit", Some(self.limit.to_string())),
+        ]
+        .into_iter()
+        .filter_map(|(name, value)| Some((name, value?)))
+        .collect()
+    }
+
+    async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        let client = call.client(&self.common)?;
+        let mut found = client.partitions(&self.query()).await?;
+        if self.begins_with_worst() {
+            worst_first(&mut found.partitions);
+        }
+        call.warn_if_stale(&client);
+        let table = |width| {
+            let partitions = match (&*found.partitions, self.is_for_all()) {
+                ([], true) => {
+                    call.next("There are no topics. To create one", "topic create NAME", &self.common)
+                }
+                ([], false) => {
+                    call.next("No matching partitions. To see all", "partition list", &self.common)
+                }
+                (some, _) => list(some, width),
+            };
+            partitions
+                + &more(found.partitions.len(), found.total)
+                + &missing(
+                    &found.missing_nodes,
+                    "sizes and lags of the partitions that they lead are unknown",
+                    width,
+                )
+        };
+        let names = || found.partitions.iter().map(|p| format!("{}-{}", p.topic, p.partition)).collect();
+        answer(&self.common, "Partitions", &found, table, names)
+    }
+}
+
+/// Sorts the partitions by state, the worst first, and then by name. Within a state, the cluster's own topics come
+/// last.
+pub(crate) fn worst_first(partitions: &mut [PartitionView]) {
+    let order = |p: &PartitionView| (Reverse(p.state), p.topic.starts_with("__"));
+    partitions.sort_by(|a, b| {
+        order(a).cmp(&order(b)).then_with(|| (&a.topic, a.partition).cmp(&(&b.topic, b.partition)))
+    });
+}
+
+impl DescribeArgs {
+    async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        let client = call.client(&self.common)?;
+        let (topic, number) = &self.which.partition;
+        let view = client.partition(topic, *number).await?;
+        call.warn_if_stale(&client);
+        let names = || vec![format!("{topic}-{number}")];
+        answer(&self.common, "Partition", &view, |width| describe(&view, width), names)
+    }
+}
+
+impl TransferArgs {
+    async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        let client = call.client(&self.common)?;
+        let (topic, number) = self.which.partition;
+        call.pass(&self.change, &format!("transfer the leadership of {topic}-{number}"), Risk::Harmless)?;
+        let dry_run = self.change.dry_run;
+        let request = TransferLeaderRequest { to: self.to, dry_run, reason: self.change.intent.reason };
+        let moved = client.transfer_leader(&topic, number, &request).await?;
+        let names = || vec![format!("{topic}-{number}")];
+        answer(&self.common, "LeaderTransfer", &moved, |_| render_transfer(&moved, dry_run), names)
+    }
+}
+
+impl MoveArgs {
+    async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        let client = call.client(&self.common)?;
+        let (topic, number) = self.which.partition;
+        let effect = format!("move {topic}-{number} to the nodes {}", ids(&self.replicas));
+        let (session, dry_run) = (call.session, self.follow.dry_run);
+        confirm::pass(call.in_use, session.console, &effect, Risk::Harmless, self.yes, dry_run)?;
+        let request =
+            MoveReplicasRequest { replicas: self.replicas, dry_run, reason: self.follow.reason.clone() };
+        let view = client.move_replicas(&topic, number, &request).await?;
+        conclude(view, &client, &self.follow, &self.common, session).await
+    }
+}
+
+fn render_transfer(moved: &TransferLeaderAnswer, dry_run: bool) -> String {
+    let change = &moved.change;
+    let verb = if dry_run { "would lead" } else { "leads" };
+    let before = known(change.from, |id| format!("node {id}"));
+    let note = if moved.message.is_empty() { String::new() } else { format!(" ({})", moved.message) };
+    format!("{}-{}: node {} {verb}, before: {before}{note}\n", change.topic, change.partition, change.to)
+}
+
+const LIST: [Column; 12] = [
+    text("PARTITION", 0),
+    text("STATE", 0),
+    number("LEADER", 0),
+    text("REPLICAS", 2),
+    text("IN SYNC", 1),
+    number("LAG", 2),
+    number("FOR", 3),
+    number("BYTES", 3),
+    number("BYTES/S", 4),
+    number("START", 5),
+    number("END", 5),
+    number("EPOCH", 6),
+];
+
+pub(crate) fn list(partitions: &[PartitionView], width: Option<u16>) -> String {
+    let rows: Vec<_> = partitions
+        .iter()
+        .map(|p| {
+            vec![
+                format!("{}-{}", p.topic, p.partition),
+                p.state.in_words().to_owned(),
+                known(p.leader, |id| id.to_string()),
+                ids(&p.replicas),
+                ids(&p.isr),
+                known(p.max_lag_bytes, bytes),
+                known(p.max_lag_ms, |ms| duration(ms / 1000)),
+                known(p.bytes, bytes),
+                known(p.bytes_per_second, |rate| bytes(whole(rate))),
+                known(p.log_start_offset, |offset| offset.to_string()),
+                known(p.high_watermark, |offset| offset.to_string()),
+                known(p.leader_epoch, |epoch| epoch.to_string()),
+            ]
+        })
+        .collect();
+    render(&LIST, &rows, width)
+}
+
+fn describe(p: &PartitionView, width: Option<u16>) -> String {
+    let mut lines = vec![
+        ("Partition", format!("{}-{}", p.topic, p.partition)),
+        ("State", p.state.in_words().to_owned()),
+        ("Leader", known(p.leader, |id| format!("node {id}"))),
+        ("Epoch", known(p.leader_epoch, |epoch| epoch.to_string())),
+        ("Replicas", ids(&p.replicas)),
+        ("In sync", format!("{} (at least {} for acks=all)", ids(&p.isr), p.min_isr)),
+    ];
+    let read_replicas: Vec<i32> = p.read_replicas().map(|replica| replica.node_id).collect();
+    if !read_replicas.is_empty() {
+        lines.push(("Read replicas", ids(&read_replicas)));
+    }
+    if !p.adding.is_empty() || !p.removing.is_empty() {
+        lines.push(("Moving", format!("adding {}, removing {}", ids(&p.adding), ids(&p.removing))));
+    }
+    lines.extend([
+        (
+            "Offsets",
+            format!(
+                "{} to {}",
+                known(p.log_start_offset, |o| o.to_string()),
+                known(p.high_watermark, |o| o.to_string())
+            ),
+        ),
+        ("Bytes", known(p.bytes, bytes)),
+        (
+            "Appended",
+            known(p.records_per_second.zip(p.bytes_per_second), |(records, size)| {
+                format!("{} records/s, {}/s", grouped(whole(records)), bytes(whole(size)))
+            }),
+        ),
+    ]);
+    if let Some(uncompacted) = p.uncompacted_bytes {
+        lines.push(("Compacted", format!("all but {}", bytes(uncompacted))));
+    }
+    lines.push(("Scrubbed", known(p.scrubbed_at_ms, time::moment)));
+    if let Some(difference) = &p.difference {
+        let Difference { from_offset, end_offset, is_decided, .. } = *difference;
+        let then = if is_decided {
+            "replicas that differ from the majority are treated as corrupt and rebuilt"
+        } else {
+            "all copies are kept until you choose one"
+        };
+        let who = difference.in_words();
+        lines.push((
+            "Difference",
+            format!("{who}, first between offsets {from_offset} and {end_offset}; {then}"),
+        ));
+    }
+    if let Some(recovered) = &p.recovered {
+        let Recovered { at_ms, from, end_offset } = recovered;
+        let at = time::moment(*at_ms);
+        lines.push((
+            "Recovered",
+            format!("{at} from node {from}; records acknowledged after {end_offset} are lost"),
+        ));
+    }
+    let followers = p.raft.as_ref().map(|view| format!("\n{}", raft::followers(view, width)));
+    facts(&lines) + &followers.unwrap_or_default()
+}
+
+#[cfg(test)]
+pub(crate) mod tests {
+    use super::*;
+    use crate::support::table::at_each_width;
+
+    pub(crate) fn partitions() -> Vec<PartitionView> {
+        let lagging: PartitionView = serde_json::from_value(serde_json::json!({
+            "topic": "orders", "partition": 0, "state": "under_replicated", "leader": 1, "leader_epoch": 7,
+            "replicas": [1, 2, 3], "isr": [1, 2], "adding": [4], "min_isr": 2, "high_watermark": "9007199254740993",
+            "log_start_offset": "5", "bytes": "5368709120", "records_per_second": 1200.0,
+            "bytes_per_second": 1_048_576.0, "max_lag_bytes": "10485760", "max_lag_ms": 61_000,
+            "raft": raft::tests::group()
+        }))
+        .unwrap();
+        let leaderless: PartitionView = serde_json::from_value(serde_json::json!({
+            "topic": "orders", "partition": 1, "state": "leaderless", "leader": null, "replicas": [3, 1, 2],
+            "isr": [], "min_isr": 2
+        }))
+        .unwrap();
+        vec![lagging, leaderless]
+    }
+
+    #[test]
+    fn the_list_fits_80_columns_and_wide_shows_all() {
+        let mut by_state = partitions();
+        worst_first(&mut by_state);
+        insta::assert_snapshot!("partition_list", at_each_width(|width| list(&by_state, width)));
+    }
+
+    #[test]
+    fn a_partition_is_described_with_its_followers() {
+        insta::assert_snapshot!(
+            "partition_describe",
+            at_each_width(|width| describe(&partitions()[0], width))
+        );
+        insta::assert_snapshot!("partition_describe_leaderless", describe(&partitions()[1], Some(80)));
+    }
+
+    #[test]
+    fn the_last_dash_counts() {
+        assert_eq!(topic_partition("my-topic-3"), Ok(("my-topic".into(), 3)));
+        for wrong in ["orders", "orders-", "-3", "orders-x", ""] {
+            assert!(topic_partition(wrong).unwrap_err().contains("orders-3"), "{wrong}");
+        }
+    }
+}

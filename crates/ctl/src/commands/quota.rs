@@ -1,0 +1,261 @@
+//! `quota`: manages the quotas of clients.
+
+use std::collections::BTreeMap;
+
+use chronik_common::admin::Proposal;
+use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::units::bytes;
+use chronik_common::admin::v1::{
+    AlterQuotaRequest, DeleteQuotaRequest, QuotaEntity, QuotaView, Quotas, quota_entity_text,
+};
+use clap::{Args, Subcommand};
+
+use crate::commands::undo;
+use crate::support::call::{Call, answer, help_end};
+use crate::support::confirm::{ChangeArgs, Risk};
+use crate::support::input::quota_limit;
+use crate::support::preview::validate;
+use crate::support::table::{Column, number, render, text, whole};
+
+/// The subcommands for quotas.
+#[derive(Debug, Clone, Subcommand)]
+pub enum QuotaCommand {
+    /// List the quotas
+    List(ListArgs),
+    /// Set limits for a user, a client id, both, or an address; other limits are unchanged
+    Set(SetArgs),
+    /// Delete limits; all of them if none is named
+    Delete(DeleteArgs),
+}
+
+/// The arguments of `quota list`.
+#[derive(Debug, Clone, Args)]
+#[command(after_help = help_end(&["quota list"]))]
+pub struct ListArgs {
+    /// Connection and output options.
+    #[command(flatten)]
+    pub common: CommonArgs,
+}
+
+/// For whom a quota is. The flags are those of `kafka-configs`.
+#[derive(Debug, Clone, Default, Args)]
+#[group(id = "entity", required = true, multiple = true)]
+pub struct EntityArgs {
+    /// For this user, shared by all clients of the user
+    #[arg(long, value_name = "NAME", conflicts_with = "user_defaults")]
+    pub user: Option<String>,
+
+    /// For each user without a quota of its own
+    #[arg(long)]
+    pub user_defaults: bool,
+
+    /// For clients with this client.id; with --user only for those of that user
+    #[arg(long, value_name = "ID", conflicts_with = "client_defaults")]
+    pub client: Option<String>,
+
+    /// For each client.id without a quota of its own
+    #[arg(long)]
+    pub client_defaults: bool,
+
+    /// For connections from this address
+    #[arg(long, value_name = "ADDRESS", conflicts_with_all = ["ip_defaults", "user", "user_defaults", "client", "client_defaults"])]
+    pub ip: Option<String>,
+
+    /// For each address without a quota of its own
+    #[arg(long, conflicts_with_all = ["user", "user_defaults", "client", "client_defaults"])]
+    pub ip_defaults: bool,
+}
+
+/// The arguments of `quota set`.
+#[derive(Debug, Clone, Args)]
+#[command(after_help = help_end(&[
+    "quota set --user orders-service producer_byte_rate=10MB consumer_byte_rate=20MiB",
+    "quota set --client-defaults producer_byte_rate=1048576",
+]))]
+pub struct SetArgs {
+    /// The quota entity.
+    #[command(flatten)]
+    pub entity: EntityArgs,
+
+    /// The limits, by Kafka's names.
+    #[arg(
+        required = true, value_name = "LIMIT=NUMBER", value_parser = limit,
+        help = "Limits per second on each node: producer_byte_rate, consumer_byte_rate, request_percentage, \
+                controller_mutation_rate, or for addresses connection_creation_rate"
+    )]
+    pub limits: Vec<(String, f64)>,
+
+    /// Dry-run and confirmation options.
+    #[command(flatten)]
+    pub change: ChangeArgs,
+
+    /// Connection and output options.
+    #[command(flatten)]
+    pub common: CommonArgs,
+}
+
+/// The arguments of `quota delete`.
+#[derive(Debug, Clone, Args)]
+#[command(after_help = help_end(&["quota delete --user orders-service", "quota delete --user orders-service producer_byte_rate"]))]
+pub struct DeleteArgs {
+    /// The quota entity.
+    #[command(flatten)]
+    pub entity: EntityArgs,
+
+    /// Only these limits
+    #[arg(value_name = "LIMIT")]
+    pub limits: Vec<String>,
+
+    /// Dry-run and confirmation options.
+    #[command(flatten)]
+    pub change: ChangeArgs,
+
+    /// Connection and output options.
+    #[command(flatten)]
+    pub common: CommonArgs,
+}
+
+impl QuotaCommand {
+    pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        match self {
+            Self::List(args) => args.run(call).await,
+            Self::Set(args) => args.run(call).await,
+            Self::Delete(args) => args.run(call).await,
+        }
+    }
+}
+
+impl ListArgs {
+    async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        let client = call.client(&self.common)?;
+        let quotas = client.quotas().await?;
+        call.warn_if_stale(&client);
+        let names = || quotas.quotas.iter().map(|quota| quota_entity_text(&quota.entity)).collect();
+        let table = |width| match &*quotas.quotas {
+            [] => call.next(UNLIMITED, "quota set --user NAME producer_byte_rate=10485760", &self.common),
+            _ => table(&quotas, width),
+        };
+        answer(&self.common, "Quotas", &quotas, table, names)
+    }
+}
+
+impl SetArgs {
+    async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        let client = call.client(&self.common)?;
+        let entity = self.entity.into_entity();
+        let effect = format!("set the quota for {}", quota_entity_text(&entity));
+        call.pass(&self.change, &effect, Risk::Harmless)?;
+        let limits = self.limits.into_iter().map(|(name, limit)| (name, Some(limit))).collect();
+        let request = AlterQuotaRequest { entity, limits, reason: self.change.intent.reason };
+        if self.change.dry_run {
+            return validate(&client, &self.common, &effect, Proposal::AlterQuota(&request)).await;
+        }
+        let quota = client.alter_quota(&request).await?;
+        Ok(undo::with_hint(quota_report(&self.common, &quota, "")?, call, &client, &self.common))
+    }
+}
+
+impl DeleteArgs {
+    async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        let client = call.client(&self.common)?;
+        let entity = self.entity.into_entity();
+        let effect = format!("delete the quota for {}", quota_entity_text(&entity));
+        // Clients that the quota has held back are not limited any more.
+        call.pass(&self.change, &effect, Risk::Destructive)?;
+        let reason = self.change.intent.reason;
+        if self.limits.is_empty() {
+            let request = DeleteQuotaRequest { entity, reason };
+            if self.change.dry_run {
+                return validate(&client, &self.common, &effect, Proposal::DeleteQuota(&request)).await;
+            }
+            let quota = client.delete_quota(&request).await?;
+            return Ok(undo::with_hint(
+                quota_report(&self.common, &quota, "no longer ")?,
+                call,
+                &client,
+                &self.common,
+            ));
+        }
+        let limits = self.limits.into_iter().map(|name| (name, None)).collect();
+        let request = AlterQuotaRequest { entity, limits, reason };
+        if self.change.dry_run {
+            return validate(&client, &self.common, &effect, Proposal::AlterQuota(&request)).await;
+        }
+        let quota = client.alter_quota(&request).await?;
+        Ok(undo::with_hint(quota_report(&self.common, &quota, "")?, call, &client, &self.common))
+    }
+}
+
+impl EntityArgs {
+    fn into_entity(self) -> QuotaEntity {
+        let parts = [
+            ("user", self.user, self.user_defaults),
+            ("client-id", self.client, self.client_defaults),
+            ("ip", self.ip, self.ip_defaults),
+        ];
+        let given = parts.into_iter().filter(|(_, name, is_default)| name.is_some() || *is_default);
+        given.map(|(kind, name, _)| (kind.to_owned(), name)).collect()
+    }
+}
+
+/// Reads `NAME=NUMBER`.
+fn limit(text: &str) -> Result<(String, f64), String> {
+    let (name, number) =
+        text.split_once('=').ok_or("write LIMIT=NUMBER, such as producer_byte_rate=1048576")?;
+    Ok((name.to_owned(), quota_limit(name, number)?))
+}
+
+fn quota_report(common: &CommonArgs, quota: &QuotaView, no_longer: &str) -> Result<Report, CommandError> {
+    let name = quota_entity_text(&quota.entity);
+    let sentence = match &quota.limits {
+        limits if limits.is_empty() => format!("There are no limits for {name}.\n"),
+        limits => format!("On each node, {name} is {no_longer}limited to {}.\n", listed(limits)),
+    };
+    answer(common, "QuotaView", quota, |_| sentence, || vec![name.clone()])
+}
+
+fn listed(limits: &BTreeMap<String, f64>) -> String {
+    limits.iter().map(|(name, limit)| format!("{name}={limit}")).collect::<Vec<_>>().join(", ")
+}
+
+const UNLIMITED: &str = "There are no quotas: clients are not limited. To set one, in bytes per second";
+
+const TABLE: [Column; 3] = [text("FOR", 0), text("LIMIT", 0), number("ON EACH NODE", 0)];
+
+fn table(quotas: &Quotas, width: Option<u16>) -> String {
+    let limits = quotas.quotas.iter().flat_map(|quota| quota.limits.iter().map(move |limit| (quota, limit)));
+    let rows: Vec<_> = limits
+        .map(|(quota, (name, limit))| {
+            vec![quota_entity_text(&quota.entity), name.clone(), in_units(name, *limit)]
+        })
+        .collect();
+    render(&TABLE, &rows, width)
+}
+
+/// Renders a limit with its unit: `10.0 MiB/s`, `200 %`, `0.5/s`.
+fn in_units(name: &str, limit: f64) -> String {
+    match name {
+        "request_percentage" => format!("{limit} %"),
+        name if name.ends_with("_byte_rate") => format!("{}/s", bytes(whole(limit))),
+        _ => format!("{limit}/s"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::support::table::at_each_width;
+
+    #[test]
+    fn the_list_tells_for_whom_and_how_much() {
+        let quotas = r#"{"quotas": [
+            {"entity": {"user": "orders-service"}, "limits": {"producer_byte_rate": 10485760, "controller_mutation_rate": 0.5}},
+            {"entity": {"user": "orders-service", "client-id": null}, "limits": {"consumer_byte_rate": 1048576}},
+            {"entity": {"ip": null}, "limits": {"connection_creation_rate": 20, "request_percentage": 200}}
+        ]}"#;
+        insta::assert_snapshot!(
+            "quota_list",
+            at_each_width(|width| table(&serde_json::from_str(quotas).unwrap(), width))
+        );
+    }
+}

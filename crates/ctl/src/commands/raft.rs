@@ -1,0 +1,205 @@
+//! `raft`: shows the Raft groups: one for the metadata, and one for each partition.
+
+use std::cmp::Reverse;
+
+use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::units::{bytes, duration, entries};
+use chronik_common::admin::v1::{Follower, RaftGroups, RaftView};
+use clap::{Args, Subcommand};
+
+use crate::support::call::{Call, answer, help_end};
+use crate::support::completion;
+use crate::support::table::{Column, facts, known, missing, more, number, render, text};
+
+/// The subcommands of `raft`.
+#[derive(Debug, Clone, Subcommand)]
+pub enum RaftCommand {
+    /// List the groups: leader, term, indexes, lag of the slowest follower
+    List(ListArgs),
+    /// Show one group and each of its followers
+    Describe(DescribeArgs),
+}
+
+/// The arguments of `raft list`.
+#[derive(Debug, Clone, Args)]
+#[command(after_help = help_end(&["raft list", "raft list --topic orders"]))]
+pub struct ListArgs {
+    /// Only this topic
+    #[arg(long, add = completion::topics())]
+    pub topic: Option<String>,
+
+    /// Show at most this many
+    #[arg(long, value_name = "N", default_value_t = 1000, value_parser = clap::value_parser!(u32).range(1..=10_000))]
+    pub limit: u32,
+
+    /// Connection and output options.
+    #[command(flatten)]
+    pub common: CommonArgs,
+}
+
+/// The arguments of `raft describe`.
+#[derive(Debug, Clone, Args)]
+#[command(after_help = help_end(&["raft describe __metadata", "raft describe orders-3"]))]
+pub struct DescribeArgs {
+    /// Name of the group: __metadata, or a partition such as orders-3
+    #[arg(add = completion::raft_groups())]
+    pub name: String,
+
+    /// Connection and output options.
+    #[command(flatten)]
+    pub common: CommonArgs,
+}
+
+impl RaftCommand {
+    pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        match self {
+            Self::List(args) => args.run(call).await,
+            Self::Describe(args) => args.run(call).await,
+        }
+    }
+}
+
+impl ListArgs {
+    async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        let client = call.client(&self.common)?;
+        let mut query = vec![("limit", self.limit.to_string())];
+        query.extend(self.topic.map(|topic| ("topic", topic)));
+        let groups = client.raft_groups(&query).await?;
+        call.warn_if_stale(&client);
+        let names = || groups.groups.iter().map(|group| group.name.clone()).collect();
+        let table = |width| match &*groups.groups {
+            [] if groups.missing_nodes.is_empty() => call.next(NOT_LED, "partition list", &self.common),
+            _ => list(&groups, width),
+        };
+        answer(&self.common, "RaftGroups", &groups, table, names)
+    }
+}
+
+impl DescribeArgs {
+    async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        let client = call.client(&self.common)?;
+        let group = client.raft_group(&self.name).await?;
+        call.warn_if_stale(&client);
+        answer(
+            &self.common,
+            "RaftGroup",
+            &group,
+            |width| describe(&group, width),
+            || vec![group.name.clone()],
+        )
+    }
+}
+
+const NOT_LED: &str = "The group does not exist or has no leader. To see partition states";
+
+const LIST: [Column; 8] = [
+    text("GROUP", 0),
+    number("LEADER", 0),
+    number("TERM", 1),
+    number("LAG", 0),
+    number("LAST", 2),
+    number("COMMITTED", 1),
+    number("APPLIED", 1),
+    number("SNAPSHOT AGE", 3),
+];
+
+fn list(groups: &RaftGroups, width: Option<u16>) -> String {
+    let worst = |group: &RaftView| group.followers.iter().filter(|f| f.is_known()).map(|f| f.trails_by).max();
+    let mut worst_first: Vec<_> = groups.groups.iter().collect();
+    worst_first.sort_by_key(|group| (group.name != "__metadata", Reverse(worst(group))));
+    let rows: Vec<_> = worst_first
+        .into_iter()
+        .map(|group| {
+            vec![
+                group.name.clone(),
+                group.leader.to_string(),
+                group.term.to_string(),
+                known(worst(group), entries),
+                group.last_index.to_string(),
+                known(group.committed_index, |index| index.to_string()),
+                group.applied_index.to_string(),
+                known(group.snapshot_age_ms, |ms| duration(ms / 1000)),
+            ]
+        })
+        .collect();
+    render(&LIST, &rows, width)
+        + &more(groups.groups.len(), groups.total)
+        + &missing(&groups.missing_nodes, "the groups that they lead are missing", width)
+}
+
+fn describe(group: &RaftView, width: Option<u16>) -> String {
+    let head = facts(&[
+        ("Group", format!("{} ({})", group.name, group.group)),
+        ("Leader", format!("node {}", group.leader)),
+        ("Term", group.term.to_string()),
+        ("Log", format!("{} to {}", group.first_index, group.last_index)),
+        ("Committed", known(group.committed_index, |index| index.to_string())),
+        ("Applied", group.applied_index.to_string()),
+        ("Snapshot age", known(group.snapshot_age_ms, |ms| duration(ms / 1000))),
+    ]);
+    format!("{head}\n{}", followers(group, width))
+}
+
+const FOLLOWERS: [Column; 6] = [
+    number("NODE", 0),
+    text("VOTES", 1),
+    number("MATCH", 1),
+    number("LAG", 0),
+    number("BYTES", 1),
+    number("LAST ACK", 2),
+];
+
+/// `4 ms ago`, `29 s ago`.
+fn ago(ms: u64) -> String {
+    if ms < 1000 { format!("{ms} ms ago") } else { format!("{} ago", duration(ms / 1000)) }
+}
+
+/// Renders a table with one line for each follower.
+pub(crate) fn followers(group: &RaftView, width: Option<u16>) -> String {
+    let row = |f: &Follower| {
+        let told = Some(f).filter(|f| f.is_known());
+        vec![
+            f.node_id.to_string(),
+            if f.votes { "yes" } else { "no" }.to_owned(),
+            known(f.match_index, |index| index.to_string()),
+            known(told, |f| entries(f.trails_by)),
+            known(told, |f| bytes(f.trails_by_bytes)),
+            known(f.acked_ms, ago),
+        ]
+    };
+    render(&FOLLOWERS, &group.followers.iter().map(row).collect::<Vec<_>>(), width)
+}
+
+#[cfg(test)]
+pub(crate) mod tests {
+    use super::*;
+    use crate::support::table::at_each_width;
+
+    pub(crate) fn group() -> RaftView {
+        serde_json::from_value(serde_json::json!({
+            "name": "orders-0", "group": "17", "leader": 1, "term": "7", "first_index": "1000",
+            "last_index": "5000", "committed_index": "4990", "applied_index": "4990", "snapshot_age_ms": 125_000,
+            "followers": [
+                { "node_id": 2, "votes": true, "match_index": "5000", "trails_by": "0", "trails_by_bytes": "0", "acked_ms": 4 },
+                { "node_id": 3, "votes": false, "trails_by": "4001", "trails_by_bytes": "10485760" }
+            ]
+        }))
+        .unwrap()
+    }
+
+    #[test]
+    fn the_list_shows_the_worst_follower() {
+        let groups = RaftGroups {
+            groups: vec![group()],
+            total: 9,
+            next_cursor: Some("x".into()),
+            missing_nodes: vec![2],
+        };
+        insta::assert_snapshot!("raft_list", at_each_width(|width| list(&groups, width)));
+    }
+
+    #[test]
+    fn a_group_is_described_with_each_follower() {
+        insta::assert_snapshot!("raft_describe", at_each_width(|width| describe(&group(), width)));
+    }
+}

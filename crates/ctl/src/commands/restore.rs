@@ -1,0 +1,242 @@
+//! `restore` and `promote`: restores topics from an object store, and promotes a standby cluster.
+
+use chronik_common::admin::Proposal;
+use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::units::{count, grouped};
+use chronik_common::admin::v1::{PromoteRequest, Promoted, RestoreAnswer, RestoreRequest};
+use chronik_common::screen::{hanging, line};
+use clap::Args;
+
+use crate::commands::backup::BLOCKED;
+use crate::support::call::{Call, answer, help_end};
+use crate::support::confirm::{ChangeArgs, Risk};
+use crate::support::preview::validate;
+use crate::support::table::{Column, number, prose, render, text};
+use crate::support::{completion, time};
+
+/// The arguments of `promote`.
+#[derive(Debug, Clone, Args)]
+#[command(after_help = help_end(&["promote --yes --reason 'the other region is lost'"]))]
+pub struct PromoteArgs {
+    /// Promote without the other cluster's last archived data; use when the object store is also lost
+    #[arg(long)]
+    pub without_archive: bool,
+
+    /// Dry-run and confirmation options.
+    #[command(flatten)]
+    pub change: ChangeArgs,
+
+    /// Connection and output options.
+    #[command(flatten)]
+    pub common: CommonArgs,
+}
+
+impl PromoteArgs {
+    pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        let client = call.client(&self.common)?;
+        let effect = "promote the standby";
+        call.pass(&self.change, effect, Risk::Destructive)?;
+        let request =
+            PromoteRequest { without_archive: self.without_archive, reason: self.change.intent.reason };
+        if self.change.dry_run {
+            return validate(&client, &self.common, effect, Proposal::Promote(&request)).await;
+        }
+        let promoted = client.promote(&request).await?;
+        let shown = |width| render_promoted(&promoted, width);
+        answer(&self.common, "Promoted", &promoted, shown, || vec![promoted.cluster.clone()])
+    }
+}
+
+fn render_promoted(
+    Promoted { cluster, groups, waiting, obstacles }: &Promoted,
+    width: Option<u16>,
+) -> String {
+    let mut out = String::new();
+    let groups = count(*groups, "consumer group");
+    let told = format!(
+        "This cluster no longer follows {cluster} and accepts writes. It has the offsets of {groups} from that cluster."
+    );
+    hanging(&mut out, "", &told, width);
+    if *waiting > 0 {
+        let waiting = format!(
+            "{} are still receiving their last records: see chronikctl backup status.",
+            count(*waiting, "partition")
+        );
+        hanging(&mut out, "", &waiting, width);
+    }
+    for obstacle in obstacles {
+        hanging(&mut out, "Not taken over: ", obstacle, width);
+    }
+    out
+}
+
+/// The arguments of `restore`.
+#[derive(Debug, Clone, Args)]
+#[command(after_help = help_end(&[
+    "restore orders --as orders-at-noon --at 2026-11-28T12:00:00Z",
+    "restore --all --dry-run",
+    "restore --all --follow --yes",
+    "restore --all --cluster 28ec53d931a948c58c8cff9c2c402d97",
+]))]
+pub struct RestoreArgs {
+    /// The topic
+    #[arg(required_unless_present = "all", conflicts_with = "all", add = completion::topics())]
+    pub topic: Option<String>,
+
+    /// All topics of another cluster, with users, access control lists and quotas
+    #[arg(long)]
+    pub all: bool,
+
+    /// Name of the restored topic [default: the one that it had]
+    #[arg(long = "as", value_name = "NAME", conflicts_with = "all")]
+    pub new_name: Option<String>,
+
+    /// Restore to a point in time, such as 2026-11-28T08:00:00Z, or 2h for two hours ago [default: as it was last]
+    #[arg(long, value_name = "TIME", value_parser = time::since)]
+    pub at: Option<i64>,
+
+    /// Keep following the other cluster's archive as a standby, until `promote`
+    #[arg(long, requires = "all", conflicts_with = "at")]
+    pub follow: bool,
+
+    /// Id of the cluster that archived it [default: this one for a topic, the only other one for --all]
+    #[arg(long, value_name = "ID")]
+    pub cluster: Option<String>,
+
+    /// Dry-run and confirmation options.
+    #[command(flatten)]
+    pub change: ChangeArgs,
+
+    /// Connection and output options.
+    #[command(flatten)]
+    pub common: CommonArgs,
+}
+
+impl RestoreArgs {
+    pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        let client = call.client(&self.common)?;
+        let what =
+            self.topic.as_ref().map_or_else(|| "all topics".to_owned(), |topic| format!("topic {topic}"));
+        // Users and access control lists of a standby become those of the other cluster.
+        let risk = if self.follow { Risk::Destructive } else { Risk::Harmless };
+        call.pass(&self.change, &format!("restore {what}"), risk)?;
+        let request = RestoreRequest {
+            cluster: self.cluster,
+            topic: self.topic,
+            new_name: self.new_name,
+            at_ms: self.at,
+            follow: self.follow,
+            dry_run: self.change.dry_run,
+            reason: self.change.intent.reason,
+        };
+        let response = client.restore_with_warnings(&request).await?;
+        let restored = &response.restored;
+        let shown = |width| {
+            let mut out = render_restored(restored, &request, width);
+            for warning in &response.warnings {
+                hanging(&mut out, "Warning: ", warning, width);
+            }
+            out
+        };
+        let names = || {
+            let topics = restored.topics.iter().filter(|topic| topic.obstacle.is_none());
+            topics.map(|topic| topic.topic.clone()).collect()
+        };
+        let report = answer(&self.common, "Restored", &response, shown, names)?;
+        let is_blocked = restored.topics.iter().any(|topic| topic.obstacle.is_some());
+        Ok(Report { exit_code: if is_blocked { BLOCKED } else { 0 }, ..report })
+    }
+}
+
+const TOPICS: [Column; 5] = [
+    text("TOPIC", 0),
+    number("PARTITIONS", 1),
+    number("RECORDS", 0),
+    number("MISSING", 0),
+    prose("NOT RESTORED", 1),
+];
+
+fn render_restored(restored: &RestoreAnswer, request: &RestoreRequest, width: Option<u16>) -> String {
+    let dry_run = request.dry_run;
+    let number = |records: i64| grouped(records.unsigned_abs());
+    let rows: Vec<_> = restored
+        .topics
+        .iter()
+        .map(|topic| {
+            vec![
+                topic.topic.clone(),
+                topic.partitions.to_string(),
+                number(topic.records),
+                number(topic.missing),
+                topic.obstacle.clone().unwrap_or_default(),
+            ]
+        })
+        .collect();
+    let mut out = render(&TOPICS, &rows, width);
+    out.push('\n');
+    if restored.topics.iter().all(|topic| topic.obstacle.is_some()) {
+        line(&mut out, format_args!("No topic is restored."));
+        return out;
+    }
+    let RestoreAnswer { cluster, groups, users, acls, quotas, .. } = restored;
+    let with = [
+        (*groups, "the offsets of", "consumer group", "consumer groups"),
+        (*users, "", "user", "users"),
+        (*acls, "", "access control entry", "access control entries"),
+        (*quotas, "", "client with quotas", "clients with quotas"),
+    ];
+    let told = with.iter().filter(|(number, ..)| *number > 0).map(|(number, of, one, many)| {
+        format!("{of} {} {}", grouped(*number), if *number == 1 { one } else { many }).trim_start().to_owned()
+    });
+    let told = told.collect::<Vec<_>>().join(", ");
+    let with = if told.is_empty() { told } else { format!(", with {told}") };
+    let what = if dry_run { "would come" } else { "come" };
+    hanging(&mut out, "", &format!("They {what} from cluster {cluster}{with}."), width);
+    if request.topic.is_none() && users + acls == 0 {
+        let why = "No users or ACLs are restored: the archive has none, or the key lacks the role admin.";
+        hanging(&mut out, "", why, width);
+    }
+    if request.follow {
+        let following =
+            "This cluster becomes a standby: it follows the other cluster until chronikctl promote.";
+        hanging(&mut out, "", following, width);
+    } else if !dry_run {
+        let waiting = "Clients of a partition wait until it is fully restored: see chronikctl health.";
+        hanging(&mut out, "", waiting, width);
+    }
+    out
+}
+
+#[cfg(test)]
+mod tests {
+    use chronik_common::admin::v1::RestoredTopic;
+
+    use super::*;
+    use crate::support::table::at_each_width;
+
+    #[test]
+    fn restored_topics_are_listed_with_what_is_missing() {
+        let topic = |topic: &str, records, missing, obstacle: Option<&str>| RestoredTopic {
+            topic: topic.into(),
+            partitions: 12,
+            records,
+            missing,
+            obstacle: obstacle.map(ToOwned::to_owned),
+        };
+        let restored = RestoreAnswer {
+            cluster: "28ec53d931a948c58c8cff9c2c402d97".into(),
+            topics: vec![
+                topic("orders", 6_060_051, 0, None),
+                topic("payments", 51, 3, Some("topic 'payments' exists already")),
+            ],
+            groups: 3,
+            users: 1,
+            acls: 7,
+            quotas: 0,
+        };
+        insta::assert_snapshot!(
+            "restored",
+            at_each_width(|width| render_restored(&restored, &RestoreRequest::default(), width))
+        );
+    }
+}

@@ -1,0 +1,505 @@
+//! `topic`: manages topics and their settings.
+
+mod consume;
+mod produce;
+mod purge;
+mod search;
+mod trim;
+mod undelete;
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::ffi::OsString;
+
+use chronik_common::admin::AdminClient;
+use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::units::{bytes, grouped};
+use chronik_common::admin::v1::{
+    AlterTopicRequest, CreateTopicRequest, DeleteTopicRequest, TopicAnswer, TopicDetail, Topics,
+};
+use chronik_common::screen::width;
+use clap::{Args, Subcommand};
+
+use self::consume::ConsumeArgs;
+use self::produce::ProduceArgs;
+use self::purge::PurgeArgs;
+use self::search::SearchArgs;
+use self::trim::TrimArgs;
+use self::undelete::UndeleteArgs;
+use crate::commands::traffic::Excerpt;
+use crate::commands::{partition, undo};
+use crate::support::call::{Call, answer, help_end};
+use crate::support::confirm::{ChangeArgs, Risk};
+use crate::support::input::topic_setting;
+use crate::support::preview::{self, Preview, Warning};
+use crate::support::table::{Column, facts, missing, number, quantity, render, text, whole};
+use crate::support::{completion, effect};
+
+/// The subcommands for topics.
+#[derive(Debug, Clone, Subcommand)]
+pub enum TopicCommand {
+    /// List the topics: state, size, rate
+    List(ListArgs),
+    /// Show one topic, its settings and its partitions
+    Describe(DescribeArgs),
+    /// Show the clients that produced to or consumed from a topic in the last five minutes
+    Clients(ClientsArgs),
+    /// Print a topic's records; needs the right records:read
+    Consume(ConsumeArgs),
+    /// Find records by key, text, header or JSON field; needs the right records:read
+    ///
+    /// A record must meet all conditions. The partitions' leaders search their logs and send only the matches.
+    /// Progress, and a summary of what was and was not read, go to standard error. The conditions apply to
+    /// the raw bytes, even if a schema registry decodes the matches.
+    Search(SearchArgs),
+    /// Write one record for each line of the input; needs the right records:write
+    Produce(ProduceArgs),
+    /// Create a topic
+    Create(CreateArgs),
+    /// Add partitions to a topic, or change its settings
+    Alter(AlterArgs),
+    /// Delete the records before an offset or a time
+    Trim(TrimArgs),
+    /// Delete a topic and all its records; it can be undeleted for a day
+    Delete(DeleteArgs),
+    /// Restore a deleted topic and its records
+    Undelete(UndeleteArgs),
+    /// Erase a deleted topic from all disks and the archive now; needs the role admin
+    ///
+    /// Waits until every node and the archive have confirmed the erasure. A node that is down erases its disk when it
+    /// returns. Exits with 10 if records may be left somewhere.
+    Purge(PurgeArgs),
+}
+
+/// The arguments of `topic list`.
+#[derive(Debug, Clone, Args)]
+#[command(after_help = help_end(&["topic list", "topic list --internal -o name"]))]
+pub struct ListArgs {
+    /// Include internal topics
+    #[arg(long)]
+    pub internal: bool,
+
+    /// List the deleted topics that can be undeleted
+    #[arg(long, conflicts_with = "internal")]
+    pub deleted: bool,
+
+    /// Connection and output options.
+    #[command(flatten)]
+    pub common: CommonArgs,
+}
+
+/// The arguments of `topic describe`.
+#[derive(Debug, Clone, Args)]
+#[command(after_help = help_end(&["topic describe orders"]))]
+pub struct DescribeArgs {
+    /// Name of the topic
+    #[arg(add = completion::topics())]
+    pub topic: String,
+
+    /// Connection and output options.
+    #[command(flatten)]
+    pub common: CommonArgs,
+}
+
+/// The arguments of `topic clients`.
+#[derive(Debug, Clone, Args)]
+#[command(after_help = help_end(&["topic clients orders"]))]
+pub struct ClientsArgs {
+    /// Name of the topic
+    #[arg(add = completion::topics())]
+    pub topic: String,
+
+    /// Connection and output options.
+    #[command(flatten)]
+    pub common: CommonArgs,
+}
+
+/// The arguments of `topic create`.
+#[derive(Debug, Clone, Args)]
+#[command(after_help = help_end(&[
+    "topic create orders --partitions 12 --replication-factor 3",
+    "topic create orders --set retention.ms=7d --set retention.bytes=10GB --dry-run",
+]))]
+pub struct CreateArgs {
+    /// Name of the topic
+    pub topic: String,
+
+    /// Number of partitions [default: the node's]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(i32).range(1..))]
+    pub partitions: Option<i32>,
+
+    /// Number of replicas per partition [default: the node's]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(i16).range(1..=255))]
+    pub replication_factor: Option<i16>,
+
+    /// A setting that differs from the default; may be repeated
+    #[arg(long = "set", value_name = "NAME=VALUE", value_parser = setting)]
+    pub set: Vec<(String, String)>,
+
+    /// Dry-run and confirmation options.
+    #[command(flatten)]
+    pub change: ChangeArgs,
+
+    /// Connection and output options.
+    #[command(flatten)]
+    pub common: CommonArgs,
+}
+
+/// The arguments of `topic alter`.
+#[derive(Debug, Clone, Args)]
+#[command(after_help = help_end(&[
+    "topic alter orders --partitions 24", "topic alter orders --set retention.ms=86400000 --unset segment.bytes",
+]))]
+#[group(id = "what", required = true, multiple = true, args = ["partitions", "set", "unset"])]
+pub struct AlterArgs {
+    /// Name of the topic
+    #[arg(add = completion::topics())]
+    pub topic: String,
+
+    /// New number of partitions; it can only grow
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(i32).range(1..))]
+    pub partitions: Option<i32>,
+
+    /// A setting to change; may be repeated
+    #[arg(long = "set", value_name = "NAME=VALUE", value_parser = setting)]
+    pub set: Vec<(String, String)>,
+
+    /// A setting to reset to its default; may be repeated
+    #[arg(long, value_name = "NAME")]
+    pub unset: Vec<String>,
+
+    /// Dry-run and confirmation options.
+    #[command(flatten)]
+    pub change: ChangeArgs,
+
+    /// Connection and output options.
+    #[command(flatten)]
+    pub common: CommonArgs,
+}
+
+/// The arguments of `topic delete`.
+#[derive(Debug, Clone, Args)]
+#[command(after_help = help_end(&["topic delete orders", "topic delete orders --yes --reason \"test is over\""]))]
+pub struct DeleteArgs {
+    /// Name of the topic
+    #[arg(add = completion::topics())]
+    pub topic: String,
+
+    /// Delete the topic permanently, so that it cannot be undeleted; "topic purge" then erases its bytes at once
+    #[arg(long, visible_alias = "for-good")]
+    pub permanent: bool,
+
+    /// Dry-run and confirmation options.
+    #[command(flatten)]
+    pub change: ChangeArgs,
+
+    /// Connection and output options.
+    #[command(flatten)]
+    pub common: CommonArgs,
+}
+
+/// Turns `--config NAME=VALUE` into `--set` where a topic is created or altered, because that is how Kafka's own tool
+/// spells it. The name of a configuration file stays as it is: no setting has a slash or a capital letter in its name.
+pub(crate) fn as_kafka_sets(mut arguments: Vec<OsString>) -> Vec<OsString> {
+    let is_setting = |text: &str| {
+        let name = text.split_once('=').map_or("", |(name, _)| name);
+        !name.is_empty() && name.chars().all(|c| c.is_ascii_lowercase() || c == '.')
+    };
+    let begins = |pair: &[OsString]| pair[0] == "topic" && (pair[1] == "create" || pair[1] == "alter");
+    let Some(command) = arguments.windows(2).position(begins) else { return arguments };
+    for index in command + 2..arguments.len() {
+        let next = arguments.get(index + 1).and_then(|next| next.to_str());
+        let set = match arguments[index].to_str() {
+            Some("--config") if next.is_some_and(is_setting) => "--set".into(),
+            Some(word) => match word.strip_prefix("--config=") {
+                Some(text) if is_setting(text) => format!("--set={text}").into(),
+                _ => continue,
+            },
+            None => continue,
+        };
+        arguments[index] = set;
+    }
+    arguments
+}
+
+/// Reads `NAME=VALUE`, and converts the value, which may be empty.
+pub(crate) fn setting(text: &str) -> Result<(String, String), String> {
+    match text.split_once('=') {
+        Some((name, value)) if !name.is_empty() => Ok((name.to_owned(), topic_setting(name, value)?)),
+        _ => Err(format!("\"{text}\" is not a setting; use NAME=VALUE, such as retention.ms=86400000")),
+    }
+}
+
+impl TopicCommand {
+    pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        match self {
+            Self::List(args) => args.run(call).await,
+            Self::Describe(args) => args.run(call).await,
+            Self::Clients(args) => args.run(call).await,
+            Self::Consume(args) => args.run(call).await,
+            Self::Search(args) => args.run(call).await,
+            Self::Produce(args) => args.run(call).await,
+            Self::Create(args) => args.run(call).await,
+            Self::Alter(args) => args.run(call).await,
+            Self::Trim(args) => args.run(call).await,
+            Self::Delete(args) => args.run(call).await,
+            Self::Purge(args) => args.run(call).await,
+            Self::Undelete(args) => args.run(call).await,
+        }
+    }
+}
+
+impl ListArgs {
+    async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        if self.deleted {
+            return undelete::list(call, &self.common).await;
+        }
+        let client = call.client(&self.common)?;
+        let topics = client.topics(self.internal).await?;
+        call.warn_if_stale(&client);
+        let names = || topics.topics.iter().map(|topic| topic.topic.clone()).collect();
+        let table = |width| match &*topics.topics {
+            [] => call.next("There are no topics. To create one", "topic create NAME", &self.common),
+            _ => list(&topics, width),
+        };
+        answer(&self.common, "Topics", &topics, table, names)
+    }
+}
+
+impl DescribeArgs {
+    async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        let client = call.client(&self.common)?;
+        let topic = client.topic(&self.topic).await?;
+        call.warn_if_stale(&client);
+        let traffic = Excerpt::fetch(&client, &self.common, vec![("topic", self.topic.clone())]).await;
+        let table = |width| describe(&topic, width) + &traffic.render(width);
+        answer(&self.common, "Topic", &topic, table, || vec![self.topic.clone()])
+    }
+}
+
+impl ClientsArgs {
+    async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        let client = call.client(&self.common)?;
+        let told = client.topic_clients(&self.topic).await?;
+        call.warn_if_stale(&client);
+        let names = || told.clients.iter().map(|client| client.client_id.clone()).collect();
+        answer(&self.common, "TopicClients", &told, |width| effect::clients(&told, width), names)
+    }
+}
+
+impl CreateArgs {
+    async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        let client = call.client(&self.common)?;
+        call.pass(&self.change, &format!("create topic {}", self.topic), Risk::Harmless)?;
+        let request = CreateTopicRequest {
+            topic: self.topic,
+            partitions: self.partitions,
+            replication_factor: self.replication_factor,
+            config: self.set.into_iter().collect(),
+            dry_run: self.change.dry_run,
+            reason: self.change.intent.reason,
+        };
+        done(&self.common, "TopicCreated", &client.create_topic(&request).await?)
+    }
+}
+
+impl AlterArgs {
+    async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        let set = self.set.into_iter().map(|(name, value)| (name, Some(value)));
+        let config = set.chain(self.unset.into_iter().map(|name| (name, None))).collect();
+        alter(call, &self.common, self.change, &self.topic, self.partitions, config).await
+    }
+}
+
+/// Changes a topic. If that is destructive, a user has to confirm, and a script gets a warning.
+pub(crate) async fn alter(
+    call: &Call<'_>,
+    common: &CommonArgs,
+    change: ChangeArgs,
+    topic: &str,
+    partitions: Option<i32>,
+    config: BTreeMap<String, Option<String>>,
+) -> Result<Report, CommandError> {
+    let client = call.client(common)?;
+    let what = format!("change topic {topic}");
+    let mut request =
+        AlterTopicRequest { partitions, config, dry_run: true, reason: change.intent.reason.clone() };
+    let dry_run = async |client: &AdminClient| {
+        let plan = client.alter_topic(topic, &request).await?;
+        Ok(Preview { text: effect::render_effect(&plan, width()), deletes_records: effect::deletes(&plan) })
+    };
+    // To add partitions deletes nothing.
+    let warning = if request.config.is_empty() && !call.is_protected() {
+        call.pass(&change, &what, Risk::Harmless).map(|()| Warning::default())?
+    } else {
+        preview::review(call, &client, &change, &what, dry_run).await?
+    };
+    request.dry_run = change.dry_run;
+    let report = done(common, "TopicAltered", &client.alter_topic(topic, &request).await?)?;
+    warning.print(call);
+    Ok(undo::with_hint(report, call, &client, common))
+}
+
+impl DeleteArgs {
+    async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        let client = call.client(&self.common)?;
+        let (for_good, reason) = (self.permanent, self.change.intent.reason.clone());
+        let mut request = DeleteTopicRequest { dry_run: true, for_good, reason };
+        if call.decides(&self.change) {
+            let plan = client.delete_topic(&self.topic, &request).await?;
+            call.session.console.note(&effect::render_effect(&plan, width()));
+        }
+        let what = format!("delete topic {} and all its records", self.topic);
+        call.pass(&self.change, &what, Risk::Final(&self.topic))?;
+        request.dry_run = self.change.dry_run;
+        done(&self.common, "TopicDeleted", &client.delete_topic(&self.topic, &request).await?)
+    }
+}
+
+fn done(common: &CommonArgs, kind: &str, changed: &TopicAnswer) -> Result<Report, CommandError> {
+    answer(
+        common,
+        kind,
+        changed,
+        |width| effect::render_effect(changed, width),
+        || vec![changed.topic.clone()],
+    )
+}
+
+const LIST: [Column; 9] = [
+    text("TOPIC", 0),
+    text("STATE", 0),
+    quantity("PARTITIONS", 2),
+    quantity("REPLICAS", 3),
+    quantity("UNHEALTHY", 1),
+    quantity("RECORDS", 4),
+    number("BYTES", 2),
+    quantity("RECORDS/S", 5),
+    number("BYTES/S", 4),
+];
+
+fn list(topics: &Topics, width: Option<u16>) -> String {
+    let mut worst_first: Vec<_> = topics.topics.iter().collect();
+    worst_first.sort_by_key(|topic| Reverse(topic.state));
+    let rows: Vec<_> = worst_first
+        .into_iter()
+        .map(|topic| {
+            vec![
+                topic.topic.clone(),
+                topic.state.in_words().to_owned(),
+                topic.partitions.to_string(),
+                topic.replication_factor.to_string(),
+                topic.unhealthy_partitions.to_string(),
+                topic.records.to_string(),
+                bytes(topic.bytes),
+                format!("{:.0}", topic.records_per_second),
+                bytes(whole(topic.bytes_per_second)),
+            ]
+        })
+        .collect();
+    render(&LIST, &rows, width)
+        + &missing(&topics.missing_nodes, "totals exclude the partitions that they lead", width)
+}
+
+fn describe(topic: &TopicDetail, width: Option<u16>) -> String {
+    let summary = &topic.summary;
+    let mut head = vec![
+        ("Topic", summary.topic.clone()),
+        ("Id", summary.topic_id.clone()),
+        ("State", summary.state.in_words().to_owned()),
+        ("Partitions", summary.partitions.to_string()),
+        ("Replicas", summary.replication_factor.to_string()),
+        (
+            "Records",
+            format!(
+                "{} ({}/s)",
+                grouped(summary.records.unsigned_abs()),
+                grouped(whole(summary.records_per_second))
+            ),
+        ),
+        ("Bytes", format!("{} ({}/s)", bytes(summary.bytes), bytes(whole(summary.bytes_per_second)))),
+    ];
+    let uncompacted: Vec<u64> =
+        topic.partition_views.iter().filter_map(|one| one.uncompacted_bytes).collect();
+    if !uncompacted.is_empty() {
+        head.push(("Compacted", format!("all but {}", bytes(uncompacted.iter().sum()))));
+    }
+    let head = facts(&head);
+    let settings: Vec<_> = topic
+        .config
+        .iter()
+        .filter(|entry| !is_about_tiers(&entry.name) || entry.origin != "default")
+        .map(|entry| vec![entry.name.clone(), entry.value.clone(), entry.origin.clone()])
+        .collect();
+    let settings = render(&[text("SETTING", 0), text("VALUE", 0), text("ORIGIN", 0)], &settings, width);
+    let mut partitions = topic.partition_views.clone();
+    partition::worst_first(&mut partitions);
+    format!("{head}\n{settings}\n{}", partition::list(&partitions, width))
+}
+
+/// Most topics keep all records locally, so tiered-storage settings would only clutter the output.
+fn is_about_tiers(setting: &str) -> bool {
+    setting.starts_with("remote.") || setting.starts_with("local.")
+}
+
+#[cfg(test)]
+mod tests {
+    use chronik_common::admin::v1::TopicConfigEntry;
+
+    use super::*;
+    use crate::support::table::at_each_width;
+
+    fn topics() -> Topics {
+        let orders = serde_json::from_value(serde_json::json!({
+            "topic": "orders", "topic_id": "1hG7", "partitions": 2, "replication_factor": 3,
+            "state": "under_replicated", "unhealthy_partitions": 1, "records": "123456789", "bytes": "5368709120",
+            "records_per_second": 1200.4, "bytes_per_second": 1_048_576.0
+        }))
+        .unwrap();
+        Topics { topics: vec![orders], missing_nodes: vec![3] }
+    }
+
+    #[test]
+    fn a_setting_may_be_given_as_kafkas_tool_takes_it() {
+        for (typed, meant) in [
+            (
+                "topic create a --config retention.ms=1 --config=x=",
+                "topic create a --set retention.ms=1 --set=x=",
+            ),
+            ("--context c topic alter a --config x=y=z", "--context c topic alter a --set x=y=z"),
+            ("topic create a --config ./a=b.toml", "topic create a --config ./a=b.toml"),
+            ("topic create a --config node1.toml --set x=y", "topic create a --config node1.toml --set x=y"),
+            ("topic list --config x=y", "topic list --config x=y"),
+            ("topic create a --config", "topic create a --config"),
+        ] {
+            let words = |line: &str| line.split(' ').map(OsString::from).collect::<Vec<_>>();
+            assert_eq!(as_kafka_sets(words(typed)), words(meant));
+        }
+    }
+
+    #[test]
+    fn the_list_fits_80_columns_and_says_what_is_missing() {
+        insta::assert_snapshot!("topic_list", at_each_width(|width| list(&topics(), width)));
+    }
+
+    #[test]
+    fn a_topic_is_described() {
+        let detail = TopicDetail {
+            summary: topics().topics.remove(0),
+            config: vec![TopicConfigEntry {
+                name: "retention.ms".into(),
+                value: "1".into(),
+                origin: "topic".into(),
+            }],
+            partition_views: partition::tests::partitions(),
+        };
+        insta::assert_snapshot!("topic_describe", at_each_width(|width| describe(&detail, width)));
+    }
+
+    #[test]
+    fn a_setting_has_a_name() {
+        assert_eq!(setting("a=b=c"), Ok(("a".into(), "b=c".into())));
+        assert_eq!(setting("a="), Ok(("a".into(), String::new())));
+        assert!(setting("=b").is_err() && setting("a").is_err());
+    }
+}

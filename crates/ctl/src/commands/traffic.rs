@@ -1,0 +1,204 @@
+//! `traffic`: shows the bytes within and between racks, and the settings that would reduce them.
+
+use std::time::Duration;
+
+use chronik_common::admin::AdminClient;
+use chronik_common::admin::command::{CommandError, CommonArgs, Report, node_id};
+use chronik_common::admin::units::{bytes, grouped};
+use chronik_common::admin::v1::{RackTraffic, TrafficFlow, TrafficSaving};
+use chronik_common::screen::{hanging, line};
+use clap::Args;
+
+use crate::support::call::{Call, answer, help_end};
+use crate::support::completion;
+use crate::support::table::{Column, known, missing, number, prose, render, shortened, text};
+
+/// How many flows another command shows, and how long it waits for them.
+const EXCERPT_FLOWS: usize = 10;
+const EXCERPT_TIMEOUT: Duration = Duration::from_secs(3);
+/// What to do about traffic whose rack is unknown.
+pub(crate) const NAME_RACKS: &str = "set broker.rack on every node, and map the clients' addresses: \
+     chronikctl config set broker.client_racks=RANGE=RACK,RANGE=RACK";
+
+/// The arguments of `traffic`.
+#[derive(Debug, Clone, Args)]
+#[command(after_help = help_end(&["traffic", "traffic --topic orders", "traffic --client-id billing -o json"]))]
+pub struct TrafficArgs {
+    /// Only this topic
+    #[arg(long, value_name = "TOPIC", add = completion::topics())]
+    pub topic: Option<String>,
+
+    /// Only client ids that contain this text
+    #[arg(long, value_name = "TEXT")]
+    pub client_id: Option<String>,
+
+    /// Only the traffic of this node with its clients, and what it sends to other nodes
+    #[arg(long, value_name = "ID", value_parser = node_id(), add = completion::nodes())]
+    pub node: Option<i32>,
+
+    /// Show at most this many flows and savings
+    #[arg(long, value_name = "N", default_value_t = 20, value_parser = clap::value_parser!(u32).range(1..=10_000))]
+    pub limit: u32,
+
+    /// Connection and output options.
+    #[command(flatten)]
+    pub common: CommonArgs,
+}
+
+impl TrafficArgs {
+    pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        let query = [
+            ("node", self.node.map(|id| id.to_string())),
+            ("topic", self.topic),
+            ("client_id", self.client_id),
+            ("limit", Some(self.limit.to_string())),
+        ];
+        let query: Vec<_> = query.into_iter().filter_map(|(name, value)| Some((name, value?))).collect();
+        let traffic = call.client(&self.common)?.traffic(&query).await?;
+        answer(
+            &self.common,
+            "RackTraffic",
+            &traffic,
+            |width| tables(&traffic, width),
+            || traffic.racks.clone(),
+        )
+    }
+}
+
+/// The largest flows between racks, at the end of another command's table.
+#[derive(Default)]
+pub(crate) struct Excerpt(RackTraffic);
+
+impl Excerpt {
+    /// Empty if a script reads the output, or if the request fails, as it does with an older node.
+    pub(crate) async fn fetch(
+        client: &AdminClient,
+        common: &CommonArgs,
+        mut query: Vec<(&str, String)>,
+    ) -> Self {
+        if !common.output.is_for_people() {
+            return Self::default();
+        }
+        query.push(("limit", EXCERPT_FLOWS.to_string()));
+        let response = tokio::time::timeout(EXCERPT_TIMEOUT, client.traffic(&query)).await;
+        Self(response.ok().and_then(Result::ok).unwrap_or_default())
+    }
+
+    pub(crate) fn render(&self, width: Option<u16>) -> String {
+        if self.0.flows.is_empty() {
+            String::new()
+        } else {
+            flows(&self.0, width) + &missing_nodes(&self.0, width)
+        }
+    }
+}
+
+/// The rate of the pairs whose racks differ (`Some(true)`), are the same, or are unknown (`None`).
+pub(crate) fn total(traffic: &RackTraffic, crosses_racks: Option<bool>) -> u64 {
+    let pairs = traffic.pairs.iter().filter(|pair| pair.path.crosses_racks() == crosses_racks);
+    pairs.map(|pair| pair.bytes_per_second).fold(0, u64::saturating_add)
+}
+
+pub(crate) fn describe(saving: &TrafficSaving) -> String {
+    format!("{}/s of {} is avoidable: {}", bytes(saving.bytes_per_second), saving.topic, saving.cause)
+}
+
+const COLUMNS: [Column; 7] = [
+    text("FROM", 0),
+    text("TO", 0),
+    text("KIND", 0),
+    number("RATE", 0),
+    number("TOTAL", 1),
+    prose("TOPIC", 0),
+    prose("CLIENT ID", 0),
+];
+/// The columns that a sum has.
+const PAIR_COLUMNS: usize = 5;
+
+fn table(flows: &[TrafficFlow], columns: &[Column], width: Option<u16>) -> String {
+    let row = |flow @ TrafficFlow { path, .. }: &TrafficFlow| {
+        let [from, to] =
+            [&path.from_rack, &path.to_rack].map(|rack| rack.as_deref().unwrap_or("(unknown)").to_owned());
+        let [topic, client] =
+            [&path.topic, &path.client_id].map(|name| known(name.as_ref(), |it| shortened(it, width)));
+        let rate = format!("{}/s", bytes(flow.bytes_per_second));
+        [from, to, path.kind.name().into(), rate, bytes(flow.bytes), topic, client][..columns.len()].to_vec()
+    };
+    render(columns, &flows.iter().map(row).collect::<Vec<_>>(), width)
+}
+
+fn flows(traffic: &RackTraffic, width: Option<u16>) -> String {
+    let selection = match traffic.flows.len() as u64 {
+        0 => return String::new(),
+        shown if shown < traffic.total => {
+            format!(", the largest {shown} of {} flows", grouped(traffic.total))
+        }
+        _ => String::new(),
+    };
+    format!("\nTraffic between racks{selection}:\n{}", table(&traffic.flows, &COLUMNS, width))
+}
+
+fn missing_nodes(traffic: &RackTraffic, width: Option<u16>) -> String {
+    missing(
+        &traffic.missing_nodes,
+        "they are down or run an older version, and their traffic is missing.",
+        width,
+    )
+}
+
+fn tables(traffic: &RackTraffic, width: Option<u16>) -> String {
+    if traffic.racks.is_empty() {
+        return "No traffic is counted, because no node sets broker.rack.\n".into();
+    }
+    if traffic.pairs.is_empty() {
+        return format!("No matching traffic.\n{}", missing_nodes(traffic, width));
+    }
+    let mut out = String::new();
+    let [between, within, unknown] =
+        [Some(true), Some(false), None].map(|which| bytes(total(traffic, which)));
+    line(
+        &mut out,
+        format_args!("Between racks: {between}/s. Within racks: {within}/s. Unknown: {unknown}/s."),
+    );
+    if total(traffic, None) > 0 {
+        hanging(&mut out, "  to do: ", NAME_RACKS, width);
+    }
+    out.push('\n');
+    out += &table(&traffic.pairs, &COLUMNS[..PAIR_COLUMNS], width);
+    out += &flows(traffic, width);
+    for saving in &traffic.savings {
+        out.push('\n');
+        hanging(&mut out, "", &describe(saving), width);
+        hanging(&mut out, "  to do: ", &saving.remedy, width);
+    }
+    out + &missing_nodes(traffic, width)
+}
+
+#[cfg(test)]
+pub(crate) mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::support::table::at_each_width;
+
+    pub(crate) fn sample() -> RackTraffic {
+        let flow = |to: Option<&str>| {
+            json!({"kind": "fetch", "from_rack": "a", "to_rack": to, "topic": "orders", "client_id": "shop\x1b[2J",
+                "bytes": 900 << 20, "bytes_per_second": 2 << 20})
+        };
+        let saving = json!({"topic": "orders", "bytes_per_second": 2 << 20, "setting": "client.rack=b",
+            "cause": "consumers in b (\"shop\") fetch it from other racks",
+            "remedy": "set client.rack=b in these consumers"});
+        let pairs = [Some("b"), Some("a"), None].map(flow);
+        let traffic = json!({"racks": ["a", "b"], "pairs": pairs, "flows": [flow(Some("b"))], "total": 4,
+            "savings": [saving], "missing_nodes": [3]});
+        serde_json::from_value(traffic).unwrap()
+    }
+
+    #[test]
+    fn the_tables_escape_names_and_say_what_is_unknown() {
+        let shown = at_each_width(|width| tables(&sample(), width));
+        assert!(!shown.contains('\x1b'));
+        insta::assert_snapshot!("traffic", tables(&sample(), Some(80)));
+    }
+}

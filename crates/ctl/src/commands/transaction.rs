@@ -1,0 +1,234 @@
+//! `transaction`: the transactions that have not ended, and the abort of one.
+//!
+//! Must never: abort another transaction than the one that the user was shown.
+
+use std::collections::HashSet;
+
+use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::units::{count, duration, seconds_between};
+use chronik_common::admin::v1::{AbortTransactionRequest, TransactionView, UnfinishedTransactions};
+use chronik_common::now_ms;
+use chronik_common::screen::{broken, visible, width};
+use clap::{Args, Subcommand};
+
+use crate::support::call::{Call, answer, help_end};
+use crate::support::completion;
+use crate::support::confirm::{ChangeArgs, Risk};
+use crate::support::table::{Column, known, number, prose, render, text, word};
+
+/// The subcommands for transactions.
+#[derive(Debug, Clone, Subcommand)]
+pub enum TransactionCommand {
+    /// List unfinished transactions, oldest first
+    ///
+    /// A committing or aborting transaction is already decided, and ends when all its partitions have a
+    /// marker.
+    List(ListArgs),
+    /// Abort the open transaction of a transactional id, in all its partitions
+    ///
+    /// Consumers with `read_committed` skip its records and continue. Its producer gets an error, as after a
+    /// timeout. If the transaction ends during the confirmation prompt, nothing is aborted.
+    Abort(AbortArgs),
+}
+
+/// The arguments of `transaction list`.
+#[derive(Debug, Clone, Args)]
+#[command(after_help = help_end(&["transaction list", "transaction list --topic orders -o wide"]))]
+pub struct ListArgs {
+    /// Only transactions with a partition of this topic
+    #[arg(long, add = completion::topics())]
+    pub topic: Option<String>,
+
+    /// Connection and output options.
+    #[command(flatten)]
+    pub common: CommonArgs,
+}
+
+/// The arguments of `transaction abort`.
+#[derive(Debug, Clone, Args)]
+#[command(after_help = help_end(&[
+    "transaction abort checkout-1 --dry-run",
+    "transaction abort checkout-1 --reason 'its host is gone'",
+]))]
+pub struct AbortArgs {
+    /// The transactional id
+    #[arg(add = completion::transactions())]
+    pub id: String,
+
+    /// Dry-run and confirmation options.
+    #[command(flatten)]
+    pub change: ChangeArgs,
+
+    /// Connection and output options.
+    #[command(flatten)]
+    pub common: CommonArgs,
+}
+
+impl TransactionCommand {
+    pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        match self {
+            Self::List(args) => args.run(call).await,
+            Self::Abort(args) => args.run(call).await,
+        }
+    }
+}
+
+impl ListArgs {
+    async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        let client = call.client(&self.common)?;
+        let mut found = client.transactions().await?;
+        call.warn_if_stale(&client);
+        if let Some(topic) = &self.topic {
+            found.transactions.retain(|one| one.partitions.iter().any(|p| p.topic == *topic));
+        }
+        let names = || {
+            if let Some(missing_coordinators) = missing_coordinators(&found) {
+                call.session.console.note(&missing_coordinators);
+            }
+            let mut named = HashSet::new();
+            found
+                .transactions
+                .iter()
+                .map(|one| &one.transactional_id)
+                .filter(|id| named.insert(*id))
+                .cloned()
+                .collect()
+        };
+        let table = |width| list(&found, self.topic.as_deref(), now_ms(), width);
+        answer(&self.common, "Transactions", &found, table, names)
+    }
+}
+
+impl AbortArgs {
+    async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        let client = call.client(&self.common)?;
+        let reason = self.change.intent.reason.clone();
+        let mut request = AbortTransactionRequest {
+            transactional_id: self.id.clone(),
+            serial: None,
+            dry_run: true,
+            reason,
+        };
+        if call.decides(&self.change) {
+            let shown = client.abort_transaction(&request).await?.transaction;
+            request.serial = Some(shown.serial);
+            call.session.console.note(&rows(&[shown], now_ms(), width()));
+        }
+        let id = visible(&self.id);
+        call.pass(&self.change, &format!("abort the transaction of {id}"), Risk::Destructive)?;
+        if request.serial.is_none() && !self.change.dry_run {
+            // The client repeats a request whose response was lost, and that must not hit the next
+            // transaction.
+            request.serial = Some(client.abort_transaction(&request).await?.transaction.serial);
+        }
+        request.dry_run = self.change.dry_run;
+        let aborted = client.abort_transaction(&request).await?;
+        let table = |width| {
+            if aborted.dry_run {
+                let shown = rows(std::slice::from_ref(&aborted.transaction), now_ms(), width);
+                shown + "\nNothing was changed: this was a dry run.\n"
+            } else {
+                format!("The transaction of {} is aborted.\n", chronik_common::screen::visible(&id))
+            }
+        };
+        answer(&self.common, "TransactionAborted", &aborted, table, || vec![self.id.clone()])
+    }
+}
+
+const COLUMNS: [Column; 7] = [
+    text("ID", 0),
+    text("STATE", 0),
+    number("OPEN FOR", 0),
+    number("TIMEOUT", 2),
+    number("PRODUCER", 3),
+    number("EPOCH", 4),
+    prose("PARTITIONS", 0),
+];
+/// The most partitions of a transaction that are named where the width is limited.
+const NAMED: usize = 2;
+
+/// Says that the list may not be complete; `None` if it is.
+fn missing_coordinators(found: &UnfinishedTransactions) -> Option<String> {
+    let silent = found.missing_partitions.len() as u64;
+    let partitions = count(silent, "partition");
+    (silent > 0).then(|| {
+        format!(
+            "No coordinator responded for {partitions} of __transaction_state: transactions may be missing."
+        )
+    })
+}
+
+fn list(found: &UnfinishedTransactions, topic: Option<&str>, now_ms: i64, width: Option<u16>) -> String {
+    let table = rows(&found.transactions, now_ms, width);
+    match missing_coordinators(found) {
+        Some(missing_coordinators) => {
+            format!(
+                "{table}\n{}\n",
+                broken(&missing_coordinators, width.unwrap_or(u16::MAX).into()).join("\n")
+            )
+        }
+        None if found.transactions.is_empty() => {
+            let place = topic.map(|topic| format!(" in topic {topic}")).unwrap_or_default();
+            format!("No transaction is open{place}.\n")
+        }
+        None => table,
+    }
+}
+
+fn rows(transactions: &[TransactionView], now_ms: i64, width: Option<u16>) -> String {
+    let row = |one: &TransactionView| {
+        let named = one.partitions.iter().take(width.map_or(usize::MAX, |_| NAMED));
+        let named: Vec<_> = named.map(|p| format!("{}-{}", p.topic, p.partition)).collect();
+        vec![
+            one.transactional_id.clone(),
+            word(one.state),
+            known(one.started_ms, |at| duration(seconds_between(at, now_ms))),
+            duration(u64::from(one.timeout_ms.unsigned_abs()).div_ceil(1000)),
+            one.producer_id.to_string(),
+            one.producer_epoch.to_string(),
+            match one.partitions.len() - named.len() {
+                0 => named.join(", "),
+                more => format!("{} and {more} more", named.join(", ")),
+            },
+        ]
+    };
+    render(&COLUMNS, &transactions.iter().map(row).collect::<Vec<_>>(), width)
+}
+
+#[cfg(test)]
+mod tests {
+    use chronik_common::admin::v1::{TransactionPartition, TransactionState};
+
+    use super::*;
+    use crate::support::table::at_each_width;
+
+    #[test]
+    fn transactions_are_listed_with_what_is_missing() {
+        let one = |id: &str, state, started_ms, partitions| TransactionView {
+            transactional_id: id.into(),
+            serial: 1,
+            state,
+            started_ms,
+            timeout_ms: 900_000,
+            producer_id: 4000,
+            producer_epoch: 17,
+            partitions: (0..partitions)
+                .map(|partition| TransactionPartition { topic: "orders".into(), partition })
+                .collect(),
+        };
+        let transactions = vec![
+            one("checkout-1", TransactionState::Open, Some(0), 6),
+            one("two\nlines", TransactionState::Committing, None, 1),
+        ];
+        let found = UnfinishedTransactions { transactions, missing_partitions: vec![3, 7] };
+        insta::assert_snapshot!("transactions", at_each_width(|width| list(&found, None, 372_000, width)));
+    }
+
+    #[test]
+    fn that_none_is_open_is_said_only_if_all_coordinators_have_answered() {
+        let mut found = UnfinishedTransactions::default();
+        assert_eq!(list(&found, Some("orders"), 0, None), "No transaction is open in topic orders.\n");
+        found.missing_partitions.push(3);
+        assert!(list(&found, None, 0, None).ends_with("transactions may be missing.\n"));
+    }
+}

@@ -1,0 +1,129 @@
+//! `undo`: reverts an audited change.
+
+use chronik_common::admin::AdminClient;
+use chronik_common::admin::command::{CommandError, CommonArgs, Output, Report};
+use chronik_common::admin::units::{bytes, count};
+use chronik_common::admin::v1::{Effect, UndoAnswer, UndoOutcome, UndoReport, UndoRequest};
+use chronik_common::screen::{hanging, line, paragraph, width};
+use clap::Args;
+
+use crate::support::call::{Call, answer, help_end};
+use crate::support::confirm::{ChangeArgs, Risk};
+use crate::support::preview::{self, Preview, Warning};
+use crate::support::table::{Column, facts, known, prose, render, text};
+use crate::support::{completion, effect, time};
+
+/// The arguments of `undo`.
+#[derive(Debug, Clone, Args)]
+#[command(after_help = help_end(&["undo 1-5f3a9c20-17 --dry-run", "undo 1-5f3a9c20-17 --reason \"wrong topic\""]))]
+pub struct UndoArgs {
+    /// Id of the change, as `audit` shows it
+    #[arg(value_name = "AUDIT-ID", value_parser = clap::builder::NonEmptyStringValueParser::new(), add = completion::audit_ids())]
+    pub id: String,
+
+    /// Dry-run and confirmation options.
+    #[command(flatten)]
+    pub change: ChangeArgs,
+
+    /// Connection and output options.
+    #[command(flatten)]
+    pub common: CommonArgs,
+}
+
+impl UndoArgs {
+    pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        let client = call.client(&self.common)?;
+        let mut request = UndoRequest { dry_run: true, reason: self.change.intent.reason.clone() };
+        let what = format!("undo change {}", self.id);
+        // Only the node knows what the id stands for, and thus whether the undo needs a confirmation.
+        let warning = if self.change.dry_run || self.change.intent.yes {
+            call.pass(&self.change, &what, Risk::Harmless).map(|()| Warning::default())?
+        } else {
+            let (plan, hazards) =
+                client.with_hazards(async |client| client.undo(&self.id, &request).await).await?;
+            let needs_yes = plan.destructive || effect::starts_compaction(&plan.changes);
+            let preview = Preview {
+                text: describe(&plan, width()),
+                deletes_records: needs_yes && plan.effect.is_some(),
+            };
+            let risk = if needs_yes { Risk::Destructive } else { Risk::Harmless };
+            preview::confirm(call, &self.change, &what, preview, &hazards, risk)?
+        };
+        request.dry_run = self.change.dry_run;
+        let undone = client.undo_with_report(&self.id, &request).await?;
+        let table = |width| describe(&undone.answer, width) + verdict(&undone);
+        let report =
+            answer(&self.common, "ChangeUndone", &undone, table, || vec![undone.answer.object.clone()])?;
+        warning.print(call);
+        Ok(with_hint(report, call, &client, &self.common))
+    }
+}
+
+fn verdict(report: &UndoReport) -> &'static str {
+    match report.outcome {
+        _ if report.answer.dry_run => preview::DRY_RUN,
+        UndoOutcome::Undone => "\nThe change is undone.\n",
+        UndoOutcome::Partial => {
+            "\nThe values are restored, but not everything is as it was before the change.\n"
+        }
+        UndoOutcome::Unknown => "\nThe values are restored. Whether records are missing is unknown.\n",
+    }
+}
+
+/// Appends the commands that undo the client's change, for a person at a terminal. Output for scripts stays as it is.
+pub(crate) fn with_hint(
+    mut report: Report,
+    call: &Call<'_>,
+    client: &AdminClient,
+    common: &CommonArgs,
+) -> Report {
+    let ids = client.undoable();
+    if ids.is_empty()
+        || !call.session.console.is_attended()
+        || !matches!(common.output, Output::Table | Output::Wide)
+    {
+        return report;
+    }
+    paragraph(&mut report.text, format_args!("To undo this:"));
+    for id in ids {
+        line(&mut report.text, format_args!("  {}", call.session.command(&format!("undo {id}"), common)));
+    }
+    report
+}
+
+const TABLE: [Column; 3] = [text("VALUE", 0), prose("FROM", 0), prose("TO", 0)];
+
+fn describe(answer: &UndoAnswer, width: Option<u16>) -> String {
+    let change = format!("{} at {} UTC", answer.action, time::moment(answer.at_ms));
+    let mut out = facts(&[("Change", change), ("Object", answer.object.clone())]);
+    let cell = |value: &Option<String>| known(value.clone(), |value| value);
+    let rows: Vec<_> = answer
+        .changes
+        .iter()
+        .map(|value| vec![value.name.clone(), cell(&value.old), cell(&value.new)])
+        .collect();
+    if !rows.is_empty() {
+        out.push('\n');
+        out += &render(&TABLE, &rows, width);
+    }
+    if answer.dry_run && effect::starts_compaction(&answer.changes) {
+        out += effect::COMPACTION;
+    }
+    for warning in answer.warnings.iter().cloned().chain(answer.effect.as_ref().and_then(deletion)) {
+        out.push('\n');
+        hanging(&mut out, "", &warning, width);
+    }
+    let topic = answer.object.strip_prefix("topic ");
+    out + &answer.effect.as_ref().map(|effect| effect::details(topic, effect, width)).unwrap_or_default()
+}
+
+/// Says how many records retention deletes; `None` if it deletes none.
+fn deletion(effect: &Effect) -> Option<String> {
+    let unknown = match effect.unknown_partitions.len() {
+        0 if effect.records == 0 => return None,
+        0 => String::new(),
+        silent => format!(", not counting {} that did not respond", count(silent as u64, "partition")),
+    };
+    let records = count(effect.records.unsigned_abs(), "record");
+    Some(format!("The next retention check deletes {records} ({}){unknown}.", bytes(effect.bytes)))
+}

@@ -1,0 +1,211 @@
+//! `why`: shows what has happened to an object, and what explains it.
+
+use std::time::Duration;
+
+use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::units::count;
+use chronik_common::admin::v1::{ConnectionsWithMetrics, GroupDescription, Moment, Timeline};
+use chronik_common::admin::{AdminClient, AdminError, explain_share, explain_stuck};
+use chronik_common::screen::hanging;
+use chronik_common::{CommandLine, now_ms};
+use clap::Args;
+use serde::Serialize;
+
+use crate::support::call::{Call, answer, help_end};
+use crate::support::share_group::{next_steps, total};
+use crate::support::table::{Column, missing, prose, render, text};
+use crate::support::{client_metrics, completion, time};
+
+/// How long to wait for the state of a consumer group. The timeline must be available while its coordinator is not.
+const GROUP_TIMEOUT: Duration = Duration::from_secs(5);
+/// The most consumers whose metrics are shown.
+const MAX_CONSUMERS: usize = 20;
+
+/// The timeline of an object and, for a consumer group, its current state.
+#[derive(Serialize)]
+struct Explanation {
+    #[serde(flatten)]
+    timeline: Timeline,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    group: Option<GroupDescription>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    consumers: Option<ConnectionsWithMetrics>,
+}
+
+/// The arguments of `why`.
+#[derive(Debug, Clone, Args)]
+#[command(after_help = help_end(&["why orders-3", "why topic orders --since 24h", "why node 2", "why group billing"]))]
+pub struct WhyArgs {
+    /// Name of the topic, partition, node, group, user or key, optionally preceded by its kind
+    #[arg(required = true, num_args = 1..=2, value_name = "OBJECT", add = completion::objects())]
+    pub object: Vec<String>,
+
+    /// Only since a time, such as 2026-11-28T08:00:00Z, or 24h for a day ago [default: a week]
+    #[arg(long, value_name = "TIME", value_parser = time::since)]
+    pub since: Option<i64>,
+
+    /// Connection and output options.
+    #[command(flatten)]
+    pub common: CommonArgs,
+}
+
+impl WhyArgs {
+    pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        let client = call.client(&self.common)?;
+        let since: Vec<_> = self.since.map(|ms| ("since_ms", ms.to_string())).into_iter().collect();
+        let object = self.object.join(" ");
+        let timeline = client.why(&object, &since).await?;
+        let group = match object.strip_prefix("group ") {
+            Some(name) => group_state(&client, name).await.unwrap_or_else(|cause| {
+                call.session.console.note(&format!("The current state of the group is unknown: {cause}"));
+                None
+            }),
+            // A name without a kind may be a group's.
+            None if self.object.len() == 1 => group_state(&client, &object).await.ok().flatten(),
+            None => None,
+        };
+        let consumers = match &group {
+            Some(group) => busiest_consumers(&client, &group.summary.group).await,
+            None => None,
+        };
+        let explanation = Explanation { timeline, group, consumers };
+        let Explanation { timeline, group, consumers } = &explanation;
+        let names = || timeline.moments.iter().map(|moment| moment.id.clone()).collect();
+        let table = |width| {
+            let reported = consumers.as_ref().map(|it| render_consumers(it, width)).unwrap_or_default();
+            let state = group.as_ref().map(|group| render_group(group, now_ms(), width) + &reported + "\n");
+            let history = match (&*timeline.moments, group) {
+                ([], Some(group)) => {
+                    let describe = CommandLine::new("group describe").operand(&group.summary.group);
+                    let purpose = "No events in this period. To see its partitions and members";
+                    call.next(purpose, &describe.to_string(), &self.common)
+                }
+                ([], None) => {
+                    let nothing = format!("No events for {} in this period", timeline.object);
+                    call.next(&format!("{nothing}. To see all events"), "events", &self.common)
+                }
+                _ => render_timeline(timeline, width),
+            };
+            let next =
+                group.as_ref().and_then(|it| Some(next_steps(it, it.share.as_ref()?, call, &self.common)));
+            state.unwrap_or_default() + &history + &next.unwrap_or_default()
+        };
+        answer(&self.common, "Timeline", &explanation, table, names)
+    }
+}
+
+const TABLE: [Column; 4] = [text("TIME (UTC)", 0), prose("WHAT", 0), text("BY", 0), prose("REASON", 1)];
+
+fn render_timeline(timeline: &Timeline, width: Option<u16>) -> String {
+    let row = |moment: &Moment| {
+        let is_explained = timeline.moments.iter().any(|other| Some(&other.id) == moment.cause.as_ref());
+        let branch = if is_explained { "└ " } else { "" };
+        let explains = match moment.explains {
+            0 => String::new(),
+            some => format!("; explains {}", count(some, "partition")),
+        };
+        let what = format!("{branch}{}{explains}", moment.message);
+        let [by, reason] = [&moment.by, &moment.reason].map(|text| text.clone().unwrap_or_default());
+        vec![time::moment(moment.at_ms), what, by, reason]
+    };
+    render(&TABLE, &timeline.moments.iter().map(row).collect::<Vec<_>>(), width)
+}
+
+/// Returns the state of a consumer group, `None` if there is no such group, or the reason why that is unknown.
+async fn group_state(client: &AdminClient, name: &str) -> Result<Option<GroupDescription>, String> {
+    match tokio::time::timeout(GROUP_TIMEOUT, client.group_description(name)).await {
+        Ok(Ok(group)) => Ok(Some(group)),
+        Ok(Err(AdminError::Refused { problem, .. })) if problem.status == 404 => Ok(None),
+        Ok(Err(error)) => Err(error.to_string()),
+        Err(_) => Err("its coordinator does not respond".to_owned()),
+    }
+}
+
+/// Returns the group's consumers that push metrics; `None` if there are none, or if the node cannot list them.
+async fn busiest_consumers(client: &AdminClient, group: &str) -> Option<ConnectionsWithMetrics> {
+    let query =
+        [("group", group.to_owned()), ("sort", "busy".to_owned()), ("limit", MAX_CONSUMERS.to_string())];
+    let listed = tokio::time::timeout(GROUP_TIMEOUT, client.connections_with_metrics(&query)).await;
+    listed.ok()?.ok().filter(|listed| listed.total > 0)
+}
+
+fn render_consumers(consumers: &ConnectionsWithMetrics, width: Option<u16>) -> String {
+    let mut out = client_metrics::tables(&consumers.connections, width);
+    if consumers.total > consumers.connections.len() as u64 {
+        hanging(
+            &mut out,
+            "",
+            &format!("These are the busiest of {}.", count(consumers.total, "consumer")),
+            width,
+        );
+    }
+    out + &missing(&consumers.missing_nodes, "the consumers that report to them are missing.", width)
+}
+
+fn render_group(group: &GroupDescription, now_ms: i64, width: Option<u16>) -> String {
+    let summary = &group.summary;
+    let lag = summary.lag.map_or("unknown".to_owned(), |lag| count(lag.unsigned_abs(), "record"));
+    let members = count(summary.members, "member");
+    let mut sentences = vec![format!("Group {}: {}, {members}, lag {lag}.", summary.group, summary.state)];
+    let problems = match &group.share {
+        Some(share) => {
+            let (acquired, discarded) = (total(share, |p| p.acquired), total(share, |p| p.discarded));
+            sentences
+                .push(format!("It is a share group that holds {acquired} and has discarded {discarded}."));
+            explain_share(group, share, now_ms)
+        }
+        None => explain_stuck(group, now_ms),
+    };
+    if problems.is_empty() && summary.stuck_on.is_none() && summary.lag.is_some() {
+        sentences.push("It is not stuck.".to_owned());
+    }
+    let mut out = String::new();
+    for sentence in sentences.into_iter().chain(problems) {
+        hanging(&mut out, "", &sentence, width);
+    }
+    out
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::support::table::at_each_width;
+
+    #[test]
+    fn a_group_is_stuck_only_if_the_node_reports_it() {
+        let mut group: GroupDescription = serde_json::from_value(serde_json::json!({
+            "group": "billing", "state": "Stable", "coordinator": 1, "members": 1, "lag": "940",
+            "stuck_on": "orders-1",
+            "members_detail": [{ "member_id": "m", "client_id": "app\u{1b}[2J", "host": "10.0.0.7" }],
+            "partitions": [
+                { "topic": "orders", "partition": 0, "committed": "9", "lag": "900", "committed_since_ms": 0 },
+                { "topic": "orders", "partition": 1, "committed": "5", "lag": "40", "committed_since_ms": 0,
+                  "member_id": "m" },
+            ]
+        }))
+        .unwrap();
+        assert_eq!(
+            render_group(&group, 75_000, None),
+            "Group billing: Stable, 1 member, lag 940 records.\n\
+             Stuck on orders-1: committed offset 5 has not advanced for 1 min 15 s (lag: 40 records).\n\
+             The partition is assigned to app\\u001b[2J on 10.0.0.7.\n"
+        );
+        group.detail.summary.stuck_on = None;
+        assert!(render_group(&group, 75_000, None).ends_with("940 records.\nIt is not stuck.\n"));
+    }
+
+    #[test]
+    fn what_follows_stands_beneath_what_explains_it() {
+        let timeline: Timeline = serde_json::from_value(serde_json::json!({
+            "object": "orders-3",
+            "moments": [
+                { "id": "1", "at_ms": 0, "message": "lost contact with node 2", "explains": 92 },
+                { "id": "2", "at_ms": 90, "message": "92 partitions: leader node 2 → nodes 1, 3", "cause": "1" },
+                { "id": "3", "at_ms": 60_000, "message": "topic orders updated: retention.ms 604800000 (default) → 3600000",
+                  "by": "User:alice", "reason": "disk is full" },
+            ]
+        }))
+        .unwrap();
+        insta::assert_snapshot!("why", at_each_width(|width| render_timeline(&timeline, width)));
+    }
+}

@@ -1,0 +1,72 @@
+//! What a command gets from its caller.
+
+use chronik_common::admin::AdminClient;
+use chronik_common::admin::command::{CommandError, CommonArgs, HELP_END, Report, Session, present};
+use serde::Serialize;
+
+use super::confirm::{self, ChangeArgs, Risk};
+use super::contexts::InUse;
+
+/// What a command gets from its caller.
+pub struct Call<'c> {
+    /// The console, and the environment variables, completed by those that the context sets.
+    pub session: &'c Session<'c>,
+    /// The context in use, if there is one.
+    pub in_use: Option<&'c InUse>,
+}
+
+impl Call<'_> {
+    /// Returns a client for the nodes that flags, variables, context and configuration name, in this order.
+    pub fn client(&self, common: &CommonArgs) -> Result<AdminClient, CommandError> {
+        common.client(self.session.environment)
+    }
+
+    /// Lets a change pass, or returns why not; see [`confirm::pass`].
+    pub fn pass(&self, change: &ChangeArgs, effect: &str, risk: Risk<'_>) -> Result<(), CommandError> {
+        confirm::pass(self.in_use, self.session.console, effect, risk, change.intent.yes, change.dry_run)
+    }
+
+    /// Whether a user is present who has not confirmed the change yet. Such a user is shown what the change
+    /// does before deciding.
+    pub fn decides(&self, change: &ChangeArgs) -> bool {
+        let is_read_only = self.in_use.is_some_and(|in_use| in_use.context.read_only);
+        !change.intent.yes && !change.dry_run && !is_read_only && self.session.console.is_attended()
+    }
+
+    /// Whether the context asks for a confirmation of every change.
+    pub fn is_protected(&self) -> bool {
+        self.in_use.is_some_and(|in_use| in_use.context.protected)
+    }
+
+    /// Returns the next command to run, below a line that states its purpose.
+    pub fn next(&self, purpose: &str, words: &str, common: &CommonArgs) -> String {
+        self.session.next(purpose, words, common)
+    }
+
+    /// Warns the user if the response came from a node without a quorum.
+    pub fn warn_if_stale(&self, client: &AdminClient) {
+        if client.was_stale() {
+            self.session
+                .console
+                .note("No node has a quorum: the following is one node's last known state and may be stale.");
+        }
+    }
+}
+
+/// Renders a response in the output format that was asked for. `table` gets the width that it may take.
+pub fn answer<T: Serialize>(
+    common: &CommonArgs,
+    kind: &str,
+    body: &T,
+    table: impl FnOnce(Option<u16>) -> String,
+    names: impl FnOnce() -> Vec<String>,
+) -> Result<Report, CommandError> {
+    let text = present(common.output, kind, body, table, names)?;
+    Ok(Report { text, exit_code: 0 })
+}
+
+/// Returns the end of a help text: examples, variables and exit codes.
+pub fn help_end(examples: &[&str]) -> String {
+    let examples: Vec<_> = examples.iter().map(|line| format!("  chronikctl {line}")).collect();
+    format!("Examples:\n{}\n\n{HELP_END}", examples.join("\n"))
+}

@@ -1,0 +1,279 @@
+//! Completion: scripts for shells, and live candidates from the cluster.
+//!
+//! A shell waits while candidates are collected. So this never takes longer than [`TIMEOUT`], and a failure only means
+//! that there are no candidates.
+//!
+//! Must never offer a name that a shell would take for anything but a word; see
+//! [`is_plain`].
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use chronik_acl::Operation;
+use chronik_common::admin::command::{CommonArgs, Report};
+use chronik_common::admin::v1::TransactionState;
+use chronik_common::admin::{AdminClient, AdminError};
+use chronik_common::config::Environment;
+use clap::{Args, CommandFactory, ValueEnum};
+use clap_complete::CompleteEnv;
+use clap_complete::engine::{ArgValueCandidates, CompletionCandidate};
+
+use super::call::help_end;
+use super::contexts::{File, choose, overlay};
+use crate::cli::Cli;
+
+/// How long a shell may be kept waiting.
+const TIMEOUT: Duration = Duration::from_millis(300);
+
+/// The arguments of `completions`.
+#[derive(Debug, Clone, Args)]
+#[command(after_help = help_end(&[
+    "completions bash > /etc/bash_completion.d/chronikctl",
+    "completions zsh > ~/.zfunc/_chronikctl",
+    "completions fish > ~/.config/fish/completions/chronikctl.fish",
+]))]
+pub struct CompletionsArgs {
+    /// Shell to generate the script for
+    #[arg(value_enum, ignore_case = true)]
+    pub shell: Shell,
+}
+
+/// A shell that supports dynamic completion.
+#[derive(Debug, Clone, Copy, ValueEnum)]
+#[expect(clippy::enum_variant_names, reason = "PowerShell is called so")]
+pub enum Shell {
+    Bash,
+    Elvish,
+    Fish,
+    #[value(name = "powershell")]
+    PowerShell,
+    Zsh,
+}
+
+impl CompletionsArgs {
+    pub(crate) fn run(&self) -> Report {
+        let script = match self.shell {
+            Shell::Bash => include_str!("../../../../completions/chronikctl.bash"),
+            Shell::Elvish => include_str!("../../../../completions/chronikctl.elv"),
+            Shell::Fish => include_str!("../../../../completions/chronikctl.fish"),
+            Shell::PowerShell => include_str!("../../../../completions/_chronikctl.ps1"),
+            Shell::Zsh => include_str!("../../../../completions/_chronikctl"),
+        };
+        Report { text: script.to_owned(), exit_code: 0 }
+    }
+}
+
+/// Answers a shell that asks for candidates through the variable `COMPLETE`, and then ends the process.
+pub fn complete_if_asked() {
+    CompleteEnv::with_factory(with_all_candidates).complete();
+}
+
+/// Adds candidates to the commands that `chronik-server cluster` has as well, since their definitions cannot refer to
+/// this module.
+fn with_all_candidates() -> clap::Command {
+    let id_of =
+        |running| move |command: clap::Command| command.mut_arg("id", |id| id.add(operations(running)));
+    let with_nodes = |command: clap::Command| command.mut_arg("node_id", |id| id.add(nodes()));
+    Cli::command()
+        .mut_subcommand("remove-node", with_nodes)
+        .mut_subcommand("node", |command| command.mut_subcommand("remove", with_nodes))
+        .mut_subcommand("operation", |command| {
+            command
+                .mut_subcommand("show", id_of(false))
+                .mut_subcommand("watch", id_of(true))
+                .mut_subcommand("cancel", id_of(true))
+        })
+}
+
+/// Ids of nodes.
+pub(crate) fn nodes() -> ArgValueCandidates {
+    ArgValueCandidates::new(|| {
+        live(async |client| {
+            // The node answers from what it knows itself: it has no time to ask others.
+            Ok(client.status().await?.nodes.into_iter().map(|node| node.node_id.to_string()).collect())
+        })
+    })
+}
+
+/// Names of topics.
+pub(crate) fn topics() -> ArgValueCandidates {
+    ArgValueCandidates::new(|| live(topic_names))
+}
+
+/// Names of deleted topics that can be restored.
+pub(crate) fn deleted_topics() -> ArgValueCandidates {
+    ArgValueCandidates::new(|| live(deleted_topic_names))
+}
+
+async fn deleted_topic_names(client: &AdminClient) -> Result<Vec<String>, AdminError> {
+    Ok(client.deleted_topics().await?.topics.into_iter().map(|topic| topic.topic).collect())
+}
+
+async fn topic_names(client: &AdminClient) -> Result<Vec<String>, AdminError> {
+    let partitions = client.status().await?.partitions.into_iter();
+    let topics = partitions.map(|partition| partition.topic).filter(|topic| !topic.starts_with("__"));
+    Ok(topics.collect::<BTreeSet<_>>().into_iter().collect())
+}
+
+/// Names of topics and of their partitions.
+pub(crate) fn objects() -> ArgValueCandidates {
+    ArgValueCandidates::new(|| {
+        live(async |client| Ok([topic_names(client).await?, partition_names(client).await?].concat()))
+    })
+}
+
+/// Partitions, such as `orders-3`.
+pub(crate) fn partitions() -> ArgValueCandidates {
+    ArgValueCandidates::new(|| live(partition_names))
+}
+
+/// Raft groups: the metadata's, and each partition's.
+pub(crate) fn raft_groups() -> ArgValueCandidates {
+    ArgValueCandidates::new(|| {
+        live(async |client| {
+            let mut names = partition_names(client).await?;
+            names.insert(0, "__metadata".to_owned());
+            Ok(names)
+        })
+    })
+}
+
+async fn partition_names(client: &AdminClient) -> Result<Vec<String>, AdminError> {
+    let partitions = client.status().await?.partitions.into_iter();
+    Ok(partitions.map(|partition| format!("{}-{}", partition.topic, partition.partition)).collect())
+}
+
+/// Names of consumer groups.
+pub(crate) fn groups() -> ArgValueCandidates {
+    ArgValueCandidates::new(|| {
+        live(async |client| Ok(client.groups().await?.groups.into_iter().map(|group| group.group).collect()))
+    })
+}
+
+/// Names of cluster links.
+pub(crate) fn links() -> ArgValueCandidates {
+    ArgValueCandidates::new(|| {
+        live(async |client| Ok(client.links().await?.links.into_iter().map(|link| link.name).collect()))
+    })
+}
+
+/// Ids of the newest successful changes in the audit log.
+pub(crate) fn audit_ids() -> ArgValueCandidates {
+    ArgValueCandidates::new(|| {
+        live(async |client| {
+            let entries = client.audit(&[("limit", "20".to_owned())]).await?.entries.into_iter();
+            Ok(entries.filter(|entry| entry.result == "ok").map(|entry| entry.id).collect())
+        })
+    })
+}
+
+/// Transactional ids that have an open transaction.
+pub(crate) fn transactions() -> ArgValueCandidates {
+    ArgValueCandidates::new(|| {
+        live(async |client| {
+            let all = client.transactions().await?.transactions.into_iter();
+            Ok(all
+                .filter(|one| one.state == TransactionState::Open)
+                .map(|one| one.transactional_id)
+                .collect())
+        })
+    })
+}
+
+/// Ids of operations, or only of the running one.
+fn operations(running: bool) -> ArgValueCandidates {
+    ArgValueCandidates::new(move || {
+        live(async |client| {
+            let known = client.operations().await?.operations.into_iter();
+            let wanted = known.filter(|operation| !running || !operation.state.is_finished());
+            Ok(wanted.filter_map(|operation| operation.operation_id).map(|id| id.to_string()).collect())
+        })
+    })
+}
+
+/// Names of the operations that access control entries allow or deny.
+pub(crate) fn acl_operations() -> ArgValueCandidates {
+    ArgValueCandidates::new(|| {
+        let word = |operation: &Operation| operation.name().to_lowercase().replace('_', "-");
+        candidates(Operation::VALUES.iter().map(word).collect())
+    })
+}
+
+/// Names of contexts.
+pub(crate) fn contexts() -> ArgValueCandidates {
+    ArgValueCandidates::new(|| {
+        let contexts = File::of(&Environment::of_process()).and_then(|file| file.read().ok());
+        candidates(contexts.unwrap_or_default().contexts.into_keys().collect())
+    })
+}
+
+fn live(ask: impl AsyncFnOnce(&AdminClient) -> Result<Vec<String>, AdminError>) -> Vec<CompletionCandidate> {
+    let names = client().and_then(|client| {
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().ok()?;
+        let answer = runtime.block_on(async { tokio::time::timeout(TIMEOUT, ask(&client)).await });
+        answer.ok()?.ok()
+    });
+    candidates(names.unwrap_or_default())
+}
+
+/// Returns a client like the one that the command on the line would use. There is none if the line itself names the
+/// nodes: nobody has pressed Enter yet, and those nodes would be sent the key.
+fn client() -> Option<AdminClient> {
+    let typed: Vec<String> = std::env::args().collect();
+    if ["--admin", "--config", "-c"].iter().any(|flag| value_of(flag, &typed).is_some()) {
+        return None;
+    }
+    let environment = Environment::of_process();
+    let named = environment.get("CHRONIK_ADMIN_URL").or(environment.get("CHRONIK_CONFIG")).is_some();
+    let contexts = File::of(&environment).map(|file| file.read()).transpose().ok()?.unwrap_or_default();
+    let context = value_of("--context", &typed);
+    let environment = match choose(&contexts, context, environment.get("CHRONIK_CONTEXT"), named).ok()? {
+        Some(in_use) => overlay(environment, &in_use).ok()?,
+        None => environment,
+    };
+    CommonArgs::default().client(&environment).ok()
+}
+
+/// Returns the value of a flag on the line, if the flag is there. Bash passes an equals sign as a word of its own.
+fn value_of<'t>(flag: &str, typed: &'t [String]) -> Option<&'t str> {
+    typed.iter().enumerate().find_map(|(at, word)| match word.strip_prefix(flag)? {
+        "" => Some(typed[at + 1..].iter().find(|word| *word != "=").map_or("", String::as_str)),
+        rest => rest.strip_prefix('='),
+    })
+}
+
+fn candidates(names: Vec<String>) -> Vec<CompletionCandidate> {
+    names.into_iter().filter(|name| is_plain(name)).map(CompletionCandidate::new).collect()
+}
+
+/// Whether a name is one plain word in every shell, and not a flag: it consists of the letters that names of topics
+/// have, and does not begin with a dash.
+///
+/// Any Kafka client chooses the name of its group. The scripts of bash and PowerShell put a candidate on the line as it
+/// is, and bash expands patterns in it to names of files. Those of zsh, fish and elvish quote it, but take a line break
+/// for the end of a candidate. A flag remains a flag in all of them: the address in a group name like
+/// `--admin=http://...` would be sent the key. Names that are not plain have to be typed.
+fn is_plain(name: &str) -> bool {
+    !name.starts_with('-')
+        && name.chars().all(|letter| letter.is_ascii_alphanumeric() || "._-".contains(letter))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_flag_is_found_however_the_shell_splits_it() {
+        let value = |line: &str| {
+            let typed: Vec<String> = line.split(' ').map(str::to_owned).collect();
+            value_of("--context", &typed).map(str::to_owned)
+        };
+        for line in ["topic --context prod list", "topic --context=prod list", "topic --context = prod list"]
+        {
+            assert_eq!(value(line).as_deref(), Some("prod"), "{line}");
+        }
+        assert_eq!(value("topic list --context").as_deref(), Some(""));
+        assert_eq!(value("topic list --contexts prod"), None);
+        assert_eq!(value("context list"), None);
+    }
+}

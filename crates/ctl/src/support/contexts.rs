@@ -1,0 +1,292 @@
+//! The contexts file: clusters by name, so that nobody has to type addresses.
+//!
+//! Everything except [`File::read`] and [`File::write`] is pure. The file never holds a key, only the name of the file
+//! that does.
+
+use std::collections::BTreeMap;
+use std::io::{self, ErrorKind};
+use std::path::{Path, PathBuf};
+
+use chronik_common::CommandLine;
+use chronik_common::admin::command::{CHRONIKCTL, CommandError};
+use chronik_common::config::Environment;
+use chronik_util::text_file;
+use clap::ValueEnum;
+use serde::{Deserialize, Serialize};
+
+use super::schema_registry::RegistrySettings;
+
+/// The contents of the contexts file.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Contexts {
+    /// The context that is used when none is named.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub current: Option<String>,
+    /// All contexts, by name.
+    #[serde(default)]
+    pub contexts: BTreeMap<String, Context>,
+}
+
+/// How to reach one cluster, and how careful to be with it.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Context {
+    /// The admin APIs of the cluster's nodes; the first one is asked first.
+    pub admin: Vec<String>,
+    /// The file that holds the admin API key.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub api_key_file: Option<PathBuf>,
+    /// The certificates of the CAs that sign the nodes' certificates.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ca_file: Option<PathBuf>,
+    /// The client certificate, for nodes that ask for one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cert_file: Option<PathBuf>,
+    /// The private key of that certificate.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub key_file: Option<PathBuf>,
+    /// Every change has to be confirmed; `--yes` counts only next to `--context`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub protected: bool,
+    /// Every change is rejected.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub read_only: bool,
+    /// A colour to recognise the cluster by, in the header of `top`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub colour: Option<Colour>,
+    /// The registry that has the schemas of the cluster's records.
+    #[serde(default, skip_serializing_if = "RegistrySettings::is_empty")]
+    pub schema_registry: RegistrySettings,
+}
+
+/// A colour that every terminal has.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Colour {
+    Red,
+    Green,
+    Yellow,
+    Blue,
+    Magenta,
+    Cyan,
+}
+
+/// The contexts file of a user.
+#[derive(Debug, Clone)]
+pub struct File(PathBuf);
+
+impl File {
+    /// Returns `$XDG_CONFIG_HOME/chronik/contexts.toml`, or else the same file below `~/.config`; `None` if there is no
+    /// home directory.
+    pub fn of(environment: &Environment) -> Option<Self> {
+        let xdg = environment.get("XDG_CONFIG_HOME").map(PathBuf::from).filter(|path| path.is_absolute());
+        let home = environment.get("HOME").map(|home| Path::new(home).join(".config"));
+        Some(Self(xdg.or(home)?.join("chronik").join("contexts.toml")))
+    }
+
+    /// Returns the path of the file.
+    pub fn path(&self) -> &Path {
+        &self.0
+    }
+
+    /// Reads the contexts. A file that does not exist has none.
+    ///
+    /// # Errors
+    /// If the file cannot be read, or is not a contexts file.
+    pub fn read(&self) -> Result<Contexts, CommandError> {
+        match text_file::read(&self.0) {
+            Ok(text) => toml::from_str(&text).map_err(|error| self.unusable(&error)),
+            Err(error) if error.kind() == ErrorKind::NotFound => Ok(Contexts::default()),
+            Err(error) => Err(self.unusable(&error)),
+        }
+    }
+
+    /// Replaces the file as a whole: a concurrent reader sees either the old or the new contents.
+    ///
+    /// # Errors
+    /// If the file cannot be written.
+    pub fn write(&self, contexts: &Contexts) -> Result<(), CommandError> {
+        let text = toml::to_string_pretty(contexts).map_err(|e| CommandError::Internal(e.to_string()))?;
+        replace(&self.0, &text).map_err(|error| self.unusable(&error))
+    }
+
+    fn unusable(&self, error: &dyn std::fmt::Display) -> CommandError {
+        CommandError::Usage(format!("the contexts file {}: {error}", self.0.display()))
+    }
+}
+
+fn replace(path: &Path, text: &str) -> io::Result<()> {
+    if let Some(folder) = path.parent() {
+        std::fs::create_dir_all(folder)?;
+    }
+    let new = path.with_extension("toml.new");
+    std::fs::write(&new, text)?;
+    std::fs::rename(&new, path)
+}
+
+/// The context that a command uses.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct InUse {
+    /// Its name.
+    pub name: String,
+    /// The context.
+    pub context: Context,
+    /// Whether `--context` names it on the command line.
+    pub named_by_flag: bool,
+}
+
+/// Chooses the context that a command uses: that of the flag, else that of the variable, else the current one. The
+/// current context is not used if the nodes are named in another way.
+///
+/// # Errors
+/// If there is no context of the name that was given.
+pub fn choose(
+    contexts: &Contexts,
+    flag: Option<&str>,
+    variable: Option<&str>,
+    nodes_are_named: bool,
+) -> Result<Option<InUse>, CommandError> {
+    let current = contexts.current.as_deref().filter(|_| !nodes_are_named);
+    let Some(name) = flag.or(variable).or(current) else {
+        return Ok(None);
+    };
+    let Some(context) = contexts.contexts.get(name) else {
+        return Err(unknown(name, contexts));
+    };
+    Ok(Some(InUse { name: name.to_owned(), context: context.clone(), named_by_flag: flag.is_some() }))
+}
+
+/// Returns how to call `chronikctl` for the same cluster. A suggested command may be run where another context is
+/// current.
+pub fn program(in_use: Option<&InUse>) -> String {
+    match in_use {
+        Some(in_use) if in_use.named_by_flag => {
+            CommandLine::new(CHRONIKCTL).option("--context", &in_use.name).to_string()
+        }
+        _ => CHRONIKCTL.to_owned(),
+    }
+}
+
+/// Returns the error for a context that does not exist.
+pub fn unknown(name: &str, contexts: &Contexts) -> CommandError {
+    let known: Vec<_> = contexts.contexts.keys().map(String::as_str).collect();
+    let hint = if known.is_empty() {
+        "none is defined yet; see \"chronikctl context add --help\"".to_owned()
+    } else {
+        format!("available contexts: {}", known.join(", "))
+    };
+    CommandError::Usage(format!("there is no context \"{name}\"; {hint}"))
+}
+
+/// Completes the environment: variables that are not set get the values of the context.
+///
+/// # Errors
+/// If the context's key file cannot be read.
+pub fn overlay(environment: Environment, in_use: &InUse) -> Result<Environment, CommandError> {
+    let Context { admin, api_key_file, ca_file, cert_file, key_file, .. } = &in_use.context;
+    let mut environment = environment.or("CHRONIK_ADMIN_URL", admin.join(","));
+    let files = [
+        ("CHRONIK_ADMIN_CA_FILE", ca_file),
+        ("CHRONIK_ADMIN_CERT_FILE", cert_file),
+        ("CHRONIK_ADMIN_KEY_FILE", key_file),
+    ];
+    for (name, file) in files {
+        if let Some(file) = file {
+            environment = environment.or(name, file.display().to_string());
+        }
+    }
+    let has_key =
+        environment.get("CHRONIK_ADMIN_API_KEY").or(environment.get("CHRONIK_ADMIN_API_KEY_FILE")).is_some();
+    let needed = api_key_file.as_ref().filter(|_| !has_key);
+    let Some(path) = needed else {
+        return Ok(environment);
+    };
+    let key = text_file::read(path).map_err(|error| {
+        let cause = if path.is_relative() && error.kind() == ErrorKind::NotFound {
+            format!("{error}; the path is relative, so repeat \"context add\" to store an absolute one")
+        } else {
+            text_file::explain(&error)
+        };
+        CommandError::NoKey(format!(
+            "context \"{}\" refers to the file {}: {cause}",
+            in_use.name,
+            path.display()
+        ))
+    })?;
+    Ok(environment.or("CHRONIK_ADMIN_API_KEY", key.trim()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn contexts() -> Contexts {
+        toml::from_str(
+            "current = \"dev\"\n[contexts.dev]\nadmin = [\"http://a:1\", \"http://b:1\"]\n\
+             [contexts.prod]\nadmin = [\"http://p:1\"]\nprotected = true\n",
+        )
+        .unwrap()
+    }
+
+    #[test]
+    fn flag_before_variable_before_current() {
+        let name = |flag, variable, named| {
+            choose(&contexts(), flag, variable, named).unwrap().map(|in_use| in_use.name)
+        };
+        assert_eq!(name(Some("prod"), Some("dev"), false).as_deref(), Some("prod"));
+        assert_eq!(name(None, Some("prod"), false).as_deref(), Some("prod"));
+        assert_eq!(name(None, None, false).as_deref(), Some("dev"));
+        assert_eq!(name(None, None, true), None);
+        assert_eq!(name(Some("prod"), None, true).as_deref(), Some("prod"));
+    }
+
+    #[test]
+    fn a_name_that_does_not_exist_is_never_ignored() {
+        let error = choose(&contexts(), None, Some("staging"), true).unwrap_err();
+        assert_eq!(error.to_string(), "there is no context \"staging\"; available contexts: dev, prod");
+        assert_eq!(error.exit_code(), 2);
+    }
+
+    #[test]
+    fn variables_win_over_the_context() {
+        let in_use = choose(&contexts(), None, None, false).unwrap().unwrap();
+        let overlaid = overlay(Environment::default(), &in_use).unwrap();
+        assert_eq!(overlaid.get("CHRONIK_ADMIN_URL"), Some("http://a:1,http://b:1"));
+        let set: Environment = [("CHRONIK_ADMIN_URL", "http://c:1")].into_iter().collect();
+        assert_eq!(overlay(set, &in_use).unwrap().get("CHRONIK_ADMIN_URL"), Some("http://c:1"));
+    }
+
+    #[test]
+    fn the_file_is_found_below_xdg_or_home_and_survives_a_round_trip() {
+        let path = |variables: &[(&str, &str)]| {
+            File::of(&variables.iter().copied().collect()).map(|file| file.path().display().to_string())
+        };
+        assert_eq!(
+            path(&[("XDG_CONFIG_HOME", "/x"), ("HOME", "/h")]).as_deref(),
+            Some("/x/chronik/contexts.toml")
+        );
+        assert_eq!(path(&[("HOME", "/h")]).as_deref(), Some("/h/.config/chronik/contexts.toml"));
+        assert_eq!(path(&[]), None);
+
+        let folder = tempfile::tempdir().unwrap();
+        let file = File(folder.path().join("deep/contexts.toml"));
+        assert_eq!(file.read().unwrap(), Contexts::default());
+        file.write(&contexts()).unwrap();
+        assert_eq!(file.read().unwrap(), contexts());
+    }
+
+    #[test]
+    fn a_misspelt_setting_is_refused() {
+        let error = toml::from_str::<Contexts>("[contexts.a]\nadmin = []\nreadonly = true\n").unwrap_err();
+        assert!(error.to_string().contains("readonly"), "{error}");
+    }
+    #[test]
+    fn commands_that_are_told_are_for_the_cluster_that_was_asked() {
+        let in_use =
+            |named_by_flag| InUse { name: "prod".into(), context: Context::default(), named_by_flag };
+        assert_eq!(program(Some(&in_use(true))), "chronikctl --context prod");
+        assert_eq!(program(Some(&in_use(false))), "chronikctl");
+        assert_eq!(program(None), "chronikctl");
+    }
+}

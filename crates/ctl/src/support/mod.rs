@@ -1,0 +1,19 @@
+//! What several commands share.
+//!
+//! Must never: import a command.
+
+pub(crate) mod call;
+pub(crate) mod client_metrics;
+pub(crate) mod completion;
+pub(crate) mod confirm;
+pub(crate) mod contexts;
+pub(crate) mod effect;
+pub(crate) mod input;
+pub(crate) mod kafka;
+pub(crate) mod preview;
+pub(crate) mod records;
+pub(crate) mod schema_registry;
+pub(crate) mod share_group;
+pub(crate) mod table;
+pub(crate) mod time;
+pub(crate) mod waiting;

@@ -1,0 +1,83 @@
+//! Prints the records that a share group has discarded, by partition and offset.
+
+use std::io::IsTerminal;
+
+use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::units::count;
+use chronik_common::admin::v1::{DiscardedRange, IsolationLevel, ReadRecordsRequest};
+
+use super::decode::{Parts, RecordDecoder};
+use super::print::{PrintArgs, Printer};
+use super::scan::INCOMPLETE;
+use super::{notify, stdout};
+use crate::support::call::Call;
+
+pub(crate) async fn print_discarded(
+    call: &Call<'_>,
+    common: &CommonArgs,
+    print: &PrintArgs,
+    ranges: &[DiscardedRange],
+) -> Result<Report, CommandError> {
+    let client = call.client(common)?;
+    let note = |message: &str| notify(call.session.console, !common.output.is_for_people(), message);
+    let mut missing: u64 =
+        ranges.iter().map(|range| range.last_offset.abs_diff(range.first_offset) + 1).sum();
+    let mut ranges: Vec<_> = ranges.iter().filter(|range| !range.deleted).collect();
+    ranges.sort_by_key(|range| (&range.topic, range.partition, range.first_offset));
+    for of_topic in ranges.chunk_by(|a, b| a.topic == b.topic) {
+        let topic = &of_topic[0].topic;
+        if of_topic.len() < ranges.len() && common.output.is_for_people() {
+            note(&format!("Topic {topic}:"));
+        }
+        let printer = Printer::new(print, common.output, topic, std::io::stdout().is_terminal())?;
+        let decoder =
+            if printer.decodes() && !print.no_decode { print.registry.decoder(call)? } else { None };
+        let mut decoder = decoder.map(|decoder| RecordDecoder::new(decoder, topic));
+        for range in of_topic {
+            let mut offset = range.first_offset;
+            while offset <= range.last_offset {
+                let page = client.read_records(topic, &request(range, offset)).await?;
+                for record in &page.records {
+                    let (mut parts, mut out) = (Parts::default(), Vec::new());
+                    if let Some(decoder) = &mut decoder {
+                        parts = decoder.decode(record).await;
+                        let failures = decoder.new_failures(record, &parts);
+                        failures
+                            .iter()
+                            .filter(|_| !printer.shows_reasons())
+                            .for_each(|failure| note(failure));
+                    }
+                    printer.print(record, &parts, &mut out)?;
+                    if !stdout::write(&out)? {
+                        return Ok(Report { text: String::new(), exit_code: 0 });
+                    }
+                }
+                missing = missing.saturating_sub(page.records.len() as u64);
+                if page.next_offset <= offset {
+                    break;
+                }
+                offset = page.next_offset;
+            }
+        }
+    }
+    if missing > 0 {
+        note(&format!(
+            "The log has no readable record at {}: deleted, compacted, undecodable, or a transaction marker.",
+            count(missing, "discarded offset")
+        ));
+    }
+    Ok(Report { text: String::new(), exit_code: if missing > 0 { INCOMPLETE } else { 0 } })
+}
+
+fn request(range: &DiscardedRange, offset: i64) -> ReadRecordsRequest {
+    let end = range.last_offset.saturating_add(1);
+    ReadRecordsRequest {
+        partition: range.partition,
+        offset,
+        end_offset: Some(end),
+        max_records: u32::try_from(end - offset).ok(),
+        // A group with `read_uncommitted` also receives, and discards, aborted records.
+        isolation: IsolationLevel::ReadUncommitted,
+        ..ReadRecordsRequest::default()
+    }
+}

@@ -1,0 +1,167 @@
+//! Turns a line of input into a record. Pure.
+//!
+//! Must never: quote the line in an error, because errors end up in logs.
+
+use chronik_common::admin::v1::{NewRecord, RecordBytes, RecordHeader};
+use clap::builder::NonEmptyStringValueParser;
+use clap::{Args, ValueEnum};
+use serde::de::IgnoredAny;
+use serde::{Deserialize, Deserializer};
+use serde_json::error::Category;
+
+use super::header;
+
+/// How lines become records.
+#[derive(Debug, Clone, Default, Args)]
+pub struct LineArgs {
+    /// Format of a line
+    #[arg(long, value_enum, ignore_case = true, default_value_t)]
+    pub format: LineFormat,
+
+    /// Key of every record that has none
+    #[arg(short, long, conflicts_with = "key_separator")]
+    pub key: Option<String>,
+
+    /// Text between the key and the value in a line; \t is a tab
+    #[arg(short = 'K', long, value_name = "TEXT", value_parser = NonEmptyStringValueParser::new())]
+    pub key_separator: Option<String>,
+
+    /// Header to add to every record; NAME alone has a null value; may be repeated
+    #[arg(short = 'H', long, value_name = "NAME[=VALUE]")]
+    pub header: Vec<String>,
+
+    /// Write empty keys and values as null, which deletes a key from a compacted topic
+    #[arg(short = 'Z', long)]
+    pub empty_as_null: bool,
+}
+
+/// The format of the input.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, ValueEnum)]
+pub enum LineFormat {
+    /// The line is the value
+    #[default]
+    Text,
+    /// The line is a record as "topic consume -o json" prints it; only "value" is required
+    Json,
+}
+
+/// A line of `topic consume -o json`.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct JsonLine {
+    #[serde(default, rename = "topic")]
+    _topic: IgnoredAny,
+    #[serde(default, rename = "offset")]
+    _offset: IgnoredAny,
+    #[serde(default, rename = "key_decoded")]
+    _key_decoded: IgnoredAny,
+    #[serde(default, rename = "value_decoded")]
+    _value_decoded: IgnoredAny,
+    partition: Option<i32>,
+    timestamp_ms: Option<i64>,
+    key: Option<RecordBytes>,
+    /// A tombstone must be explicit.
+    #[serde(deserialize_with = "required")]
+    value: Option<RecordBytes>,
+    #[serde(default)]
+    headers: Vec<RecordHeader>,
+}
+
+fn required<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<RecordBytes>, D::Error> {
+    Option::deserialize(deserializer)
+}
+
+/// A record, and its partition if the line names one.
+pub(crate) type Parsed = (NewRecord, Option<i32>);
+
+pub(crate) struct Parser {
+    format: LineFormat,
+    key: Option<RecordBytes>,
+    separator: Option<Vec<u8>>,
+    headers: Vec<RecordHeader>,
+    empty_as_null: bool,
+}
+
+impl Parser {
+    pub(crate) fn new(args: &LineArgs) -> Result<Self, String> {
+        if args.format == LineFormat::Json && (args.key_separator.is_some() || args.empty_as_null) {
+            return Err("--key-separator and --empty-as-null apply to --format text; remove them".into());
+        }
+        Ok(Self {
+            format: args.format,
+            key: args.key.as_deref().map(RecordBytes::from),
+            separator: args.key_separator.as_ref().map(|text| text.replace(r"\t", "\t").into_bytes()),
+            headers: args.header.iter().map(|text| header(text)).collect(),
+            empty_as_null: args.empty_as_null,
+        })
+    }
+
+    /// Returns `None` for a blank line between JSON lines.
+    pub(crate) fn parse(&self, line: &[u8]) -> Result<Option<Parsed>, String> {
+        let (mut record, partition) = match self.format {
+            LineFormat::Text => (self.text(line)?, None),
+            LineFormat::Json if line.trim_ascii().is_empty() => return Ok(None),
+            LineFormat::Json => json(line)?,
+        };
+        record.key = record.key.or_else(|| self.key.clone());
+        record.headers.extend(self.headers.iter().cloned());
+        Ok(Some((record, partition)))
+    }
+
+    fn text(&self, line: &[u8]) -> Result<NewRecord, String> {
+        let bytes = |part: &[u8]| (!(part.is_empty() && self.empty_as_null)).then(|| RecordBytes::from(part));
+        let Some(separator) = &self.separator else {
+            return Ok(NewRecord { value: bytes(line), ..NewRecord::default() });
+        };
+        let at = line.windows(separator.len()).position(|window| window == separator);
+        let at = at.ok_or("it does not contain the key separator")?;
+        Ok(NewRecord {
+            key: bytes(&line[..at]),
+            value: bytes(&line[at + separator.len()..]),
+            ..NewRecord::default()
+        })
+    }
+}
+
+fn json(line: &[u8]) -> Result<Parsed, String> {
+    let JsonLine { partition, timestamp_ms, key, value, headers, .. } =
+        serde_json::from_slice(line).map_err(|error| match error.classify() {
+            Category::Data => format!(
+                r#"it is not a record (column {}); use {{"key": "k", "value": "v"}}, optionally with partition, timestamp_ms and headers, where bytes are a string, null or {{"base64": "..."}}; to write the line itself as the value, use --format text"#,
+                error.column()
+            ),
+            _ => format!("it is not valid JSON (column {}); put each record in one line", error.column()),
+        })?;
+    if timestamp_ms.is_some_and(|ms| ms < -1) {
+        return Err("its timestamp_ms is negative".into());
+    }
+    Ok((NewRecord { timestamp_ms, key, value, headers }, partition))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn parse(args: &LineArgs, line: &str) -> Result<(Option<RecordBytes>, Option<RecordBytes>), String> {
+        let (record, _) = Parser::new(args)?.parse(line.as_bytes())?.unwrap();
+        Ok((record.key, record.value))
+    }
+
+    #[test]
+    fn text_is_split_at_the_first_separator() {
+        let args = LineArgs { key_separator: Some(r"\t".into()), ..LineArgs::default() };
+        assert_eq!(parse(&args, "k\tv\tw"), Ok((Some("k".into()), Some("v\tw".into()))));
+        assert_eq!(parse(&args, "k\t"), Ok((Some("k".into()), Some("".into()))));
+        assert!(parse(&args, "k").is_err());
+        assert_eq!(parse(&LineArgs { empty_as_null: true, ..args }, "k\t"), Ok((Some("k".into()), None)));
+    }
+
+    #[test]
+    fn json_needs_an_explicit_value_and_is_not_quoted_in_errors() {
+        let args = LineArgs { format: LineFormat::Json, ..LineArgs::default() };
+        assert_eq!(parse(&args, r#"{"topic": "t", "offset": 7, "value": null}"#), Ok((None, None)));
+        for line in [r#"{"key": "secret"}"#, r#"{"value": "", "secret": 1}"#, r#""secret""#, "secret"] {
+            assert!(!parse(&args, line).unwrap_err().contains("secret"), "{line}");
+        }
+    }
+}

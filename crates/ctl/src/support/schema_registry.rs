@@ -1,0 +1,145 @@
+//! The schema registry that a command uses, from flags, variables and the context, in this order.
+//!
+//! Must never: send a context's credentials to a registry other than the context's; store or print a password.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use chronik_common::admin::command::CommandError;
+use chronik_common::config::Environment;
+use chronik_schema::{Credentials, Decoder, RegistryConfig, check_url};
+use chronik_util::input::duration;
+use clap::{Args, ValueHint};
+use serde::{Deserialize, Serialize};
+
+use super::call::Call;
+use super::input::password_file;
+
+const DEFAULT_TIMEOUT: Duration = Duration::from_secs(5);
+const HEADING: &str = "Schema registry";
+const PASSWORD: &str = "CHRONIK_SCHEMA_REGISTRY_PASSWORD";
+
+/// How to reach a schema registry. A context stores these in its table `schema_registry`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Args, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct RegistrySettings {
+    /// Confluent-compatible registry for decoding Avro, Protobuf and JSON Schema; several URLs are tried in order
+    #[arg(id = "schema_registry", long = "schema-registry", value_name = "URLS", help_heading = HEADING)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub url: Option<String>,
+
+    /// User name for basic authentication
+    #[arg(id = "schema_registry_user", long = "schema-registry-user", value_name = "NAME", help_heading = HEADING)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub user: Option<String>,
+
+    /// File that holds the user's password
+    #[arg(id = "schema_registry_password_file", long = "schema-registry-password-file", value_name = "FILE")]
+    #[arg(value_hint = ValueHint::FilePath, help_heading = HEADING)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub password_file: Option<PathBuf>,
+
+    /// CA certificates for the registry's certificate [default: the system's]
+    #[arg(id = "schema_registry_ca_file", long = "schema-registry-ca-file", value_name = "FILE")]
+    #[arg(value_hint = ValueHint::FilePath, help_heading = HEADING)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub ca_file: Option<PathBuf>,
+
+    /// How long to wait for one response of the registry [default: 5s]
+    #[arg(id = "schema_registry_timeout", long = "schema-registry-timeout", value_name = "TIME")]
+    #[arg(help_heading = HEADING)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub timeout: Option<String>,
+}
+
+impl RegistrySettings {
+    pub(crate) fn is_empty(&self) -> bool {
+        *self == Self::default()
+    }
+
+    /// Checks what can be checked without reading a file.
+    pub(crate) fn check(&self) -> Result<(), String> {
+        match &self.url {
+            Some(url) => check_url(url)?,
+            None if self.is_empty() => {}
+            None => return Err("the schema registry has no URL; pass --schema-registry".into()),
+        }
+        self.timeout().map(drop)
+    }
+
+    /// Returns the decoder for these flags, or `None` if no registry is configured.
+    pub(crate) fn decoder(&self, call: &Call<'_>) -> Result<Option<Decoder>, CommandError> {
+        let context = call.in_use.map(|in_use| &in_use.context.schema_registry);
+        let config = self.config(call.session.environment, context);
+        config.and_then(|config| config.map(Decoder::new).transpose()).map_err(CommandError::Usage)
+    }
+
+    fn config(
+        &self,
+        environment: &Environment,
+        context: Option<&Self>,
+    ) -> Result<Option<RegistryConfig>, String> {
+        let mut settings = self.clone().or(Self::of_variables(environment));
+        if let Some(context) = context.filter(|context| settings.url.is_none() || settings.url == context.url)
+        {
+            settings = settings.or(context.clone());
+        }
+        let Some(urls) = settings.url.clone() else {
+            return self.check().map(|()| None);
+        };
+        let password = match (environment.get(PASSWORD), &settings.password_file) {
+            (Some(password), _) if self.password_file.is_none() => Some(password.to_owned()),
+            (_, Some(file)) => Some(
+                password_file(file).map_err(|why| format!("the schema registry's password file {why}"))?,
+            ),
+            (_, None) => None,
+        };
+        let credentials = match (settings.user.clone(), password) {
+            (Some(user), Some(password)) => Some(Credentials { user, password }),
+            (None, None) => None,
+            (Some(_), None) => {
+                return Err(format!(
+                    "the schema registry's user has no password; pass --schema-registry-password-file or set {PASSWORD}"
+                ));
+            }
+            (None, Some(_)) => {
+                return Err("the schema registry's password has no user; pass --schema-registry-user".into());
+            }
+        };
+        Ok(Some(RegistryConfig {
+            urls,
+            credentials,
+            timeout: settings.timeout()?,
+            ca_file: settings.ca_file,
+        }))
+    }
+
+    fn of_variables(environment: &Environment) -> Self {
+        let get =
+            |suffix: &str| environment.get(&format!("CHRONIK_SCHEMA_REGISTRY_{suffix}")).map(str::to_owned);
+        Self {
+            url: get("URL"),
+            user: get("USER"),
+            password_file: get("PASSWORD_FILE").map(PathBuf::from),
+            ca_file: get("CA_FILE").map(PathBuf::from),
+            timeout: get("TIMEOUT"),
+        }
+    }
+
+    fn or(self, other: Self) -> Self {
+        Self {
+            url: self.url.or(other.url),
+            user: self.user.or(other.user),
+            password_file: self.password_file.or(other.password_file),
+            ca_file: self.ca_file.or(other.ca_file),
+            timeout: self.timeout.or(other.timeout),
+        }
+    }
+
+    fn timeout(&self) -> Result<Duration, String> {
+        match self.timeout.as_deref().map_or(Ok(DEFAULT_TIMEOUT), duration) {
+            Ok(Duration::ZERO) => Err("--schema-registry-timeout must be above 0, such as 5s".into()),
+            parsed => parsed.map_err(|why| format!("--schema-registry-timeout: {why}")),
+        }
+    }
+}

@@ -1,0 +1,55 @@
+//! What the commands share that poll the cluster until it has finished some work.
+
+use std::time::Duration;
+
+use chronik_common::admin::AdminError;
+use chronik_common::admin::command::{CommandError, Console};
+use tokio::time::{Instant, sleep};
+
+use crate::commands::health::{INTERRUPTED, TIMED_OUT, deadline_in, until};
+
+const PAUSE: Duration = Duration::from_millis(500);
+/// How long a request is repeated while no node responds, or none has a metadata leader.
+const RETRY_FOR: Duration = Duration::from_secs(30);
+
+/// Repeats a request that fails while the cluster elects a leader.
+pub(crate) async fn retried<T, F: Future<Output = Result<T, AdminError>>>(
+    request: impl Fn() -> F,
+) -> Result<T, AdminError> {
+    let started = Instant::now();
+    loop {
+        match request().await {
+            Err(error) if error.is_passing() && started.elapsed() < RETRY_FOR => sleep(PAUSE).await,
+            response => return response,
+        }
+    }
+}
+
+/// Repeats `poll` as long as it returns a line of progress. Returns an exit code if `timeout` seconds pass first, or the
+/// user interrupts.
+pub(crate) async fn follow(
+    console: &dyn Console,
+    timeout: Option<u64>,
+    mut poll: impl AsyncFnMut() -> Result<Option<String>, CommandError>,
+) -> Result<Option<u8>, CommandError> {
+    let polls = async {
+        let mut shown = String::new();
+        while let Some(line) = poll().await? {
+            if line != shown {
+                console.progress(&line);
+                shown = line;
+            }
+            sleep(PAUSE).await;
+        }
+        Ok(None)
+    };
+    let outcome = tokio::select! {
+        outcome = polls => outcome,
+        () = until(timeout.map(deadline_in)) => Ok(Some(TIMED_OUT)),
+        () = console.interrupted() => Ok(Some(INTERRUPTED)),
+    };
+    if console.rewrites() {
+        console.progress("");
+    }
+    outcome
+}
