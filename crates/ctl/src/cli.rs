@@ -9,6 +9,7 @@ use chronik_common::admin::command::{
 use chronik_common::config::Environment;
 use clap::parser::ValueSource;
 use clap::{ArgMatches, CommandFactory, FromArgMatches, Parser, Subcommand};
+use clap_complete::CompleteEnv;
 
 use crate::commands::acl::AclCommand;
 use crate::commands::apply::{ApplyArgs, DiffArgs, ExportArgs};
@@ -18,6 +19,7 @@ use crate::commands::backup::BackupCommand;
 use crate::commands::cert::CertCommand;
 use crate::commands::client::ClientCommand;
 use crate::commands::cluster::ClusterCommand;
+use crate::commands::completions::CompletionsArgs;
 use crate::commands::config::ConfigCommand;
 use crate::commands::context::{ContextCommand, SELECTION_HELP};
 use crate::commands::debug::DebugCommand;
@@ -31,10 +33,11 @@ use crate::commands::link::LinkCommand;
 use crate::commands::node::NodeCommand;
 use crate::commands::node::restart_plan::RestartPlanArgs;
 use crate::commands::partition::PartitionCommand;
+use crate::commands::promote::PromoteArgs;
 use crate::commands::quota::QuotaCommand;
 use crate::commands::raft::RaftCommand;
 use crate::commands::recover::RecoverArgs;
-use crate::commands::restore::{PromoteArgs, RestoreArgs};
+use crate::commands::restore::RestoreArgs;
 use crate::commands::top::TopArgs;
 use crate::commands::topic::{self, TopicCommand};
 use crate::commands::traffic::TrafficArgs;
@@ -43,9 +46,8 @@ use crate::commands::undo::UndoArgs;
 use crate::commands::user::UserCommand;
 use crate::commands::why::WhyArgs;
 use crate::support::call::Call;
-use crate::support::completion::{self, CompletionsArgs};
 use crate::support::contexts::{self, Contexts, File, InUse, choose, overlay};
-use crate::support::input;
+use crate::support::{completion, input};
 
 /// Inspect and manage a Chronik cluster.
 #[derive(Debug, Parser)]
@@ -156,6 +158,11 @@ pub enum Command {
     /// The script calls chronikctl, which must be in PATH. It also completes the names of topics, groups,
     /// nodes, partitions and operations, which it fetches from the cluster.
     Completions(CompletionsArgs),
+}
+
+/// Answers a shell that asks for candidates through the variable `COMPLETE`, and then ends the process.
+pub fn complete_if_asked() {
+    CompleteEnv::with_factory(|| completion::with_all_candidates(Cli::command())).complete();
 }
 
 /// Runs a command line and prints the result: data goes to standard output, errors go to standard error, and the exit

@@ -7,6 +7,7 @@
 mod cli;
 mod commands;
 mod support;
+#[cfg(test)]
+mod tests;
 
-pub use cli::{Cli, Command, run};
-pub use support::completion::complete_if_asked;
+pub use cli::{Cli, Command, complete_if_asked, run};

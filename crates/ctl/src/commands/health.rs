@@ -1,7 +1,5 @@
 //! `health`: whether the cluster is healthy and, if not, why, where, and what to do.
 
-use std::time::Duration;
-
 use chronik_common::admin::command::{CommandError, CommonArgs, Output, Report, present};
 use chronik_common::admin::units::{duration, grouped, seconds_between};
 use chronik_common::admin::v1::{Finding, HealthReport, Severity, Verdict};
@@ -10,17 +8,13 @@ use chronik_common::now_ms;
 use chronik_common::screen::{hanging, line};
 use chronik_util::input::seconds;
 use clap::Args;
-use tokio::time::{Instant, sleep_until};
 
 use crate::support::call::{Call, answer, help_end};
 use crate::support::table::word;
+use crate::support::waiting::{INTERRUPTED, TIMED_OUT, deadline_in, ended_with, until};
 
 /// The exit code for a cluster that is not healthy.
 const UNHEALTHY: u8 = 10;
-/// The exit code of a wait that took too long.
-pub(crate) const TIMED_OUT: u8 = 11;
-/// The exit code of a wait that was interrupted.
-pub(crate) const INTERRUPTED: u8 = 130;
 
 /// The arguments of `health`.
 #[derive(Debug, Clone, Args)]
@@ -110,22 +104,6 @@ impl HealthArgs {
         let output = if self.common.output == Output::Name { Output::Table } else { self.common.output };
         present(output, "Health", health, |width| render(health, now_ms(), next, width), Vec::new)
     }
-}
-
-pub(crate) fn ended_with(exit_code: u8) -> Report {
-    Report { text: String::new(), exit_code }
-}
-
-pub(crate) async fn until(deadline: Option<Instant>) {
-    match deadline {
-        Some(deadline) => sleep_until(deadline).await,
-        None => std::future::pending().await,
-    }
-}
-
-/// Returns the end of a timeout that starts now. The clock overflows with the largest ones, so they end after 136 years.
-pub(crate) fn deadline_in(seconds: u64) -> Instant {
-    Instant::now() + Duration::from_secs(seconds.min(u32::MAX.into()))
 }
 
 fn exit_code(health: &HealthReport) -> u8 {

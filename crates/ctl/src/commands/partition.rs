@@ -12,6 +12,7 @@ use clap::{Args, Subcommand, ValueEnum};
 use crate::commands::raft;
 use crate::support::call::{Call, answer, help_end};
 use crate::support::confirm::{self, ChangeArgs, Risk};
+use crate::support::input::topic_partition;
 use crate::support::table::{Column, facts, ids, known, missing, more, number, render, text, whole};
 use crate::support::{completion, time};
 
@@ -180,16 +181,6 @@ pub struct MoveArgs {
     /// Connection and output options.
     #[command(flatten)]
     pub common: CommonArgs,
-}
-
-/// Reads a topic and a partition's number. The last dash separates them, because the name of a topic may contain
-/// dashes.
-pub(crate) fn topic_partition(text: &str) -> Result<(String, i32), String> {
-    let parsed = text.rsplit_once('-').and_then(|(topic, number)| Some((topic, number.parse().ok()?)));
-    match parsed {
-        Some((topic, partition)) if !topic.is_empty() => Ok((topic.to_owned(), partition)),
-        _ => Err(format!("\"{text}\" is not a partition; use TOPIC-NUMBER, such as orders-3")),
-    }
 }
 
 impl PartitionCommand {
@@ -450,13 +441,5 @@ pub(crate) mod tests {
             at_each_width(|width| describe(&partitions()[0], width))
         );
         insta::assert_snapshot!("partition_describe_leaderless", describe(&partitions()[1], Some(80)));
-    }
-
-    #[test]
-    fn the_last_dash_counts() {
-        assert_eq!(topic_partition("my-topic-3"), Ok(("my-topic".into(), 3)));
-        for wrong in ["orders", "orders-", "-3", "orders-x", ""] {
-            assert!(topic_partition(wrong).unwrap_err().contains("orders-3"), "{wrong}");
-        }
     }
 }

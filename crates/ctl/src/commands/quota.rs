@@ -10,12 +10,12 @@ use chronik_common::admin::v1::{
 };
 use clap::{Args, Subcommand};
 
-use crate::commands::undo;
 use crate::support::call::{Call, answer, help_end};
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::input::quota_limit;
 use crate::support::preview::validate;
 use crate::support::table::{Column, number, render, text, whole};
+use crate::support::undo;
 
 /// The subcommands for quotas.
 #[derive(Debug, Clone, Subcommand)]

@@ -105,7 +105,7 @@ impl TopArgs {
 
     fn options(self, call: &Call<'_>) -> TopOptions {
         // The dashboard is needed in an outage, so it starts even if the registry's settings are wrong.
-        let decoder = self.registry.decoder(call).unwrap_or_else(|error| {
+        let decoder = call.decoder(&self.registry).unwrap_or_else(|error| {
             call.session.console.note(&format!("Records are not decoded: {error}"));
             None
         });

@@ -1,16 +1,16 @@
 //! `undo`: reverts an audited change.
 
-use chronik_common::admin::AdminClient;
-use chronik_common::admin::command::{CommandError, CommonArgs, Output, Report};
+use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::units::{bytes, count};
 use chronik_common::admin::v1::{Effect, UndoAnswer, UndoOutcome, UndoReport, UndoRequest};
-use chronik_common::screen::{hanging, line, paragraph, width};
+use chronik_common::screen::{hanging, width};
 use clap::Args;
 
 use crate::support::call::{Call, answer, help_end};
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::preview::{self, Preview, Warning};
 use crate::support::table::{Column, facts, known, prose, render, text};
+use crate::support::undo::with_hint;
 use crate::support::{completion, effect, time};
 
 /// The arguments of `undo`.
@@ -68,27 +68,6 @@ fn verdict(report: &UndoReport) -> &'static str {
         }
         UndoOutcome::Unknown => "\nThe values are restored. Whether records are missing is unknown.\n",
     }
-}
-
-/// Appends the commands that undo the client's change, for a person at a terminal. Output for scripts stays as it is.
-pub(crate) fn with_hint(
-    mut report: Report,
-    call: &Call<'_>,
-    client: &AdminClient,
-    common: &CommonArgs,
-) -> Report {
-    let ids = client.undoable();
-    if ids.is_empty()
-        || !call.session.console.is_attended()
-        || !matches!(common.output, Output::Table | Output::Wide)
-    {
-        return report;
-    }
-    paragraph(&mut report.text, format_args!("To undo this:"));
-    for id in ids {
-        line(&mut report.text, format_args!("  {}", call.session.command(&format!("undo {id}"), common)));
-    }
-    report
 }
 
 const TABLE: [Column; 3] = [text("VALUE", 0), prose("FROM", 0), prose("TO", 0)];

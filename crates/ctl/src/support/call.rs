@@ -2,10 +2,12 @@
 
 use chronik_common::admin::AdminClient;
 use chronik_common::admin::command::{CommandError, CommonArgs, HELP_END, Report, Session, present};
+use chronik_schema::Decoder;
 use serde::Serialize;
 
 use super::confirm::{self, ChangeArgs, Risk};
 use super::contexts::InUse;
+use super::schema_registry::RegistrySettings;
 
 /// What a command gets from its caller.
 pub struct Call<'c> {
@@ -19,6 +21,11 @@ impl Call<'_> {
     /// Returns a client for the nodes that flags, variables, context and configuration name, in this order.
     pub fn client(&self, common: &CommonArgs) -> Result<AdminClient, CommandError> {
         common.client(self.session.environment)
+    }
+
+    /// Returns a decoder for the schema registry that flags, variables or the context name, if any does.
+    pub fn decoder(&self, flags: &RegistrySettings) -> Result<Option<Decoder>, CommandError> {
+        flags.decoder(self.session.environment, self.in_use.map(|in_use| &in_use.context.schema_registry))
     }
 
     /// Lets a change pass, or returns why not; see [`confirm::pass`].

@@ -1,4 +1,4 @@
-//! Completion: scripts for shells, and live candidates from the cluster.
+//! The candidates for shell completion, most of which come from the cluster.
 //!
 //! A shell waits while candidates are collected. So this never takes longer than [`TIMEOUT`], and a failure only means
 //! that there are no candidates.
@@ -10,72 +10,24 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use chronik_acl::Operation;
-use chronik_common::admin::command::{CommonArgs, Report};
+use chronik_common::admin::command::CommonArgs;
 use chronik_common::admin::v1::TransactionState;
 use chronik_common::admin::{AdminClient, AdminError};
 use chronik_common::config::Environment;
-use clap::{Args, CommandFactory, ValueEnum};
-use clap_complete::CompleteEnv;
 use clap_complete::engine::{ArgValueCandidates, CompletionCandidate};
 
-use super::call::help_end;
 use super::contexts::{File, choose, overlay};
-use crate::cli::Cli;
 
 /// How long a shell may be kept waiting.
 const TIMEOUT: Duration = Duration::from_millis(300);
 
-/// The arguments of `completions`.
-#[derive(Debug, Clone, Args)]
-#[command(after_help = help_end(&[
-    "completions bash > /etc/bash_completion.d/chronikctl",
-    "completions zsh > ~/.zfunc/_chronikctl",
-    "completions fish > ~/.config/fish/completions/chronikctl.fish",
-]))]
-pub struct CompletionsArgs {
-    /// Shell to generate the script for
-    #[arg(value_enum, ignore_case = true)]
-    pub shell: Shell,
-}
-
-/// A shell that supports dynamic completion.
-#[derive(Debug, Clone, Copy, ValueEnum)]
-#[expect(clippy::enum_variant_names, reason = "PowerShell is called so")]
-pub enum Shell {
-    Bash,
-    Elvish,
-    Fish,
-    #[value(name = "powershell")]
-    PowerShell,
-    Zsh,
-}
-
-impl CompletionsArgs {
-    pub(crate) fn run(&self) -> Report {
-        let script = match self.shell {
-            Shell::Bash => include_str!("../../../../completions/chronikctl.bash"),
-            Shell::Elvish => include_str!("../../../../completions/chronikctl.elv"),
-            Shell::Fish => include_str!("../../../../completions/chronikctl.fish"),
-            Shell::PowerShell => include_str!("../../../../completions/_chronikctl.ps1"),
-            Shell::Zsh => include_str!("../../../../completions/_chronikctl"),
-        };
-        Report { text: script.to_owned(), exit_code: 0 }
-    }
-}
-
-/// Answers a shell that asks for candidates through the variable `COMPLETE`, and then ends the process.
-pub fn complete_if_asked() {
-    CompleteEnv::with_factory(with_all_candidates).complete();
-}
-
 /// Adds candidates to the commands that `chronik-server cluster` has as well, since their definitions cannot refer to
 /// this module.
-fn with_all_candidates() -> clap::Command {
+pub(crate) fn with_all_candidates(root: clap::Command) -> clap::Command {
     let id_of =
         |running| move |command: clap::Command| command.mut_arg("id", |id| id.add(operations(running)));
     let with_nodes = |command: clap::Command| command.mut_arg("node_id", |id| id.add(nodes()));
-    Cli::command()
-        .mut_subcommand("remove-node", with_nodes)
+    root.mut_subcommand("remove-node", with_nodes)
         .mut_subcommand("node", |command| command.mut_subcommand("remove", with_nodes))
         .mut_subcommand("operation", |command| {
             command

@@ -114,6 +114,16 @@ fn conversion(typed: &str, name: &str, value: u64) -> Option<String> {
     Some(format!("{typed} is read as {value} ({readable})."))
 }
 
+/// Reads a topic and a partition's number. The last dash separates them, because the name of a topic may contain
+/// dashes.
+pub(crate) fn topic_partition(text: &str) -> Result<(String, i32), String> {
+    let parsed = text.rsplit_once('-').and_then(|(topic, number)| Some((topic, number.parse().ok()?)));
+    match parsed {
+        Some((topic, partition)) if !topic.is_empty() => Ok((topic.to_owned(), partition)),
+        _ => Err(format!("\"{text}\" is not a partition; use TOPIC-NUMBER, such as orders-3")),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -166,6 +176,14 @@ mod tests {
                 quota_rate(typed).is_err() && quota_limit("request_percentage", typed).is_err(),
                 "{typed}"
             );
+        }
+    }
+
+    #[test]
+    fn the_last_dash_counts() {
+        assert_eq!(topic_partition("my-topic-3"), Ok(("my-topic".into(), 3)));
+        for wrong in ["orders", "orders-", "-3", "orders-x", ""] {
+            assert!(topic_partition(wrong).unwrap_err().contains("orders-3"), "{wrong}");
         }
     }
 }

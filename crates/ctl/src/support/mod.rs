@@ -16,4 +16,5 @@ pub(crate) mod schema_registry;
 pub(crate) mod share_group;
 pub(crate) mod table;
 pub(crate) mod time;
+pub(crate) mod undo;
 pub(crate) mod waiting;

@@ -12,7 +12,6 @@ use chronik_util::input::duration;
 use clap::{Args, ValueHint};
 use serde::{Deserialize, Serialize};
 
-use super::call::Call;
 use super::input::password_file;
 
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(5);
@@ -68,9 +67,12 @@ impl RegistrySettings {
     }
 
     /// Returns the decoder for these flags, or `None` if no registry is configured.
-    pub(crate) fn decoder(&self, call: &Call<'_>) -> Result<Option<Decoder>, CommandError> {
-        let context = call.in_use.map(|in_use| &in_use.context.schema_registry);
-        let config = self.config(call.session.environment, context);
+    pub(crate) fn decoder(
+        &self,
+        environment: &Environment,
+        context: Option<&Self>,
+    ) -> Result<Option<Decoder>, CommandError> {
+        let config = self.config(environment, context);
         config.and_then(|config| config.map(Decoder::new).transpose()).map_err(CommandError::Usage)
     }
 

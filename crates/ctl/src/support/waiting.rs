@@ -3,10 +3,13 @@
 use std::time::Duration;
 
 use chronik_common::admin::AdminError;
-use chronik_common::admin::command::{CommandError, Console};
-use tokio::time::{Instant, sleep};
+use chronik_common::admin::command::{CommandError, Console, Report};
+use tokio::time::{Instant, sleep, sleep_until};
 
-use crate::commands::health::{INTERRUPTED, TIMED_OUT, deadline_in, until};
+/// The exit code of a wait that took too long.
+pub(crate) const TIMED_OUT: u8 = 11;
+/// The exit code of a wait that was interrupted.
+pub(crate) const INTERRUPTED: u8 = 130;
 
 const PAUSE: Duration = Duration::from_millis(500);
 /// How long a request is repeated while no node responds, or none has a metadata leader.
@@ -52,4 +55,20 @@ pub(crate) async fn follow(
         console.progress("");
     }
     outcome
+}
+
+pub(crate) fn ended_with(exit_code: u8) -> Report {
+    Report { text: String::new(), exit_code }
+}
+
+pub(crate) async fn until(deadline: Option<Instant>) {
+    match deadline {
+        Some(deadline) => sleep_until(deadline).await,
+        None => std::future::pending().await,
+    }
+}
+
+/// Returns the end of a timeout that starts now. The clock overflows with the largest ones, so they end after 136 years.
+pub(crate) fn deadline_in(seconds: u64) -> Instant {
+    Instant::now() + Duration::from_secs(seconds.min(u32::MAX.into()))
 }

@@ -14,10 +14,10 @@ use clap::{Args, Subcommand, ValueEnum};
 use entries::{EntryArgs, ResourceArgs, principal};
 use serde::Serialize;
 
-use crate::commands::undo;
 use crate::support::call::{Call, answer, help_end};
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::table::{Column, prose, render, text, word};
+use crate::support::undo;
 
 /// The subcommands for access control lists.
 #[derive(Debug, Clone, Subcommand)]

@@ -11,8 +11,11 @@ use chronik_common::admin::v1::{Acls, TopicDefinition, TopicDetail};
 use chronik_common::admin::{AdminClient, AdminError};
 use futures::{StreamExt, stream};
 
-use super::IN_FLIGHT;
 use super::state::{Section, State, Topic};
+
+/// How many requests are in flight at once. A node accepts 128 admin connections.
+pub(super) const IN_FLIGHT: usize = 32;
+
 use crate::support::table::word;
 
 /// Reads these sections. On an older node the settings of each topic cost a request, so they are read only if `needs_details` says so.

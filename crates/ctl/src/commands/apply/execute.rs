@@ -20,7 +20,7 @@ use chronik_common::admin::{AdminClient, AdminError};
 use futures::{FutureExt, StreamExt, future, stream};
 use tokio::signal::unix::{SignalKind, signal};
 
-use super::IN_FLIGHT;
+use super::cluster::IN_FLIGHT;
 use super::file::File;
 use super::plan::{Change, Plan, Status, Step};
 

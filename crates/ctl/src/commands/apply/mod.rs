@@ -36,8 +36,6 @@ use crate::support::call::{Call, answer, help_end};
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::preview::{Warning, later_losses};
 
-/// How many requests are in flight at once. A node accepts 128 admin connections.
-const IN_FLIGHT: usize = 32;
 /// The largest file, in bytes.
 const MAX_FILE: u64 = 64 << 20;
 /// The exit code of a `diff` that finds a difference, and of a dry run that finds a blocker.

@@ -7,6 +7,7 @@
 
 mod collect;
 mod facts;
+mod finding;
 mod judge;
 mod listeners;
 mod needs;

@@ -3,7 +3,8 @@
 use chronik_common::admin::units::bytes;
 use chronik_common::screen::hanging;
 
-use super::judge::{Assessment, Finding, Verdict};
+use super::finding::{Finding, Verdict};
+use super::judge::Assessment;
 use super::needs::Needs;
 
 /// How many names a finding shows, unless everything was asked for.

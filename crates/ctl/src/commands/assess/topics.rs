@@ -6,7 +6,7 @@ use chronik_metadata::{ConfigError, Effect, REMOTE_STORAGE_ENABLE, built_in, eff
 use serde::Serialize;
 
 use super::facts::{Facts, Topic};
-use super::judge::{Finding, Verdict};
+use super::finding::{Finding, Verdict};
 
 /// The setting that decides which records remain, and which other settings matter.
 const CLEANUP_POLICY: &str = "cleanup.policy";

@@ -5,10 +5,10 @@ use chronik_common::admin::v1::CopyOffsetsRequest;
 use chronik_common::screen::width;
 use clap::Args;
 
-use crate::commands::{group, undo};
+use super::offsets::{new_offsets, offsets_report};
 use crate::support::call::{Call, help_end};
-use crate::support::completion;
 use crate::support::confirm::{ChangeArgs, Risk};
+use crate::support::{completion, undo};
 
 /// The arguments of `group copy-offsets`.
 #[derive(Debug, Clone, Args)]
@@ -50,12 +50,12 @@ impl CopyArgs {
         };
         if call.decides(&self.change) {
             let plan = client.copy_offsets(&self.target, &request).await?;
-            call.session.console.note(&group::new_offsets(&plan, true, width()));
+            call.session.console.note(&new_offsets(&plan, true, width()));
         }
         call.pass(&self.change, &effect, Risk::Destructive)?;
         request.dry_run = self.change.dry_run;
         let copied = client.copy_offsets(&self.target, &request).await?;
-        let report = group::offsets_report(&self.common, "OffsetsCopied", &copied, request.dry_run)?;
+        let report = offsets_report(&self.common, "OffsetsCopied", &copied, request.dry_run)?;
         Ok(undo::with_hint(report, call, &client, &self.common))
     }
 }

@@ -2,32 +2,35 @@
 
 mod copy_offsets;
 mod discarded;
+mod offsets;
 mod pause;
 mod redeliver;
+mod reset;
 mod selection;
+mod skip;
 
 use std::cmp::Reverse;
 
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::units::{count, duration, seconds_between};
 use chronik_common::admin::v1::{
-    DeleteGroupRequest, GroupDescription, GroupDetail, GroupListing, GroupPartition, OffsetChange,
-    OffsetsAnswer, PARTLY_PAUSED, ResetOffsetsRequest, ResetTo,
+    DeleteGroupRequest, GroupDescription, GroupDetail, GroupListing, GroupPartition, PARTLY_PAUSED,
 };
 use chronik_common::now_ms;
-use chronik_common::screen::{line, paragraph, width};
+use chronik_common::screen::line;
 use clap::{Args, Subcommand};
 use serde::Serialize;
 
 use self::copy_offsets::CopyArgs;
 use self::discarded::DiscardedArgs;
-use self::pause::{PauseArgs, SkipArgs};
+use self::pause::PauseArgs;
 use self::redeliver::RedeliverArgs;
-use crate::commands::undo;
+use self::reset::ResetArgs;
+use self::skip::SkipArgs;
 use crate::support::call::{Call, answer, help_end};
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::table::{Column, facts, known, missing, number, prose, quantity, render, text};
-use crate::support::{completion, share_group, time};
+use crate::support::{completion, share_group, undo};
 
 /// The subcommands for consumer groups.
 #[derive(Debug, Clone, Subcommand)]
@@ -76,71 +79,6 @@ pub struct DescribeArgs {
     pub common: CommonArgs,
 }
 
-/// The arguments of `group reset-offsets`.
-#[derive(Debug, Clone, Args)]
-#[command(after_help = help_end(&[
-    "group reset-offsets billing --to-earliest --dry-run",
-    "group reset-offsets billing --topic orders --partitions 0,3 --to-offset 1200",
-    "group reset-offsets billing --to-time 2h --yes",
-    "group reset-offsets billing --to-time 10m --live",
-    "group reset-offsets new-service --topic orders --to-latest",
-]))]
-pub struct ResetArgs {
-    /// Name of the group
-    #[arg(add = completion::groups())]
-    pub group: String,
-
-    /// Only this topic; may be repeated. Required for a group that does not exist yet
-    #[arg(long = "topic", value_name = "TOPIC", add = completion::topics())]
-    pub topics: Vec<String>,
-
-    /// Only these partitions of a single topic, separated by commas
-    #[arg(long, value_name = "NUMBERS", value_delimiter = ',', requires = "topics")]
-    pub partitions: Vec<i32>,
-
-    /// Also while the group has members, which continue at the new offsets; not for classic groups
-    #[arg(long)]
-    pub live: bool,
-
-    /// Where to.
-    #[command(flatten)]
-    pub to: To,
-
-    /// Dry-run and confirmation options.
-    #[command(flatten)]
-    pub change: ChangeArgs,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
-}
-
-/// Where offsets are reset to: one of them.
-#[derive(Debug, Clone, Args)]
-#[group(required = true, multiple = false)]
-#[expect(clippy::struct_field_names, reason = "they are the names of the flags")]
-pub struct To {
-    /// To the start of the log
-    #[arg(long)]
-    pub to_earliest: bool,
-
-    /// To the end of the log
-    #[arg(long)]
-    pub to_latest: bool,
-
-    /// To this offset
-    #[arg(long, value_name = "OFFSET")]
-    pub to_offset: Option<i64>,
-
-    /// By this many records: forward, or back if negative
-    #[arg(long, value_name = "N", allow_hyphen_values = true)]
-    pub shift_by: Option<i64>,
-
-    /// To the first record at or after a time, such as 2026-11-28T08:00:00Z, or 2h for two hours ago
-    #[arg(long, value_name = "TIME", value_parser = time::since)]
-    pub to_time: Option<i64>,
-}
-
 /// The arguments of `group delete`.
 #[derive(Debug, Clone, Args)]
 #[command(after_help = help_end(&["group delete billing"]))]
@@ -156,19 +94,6 @@ pub struct DeleteArgs {
     /// Connection and output options.
     #[command(flatten)]
     pub common: CommonArgs,
-}
-
-impl To {
-    /// Returns where to reset the offsets to; `None` if no flag says so.
-    fn target(&self) -> Option<ResetTo> {
-        let earliest = self.to_earliest.then_some(ResetTo::Earliest);
-        let latest = self.to_latest.then_some(ResetTo::Latest);
-        earliest
-            .or(latest)
-            .or(self.to_offset.map(ResetTo::Offset))
-            .or(self.shift_by.map(ResetTo::ShiftBy))
-            .or(self.to_time.map(ResetTo::TimestampMs))
-    }
 }
 
 impl GroupCommand {
@@ -221,63 +146,6 @@ impl DescribeArgs {
         let table = |width| describe(&group, now_ms(), width) + &paused + &next.unwrap_or_default();
         answer(&self.common, "Group", &group, table, || vec![self.group.clone()])
     }
-}
-
-impl ResetArgs {
-    async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let Some(to) = self.to.target() else {
-            return Err(CommandError::Usage("specify a target, such as --to-earliest".into()));
-        };
-        if !self.partitions.is_empty() && self.topics.len() != 1 {
-            return Err(CommandError::Usage("--partitions needs exactly one --topic".into()));
-        }
-        let client = call.client(&self.common)?;
-        let mut request = ResetOffsetsRequest {
-            topics: (!self.topics.is_empty()).then_some(self.topics),
-            partitions: (!self.partitions.is_empty()).then_some(self.partitions),
-            to,
-            dry_run: true,
-            reason: self.change.intent.reason.clone(),
-        };
-        let send = async |request: &ResetOffsetsRequest| {
-            if self.live {
-                client.reset_live_offsets(&self.group, request).await
-            } else {
-                client.set_offsets(&self.group, request).await
-            }
-        };
-        if call.decides(&self.change) {
-            let plan = send(&request).await?;
-            call.session.console.note(&new_offsets(&plan, true, width()));
-        }
-        call.pass(&self.change, &format!("set the offsets of group {}", self.group), Risk::Destructive)?;
-        request.dry_run = self.change.dry_run;
-        let reset = send(&request).await?;
-        let report = offsets_report(&self.common, "OffsetsReset", &reset, request.dry_run)?;
-        Ok(undo::with_hint(report, call, &client, &self.common))
-    }
-}
-
-/// Renders the result of resetting or copying offsets.
-pub(crate) fn offsets_report(
-    common: &CommonArgs,
-    kind: &str,
-    set: &OffsetsAnswer,
-    dry_run: bool,
-) -> Result<Report, CommandError> {
-    let names = || set.changes.iter().map(|c| format!("{}-{}", c.topic, c.partition)).collect();
-    let note = if dry_run { "\nNothing was changed: this was a dry run.\n" } else { "" };
-    answer(common, kind, set, |width| new_offsets(set, dry_run, width) + note, names)
-}
-
-/// Renders the new offsets of a group, and says whether they create it.
-pub(crate) fn new_offsets(set: &OffsetsAnswer, is_plan: bool, width: Option<u16>) -> String {
-    let mut out = changes(&set.changes, width);
-    if set.creates_group {
-        let verb = if is_plan { "does not exist: this creates it" } else { "was created" };
-        paragraph(&mut out, format_args!("Group {} {verb}.", set.group));
-    }
-    out
 }
 
 /// The result of a deletion.
@@ -449,46 +317,6 @@ fn name(partition: &GroupPartition) -> String {
     format!("{}-{}", partition.topic, partition.partition)
 }
 
-fn changes(changes: &[OffsetChange], width: Option<u16>) -> String {
-    let rows: Vec<_> = changes
-        .iter()
-        .map(|c| {
-            vec![
-                format!("{}-{}", c.topic, c.partition),
-                known(c.from, |from| from.to_string()),
-                c.to.to_string(),
-                known(c.from, |_| c.skipped.to_string()),
-            ]
-        })
-        .collect();
-    let columns = [text("PARTITION", 0), number("FROM", 0), number("TO", 0), quantity("SKIPPED", 0)];
-    let skipped = changes.iter().fold(0, |sum: i64, change| sum.saturating_add(change.skipped));
-    let note = match u64::try_from(skipped) {
-        Ok(skipped) if skipped > 0 => {
-            format!("\nThe group skips {} that it has not read.\n", count(skipped, "record"))
-        }
-        _ => String::new(),
-    };
-    render(&columns, &rows, width) + &out_of_range(changes) + &note
-}
-
-/// Names the partitions whose log does not contain the offset that was asked for, so that the group is set to an end of
-/// the log.
-fn out_of_range(changes: &[OffsetChange]) -> String {
-    let mut out = String::new();
-    for change in changes {
-        let OffsetChange { topic, partition, to, .. } = change;
-        let Some(asked) = change.out_of_range else { continue };
-        let reaches = if asked > *to { "ends" } else { "starts" };
-        let tell = if out.is_empty() { paragraph } else { line };
-        tell(
-            &mut out,
-            format_args!("{topic}-{partition} {reaches} at offset {to}: there is no offset {asked}."),
-        );
-    }
-    out
-}
-
 #[cfg(test)]
 mod tests {
     use chronik_common::admin::v1::Groups;
@@ -528,19 +356,5 @@ mod tests {
     #[test]
     fn a_group_is_described_by_partition_and_member() {
         insta::assert_snapshot!("group_describe", at_each_width(|width| describe(&detail(), NOW, width)));
-    }
-
-    #[test]
-    fn a_reset_tells_what_changes() {
-        let change = |partition, from, to, skipped| {
-            let topic = "orders".into();
-            OffsetChange { topic, partition, from, to, skipped, out_of_range: None }
-        };
-        insta::assert_snapshot!("group_reset", changes(&[change(0, Some(100), 5, 0)], Some(80)));
-        let forward = [change(0, Some(100), 1300, 1200), change(1, None, 7, 0)];
-        insta::assert_snapshot!("group_reset_forward", at_each_width(|width| changes(&forward, width)));
-        let beyond = OffsetChange { out_of_range: Some(5000), ..change(0, Some(100), 1300, 1200) };
-        let before = OffsetChange { out_of_range: Some(-3), ..change(1, Some(9), 7, 0) };
-        insta::assert_snapshot!("group_reset_out_of_range", changes(&[beyond, before], Some(80)));
     }
 }

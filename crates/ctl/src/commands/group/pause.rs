@@ -1,14 +1,12 @@
-//! `group pause`, `resume` and `skip`: changes to a running consumer group.
+//! `group pause` and `resume`: take partitions away from a running group, and give them back.
 
 use std::time::{Duration, Instant};
 
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
-use chronik_common::admin::v1::{GroupPause, PauseGroupRequest, SkipRequest};
-use chronik_common::screen::{line, width};
+use chronik_common::admin::v1::{GroupPause, PauseGroupRequest};
+use chronik_common::screen::line;
 use clap::Args;
 
-use crate::commands::group;
-use crate::commands::partition::topic_partition;
 use crate::support::call::{Call, answer, help_end};
 use crate::support::completion;
 use crate::support::confirm::{ChangeArgs, Risk};
@@ -37,31 +35,6 @@ pub struct PauseArgs {
     /// Only these partitions of a single topic, separated by commas
     #[arg(long, value_name = "NUMBERS", value_delimiter = ',', requires = "topics")]
     pub partitions: Vec<i32>,
-
-    /// Dry-run and confirmation options.
-    #[command(flatten)]
-    pub change: ChangeArgs,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
-}
-
-/// The arguments of `group skip`.
-#[derive(Debug, Clone, Args)]
-#[command(after_help = help_end(&["group skip billing --dry-run", "group skip billing orders-3 --through 1200"]))]
-pub struct SkipArgs {
-    /// Name of the group
-    #[arg(add = completion::groups())]
-    pub group: String,
-
-    /// The partition, such as orders-3 [default: the one that the group is stuck on]
-    #[arg(value_name = "TOPIC-PARTITION", value_parser = topic_partition, add = completion::partitions())]
-    pub partition: Option<(String, i32)>,
-
-    /// Skip all records up to and including this offset [default: only the first uncommitted record]
-    #[arg(long, value_name = "OFFSET", requires = "partition")]
-    pub through: Option<i64>,
 
     /// Dry-run and confirmation options.
     #[command(flatten)]
@@ -119,26 +92,4 @@ pub(crate) fn describe(pause: &GroupPause, is_plan: bool) -> String {
         line(&mut out, format_args!("Its members {what} {}.", listed(&pause.still_held)));
     }
     out
-}
-
-impl SkipArgs {
-    pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let client = call.client(&self.common)?;
-        let (topic, partition) = self.partition.unzip();
-        let reason = self.change.intent.reason.clone();
-        let mut request = SkipRequest { topic, partition, through: self.through, dry_run: true, reason };
-        if call.decides(&self.change) {
-            let plan = client.skip_records(&self.group, &request).await?;
-            call.session.console.note(&group::new_offsets(&plan, true, width()));
-            // The user confirms this record, and not whichever is next by then.
-            if let Some(change) = plan.changes.into_iter().next() {
-                (request.topic, request.partition) = (Some(change.topic), Some(change.partition));
-                request.through = Some(change.to - 1);
-            }
-        }
-        call.pass(&self.change, &format!("make group {} skip records", self.group), Risk::Destructive)?;
-        request.dry_run = self.change.dry_run;
-        let skipped = client.skip_records(&self.group, &request).await?;
-        group::offsets_report(&self.common, "RecordsSkipped", &skipped, request.dry_run)
-    }
 }

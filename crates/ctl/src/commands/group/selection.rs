@@ -4,7 +4,7 @@ use chronik_common::admin::v1::{DiscardCause, DiscardFilter};
 use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 
-use crate::commands::partition::topic_partition;
+use crate::support::input::topic_partition;
 use crate::support::{completion, time};
 
 /// Which discarded records of which group are meant.

@@ -8,7 +8,7 @@ use chronik_common::admin::v1::{AlterLinkRequest, CreateLinkRequest, LinkExtras}
 use chronik_util::{CommandLine, input};
 use clap::Args;
 
-use super::report;
+use super::render::report;
 use super::source::SourceArgs;
 use crate::support::call::{Call, help_end};
 use crate::support::completion;

@@ -12,9 +12,10 @@ mod verify;
 
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::units::count;
-use chronik_common::admin::v1::{ChangeLinkRequest, LinkAnswer};
+use chronik_common::admin::v1::ChangeLinkRequest;
 use clap::{Args, Subcommand};
 
+use self::render::report;
 use crate::support::call::{Call, answer, help_end};
 use crate::support::completion;
 use crate::support::confirm::{ChangeArgs, Risk};
@@ -128,10 +129,4 @@ impl NamedArgs {
         };
         report(&self.common, &deleted, "deleted", &rest)
     }
-}
-
-/// Reports a change. `done` is its past participle, and `rest` follows the first line.
-fn report(common: &CommonArgs, changed: &LinkAnswer, done: &str, rest: &str) -> Result<Report, CommandError> {
-    let text = |width| render::changed(changed, done, rest, width);
-    answer(common, "LinkAnswer", changed, text, || changed.topics.clone())
 }

@@ -1,9 +1,11 @@
 //! The pages of `link list` and `link describe`, and what a change prints.
 
+use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::units::{bytes, count, duration, grouped};
 use chronik_common::admin::v1::{LinkAnswer, LinkDescription, LinkDetail, LinkView, Links, NotCopied};
 use chronik_common::screen::{hanging, line};
 
+use crate::support::call::answer;
 use crate::support::table::{facts, known, missing, number, prose, quantity, render, text, word};
 
 /// The most problems, and the most things that are not copied, on a page. JSON has all.
@@ -143,6 +145,17 @@ pub(super) fn section(out: &mut String, title: &str, entries: &[String], width: 
     if entries.len() > MAX_SHOWN {
         line(out, format_args!("  and {} more; -o json lists them", entries.len() - MAX_SHOWN));
     }
+}
+
+/// Reports a change. `done` is its past participle, and `rest` follows the first line.
+pub(super) fn report(
+    common: &CommonArgs,
+    link: &LinkAnswer,
+    done: &str,
+    rest: &str,
+) -> Result<Report, CommandError> {
+    let text = |width| changed(link, done, rest, width);
+    answer(common, "LinkAnswer", link, text, || link.topics.clone())
 }
 
 #[cfg(test)]

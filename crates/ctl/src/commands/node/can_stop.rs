@@ -12,10 +12,11 @@ use chronik_util::input::seconds;
 use clap::Args;
 use tokio::time::sleep;
 
-use crate::commands::health::{INTERRUPTED, TIMED_OUT, deadline_in, ended_with, render_findings, until};
+use crate::commands::health::render_findings;
 use crate::support::call::{Call, answer, help_end};
 use crate::support::completion;
 use crate::support::table::ids;
+use crate::support::waiting::{INTERRUPTED, TIMED_OUT, deadline_in, ended_with, until};
 
 /// The exit code of a node that must not be stopped now.
 const BLOCKED: u8 = 10;

@@ -24,12 +24,12 @@ use self::can_stop::CanStopArgs;
 use self::replace::ReplaceArgs;
 use self::scale_down::ScaleDownArgs;
 use crate::commands::cluster::{ClusterCommand, WithDryRun};
-use crate::commands::health::{INTERRUPTED, TIMED_OUT, deadline_in, until};
 use crate::commands::traffic::Excerpt;
 use crate::support::call::{Call, answer, help_end};
 use crate::support::completion;
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::table::{Column, facts, known, number, quantity, render, text, whole, word};
+use crate::support::waiting::{INTERRUPTED, TIMED_OUT, deadline_in, until};
 
 /// The subcommands for nodes.
 #[derive(Debug, Clone, Subcommand)]

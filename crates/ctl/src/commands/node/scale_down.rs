@@ -9,10 +9,9 @@ use clap::Args;
 use serde::Serialize;
 use tokio::time::{Instant, sleep};
 
-use crate::commands::health::{INTERRUPTED, TIMED_OUT};
 use crate::support::call::{Call, answer, help_end};
 use crate::support::confirm::{ChangeArgs, Risk};
-use crate::support::waiting::retried;
+use crate::support::waiting::{INTERRUPTED, TIMED_OUT, retried};
 
 const RETRY_PAUSE: Duration = Duration::from_millis(500);
 

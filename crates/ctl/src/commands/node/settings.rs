@@ -12,12 +12,11 @@ use chronik_common::screen::{hanging, width};
 use chronik_metadata::{built_in, default_names, defaulted_by};
 use clap_complete::engine::{ArgValueCandidates, CompletionCandidate};
 
-use crate::commands::undo;
 use crate::support::call::{Call, answer};
 use crate::support::confirm::{ChangeArgs, Risk};
-use crate::support::effect;
 use crate::support::preview::{self, Preview, Warning};
 use crate::support::table::{Column, prose, render, text};
+use crate::support::{effect, undo};
 
 /// Completes the names of the settings, each followed by `suffix`.
 pub(crate) fn candidates(suffix: &'static str) -> ArgValueCandidates {

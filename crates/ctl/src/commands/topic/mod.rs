@@ -26,14 +26,14 @@ use self::purge::PurgeArgs;
 use self::search::SearchArgs;
 use self::trim::TrimArgs;
 use self::undelete::UndeleteArgs;
+use crate::commands::partition;
 use crate::commands::traffic::Excerpt;
-use crate::commands::{partition, undo};
 use crate::support::call::{Call, answer, help_end};
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::input::topic_setting;
 use crate::support::preview::{self, Preview, Warning};
 use crate::support::table::{Column, facts, missing, number, quantity, render, text, whole};
-use crate::support::{completion, effect};
+use crate::support::{completion, effect, undo};
 
 /// The subcommands for topics.
 #[derive(Debug, Clone, Subcommand)]

@@ -31,7 +31,7 @@ pub(crate) async fn print_discarded(
         }
         let printer = Printer::new(print, common.output, topic, std::io::stdout().is_terminal())?;
         let decoder =
-            if printer.decodes() && !print.no_decode { print.registry.decoder(call)? } else { None };
+            if printer.decodes() && !print.no_decode { call.decoder(&print.registry)? } else { None };
         let mut decoder = decoder.map(|decoder| RecordDecoder::new(decoder, topic));
         for range in of_topic {
             let mut offset = range.first_offset;

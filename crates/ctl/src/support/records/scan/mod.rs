@@ -124,7 +124,7 @@ impl<'a> Scan<'a> {
         range.check().map_err(CommandError::Usage)?;
         let printer = Printer::new(print, common.output, topic, std::io::stdout().is_terminal())?;
         let decoder =
-            if printer.decodes() && !print.no_decode { print.registry.decoder(call)? } else { None };
+            if printer.decodes() && !print.no_decode { call.decoder(&print.registry)? } else { None };
         let (client, isolation) = (call.client(common)?, range.isolation.into());
         Ok(Self {
             source: Source { client, topic: topic.to_owned(), topic_id: None, isolation },

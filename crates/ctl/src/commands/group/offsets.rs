@@ -1,0 +1,91 @@
+//! Renders a change of a group's committed offsets.
+
+use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::units::count;
+use chronik_common::admin::v1::{OffsetChange, OffsetsAnswer};
+use chronik_common::screen::{line, paragraph};
+
+use crate::support::call::answer;
+use crate::support::table::{known, number, quantity, render, text};
+
+/// Renders the result of resetting or copying offsets.
+pub(crate) fn offsets_report(
+    common: &CommonArgs,
+    kind: &str,
+    set: &OffsetsAnswer,
+    dry_run: bool,
+) -> Result<Report, CommandError> {
+    let names = || set.changes.iter().map(|c| format!("{}-{}", c.topic, c.partition)).collect();
+    let note = if dry_run { "\nNothing was changed: this was a dry run.\n" } else { "" };
+    answer(common, kind, set, |width| new_offsets(set, dry_run, width) + note, names)
+}
+
+/// Renders the new offsets of a group, and says whether they create it.
+pub(crate) fn new_offsets(set: &OffsetsAnswer, is_plan: bool, width: Option<u16>) -> String {
+    let mut out = changes(&set.changes, width);
+    if set.creates_group {
+        let verb = if is_plan { "does not exist: this creates it" } else { "was created" };
+        paragraph(&mut out, format_args!("Group {} {verb}.", set.group));
+    }
+    out
+}
+
+fn changes(changes: &[OffsetChange], width: Option<u16>) -> String {
+    let rows: Vec<_> = changes
+        .iter()
+        .map(|c| {
+            vec![
+                format!("{}-{}", c.topic, c.partition),
+                known(c.from, |from| from.to_string()),
+                c.to.to_string(),
+                known(c.from, |_| c.skipped.to_string()),
+            ]
+        })
+        .collect();
+    let columns = [text("PARTITION", 0), number("FROM", 0), number("TO", 0), quantity("SKIPPED", 0)];
+    let skipped = changes.iter().fold(0, |sum: i64, change| sum.saturating_add(change.skipped));
+    let note = match u64::try_from(skipped) {
+        Ok(skipped) if skipped > 0 => {
+            format!("\nThe group skips {} that it has not read.\n", count(skipped, "record"))
+        }
+        _ => String::new(),
+    };
+    render(&columns, &rows, width) + &out_of_range(changes) + &note
+}
+
+/// Names the partitions whose log does not contain the offset that was asked for, so that the group is set to an end of
+/// the log.
+fn out_of_range(changes: &[OffsetChange]) -> String {
+    let mut out = String::new();
+    for change in changes {
+        let OffsetChange { topic, partition, to, .. } = change;
+        let Some(asked) = change.out_of_range else { continue };
+        let reaches = if asked > *to { "ends" } else { "starts" };
+        let tell = if out.is_empty() { paragraph } else { line };
+        tell(
+            &mut out,
+            format_args!("{topic}-{partition} {reaches} at offset {to}: there is no offset {asked}."),
+        );
+    }
+    out
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::support::table::at_each_width;
+
+    #[test]
+    fn a_reset_tells_what_changes() {
+        let change = |partition, from, to, skipped| {
+            let topic = "orders".into();
+            OffsetChange { topic, partition, from, to, skipped, out_of_range: None }
+        };
+        insta::assert_snapshot!("group_reset", changes(&[change(0, Some(100), 5, 0)], Some(80)));
+        let forward = [change(0, Some(100), 1300, 1200), change(1, None, 7, 0)];
+        insta::assert_snapshot!("group_reset_forward", at_each_width(|width| changes(&forward, width)));
+        let beyond = OffsetChange { out_of_range: Some(5000), ..change(0, Some(100), 1300, 1200) };
+        let before = OffsetChange { out_of_range: Some(-3), ..change(1, Some(9), 7, 0) };
+        insta::assert_snapshot!("group_reset_out_of_range", changes(&[beyond, before], Some(80)));
+    }
+}

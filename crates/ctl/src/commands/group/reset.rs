@@ -1,0 +1,124 @@
+//! `group reset-offsets`: sets the committed offsets of a group.
+
+use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::v1::{ResetOffsetsRequest, ResetTo};
+use chronik_common::screen::width;
+use clap::Args;
+
+use super::offsets::{new_offsets, offsets_report};
+use crate::support::call::{Call, help_end};
+use crate::support::confirm::{ChangeArgs, Risk};
+use crate::support::{completion, time, undo};
+
+/// The arguments of `group reset-offsets`.
+#[derive(Debug, Clone, Args)]
+#[command(after_help = help_end(&[
+    "group reset-offsets billing --to-earliest --dry-run",
+    "group reset-offsets billing --topic orders --partitions 0,3 --to-offset 1200",
+    "group reset-offsets billing --to-time 2h --yes",
+    "group reset-offsets billing --to-time 10m --live",
+    "group reset-offsets new-service --topic orders --to-latest",
+]))]
+pub struct ResetArgs {
+    /// Name of the group
+    #[arg(add = completion::groups())]
+    pub group: String,
+
+    /// Only this topic; may be repeated. Required for a group that does not exist yet
+    #[arg(long = "topic", value_name = "TOPIC", add = completion::topics())]
+    pub topics: Vec<String>,
+
+    /// Only these partitions of a single topic, separated by commas
+    #[arg(long, value_name = "NUMBERS", value_delimiter = ',', requires = "topics")]
+    pub partitions: Vec<i32>,
+
+    /// Also while the group has members, which continue at the new offsets; not for classic groups
+    #[arg(long)]
+    pub live: bool,
+
+    /// Where to.
+    #[command(flatten)]
+    pub to: To,
+
+    /// Dry-run and confirmation options.
+    #[command(flatten)]
+    pub change: ChangeArgs,
+
+    /// Connection and output options.
+    #[command(flatten)]
+    pub common: CommonArgs,
+}
+
+/// Where offsets are reset to: one of them.
+#[derive(Debug, Clone, Args)]
+#[group(required = true, multiple = false)]
+#[expect(clippy::struct_field_names, reason = "they are the names of the flags")]
+pub struct To {
+    /// To the start of the log
+    #[arg(long)]
+    pub to_earliest: bool,
+
+    /// To the end of the log
+    #[arg(long)]
+    pub to_latest: bool,
+
+    /// To this offset
+    #[arg(long, value_name = "OFFSET")]
+    pub to_offset: Option<i64>,
+
+    /// By this many records: forward, or back if negative
+    #[arg(long, value_name = "N", allow_hyphen_values = true)]
+    pub shift_by: Option<i64>,
+
+    /// To the first record at or after a time, such as 2026-11-28T08:00:00Z, or 2h for two hours ago
+    #[arg(long, value_name = "TIME", value_parser = time::since)]
+    pub to_time: Option<i64>,
+}
+
+impl To {
+    /// Returns where to reset the offsets to; `None` if no flag says so.
+    fn target(&self) -> Option<ResetTo> {
+        let earliest = self.to_earliest.then_some(ResetTo::Earliest);
+        let latest = self.to_latest.then_some(ResetTo::Latest);
+        earliest
+            .or(latest)
+            .or(self.to_offset.map(ResetTo::Offset))
+            .or(self.shift_by.map(ResetTo::ShiftBy))
+            .or(self.to_time.map(ResetTo::TimestampMs))
+    }
+}
+
+impl ResetArgs {
+    pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        let Some(to) = self.to.target() else {
+            return Err(CommandError::Usage("specify a target, such as --to-earliest".into()));
+        };
+        if !self.partitions.is_empty() && self.topics.len() != 1 {
+            return Err(CommandError::Usage("--partitions needs exactly one --topic".into()));
+        }
+        let client = call.client(&self.common)?;
+        let mut request = ResetOffsetsRequest {
+            topics: (!self.topics.is_empty()).then_some(self.topics),
+            partitions: (!self.partitions.is_empty()).then_some(self.partitions),
+            to,
+            dry_run: true,
+            reason: self.change.intent.reason.clone(),
+        };
+        let send = async |request: &ResetOffsetsRequest| {
+            if self.live {
+                client.reset_live_offsets(&self.group, request).await
+            } else {
+                client.set_offsets(&self.group, request).await
+            }
+        };
+        if call.decides(&self.change) {
+            let plan = send(&request).await?;
+            call.session.console.note(&new_offsets(&plan, true, width()));
+        }
+        call.pass(&self.change, &format!("set the offsets of group {}", self.group), Risk::Destructive)?;
+        request.dry_run = self.change.dry_run;
+        let reset = send(&request).await?;
+        let report = offsets_report(&self.common, "OffsetsReset", &reset, request.dry_run)?;
+        Ok(undo::with_hint(report, call, &client, &self.common))
+    }
+}

@@ -1,0 +1,59 @@
+//! `group skip`: moves a group past records that its consumers cannot process.
+
+use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::v1::SkipRequest;
+use chronik_common::screen::width;
+use clap::Args;
+
+use super::offsets::{new_offsets, offsets_report};
+use crate::support::call::{Call, help_end};
+use crate::support::completion;
+use crate::support::confirm::{ChangeArgs, Risk};
+use crate::support::input::topic_partition;
+
+/// The arguments of `group skip`.
+#[derive(Debug, Clone, Args)]
+#[command(after_help = help_end(&["group skip billing --dry-run", "group skip billing orders-3 --through 1200"]))]
+pub struct SkipArgs {
+    /// Name of the group
+    #[arg(add = completion::groups())]
+    pub group: String,
+
+    /// The partition, such as orders-3 [default: the one that the group is stuck on]
+    #[arg(value_name = "TOPIC-PARTITION", value_parser = topic_partition, add = completion::partitions())]
+    pub partition: Option<(String, i32)>,
+
+    /// Skip all records up to and including this offset [default: only the first uncommitted record]
+    #[arg(long, value_name = "OFFSET", requires = "partition")]
+    pub through: Option<i64>,
+
+    /// Dry-run and confirmation options.
+    #[command(flatten)]
+    pub change: ChangeArgs,
+
+    /// Connection and output options.
+    #[command(flatten)]
+    pub common: CommonArgs,
+}
+
+impl SkipArgs {
+    pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        let client = call.client(&self.common)?;
+        let (topic, partition) = self.partition.unzip();
+        let reason = self.change.intent.reason.clone();
+        let mut request = SkipRequest { topic, partition, through: self.through, dry_run: true, reason };
+        if call.decides(&self.change) {
+            let plan = client.skip_records(&self.group, &request).await?;
+            call.session.console.note(&new_offsets(&plan, true, width()));
+            // The user confirms this record, and not whichever is next by then.
+            if let Some(change) = plan.changes.into_iter().next() {
+                (request.topic, request.partition) = (Some(change.topic), Some(change.partition));
+                request.through = Some(change.to - 1);
+            }
+        }
+        call.pass(&self.change, &format!("make group {} skip records", self.group), Risk::Destructive)?;
+        request.dry_run = self.change.dry_run;
+        let skipped = client.skip_records(&self.group, &request).await?;
+        offsets_report(&self.common, "RecordsSkipped", &skipped, request.dry_run)
+    }
+}
