@@ -70,7 +70,10 @@ pub use quotas::QuotaStore;
 pub use records::{RecordClient, RecordStore};
 pub use settings::SettingsStore;
 pub use users::UserStore;
-pub use v1::{Act, Linking, Observe, Steering};
+pub use v1::{
+    BackupAdmin, GroupAdmin, Linking, NodeAdmin, Observe, PartitionAdmin, Steering, TopicAdmin,
+    TransactionAdmin, UndoAdmin,
+};
 
 /// A response that takes time, because the node may have to call a leader first. The [`Problem`] is returned to the
 /// caller, with its HTTP status and code.
@@ -82,7 +85,13 @@ pub type Answer<T> = BoxFuture<'static, Result<T, Problem>>;
 /// a change that the node has proposed by then is still executed. Every change must therefore be safe to
 /// repeat.
 pub trait AdminBackend:
-    Act
+    TopicAdmin
+    + PartitionAdmin
+    + BackupAdmin
+    + NodeAdmin
+    + GroupAdmin
+    + UndoAdmin
+    + TransactionAdmin
     + Observe
     + DryRun
     + Steering

@@ -39,7 +39,7 @@ impl crate::DryRun for FakeNode {
     }
 }
 
-impl Act for FakeNode {
+impl TopicAdmin for FakeNode {
     fn create_topic(&self, request: CreateTopicRequest) -> Answer<TopicAnswer> {
         let answer = topic(request.topic.clone());
         self.changes(request, true, answer)
@@ -51,6 +51,18 @@ impl Act for FakeNode {
 
     fn delete_topic(&self, name: String, request: DeleteTopicRequest) -> Answer<TopicAnswer> {
         self.changes(request, name != "9", topic(name))
+    }
+
+    fn trim_topic(&self, name: String, request: TrimTopicRequest) -> Answer<TrimTopicAnswer> {
+        self.changes(request, name != "9", TrimTopicAnswer::default())
+    }
+
+    fn erase_topic(&self, topic: String, request: EraseTopicRequest) -> Answer<TopicErasures> {
+        self.changes(request, topic != "9", TopicErasures::default())
+    }
+
+    fn topic_erasures(&self, topic: String) -> Answer<TopicErasures> {
+        self.changes((), topic != "9", TopicErasures::default())
     }
 
     fn deleted_topics(&self) -> Answer<DeletedTopics> {
@@ -66,7 +78,9 @@ impl Act for FakeNode {
         let answer = TopicClients { topic, clients: vec![], missing_nodes: vec![] };
         self.changes("clients", known, answer)
     }
+}
 
+impl PartitionAdmin for FakeNode {
     fn transfer_leader(
         &self,
         topic: String,
@@ -93,7 +107,9 @@ impl Act for FakeNode {
         let known = !request.lost.contains(&9);
         self.changes(request, known, RecoveryAnswer::default())
     }
+}
 
+impl BackupAdmin for FakeNode {
     fn archived_clusters(&self) -> Answer<ArchivedClusters> {
         Box::pin(std::future::ready(Ok(ArchivedClusters::default())))
     }
@@ -110,13 +126,21 @@ impl Act for FakeNode {
     fn promote(&self, request: PromoteRequest) -> Answer<Promoted> {
         self.changes(request, true, Promoted::default())
     }
+}
 
+impl NodeAdmin for FakeNode {
     fn drain(&self, node: i32, drained: bool, request: DrainRequest) -> Answer<DrainAnswer> {
         let answer =
             DrainAnswer { node_id: node, drained, moves: vec![], moves_total: 0, blocked_on: vec![] };
         self.changes((drained, request), node != 9, answer)
     }
 
+    fn node_replacement(&self, node: i32, successor: Option<i32>) -> Answer<NodeReplacement> {
+        self.changes(successor, node != 9, NodeReplacement::default())
+    }
+}
+
+impl GroupAdmin for FakeNode {
     fn list_groups(&self) -> Answer<GroupListing> {
         let groups = Groups { groups: vec![group("billing")], missing_nodes: vec![3] };
         Box::pin(std::future::ready(Ok(GroupListing { all: groups, share_groups: vec![] })))
@@ -141,31 +165,19 @@ impl Act for FakeNode {
         self.changes(request, name != "9", OffsetsAnswer::default())
     }
 
-    fn erase_topic(&self, topic: String, request: EraseTopicRequest) -> Answer<TopicErasures> {
-        self.changes(request, topic != "9", TopicErasures::default())
-    }
-
-    fn topic_erasures(&self, topic: String) -> Answer<TopicErasures> {
-        self.changes((), topic != "9", TopicErasures::default())
-    }
-
-    fn node_replacement(&self, node: i32, successor: Option<i32>) -> Answer<NodeReplacement> {
-        self.changes(successor, node != 9, NodeReplacement::default())
-    }
-
-    fn trim_topic(&self, name: String, request: TrimTopicRequest) -> Answer<TrimTopicAnswer> {
-        self.changes(request, name != "9", TrimTopicAnswer::default())
-    }
-
-    fn undo(&self, object: String, change: Arc<ExactChange>, dry_run: bool) -> Answer<UndoReport> {
-        self.changes((object, change, dry_run), true, UndoReport::default())
-    }
-
     fn delete_group(&self, name: String, request: DeleteGroupRequest) -> Answer<GroupAnswer> {
         let known = name != "9";
         self.changes(request, known, GroupAnswer { group: name, message: "it was deleted".into() })
     }
+}
 
+impl UndoAdmin for FakeNode {
+    fn undo(&self, object: String, change: Arc<ExactChange>, dry_run: bool) -> Answer<UndoReport> {
+        self.changes((object, change, dry_run), true, UndoReport::default())
+    }
+}
+
+impl TransactionAdmin for FakeNode {
     fn list_transactions(&self) -> Answer<UnfinishedTransactions> {
         Box::pin(std::future::ready(Ok(UnfinishedTransactions::default())))
     }

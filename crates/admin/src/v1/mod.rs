@@ -1,31 +1,37 @@
 //! Routes under `/admin/v1` for topics, partitions, nodes, consumer groups, transactions and backups.
 //!
-//! The trait [`Act`] is what these routes need of the node. Must never: know anything of the broker.
+//! Each module has the routes of one subject, their handlers, and the trait that they need of the node. Every
+//! node accepts every change, and each is safe to repeat. Each can fail with `no_leader` (503) while the
+//! metadata cannot be written. Unknown names lead to `unknown_topic`, `unknown_partition`, `unknown_node` and
+//! `unknown_group` (404).
+//!
+//! Must never: know anything of the broker.
 
-mod act;
-mod consumer;
+mod backup;
 mod discarded;
-mod drain;
-mod erasure;
+mod group;
 mod link;
+mod node;
 mod observe;
 mod partition;
-mod recovery;
-mod replacement;
-mod restore;
 mod steering;
 mod topic;
 mod transaction;
-mod trim;
 mod undo;
 
 use axum::http::StatusCode;
 
-pub use act::Act;
+pub use backup::BackupAdmin;
+pub use group::GroupAdmin;
 pub use link::Linking;
+pub use node::NodeAdmin;
 pub use observe::Observe;
 pub(super) use observe::{Dashboards, Endless};
+pub use partition::PartitionAdmin;
 pub use steering::Steering;
+pub use topic::TopicAdmin;
+pub use transaction::TransactionAdmin;
+pub use undo::UndoAdmin;
 
 use super::api_error::ApiError;
 use super::route::Route;
@@ -34,15 +40,11 @@ pub(super) fn routes() -> Vec<Route> {
     let modules = [
         observe::routes,
         topic::routes,
-        trim::routes,
-        erasure::routes,
         partition::routes,
-        recovery::routes,
-        restore::routes,
+        backup::routes,
         link::routes,
-        drain::routes,
-        replacement::routes,
-        consumer::routes,
+        node::routes,
+        group::routes,
         steering::routes,
         discarded::routes,
         undo::routes,

@@ -1,4 +1,4 @@
-//! Leaders and replicas of partitions.
+//! Leaders and replicas of partitions, and their recovery after the loss of a majority.
 
 use axum::Json;
 use axum::body::Body;
@@ -6,13 +6,41 @@ use axum::extract::{Path, State};
 use axum::http::header::IF_MATCH;
 use axum::http::{HeaderMap, StatusCode};
 use chronik_admin_types::OperationView;
-use chronik_admin_types::v1::{MoveReplicasRequest, TransferLeaderAnswer, TransferLeaderRequest};
+use chronik_admin_types::v1::{
+    MoveReplicasRequest, RecoveryAnswer, RecoveryRequest, TransferLeaderAnswer, TransferLeaderRequest,
+};
 
 use super::number;
+use crate::Answer;
 use crate::api_error::ApiError;
 use crate::audit::Audit;
 use crate::body::{RequestBody, read};
 use crate::route::{ACCEPTED_OR_DRY_RUN, Backend, Route};
+
+/// The operations on partitions.
+pub trait PartitionAdmin {
+    /// Transfers the leadership of a partition. Problems: `not_a_replica` (422), `not_in_sync`, `node_down`,
+    /// `node_drained`, `node_demoted` (409), `leaderless`, `transfer_failed` (503).
+    fn transfer_leader(
+        &self,
+        topic: String,
+        partition: i32,
+        request: TransferLeaderRequest,
+    ) -> Answer<TransferLeaderAnswer>;
+    /// Starts to move a partition to other replicas, or plans the move. Problems: `epoch_mismatch` (412) if the
+    /// partition's leader epoch is not `expected_epoch`, `operation_running` (409), `invalid_replica_assignment`
+    /// (422).
+    fn move_replicas(
+        &self,
+        topic: String,
+        partition: i32,
+        expected_epoch: Option<i32>,
+        request: MoveReplicasRequest,
+    ) -> Answer<OperationView>;
+    /// Recovers partitions that have permanently lost a majority of their replicas, each from a surviving
+    /// log. Problems: `unknown_node` (404), `node_alive`, `too_few_nodes`, `feature_level_too_low` (409).
+    fn recover(&self, request: RecoveryRequest) -> Answer<RecoveryAnswer>;
+}
 
 impl RequestBody for TransferLeaderRequest {
     const EXAMPLE: &str = r#"{"to": 2, "dry_run": true}"#;
@@ -20,6 +48,10 @@ impl RequestBody for TransferLeaderRequest {
 
 impl RequestBody for MoveReplicasRequest {
     const EXAMPLE: &str = r#"{"replicas": [2, 3, 4], "dry_run": true}"#;
+}
+
+impl RequestBody for RecoveryRequest {
+    const EXAMPLE: &str = r#"{"lost": [2, 3], "dry_run": true}"#;
 }
 
 pub(super) fn routes() -> Vec<Route> {
@@ -42,6 +74,9 @@ pub(super) fn routes() -> Vec<Route> {
         .headers(&[("If-Match", "the leader epoch in quotes: 412 if it does not match")])
         .statuses(ACCEPTED_OR_DRY_RUN)
         .handler(move_replicas),
+        Route::json::<RecoveryAnswer>("partitions", "post", "/admin/v1/recovery")
+            .summary("Recover partitions that have permanently lost a majority of their replicas, from the surviving ones.")
+            .body::<RecoveryRequest>().handler(recover),
     ]
 }
 
@@ -83,4 +118,12 @@ fn expected_epoch(headers: &HeaderMap) -> Result<Option<i32>, ApiError> {
         let hint = "send the partition's leader_epoch in quotes, such as If-Match: \"5\"";
         ApiError::invalid_request(StatusCode::BAD_REQUEST, detail, hint)
     })
+}
+
+async fn recover(State(backend): Backend, body: Body) -> Result<Json<RecoveryAnswer>, ApiError> {
+    let request: RecoveryRequest = read(body).await?;
+    let lost = request.lost.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
+    let object = if lost.is_empty() { "partitions".to_owned() } else { format!("nodes {lost}") };
+    let audit = Audit::new("partitions.recover", object, request.dry_run, request.reason.as_ref());
+    audit.record(backend.recover(request)).await.map(Json)
 }

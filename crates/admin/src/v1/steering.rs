@@ -8,7 +8,7 @@ use chronik_admin_types::v1::{
     RedeliverRequest, Redelivery, ResetOffsetsRequest, SkipRequest,
 };
 
-use super::consumer::offsets;
+use super::group::offsets;
 use crate::Answer;
 use crate::api_error::ApiError;
 use crate::audit::{Audit, MAX_VALUES};

@@ -1,18 +1,44 @@
-//! Creating, altering and deleting topics.
+//! Creating, altering, trimming, deleting and erasing topics.
 
 use axum::Json;
 use axum::body::Body;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use chronik_admin_types::v1::{
-    AlterTopicRequest, CreateTopicRequest, DeleteTopicRequest, DeletedTopics, TopicAnswer, TopicClients,
+    AlterTopicRequest, ChangedValue, CreateTopicRequest, DeleteTopicRequest, DeletedTopics,
+    EraseTopicRequest, TopicAnswer, TopicClients, TopicErasures, TrimTopicAnswer, TrimTopicRequest,
     UndeleteTopicRequest,
 };
 
+use crate::Answer;
 use crate::api_error::ApiError;
-use crate::audit::Audit;
+use crate::audit::{Audit, MAX_VALUES};
 use crate::body::{RequestBody, read};
 use crate::route::{Backend, Route};
+
+/// The operations on topics.
+pub trait TopicAdmin {
+    /// Creates a topic. Problems: `topic_exists` (409), `invalid_…` (422), `limit_reached`, `feature_level_too_low` (409).
+    fn create_topic(&self, request: CreateTopicRequest) -> Answer<TopicAnswer>;
+    /// Adds partitions to a topic and changes its settings; if one of the two is rejected, neither happens.
+    /// Problems: `invalid_…` (422), `internal_topic` (409) for another number of partitions.
+    fn alter_topic(&self, topic: String, request: AlterTopicRequest) -> Answer<TopicAnswer>;
+    /// Deletes a topic. Problems: `internal_topic` (409).
+    fn delete_topic(&self, topic: String, request: DeleteTopicRequest) -> Answer<TopicAnswer>;
+    /// Deletes the oldest records of a topic. Problems: `invalid_request`, `offset_out_of_range` (422), `internal_topic`,
+    /// `policy_violation`, `restoring` (409), `leaderless` (503).
+    fn trim_topic(&self, topic: String, request: TrimTopicRequest) -> Answer<TrimTopicAnswer>;
+    /// Starts to erase deleted topics. Problems: `topic_exists`, `feature_level_too_low` (409), `archive_unavailable` (503).
+    fn erase_topic(&self, topic: String, request: EraseTopicRequest) -> Answer<TopicErasures>;
+    /// The progress of [`Self::erase_topic`].
+    fn topic_erasures(&self, topic: String) -> Answer<TopicErasures>;
+    /// The deleted topics that can be brought back.
+    fn deleted_topics(&self) -> Answer<DeletedTopics>;
+    /// Brings a deleted topic back. Problems: `topic_exists` (409) if another one has the name.
+    fn undelete_topic(&self, topic: String, request: UndeleteTopicRequest) -> Answer<TopicAnswer>;
+    /// The clients that wrote to or read from a topic on any node in the last minutes.
+    fn topic_clients(&self, topic: String) -> Answer<TopicClients>;
+}
 
 impl RequestBody for CreateTopicRequest {
     const EXAMPLE: &str = r#"{"topic": "orders", "partitions": 6, "replication_factor": 3, "config": {"retention.ms": "3600000"}}"#;
@@ -29,6 +55,14 @@ impl RequestBody for DeleteTopicRequest {
 
 impl RequestBody for UndeleteTopicRequest {
     const EXAMPLE: &str = r#"{"new_name": "orders-as-they-were"}"#;
+}
+
+impl RequestBody for TrimTopicRequest {
+    const EXAMPLE: &str = r#"{"partitions": [0], "before_offset": 1200, "dry_run": true}"#;
+}
+
+impl RequestBody for EraseTopicRequest {
+    const EXAMPLE: &str = r#"{"dry_run": true, "reason": "personal data"}"#;
 }
 
 pub(super) fn routes() -> Vec<Route> {
@@ -58,6 +92,17 @@ pub(super) fn routes() -> Vec<Route> {
                 "Clients that produced to or consumed from a topic in the last five minutes, on any node.",
             )
             .handler(clients),
+        Route::json::<TrimTopicAnswer>("topics", "post", "/admin/v1/topics/{topic}/trim")
+            .summary("Delete the records before an offset or a time. Check each partition for an error.")
+            .body::<TrimTopicRequest>()
+            .handler(trim),
+        Route::json::<TopicErasures>("topics", "post", "/admin/v1/erasures/{topic}")
+            .summary("Start to erase a deleted topic from all disks and the archive.")
+            .body::<EraseTopicRequest>()
+            .handler(erase),
+        Route::json::<TopicErasures>("topics", "get", "/admin/v1/erasures/{topic}")
+            .summary("The progress of a deleted topic's erasure.")
+            .handler(erasure_progress),
     ]
 }
 
@@ -112,4 +157,52 @@ async fn undelete(
 
 async fn clients(State(backend): Backend, Path(topic): Path<String>) -> Result<Json<TopicClients>, ApiError> {
     Ok(Json(backend.topic_clients(topic).await?))
+}
+
+async fn trim(
+    State(backend): Backend,
+    Path(topic): Path<String>,
+    body: Body,
+) -> Result<Json<TrimTopicAnswer>, ApiError> {
+    let request: TrimTopicRequest = read(body).await?;
+    let object = format!("topic {topic}");
+    let audit =
+        Audit::new("records.delete", object, request.dry_run, request.reason.as_ref()).sets(Vec::new());
+    audit.record_values(backend.trim_topic(topic, request), log_starts).await.map(Json)
+}
+
+/// The number of deleted records, and the log start offsets that moved.
+fn log_starts(answer: &TrimTopicAnswer) -> Vec<ChangedValue> {
+    let records = ChangedValue { name: "records".into(), old: Some(answer.records.to_string()), new: None };
+    let moved = answer.partitions.iter().filter(|one| one.to > one.from).map(|one| ChangedValue {
+        name: format!("{}-{}", answer.topic, one.partition),
+        old: Some(one.from.to_string()),
+        new: Some(format!("{}{}", one.to, if one.error.is_some() { " (failed)" } else { "" })),
+    });
+    std::iter::once(records).chain(moved).take(MAX_VALUES).collect()
+}
+
+/// Needs the role `admin`, because it also destroys the topic's backups.
+async fn erase(
+    State(backend): Backend,
+    Path(topic): Path<String>,
+    body: Body,
+) -> Result<Json<TopicErasures>, ApiError> {
+    let request: EraseTopicRequest = read(body).await?;
+    let audit = Audit::new("topic.purge", format!("topic {topic}"), request.dry_run, request.reason.as_ref());
+    audit.sets(Vec::new()).record_values(backend.erase_topic(topic, request), ids).await.map(Json)
+}
+
+async fn erasure_progress(
+    State(backend): Backend,
+    Path(topic): Path<String>,
+) -> Result<Json<TopicErasures>, ApiError> {
+    Ok(Json(backend.topic_erasures(topic).await?))
+}
+
+fn ids(erasures: &TopicErasures) -> Vec<ChangedValue> {
+    let topics = erasures.topics.iter().take(MAX_VALUES);
+    topics
+        .map(|topic| ChangedValue { name: "id".into(), old: Some(topic.topic_id.clone()), new: None })
+        .collect()
 }

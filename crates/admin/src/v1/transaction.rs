@@ -5,10 +5,20 @@ use axum::body::Body;
 use axum::extract::State;
 use chronik_admin_types::v1::{AbortTransactionRequest, AbortedTransaction, UnfinishedTransactions};
 
+use crate::Answer;
 use crate::api_error::ApiError;
 use crate::audit::Audit;
 use crate::body::{RequestBody, read};
 use crate::route::{Backend, Route};
+
+/// The operations on transactions.
+pub trait TransactionAdmin {
+    /// The transactions that have not ended, of all coordinators that answer.
+    fn list_transactions(&self) -> Answer<UnfinishedTransactions>;
+    /// Aborts the open transaction of a transactional id; safe to repeat only if the request has a serial. Problems:
+    /// `unknown_transaction` (404), `transaction_decided` (409), `coordinator_unavailable` (503), `timed_out` (504).
+    fn abort_transaction(&self, request: AbortTransactionRequest) -> Answer<AbortedTransaction>;
+}
 
 impl RequestBody for AbortTransactionRequest {
     const EXAMPLE: &str = r#"{"transactional_id": "checkout-1", "dry_run": true}"#;

@@ -27,12 +27,15 @@ use futures::future::BoxFuture;
 use super::problem::problem;
 use crate::Node;
 use crate::erasure::request as erasure;
-use chronik_admin::{Act, AdminBackend, Answer, FirstKey, MetricsSnapshot, Neighbours, Observe};
+use chronik_admin::{
+    AdminBackend, Answer, BackupAdmin, FirstKey, GroupAdmin, MetricsSnapshot, Neighbours, NodeAdmin, Observe,
+    PartitionAdmin, TopicAdmin, TransactionAdmin, UndoAdmin,
+};
 use chronik_cluster::calls::{Call, Message, Method};
 use chronik_history::{ExactChange, Page, Recalled, Wanted};
 use chronik_status::ClusterSnapshot;
 
-impl Act for Node {
+impl TopicAdmin for Node {
     fn create_topic(&self, request: CreateTopicRequest) -> Answer<TopicAnswer> {
         let topics = self.topic_changes.clone();
         Box::pin(async move { topics.create_topic(request).await.map_err(problem) })
@@ -65,11 +68,6 @@ impl Act for Node {
         Box::pin(async move { erasure::progress(&context, &topic).await.map_err(problem) })
     }
 
-    fn node_replacement(&self, node: i32, successor: Option<i32>) -> Answer<NodeReplacement> {
-        let placement = self.placement.clone();
-        Box::pin(async move { placement.replacement(node, successor).await.map_err(problem) })
-    }
-
     fn deleted_topics(&self) -> Answer<DeletedTopics> {
         let topics = self.topic_changes.clone();
         Box::pin(async move { Ok(topics.deleted_topics()) })
@@ -84,7 +82,9 @@ impl Act for Node {
         let topics = self.topic_changes.clone();
         Box::pin(async move { topics.topic_clients(topic).await.map_err(problem) })
     }
+}
 
+impl PartitionAdmin for Node {
     fn transfer_leader(
         &self,
         topic: String,
@@ -112,7 +112,9 @@ impl Act for Node {
         let placement = self.placement.clone();
         Box::pin(async move { placement.recover(request).await.map_err(problem) })
     }
+}
 
+impl BackupAdmin for Node {
     fn archived_clusters(&self) -> Answer<ArchivedClusters> {
         let archive = self.archive.clone();
         Box::pin(async move { archive.clusters().await.map_err(problem) })
@@ -132,12 +134,21 @@ impl Act for Node {
         let archive = self.archive.clone();
         Box::pin(async move { archive.promote(request).await.map_err(problem) })
     }
+}
 
+impl NodeAdmin for Node {
     fn drain(&self, node: i32, drained: bool, request: DrainRequest) -> Answer<DrainAnswer> {
         let placement = self.placement.clone();
         Box::pin(async move { placement.drain(node, drained, request.dry_run).await.map_err(problem) })
     }
 
+    fn node_replacement(&self, node: i32, successor: Option<i32>) -> Answer<NodeReplacement> {
+        let placement = self.placement.clone();
+        Box::pin(async move { placement.replacement(node, successor).await.map_err(problem) })
+    }
+}
+
+impl GroupAdmin for Node {
     fn list_groups(&self) -> Answer<GroupListing> {
         let groups = self.consumer_groups.clone();
         Box::pin(async move { Ok(groups.list_groups().await) })
@@ -158,16 +169,20 @@ impl Act for Node {
         Box::pin(async move { groups.copy_offsets(group, request).await.map_err(problem) })
     }
 
-    fn undo(&self, object: String, change: Arc<ExactChange>, dry_run: bool) -> Answer<UndoReport> {
-        let undo = self.undo.clone();
-        Box::pin(async move { undo.undo(&object, &change, dry_run).await.map_err(problem) })
-    }
-
     fn delete_group(&self, group: String, request: DeleteGroupRequest) -> Answer<GroupAnswer> {
         let groups = self.consumer_groups.clone();
         Box::pin(async move { groups.delete_group(group, request.dry_run).await.map_err(problem) })
     }
+}
 
+impl UndoAdmin for Node {
+    fn undo(&self, object: String, change: Arc<ExactChange>, dry_run: bool) -> Answer<UndoReport> {
+        let undo = self.undo.clone();
+        Box::pin(async move { undo.undo(&object, &change, dry_run).await.map_err(problem) })
+    }
+}
+
+impl TransactionAdmin for Node {
     fn list_transactions(&self) -> Answer<UnfinishedTransactions> {
         let transactions = self.transactions.clone();
         Box::pin(async move { Ok(transactions.list_transactions().await) })

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use chronik_admin::{Act, AdminBackend};
+use chronik_admin::{AdminBackend, NodeAdmin, PartitionAdmin, TopicAdmin};
 use chronik_admin_types::v1::{AlterTopicRequest, DrainRequest, TransferLeaderRequest, UndeleteTopicRequest};
 use chronik_admin_types::{RebalanceRequest, RemoveNodeRequest};
 use chronik_broker::Node;

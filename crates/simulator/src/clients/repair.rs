@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use chronik_admin::{Act, Observe, SettingsStore};
+use chronik_admin::{Observe, SettingsStore, TopicAdmin};
 use chronik_admin_types::v1::{AlterSettingsRequest, AlterTopicRequest};
 use chronik_metadata::READ_REPLICA_RACKS;
 use chronik_status::ClusterSnapshot;

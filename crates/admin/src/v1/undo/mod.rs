@@ -8,6 +8,8 @@
 
 mod blockers;
 
+use std::sync::Arc;
+
 use axum::body::Body;
 use axum::extract::{Path, State};
 use axum::http::{Method, StatusCode, Uri};
@@ -16,10 +18,9 @@ use axum::{Extension, Json};
 use chronik_admin_types::Problem;
 use chronik_admin_types::v1::{ChangedValue, Role, UndoAnswer, UndoOutcome, UndoReport, UndoRequest};
 use chronik_history::entry::is_made;
-use chronik_history::{Change, Entry, Ids, Wanted};
+use chronik_history::{Change, Entry, ExactChange, Ids, Wanted};
 
 use super::observe::may_see;
-use crate::AdminBackend;
 use crate::api_error::ApiError;
 use crate::audit::{Audit, MAX_VALUES};
 use crate::auth::allow;
@@ -27,6 +28,14 @@ use crate::body::{RequestBody, read};
 use crate::caller::Principal;
 use crate::forward::{self, Call, is_forwarded};
 use crate::route::{Backend, Route};
+use crate::{AdminBackend, Answer};
+
+/// The operations on audited changes.
+pub trait UndoAdmin {
+    /// Restores the values that a change of `object` replaced. Problems: `changed_since`, `already_undone` (409), and those
+    /// of the equivalent change.
+    fn undo(&self, object: String, change: Arc<ExactChange>, dry_run: bool) -> Answer<UndoReport>;
+}
 
 impl RequestBody for UndoRequest {
     const EXAMPLE: &str = r#"{"dry_run": true, "reason": "wrong topic"}"#;

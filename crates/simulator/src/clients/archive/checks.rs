@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
-use chronik_admin::Act;
+use chronik_admin::{BackupAdmin, TopicAdmin};
 use chronik_admin_types::v1::{DeleteTopicRequest, PromoteRequest, RestoreRequest, RestoredTopic};
 use chronik_archive::names;
 use chronik_broker::Node;

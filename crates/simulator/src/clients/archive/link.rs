@@ -9,7 +9,7 @@
 
 use std::time::Duration;
 
-use chronik_admin::{Act, Linking};
+use chronik_admin::{GroupAdmin, Linking, TopicAdmin};
 use chronik_admin_types::v1::{
     AlterLinkRequest, ChangeLinkRequest, CreateLinkRequest, DeleteTopicRequest, LinkConnection, LinkDetail,
     LinkVerification, LinkedTopicState, PromoteLinkedRequest, ResetOffsetsRequest, ResetTo,

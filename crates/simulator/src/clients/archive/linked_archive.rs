@@ -5,7 +5,7 @@
 
 use std::ops::Range;
 
-use chronik_admin::Act;
+use chronik_admin::TopicAdmin;
 use chronik_admin_types::v1::{AlterTopicRequest, RestoreRequest};
 use chronik_broker::Node;
 use kafka_protocol::error::ResponseError;

@@ -17,7 +17,7 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
-use chronik_admin::Act;
+use chronik_admin::TopicAdmin;
 use chronik_admin_types::v1::UndeleteTopicRequest;
 use chronik_archive::Store;
 use chronik_broker::Node;

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::{Bytes, BytesMut};
-use chronik_admin::{Act, Observe};
+use chronik_admin::{Observe, TopicAdmin};
 use chronik_admin_types::v1::{AlterTopicRequest, BackupStatus, DeleteTopicRequest};
 use chronik_broker::Node;
 use chronik_kafka::Backend;

@@ -10,7 +10,7 @@ use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
-use chronik_admin::Act;
+use chronik_admin::TopicAdmin;
 use chronik_admin_types::v1::{AlterTopicRequest, DeleteTopicRequest};
 use chronik_broker::Node;
 use chronik_kafka::Backend;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use chronik_admin::{Act, Linking};
+use chronik_admin::{Linking, NodeAdmin, PartitionAdmin};
 use chronik_admin_types::v1::{CreateLinkRequest, DrainRequest, LinkConnection, TransferLeaderRequest};
 use chronik_broker::Node;
 use chronik_kafka::Backend;

@@ -12,7 +12,7 @@ mod comparison;
 use std::fmt::Debug;
 use std::time::Duration;
 
-use chronik_admin::{Act, Linking};
+use chronik_admin::{Linking, TopicAdmin};
 use chronik_admin_types::v1::{
     ChangeLinkRequest, CompareLinkRequest, CreateLinkRequest, CreateTopicRequest, DeleteTopicRequest,
     LinkConnection, LinkDetail, LinkPromotion, LinkVerdict, LinkedTopicState, PromoteLinkedRequest,
@@ -136,7 +136,7 @@ impl Operator {
             let name = self.kafka.lock().next_topic();
             self.session.tell(format_args!("creates {name} on both sides"));
             let request = CreateTopicRequest { topic: name.clone(), ..CreateTopicRequest::default() };
-            self.session.ask_any(move |node: Node| Act::create_topic(&node, request)).await;
+            self.session.ask_any(move |node: Node| TopicAdmin::create_topic(&node, request)).await;
             self.kafka.lock().create(&name, 1);
         } else {
             self.session.tell(format_args!("sees that the source {}", self.kafka.lock().fail()));
@@ -171,7 +171,7 @@ impl Operator {
     async fn delete_topic(&mut self, name: String) {
         self.session.tell(format_args!("deletes {name}"));
         let request = DeleteTopicRequest { for_good: true, ..DeleteTopicRequest::default() };
-        self.session.ask_any(move |node: Node| Act::delete_topic(&node, name, request)).await;
+        self.session.ask_any(move |node: Node| TopicAdmin::delete_topic(&node, name, request)).await;
     }
 
     async fn clean_up(&mut self) -> Result<(), String> {

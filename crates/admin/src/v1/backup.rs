@@ -17,6 +17,22 @@ use crate::body::{RequestBody, read};
 use crate::caller::Principal;
 use crate::dry_run::{self, Proposal};
 use crate::route::{Backend, Route};
+use crate::{Answer, Requester};
+
+/// The operations on the archive.
+pub trait BackupAdmin {
+    /// The clusters in the object store. Problems: `no_archive` (409), `archive_unavailable` (503), as in the next two.
+    fn archived_clusters(&self) -> Answer<ArchivedClusters>;
+    /// Reads back what the archive has of a partition, from an offset on.
+    fn verify_backup(&self, topic: String, partition: i32, from: i64) -> Answer<VerifiedLog>;
+    /// Restores topics from the archive. Problems: `unknown_cluster`, `unknown_topic` (404), `no_archive`, `feature_level_too_low`
+    /// (409), `archive_unavailable` (503).
+    ///
+    /// Users and ACLs are restored only for an admin.
+    fn restore(&self, request: RestoreRequest, by: Requester) -> Answer<RestoreReport>;
+    /// Promotes a standby. Problem: `not_a_standby` (409).
+    fn promote(&self, request: PromoteRequest) -> Answer<Promoted>;
+}
 
 impl RequestBody for RestoreRequest {
     const EXAMPLE: &str =
