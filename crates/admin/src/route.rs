@@ -7,6 +7,7 @@ use std::sync::Arc;
 use axum::extract::State;
 use axum::handler::Handler;
 use axum::routing::{MethodFilter, MethodRouter, on};
+use chronik_admin_types::v1::{Endpoint, HttpMethod};
 use utoipa::ToSchema;
 use utoipa::openapi::schema::Schema;
 use utoipa::openapi::{Ref, RefOr};
@@ -104,6 +105,29 @@ impl Route {
 
     pub(super) fn json<T: ToSchema>(tag: &'static str, method: &'static str, path: &'static str) -> Self {
         Self::new(tag, method, path, Content::Json(SchemaType::of::<T>()))
+    }
+
+    /// The route of a declared read.
+    pub(super) fn read<R: ToSchema, const N: usize>(
+        tag: &'static str,
+        endpoint: &Endpoint<(), R, N>,
+    ) -> Self {
+        Self::json::<R>(tag, "get", endpoint.path)
+    }
+
+    /// The route of a declared change.
+    pub(super) fn change<Q: RequestBody + ToSchema, R: ToSchema, const N: usize>(
+        tag: &'static str,
+        endpoint: &Endpoint<Q, R, N>,
+    ) -> Self {
+        let method = match endpoint.method {
+            HttpMethod::Get => "get",
+            HttpMethod::Post => "post",
+            HttpMethod::Put => "put",
+            HttpMethod::Patch => "patch",
+            HttpMethod::Delete => "delete",
+        };
+        Self::json::<R>(tag, method, endpoint.path).body::<Q>()
     }
 
     pub(super) fn events<T: ToSchema>(tag: &'static str, path: &'static str) -> Self {

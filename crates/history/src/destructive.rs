@@ -9,7 +9,7 @@
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 
-use chronik_admin_types::v1::{Hazard, Hazards};
+use chronik_admin_types::v1::{Hazard, Hazards, audit_action};
 use chronik_log::Retention;
 use chronik_metadata::{
     Command, MetadataImage, Subject, Topic, TopicDefaults, compaction, retention_bytes, retention_ms,
@@ -19,17 +19,7 @@ use uuid::Uuid;
 /// The hazard that every change with this audit action has. A restore has none: it skips the topics that exist, and
 /// the offsets that a group has.
 pub fn of_action(action: &str) -> Option<Hazard> {
-    Some(match action {
-        "topic.delete" | "topic.purge" | "link.reattach" => Hazard::TopicDeletion,
-        "records.delete" => Hazard::RecordDeletion,
-        "transaction.abort" => Hazard::TransactionAbort,
-        "partitions.recover" => Hazard::UncleanRecovery,
-        "group.reset_offsets" | "group.reset_live_offsets" | "group.copy_offsets" | "group.skip" => {
-            Hazard::OffsetReset
-        }
-        "group.delete" | "group.delete_offsets" => Hazard::OffsetDeletion,
-        _ => return None,
-    })
+    audit_action(action)?.hazard
 }
 
 /// The topics that a command puts at risk by changing their settings or defaults. A command that the metadata rejects

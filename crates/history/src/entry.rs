@@ -5,7 +5,7 @@ use std::ops::{ControlFlow, Deref};
 use std::sync::Arc;
 
 use bytes::Bytes;
-use chronik_admin_types::v1::{AuditEntry, Event, EventKind, Hazards};
+use chronik_admin_types::v1::{AuditEntry, Event, EventKind, Hazards, audit_action};
 use chronik_log::{BatchBuilder, RecordSet, batches};
 use serde::{Deserialize, Serialize};
 
@@ -173,29 +173,12 @@ fn happened(change: &AuditEntry) -> Option<Event> {
 
 /// Describes a change for people: `topic orders updated: partitions 12 → 24`.
 pub fn sentence(change: &AuditEntry) -> String {
-    let done = match change.action.as_str() {
-        "add-node" => "invited",
-        "remove-node" => "to be removed",
-        "rebalance" => "rebalanced",
-        "cancel" => "cancelled",
-        "leader.transfer" => "leader changed",
-        "replicas.move" => "reassigned",
-        "partitions.recover" => "recovered",
-        "records.delete" => "records deleted",
-        "node.drain" => "drained",
-        "node.undrain" => "undrained",
-        "user.password" => "password changed",
-        "group.reset_offsets" | "group.reset_live_offsets" => "offsets changed",
-        "group.pause" => "paused",
-        "group.resume" => "resumed",
-        "group.redeliver" => "records redelivered",
-        "group.skip" => "records skipped",
-        "group.copy_offsets" => "offsets copied",
-        "group.delete_offsets" => "some offsets deleted",
+    let phrase = audit_action(&change.action).and_then(|action| action.phrase);
+    let done = match (change.action.as_str(), phrase) {
         // Kafka's clients name a partition, and not the transaction.
-        "transaction.abort" if change.object.starts_with("partition ") => "had a transaction aborted",
-        "transaction.abort" => "aborted",
-        action => match action.rsplit('.').next().unwrap_or_default() {
+        ("transaction.abort", _) if change.object.starts_with("partition ") => "had a transaction aborted",
+        (_, Some(phrase)) => phrase,
+        (action, None) => match action.rsplit('.').next().unwrap_or_default() {
             "create" => "created",
             "delete" => "deleted",
             "undelete" => "undeleted",

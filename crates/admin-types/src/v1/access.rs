@@ -5,6 +5,13 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::AuditAction;
+
+pub(super) const ACTIONS: &[AuditAction] = &[
+    AuditAction::new("key.create").undo_alternative("use chronikctl key revoke"),
+    AuditAction::new("key.revoke").undo_alternative("use chronikctl key create"),
+];
+
 /// The role of a key. Each role includes the permissions of the previous ones.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]

@@ -8,6 +8,11 @@ use chronik_acl::{
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::AuditAction;
+
+pub(super) const ACTIONS: &[AuditAction] =
+    &[AuditAction::new("acl.create").undoable(), AuditAction::new("acl.delete").undoable()];
+
 /// `GET /admin/v1/acls`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Acls {

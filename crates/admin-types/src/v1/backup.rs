@@ -3,6 +3,15 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::{Endpoint, HttpMethod};
+
+/// The clusters in the object store.
+pub const ARCHIVED_CLUSTERS: Endpoint<(), ArchivedClusters, 0> =
+    Endpoint::new(HttpMethod::Get, "/admin/v1/backup/clusters");
+/// Reads back what the archive has of a partition, from an offset on, for a few seconds.
+pub const VERIFY_BACKUP: Endpoint<(), VerifiedLog, 3> =
+    Endpoint::new(HttpMethod::Get, "/admin/v1/backup/verify/{topic}/{partition}/{offset}");
+
 /// `GET /admin/v1/backup`: the cluster's backup status.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct BackupStatus {

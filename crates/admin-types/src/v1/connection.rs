@@ -5,6 +5,11 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::AuditAction;
+
+pub(super) const ACTIONS: &[AuditAction] =
+    &[AuditAction::new("subscription.alter").undo_alternative("use kafka-client-metrics")];
+
 /// `GET /admin/v1/connections`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ClientConnections {

@@ -5,7 +5,21 @@ use utoipa::openapi::RefOr;
 use utoipa::openapi::schema::{ObjectBuilder, OneOfBuilder, Schema, Type};
 use utoipa::{PartialSchema, ToSchema};
 
+use super::{AuditAction, Endpoint, Hazard, HttpMethod};
 use crate::decimal;
+
+/// Deletes a group without members, and its offsets.
+pub const DELETE_GROUP: Endpoint<DeleteGroupRequest, GroupAnswer> =
+    Endpoint::new(HttpMethod::Delete, "/admin/v1/groups/{group}");
+
+pub(super) const ACTIONS: &[AuditAction] = &[
+    AuditAction::new("group.alter").undo_alternative("use kafka-configs --entity-type groups"),
+    AuditAction::new("group.delete").hazard(Hazard::OffsetDeletion).undoable(),
+    AuditAction::new("group.delete_offsets")
+        .phrase("some offsets deleted")
+        .hazard(Hazard::OffsetDeletion)
+        .undoable(),
+];
 
 /// `GET /admin/v1/groups`: the groups of all coordinators.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]

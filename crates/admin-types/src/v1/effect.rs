@@ -3,7 +3,12 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::{Endpoint, HttpMethod};
 use crate::decimal;
+
+/// Returns the clients that wrote to a topic or read it in the last minutes.
+pub const TOPIC_CLIENTS: Endpoint<(), TopicClients> =
+    Endpoint::new(HttpMethod::Get, "/admin/v1/topics/{topic}/clients");
 
 /// What a change of a topic would do now.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]

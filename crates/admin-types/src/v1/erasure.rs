@@ -3,6 +3,19 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::{AuditAction, Endpoint, Hazard, HttpMethod};
+
+/// Starts to erase all deleted topics that had this name, or the one with this id.
+pub const ERASE_TOPIC: Endpoint<EraseTopicRequest, TopicErasures> =
+    Endpoint::new(HttpMethod::Post, "/admin/v1/erasures/{topic}").slow();
+/// The progress of [`ERASE_TOPIC`].
+pub const TOPIC_ERASURES: Endpoint<(), TopicErasures> =
+    Endpoint::new(HttpMethod::Get, "/admin/v1/erasures/{topic}");
+
+pub(super) const ACTIONS: &[AuditAction] = &[AuditAction::new("topic.purge")
+    .hazard(Hazard::TopicDeletion)
+    .undo_alternative("erased records cannot be brought back")];
+
 /// `POST /admin/v1/erasures/{topic}`: erases all deleted topics that had this name, or the one with this id.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(default, deny_unknown_fields)]

@@ -7,6 +7,10 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::{AuditAction, Hazard};
+
+pub(super) const ACTIONS: &[AuditAction] = &[AuditAction::new("link.reattach").hazard(Hazard::TopicDeletion)];
+
 /// How the nodes connect to the source.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]

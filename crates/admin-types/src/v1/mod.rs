@@ -4,15 +4,19 @@
 //! ever added. Versions before 2.3 wrote integers that may exceed 2^53 as strings, which are still read.
 //! Requests reject unknown fields: a misspelt `dry_run` must not become a real run.
 //!
+//! A subject's module also declares the [`Endpoint`] and the [`AuditAction`] of its operations.
+//!
 //! Must never: hold anything but data.
 
 mod access;
 mod acl;
+mod action;
 mod backup;
 mod connection;
 mod consumer;
 mod debug;
 mod effect;
+mod endpoint;
 mod erasure;
 mod event;
 mod hazard;
@@ -44,78 +48,83 @@ mod undo;
 mod user;
 mod watch;
 
-pub use access::{
-    AuditEntry, AuditLog, ChangedValue, CreateKeyRequest, KeyView, Keys, NewKey, RevokeKeyRequest, Role,
-};
-pub use acl::{AclEntry, AclFilter, AclPattern, Acls, ChangedAcls, CreateAclsRequest, DeleteAclsRequest};
-pub use backup::{
-    ArchivedCluster, ArchivedClusters, BackupStatus, Following, NodeBackup, PromoteRequest, Promoted,
-    RestoreAnswer, RestoreProgress, RestoreReport, RestoreRequest, RestoredTopic, VerifiedLog,
-};
-pub use connection::{
-    ClientConnection, ClientConnections, ClientMetrics, ConnectionWithMetrics, ConnectionsWithMetrics,
-};
-pub use consumer::{
-    DeleteGroupRequest, ExpiringRecords, GroupAnswer, GroupDetail, GroupMember, GroupPartition, GroupSummary,
-    Groups, OffsetChange, ResetOffsetsAnswer, ResetOffsetsRequest, ResetTo,
-};
-pub use debug::DebugBundle;
-pub use effect::{Effect, GroupLoss, TopicClient, TopicClients};
-pub use erasure::{EraseTopicRequest, ErasureState, TopicErasure, TopicErasures};
-pub use event::{
-    Event, EventKind, Events, Moment, PartitionChange, Timeline, numbers, partition_named, ranges,
-};
-pub use hazard::{AuditEntryWithHazards, AuditLogWithHazards, DESTRUCTIVE_HEADER, Hazard, Hazards};
-pub use health::{Finding, HealthReport, Severity, Verdict};
-pub use link::{
-    AlterLinkRequest, ChangeLinkRequest, CreateLinkRequest, DifferingRange, LinkAnswer, LinkConnection,
-    LinkDetail, LinkPromotion, LinkSasl, LinkTls, LinkVerification, LinkView, LinkedPartition,
-    LinkedTopicState, LinkedTopicView, Links, NotCopied, PromoteLinkedRequest, VerifyLinkRequest,
-};
-pub use link_check::{
-    CompareLinkRequest, LinkComparison, LinkProgress, LinkPromotionWithProgress, LinkVerdict,
-};
-pub use link_extras::{LinkDescription, LinkExtras, WithLinkExtras};
-pub use node::{ConfigEntry, ConfigView, DrainAnswer, DrainRequest, NodeView, Nodes};
-pub use offsets::{CopyOffsetsRequest, OffsetsAnswer};
-pub use partition::{
-    Follower, LeadershipMove, MoveReplicasAnswer, MoveReplicasRequest, PartitionState, PartitionView,
-    Partitions, RaftGroups, RaftView, Recovered, TransferLeaderAnswer, TransferLeaderRequest,
-};
-pub use past::{NodePast, Past, VerdictFrom};
-pub use quota::{AlterQuotaRequest, DeleteQuotaRequest, QuotaEntity, QuotaView, Quotas, quota_entity_text};
-pub use reattach::{ReattachRequest, ReattachedTopic, Reattachment};
-pub use record::{
-    IsolationLevel, JsonField, MAX_WRITE_BODY, NewRecord, PartitionOffsets, ProducerInfo, ProducerRequest,
-    ProducerSequence, ReadRecordsRequest, RecordHeader, RecordOffsets, RecordOffsetsRequest, RecordPage,
-    RecordView, SearchFilter, SkippedOffsets, UnavailablePartition, WriteRecordsRequest, WrittenRecords,
-};
-pub use record_bytes::RecordBytes;
-pub use recovery::{LogCondition, PartitionRecovery, RecoveryAnswer, RecoveryRequest, ReplicaLog};
-pub use replacement::{NodeReplacement, ReplaceNodeRequest, ReplacementState};
-pub use right::{CreateKeyWithRightsRequest, KeyWithRights, KeysWithRights, NewKeyWithRights, Right};
-pub use scrub::{Difference, Scrubbed};
-pub use settings::{
-    AlterSettingsRequest, AlteredSettings, AlteredSettingsWithEffect, LiveSetting, LiveSettings,
-    settings_scope,
-};
-pub use share::{
-    DiscardCause, DiscardFilter, DiscardedRange, DiscardedRecords, GroupDescription, GroupListing,
-    InFlightRecords, InFlightState, PartitionRedelivery, RedeliverRequest, Redelivery, ShareDetail,
-    SharePartition,
-};
-pub use steering::{GroupPause, PARTLY_PAUSED, PAUSED, PauseGroupRequest, SkipRequest};
-pub use stopping::CanStop;
-pub use topic::{
-    AlterTopicRequest, CreateTopicRequest, DeleteTopicRequest, DeletedTopicView, DeletedTopics, TopicAnswer,
-    TopicConfigEntry, TopicConfigs, TopicDefinition, TopicDetail, TopicView, Topics, UndeleteTopicRequest,
-};
-pub use traffic::{RackTraffic, TrafficFilter, TrafficFlow, TrafficKind, TrafficPath, TrafficSaving};
-pub use transaction::{
-    AbortTransactionRequest, AbortedTransaction, TransactionPartition, TransactionState, TransactionView,
-    UnfinishedTransactions,
-};
-pub use trim::{TrimTopicAnswer, TrimTopicRequest, TrimmedPartition};
-pub use undo::{UNDO_HEADER, UndoAnswer, UndoOutcome, UndoReport, UndoRequest, UndoneRecords};
-pub use user::{CreateUserRequest, DeleteUserRequest, NewPassword, SetPasswordRequest, UserView, Users};
-pub use watch::{Delta, Snapshot};
+pub use access::*;
+pub use acl::*;
+pub use action::*;
+pub use backup::*;
+pub use connection::*;
+pub use consumer::*;
+pub use debug::*;
+pub use effect::*;
+pub use endpoint::*;
+pub use erasure::*;
+pub use event::*;
+pub use hazard::*;
+pub use health::*;
+pub use link::*;
+pub use link_check::*;
+pub use link_extras::*;
+pub use node::*;
+pub use offsets::*;
+pub use partition::*;
+pub use past::*;
+pub use quota::*;
+pub use reattach::*;
+pub use record::*;
+pub use record_bytes::*;
+pub use recovery::*;
+pub use replacement::*;
+pub use right::*;
+pub use scrub::*;
+pub use settings::*;
+pub use share::*;
+pub use steering::*;
+pub use stopping::*;
+pub use topic::*;
+pub use traffic::*;
+pub use transaction::*;
+pub use trim::*;
+pub use undo::*;
+pub use user::*;
+pub use watch::*;
+
+const ACTIONS_BY_SUBJECT: &[&[AuditAction]] = &[
+    access::ACTIONS,
+    acl::ACTIONS,
+    connection::ACTIONS,
+    consumer::ACTIONS,
+    erasure::ACTIONS,
+    link::ACTIONS,
+    node::ACTIONS,
+    offsets::ACTIONS,
+    partition::ACTIONS,
+    quota::ACTIONS,
+    recovery::ACTIONS,
+    settings::ACTIONS,
+    share::ACTIONS,
+    steering::ACTIONS,
+    topic::ACTIONS,
+    transaction::ACTIONS,
+    trim::ACTIONS,
+    user::ACTIONS,
+];
+
+/// Returns the declaration of an action of the audit log.
+pub fn audit_action(name: &str) -> Option<&'static AuditAction> {
+    ACTIONS_BY_SUBJECT.iter().copied().flatten().find(|action| action.name == name)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::ACTIONS_BY_SUBJECT;
+
+    #[test]
+    fn no_audit_action_is_declared_twice() {
+        let mut names = BTreeSet::new();
+        for action in ACTIONS_BY_SUBJECT.concat() {
+            assert!(names.insert(action.name), "{}", action.name);
+        }
+    }
+}

@@ -1,13 +1,29 @@
 //! Nodes and their configuration.
 
+use chronik_util::HostPort;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::partition::LeadershipMove;
+use super::{AuditAction, Endpoint, HttpMethod};
 use crate::decimal;
 use crate::types::{NodeState, Role};
-use chronik_util::HostPort;
 
-use super::partition::LeadershipMove;
+/// Moves leaderships away from a node and keeps them away, so that the node can be stopped.
+pub const DRAIN_NODE: Endpoint<DrainRequest, DrainAnswer> =
+    Endpoint::new(HttpMethod::Post, "/admin/v1/nodes/{id}/drain");
+/// Lets a node lead partitions again.
+pub const UNDRAIN_NODE: Endpoint<DrainRequest, DrainAnswer> =
+    Endpoint::new(HttpMethod::Post, "/admin/v1/nodes/{id}/undrain");
+
+pub(super) const ACTIONS: &[AuditAction] = &[
+    AuditAction::new("add-node").phrase("invited").undo_alternative("use chronikctl node remove"),
+    AuditAction::new("node.drain").phrase("drained").undo_alternative("use chronikctl node undrain"),
+    AuditAction::new("node.undrain").phrase("undrained").undo_alternative("use chronikctl node drain"),
+    AuditAction::new("remove-node")
+        .phrase("to be removed")
+        .undo_alternative("while it runs, use chronikctl operation cancel"),
+];
 
 /// `GET /admin/v1/nodes`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]

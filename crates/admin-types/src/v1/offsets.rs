@@ -3,7 +3,19 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::OffsetChange;
+use super::{AuditAction, Endpoint, Hazard, HttpMethod, OffsetChange, ResetOffsetsRequest};
+
+/// Sets the committed offsets of a group without members.
+pub const RESET_OFFSETS: Endpoint<ResetOffsetsRequest, OffsetsAnswer> =
+    Endpoint::new(HttpMethod::Post, "/admin/v1/groups/{group}/reset-offsets").slow();
+/// Copies the committed offsets of another group to this one.
+pub const COPY_OFFSETS: Endpoint<CopyOffsetsRequest, OffsetsAnswer> =
+    Endpoint::new(HttpMethod::Post, "/admin/v1/groups/{group}/copy-offsets").slow();
+
+pub(super) const ACTIONS: &[AuditAction] = &[
+    AuditAction::new("group.copy_offsets").phrase("offsets copied").hazard(Hazard::OffsetReset).undoable(),
+    AuditAction::new("group.reset_offsets").phrase("offsets changed").hazard(Hazard::OffsetReset).undoable(),
+];
 
 /// `POST /admin/v1/groups/{group}/copy-offsets`. The group in the path receives the offsets, and must have no
 /// members.

@@ -4,8 +4,27 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::scrub::Difference;
+use super::{AuditAction, Endpoint, HttpMethod};
 use crate::change::OperationView;
 use crate::decimal;
+
+/// Gives a partition another leader.
+pub const TRANSFER_LEADER: Endpoint<TransferLeaderRequest, TransferLeaderAnswer, 2> =
+    Endpoint::new(HttpMethod::Post, "/admin/v1/partitions/{topic}/{partition}/leader");
+/// Starts a move of a partition's replicas, or only plans it.
+pub const MOVE_REPLICAS: Endpoint<MoveReplicasRequest, MoveReplicasAnswer, 2> =
+    Endpoint::new(HttpMethod::Post, "/admin/v1/partitions/{topic}/{partition}/replicas");
+
+pub(super) const ACTIONS: &[AuditAction] = &[
+    AuditAction::new("cancel").phrase("cancelled"),
+    AuditAction::new("leader.transfer")
+        .phrase("leader changed")
+        .undo_alternative("use chronikctl partition transfer-leader"),
+    AuditAction::new("rebalance")
+        .phrase("rebalanced")
+        .undo_alternative("while it runs, use chronikctl operation cancel"),
+    AuditAction::new("replicas.move").phrase("reassigned").undo_alternative("use chronikctl partition move"),
+];
 
 /// `GET /admin/v1/partitions`. Query: `topic`, `node` (holds a replica), `leader`, `state` (repeatable by
 /// commas), `sort` (`name`, `lag`, `bytes`, `rate`; `-` in front reverses the order; `lag` is worst first),

@@ -5,6 +5,11 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::AuditAction;
+
+pub(super) const ACTIONS: &[AuditAction] =
+    &[AuditAction::new("quota.delete").undoable(), AuditAction::new("quota.set").undoable()];
+
 /// A quota entity, as in Kafka: a name for `user`, for `client-id`, for both, or for `ip`. `null` instead of
 /// a name selects the default for those without a quota of their own.
 pub type QuotaEntity = BTreeMap<String, Option<String>>;

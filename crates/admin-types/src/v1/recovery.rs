@@ -3,7 +3,15 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::{AuditAction, Endpoint, Hazard, HttpMethod};
 use crate::decimal;
+
+/// Recovers partitions that have lost a majority of their replicas; a dry run only reports what survives.
+pub const RECOVER: Endpoint<RecoveryRequest, RecoveryAnswer, 0> =
+    Endpoint::new(HttpMethod::Post, "/admin/v1/recovery");
+
+pub(super) const ACTIONS: &[AuditAction] =
+    &[AuditAction::new("partitions.recover").phrase("recovered").hazard(Hazard::UncleanRecovery)];
 
 /// `POST /admin/v1/recovery`: recovers partitions without a majority from their surviving replicas. Records
 /// that only the lost nodes had are discarded.

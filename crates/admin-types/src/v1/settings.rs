@@ -5,7 +5,13 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{ChangedValue, Effect};
+use super::{AuditAction, ChangedValue, Effect};
+
+pub(super) const ACTIONS: &[AuditAction] = &[
+    AuditAction::new("config.set").undoable(),
+    AuditAction::new("config.unset").undoable(),
+    AuditAction::new("node.alter").undoable(),
+];
 
 /// `GET /admin/v1/settings`: the node settings that are set at run time.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]

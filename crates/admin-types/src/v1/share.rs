@@ -6,7 +6,23 @@ use std::ops::Deref;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{GroupDetail, Groups};
+use super::{AuditAction, Endpoint, GroupDetail, Groups, HttpMethod};
+
+/// Lists consumer groups and share groups.
+pub const LIST_GROUPS: Endpoint<(), GroupListing, 0> = Endpoint::new(HttpMethod::Get, "/admin/v1/groups");
+/// Describes a consumer group or a share group.
+pub const DESCRIBE_GROUP: Endpoint<(), GroupDescription> =
+    Endpoint::new(HttpMethod::Get, "/admin/v1/groups/{group}");
+/// The records that a share group has discarded.
+pub const DISCARDED_RECORDS: Endpoint<(), DiscardedRecords> =
+    Endpoint::new(HttpMethod::Get, "/admin/v1/groups/{group}/discarded");
+/// Delivers discarded records to their share group again.
+pub const REDELIVER: Endpoint<RedeliverRequest, Redelivery> =
+    Endpoint::new(HttpMethod::Post, "/admin/v1/groups/{group}/redeliver").slow();
+
+pub(super) const ACTIONS: &[AuditAction] = &[AuditAction::new("group.redeliver")
+    .phrase("records redelivered")
+    .undo_alternative("use chronikctl group skip for the records that are still unfinished")];
 
 /// `GET /admin/v1/groups`: consumer groups and share groups.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]

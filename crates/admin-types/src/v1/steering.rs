@@ -3,7 +3,40 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::{AuditAction, Endpoint, Hazard, HttpMethod, OffsetsAnswer, ResetOffsetsRequest};
 use crate::decimal;
+
+/// Returns what is paused of a group.
+pub const GROUP_PAUSE: Endpoint<(), GroupPause> =
+    Endpoint::new(HttpMethod::Get, "/admin/v1/groups/{group}/pause");
+/// Pauses a group or some of its partitions.
+pub const PAUSE_GROUP: Endpoint<PauseGroupRequest, GroupPause> =
+    Endpoint::new(HttpMethod::Post, "/admin/v1/groups/{group}/pause").slow();
+/// Resumes a group or some of its partitions.
+pub const RESUME_GROUP: Endpoint<PauseGroupRequest, GroupPause> =
+    Endpoint::new(HttpMethod::Post, "/admin/v1/groups/{group}/resume").slow();
+/// Moves a group past a record.
+pub const SKIP_RECORDS: Endpoint<SkipRequest, OffsetsAnswer> =
+    Endpoint::new(HttpMethod::Post, "/admin/v1/groups/{group}/skip").slow();
+/// Sets the offsets of a group that may have members.
+pub const RESET_LIVE_OFFSETS: Endpoint<ResetOffsetsRequest, OffsetsAnswer> =
+    Endpoint::new(HttpMethod::Post, "/admin/v1/groups/{group}/reset-live-offsets").slow();
+
+const RESET_AGAIN: &str = "use chronikctl group reset-offsets --live with the earlier offsets; \
+     after a skip in a share group, use chronikctl group redeliver";
+
+pub(super) const ACTIONS: &[AuditAction] = &[
+    AuditAction::new("group.pause").phrase("paused").undo_alternative("use chronikctl group resume"),
+    AuditAction::new("group.reset_live_offsets")
+        .phrase("offsets changed")
+        .hazard(Hazard::OffsetReset)
+        .undo_alternative(RESET_AGAIN),
+    AuditAction::new("group.resume").phrase("resumed").undo_alternative("use chronikctl group pause"),
+    AuditAction::new("group.skip")
+        .phrase("records skipped")
+        .hazard(Hazard::OffsetReset)
+        .undo_alternative(RESET_AGAIN),
+];
 
 /// The state of a group that an operator has paused as a whole.
 pub const PAUSED: &str = "Paused";

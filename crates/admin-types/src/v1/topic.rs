@@ -5,10 +5,36 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::ChangedValue;
 use super::effect::Effect;
 use super::partition::{PartitionState, PartitionView};
+use super::{AuditAction, ChangedValue, Endpoint, Hazard, HttpMethod};
 use crate::decimal;
+
+/// Creates a topic.
+pub const CREATE_TOPIC: Endpoint<CreateTopicRequest, TopicAnswer, 0> =
+    Endpoint::new(HttpMethod::Post, "/admin/v1/topics");
+/// Changes a topic's partitions or settings.
+pub const ALTER_TOPIC: Endpoint<AlterTopicRequest, TopicAnswer> =
+    Endpoint::new(HttpMethod::Patch, "/admin/v1/topics/{topic}");
+/// Deletes a topic.
+pub const DELETE_TOPIC: Endpoint<DeleteTopicRequest, TopicAnswer> =
+    Endpoint::new(HttpMethod::Delete, "/admin/v1/topics/{topic}");
+/// The deleted topics that can be restored.
+pub const DELETED_TOPICS: Endpoint<(), DeletedTopics, 0> =
+    Endpoint::new(HttpMethod::Get, "/admin/v1/deleted-topics");
+/// Brings a deleted topic back.
+pub const UNDELETE_TOPIC: Endpoint<UndeleteTopicRequest, TopicAnswer> =
+    Endpoint::new(HttpMethod::Post, "/admin/v1/topics/{topic}/undelete");
+
+pub(super) const ACTIONS: &[AuditAction] = &[
+    AuditAction::new("topic.alter").undoable(),
+    AuditAction::new("topic.create").undo_alternative("use chronikctl topic delete"),
+    AuditAction::new("topic.delete")
+        .hazard(Hazard::TopicDeletion)
+        .undo_alternative("use chronikctl topic undelete"),
+    AuditAction::new("topic.undelete")
+        .undo_alternative("use chronikctl topic delete, or chronikctl topic trim for records"),
+];
 
 /// `GET /admin/v1/topics`. Query: `internal=true` shows internal topics too.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]

@@ -3,6 +3,18 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::{AuditAction, Endpoint, Hazard, HttpMethod};
+
+/// The transactions that have not ended.
+pub const LIST_TRANSACTIONS: Endpoint<(), UnfinishedTransactions, 0> =
+    Endpoint::new(HttpMethod::Get, "/admin/v1/transactions");
+/// Aborts an open transaction.
+pub const ABORT_TRANSACTION: Endpoint<AbortTransactionRequest, AbortedTransaction, 0> =
+    Endpoint::new(HttpMethod::Post, "/admin/v1/transactions/abort");
+
+pub(super) const ACTIONS: &[AuditAction] =
+    &[AuditAction::new("transaction.abort").phrase("aborted").hazard(Hazard::TransactionAbort)];
+
 /// `GET /admin/v1/transactions`: the transactions that are open, or decided and still without some of their markers.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct UnfinishedTransactions {

@@ -3,7 +3,16 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::Effect;
+use super::{AuditAction, Effect, Endpoint, Hazard, HttpMethod};
+
+/// Deletes the oldest records of a topic.
+pub const TRIM_TOPIC: Endpoint<TrimTopicRequest, TrimTopicAnswer> =
+    Endpoint::new(HttpMethod::Post, "/admin/v1/topics/{topic}/trim").slow();
+
+pub(super) const ACTIONS: &[AuditAction] = &[AuditAction::new("records.delete")
+    .phrase("records deleted")
+    .hazard(Hazard::RecordDeletion)
+    .undo_alternative("use chronikctl topic undelete --records")];
 
 /// `POST /admin/v1/topics/{topic}/trim`. Exactly one of `before_offset` and `before_timestamp_ms` is required.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]

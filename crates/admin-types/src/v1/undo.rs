@@ -3,7 +3,11 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{ChangedValue, Effect};
+use super::{ChangedValue, Effect, Endpoint, HttpMethod};
+
+/// Undoes the change of an audit entry.
+pub const UNDO: Endpoint<UndoRequest, UndoReport> =
+    Endpoint::new(HttpMethod::Post, "/admin/v1/audit-entries/{id}/undo").slow();
 
 /// The response header that lists, separated by commas, the audit entries of a change that can be undone.
 pub const UNDO_HEADER: &str = "x-chronik-undo";

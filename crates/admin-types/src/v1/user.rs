@@ -3,6 +3,16 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::AuditAction;
+
+pub(super) const ACTIONS: &[AuditAction] = &[
+    AuditAction::new("user.create").undo_alternative("use chronikctl user delete"),
+    AuditAction::new("user.delete").undo_alternative("use chronikctl user create"),
+    AuditAction::new("user.password")
+        .phrase("password changed")
+        .undo_alternative("use chronikctl user password"),
+];
+
 /// `GET /admin/v1/users`. The passwords are not in it: the cluster does not know them.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Users {

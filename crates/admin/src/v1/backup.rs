@@ -6,7 +6,8 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use axum::{Extension, Json};
 use chronik_admin_types::v1::{
-    ArchivedClusters, PromoteRequest, Promoted, RestoreReport, RestoreRequest, Role, VerifiedLog,
+    ARCHIVED_CLUSTERS, ArchivedClusters, PromoteRequest, Promoted, RestoreReport, RestoreRequest, Role,
+    VERIFY_BACKUP, VerifiedLog,
 };
 
 use super::number;
@@ -41,10 +42,12 @@ impl RequestBody for RestoreRequest {
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        Route::json::<ArchivedClusters>("partitions", "get", "/admin/v1/backup/clusters")
-            .summary("List the clusters in the object store.").handler(clusters),
-        Route::json::<VerifiedLog>("partitions", "get", "/admin/v1/backup/verify/{topic}/{partition}/{offset}")
-            .summary("Verify a partition's archive by reading it back for a few seconds, starting at an offset.").handler(verify),
+        Route::read("partitions", &ARCHIVED_CLUSTERS)
+            .summary("List the clusters in the object store.")
+            .handler(clusters),
+        Route::read("partitions", &VERIFY_BACKUP)
+            .summary("Verify a partition's archive by reading it back for a few seconds, starting at an offset.")
+            .handler(verify),
         Route::json::<RestoreReport>("partitions", "post", "/admin/v1/restore")
             .summary("Restore topics from the archive. Users and ACLs are restored only with the role admin, which follow requires.")
             .body::<RestoreRequest>().handler(restore),

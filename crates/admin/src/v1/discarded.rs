@@ -6,7 +6,8 @@ use axum::extract::State;
 use axum::http::Uri;
 use chronik_admin_types::units::count;
 use chronik_admin_types::v1::{
-    ChangedValue, DiscardCause, DiscardFilter, DiscardedRecords, RedeliverRequest, Redelivery,
+    ChangedValue, DISCARDED_RECORDS, DiscardCause, DiscardFilter, DiscardedRecords, REDELIVER,
+    RedeliverRequest, Redelivery,
 };
 
 use super::observe::query::{Query, bad};
@@ -35,14 +36,13 @@ impl RequestBody for RedeliverRequest {
 pub(super) fn routes() -> Vec<Route> {
     const TAG: &str = "consumer groups";
     vec![
-        Route::json::<DiscardedRecords>(TAG, "get", "/admin/v1/groups/{group}/discarded")
+        Route::read(TAG, &DISCARDED_RECORDS)
             .summary("List the offsets of the records that a share group has discarded.")
             .query(&PARAMETERS)
             .handler(list),
-        Route::json::<Redelivery>(TAG, "post", "/admin/v1/groups/{group}/redeliver")
+        Route::change(TAG, &REDELIVER)
             .summary("Deliver discarded records to their share group again.")
             .query(&[NAME])
-            .body::<RedeliverRequest>()
             .handler(redeliver),
     ]
 }

@@ -4,8 +4,9 @@ use axum::Json;
 use axum::body::Body;
 use axum::extract::State;
 use chronik_admin_types::v1::{
-    ChangedValue, CopyOffsetsRequest, DeleteGroupRequest, GroupAnswer, GroupDescription, GroupListing,
-    OffsetsAnswer, ResetOffsetsRequest,
+    COPY_OFFSETS, ChangedValue, CopyOffsetsRequest, DELETE_GROUP, DESCRIBE_GROUP, DeleteGroupRequest,
+    GroupAnswer, GroupDescription, GroupListing, LIST_GROUPS, OffsetsAnswer, RESET_OFFSETS,
+    ResetOffsetsRequest,
 };
 
 use crate::Answer;
@@ -45,31 +46,24 @@ impl RequestBody for ResetOffsetsRequest {
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        Route::json::<GroupListing>("consumer groups", "get", "/admin/v1/groups")
+        Route::read("consumer groups", &LIST_GROUPS)
             .summary("List consumer groups and share groups with their lag.")
             .handler(list),
-        Route::json::<GroupDescription>("consumer groups", "get", "/admin/v1/groups/{group}")
+        Route::read("consumer groups", &DESCRIBE_GROUP)
             .summary("Describe a consumer group or a share group.")
             .query(&[NAME])
             .handler(describe),
-        Route::json::<GroupAnswer>("consumer groups", "delete", "/admin/v1/groups/{group}")
+        Route::change("consumer groups", &DELETE_GROUP)
             .summary("Delete a consumer group that has no members.")
             .query(&[NAME])
-            .body::<DeleteGroupRequest>()
             .handler(delete),
-        Route::json::<OffsetsAnswer>(
-            "consumer groups",
-            "post",
-            "/admin/v1/groups/{group}/reset-offsets",
-        )
-        .summary("Set the committed offsets of a consumer group that has no members. With topics, a missing group is created.")
-        .query(&[NAME])
-        .body::<ResetOffsetsRequest>()
-        .handler(reset_offsets),
-        Route::json::<OffsetsAnswer>("consumer groups", "post", "/admin/v1/groups/{group}/copy-offsets")
+        Route::change("consumer groups", &RESET_OFFSETS)
+            .summary("Set the committed offsets of a consumer group that has no members. With topics, a missing group is created.")
+            .query(&[NAME])
+            .handler(reset_offsets),
+        Route::change("consumer groups", &COPY_OFFSETS)
             .summary("Copy the committed offsets of another group to this one, which is created if it is missing.")
             .query(&[NAME])
-            .body::<CopyOffsetsRequest>()
             .handler(copy_offsets),
     ]
 }

@@ -3,7 +3,10 @@
 use axum::Json;
 use axum::body::Body;
 use axum::extract::{Path, State};
-use chronik_admin_types::v1::{DrainAnswer, DrainRequest, NodeReplacement, ReplaceNodeRequest};
+use chronik_admin_types::v1::{
+    DRAIN_NODE, DrainAnswer, DrainRequest, NODE_REPLACEMENT, NodeReplacement, REPLACE_NODE,
+    ReplaceNodeRequest, UNDRAIN_NODE,
+};
 
 use super::number;
 use crate::Answer;
@@ -30,19 +33,16 @@ impl RequestBody for ReplaceNodeRequest {
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        Route::json::<DrainAnswer>("nodes", "post", "/admin/v1/nodes/{id}/drain")
+        Route::change("nodes", &DRAIN_NODE)
             .summary("Drain a node: move its leaderships away and keep them away, so that it can be stopped.")
-            .body::<DrainRequest>()
             .handler(drain),
-        Route::json::<DrainAnswer>("nodes", "post", "/admin/v1/nodes/{id}/undrain")
+        Route::change("nodes", &UNDRAIN_NODE)
             .summary("Let a drained node lead partitions again.")
-            .body::<DrainRequest>()
             .handler(undrain),
-        Route::json::<NodeReplacement>("nodes", "post", "/admin/v1/nodes/{id}/replacement")
+        Route::change("nodes", &REPLACE_NODE)
             .summary("Check that a node that has lost its disk can be replaced, and audit the replacement.")
-            .body::<ReplaceNodeRequest>()
             .handler(replace),
-        Route::json::<NodeReplacement>("nodes", "get", "/admin/v1/nodes/{id}/replacement")
+        Route::read("nodes", &NODE_REPLACEMENT)
             .summary("How far the replicas of a node that has lost its disk are rebuilt.")
             .handler(replacement_progress),
     ]

@@ -7,7 +7,8 @@ use axum::http::header::IF_MATCH;
 use axum::http::{HeaderMap, StatusCode};
 use chronik_admin_types::OperationView;
 use chronik_admin_types::v1::{
-    MoveReplicasRequest, RecoveryAnswer, RecoveryRequest, TransferLeaderAnswer, TransferLeaderRequest,
+    MOVE_REPLICAS, MoveReplicasRequest, RECOVER, RecoveryAnswer, RecoveryRequest, TRANSFER_LEADER,
+    TransferLeaderAnswer, TransferLeaderRequest,
 };
 
 use super::number;
@@ -56,27 +57,17 @@ impl RequestBody for RecoveryRequest {
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        Route::json::<TransferLeaderAnswer>(
-            "partitions",
-            "post",
-            "/admin/v1/partitions/{topic}/{partition}/leader",
-        )
-        .summary("Transfer a partition's leadership; returns once the new leader has taken over.")
-        .body::<TransferLeaderRequest>()
-        .handler(transfer_leader),
-        Route::json::<OperationView>(
-            "partitions",
-            "post",
-            "/admin/v1/partitions/{topic}/{partition}/replicas",
-        )
-        .summary("Reassign a partition's replicas. 200 for a dry run.")
-        .body::<MoveReplicasRequest>()
-        .headers(&[("If-Match", "the leader epoch in quotes: 412 if it does not match")])
-        .statuses(ACCEPTED_OR_DRY_RUN)
-        .handler(move_replicas),
-        Route::json::<RecoveryAnswer>("partitions", "post", "/admin/v1/recovery")
+        Route::change("partitions", &TRANSFER_LEADER)
+            .summary("Transfer a partition's leadership; returns once the new leader has taken over.")
+            .handler(transfer_leader),
+        Route::change("partitions", &MOVE_REPLICAS)
+            .summary("Reassign a partition's replicas. 200 for a dry run.")
+            .headers(&[("If-Match", "the leader epoch in quotes: 412 if it does not match")])
+            .statuses(ACCEPTED_OR_DRY_RUN)
+            .handler(move_replicas),
+        Route::change("partitions", &RECOVER)
             .summary("Recover partitions that have permanently lost a majority of their replicas, from the surviving ones.")
-            .body::<RecoveryRequest>().handler(recover),
+            .handler(recover),
     ]
 }
 

@@ -4,8 +4,9 @@ use axum::Json;
 use axum::body::Body;
 use axum::extract::State;
 use chronik_admin_types::v1::{
-    ChangedValue, DiscardFilter, DiscardedRecords, GroupPause, OffsetsAnswer, PauseGroupRequest,
-    RedeliverRequest, Redelivery, ResetOffsetsRequest, SkipRequest,
+    ChangedValue, DiscardFilter, DiscardedRecords, GROUP_PAUSE, GroupPause, OffsetsAnswer, PAUSE_GROUP,
+    PauseGroupRequest, RESET_LIVE_OFFSETS, RESUME_GROUP, RedeliverRequest, Redelivery, ResetOffsetsRequest,
+    SKIP_RECORDS, SkipRequest,
 };
 
 use super::group::offsets;
@@ -51,31 +52,27 @@ impl RequestBody for SkipRequest {
 pub(super) fn routes() -> Vec<Route> {
     const TAG: &str = "consumer groups";
     vec![
-        Route::json::<GroupPause>(TAG, "get", "/admin/v1/groups/{group}/pause")
+        Route::read(TAG, &GROUP_PAUSE)
             .summary("Show which partitions of a consumer group are paused.")
             .query(&[NAME])
             .handler(paused),
-        Route::json::<GroupPause>(TAG, "post", "/admin/v1/groups/{group}/pause")
+        Route::change(TAG, &PAUSE_GROUP)
             .summary("Take partitions away from the members of a group that uses the consumer protocol.")
             .query(&[NAME])
-            .body::<PauseGroupRequest>()
             .handler(|backend, name, body| pause(backend, name, body, true)),
-        Route::json::<GroupPause>(TAG, "post", "/admin/v1/groups/{group}/resume")
+        Route::change(TAG, &RESUME_GROUP)
             .summary("Assign paused partitions to the members of their group again.")
             .query(&[NAME])
-            .body::<PauseGroupRequest>()
             .handler(|backend, name, body| pause(backend, name, body, false)),
-        Route::json::<OffsetsAnswer>(TAG, "post", "/admin/v1/groups/{group}/skip")
+        Route::change(TAG, &SKIP_RECORDS)
             .summary("Move a group past a record. It may have members if it uses the consumer protocol.")
             .query(&[NAME])
-            .body::<SkipRequest>()
             .handler(skip),
-        Route::json::<OffsetsAnswer>(TAG, "post", "/admin/v1/groups/{group}/reset-live-offsets")
+        Route::change(TAG, &RESET_LIVE_OFFSETS)
             .summary(
                 "Set the committed offsets of a group. It may have members if it uses the consumer protocol.",
             )
             .query(&[NAME])
-            .body::<ResetOffsetsRequest>()
             .handler(reset),
     ]
 }

@@ -5,9 +5,10 @@ use axum::body::Body;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use chronik_admin_types::v1::{
-    AlterTopicRequest, ChangedValue, CreateTopicRequest, DeleteTopicRequest, DeletedTopics,
-    EraseTopicRequest, TopicAnswer, TopicClients, TopicErasures, TrimTopicAnswer, TrimTopicRequest,
-    UndeleteTopicRequest,
+    ALTER_TOPIC, AlterTopicRequest, CREATE_TOPIC, ChangedValue, CreateTopicRequest, DELETE_TOPIC,
+    DELETED_TOPICS, DeleteTopicRequest, DeletedTopics, ERASE_TOPIC, EraseTopicRequest, TOPIC_CLIENTS,
+    TOPIC_ERASURES, TRIM_TOPIC, TopicAnswer, TopicClients, TopicErasures, TrimTopicAnswer, TrimTopicRequest,
+    UNDELETE_TOPIC, UndeleteTopicRequest,
 };
 
 use crate::Answer;
@@ -67,40 +68,30 @@ impl RequestBody for EraseTopicRequest {
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        Route::json::<TopicAnswer>("topics", "post", "/admin/v1/topics")
+        Route::change("topics", &CREATE_TOPIC)
             .summary("Create a topic. 200 for a dry run.")
-            .body::<CreateTopicRequest>()
             .statuses(&[200, 201])
             .handler(create),
-        Route::json::<TopicAnswer>("topics", "patch", "/admin/v1/topics/{topic}")
+        Route::change("topics", &ALTER_TOPIC)
             .summary("Add partitions to a topic and change its settings, atomically.")
-            .body::<AlterTopicRequest>()
             .handler(alter),
-        Route::json::<TopicAnswer>("topics", "delete", "/admin/v1/topics/{topic}")
-            .summary("Delete a topic.")
-            .body::<DeleteTopicRequest>()
-            .handler(delete),
-        Route::json::<DeletedTopics>("topics", "get", "/admin/v1/deleted-topics")
+        Route::change("topics", &DELETE_TOPIC).summary("Delete a topic.").handler(delete),
+        Route::read("topics", &DELETED_TOPICS)
             .summary("List deleted topics that can be restored.")
             .handler(deleted),
-        Route::json::<TopicAnswer>("topics", "post", "/admin/v1/topics/{topic}/undelete")
-            .summary("Restore a deleted topic.")
-            .body::<UndeleteTopicRequest>()
-            .handler(undelete),
-        Route::json::<TopicClients>("topics", "get", "/admin/v1/topics/{topic}/clients")
+        Route::change("topics", &UNDELETE_TOPIC).summary("Restore a deleted topic.").handler(undelete),
+        Route::read("topics", &TOPIC_CLIENTS)
             .summary(
                 "Clients that produced to or consumed from a topic in the last five minutes, on any node.",
             )
             .handler(clients),
-        Route::json::<TrimTopicAnswer>("topics", "post", "/admin/v1/topics/{topic}/trim")
+        Route::change("topics", &TRIM_TOPIC)
             .summary("Delete the records before an offset or a time. Check each partition for an error.")
-            .body::<TrimTopicRequest>()
             .handler(trim),
-        Route::json::<TopicErasures>("topics", "post", "/admin/v1/erasures/{topic}")
+        Route::change("topics", &ERASE_TOPIC)
             .summary("Start to erase a deleted topic from all disks and the archive.")
-            .body::<EraseTopicRequest>()
             .handler(erase),
-        Route::json::<TopicErasures>("topics", "get", "/admin/v1/erasures/{topic}")
+        Route::read("topics", &TOPIC_ERASURES)
             .summary("The progress of a deleted topic's erasure.")
             .handler(erasure_progress),
     ]

@@ -3,7 +3,9 @@
 use axum::Json;
 use axum::body::Body;
 use axum::extract::State;
-use chronik_admin_types::v1::{AbortTransactionRequest, AbortedTransaction, UnfinishedTransactions};
+use chronik_admin_types::v1::{
+    ABORT_TRANSACTION, AbortTransactionRequest, AbortedTransaction, LIST_TRANSACTIONS, UnfinishedTransactions,
+};
 
 use crate::Answer;
 use crate::api_error::ApiError;
@@ -26,12 +28,11 @@ impl RequestBody for AbortTransactionRequest {
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        Route::json::<UnfinishedTransactions>("transactions", "get", "/admin/v1/transactions")
+        Route::read("transactions", &LIST_TRANSACTIONS)
             .summary("List open transactions, oldest first.")
             .handler(list),
-        Route::json::<AbortedTransaction>("transactions", "post", "/admin/v1/transactions/abort")
+        Route::change("transactions", &ABORT_TRANSACTION)
             .summary("Abort the open transaction of a transactional id, in all its partitions.")
-            .body::<AbortTransactionRequest>()
             .handler(abort),
     ]
 }

@@ -5,6 +5,7 @@
 use std::sync::Arc;
 
 use chronik_admin_types::Problem;
+use chronik_admin_types::v1::{AuditAction, audit_action};
 use chronik_history::entry::{Outcome, outcome};
 use chronik_history::{Change, ExactChange};
 
@@ -73,46 +74,10 @@ const PARTITIONS: &str = "partitions cannot be removed; create another topic wit
 
 /// What helps instead of an undo; `None` if changes of this kind can be undone.
 fn alternative(change: &Change) -> Option<&'static str> {
-    Some(match change.action.as_str() {
-        "topic.alter" if adds_partitions(change) && change.values.len() == 1 => PARTITIONS,
-        "topic.alter"
-        | "node.alter"
-        | "config.set"
-        | "config.unset"
-        | "acl.create"
-        | "acl.delete"
-        | "quota.set"
-        | "quota.delete"
-        | "group.reset_offsets"
-        | "group.copy_offsets"
-        | "group.delete"
-        | "group.delete_offsets" => return None,
-        "group.redeliver" => "use chronikctl group skip for the records that are still unfinished",
-        "group.pause" => "use chronikctl group resume",
-        "group.resume" => "use chronikctl group pause",
-        "group.skip" | "group.reset_live_offsets" => {
-            "use chronikctl group reset-offsets --live with the earlier offsets; after a skip in a share group, use chronikctl group redeliver"
-        }
-        "subscription.alter" => "use kafka-client-metrics",
-        "group.alter" => "use kafka-configs --entity-type groups",
-        "topic.delete" => "use chronikctl topic undelete",
-        "records.delete" => "use chronikctl topic undelete --records",
-        "topic.purge" => "erased records cannot be brought back",
-        "topic.create" => "use chronikctl topic delete",
-        "topic.undelete" => "use chronikctl topic delete, or chronikctl topic trim for records",
-        "node.drain" => "use chronikctl node undrain",
-        "node.undrain" => "use chronikctl node drain",
-        "add-node" => "use chronikctl node remove",
-        "remove-node" | "rebalance" => "while it runs, use chronikctl operation cancel",
-        "replicas.move" => "use chronikctl partition move",
-        "leader.transfer" => "use chronikctl partition transfer-leader",
-        "user.create" => "use chronikctl user delete",
-        "user.delete" => "use chronikctl user create",
-        "user.password" => "use chronikctl user password",
-        "key.create" => "use chronikctl key revoke",
-        "key.revoke" => "use chronikctl key create",
-        _ => "only changes of settings, ACLs, quotas and group offsets can be undone",
-    })
+    if adds_partitions(change) && change.values.len() == 1 {
+        return Some(PARTITIONS);
+    }
+    audit_action(&change.action).map_or(Some(AuditAction::NOT_UNDOABLE), |action| action.undo_alternative)
 }
 
 #[cfg(test)]

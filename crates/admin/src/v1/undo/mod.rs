@@ -16,7 +16,7 @@ use axum::http::{Method, StatusCode, Uri};
 use axum::response::{IntoResponse, Response};
 use axum::{Extension, Json};
 use chronik_admin_types::Problem;
-use chronik_admin_types::v1::{ChangedValue, Role, UndoAnswer, UndoOutcome, UndoReport, UndoRequest};
+use chronik_admin_types::v1::{ChangedValue, Role, UNDO, UndoAnswer, UndoOutcome, UndoReport, UndoRequest};
 use chronik_history::entry::is_made;
 use chronik_history::{Change, Entry, ExactChange, Ids, Wanted};
 
@@ -43,13 +43,12 @@ impl RequestBody for UndoRequest {
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        Route::json::<UndoReport>("cluster", "post", "/admin/v1/audit-entries/{id}/undo")
+        Route::change("cluster", &UNDO)
             .summary(
                 "Undo an audited change of settings, ACLs, quotas or group offsets, unless a value has changed since. \
                  Records that a shorter retention deleted are restored if possible: see outcome. \
                  ACLs need the role admin. The response to such a change names its ids in the header X-Chronik-Undo.",
             )
-            .body::<UndoRequest>()
             .handler(undo),
     ]
 }

@@ -1,16 +1,9 @@
 //! The calls that erase deleted topics.
 
-use std::time::Duration;
-
-use reqwest::Method;
-
+use super::endpoint::path;
 use super::settings::too_old_for;
-use super::v1::escaped;
 use super::{AdminClient, AdminError};
-use crate::admin::v1::{EraseTopicRequest, TopicErasures};
-
-/// How long a node may take. It may have to search the archive.
-const TIMEOUT: Duration = Duration::from_secs(30);
+use crate::admin::v1::{ERASE_TOPIC, EraseTopicRequest, TOPIC_ERASURES, TopicErasures};
 
 impl AdminClient {
     /// Starts to erase all deleted topics that had this name, or the one with this id.
@@ -19,16 +12,11 @@ impl AdminClient {
         topic: &str,
         request: &EraseTopicRequest,
     ) -> Result<TopicErasures, AdminError> {
-        let started = self.change_within(TIMEOUT, Method::POST, &path(topic), request).await;
-        started.map_err(too_old_for("erasing topics"))
+        self.send(&ERASE_TOPIC, [topic], request).await.map_err(too_old_for("erasing topics"))
     }
 
     /// The progress of [`AdminClient::erase_topic`].
     pub async fn topic_erasures(&self, topic: &str) -> Result<TopicErasures, AdminError> {
-        self.question(&path(topic)).await.map_err(too_old_for("erasing topics"))
+        self.question(&path(&TOPIC_ERASURES, [topic])).await.map_err(too_old_for("erasing topics"))
     }
-}
-
-fn path(topic: &str) -> String {
-    format!("admin/v1/erasures/{}", escaped(topic))
 }

@@ -9,6 +9,7 @@
 
 mod connections;
 mod dry_run;
+mod endpoint;
 mod erasure;
 mod error;
 mod exchange;

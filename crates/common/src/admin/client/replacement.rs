@@ -1,8 +1,9 @@
 //! The calls for the replacement of a node that has lost its disk.
 
+use super::endpoint::path;
 use super::settings::too_old_for;
 use super::{AdminClient, AdminError};
-use crate::admin::v1::{NodeReplacement, ReplaceNodeRequest};
+use crate::admin::v1::{NODE_REPLACEMENT, NodeReplacement, REPLACE_NODE, ReplaceNodeRequest};
 
 impl AdminClient {
     /// Checks that a node can be replaced, and records the replacement in the audit log.
@@ -11,15 +12,13 @@ impl AdminClient {
         node: i32,
         request: &ReplaceNodeRequest,
     ) -> Result<NodeReplacement, AdminError> {
-        self.change(&path(node), request).await.map_err(too_old_for("node replace"))
+        self.send(&REPLACE_NODE, [&node.to_string()], request).await.map_err(too_old_for("node replace"))
     }
 
     /// How far the replicas of a node are rebuilt.
     pub async fn node_replacement(&self, node: i32) -> Result<NodeReplacement, AdminError> {
-        self.question(&path(node)).await.map_err(too_old_for("node replace"))
+        self.question(&path(&NODE_REPLACEMENT, [&node.to_string()]))
+            .await
+            .map_err(too_old_for("node replace"))
     }
-}
-
-fn path(node: i32) -> String {
-    format!("admin/v1/nodes/{node}/replacement")
 }

@@ -1,23 +1,20 @@
 //! The calls that know share groups.
 
-use reqwest::Method;
-
-use super::steering::{GROUPS, TIMEOUT};
-use super::v1::named;
 use super::{AdminClient, AdminError};
 use crate::admin::v1::{
-    DiscardFilter, DiscardedRecords, GroupDescription, GroupListing, RedeliverRequest, Redelivery,
+    DESCRIBE_GROUP, DISCARDED_RECORDS, DiscardFilter, DiscardedRecords, GroupDescription, GroupListing,
+    LIST_GROUPS, REDELIVER, RedeliverRequest, Redelivery,
 };
 
 impl AdminClient {
     /// Like [`Self::groups`], with the names of the share groups.
     pub async fn group_listing(&self) -> Result<GroupListing, AdminError> {
-        self.fresh(GROUPS, &[]).await
+        self.fetch(&LIST_GROUPS, [], &[]).await
     }
 
     /// Like [`Self::group`], with the delivery state of a share group.
     pub async fn group_description(&self, group: &str) -> Result<GroupDescription, AdminError> {
-        self.fresh(&named(GROUPS, group, ""), &[]).await
+        self.fetch(&DESCRIBE_GROUP, [group], &[]).await
     }
 
     /// Returns up to `limit` ranges of the records that a share group has discarded.
@@ -38,11 +35,11 @@ impl AdminClient {
             ("limit", Some(limit.to_string())),
         ];
         let query: Vec<_> = query.into_iter().filter_map(|(name, value)| Some((name, value?))).collect();
-        self.fresh(&named(GROUPS, group, "/discarded"), &query).await
+        self.fetch(&DISCARDED_RECORDS, [group], &query).await
     }
 
     /// Delivers discarded records to their share group again.
     pub async fn redeliver(&self, group: &str, request: &RedeliverRequest) -> Result<Redelivery, AdminError> {
-        self.change_within(TIMEOUT, Method::POST, &named(GROUPS, group, "/redeliver"), request).await
+        self.send(&REDELIVER, [group], request).await
     }
 }

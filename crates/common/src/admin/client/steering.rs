@@ -1,21 +1,15 @@
 //! The calls that change running consumer groups.
 
-use std::time::Duration;
-
-use reqwest::Method;
-
-use super::v1::named;
 use super::{AdminClient, AdminError};
-use crate::admin::v1::{GroupPause, OffsetsAnswer, PauseGroupRequest, ResetOffsetsRequest, SkipRequest};
-
-/// How long a node may take. It may have to wait for a transaction.
-pub(super) const TIMEOUT: Duration = Duration::from_secs(30);
-pub(super) const GROUPS: &str = "admin/v1/groups";
+use crate::admin::v1::{
+    GROUP_PAUSE, GroupPause, OffsetsAnswer, PAUSE_GROUP, PauseGroupRequest, RESET_LIVE_OFFSETS, RESUME_GROUP,
+    ResetOffsetsRequest, SKIP_RECORDS, SkipRequest,
+};
 
 impl AdminClient {
     /// Returns what is paused of a group.
     pub async fn group_pause(&self, group: &str) -> Result<GroupPause, AdminError> {
-        self.fresh(&named(GROUPS, group, "/pause"), &[]).await
+        self.fetch(&GROUP_PAUSE, [group], &[]).await
     }
 
     /// Pauses a group or some of its partitions, or resumes them.
@@ -25,8 +19,7 @@ impl AdminClient {
         request: &PauseGroupRequest,
         pauses: bool,
     ) -> Result<GroupPause, AdminError> {
-        let path = named(GROUPS, group, if pauses { "/pause" } else { "/resume" });
-        self.change_within(TIMEOUT, Method::POST, &path, request).await
+        self.send(if pauses { &PAUSE_GROUP } else { &RESUME_GROUP }, [group], request).await
     }
 
     /// Moves a group past a record.
@@ -35,7 +28,7 @@ impl AdminClient {
         group: &str,
         request: &SkipRequest,
     ) -> Result<OffsetsAnswer, AdminError> {
-        self.change_within(TIMEOUT, Method::POST, &named(GROUPS, group, "/skip"), request).await
+        self.send(&SKIP_RECORDS, [group], request).await
     }
 
     /// Sets the offsets of a group that may have members.
@@ -44,6 +37,6 @@ impl AdminClient {
         group: &str,
         request: &ResetOffsetsRequest,
     ) -> Result<OffsetsAnswer, AdminError> {
-        self.change_within(TIMEOUT, Method::POST, &named(GROUPS, group, "/reset-live-offsets"), request).await
+        self.send(&RESET_LIVE_OFFSETS, [group], request).await
     }
 }

@@ -1,20 +1,12 @@
 //! The calls that trim topics, set group offsets and undo changes.
 
 use std::sync::PoisonError;
-use std::time::Duration;
 
-use reqwest::Method;
-
-use super::v1::{escaped, named};
 use super::{AdminClient, AdminError};
 use crate::admin::v1::{
-    CopyOffsetsRequest, OffsetsAnswer, ResetOffsetsRequest, TrimTopicAnswer, TrimTopicRequest, UndoAnswer,
-    UndoReport, UndoRequest,
+    COPY_OFFSETS, CopyOffsetsRequest, OffsetsAnswer, RESET_OFFSETS, ResetOffsetsRequest, TRIM_TOPIC,
+    TrimTopicAnswer, TrimTopicRequest, UNDO, UndoAnswer, UndoReport, UndoRequest,
 };
-
-/// How long a node may take. It may have to search the audit log, call every leader of a topic, or create
-/// `__consumer_offsets`.
-const TIMEOUT: Duration = Duration::from_secs(30);
 
 impl AdminClient {
     /// Deletes the oldest records of a topic.
@@ -23,8 +15,7 @@ impl AdminClient {
         topic: &str,
         request: &TrimTopicRequest,
     ) -> Result<TrimTopicAnswer, AdminError> {
-        let path = format!("admin/v1/topics/{}/trim", escaped(topic));
-        self.change_within(TIMEOUT, Method::POST, &path, request).await
+        self.send(&TRIM_TOPIC, [topic], request).await
     }
 
     /// Like [`AdminClient::reset_offsets`]; the response also says whether the group is created.
@@ -33,8 +24,7 @@ impl AdminClient {
         group: &str,
         request: &ResetOffsetsRequest,
     ) -> Result<OffsetsAnswer, AdminError> {
-        self.change_within(TIMEOUT, Method::POST, &named("admin/v1/groups", group, "/reset-offsets"), request)
-            .await
+        self.send(&RESET_OFFSETS, [group], request).await
     }
 
     /// Copies the committed offsets of another group to this one.
@@ -43,8 +33,7 @@ impl AdminClient {
         group: &str,
         request: &CopyOffsetsRequest,
     ) -> Result<OffsetsAnswer, AdminError> {
-        self.change_within(TIMEOUT, Method::POST, &named("admin/v1/groups", group, "/copy-offsets"), request)
-            .await
+        self.send(&COPY_OFFSETS, [group], request).await
     }
 
     /// Undoes the change of an audit entry.
@@ -54,8 +43,7 @@ impl AdminClient {
 
     /// Like [`AdminClient::undo`]; the response also says which records are restored, and which are not.
     pub async fn undo_with_report(&self, id: &str, request: &UndoRequest) -> Result<UndoReport, AdminError> {
-        let path = format!("admin/v1/audit-entries/{}/undo", escaped(id));
-        self.change_within(TIMEOUT, Method::POST, &path, request).await
+        self.send(&UNDO, [id], request).await
     }
 
     /// The audit ids of this client's last change that can be undone. Empty if there was none, or if that change

@@ -14,16 +14,19 @@ use serde::{Deserialize, Serialize};
 
 use super::{AdminClient, AdminError};
 use crate::admin::v1::{
-    AbortTransactionRequest, AbortedTransaction, Acls, AlterQuotaRequest, AlterTopicRequest,
-    ArchivedClusters, AuditLog, BackupStatus, CanStop, ChangedAcls, ConfigView, CreateAclsRequest,
-    CreateKeyRequest, CreateTopicRequest, CreateUserRequest, DeleteAclsRequest, DeleteGroupRequest,
+    ABORT_TRANSACTION, ALTER_TOPIC, ARCHIVED_CLUSTERS, AbortTransactionRequest, AbortedTransaction, Acls,
+    AlterQuotaRequest, AlterTopicRequest, ArchivedClusters, AuditLog, BackupStatus, CREATE_TOPIC, CanStop,
+    ChangedAcls, ConfigView, CreateAclsRequest, CreateKeyRequest, CreateTopicRequest, CreateUserRequest,
+    DELETE_GROUP, DELETE_TOPIC, DELETED_TOPICS, DRAIN_NODE, DeleteAclsRequest, DeleteGroupRequest,
     DeleteQuotaRequest, DeleteTopicRequest, DeleteUserRequest, DeletedTopics, DrainAnswer, DrainRequest,
-    Events, GroupAnswer, GroupDetail, Groups, HealthReport, KeyView, Keys, MoveReplicasAnswer,
-    MoveReplicasRequest, NewKey, NewPassword, NodeView, Nodes, PartitionView, Partitions, PromoteRequest,
-    Promoted, QuotaView, Quotas, RaftGroups, RaftView, RecoveryAnswer, RecoveryRequest, ResetOffsetsAnswer,
-    ResetOffsetsRequest, RestoreAnswer, RestoreReport, RestoreRequest, RevokeKeyRequest, SetPasswordRequest,
-    Timeline, TopicAnswer, TopicClients, TopicConfigs, TopicDetail, Topics, TransferLeaderAnswer,
-    TransferLeaderRequest, UndeleteTopicRequest, UnfinishedTransactions, UserView, Users, VerifiedLog,
+    Events, GroupAnswer, GroupDetail, Groups, HealthReport, KeyView, Keys, LIST_TRANSACTIONS, MOVE_REPLICAS,
+    MoveReplicasAnswer, MoveReplicasRequest, NewKey, NewPassword, NodeView, Nodes, PartitionView, Partitions,
+    PromoteRequest, Promoted, QuotaView, Quotas, RECOVER, RaftGroups, RaftView, RecoveryAnswer,
+    RecoveryRequest, ResetOffsetsAnswer, ResetOffsetsRequest, RestoreAnswer, RestoreReport, RestoreRequest,
+    RevokeKeyRequest, SetPasswordRequest, TOPIC_CLIENTS, TRANSFER_LEADER, Timeline, TopicAnswer,
+    TopicClients, TopicConfigs, TopicDetail, Topics, TransferLeaderAnswer, TransferLeaderRequest,
+    UNDELETE_TOPIC, UNDRAIN_NODE, UndeleteTopicRequest, UnfinishedTransactions, UserView, Users,
+    VERIFY_BACKUP, VerifiedLog,
 };
 
 /// `GET /admin/v1/debug/bundle/{id}`: everything that one node knows about itself, without secrets.
@@ -72,12 +75,12 @@ impl AdminClient {
 
     /// Moves leaderships away from a node and keeps them away, so that the node can be stopped.
     pub async fn drain(&self, id: i32, request: &DrainRequest) -> Result<DrainAnswer, AdminError> {
-        self.change(&format!("admin/v1/nodes/{id}/drain"), request).await
+        self.send(&DRAIN_NODE, [&id.to_string()], request).await
     }
 
     /// Lets a node lead partitions again.
     pub async fn undrain(&self, id: i32, request: &DrainRequest) -> Result<DrainAnswer, AdminError> {
-        self.change(&format!("admin/v1/nodes/{id}/undrain"), request).await
+        self.send(&UNDRAIN_NODE, [&id.to_string()], request).await
     }
 
     /// Returns all topics; with `internal`, the cluster's own too.
@@ -98,12 +101,12 @@ impl AdminClient {
 
     /// Returns the clients that wrote to a topic or read it in the last minutes.
     pub async fn topic_clients(&self, topic: &str) -> Result<TopicClients, AdminError> {
-        self.fresh(&format!("admin/v1/topics/{}/clients", escaped(topic)), &[]).await
+        self.fetch(&TOPIC_CLIENTS, [topic], &[]).await
     }
 
     /// Creates a topic.
     pub async fn create_topic(&self, request: &CreateTopicRequest) -> Result<TopicAnswer, AdminError> {
-        self.change("admin/v1/topics", request).await
+        self.send(&CREATE_TOPIC, [], request).await
     }
 
     /// Changes a topic's partitions or settings.
@@ -112,7 +115,7 @@ impl AdminClient {
         topic: &str,
         request: &AlterTopicRequest,
     ) -> Result<TopicAnswer, AdminError> {
-        self.change_by(Method::PATCH, &format!("admin/v1/topics/{}", escaped(topic)), request).await
+        self.send(&ALTER_TOPIC, [topic], request).await
     }
 
     /// Deletes a topic.
@@ -121,12 +124,12 @@ impl AdminClient {
         topic: &str,
         request: &DeleteTopicRequest,
     ) -> Result<TopicAnswer, AdminError> {
-        self.change_by(Method::DELETE, &format!("admin/v1/topics/{}", escaped(topic)), request).await
+        self.send(&DELETE_TOPIC, [topic], request).await
     }
 
     /// The deleted topics that can be restored.
     pub async fn deleted_topics(&self) -> Result<DeletedTopics, AdminError> {
-        self.fresh("admin/v1/deleted-topics", &[]).await
+        self.fetch(&DELETED_TOPICS, [], &[]).await
     }
 
     /// Brings a deleted topic back.
@@ -135,7 +138,7 @@ impl AdminClient {
         topic: &str,
         request: &UndeleteTopicRequest,
     ) -> Result<TopicAnswer, AdminError> {
-        self.change(&format!("admin/v1/topics/{}/undelete", escaped(topic)), request).await
+        self.send(&UNDELETE_TOPIC, [topic], request).await
     }
 
     /// How far the cluster is archived.
@@ -145,12 +148,12 @@ impl AdminClient {
 
     /// The clusters in the object store.
     pub async fn archived_clusters(&self) -> Result<ArchivedClusters, AdminError> {
-        self.fresh("admin/v1/backup/clusters", &[]).await
+        self.fetch(&ARCHIVED_CLUSTERS, [], &[]).await
     }
 
     /// Reads back what the archive has of a partition, from an offset on, for a few seconds.
     pub async fn verify(&self, topic: &str, partition: u64, from: i64) -> Result<VerifiedLog, AdminError> {
-        self.fresh(&format!("admin/v1/backup/verify/{}/{partition}/{from}", escaped(topic)), &[]).await
+        self.fetch(&VERIFY_BACKUP, [topic, &partition.to_string(), &from.to_string()], &[]).await
     }
 
     /// Restores topics from the archive. Retries while a node is scanning it.
@@ -199,7 +202,7 @@ impl AdminClient {
         partition: i32,
         request: &TransferLeaderRequest,
     ) -> Result<TransferLeaderAnswer, AdminError> {
-        self.change(&format!("admin/v1/partitions/{}/{partition}/leader", escaped(topic)), request).await
+        self.send(&TRANSFER_LEADER, [topic, &partition.to_string()], request).await
     }
 
     /// Starts a move of a partition's replicas, or only plans it.
@@ -209,12 +212,12 @@ impl AdminClient {
         partition: i32,
         request: &MoveReplicasRequest,
     ) -> Result<MoveReplicasAnswer, AdminError> {
-        self.change(&format!("admin/v1/partitions/{}/{partition}/replicas", escaped(topic)), request).await
+        self.send(&MOVE_REPLICAS, [topic, &partition.to_string()], request).await
     }
 
     /// Recovers partitions that have lost a majority of their replicas; a dry run only reports what survives.
     pub async fn recover(&self, request: &RecoveryRequest) -> Result<RecoveryAnswer, AdminError> {
-        self.change("admin/v1/recovery", request).await
+        self.send(&RECOVER, [], request).await
     }
 
     /// Raft groups; [`RaftGroups`] documents the query.
@@ -252,12 +255,12 @@ impl AdminClient {
         group: &str,
         request: &DeleteGroupRequest,
     ) -> Result<GroupAnswer, AdminError> {
-        self.change_by(Method::DELETE, &named("admin/v1/groups", group, ""), request).await
+        self.send(&DELETE_GROUP, [group], request).await
     }
 
     /// The transactions that have not ended.
     pub async fn transactions(&self) -> Result<UnfinishedTransactions, AdminError> {
-        self.fresh("admin/v1/transactions", &[]).await
+        self.fetch(&LIST_TRANSACTIONS, [], &[]).await
     }
 
     /// Aborts an open transaction.
@@ -265,7 +268,7 @@ impl AdminClient {
         &self,
         request: &AbortTransactionRequest,
     ) -> Result<AbortedTransaction, AdminError> {
-        self.change("admin/v1/transactions/abort", request).await
+        self.send(&ABORT_TRANSACTION, [], request).await
     }
 
     /// Returns what happened in the cluster. Query: `since_ms`, `limit`, `kind`, `object`. Needs no quorum.

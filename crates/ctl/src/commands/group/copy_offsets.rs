@@ -1,7 +1,7 @@
 //! `group copy-offsets`: gives a group the committed offsets of another.
 
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
-use chronik_common::admin::v1::CopyOffsetsRequest;
+use chronik_common::admin::v1::{COPY_OFFSETS, CopyOffsetsRequest};
 use chronik_common::screen::width;
 use clap::Args;
 
@@ -49,12 +49,12 @@ impl CopyArgs {
             reason: self.change.intent.reason.clone(),
         };
         if call.decides(&self.change) {
-            let plan = client.copy_offsets(&self.target, &request).await?;
+            let plan = client.send(&COPY_OFFSETS, [&self.target], &request).await?;
             call.session.console.note(&new_offsets(&plan, true, width()));
         }
         call.pass(&self.change, &effect, Risk::Destructive)?;
         request.dry_run = self.change.dry_run;
-        let copied = client.copy_offsets(&self.target, &request).await?;
+        let copied = client.send(&COPY_OFFSETS, [&self.target], &request).await?;
         let report = offsets_report(&self.common, "OffsetsCopied", &copied, request.dry_run)?;
         Ok(undo::with_hint(report, call, &client, &self.common))
     }

@@ -1,0 +1,74 @@
+//! Calls any operation by its [`Endpoint`], so that an operation needs no method of its own.
+
+use std::time::Duration;
+
+use reqwest::Method;
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+
+use super::v1::{Query, escaped};
+use super::{AdminClient, AdminError, REQUEST_TIMEOUT};
+use crate::admin::v1::{Endpoint, HttpMethod};
+
+/// How long a node may take for a slow change.
+const SLOW_TIMEOUT: Duration = Duration::from_secs(30);
+
+impl AdminClient {
+    /// Sends a change. `names` are the values of the path's parameters, in order.
+    pub async fn send<Q: Serialize + Sync, R: DeserializeOwned, const N: usize>(
+        &self,
+        endpoint: &Endpoint<Q, R, N>,
+        names: [&str; N],
+        request: &Q,
+    ) -> Result<R, AdminError> {
+        let method = match endpoint.method {
+            HttpMethod::Get => Method::GET,
+            HttpMethod::Post => Method::POST,
+            HttpMethod::Put => Method::PUT,
+            HttpMethod::Patch => Method::PATCH,
+            HttpMethod::Delete => Method::DELETE,
+        };
+        let timeout = if endpoint.is_slow { SLOW_TIMEOUT } else { REQUEST_TIMEOUT };
+        self.change_within(timeout, method, &path(endpoint, names), request).await
+    }
+
+    /// Sends a read. If no node has a quorum, the response is [stale](Self::was_stale).
+    pub async fn fetch<R: DeserializeOwned, const N: usize>(
+        &self,
+        endpoint: &Endpoint<(), R, N>,
+        names: [&str; N],
+        query: &Query<'_>,
+    ) -> Result<R, AdminError> {
+        self.fresh(&path(endpoint, names), query).await
+    }
+}
+
+/// Fills in the parameters of a path. A group or user whose name cannot be a segment goes into the query.
+pub(super) fn path<Q, R, const N: usize>(endpoint: &Endpoint<Q, R, N>, names: [&str; N]) -> String {
+    let mut segments: Vec<_> = endpoint.path.split('/').skip(1).map(str::to_owned).collect();
+    let mut query = String::new();
+    for (parameter, name) in segments.iter_mut().filter(|segment| segment.starts_with('{')).zip(names) {
+        *parameter = if matches!((parameter.as_str(), name), ("{group}" | "{user}", "" | "." | "..")) {
+            query = format!("?name={name}");
+            "-".into()
+        } else {
+            escaped(name)
+        };
+    }
+    segments.join("/") + &query
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::admin::v1::{COPY_OFFSETS, LIST_GROUPS, TRANSFER_LEADER};
+
+    #[test]
+    fn each_name_fills_exactly_its_own_parameter() {
+        assert_eq!(path(&LIST_GROUPS, []), "admin/v1/groups");
+        assert_eq!(path(&TRANSFER_LEADER, ["{a}/b", "3"]), "admin/v1/partitions/%7Ba%7D%2Fb/3/leader");
+        for name in ["", ".", ".."] {
+            assert_eq!(path(&COPY_OFFSETS, [name]), format!("admin/v1/groups/-/copy-offsets?name={name}"));
+        }
+    }
+}
