@@ -90,6 +90,25 @@ def help_facts(program: str, words: list[str]) -> Iterator[str]:
             yield from help_facts(program, [*words, name])
 
 
+def respelled(program: str, fact: str) -> str:
+    """Returns a fact about a chronikctl command with each hidden alias replaced by the flag that the help shows.
+
+    The parser names that flag when it rejects a missing or an unexpected value. With --help, no command runs.
+    """
+    command = re.match(r"command chronikctl((?: [a-z-]+)*?) (?:flag|requires) ", fact)
+    if not command:
+        return fact
+
+    def shown(flag: re.Match[str]) -> str:
+        for misuse in (flag[0], f"{flag[0]}=x"):
+            done = subprocess.run([program, *command[1].split(), misuse, "--help"], capture_output=True, text=True, check=False)
+            if named := re.search(r"(?:a value is required|unexpected value 'x') for '(--[\w-]+)", done.stderr):
+                return named[1]
+        return flag[0]
+
+    return re.sub(r"--[\w-]+", shown, fact)
+
+
 def entries(section: str, beginning: str) -> list[str]:
     return re.split(rf"^(?=  {beginning})", section, flags=re.MULTILINE)[1:]
 

@@ -310,3 +310,36 @@ fn a_recording_is_shown_without_a_cluster() {
     assert_eq!(output.status.code(), Some(1));
     assert!(text(&output.stderr).starts_with("chronikctl: /nowhere/record: "), "{}", text(&output.stderr));
 }
+
+/// A command line with `{}` for a flag, the flag's name, and its former name.
+const RENAMED_FLAGS: [(&str, &str, &str); 18] = [
+    ("acl create --principal a {} ::1", "--ip", "--host"),
+    ("acl delete --principal a {} ::1", "--ip", "--host"),
+    ("client list {} ::1", "--ip", "--host"),
+    ("context add c {} u", "--admin", "--url"),
+    ("context add c --admin u {} f", "--api-key-file", "--key"),
+    ("context add c --admin u {} f", "--ca-file", "--ca"),
+    ("context add c --admin u --key-file k {} f", "--cert-file", "--cert"),
+    ("context add c --admin u --cert-file c {} f", "--key-file", "--cert-key"),
+    ("group pause g --topic t {} 0,3", "--partition", "--partitions"),
+    ("group resume g --topic t {} 0,3", "--partition", "--partitions"),
+    ("group reset-offsets g --to-latest --topic t {} 0,3", "--partition", "--partitions"),
+    ("health {}", "--follow", "--watch"),
+    ("health {}", "--wait", "--exit-when-healthy"),
+    ("quota delete {} c", "--client-id", "--client"),
+    ("quota set {} c producer_byte_rate=1", "--client-id", "--client"),
+    ("restore --all {} c", "--cluster-id", "--cluster"),
+    ("topic delete t {}", "--permanent", "--for-good"),
+    ("topic trim t --before-offset 1 {} 0,3", "--partition", "--partitions"),
+];
+
+#[test]
+fn a_former_flag_name_means_the_same_and_is_not_in_the_help() {
+    for (line, name, former) in RENAMED_FLAGS {
+        let parse = |flag| Cli::try_parse_from(format!("chronikctl {line}").replace("{}", flag).split(' '));
+        assert_eq!(format!("{:?}", parse(name).unwrap()), format!("{:?}", parse(former).unwrap()));
+        let help = parse("--help").unwrap_err().to_string();
+        let words: Vec<_> = help.split(|c: char| !c.is_alphanumeric() && c != '-').collect();
+        assert!(words.contains(&name) && !words.contains(&former), "{former}: {help}");
+    }
+}

@@ -68,32 +68,32 @@ pub struct NameArgs {
 /// The arguments of `context add`.
 #[derive(Debug, Clone, Args)]
 #[command(after_help = help_end(&[
-    "context add dev --url http://localhost:10001",
-    "context add prod --url http://n1:10001,http://n2:10002 --key ~/.chronik/prod.key --protected --colour red",
-    "context add dev --url http://localhost:10001 --schema-registry http://localhost:8081",
+    "context add dev --admin http://localhost:10001",
+    "context add prod --admin http://n1:10001,http://n2:10002 --api-key-file ~/.chronik/prod.key --protected --colour red",
+    "context add dev --admin http://localhost:10001 --schema-registry http://localhost:8081",
 ]))]
 pub struct AddArgs {
     /// Name of the context
     pub name: String,
 
     /// Admin API URLs of the nodes, separated by commas and tried in order
-    #[arg(long, value_name = "URLS", required = true, value_delimiter = ',')]
+    #[arg(long = "admin", alias = "url", value_name = "URLS", required = true, value_delimiter = ',')]
     pub url: Vec<String>,
 
     /// File that holds the admin API key
-    #[arg(long = "key", value_name = "FILE")]
+    #[arg(long, alias = "key", value_name = "FILE")]
     pub api_key_file: Option<PathBuf>,
 
     /// CA certificates for the nodes' certificates
-    #[arg(long = "ca", value_name = "FILE")]
+    #[arg(long, alias = "ca", value_name = "FILE")]
     pub ca_file: Option<PathBuf>,
 
     /// Client certificate
-    #[arg(long = "cert", value_name = "FILE", requires = "key_file")]
+    #[arg(long, alias = "cert", value_name = "FILE", requires = "key_file")]
     pub cert_file: Option<PathBuf>,
 
     /// Private key of that certificate
-    #[arg(long = "cert-key", value_name = "FILE", requires = "cert_file")]
+    #[arg(long, alias = "cert-key", value_name = "FILE", requires = "cert_file")]
     pub key_file: Option<PathBuf>,
 
     /// Confirm every change; --yes applies only together with --context
@@ -136,7 +136,7 @@ impl ContextCommand {
 }
 
 impl AddArgs {
-    /// A context must work in every directory. Shells leave the tilde in `--key=~/key` as it is.
+    /// A context must work in every directory. Shells leave the tilde in `--ca-file=~/ca.pem` as it is.
     fn make_paths_absolute(&mut self, home: Option<&str>) -> Result<(), CommandError> {
         let files = [&mut self.api_key_file, &mut self.ca_file, &mut self.cert_file, &mut self.key_file];
         let registry = [&mut self.schema_registry.password_file, &mut self.schema_registry.ca_file];
@@ -222,7 +222,7 @@ fn remove(contexts: &mut Contexts, name: &str) -> Result<String, CommandError> {
 }
 
 const NONE: &str =
-    "There are no contexts. To add one:\n  chronikctl context add prod --url http://host1:10001\n";
+    "There are no contexts. To add one:\n  chronikctl context add prod --admin http://host1:10001\n";
 
 const LIST: [Column; 6] = [
     text("CONTEXT", 0),

@@ -19,16 +19,16 @@ const UNHEALTHY: u8 = 10;
 /// The arguments of `health`.
 #[derive(Debug, Clone, Args)]
 #[command(after_help = help_end(&[
-    "health", "health --watch", "health --exit-when-healthy --timeout 300",
+    "health", "health --follow", "health --wait --timeout 300",
 ]))]
 pub struct HealthArgs {
     /// Stay connected, and report every change in health
-    #[arg(long)]
-    pub watch: bool,
+    #[arg(short, long, alias = "watch")]
+    pub follow: bool,
 
-    /// Wait until the cluster is healthy; implies --watch
-    #[arg(long)]
-    pub exit_when_healthy: bool,
+    /// Wait until the cluster is healthy; implies --follow
+    #[arg(long, alias = "exit-when-healthy")]
+    pub wait: bool,
 
     /// Stop watching after this long, such as 90 (seconds) or 5m
     #[arg(long, value_name = "SECONDS", value_parser = seconds)]
@@ -42,7 +42,7 @@ pub struct HealthArgs {
 impl HealthArgs {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let client = call.client(&self.common)?;
-        if self.watch || self.exit_when_healthy {
+        if self.follow || self.wait {
             return self.watch(&client, call).await;
         }
         self.report(&client.health_report().await?, call)
@@ -91,7 +91,7 @@ impl HealthArgs {
             };
             lost = false;
             let Some(health) = health.filter(|health| told.as_ref() != Some(health)) else { continue };
-            if self.exit_when_healthy && exit_code(&health) == 0 {
+            if self.wait && exit_code(&health) == 0 {
                 return self.report(&health, call);
             }
             console.note(self.line(&health, call)?.trim_end());

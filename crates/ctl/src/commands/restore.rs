@@ -18,7 +18,7 @@ use crate::support::{completion, time};
     "restore orders --as orders-at-noon --at 2026-11-28T12:00:00Z",
     "restore --all --dry-run",
     "restore --all --follow --yes",
-    "restore --all --cluster 28ec53d931a948c58c8cff9c2c402d97",
+    "restore --all --cluster-id 28ec53d931a948c58c8cff9c2c402d97",
 ]))]
 pub struct RestoreArgs {
     /// The topic
@@ -42,7 +42,7 @@ pub struct RestoreArgs {
     pub follow: bool,
 
     /// Id of the cluster that archived it [default: this one for a topic, the only other one for --all]
-    #[arg(long, value_name = "ID")]
+    #[arg(long = "cluster-id", alias = "cluster", value_name = "ID")]
     pub cluster: Option<String>,
 
     /// Dry-run and confirmation options.

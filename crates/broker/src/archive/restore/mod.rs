@@ -402,7 +402,7 @@ fn choose<'s>(
     if found.is_empty() {
         let detail = format!("topic '{}' did not exist at that time", shortened(named));
         let list =
-            CommandLine::new("chronikctl restore --all").option("--cluster", cluster).words("--dry-run");
+            CommandLine::new("chronikctl restore --all").option("--cluster-id", cluster).words("--dry-run");
         return Err(unknown("unknown_topic", detail, nearest(named, &names), &list.to_string()));
     }
     Ok(found)

@@ -62,7 +62,7 @@ const TLS_FAILURES: [(&[&str], &str, &str); 7] = [
         // A bad signature comes from a CA that has the same name as a trusted one.
         &["certificate: UnknownIssuer", "certificate: BadSignature"],
         "the node's certificate is signed by an untrusted CA",
-        "pass the certificate of the cluster's CA with --ca-file, or with --ca in \"context add\"",
+        "pass the certificate of the cluster's CA with --ca-file, here or in \"context add\"",
     ),
     (
         &["not valid for name", "certificate: NotValidForName"],

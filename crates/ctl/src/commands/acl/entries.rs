@@ -18,7 +18,7 @@ pub struct EntryArgs {
     pub principal: Vec<String>,
 
     /// Only for clients at this address; may be repeated
-    #[arg(long, value_name = "ADDRESS")]
+    #[arg(long = "ip", alias = "host", value_name = "ADDRESS")]
     pub host: Vec<String>,
 
     /// Operation, such as read, write, describe or all; may be repeated

@@ -20,7 +20,7 @@ const POLL: Duration = Duration::from_millis(200);
 #[derive(Debug, Clone, Args)]
 #[command(after_help = help_end(&[
     "group pause billing --reason 'the database is down'",
-    "group pause billing --topic orders --partitions 0,3",
+    "group pause billing --topic orders --partition 0,3",
     "group resume billing",
 ]))]
 pub struct PauseArgs {
@@ -33,7 +33,8 @@ pub struct PauseArgs {
     pub topics: Vec<String>,
 
     /// Only these partitions of a single topic, separated by commas
-    #[arg(long, value_name = "NUMBERS", value_delimiter = ',', requires = "topics")]
+    #[arg(short, long = "partition", alias = "partitions")]
+    #[arg(value_name = "NUMBERS", value_delimiter = ',', requires = "topics")]
     pub partitions: Vec<i32>,
 
     /// Dry-run and confirmation options.
@@ -48,7 +49,7 @@ pub struct PauseArgs {
 impl PauseArgs {
     pub(crate) async fn run(self, call: &Call<'_>, pauses: bool) -> Result<Report, CommandError> {
         if !self.partitions.is_empty() && self.topics.len() != 1 {
-            return Err(CommandError::Usage("--partitions needs exactly one --topic".into()));
+            return Err(CommandError::Usage("--partition needs exactly one --topic".into()));
         }
         let (client, dry_run) = (call.client(&self.common)?, self.change.dry_run);
         let (verb, risk) = if pauses { ("pause", Risk::Destructive) } else { ("resume", Risk::Harmless) };

@@ -14,7 +14,7 @@ use crate::support::{completion, time, undo};
 #[derive(Debug, Clone, Args)]
 #[command(after_help = help_end(&[
     "group reset-offsets billing --to-earliest --dry-run",
-    "group reset-offsets billing --topic orders --partitions 0,3 --to-offset 1200",
+    "group reset-offsets billing --topic orders --partition 0,3 --to-offset 1200",
     "group reset-offsets billing --to-time 2h --yes",
     "group reset-offsets billing --to-time 10m --live",
     "group reset-offsets new-service --topic orders --to-latest",
@@ -29,7 +29,8 @@ pub struct ResetArgs {
     pub topics: Vec<String>,
 
     /// Only these partitions of a single topic, separated by commas
-    #[arg(long, value_name = "NUMBERS", value_delimiter = ',', requires = "topics")]
+    #[arg(short, long = "partition", alias = "partitions")]
+    #[arg(value_name = "NUMBERS", value_delimiter = ',', requires = "topics")]
     pub partitions: Vec<i32>,
 
     /// Also while the group has members, which continue at the new offsets; not for classic groups
@@ -94,7 +95,7 @@ impl ResetArgs {
             return Err(CommandError::Usage("specify a target, such as --to-earliest".into()));
         };
         if !self.partitions.is_empty() && self.topics.len() != 1 {
-            return Err(CommandError::Usage("--partitions needs exactly one --topic".into()));
+            return Err(CommandError::Usage("--partition needs exactly one --topic".into()));
         }
         let client = call.client(&self.common)?;
         let mut request = ResetOffsetsRequest {

@@ -186,7 +186,7 @@ pub struct DeleteArgs {
     pub topic: String,
 
     /// Delete the topic permanently, so that it cannot be undeleted; "topic purge" then erases its bytes at once
-    #[arg(long, visible_alias = "for-good")]
+    #[arg(long, alias = "for-good")]
     pub permanent: bool,
 
     /// Dry-run and confirmation options.

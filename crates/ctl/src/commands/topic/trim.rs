@@ -16,7 +16,7 @@ use crate::support::{completion, effect, time};
 #[derive(Debug, Clone, Args)]
 #[command(after_help = help_end(&[
     "topic trim orders --before-time 7d --dry-run",
-    "topic trim orders --partitions 0,3 --before-offset 1200",
+    "topic trim orders --partition 0,3 --before-offset 1200",
     "topic trim orders --before-time 0s --yes",
 ]))]
 #[group(id = "before", required = true, multiple = false, args = ["before_offset", "before_time"])]
@@ -26,7 +26,7 @@ pub struct TrimArgs {
     pub topic: String,
 
     /// Only these partitions, separated by commas
-    #[arg(long, value_name = "NUMBERS", value_delimiter = ',')]
+    #[arg(short, long = "partition", alias = "partitions", value_name = "NUMBERS", value_delimiter = ',')]
     pub partitions: Vec<i32>,
 
     /// Delete the records before this offset
