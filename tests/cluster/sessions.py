@@ -33,10 +33,10 @@ def session(*commands):
 def command_tree(*above):
     """All commands of chronikctl that do something, as its help tells of them: {"status", "node list", ...}"""
     told = subprocess.run([ctl_binary(), *above, "--help"], capture_output=True, text=True, timeout=30, check=True).stdout
-    commands = re.search(r"^Commands:\n((?:  .+\n)+)", told, re.M)
+    commands = re.findall(r"^(?:Commands|\w.* commands):\n((?:  .+\n)+)", told, re.M)
     if not commands:
         return {" ".join(above)}
-    names = [name for name in re.findall(r"^  (\S+)", commands[1], re.M) if name != "help"]
+    names = [name for name in re.findall(r"^  (\S+)", "".join(commands), re.M) if name != "help"]
     return set().union(*(command_tree(*above, name) for name in names))
 
 

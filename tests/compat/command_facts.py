@@ -85,7 +85,8 @@ def help_facts(program: str, words: list[str]) -> Iterator[str]:
     codes = re.findall(r"^ +(\d+)  ", sections.get("Exit codes", ""), re.MULTILINE)
     yield from (f"{command} exit code {code}" for code in codes)
 
-    for entry in entries(sections.get("Commands", ""), r"\w"):
+    commands = "".join(section for heading, section in sections.items() if heading.lower().endswith("commands"))
+    for entry in entries(commands, r"\w"):
         for name in {entry.split()[0], *aliases(entry)} - {"help"}:
             yield from help_facts(program, [*words, name])
 

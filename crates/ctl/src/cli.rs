@@ -47,6 +47,7 @@ use crate::commands::user::UserCommand;
 use crate::commands::why::WhyArgs;
 use crate::support::call::Call;
 use crate::support::contexts::{self, Contexts, File, InUse, choose, overlay};
+use crate::support::help::{self, GLOBAL_FLAGS};
 use crate::support::{completion, input};
 
 /// Inspect and manage a Chronik cluster.
@@ -54,7 +55,7 @@ use crate::support::{completion, input};
 #[command(name = "chronikctl", version, after_help = EXIT_CODES, arg_required_else_help = true)]
 pub struct Cli {
     /// Context to use, instead of the current one
-    #[arg(long, global = true, value_name = "NAME", add = completion::contexts())]
+    #[arg(long, global = true, value_name = "NAME", help_heading = GLOBAL_FLAGS, add = completion::contexts())]
     pub context: Option<String>,
 
     /// What to do.
@@ -160,9 +161,29 @@ pub enum Command {
     Completions(CompletionsArgs),
 }
 
+/// The commands by subject, in the order of `--help`.
+const SUBJECTS: &[(&str, &[&str])] = &[
+    (
+        "Monitoring",
+        &["status", "health", "top", "doctor", "events", "audit", "why", "traffic", "raft", "debug"],
+    ),
+    ("Topic and client", &["topic", "partition", "group", "client", "transaction"]),
+    ("Node", &["node", "add-node", "remove-node", "rebalance", "operation", "restart-plan"]),
+    ("Configuration", &["config", "export", "diff", "apply", "undo"]),
+    ("Security", &["user", "acl", "quota", "key", "cert"]),
+    ("Backup and recovery", &["backup", "restore", "promote", "recover"]),
+    ("Migration", &["assess", "link"]),
+    ("Local", &["demo", "context", "completions", "help"]),
+];
+
+/// Returns the command tree, with its help grouped by subject.
+pub fn command() -> clap::Command {
+    help::with_subjects(help::with_global_flags(Cli::command()), SUBJECTS)
+}
+
 /// Answers a shell that asks for candidates through the variable `COMPLETE`, and then ends the process.
 pub fn complete_if_asked() {
-    CompleteEnv::with_factory(|| completion::with_all_candidates(Cli::command())).complete();
+    CompleteEnv::with_factory(|| completion::with_all_candidates(command())).complete();
 }
 
 /// Runs a command line and prints the result: data goes to standard output, errors go to standard error, and the exit
@@ -178,7 +199,7 @@ pub fn run(arguments: Vec<OsString>, environment: Environment) -> ExitCode {
 }
 
 async fn answer(arguments: Vec<OsString>, environment: Environment) -> ExitCode {
-    let matches = Cli::command().get_matches_from(topic::as_kafka_sets(arguments));
+    let matches = command().get_matches_from(topic::as_kafka_sets(arguments));
     let (output, nodes_are_named) = common_flags(&matches);
     let terminal = Terminal::of_process();
     let report_conversions =

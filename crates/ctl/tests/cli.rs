@@ -36,6 +36,19 @@ fn help_tells_everything_that_is_needed() {
     }
 }
 
+#[test]
+fn the_help_lists_every_command_under_one_subject() {
+    let mut root = chronik_ctl::command();
+    let help = root.render_help().to_string();
+    let sections = help.split("\n\n").filter_map(|section| section.split_once(" commands:\n"));
+    let lines = sections.flat_map(|(_, entries)| entries.lines());
+    let mut listed: Vec<_> = lines.filter_map(|line| line.split_whitespace().next()).collect();
+    let mut all: Vec<_> = root.get_subcommands().map(clap::Command::get_name).collect();
+    listed.sort_unstable();
+    all.sort_unstable();
+    assert_eq!(listed, all, "name each command once in SUBJECTS");
+}
+
 /// Returns the words of every command of the tree, including commands that have others below them.
 fn commands(command: &clap::Command) -> Vec<Vec<String>> {
     let below = command.get_subcommands().filter(|c| c.get_name() != "help");

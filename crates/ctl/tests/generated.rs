@@ -7,8 +7,9 @@ use std::fmt::Write;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use chronik_ctl::Cli;
-use clap::{Command, CommandFactory};
+use chronik_common::admin::command::{EXIT_CODES, HELP_END};
+use chronik_ctl::GLOBAL_FLAGS;
+use clap::{Arg, Command};
 
 fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../..")
@@ -48,7 +49,7 @@ fn with_subcommands(command: Command) -> Vec<Command> {
 
 #[test]
 fn man_pages_match_the_command_tree() {
-    let mut command = Cli::command();
+    let mut command = chronik_ctl::command();
     command.build();
     let folder = root().join("man");
     let mut expected = Vec::new();
@@ -63,20 +64,54 @@ fn man_pages_match_the_command_tree() {
     assert_eq!(files(&folder), expected);
 }
 
+fn without_global_flags(command: Command) -> Command {
+    let hide = |flag: Arg| if flag.get_help_heading() == Some(GLOBAL_FLAGS) { flag.hide(true) } else { flag };
+    command.mut_args(hide).mut_subcommands(without_global_flags)
+}
+
+fn code_block(text: &str) -> String {
+    let lines: Vec<_> = text.trim_end().lines().map(str::trim_end).collect();
+    format!("```text\n{}\n```\n", lines.join("\n"))
+}
+
+/// What the reference lists once instead of under each command.
+fn shared_sections() -> String {
+    let mut root = chronik_ctl::command();
+    root.build();
+    let help = root.find_subcommand_mut("status").unwrap().render_long_help().to_string();
+    let lines = help.lines().skip_while(|line| !line.starts_with(GLOBAL_FLAGS)).skip(1);
+    let flags: Vec<_> = lines.take_while(|line| !line.starts_with(char::is_alphabetic)).collect();
+    let calls_cluster = |command: &Command| command.get_arguments().any(|flag| flag.get_id() == "admin");
+    let exceptions: Vec<_> = root
+        .get_subcommands()
+        .filter(|&command| !with_subcommands(command.clone()).iter().any(calls_cluster))
+        .map(|command| format!("`{}`", command.get_name()))
+        .collect();
+    format!(
+        "## {GLOBAL_FLAGS}\n\nEvery command takes these flags, except those that call no Chronik \
+         cluster:\n{}.\n\n{}\n## Environment and exit codes\n\n{}",
+        exceptions.join(", "),
+        code_block(&flags.join("\n")),
+        code_block(HELP_END)
+    )
+}
+
 /// Every command's help, under its words.
 #[test]
 fn the_reference_matches_the_command_tree() {
-    let mut root_command = Cli::command().term_width(100);
+    let mut root_command = without_global_flags(chronik_ctl::command()).disable_help_flag(true);
     root_command.build();
-    let mut text = String::from(
-        "# chronikctl\n\nGenerated from the command tree by `UPDATE=1 cargo test -p chronik-ctl --test generated`.\n",
+    let mut text = format!(
+        "# chronikctl\n\nGenerated from the command tree by `UPDATE=1 cargo test -p chronik-ctl --test generated`.\n\n{}",
+        shared_sections()
     );
     for mut command in with_subcommands(root_command) {
         let words = command.get_bin_name().unwrap_or("chronikctl").to_owned();
-        let help = command.render_long_help().to_string();
-        let help: Vec<_> = help.lines().map(str::trim_end).collect();
-        let help = help.join("\n");
-        write!(text, "\n## {words}\n\n```text\n{}\n```\n", help.trim_end()).unwrap();
+        let help = command.render_long_help().to_string().replace(HELP_END, "").replace(EXIT_CODES, "");
+        write!(text, "\n## {words}\n\n{}", code_block(&help)).unwrap();
+    }
+    for shared in ["--context <NAME>", "--admin <URL>", EXIT_CODES] {
+        assert_eq!(text.matches(shared).count(), 1, "{shared}");
     }
     check(&root().join("docs/chronikctl.md"), text.as_bytes());
 }

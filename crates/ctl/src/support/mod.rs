@@ -8,6 +8,7 @@ pub(crate) mod completion;
 pub(crate) mod confirm;
 pub(crate) mod contexts;
 pub(crate) mod effect;
+pub(crate) mod help;
 pub(crate) mod input;
 pub(crate) mod kafka;
 pub(crate) mod preview;
