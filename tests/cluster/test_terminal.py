@@ -341,6 +341,12 @@ def test_the_script_for_bash_completes_what_is_typed(shop, tmp_path):
         keep("completions", shots, literals(shop, tmp_path))
 
 
+@session("version")
+def test_the_version_is_printed(shop, tmp_path):
+    with prompt(shop, tmp_path) as terminal:
+        keep("version", [terminal.run("chronikctl version")], literals(shop, tmp_path))
+
+
 def at_rest(terminal, question):
     """The answer once no topic is told to be written to: what groups commit counts for some seconds."""
     shot = ""

@@ -44,6 +44,7 @@ use crate::commands::traffic::TrafficArgs;
 use crate::commands::transaction::TransactionCommand;
 use crate::commands::undo::UndoArgs;
 use crate::commands::user::UserCommand;
+use crate::commands::version::VersionArgs;
 use crate::commands::why::WhyArgs;
 use crate::support::call::Call;
 use crate::support::contexts::{self, Contexts, File, InUse, choose, overlay};
@@ -159,6 +160,8 @@ pub enum Command {
     /// The script calls chronikctl, which must be in PATH. It also completes the names of topics, groups,
     /// nodes, partitions and operations, which it fetches from the cluster.
     Completions(CompletionsArgs),
+    /// Print the version of this program
+    Version(VersionArgs),
 }
 
 /// The commands by subject, in the order of `--help`.
@@ -173,7 +176,7 @@ const SUBJECTS: &[(&str, &[&str])] = &[
     ("Security", &["user", "acl", "quota", "key", "cert"]),
     ("Backup and recovery", &["backup", "restore", "promote", "recover"]),
     ("Migration", &["assess", "link"]),
-    ("Local", &["demo", "context", "completions", "help"]),
+    ("Local", &["demo", "context", "completions", "version", "help"]),
 ];
 
 /// Returns the command tree, with its help grouped by subject.
@@ -187,10 +190,10 @@ pub fn complete_if_asked() {
 }
 
 /// Runs a command line and prints the result: data goes to standard output, errors go to standard error, and the exit
-/// code tells the kind of failure.
-pub fn run(arguments: Vec<OsString>, environment: Environment) -> ExitCode {
+/// code tells the kind of failure. `commit` is the one that the program was built from.
+pub fn run(arguments: Vec<OsString>, environment: Environment, commit: &str) -> ExitCode {
     match tokio::runtime::Builder::new_current_thread().enable_all().build() {
-        Ok(runtime) => runtime.block_on(answer(arguments, environment)),
+        Ok(runtime) => runtime.block_on(answer(arguments, environment, commit)),
         Err(error) => {
             eprintln!("{CHRONIKCTL}: cannot start the async runtime: {error}");
             ExitCode::from(1)
@@ -198,7 +201,7 @@ pub fn run(arguments: Vec<OsString>, environment: Environment) -> ExitCode {
     }
 }
 
-async fn answer(arguments: Vec<OsString>, environment: Environment) -> ExitCode {
+async fn answer(arguments: Vec<OsString>, environment: Environment, commit: &str) -> ExitCode {
     let matches = command().get_matches_from(topic::as_kafka_sets(arguments));
     let (output, nodes_are_named) = common_flags(&matches);
     let terminal = Terminal::of_process();
@@ -210,7 +213,7 @@ async fn answer(arguments: Vec<OsString>, environment: Environment) -> ExitCode 
         report_conversions();
     }
     let answer = match Cli::from_arg_matches(&matches) {
-        Ok(cli) => cli.answer(nodes_are_named, environment, &terminal).await,
+        Ok(cli) => cli.answer(nodes_are_named, environment, &terminal, commit).await,
         Err(error) => error.exit(),
     };
     if has_structured_errors && answer.is_ok() {
@@ -239,6 +242,7 @@ impl Cli {
         nodes_are_named: bool,
         environment: Environment,
         terminal: &Terminal,
+        commit: &str,
     ) -> Result<Report, CommandError> {
         // These commands ask no cluster. They must work with a broken context too, because one of them repairs it.
         let local = matches!(
@@ -246,6 +250,7 @@ impl Cli {
             Command::Context(_)
                 | Command::Cert(_)
                 | Command::Completions(_)
+                | Command::Version(_)
                 | Command::Demo(_)
                 | Command::Assess(_)
         );
@@ -256,7 +261,7 @@ impl Cli {
         };
         let program = contexts::program(in_use.as_ref());
         let session = Session { program: &program, environment: &environment, console: terminal };
-        self.command.answer(&Call { session: &session, in_use: in_use.as_ref() }).await
+        self.command.answer(&Call { session: &session, in_use: in_use.as_ref() }, commit).await
     }
 
     fn context_in_use(
@@ -276,7 +281,7 @@ impl Cli {
 }
 
 impl Command {
-    async fn answer(self, call: &Call<'_>) -> Result<Report, CommandError> {
+    async fn answer(self, call: &Call<'_>, commit: &str) -> Result<Report, CommandError> {
         match self {
             Self::Cluster(command) => command.run(call).await,
             Self::Health(args) => args.run(call).await,
@@ -314,6 +319,7 @@ impl Command {
             Self::Debug(command) => command.run(call).await,
             Self::Assess(args) => args.run(call).await,
             Self::Completions(args) => Ok(args.run()),
+            Self::Version(args) => Ok(args.run(commit)),
         }
     }
 }

@@ -9,5 +9,5 @@ fn main() -> ExitCode {
     let environment = Environment::of_process();
     // If a shell is completing a line, this prints the candidates and ends the process.
     complete_if_asked();
-    run(std::env::args_os().collect(), environment)
+    run(std::env::args_os().collect(), environment, "unknown")
 }

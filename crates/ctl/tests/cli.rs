@@ -69,7 +69,8 @@ const NOT_CHANGING: &str = "\
     key list, link describe, \
     link list, link verify, node can-stop, node describe, node list, operation list, operation show, \
     operation watch, partition describe, partition list, quota list, raft describe, raft list, restart-plan, status, \
-    top, topic clients, topic consume, topic describe, topic list, topic search, traffic, transaction list, user list, why";
+    top, topic clients, topic consume, topic describe, topic list, topic search, traffic, transaction list, user list, \
+    version, why";
 
 #[test]
 fn every_changing_command_takes_dry_run_reason_and_yes() {
@@ -270,6 +271,9 @@ fn force_needs_no_confirmation_where_nobody_is() {
 fn the_version_is_the_workspaces() {
     let output = chronikctl(&["--version"], &[]);
     assert_eq!(text(&output.stdout), concat!("chronikctl ", env!("CARGO_PKG_VERSION"), "\n"));
+    assert_eq!(chronikctl(&["version"], &[("CHRONIK_CONTEXT", "missing")]), output);
+    let commit = chronikctl(&["version", "--commit"], &[]);
+    assert_eq!(text(&commit.stdout).split_whitespace().count(), 1);
 }
 
 /// What the dashboard prints under "same as" can be pasted into a shell.

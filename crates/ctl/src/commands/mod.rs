@@ -35,4 +35,5 @@ pub(crate) mod traffic;
 pub(crate) mod transaction;
 pub(crate) mod undo;
 pub(crate) mod user;
+pub(crate) mod version;
 pub(crate) mod why;
