@@ -157,7 +157,7 @@ async fn ask(coordinator: &Coordinator<Offsets>, what: u8, number: u64, bytes: &
 /// Waits for a response for as long as a client does.
 async fn answered<R: GroupRequest<Offsets>>(coordinator: &Coordinator<Offsets>, request: R) {
     let client = Client { id: "client", host: "/10.0.0.1", api_version: 2 };
-    let _ = tokio::time::timeout(Duration::from_secs(30), request.answered_by(coordinator, client)).await;
+    let _ = tokio::time::timeout(Duration::from_secs(30), request.handled_by(coordinator, client)).await;
 }
 
 /// Entries from record batches, as the topic has them.

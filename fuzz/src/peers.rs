@@ -13,7 +13,7 @@ use chronik_raft::transport::PeerEvents;
 use chronik_raft::transport::hello::Joined;
 use chronik_raft::transport::wire::{Frame, envelope::Body};
 use chronik_status::samples::{NODES, cluster_snapshot};
-use chronik_status::{Board, Known, NodeReport, Rates, Since, views};
+use chronik_status::{Board, MergedReport, NodeReport, Rates, Since, views};
 use prost::Message;
 
 use crate::input::Input;
@@ -78,7 +78,7 @@ fn reports(input: &mut Input<'_>) {
         let node = NODES[usize::from(input.byte()) % NODES.len()];
         let Ok(told) = NodeReport::decode(input.piece()) else { continue };
         let before = cluster_snapshot.reports.clone();
-        let Some(known) = Known::after(before.get(&node).map(|known| &**known), told, BEGIN_MS) else {
+        let Some(known) = MergedReport::after(before.get(&node).map(|known| &**known), told, BEGIN_MS) else {
             continue;
         };
         cluster_snapshot.reports.insert(node, Arc::new(known));

@@ -12,7 +12,7 @@ use chronik_admin_types::v1::{AclEntry, AclFilter, Acls, ChangedAcls, CreateAcls
 use chronik_history::Subject;
 use chronik_history::exact::{self, BySubject};
 
-use super::Answer;
+use super::ResponseFuture;
 use super::api_error::ApiError;
 use super::audit::Audit;
 use super::body::read;
@@ -25,12 +25,12 @@ pub trait AclStore: Send + Sync + 'static {
     fn known_acls(&self, filter: AclFilter) -> Acls;
     /// Creates all entries or none. Problems: `invalid_request` (422), `limit_reached`, `feature_level_too_low` (409),
     /// `no_leader` (503).
-    fn create_acls(&self, acls: Vec<AclEntry>) -> Answer<()>;
+    fn create_acls(&self, acls: Vec<AclEntry>) -> ResponseFuture<()>;
     /// Returns the entries that any of the filters selects, each once. Problems: `limit_reached` (409), `no_leader`
     /// (503).
-    fn select_acls(&self, filters: Vec<AclFilter>) -> Answer<Vec<AclEntry>>;
+    fn select_acls(&self, filters: Vec<AclFilter>) -> ResponseFuture<Vec<AclEntry>>;
     /// Deletes these entries. Entries that do not exist are skipped. Problem: `no_leader` (503).
-    fn delete_acls(&self, acls: Vec<AclEntry>) -> Answer<()>;
+    fn delete_acls(&self, acls: Vec<AclEntry>) -> ResponseFuture<()>;
 }
 
 pub(super) fn routes() -> Vec<Route> {
@@ -101,7 +101,7 @@ async fn delete_acls(State(backend): Backend, body: Body) -> Result<Json<Changed
     let DeleteAclsRequest { filters, dry_run, reason } = read(body).await?;
     let acls = backend.select_acls(filters).await?;
     let audits = audits("acl.delete", &acls, dry_run, reason.as_ref());
-    let deletion: Answer<()> =
+    let deletion: ResponseFuture<()> =
         if dry_run { Box::pin(async { Ok(()) }) } else { backend.delete_acls(acls.clone()) };
     record_all(audits, &acls, deletion).await?;
     Ok(Json(ChangedAcls { acls }))
@@ -112,7 +112,11 @@ fn audits(action: &str, acls: &[AclEntry], dry_run: bool, reason: Option<&String
     acls.iter().map(|entry| Audit::new(action, entry.to_string(), dry_run, reason)).collect()
 }
 
-async fn record_all(audits: Vec<Audit>, acls: &[AclEntry], change: Answer<()>) -> Result<(), ApiError> {
+async fn record_all(
+    audits: Vec<Audit>,
+    acls: &[AclEntry],
+    change: ResponseFuture<()>,
+) -> Result<(), ApiError> {
     let (answer, exact) = exact::collect(change).await;
     let (answer, mut exact) = (answer.map_err(ApiError::from), BySubject::new(exact));
     let result = answer.as_ref().err().map_or("ok", ApiError::code);

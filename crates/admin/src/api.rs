@@ -50,7 +50,7 @@ impl Api {
     ///
     /// # Errors
     /// The message cannot be read or answered; the text says why.
-    pub async fn answer_peer(self, head: Bytes, body: Bytes) -> Result<Bytes, String> {
+    pub async fn handle_peer(self, head: Bytes, body: Bytes) -> Result<Bytes, String> {
         forward::answer(self.router, &head, body).await
     }
 }

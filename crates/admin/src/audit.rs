@@ -21,7 +21,7 @@ use chronik_admin_types::v1::{AuditEntry, AuditEntryWithHazards, AuditLogWithHaz
 use chronik_history::{Change, Entry, ExactChange, Note, destructive, exact};
 use serde::Deserialize;
 
-use super::Answer;
+use super::ResponseFuture;
 use super::api_error::ApiError;
 use super::caller::{self, Caller, Principal};
 use super::change_headers;
@@ -74,14 +74,14 @@ impl Audit {
     }
 
     /// Waits for the response and notes its result.
-    pub(super) async fn record<T>(self, answer: Answer<T>) -> Result<T, ApiError> {
+    pub(super) async fn record<T>(self, answer: ResponseFuture<T>) -> Result<T, ApiError> {
         self.note(answer, |_, _| {}).await
     }
 
     /// Like [`Self::record`], for a change that starts an operation; notes the operation's id.
     pub(super) async fn record_operation(
         self,
-        answer: Answer<OperationView>,
+        answer: ResponseFuture<OperationView>,
     ) -> Result<OperationView, ApiError> {
         self.note(answer, |note, operation| note.starts(operation.operation_id)).await
     }
@@ -89,7 +89,7 @@ impl Audit {
     /// Like [`Self::record`], for a change of values that are not in the metadata; notes these values.
     pub(super) async fn record_values<T>(
         self,
-        answer: Answer<T>,
+        answer: ResponseFuture<T>,
         values: impl FnOnce(&T) -> Vec<ChangedValue>,
     ) -> Result<T, ApiError> {
         self.note(answer, |note, answer| note.changes(values(answer))).await
@@ -101,7 +101,11 @@ impl Audit {
         self
     }
 
-    async fn note<T>(mut self, answer: Answer<T>, tell: impl FnOnce(&mut Note, &T)) -> Result<T, ApiError> {
+    async fn note<T>(
+        mut self,
+        answer: ResponseFuture<T>,
+        tell: impl FnOnce(&mut Note, &T),
+    ) -> Result<T, ApiError> {
         let ((answer, mut exact), hazards) = destructive::collect(exact::collect(answer)).await;
         self.0.add_hazards(hazards);
         let answer = answer.map_err(ApiError::from);

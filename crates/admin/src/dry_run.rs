@@ -17,7 +17,7 @@ use serde_json::{Map, Value};
 
 use crate::api_error::ApiError;
 use crate::body::{RequestBody, parse, receive};
-use crate::{Answer, StoredKey};
+use crate::{ResponseFuture, StoredKey};
 
 /// A change to validate.
 pub enum Proposal {
@@ -43,7 +43,7 @@ pub enum Proposal {
 /// What dry runs need of the node.
 pub trait DryRun {
     /// Returns the problem that the change would get, without making it.
-    fn validate(&self, proposal: Proposal) -> Answer<()>;
+    fn validate(&self, proposal: Proposal) -> ResponseFuture<()>;
 }
 
 #[derive(Deserialize)]

@@ -79,7 +79,7 @@ enum Known {
     /// It was not in use. The request is registered as running.
     New,
     Running,
-    Answered(KeptResponse),
+    Completed(KeptResponse),
     /// It was used for a different request.
     Other,
 }
@@ -91,7 +91,7 @@ impl Answers {
         };
         match self.0.get(name).filter(|entry| fresh(entry)) {
             Some(entry) if entry.fingerprint != fingerprint => return Known::Other,
-            Some(Entry { answer: Some(answer), .. }) => return Known::Answered(answer.clone()),
+            Some(Entry { answer: Some(answer), .. }) => return Known::Completed(answer.clone()),
             Some(_) => return Known::Running,
             None => {}
         }
@@ -179,7 +179,7 @@ async fn run(
     let known = answers.lock().begin(&name, fingerprint, Instant::now());
     match known {
         Known::New => {}
-        Known::Answered(answer) => return Ok(answer.into_response()),
+        Known::Completed(answer) => return Ok(answer.into_response()),
         Known::Running => {
             return Err(conflict(
                 "idempotency_key_running",
@@ -242,7 +242,7 @@ mod tests {
         match known {
             Known::New => "new",
             Known::Running => "running",
-            Known::Answered(_) => "answered",
+            Known::Completed(_) => "answered",
             Known::Other => "other",
         }
     }

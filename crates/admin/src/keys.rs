@@ -31,7 +31,7 @@ use super::caller::{self, BOOTSTRAP, Principal};
 use super::dry_run::{self, Proposal};
 use super::idempotency::Repeated;
 use super::route::{Backend, Route};
-use super::{AdminBackend, Answer};
+use super::{AdminBackend, ResponseFuture};
 
 /// An API key as the cluster stores it.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -74,10 +74,10 @@ pub trait KeyStore: Send + Sync + 'static {
     /// All keys by id, except the first one.
     fn keys(&self) -> Vec<KeyView>;
     /// Stores a key. Problems: `key_exists`, `limit_reached` (409), `no_leader` (503).
-    fn create_key(&self, key: StoredKey) -> Answer<()>;
+    fn create_key(&self, key: StoredKey) -> ResponseFuture<()>;
     /// Revokes a key; `bootstrap` is the id of the one that the cluster has drawn. No effect if there is none of that
     /// id. Problem: `no_leader` (503).
-    fn revoke_key(&self, id: String) -> Answer<()>;
+    fn revoke_key(&self, id: String) -> ResponseFuture<()>;
 }
 
 /// Returns the principal of a key in the form `id.secret`; `None` if the key is not valid.

@@ -77,11 +77,11 @@ pub use v1::{
 
 /// A response that takes time, because the node may have to call a leader first. The [`Problem`] is returned to the
 /// caller, with its HTTP status and code.
-pub type Answer<T> = BoxFuture<'static, Result<T, Problem>>;
+pub type ResponseFuture<T> = BoxFuture<'static, Result<T, Problem>>;
 
 /// What the API needs of the node. Every node can serve every request.
 ///
-/// Plain return values are computed from memory at once. An [`Answer`] is dropped if the caller disconnects;
+/// Plain return values are computed from memory at once. An [`ResponseFuture`] is dropped if the caller disconnects;
 /// a change that the node has proposed by then is still executed. Every change must therefore be safe to
 /// repeat.
 pub trait AdminBackend:
@@ -124,29 +124,29 @@ pub trait AdminBackend:
     fn metrics(&self) -> BoxFuture<'static, MetricsSnapshot>;
     /// Invites a node. Problems: `node_exists`, `address_taken` (409),
     /// `no_leader` (503).
-    fn add_node(&self, request: AddNodeRequest) -> Answer<AddNodeAnswer>;
+    fn add_node(&self, request: AddNodeRequest) -> ResponseFuture<AddNodeAnswer>;
     /// Starts the removal of a node, or plans it. Problems: `unknown_node`
     /// (404), `operation_running`, `too_few_nodes`, `quorum_at_risk` (409),
     /// `no_leader` (503).
-    fn remove_node(&self, request: RemoveNodeRequest) -> Answer<OperationView>;
+    fn remove_node(&self, request: RemoveNodeRequest) -> ResponseFuture<OperationView>;
     /// Starts a rebalance, or plans it. Problems: `operation_running`,
     /// `too_few_nodes` (409), `no_leader` (503).
-    fn rebalance(&self, request: RebalanceRequest) -> Answer<OperationView>;
+    fn rebalance(&self, request: RebalanceRequest) -> ResponseFuture<OperationView>;
     /// The running operation, then the newest finished ones.
-    fn operations(&self) -> Answer<Operations>;
+    fn operations(&self) -> ResponseFuture<Operations>;
     /// One operation. Problem: `unknown_operation` (404).
-    fn operation(&self, id: u64) -> Answer<OperationView>;
+    fn operation(&self, id: u64) -> ResponseFuture<OperationView>;
     /// Cancels an operation. One that has ended stays as it is.
     /// Problems: `unknown_operation` (404), `no_leader` (503).
-    fn cancel_operation(&self, id: u64) -> Answer<OperationView>;
+    fn cancel_operation(&self, id: u64) -> ResponseFuture<OperationView>;
     /// This node's configuration in force, without secrets.
     fn config(&self) -> ConfigView;
     /// The open connections of Kafka clients to this node.
     fn connections(&self) -> Vec<std::sync::Arc<chronik_kafka::ConnectionStats>>;
     /// The traffic within and between racks. Problems: `unknown_node`, `unknown_topic` (404).
-    fn traffic(&self, filter: TrafficFilter) -> Answer<RackTraffic>;
+    fn traffic(&self, filter: TrafficFilter) -> ResponseFuture<RackTraffic>;
     /// The last lines of this node's log, oldest first, without secrets.
     fn last_lines(&self) -> Vec<String>;
     /// What the files of this node's WAL hold.
-    fn storage(&self) -> Answer<StorageReport>;
+    fn storage(&self) -> ResponseFuture<StorageReport>;
 }

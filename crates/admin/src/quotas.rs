@@ -11,7 +11,7 @@ use chronik_admin_types::v1::{
     AlterQuotaRequest, DeleteQuotaRequest, QuotaEntity, QuotaView, Quotas, quota_entity_text,
 };
 
-use super::Answer;
+use super::ResponseFuture;
 use super::api_error::ApiError;
 use super::audit::Audit;
 use super::dry_run::{self, Proposal};
@@ -23,7 +23,11 @@ pub trait QuotaStore: Send + Sync + 'static {
     fn known_quotas(&self) -> Vec<QuotaView>;
     /// Sets limits, and removes those that are `None`. Returns the resulting quota, which has no limits if none is
     /// left. Problems: `invalid_request` (422), `limit_reached`, `feature_level_too_low` (409), `no_leader` (503).
-    fn alter_quota(&self, entity: QuotaEntity, limits: BTreeMap<String, Option<f64>>) -> Answer<QuotaView>;
+    fn alter_quota(
+        &self,
+        entity: QuotaEntity,
+        limits: BTreeMap<String, Option<f64>>,
+    ) -> ResponseFuture<QuotaView>;
 }
 
 pub(super) fn routes() -> Vec<Route> {

@@ -7,7 +7,7 @@ use chronik_admin_types::v1::{
     AlterSettingsRequest, AlteredSettingsWithEffect, LiveSettings, settings_scope,
 };
 
-use super::Answer;
+use super::ResponseFuture;
 use super::api_error::ApiError;
 use super::audit::Audit;
 use super::body::{RequestBody, read};
@@ -19,7 +19,7 @@ pub trait SettingsStore: Send + Sync + 'static {
     fn live_settings(&self) -> LiveSettings;
     /// Sets and removes values. Problems: `unknown_node` (404), `feature_level_too_low` (409), `unknown_setting`,
     /// `restart_required`, `invalid_config` (422), `no_leader` (503).
-    fn alter_settings(&self, request: AlterSettingsRequest) -> Answer<AlteredSettingsWithEffect>;
+    fn alter_settings(&self, request: AlterSettingsRequest) -> ResponseFuture<AlteredSettingsWithEffect>;
 }
 
 impl RequestBody for AlterSettingsRequest {

@@ -21,7 +21,7 @@ use super::idempotency::Repeated;
 use super::keys::draw_secret;
 use super::name::Name;
 use super::route::{Backend, NAME, Route};
-use super::{AdminBackend, Answer};
+use super::{AdminBackend, ResponseFuture};
 
 /// Where the users are stored.
 pub trait UserStore: Send + Sync + 'static {
@@ -31,9 +31,10 @@ pub trait UserStore: Send + Sync + 'static {
     /// time when that ends, in milliseconds since 1970, or `None` if the old password is not valid any more.
     /// Problems: `invalid_request` (422), `limit_reached`, `stale_password`, `feature_level_too_low` (409),
     /// `no_leader` (503).
-    fn set_password(&self, name: String, password: String, keep_old: Duration) -> Answer<Option<i64>>;
+    fn set_password(&self, name: String, password: String, keep_old: Duration)
+    -> ResponseFuture<Option<i64>>;
     /// Deletes a user. No effect if there is none of that name. Problem: `no_leader` (503).
-    fn delete_user(&self, name: String) -> Answer<()>;
+    fn delete_user(&self, name: String) -> ResponseFuture<()>;
 }
 
 pub(super) fn routes() -> Vec<Route> {

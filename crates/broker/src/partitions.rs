@@ -435,7 +435,7 @@ mod tests {
         let groups = groups(dir.path());
         let (before, mut after) = (image(), image());
         let id = before.topic("orders").unwrap().partitions[0].group;
-        let renewal = MoveRequest { renew: vec![1], ..MoveRequest::asked(id, vec![1, 2, 3]) };
+        let renewal = MoveRequest { renew: vec![1], ..MoveRequest::by_operator(id, vec![1, 2, 3]) };
         after.apply(Command::MoveReplicas { moves: vec![renewal] }).unwrap();
         let newer = raft_id(after.partition(id).unwrap().2.replica_on(1).unwrap());
         Partitions::new(1, groups.clone()).reconcile(&after).await;

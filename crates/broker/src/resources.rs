@@ -58,7 +58,7 @@ impl Resources {
         Limits {
             max_connections: usual.max_connections.min(self.descriptors / 2),
             request_budget: usual.request_budget.min(self.memory / 8),
-            answer_budget: usual.answer_budget.min(self.memory / 8),
+            response_budget: usual.response_budget.min(self.memory / 8),
             ..usual
         }
     }
@@ -106,11 +106,11 @@ mod tests {
     #[test]
     fn clients_leave_a_small_node_memory_and_descriptors() {
         let small = Resources { memory: 1024 * MIB, descriptors: 1024 };
-        let Limits { max_connections, request_budget, answer_budget, .. } = small.kafka_limits();
+        let Limits { max_connections, request_budget, response_budget, .. } = small.kafka_limits();
         assert_eq!(max_connections, 512);
         let state = small.group_members() + small.committed_offsets() + small.transactions();
         // Decoded requests may take half of the request budget again, and fetch sessions a quarter.
-        let all = request_budget * 7 / 4 + answer_budget + state + small.waiting_batches();
+        let all = request_budget * 7 / 4 + response_budget + state + small.waiting_batches();
         assert!(all < small.memory * 6 / 10, "{all}");
         let wal = (small.wal_queue() + small.wal_cache() + small.wal_lag_cache()) as usize;
         assert!(all + wal < small.memory * 9 / 10, "{wal}");

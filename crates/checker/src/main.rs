@@ -65,7 +65,7 @@ fn judge(cli: &Cli) -> Result<(String, bool), String> {
     }
     let history = read(cli.file.as_deref())?;
     let report = check(&history);
-    Ok((report.tell(&history).to_string(), report.is_clean()))
+    Ok((report.display(&history).to_string(), report.is_clean()))
 }
 
 fn read<T: DeserializeOwned>(file: Option<&Path>) -> Result<Vec<T>, String> {

@@ -131,7 +131,7 @@ impl Report {
     }
 
     /// Renders the violations with the operations that show them, and how much was checked.
-    pub fn tell<'a>(&'a self, history: &'a [Operation]) -> impl fmt::Display + 'a {
+    pub fn display<'a>(&'a self, history: &'a [Operation]) -> impl fmt::Display + 'a {
         fmt::from_fn(move |f| {
             for violation in &self.violations {
                 writeln!(f, "{}", violation.what)?;

@@ -257,7 +257,7 @@ fn what_shows_a_violation_is_told_with_it() {
         last_within(0..2, &[(0, 1)]),
     ];
     assert_eq!(
-        check(&history).tell(&history).to_string(),
+        check(&history).display(&history).to_string(),
         "Record 2 of t-0 was acknowledged at offset 1, and it is lost.\n    \
          2.000000 to 2.500000 s: q sent 2 to t-0, acknowledged at offset 1\n\
          Operations: 3, of which 0 had an unknown outcome.\n\

@@ -12,7 +12,7 @@ proptest! {
     fn a_cluster_that_keeps_its_promises_is_not_accused(steps in model::steps(1..100)) {
         let history = model::run(&steps);
         let report = check(&history);
-        prop_assert!(report.is_clean(), "{}", report.tell(&history));
+        prop_assert!(report.is_clean(), "{}", report.display(&history));
     }
 
     #[test]
@@ -21,6 +21,6 @@ proptest! {
         let (kind, breaks) = fault;
         prop_assume!(breaks(&mut history, pick).is_some());
         let report = check(&history);
-        prop_assert!(report.found.contains_key(&kind), "{kind:?} is not found. {}", report.tell(&history));
+        prop_assert!(report.found.contains_key(&kind), "{kind:?} is not found. {}", report.display(&history));
     }
 }

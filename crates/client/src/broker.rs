@@ -39,7 +39,7 @@ impl Broker {
         let request = ApiVersionsRequest::default()
             .with_client_software_name(StrBytes::from_static_str(software))
             .with_client_software_version(StrBytes::from_static_str(env!("CARGO_PKG_VERSION")));
-        let answer = connection.ask(3, &request).await?;
+        let answer = connection.call_raw(3, &request).await?;
         let unsupported =
             answer.get(..2).map(|mut code| code.get_i16()) == Some(ResponseError::UnsupportedVersion.code());
         let answer = if unsupported {
@@ -69,7 +69,7 @@ impl Broker {
     }
 
     /// Sends a request in the newest version that both sides know.
-    pub async fn ask<R: Request>(&mut self, request: &R) -> Result<R::Response, Failure> {
+    pub async fn request<R: Request>(&mut self, request: &R) -> Result<R::Response, Failure> {
         self.call(self.version::<R>()?, request).await
     }
 

@@ -29,7 +29,7 @@ pub struct Caller {
     /// How long a broker may take to accept a connection, to begin a response, and to continue it.
     pub patience: Duration,
     /// The longest response that is read, in bytes.
-    pub longest_answer: usize,
+    pub max_response_bytes: usize,
 }
 
 /// Why a request was not answered.
@@ -147,11 +147,11 @@ impl Connection {
 
     /// Sends a request in this version, and returns the decoded response.
     pub async fn call<R: Request>(&mut self, version: i16, request: &R) -> Result<R::Response, Failure> {
-        decode::<R>(version, self.ask(version, request).await?)
+        decode::<R>(version, self.call_raw(version, request).await?)
     }
 
     /// Sends a request, and returns the response without its header and not decoded.
-    pub async fn ask<R: Request>(&mut self, version: i16, request: &R) -> Result<Bytes, Failure> {
+    pub async fn call_raw<R: Request>(&mut self, version: i16, request: &R) -> Result<Bytes, Failure> {
         self.correlation = self.correlation.wrapping_add(1);
         let frame = self.encode(version, request).map_err(invalid_response)?;
         let mut answer = self.exchange(&frame).await?;
@@ -181,7 +181,7 @@ impl Connection {
             return Err(Failure::Tls);
         }
         let length = u32::from_be_bytes(begin) as usize;
-        if length > self.caller.longest_answer {
+        if length > self.caller.max_response_bytes {
             return Err(invalid_response(format_args!("implausible size of {length} bytes")));
         }
         let mut answer = BytesMut::with_capacity(length).limit(length);

@@ -15,11 +15,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use chronik_metadata::Level;
-use chronik_raft::transport::hello::{Answer, Cluster, HelloError, InitialVoter};
+use chronik_raft::transport::hello::{Cluster, HelloError, InitialVoter, PeerStatus};
 use chronik_util::VersionRange;
 
 /// The hello response of each peer.
-pub type HelloResponses = BTreeMap<i32, Result<Answer, HelloError>>;
+pub type HelloResponses = BTreeMap<i32, Result<PeerStatus, HelloError>>;
 
 /// What a fresh node does next.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -100,7 +100,7 @@ pub fn decide_among_peers(
 }
 
 /// The hello response at each address that DNS has returned.
-pub type DiscoveredResponses = BTreeMap<String, Result<Answer, HelloError>>;
+pub type DiscoveredResponses = BTreeMap<String, Result<PeerStatus, HelloError>>;
 
 /// Decides what a node that finds its peers by DNS does. It never gives up, because records may be outdated.
 ///
@@ -204,7 +204,7 @@ fn one_cluster(answers: &HelloResponses) -> Result<Option<Cluster>, BootstrapErr
 
 /// Describes which peers have not answered, and why.
 fn missing(answers: &HelloResponses) -> String {
-    let reason = |(peer, answer): (&i32, &Result<Answer, HelloError>)| match answer {
+    let reason = |(peer, answer): (&i32, &Result<PeerStatus, HelloError>)| match answer {
         Ok(answer) if answer.node_id == *peer => None,
         Ok(answer) => Some(format!("node {} answers at the address of node {peer}", answer.node_id)),
         Err(e) => Some(format!("node {peer}: {e}")),
@@ -233,26 +233,30 @@ mod tests {
         Cluster { id: id.into(), founders: [1, 2, 3].map(node).into(), formed, founding_level: 1 }
     }
 
-    fn answer(id: i32, levels: VersionRange, cluster: Option<Cluster>) -> (i32, Result<Answer, HelloError>) {
+    fn answer(
+        id: i32,
+        levels: VersionRange,
+        cluster: Option<Cluster>,
+    ) -> (i32, Result<PeerStatus, HelloError>) {
         let (directory_id, metadata) = (node(id).directory_id, (0, 0));
-        (id, Ok(Answer { node_id: id, directory_id, levels, cluster, metadata, raft: String::new() }))
+        (id, Ok(PeerStatus { node_id: id, directory_id, levels, cluster, metadata, raft: String::new() }))
     }
 
-    fn fresh(id: i32) -> (i32, Result<Answer, HelloError>) {
+    fn fresh(id: i32) -> (i32, Result<PeerStatus, HelloError>) {
         answer(id, LEVELS, None)
     }
 
-    fn member(id: i32, cluster: Cluster) -> (i32, Result<Answer, HelloError>) {
+    fn member(id: i32, cluster: Cluster) -> (i32, Result<PeerStatus, HelloError>) {
         answer(id, LEVELS, Some(cluster))
     }
 
-    fn silent(id: i32) -> (i32, Result<Answer, HelloError>) {
+    fn silent(id: i32) -> (i32, Result<PeerStatus, HelloError>) {
         (id, Err(HelloError::NoConnection("Connection refused".into())))
     }
 
     fn decide<const N: usize>(
         me: InitialVoter,
-        answers: [(i32, Result<Answer, HelloError>); N],
+        answers: [(i32, Result<PeerStatus, HelloError>); N],
     ) -> Result<Decision, Undecided> {
         decide_among_peers(me, LEVELS, &answers.into())
     }
@@ -348,7 +352,7 @@ mod tests {
 
     #[test]
     fn what_answers_in_place_of_one_peer_keeps_nobody_from_the_cluster_of_the_others() {
-        let denied = || (1, Err(HelloError::NoAnswer("permission denied".into())));
+        let denied = || (1, Err(HelloError::NoResponse("permission denied".into())));
         waits_for(decide(node(3), [denied(), fresh(2)]), "node 1: permission denied");
         let formed = cluster("c", true);
         let answers = [denied(), member(2, formed.clone())];
@@ -358,7 +362,7 @@ mod tests {
 
     fn discover(
         me: InitialVoter,
-        found: &[(i32, Result<Answer, HelloError>)],
+        found: &[(i32, Result<PeerStatus, HelloError>)],
     ) -> Result<Decision, Undecided> {
         let responses =
             found.iter().enumerate().map(|(at, (_, answer))| (format!("address-{at}"), answer.clone()));
@@ -377,8 +381,9 @@ mod tests {
 
     #[test]
     fn a_later_node_with_a_cluster_or_without_a_response_prevents_a_second_bootstrap() {
-        let empty =
-            |id| (id, fresh(id).1.map(|answer| Answer { directory_id: wiped(id).directory_id, ..answer }));
+        let empty = |id| {
+            (id, fresh(id).1.map(|answer| PeerStatus { directory_id: wiped(id).directory_id, ..answer }))
+        };
         let with = |other| discover(wiped(1), &[empty(1), empty(2), empty(3), other]);
         assert_eq!(with(member(4, cluster("c", true))), Ok(Decision::Join(cluster("c", true))));
         waits_for(with(silent(4)), "the one at address-3 does not respond");

@@ -252,7 +252,7 @@ impl Controller {
             return Ok(());
         }
         info!(moves = groups.len(), "cancelling moves to nodes that remain down");
-        let command = Command::CancelMoves { groups, asked: false };
+        let command = Command::CancelMoves { groups, by_operator: false };
         self.metadata.propose(command, PROPOSAL_TIMEOUT).await.map(drop)
     }
 
@@ -411,7 +411,7 @@ impl Controller {
         if !plan.moves.is_empty() {
             info!(moves = plan.moves.len(), bytes = plan.bytes(), "rebalancing: node {node} joined");
             let partitions = plan.moves.len() as u64;
-            let command = Command::StartOperation { kind, now_ms: now_ms(), partitions, asked: false };
+            let command = Command::StartOperation { kind, now_ms: now_ms(), partitions, by_operator: false };
             self.metadata.propose(command, PROPOSAL_TIMEOUT).await?;
         }
         self.resumed = superseded.map(|rebalance| rebalance.id).or(self.resumed);
@@ -472,7 +472,9 @@ impl Controller {
         let groups = moves.iter().map(|m| m.group).collect();
         self.start(moves, room).await?;
         if state() == Some(OperationState::Cancelled) {
-            self.metadata.propose(Command::CancelMoves { groups, asked: false }, PROPOSAL_TIMEOUT).await?;
+            self.metadata
+                .propose(Command::CancelMoves { groups, by_operator: false }, PROPOSAL_TIMEOUT)
+                .await?;
         }
         Ok(())
     }

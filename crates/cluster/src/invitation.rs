@@ -11,7 +11,7 @@ use chronik_util::HostPort;
 
 use chronik_metadata::{BrokerId, Endpoints};
 use chronik_raft::transport::Dialer;
-use chronik_raft::transport::hello::{self, Answer, HelloError, InitialVoter};
+use chronik_raft::transport::hello::{self, HelloError, InitialVoter, PeerStatus};
 
 /// A node that is to be invited.
 pub struct InvitedNode<'a> {
@@ -33,7 +33,7 @@ impl InvitedNode<'_> {
         let Endpoints { raft, wal, .. } = self.endpoints;
         let (at_raft, at_wal) = (raft.to_string(), wal.to_string());
         let (by_raft, by_wal) =
-            tokio::join!(hello::ask(dialer, &at_raft, me), hello::ask(dialer, &at_wal, me));
+            tokio::join!(hello::query(dialer, &at_raft, me), hello::query(dialer, &at_wal, me));
         let (by_raft, by_wal) = (self.judge(raft, by_raft)?, self.judge(wal, by_wal)?);
         Ok(by_raft.or(by_wal))
     }
@@ -41,18 +41,18 @@ impl InvitedNode<'_> {
     fn judge(
         &self,
         address: &HostPort,
-        answer: Result<Answer, HelloError>,
+        answer: Result<PeerStatus, HelloError>,
     ) -> Result<Option<String>, String> {
         let Self { id, cluster: ours, .. } = self;
         match answer {
-            Ok(Answer { node_id, .. }) if node_id != *id => {
+            Ok(PeerStatus { node_id, .. }) if node_id != *id => {
                 Err(format!("node {node_id} answers at {address}, not node {id}"))
             }
-            Ok(Answer { cluster: Some(theirs), .. }) if theirs.id != *ours => {
+            Ok(PeerStatus { cluster: Some(theirs), .. }) if theirs.id != *ours => {
                 Err(format!("node {id} at {address} belongs to cluster {}, not to cluster {ours}", theirs.id))
             }
             Ok(_) | Err(HelloError::NoConnection(_)) => Ok(None),
-            Err(HelloError::NoAnswer(e)) => Ok(Some(format!(
+            Err(HelloError::NoResponse(e)) => Ok(Some(format!(
                 "something answers at {address} already; make sure that it is node {id}: {e}"
             ))),
         }
@@ -83,7 +83,14 @@ mod tests {
             let (directory_id, levels) = (Uuid::nil(), VersionRange::only(1));
             invited_node.judge(
                 &address,
-                Ok(Answer { node_id, directory_id, levels, cluster, metadata: (0, 0), raft: String::new() }),
+                Ok(PeerStatus {
+                    node_id,
+                    directory_id,
+                    levels,
+                    cluster,
+                    metadata: (0, 0),
+                    raft: String::new(),
+                }),
             )
         };
         assert_eq!(node(4, None), Ok(None), "it was started early");
@@ -93,8 +100,10 @@ mod tests {
 
         let nobody = invited_node.judge(&address, Err(HelloError::NoConnection("Connection refused".into())));
         assert_eq!(nobody, Ok(None));
-        let stranger =
-            invited_node.judge(&address, Err(HelloError::NoAnswer("access denied".into()))).unwrap().unwrap();
+        let stranger = invited_node
+            .judge(&address, Err(HelloError::NoResponse("access denied".into())))
+            .unwrap()
+            .unwrap();
         assert!(stranger.contains("something answers at host4:5001") && stranger.ends_with("access denied"));
     }
 }

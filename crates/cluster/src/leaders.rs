@@ -178,7 +178,7 @@ impl Leaders {
             let group = self.groups.get(handover.group).filter(|g| !g.is_damaged(raft_id(replica)))?;
             // Once leadership has been offered, this leader takes no more writes: so the other node has to answer
             // first.
-            if !group.is_answered_by(raft_id(replica)).await {
+            if !group.is_acknowledged_by(raft_id(replica)).await {
                 return None;
             }
             let gone = group.hand_over(&[raft_id(replica)]).await;

@@ -211,7 +211,7 @@ mod tests {
     }
 
     fn ask(image: &mut MetadataImage, group: u64, replicas: &[BrokerId]) {
-        let moves = vec![MoveRequest::asked(group, replicas.to_vec())];
+        let moves = vec![MoveRequest::by_operator(group, replicas.to_vec())];
         image.apply(Command::MoveReplicas { moves }).unwrap();
     }
 
@@ -231,7 +231,7 @@ mod tests {
         ask(&mut image, unasked[0].group, &[1]);
         let others = rebalance(&image);
         assert!(!others.is_empty() && others.iter().all(|m| m.group != unasked[0].group), "{others:?}");
-        let command = Command::StartOperation { kind: spread(), now_ms: 0, partitions: 0, asked: true };
+        let command = Command::StartOperation { kind: spread(), now_ms: 0, partitions: 0, by_operator: true };
         image.apply(command).unwrap();
         assert_eq!(rebalance(&image), unasked);
     }

@@ -18,7 +18,7 @@ struct FakeNode {
 }
 
 impl FakeNode {
-    fn answering(answers: &[(u16, &str)]) -> Self {
+    fn responding(answers: &[(u16, &str)]) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let url = format!("http://{}", listener.local_addr().unwrap());
         let requests = Arc::new(Mutex::new(Vec::new()));
@@ -165,7 +165,7 @@ fn every_command_asks_what_it_says() {
     let refusal = problem(409, "no_way");
     let mut table = String::new();
     for command in COMMANDS.lines() {
-        let node = FakeNode::answering(&[(409, &refusal)]);
+        let node = FakeNode::responding(&[(409, &refusal)]);
         let output = node.ask(&command.split(' ').collect::<Vec<_>>());
         let told = std::str::from_utf8(&output.stderr).unwrap();
         assert_eq!(output.status.code(), Some(1), "{command}: {told}");
@@ -177,7 +177,7 @@ fn every_command_asks_what_it_says() {
 
 /// Runs a command against a node that rejects it, and returns the requests and standard error.
 fn rejected(command: &str) -> (Vec<String>, String) {
-    let node = FakeNode::answering(&[(409, &problem(409, "no_way"))]);
+    let node = FakeNode::responding(&[(409, &problem(409, "no_way"))]);
     let output = node.ask(&command.split(' ').collect::<Vec<_>>());
     let stderr = String::from_utf8(output.stderr).unwrap();
     assert_eq!(output.status.code(), Some(1), "{command}: {stderr}");
@@ -223,13 +223,13 @@ fn a_conversion_does_not_spoil_an_error_in_json() {
 fn a_warning_does_not_spoil_an_error_in_json() {
     let plan = r#"{"topic":"t","partitions":1,"message":"7 go","effect":{"records":7,"bytes":9,"groups":[],"clients":[]}}"#;
     let alter = ["topic", "alter", "t", "--set", "retention.ms=1", "-o", "json"];
-    let made = FakeNode::answering(&[(200, plan)]).ask(&alter);
+    let made = FakeNode::responding(&[(200, plan)]).ask(&alter);
     let warning = String::from_utf8(made.stderr).unwrap();
     assert!(
         made.status.success() && warning.starts_with("warning: ") && warning.contains("7 go"),
         "{warning}"
     );
-    let failed = FakeNode::answering(&[(200, plan), (409, &problem(409, "no_way"))]).ask(&alter);
+    let failed = FakeNode::responding(&[(200, plan), (409, &problem(409, "no_way"))]).ask(&alter);
     serde_json::from_slice::<serde_json::Value>(&failed.stderr).unwrap();
 }
 
@@ -275,7 +275,7 @@ fn names_that_a_shell_would_not_take_for_a_word_are_not_offered() {
         })
     };
     let groups: Vec<_> = hostile.into_iter().chain(["billing.v2_eu-west"]).map(group).collect();
-    let node = FakeNode::answering(&[(200, &serde_json::json!({ "groups": groups }).to_string())]);
+    let node = FakeNode::responding(&[(200, &serde_json::json!({ "groups": groups }).to_string())]);
     for shell in ["bash", "elvish", "fish", "powershell", "zsh"] {
         let offered = || {
             let output = Command::new(env!("CARGO_BIN_EXE_chronikctl"))
@@ -300,13 +300,13 @@ fn names_that_a_shell_would_not_take_for_a_word_are_not_offered() {
 /// An operator's key can register a node with any address.
 #[test]
 fn the_key_is_shown_to_nobody_that_an_answer_names() {
-    let elsewhere = FakeNode::answering(&[(200, r#"{"node_id":2}"#)]);
+    let elsewhere = FakeNode::responding(&[(200, r#"{"node_id":2}"#)]);
     let address = elsewhere.url.trim_start_matches("http://");
     let nodes = serde_json::json!({ "nodes": [{
         "node_id": 2, "state": "active", "alive": true, "kafka": "h:1", "wal": "h:2", "raft": "h:3",
         "admin": address, "version": "", "leaders": 0, "replicas": 0, "preferred": 0, "out_of_sync": 0,
     }] });
-    let asked = FakeNode::answering(&[(200, &nodes.to_string()), (404, ""), (200, r#"{"node_id":2}"#)]);
+    let asked = FakeNode::responding(&[(200, &nodes.to_string()), (404, ""), (200, r#"{"node_id":2}"#)]);
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("b.tar.gz");
     let output = asked.ask(&["debug", "bundle", "--file", file.to_str().unwrap()]);
@@ -339,7 +339,7 @@ async fn the_dashboard_asks_for_what_its_command_asks_for() {
         Act::CancelOperation(7),
     ] {
         let (command, dashboard) =
-            (FakeNode::answering(&[(409, &refusal)]), FakeNode::answering(&[(409, &refusal)]));
+            (FakeNode::responding(&[(409, &refusal)]), FakeNode::responding(&[(409, &refusal)]));
         let line = act.command();
         let mut arguments: Vec<_> = line.split(' ').skip(1).collect();
         if matches!(act, Act::RemoveNode(_)) {
@@ -375,7 +375,7 @@ fn a_drain_is_over_when_the_node_leads_nothing() {
     };
     let (some, none) = (leading(35), leading(0));
     let ask = |arguments: &[&str], answers: &[(u16, &str)]| {
-        let node = FakeNode::answering(answers);
+        let node = FakeNode::responding(answers);
         let output = node.ask(&[&["node", "drain", "2"], arguments].concat());
         (output.status.code(), String::from_utf8(output.stdout).unwrap(), node.requests().len())
     };
@@ -391,7 +391,7 @@ fn a_drain_is_over_when_the_node_leads_nothing() {
 fn an_abort_names_its_transaction_by_serial_even_if_nobody_is_asked() {
     let mut plan = chronik_common::admin::v1::AbortedTransaction::default();
     plan.transaction.serial = 7;
-    let node = FakeNode::answering(&[(200, &serde_json::to_string(&plan).unwrap())]);
+    let node = FakeNode::responding(&[(200, &serde_json::to_string(&plan).unwrap())]);
     assert_eq!(node.ask(&["transaction", "abort", "t", "--yes"]).status.code(), Some(0));
     let asked = r#"POST /admin/v1/transactions/abort {"transactional_id":"t","serial":7,"dry_run":false}"#;
     assert_eq!(node.requests()[1..], [asked]);
@@ -400,7 +400,7 @@ fn an_abort_names_its_transaction_by_serial_even_if_nobody_is_asked() {
 #[test]
 fn a_key_that_is_not_accepted_exits_with_4() {
     for status in [401, 403] {
-        let node = FakeNode::answering(&[(status, &problem(status, "unauthorized"))]);
+        let node = FakeNode::responding(&[(status, &problem(status, "unauthorized"))]);
         assert_eq!(node.ask(&["node", "list"]).status.code(), Some(4), "{status}");
         assert_eq!(node.ask(&["node", "drain", "2"]).status.code(), Some(4), "{status}");
     }
@@ -414,7 +414,7 @@ fn without_a_quorum_a_question_is_put_again_for_what_one_node_knows() {
         ("group list", r#"{"groups":[]}"#, "groups"),
         ("key list", r#"{"keys":[]}"#, "keys"),
     ] {
-        let node = FakeNode::answering(&[(503, &problem(503, "no_leader")), (200, answer)]);
+        let node = FakeNode::responding(&[(503, &problem(503, "no_leader")), (200, answer)]);
         let output = node.ask(&command.split(' ').collect::<Vec<_>>());
         let told = std::str::from_utf8(&output.stderr).unwrap();
         assert_eq!(output.status.code(), Some(0), "{command}: {told}");
@@ -442,7 +442,7 @@ fn without_a_quorum_no_change_is_made() {
         "config set retention.ms=1 --topic orders",
     ];
     for change in changes {
-        let node = FakeNode::answering(&[(503, &problem(503, "no_leader"))]);
+        let node = FakeNode::responding(&[(503, &problem(503, "no_leader"))]);
         let output = node.ask(&change.split(' ').collect::<Vec<_>>());
         assert_eq!(output.status.code(), Some(1), "{change}");
         assert!(output.stdout.is_empty(), "{change} claims: {}", String::from_utf8_lossy(&output.stdout));
@@ -454,7 +454,7 @@ fn without_a_quorum_no_change_is_made() {
 fn an_unhealthy_cluster_exits_with_10() {
     for (verdict, code) in [("healthy", 0), ("degraded", 10), ("critical", 10)] {
         let health = format!(r#"{{"verdict":"{verdict}","node_id":1,"findings":[]}}"#);
-        let node = FakeNode::answering(&[(200, &health)]);
+        let node = FakeNode::responding(&[(200, &health)]);
         assert_eq!(node.ask(&["health"]).status.code(), Some(code), "{verdict}");
     }
 }

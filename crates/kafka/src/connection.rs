@@ -310,7 +310,7 @@ fn keep_until_answered(
 ) -> BoxFuture<'static, Response> {
     async move {
         let answer = answer.await;
-        arrived.answered(&answer);
+        arrived.record_response(&answer);
         drop(held);
         answer
     }

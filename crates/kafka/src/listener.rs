@@ -72,7 +72,7 @@ pub struct Limits {
     /// Bytes of all requests being read or served on this node.
     pub request_budget: usize,
     /// Bytes of all large responses, such as those with records, that are not yet written.
-    pub answer_budget: usize,
+    pub response_budget: usize,
     /// Requests of one connection that run at the same time.
     pub max_in_flight: usize,
     /// The longest pause within a frame. The whole frame may take this long, plus one second for every 256
@@ -93,7 +93,7 @@ impl Default for Limits {
             max_connections: 10_000,
             max_request_bytes: 100 << 20,
             request_budget: 512 << 20,
-            answer_budget: 512 << 20,
+            response_budget: 512 << 20,
             max_in_flight: 64,
             frame_timeout: Duration::from_secs(30),
             idle_timeout: Duration::from_mins(10),
@@ -136,7 +136,7 @@ impl<B: Backend> Server<B> {
             node,
             budget: Arc::new(Budget::new(
                 limits.request_budget,
-                limits.answer_budget,
+                limits.response_budget,
                 limits.max_connections,
             )),
             connections: Arc::new(Semaphore::new(limits.max_connections.min(Semaphore::MAX_PERMITS))),

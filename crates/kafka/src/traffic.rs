@@ -79,7 +79,7 @@ pub(super) struct InFlightRequest {
 
 impl InFlightRequest {
     /// Counts the response, which is ready to be written, and the time that the request took.
-    pub(super) fn answered(self, answer: &Response) {
+    pub(super) fn record_response(self, answer: &Response) {
         if let Response::Frame { pieces, records, .. } = answer {
             let bytes: usize = pieces.iter().map(bytes::Bytes::len).sum();
             self.traffic.sent.fetch_add(bytes as u64, Relaxed);

@@ -126,8 +126,8 @@ pub enum Command {
         groups: Vec<GroupId>,
         /// An operator asks for it: the partitions are pinned to their earlier replicas. If false, an operation gives
         /// up its own moves, and pinned partitions continue theirs.
-        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-        asked: bool,
+        #[serde(rename = "asked", default, skip_serializing_if = "std::ops::Not::not")]
+        by_operator: bool,
     },
     /// Accepts the permanent loss of brokers and of the records that only their disks held. The Raft group of
     /// every partition without a majority is re-bootstrapped from a surviving log. If any part is rejected,
@@ -155,8 +155,8 @@ pub enum Command {
         partitions: u64,
         /// An operator asks for it, not the cluster itself. A partition that an operator moves is pinned; a rebalance
         /// that an operator starts unpins its partitions.
-        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-        asked: bool,
+        #[serde(rename = "asked", default, skip_serializing_if = "std::ops::Not::not")]
+        by_operator: bool,
     },
     /// Ends an operation.
     FinishOperation {
@@ -409,8 +409,8 @@ pub struct MoveRequest {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub from: Option<Vec<Replica>>,
     /// An operator asks for the move: the partition is pinned.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub asked: bool,
+    #[serde(rename = "asked", default, skip_serializing_if = "std::ops::Not::not")]
+    pub by_operator: bool,
 }
 
 /// The log that a partition continues with after a majority of its replicas was permanently lost.
@@ -437,12 +437,12 @@ impl MoveRequest {
     /// A move that was planned from the partition's present state, and is rejected if that has changed.
     pub fn planned(partition: &Partition, replicas: Vec<BrokerId>) -> Self {
         let from = Some(partition.target().to_vec());
-        Self { group: partition.group, replicas, renew: Vec::new(), from, asked: false }
+        Self { group: partition.group, replicas, renew: Vec::new(), from, by_operator: false }
     }
 
     /// A move that an operator asks for, valid whatever state the partition is in.
-    pub fn asked(group: GroupId, replicas: Vec<BrokerId>) -> Self {
-        Self { group, replicas, renew: Vec::new(), from: None, asked: true }
+    pub fn by_operator(group: GroupId, replicas: Vec<BrokerId>) -> Self {
+        Self { group, replicas, renew: Vec::new(), from: None, by_operator: true }
     }
 }
 

@@ -256,8 +256,8 @@ pub fn level_of(command: &Command) -> Level {
         | Command::SetDrained { id: _, drained: _ }
         | Command::MoveReplicas { moves: _ }
         | Command::FinishMove { group: _, target: _, read_replicas: _ }
-        | Command::CancelMoves { groups: _, asked: _ }
-        | Command::StartOperation { kind: _, now_ms: _, partitions: _, asked: _ }
+        | Command::CancelMoves { groups: _, by_operator: _ }
+        | Command::StartOperation { kind: _, now_ms: _, partitions: _, by_operator: _ }
         | Command::FinishOperation { id: _, result: _, now_ms: _ }
         | Command::DeleteTopic { id: _ }
         | Command::CreatePartitions { topic: _, total: _, replicas: _, unavailable: _ }

@@ -169,7 +169,7 @@ pub enum Why {
     /// Some brokers held more bytes than others.
     Bytes,
     /// An operator asked for it.
-    Asked,
+    Requested,
     /// Some brokers were the preferred leaders of more partitions than others. Nothing is copied.
     Leaders,
     /// Some brokers were the preferred leaders of more load than others. Nothing is copied.
@@ -254,7 +254,7 @@ impl fmt::Display for Why {
             Self::LeaderRacks => "its topic prefers other racks for its leaders",
             Self::Replicas => "balances the number of replicas per broker",
             Self::Bytes => "balances the bytes per broker",
-            Self::Asked => "requested by an operator",
+            Self::Requested => "requested by an operator",
             Self::Leaders => "balances the preferred leaders per broker",
             Self::Load => "balances the leader load per broker",
         })

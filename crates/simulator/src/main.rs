@@ -194,7 +194,7 @@ fn simulate(args: &Args) -> ExitCode {
         (line, findings.join("\n"), findings.is_empty())
     } else {
         let outcome = run(plan, &trace);
-        (outcome.to_string(), outcome.tell().to_string(), outcome.is_good())
+        (outcome.to_string(), outcome.display().to_string(), outcome.is_good())
     };
     let is_good = is_good && !HAS_PANICKED.load(Ordering::Relaxed);
     println!("{line}");

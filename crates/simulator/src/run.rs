@@ -170,7 +170,7 @@ impl Outcome {
     }
 
     /// Reports what happened, and what was wrong.
-    pub fn tell(&self) -> impl fmt::Display + '_ {
+    pub fn display(&self) -> impl fmt::Display + '_ {
         fmt::from_fn(|f| {
             for (fault, times) in &self.caused {
                 write!(f, "{fault:?} {times}, ")?;
@@ -179,7 +179,7 @@ impl Outcome {
             for finding in &self.findings {
                 writeln!(f, "{finding}")?;
             }
-            write!(f, "{}", self.report.tell(&self.history))
+            write!(f, "{}", self.report.display(&self.history))
         })
     }
 }

@@ -40,7 +40,7 @@ struct Line {
 
 /// The result of examining a group.
 #[derive(Debug)]
-pub struct Seen {
+pub struct GroupObservation {
     /// The report on the group.
     pub report: RaftGroupReport,
     /// Whether the report stays true until something happens in the group.
@@ -79,8 +79,8 @@ impl Ledger {
     }
 
     /// Takes the result of examining a group; `None` if this node does not lead it.
-    pub fn note(&mut self, group: GroupId, seen: Option<Seen>) {
-        let Some(Seen { report, is_at_rest }) = seen else { return self.let_go(group) };
+    pub fn note(&mut self, group: GroupId, seen: Option<GroupObservation>) {
+        let Some(GroupObservation { report, is_at_rest }) = seen else { return self.let_go(group) };
         if is_at_rest {
             self.restless.remove(&group);
         } else {
@@ -132,13 +132,13 @@ impl Ledger {
 mod tests {
     use proptest::prelude::*;
 
-    use super::super::known::Known;
+    use super::super::merged::MergedReport;
     use super::*;
 
     const LIFE: u64 = 5;
 
-    fn seen(group: GroupId, last: u64, is_at_rest: bool) -> Seen {
-        Seen { report: RaftGroupReport { group, last, ..RaftGroupReport::default() }, is_at_rest }
+    fn seen(group: GroupId, last: u64, is_at_rest: bool) -> GroupObservation {
+        GroupObservation { report: RaftGroupReport { group, last, ..RaftGroupReport::default() }, is_at_rest }
     }
 
     fn report_since(ledger: &Ledger, version: u64) -> NodeReport {
@@ -223,16 +223,16 @@ mod tests {
         #[test]
         fn changes_say_the_same_as_everything(looks in looks(), asks in prop::collection::vec(any::<bool>(), 20)) {
             let mut ledger = Ledger::new(LIFE);
-            let mut known: Option<Known> = None;
+            let mut known: Option<MergedReport> = None;
             for (look, asks) in looks.into_iter().zip(asks) {
                 for (group, last) in look {
                     ledger.note(group, last.map(|last| seen(group, last, true)));
                 }
                 if asks {
                     let mut answer = NodeReport::default();
-                    ledger.fill_report(&Known::request(known.as_ref()), &mut answer);
-                    known = Known::after(known.as_ref(), answer, 0);
-                    let everything = Known::after(None, report_since(&ledger, 0), 0).unwrap();
+                    ledger.fill_report(&MergedReport::request(known.as_ref()), &mut answer);
+                    known = MergedReport::after(known.as_ref(), answer, 0);
+                    let everything = MergedReport::after(None, report_since(&ledger, 0), 0).unwrap();
                     prop_assert_eq!(&known.as_ref().unwrap().groups, &everything.groups);
                 }
             }

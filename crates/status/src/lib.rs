@@ -2,7 +2,7 @@
 //! about itself.
 //!
 //! Data flow: nodes report in [`messages`]. [`ledger`] holds this node's report and tracks its changes, and
-//! [`known`] holds the reports of the others. [`snapshot`] combines everything at one moment, and [`rates`]
+//! [`merged`] holds the reports of the others. [`snapshot`] combines everything at one moment, and [`rates`]
 //! compares two moments. [`views`] are the parts of a snapshot that the admin API shows, [`select`] filters,
 //! sorts and pages partitions, [`board`] caches the partitions for dashboards, and [`delta`] is the
 //! difference between two states of a dashboard. [`hour`] holds a node's measurements of the last hour, and
@@ -18,8 +18,8 @@ pub mod board;
 pub mod delta;
 pub mod elections;
 pub mod hour;
-pub mod known;
 pub mod ledger;
+pub mod merged;
 pub mod messages;
 pub mod rates;
 #[cfg(any(test, feature = "samples"))]
@@ -33,8 +33,8 @@ pub mod views;
 pub use board::Board;
 pub use elections::Elections;
 pub use hour::{Hour, Latencies, Percentiles, Reading};
-pub use known::{Known, NodeReports};
-pub use ledger::{Ledger, Seen};
+pub use ledger::{GroupObservation, Ledger};
+pub use merged::{MergedReport, NodeReports};
 pub use messages::{
     ArchiveReport, CopyReport, DifferenceReport, ExpiringReport, FollowerReport, LinkReadiness, LinkReport,
     NodeReport, NodeReportRequest, NoticeReport, RaftGroupReport, ShareGroupReport, StuckGroupReport,

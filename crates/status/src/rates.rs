@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use super::known::{Known, NodeReports};
+use super::merged::{MergedReport, NodeReports};
 use super::messages::RaftGroupReport;
 use chronik_metadata::{BrokerId, GroupId};
 
@@ -44,7 +44,7 @@ impl Rates {
 
     /// Adds the rates of one node. There are none if the node's process restarted in between, or if the two reports
     /// are too close together.
-    fn add(&mut self, before: &Known, after: &Known) {
+    fn add(&mut self, before: &MergedReport, after: &MergedReport) {
         let (was, is) = (&before.node, &after.node);
         let elapsed = is.uptime_ms.checked_sub(was.uptime_ms).filter(|ms| *ms >= SHORTEST_MS);
         let Some(seconds) = elapsed.filter(|_| was.life == is.life).map(|ms| ms as f64 / 1000.0) else {
@@ -87,7 +87,7 @@ mod tests {
     use super::*;
     use crate::messages::NodeReport;
 
-    fn report(uptime_ms: u64, cpu_us: u64, group: RaftGroupReport) -> Known {
+    fn report(uptime_ms: u64, cpu_us: u64, group: RaftGroupReport) -> MergedReport {
         let cpu_us = Some(cpu_us);
         let bytes_out = Some(3 * uptime_ms);
         let node_report = NodeReport {
@@ -98,14 +98,14 @@ mod tests {
             groups: vec![group],
             ..NodeReport::default()
         };
-        Known::after(None, node_report, 0).unwrap()
+        MergedReport::after(None, node_report, 0).unwrap()
     }
 
     fn group(high_watermark: i64, log_start: i64, bytes: u64) -> RaftGroupReport {
         RaftGroupReport { group: 7, term: 3, high_watermark, log_start, bytes, ..RaftGroupReport::default() }
     }
 
-    fn rates(before: &Known, after: &Known) -> Rates {
+    fn rates(before: &MergedReport, after: &MergedReport) -> Rates {
         let mut rates = Rates::default();
         rates.add(before, after);
         rates

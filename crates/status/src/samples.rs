@@ -15,7 +15,7 @@ use chronik_config::HealthLimits;
 use chronik_util::HostPort;
 use uuid::Uuid;
 
-use super::{ClusterSnapshot, FollowerReport, Known, NodeReport, RaftGroupReport, Rates};
+use super::{ClusterSnapshot, FollowerReport, MergedReport, NodeReport, RaftGroupReport, Rates};
 use chronik_metadata::{
     Assignment, BrokerId, Command, Endpoints, GroupId, LEVELS, METADATA_GROUP, MetadataImage, Standing,
     TopicDefaults,
@@ -62,7 +62,7 @@ pub fn groups(image: &MetadataImage) -> Vec<GroupId> {
     image.topic("orders").unwrap().partitions.iter().map(|p| p.group).collect()
 }
 
-fn known(node: BrokerId, leads: &[GroupId]) -> Known {
+fn known(node: BrokerId, leads: &[GroupId]) -> MergedReport {
     let follower = |id: BrokerId| FollowerReport {
         node: id,
         votes: true,
@@ -108,11 +108,11 @@ fn known(node: BrokerId, leads: &[GroupId]) -> Known {
         groups: leads.iter().map(group).collect(),
         ..NodeReport::default()
     };
-    Known::after(None, report, 1_000_000).unwrap()
+    MergedReport::after(None, report, 1_000_000).unwrap()
 }
 
 /// Changes what is known of a node.
-pub fn change_known(snapshot: &mut ClusterSnapshot, node: BrokerId, change: impl FnOnce(&mut Known)) {
+pub fn change_known(snapshot: &mut ClusterSnapshot, node: BrokerId, change: impl FnOnce(&mut MergedReport)) {
     change(Arc::make_mut(snapshot.reports.get_mut(&node).unwrap()));
 }
 
@@ -144,7 +144,7 @@ pub fn cluster_snapshot() -> ClusterSnapshot {
         limits: HealthLimits::default(),
         alive: NODES.into(),
         conditions: BTreeMap::new(),
-        wrong_answers: BTreeMap::new(),
+        wrong_responses: BTreeMap::new(),
         leaderships,
         electing: HashSet::new(),
         reports,

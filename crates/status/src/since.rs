@@ -199,7 +199,7 @@ mod tests {
     fn what_is_found_without_asking_others_is_known_by_its_code() {
         let mut all = without_node_3();
         all.leader = None;
-        all.wrong_answers.insert(4, "permission denied".into());
+        all.wrong_responses.insert(4, "permission denied".into());
         for node in [1, 2] {
             change_known(&mut all, node, |known| {
                 let report = &mut known.node;

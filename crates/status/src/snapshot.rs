@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use chronik_config::HealthLimits;
 
-use super::known::{Known, NodeReports};
+use super::merged::{MergedReport, NodeReports};
 use super::messages::RaftGroupReport;
 use super::rates::Rates;
 use chronik_metadata::{BrokerId, GroupId, MetadataImage, TopicDefaults};
@@ -34,7 +34,7 @@ pub struct ClusterSnapshot {
     /// What this node and the reachable ones have measured of their disks, threads and streams.
     pub conditions: BTreeMap<BrokerId, Condition>,
     /// What answers at the address of a node but does not belong to the cluster, by node, in words.
-    pub wrong_answers: BTreeMap<BrokerId, String>,
+    pub wrong_responses: BTreeMap<BrokerId, String>,
     /// The leaders of the groups. Groups without a live leader are omitted.
     pub leaderships: HashMap<GroupId, Leadership>,
     /// The groups that lack a leader or a sufficient ISR, but have enough live replicas and are not overdue.
@@ -53,7 +53,7 @@ pub struct ClusterSnapshot {
 #[derive(Debug, Clone, Copy)]
 pub struct LedGroup<'a> {
     /// The leader.
-    pub by: &'a Known,
+    pub by: &'a MergedReport,
     /// The report.
     pub group: &'a Arc<RaftGroupReport>,
 }

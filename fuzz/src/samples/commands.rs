@@ -59,7 +59,7 @@ pub fn founding() -> Vec<Command> {
 pub fn changes() -> Vec<Command> {
     let topic = Uuid::from_u128(100);
     let settings = || BTreeMap::from([("min.insync.replicas".to_owned(), Some("2".to_owned()))]);
-    let start = |kind| Command::StartOperation { kind, now_ms: NOW_MS, partitions: 2, asked: true };
+    let start = |kind| Command::StartOperation { kind, now_ms: NOW_MS, partitions: 2, by_operator: true };
     let replica = |broker| Replica { broker, incarnation: 1 };
     let progress =
         Progress { percent: 50, partitions_total: 2, partitions_done: 1, bytes_total: 10, bytes_done: 5 };
@@ -88,14 +88,14 @@ pub fn changes() -> Vec<Command> {
         Command::CancelInvitation { id: 5 },
         Command::SetDrained { id: 2, drained: true },
         Command::SetRepairPhase { id: 2, phase: Some(chronik_metadata::RepairPhase::Rebuilding) },
-        Command::MoveReplicas { moves: vec![MoveRequest::asked(1, vec![1, 2, 4])] },
+        Command::MoveReplicas { moves: vec![MoveRequest::by_operator(1, vec![1, 2, 4])] },
         Command::FinishMove {
             read_replicas: Vec::new(),
             group: 1,
             target: vec![replica(1), replica(2), Replica { broker: 4, incarnation: 3 }],
         },
-        Command::MoveReplicas { moves: vec![MoveRequest::asked(2, vec![4])] },
-        Command::CancelMoves { groups: vec![2], asked: true },
+        Command::MoveReplicas { moves: vec![MoveRequest::by_operator(2, vec![4])] },
+        Command::CancelMoves { groups: vec![2], by_operator: true },
         start(rebalance),
         Command::FinishOperation { id: 1, result: OperationResult::Cancelled, now_ms: NOW_MS },
         Command::NoteProgress { id: 1, progress },

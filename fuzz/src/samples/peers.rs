@@ -83,7 +83,7 @@ fn gossip(sent_at: u64, hears: Vec<u32>) -> Vec<u8> {
         leaderships,
         hears,
         sent_at,
-        answers: sent_at,
+        acked_sent_at: sent_at,
         hearsay,
         room: 1,
         condition,
@@ -92,7 +92,7 @@ fn gossip(sent_at: u64, hears: Vec<u32>) -> Vec<u8> {
 
 /// What a node reports of itself.
 fn reports() -> Vec<NodeReport> {
-    let told = |known: &chronik_status::Known| {
+    let told = |known: &chronik_status::MergedReport| {
         let groups = known.groups.values().map(|group| (**group).clone()).collect();
         NodeReport { groups, life: 1, version: 2, ..known.node.clone() }
     };

@@ -28,7 +28,7 @@ use chronik_util::blocking;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::timeout;
 
-use crate::Answer;
+use crate::ResponseFuture;
 use crate::api_error::ApiError;
 use crate::auth::allow;
 use crate::body::{RequestBody, parse, read};
@@ -50,14 +50,14 @@ pub trait RecordStore: Send + Sync + 'static {
     /// Whether the brokers themselves write this topic.
     fn is_internal_topic(&self, topic: &str) -> bool;
     /// The offsets that can be read.
-    fn record_offsets(&self, topic: String, request: RecordOffsetsRequest) -> Answer<RecordOffsets>;
+    fn record_offsets(&self, topic: String, request: RecordOffsetsRequest) -> ResponseFuture<RecordOffsets>;
     /// Reads or searches one page. Problem: `partition_unavailable` (503).
-    fn read_records(&self, topic: String, request: ReadRecordsRequest) -> Answer<RecordPage>;
+    fn read_records(&self, topic: String, request: ReadRecordsRequest) -> ResponseFuture<RecordPage>;
     /// Allocates a producer id. Problems: `internal_topic`, `topic_read_only` (409), `no_leader` (503).
-    fn new_producer(&self, topic: String, request: ProducerRequest) -> Answer<ProducerInfo>;
+    fn new_producer(&self, topic: String, request: ProducerRequest) -> ResponseFuture<ProducerInfo>;
     /// Appends one batch. Problems: `internal_topic`, `topic_read_only` (409), `invalid_records` (422),
     /// `partition_unavailable` (503), and `timed_out` (504), the only one after which it may have been appended.
-    fn write_records(&self, topic: String, request: WriteRecordsRequest) -> Answer<WrittenRecords>;
+    fn write_records(&self, topic: String, request: WriteRecordsRequest) -> ResponseFuture<WrittenRecords>;
     /// Adds a caller to the recent clients of a topic.
     fn note_client(&self, topic: &str, client: RecordClient);
 }

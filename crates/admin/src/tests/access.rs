@@ -44,12 +44,12 @@ impl KeyStore for FakeNode {
         self.access.keys.lock().unwrap().values().map(|key| key.view.clone()).collect()
     }
 
-    fn create_key(&self, key: StoredKey) -> Answer<()> {
+    fn create_key(&self, key: StoredKey) -> ResponseFuture<()> {
         self.access.keys.lock().unwrap().insert(key.view.id.clone(), key);
         Box::pin(std::future::ready(Ok(())))
     }
 
-    fn revoke_key(&self, id: String) -> Answer<()> {
+    fn revoke_key(&self, id: String) -> ResponseFuture<()> {
         self.access.keys.lock().unwrap().remove(&id);
         self.access.first_revoked.fetch_or(id == "bootstrap", Ordering::SeqCst);
         Box::pin(std::future::ready(Ok(())))
@@ -64,12 +64,17 @@ impl UserStore for FakeNode {
     }
 
     /// It is midnight in 1970.
-    fn set_password(&self, name: String, password: String, keep_old: Duration) -> Answer<Option<i64>> {
+    fn set_password(
+        &self,
+        name: String,
+        password: String,
+        keep_old: Duration,
+    ) -> ResponseFuture<Option<i64>> {
         let until_ms = (!keep_old.is_zero()).then(|| i64::try_from(keep_old.as_millis()).unwrap());
         self.changes(format!("password of {name}: {} characters", password.len()), true, until_ms)
     }
 
-    fn delete_user(&self, name: String) -> Answer<()> {
+    fn delete_user(&self, name: String) -> ResponseFuture<()> {
         self.changes(format!("delete {name}"), true, ())
     }
 }
@@ -82,7 +87,11 @@ impl QuotaStore for FakeNode {
         vec![QuotaView { entity: entity.into(), limits: limits.into() }]
     }
 
-    fn alter_quota(&self, entity: QuotaEntity, limits: BTreeMap<String, Option<f64>>) -> Answer<QuotaView> {
+    fn alter_quota(
+        &self,
+        entity: QuotaEntity,
+        limits: BTreeMap<String, Option<f64>>,
+    ) -> ResponseFuture<QuotaView> {
         if limits.is_empty() {
             let known = self.known_quotas().into_iter().find(|quota| quota.entity == entity);
             let quota = known.unwrap_or(QuotaView { entity, limits: BTreeMap::new() });
@@ -105,15 +114,15 @@ impl AclStore for FakeNode {
         Acls { applied: true, super_users: vec![], count: acls.len() as u64, acls }
     }
 
-    fn create_acls(&self, acls: Vec<AclEntry>) -> Answer<()> {
+    fn create_acls(&self, acls: Vec<AclEntry>) -> ResponseFuture<()> {
         self.changes(format!("create {} entries", acls.len()), true, ())
     }
 
-    fn select_acls(&self, filters: Vec<AclFilter>) -> Answer<Vec<AclEntry>> {
+    fn select_acls(&self, filters: Vec<AclFilter>) -> ResponseFuture<Vec<AclEntry>> {
         self.changes(format!("select by {} filters", filters.len()), true, vec![entry()])
     }
 
-    fn delete_acls(&self, acls: Vec<AclEntry>) -> Answer<()> {
+    fn delete_acls(&self, acls: Vec<AclEntry>) -> ResponseFuture<()> {
         self.changes(format!("delete {} entries", acls.len()), true, ())
     }
 }
@@ -135,7 +144,7 @@ impl Neighbours for FakeNode {
 
     fn pass_on(&self, node: i32, head: Bytes, body: Bytes) -> BoxFuture<'static, Result<Bytes, String>> {
         match self.access.neighbour.get().cloned() {
-            Some(api) if node == 2 => Box::pin(api.answer_peer(head, body)),
+            Some(api) if node == 2 => Box::pin(api.handle_peer(head, body)),
             _ => Box::pin(std::future::ready(Err(format!("node {node} is not connected")))),
         }
     }
@@ -281,7 +290,7 @@ async fn who_is_refused_is_counted_and_leaves_a_line_without_the_secret() {
     for secret in [secret.split_once('.').unwrap().1, "guessed", "hunter2"] {
         assert_eq!(log.lines(secret), [""; 0]);
     }
-    let metrics = served.ask("GET", "/metrics", &[]).await.body;
+    let metrics = served.request("GET", "/metrics", &[]).await.body;
     for (status, count) in [(401, 2), (403, 1), (429, 0)] {
         let line = format!("chronik_admin_requests_refused_total{{status=\"{status}\"}} {count}\n");
         assert!(metrics.contains(&line), "{metrics}");
@@ -447,7 +456,7 @@ async fn a_new_secret_is_not_remembered_for_who_repeats_the_request() {
 async fn nothing_from_the_network_passes_for_a_forwarded_request() {
     let served = served().await;
     for header in ["forwarded", "x-forwarded", "x-chronik-served-by", "principal"] {
-        let answer = served.ask("GET", "/admin/status", &[(header, "bootstrap")]).await;
+        let answer = served.request("GET", "/admin/status", &[(header, "bootstrap")]).await;
         assert_eq!(answer.status, 401, "{header}");
     }
 }

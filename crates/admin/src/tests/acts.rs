@@ -34,46 +34,46 @@ fn group(group: &str) -> GroupSummary {
 }
 
 impl crate::DryRun for FakeNode {
-    fn validate(&self, _: crate::Proposal) -> Answer<()> {
+    fn validate(&self, _: crate::Proposal) -> ResponseFuture<()> {
         Box::pin(async { Ok(()) })
     }
 }
 
 impl TopicAdmin for FakeNode {
-    fn create_topic(&self, request: CreateTopicRequest) -> Answer<TopicAnswer> {
+    fn create_topic(&self, request: CreateTopicRequest) -> ResponseFuture<TopicAnswer> {
         let answer = topic(request.topic.clone());
         self.changes(request, true, answer)
     }
 
-    fn alter_topic(&self, name: String, request: AlterTopicRequest) -> Answer<TopicAnswer> {
+    fn alter_topic(&self, name: String, request: AlterTopicRequest) -> ResponseFuture<TopicAnswer> {
         self.changes(request, name != "9", topic(name))
     }
 
-    fn delete_topic(&self, name: String, request: DeleteTopicRequest) -> Answer<TopicAnswer> {
+    fn delete_topic(&self, name: String, request: DeleteTopicRequest) -> ResponseFuture<TopicAnswer> {
         self.changes(request, name != "9", topic(name))
     }
 
-    fn trim_topic(&self, name: String, request: TrimTopicRequest) -> Answer<TrimTopicAnswer> {
+    fn trim_topic(&self, name: String, request: TrimTopicRequest) -> ResponseFuture<TrimTopicAnswer> {
         self.changes(request, name != "9", TrimTopicAnswer::default())
     }
 
-    fn erase_topic(&self, topic: String, request: EraseTopicRequest) -> Answer<TopicErasures> {
+    fn erase_topic(&self, topic: String, request: EraseTopicRequest) -> ResponseFuture<TopicErasures> {
         self.changes(request, topic != "9", TopicErasures::default())
     }
 
-    fn topic_erasures(&self, topic: String) -> Answer<TopicErasures> {
+    fn topic_erasures(&self, topic: String) -> ResponseFuture<TopicErasures> {
         self.changes((), topic != "9", TopicErasures::default())
     }
 
-    fn deleted_topics(&self) -> Answer<DeletedTopics> {
+    fn deleted_topics(&self) -> ResponseFuture<DeletedTopics> {
         Box::pin(std::future::ready(Ok(DeletedTopics::default())))
     }
 
-    fn undelete_topic(&self, name: String, request: UndeleteTopicRequest) -> Answer<TopicAnswer> {
+    fn undelete_topic(&self, name: String, request: UndeleteTopicRequest) -> ResponseFuture<TopicAnswer> {
         self.changes(request, name != "9", topic(name))
     }
 
-    fn topic_clients(&self, topic: String) -> Answer<TopicClients> {
+    fn topic_clients(&self, topic: String) -> ResponseFuture<TopicClients> {
         let known = topic != "9";
         let answer = TopicClients { topic, clients: vec![], missing_nodes: vec![] };
         self.changes("clients", known, answer)
@@ -86,7 +86,7 @@ impl PartitionAdmin for FakeNode {
         topic: String,
         partition: i32,
         request: TransferLeaderRequest,
-    ) -> Answer<TransferLeaderAnswer> {
+    ) -> ResponseFuture<TransferLeaderAnswer> {
         let change = LeadershipMove { topic, partition, from: Some(1), to: request.to.unwrap_or(3) };
         let answer = TransferLeaderAnswer { change, message: "it leads".into() };
         self.changes(request, partition != 9, answer)
@@ -98,55 +98,55 @@ impl PartitionAdmin for FakeNode {
         partition: i32,
         expected_epoch: Option<i32>,
         request: MoveReplicasRequest,
-    ) -> Answer<OperationView> {
+    ) -> ResponseFuture<OperationView> {
         let asked = (topic, partition, expected_epoch, request);
         self.changes(asked, partition != 9, operation(OperationKind::MoveReplicas))
     }
 
-    fn recover(&self, request: RecoveryRequest) -> Answer<RecoveryAnswer> {
+    fn recover(&self, request: RecoveryRequest) -> ResponseFuture<RecoveryAnswer> {
         let known = !request.lost.contains(&9);
         self.changes(request, known, RecoveryAnswer::default())
     }
 }
 
 impl BackupAdmin for FakeNode {
-    fn archived_clusters(&self) -> Answer<ArchivedClusters> {
+    fn archived_clusters(&self) -> ResponseFuture<ArchivedClusters> {
         Box::pin(std::future::ready(Ok(ArchivedClusters::default())))
     }
 
-    fn verify_backup(&self, topic: String, partition: i32, from: i64) -> Answer<VerifiedLog> {
+    fn verify_backup(&self, topic: String, partition: i32, from: i64) -> ResponseFuture<VerifiedLog> {
         self.changes((topic, from), partition != 9, VerifiedLog::default())
     }
 
-    fn restore(&self, request: RestoreRequest, _: crate::Requester) -> Answer<RestoreReport> {
+    fn restore(&self, request: RestoreRequest, _: crate::Requester) -> ResponseFuture<RestoreReport> {
         let known = request.topic.as_deref() != Some("9");
         self.changes(request, known, RestoreReport::default())
     }
 
-    fn promote(&self, request: PromoteRequest) -> Answer<Promoted> {
+    fn promote(&self, request: PromoteRequest) -> ResponseFuture<Promoted> {
         self.changes(request, true, Promoted::default())
     }
 }
 
 impl NodeAdmin for FakeNode {
-    fn drain(&self, node: i32, drained: bool, request: DrainRequest) -> Answer<DrainAnswer> {
+    fn drain(&self, node: i32, drained: bool, request: DrainRequest) -> ResponseFuture<DrainAnswer> {
         let answer =
             DrainAnswer { node_id: node, drained, moves: vec![], moves_total: 0, blocked_on: vec![] };
         self.changes((drained, request), node != 9, answer)
     }
 
-    fn node_replacement(&self, node: i32, successor: Option<i32>) -> Answer<NodeReplacement> {
+    fn node_replacement(&self, node: i32, successor: Option<i32>) -> ResponseFuture<NodeReplacement> {
         self.changes(successor, node != 9, NodeReplacement::default())
     }
 }
 
 impl GroupAdmin for FakeNode {
-    fn list_groups(&self) -> Answer<GroupListing> {
+    fn list_groups(&self) -> ResponseFuture<GroupListing> {
         let groups = Groups { groups: vec![group("billing")], missing_nodes: vec![3] };
         Box::pin(std::future::ready(Ok(GroupListing { all: groups, share_groups: vec![] })))
     }
 
-    fn describe_group(&self, name: String) -> Answer<GroupDescription> {
+    fn describe_group(&self, name: String) -> ResponseFuture<GroupDescription> {
         let detail = GroupDetail {
             summary: group(&name),
             protocol: "range".into(),
@@ -156,33 +156,33 @@ impl GroupAdmin for FakeNode {
         self.changes(&name, name != "9", GroupDescription { detail, share: None })
     }
 
-    fn reset_offsets(&self, name: String, request: ResetOffsetsRequest) -> Answer<OffsetsAnswer> {
+    fn reset_offsets(&self, name: String, request: ResetOffsetsRequest) -> ResponseFuture<OffsetsAnswer> {
         let known = name != "9";
         self.changes(request, known, OffsetsAnswer { group: name, ..OffsetsAnswer::default() })
     }
 
-    fn copy_offsets(&self, name: String, request: CopyOffsetsRequest) -> Answer<OffsetsAnswer> {
+    fn copy_offsets(&self, name: String, request: CopyOffsetsRequest) -> ResponseFuture<OffsetsAnswer> {
         self.changes(request, name != "9", OffsetsAnswer::default())
     }
 
-    fn delete_group(&self, name: String, request: DeleteGroupRequest) -> Answer<GroupAnswer> {
+    fn delete_group(&self, name: String, request: DeleteGroupRequest) -> ResponseFuture<GroupAnswer> {
         let known = name != "9";
         self.changes(request, known, GroupAnswer { group: name, message: "it was deleted".into() })
     }
 }
 
 impl UndoAdmin for FakeNode {
-    fn undo(&self, object: String, change: Arc<ExactChange>, dry_run: bool) -> Answer<UndoReport> {
+    fn undo(&self, object: String, change: Arc<ExactChange>, dry_run: bool) -> ResponseFuture<UndoReport> {
         self.changes((object, change, dry_run), true, UndoReport::default())
     }
 }
 
 impl TransactionAdmin for FakeNode {
-    fn list_transactions(&self) -> Answer<UnfinishedTransactions> {
+    fn list_transactions(&self) -> ResponseFuture<UnfinishedTransactions> {
         Box::pin(std::future::ready(Ok(UnfinishedTransactions::default())))
     }
 
-    fn abort_transaction(&self, request: AbortTransactionRequest) -> Answer<AbortedTransaction> {
+    fn abort_transaction(&self, request: AbortTransactionRequest) -> ResponseFuture<AbortedTransaction> {
         let known = request.transactional_id != "9";
         self.changes(request, known, AbortedTransaction::default())
     }
@@ -324,7 +324,7 @@ async fn offsets_are_reset_to_a_place_whose_number_may_be_text() {
 #[tokio::test]
 async fn nobody_acts_without_the_key_and_other_methods_are_named() {
     let served = served().await;
-    let answer = served.ask("DELETE", "/admin/v1/topics/orders", &[("X-API-Key", "wrong")]).await;
+    let answer = served.request("DELETE", "/admin/v1/topics/orders", &[("X-API-Key", "wrong")]).await;
     assert_eq!((answer.status, served.asked_last().as_str()), (401, ""));
     let answer = served.act("PUT", "/admin/v1/topics/orders", "", "").await;
     assert_eq!((answer.status, answer.problem().code.as_str()), (405, "method_not_allowed"));

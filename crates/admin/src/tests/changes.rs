@@ -125,7 +125,7 @@ async fn nobody_changes_anything_without_the_key() {
     for (path, body) in CHANGES {
         let length = body.len().to_string();
         let headers = [("X-API-Key", "wrong"), ("content-length", length.as_str())];
-        let answer = served.ask("POST", path, &headers).await;
+        let answer = served.request("POST", path, &headers).await;
         assert_eq!((answer.status, served.asked().as_str()), (401, ""), "{path}");
     }
     served.node.forgot_key.store(true, Ordering::SeqCst);

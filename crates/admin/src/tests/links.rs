@@ -10,18 +10,18 @@ use chronik_admin_types::v1::{
 use futures::future::ready;
 
 use super::FakeNode;
-use crate::{Answer, Linking};
+use crate::{Linking, ResponseFuture};
 
-fn empty<T: Default + Send + 'static>() -> Answer<T> {
+fn empty<T: Default + Send + 'static>() -> ResponseFuture<T> {
     Box::pin(ready(Ok(T::default())))
 }
 
 impl Linking for FakeNode {
-    fn links(&self) -> Answer<Links> {
+    fn links(&self) -> ResponseFuture<Links> {
         empty()
     }
 
-    fn link(&self, _: String) -> Answer<LinkDetail> {
+    fn link(&self, _: String) -> ResponseFuture<LinkDetail> {
         empty()
     }
 
@@ -29,43 +29,47 @@ impl Linking for FakeNode {
         BTreeMap::new()
     }
 
-    fn create_link_with(&self, _: CreateLinkRequest, _: LinkExtras) -> Answer<LinkAnswer> {
+    fn create_link_with(&self, _: CreateLinkRequest, _: LinkExtras) -> ResponseFuture<LinkAnswer> {
         empty()
     }
 
-    fn alter_link_with(&self, _: String, _: AlterLinkRequest, _: LinkExtras) -> Answer<LinkAnswer> {
+    fn alter_link_with(&self, _: String, _: AlterLinkRequest, _: LinkExtras) -> ResponseFuture<LinkAnswer> {
         empty()
     }
 
-    fn pause_link(&self, _: String, _: ChangeLinkRequest, _: bool) -> Answer<LinkAnswer> {
+    fn pause_link(&self, _: String, _: ChangeLinkRequest, _: bool) -> ResponseFuture<LinkAnswer> {
         empty()
     }
 
-    fn reattach(&self, _: String, _: ReattachRequest) -> Answer<Reattachment> {
+    fn reattach(&self, _: String, _: ReattachRequest) -> ResponseFuture<Reattachment> {
         empty()
     }
 
-    fn delete_link(&self, _: String, _: ChangeLinkRequest) -> Answer<LinkAnswer> {
+    fn delete_link(&self, _: String, _: ChangeLinkRequest) -> ResponseFuture<LinkAnswer> {
         empty()
     }
 
-    fn promote_linked(&self, _: PromoteLinkedRequest) -> Answer<LinkPromotion> {
+    fn promote_linked(&self, _: PromoteLinkedRequest) -> ResponseFuture<LinkPromotion> {
         empty()
     }
 
-    fn continue_promotion(&self, _: PromoteLinkedRequest, _: String) -> Answer<LinkPromotionWithProgress> {
+    fn continue_promotion(
+        &self,
+        _: PromoteLinkedRequest,
+        _: String,
+    ) -> ResponseFuture<LinkPromotionWithProgress> {
         empty()
     }
 
-    fn compare_link(&self, _: String, _: CompareLinkRequest) -> Answer<LinkComparison> {
+    fn compare_link(&self, _: String, _: CompareLinkRequest) -> ResponseFuture<LinkComparison> {
         empty()
     }
 
-    fn verify_link_completely(&self, _: String, _: VerifyLinkRequest) -> Answer<LinkVerification> {
+    fn verify_link_completely(&self, _: String, _: VerifyLinkRequest) -> ResponseFuture<LinkVerification> {
         empty()
     }
 
-    fn verify_link(&self, _: String, _: VerifyLinkRequest) -> Answer<LinkVerification> {
+    fn verify_link(&self, _: String, _: VerifyLinkRequest) -> ResponseFuture<LinkVerification> {
         empty()
     }
 }

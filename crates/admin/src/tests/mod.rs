@@ -51,7 +51,12 @@ struct FakeNode {
 impl FakeNode {
     /// Notes what was asked for. Node 9 and operation 9 are the ones that it does not
     /// know.
-    fn changes<T: Send + 'static>(&self, asked: impl std::fmt::Debug, known: bool, answer: T) -> Answer<T> {
+    fn changes<T: Send + 'static>(
+        &self,
+        asked: impl std::fmt::Debug,
+        known: bool,
+        answer: T,
+    ) -> ResponseFuture<T> {
         self.asked.lock().unwrap().push(format!("{asked:?}"));
         if self.hangs.load(Ordering::SeqCst) {
             return Box::pin(std::future::pending());
@@ -125,7 +130,7 @@ impl AdminBackend for FakeNode {
         Box::pin(std::future::ready(measured))
     }
 
-    fn add_node(&self, request: AddNodeRequest) -> Answer<AddNodeAnswer> {
+    fn add_node(&self, request: AddNodeRequest) -> ResponseFuture<AddNodeAnswer> {
         let node_id = request.node_id;
         let answer = AddNodeAnswer {
             node_id,
@@ -136,25 +141,25 @@ impl AdminBackend for FakeNode {
         self.changes(request, node_id != 9, answer)
     }
 
-    fn remove_node(&self, request: RemoveNodeRequest) -> Answer<OperationView> {
+    fn remove_node(&self, request: RemoveNodeRequest) -> ResponseFuture<OperationView> {
         let known = request.node_id != 9;
         self.changes(request, known, operation(OperationKind::RemoveNode))
     }
 
-    fn rebalance(&self, request: RebalanceRequest) -> Answer<OperationView> {
+    fn rebalance(&self, request: RebalanceRequest) -> ResponseFuture<OperationView> {
         self.changes(request, true, operation(OperationKind::Rebalance))
     }
 
-    fn operations(&self) -> Answer<Operations> {
+    fn operations(&self) -> ResponseFuture<Operations> {
         let operations = vec![operation(OperationKind::Rebalance)];
         Box::pin(std::future::ready(Ok(Operations { operations })))
     }
 
-    fn operation(&self, id: u64) -> Answer<OperationView> {
+    fn operation(&self, id: u64) -> ResponseFuture<OperationView> {
         self.changes(id, id != 9, operation(OperationKind::Rebalance))
     }
 
-    fn cancel_operation(&self, id: u64) -> Answer<OperationView> {
+    fn cancel_operation(&self, id: u64) -> ResponseFuture<OperationView> {
         self.changes(id, id != 9, operation(OperationKind::Rebalance))
     }
 
@@ -162,7 +167,7 @@ impl AdminBackend for FakeNode {
         ConfigView { node_id: self.node_id(), entries: vec![] }
     }
 
-    fn traffic(&self, _: TrafficFilter) -> Answer<RackTraffic> {
+    fn traffic(&self, _: TrafficFilter) -> ResponseFuture<RackTraffic> {
         Box::pin(async { Ok(RackTraffic::default()) })
     }
 
@@ -174,7 +179,7 @@ impl AdminBackend for FakeNode {
         vec!["INFO serving".into()]
     }
 
-    fn storage(&self) -> Answer<StorageReport> {
+    fn storage(&self) -> ResponseFuture<StorageReport> {
         let file = StorageFile {
             file: "1.wal".into(),
             kind: StorageFileKind::Wal,
@@ -241,7 +246,7 @@ impl Served {
         Answered { status, head: head.to_lowercase(), body: body.to_owned() }
     }
 
-    async fn ask(&self, method: &str, path: &str, headers: &[(&str, &str)]) -> Answered {
+    async fn request(&self, method: &str, path: &str, headers: &[(&str, &str)]) -> Answered {
         self.ask_with(method, path, headers, "").await
     }
 
@@ -252,7 +257,7 @@ impl Served {
     }
 
     async fn get(&self, path: &str) -> Answered {
-        self.ask("GET", path, &[("X-API-Key", KEY)]).await
+        self.request("GET", path, &[("X-API-Key", KEY)]).await
     }
 
     async fn post(&self, path: &str, body: &str) -> Answered {

@@ -28,7 +28,7 @@ impl Default for FakeObserver {
 }
 
 impl Observe for FakeNode {
-    fn cluster_snapshot(&self) -> Answer<Arc<ClusterSnapshot>> {
+    fn cluster_snapshot(&self) -> ResponseFuture<Arc<ClusterSnapshot>> {
         if self.observer.blind.load(Ordering::Acquire) {
             return Box::pin(std::future::pending());
         }
@@ -75,13 +75,13 @@ impl Observe for FakeNode {
 
 impl Served {
     async fn see<T: DeserializeOwned>(&self, path: &str) -> T {
-        let answer = self.ask("GET", path, &[("X-API-Key", KEY)]).await;
+        let answer = self.request("GET", path, &[("X-API-Key", KEY)]).await;
         assert_eq!(answer.status, 200, "{path}: {}", answer.body);
         answer.json()
     }
 
     async fn refused(&self, path: &str) -> (u16, Problem) {
-        let answer = self.ask("GET", path, &[("X-API-Key", KEY)]).await;
+        let answer = self.request("GET", path, &[("X-API-Key", KEY)]).await;
         (answer.status, answer.problem())
     }
 }
@@ -150,12 +150,15 @@ async fn partitions_are_filtered_sorted_and_paged() {
 async fn an_unchanged_list_is_not_sent_twice() {
     let served = served().await;
     let key = ("X-API-Key", KEY);
-    let first = served.ask("GET", "/admin/v1/partitions", &[key]).await;
+    let first = served.request("GET", "/admin/v1/partitions", &[key]).await;
     let tag = first.head.split("etag: ").nth(1).unwrap().split("\r\n").next().unwrap().to_owned();
-    let again = served.ask("GET", "/admin/v1/partitions", &[key, ("If-None-Match", &tag)]).await;
+    let again = served.request("GET", "/admin/v1/partitions", &[key, ("If-None-Match", &tag)]).await;
     assert_eq!((again.status, again.body.as_str()), (304, ""));
     *served.node.observer.snapshot.lock() = without_node_3();
-    assert_eq!(served.ask("GET", "/admin/v1/partitions", &[key, ("If-None-Match", &tag)]).await.status, 200);
+    assert_eq!(
+        served.request("GET", "/admin/v1/partitions", &[key, ("If-None-Match", &tag)]).await.status,
+        200
+    );
 }
 
 #[tokio::test]
@@ -187,7 +190,7 @@ async fn without_a_quorum_only_who_asks_for_it_is_told_what_may_be_behind() {
         let (status, problem) = served.refused(&format!("/admin/v1/{path}")).await;
         assert_eq!((status, problem.code.as_str()), (503, "no_leader"), "{path}");
         let stale = format!("/admin/v1/{path}?consistency=stale");
-        assert_eq!(served.ask("GET", &stale, &[("X-API-Key", KEY)]).await.status, 200, "{path}");
+        assert_eq!(served.request("GET", &stale, &[("X-API-Key", KEY)]).await.status, 200, "{path}");
     }
     assert_eq!(served.see::<HealthReport>("/admin/v1/health").await.verdict, Verdict::Critical);
     served.see::<Events>("/admin/v1/journal").await;
@@ -366,5 +369,5 @@ async fn only_current_metadata_shows_that_an_object_does_not_exist() {
         assert_eq!((status, problem.code.as_str()), (503, "stale_metadata"), "{path}");
     }
     assert_eq!(served.refused("/admin/v1/topics/missing?consistency=stale").await.0, 404);
-    assert_eq!(served.ask("GET", "/admin/v1/topics/orders", &[("X-API-Key", KEY)]).await.status, 200);
+    assert_eq!(served.request("GET", "/admin/v1/topics/orders", &[("X-API-Key", KEY)]).await.status, 200);
 }

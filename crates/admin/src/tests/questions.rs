@@ -7,10 +7,10 @@ use super::*;
 #[tokio::test]
 async fn health_is_open_and_says_why_not() {
     let served = served().await;
-    let answer = served.ask("GET", "/admin/health", &[]).await;
+    let answer = served.request("GET", "/admin/health", &[]).await;
     assert_eq!((answer.status, answer.json::<Health>().healthy), (200, true));
     served.node.unhealthy.store(true, Ordering::SeqCst);
-    let answer = served.ask("GET", "/admin/health", &[]).await;
+    let answer = served.request("GET", "/admin/health", &[]).await;
     assert_eq!(answer.status, 503);
     assert_eq!(answer.json::<Health>().reasons[0].code, "no_metadata_leader");
 }
@@ -23,10 +23,10 @@ async fn both_headers_carry_the_key() {
         ("Authorization", "Bearer correct-horse"),
         ("authorization", "bearer correct-horse"),
     ] {
-        let answer = served.ask("GET", "/admin/status", &[header]).await;
+        let answer = served.request("GET", "/admin/status", &[header]).await;
         assert_eq!((answer.status, answer.json::<Status>().leader_id), (200, Some(2)), "{header:?}");
     }
-    let answer = served.ask("GET", "/admin/cluster/members", &[("X-API-Key", KEY)]).await;
+    let answer = served.request("GET", "/admin/cluster/members", &[("X-API-Key", KEY)]).await;
     assert_eq!(answer.json::<Members>().cluster_id.as_deref(), Some("c"));
 }
 
@@ -46,7 +46,7 @@ async fn without_the_right_key_nothing_is_told() {
             &[("Authorization", "é")],
             &[("X-API-Key", "wrong"), ("Authorization", "Bearer correct-horse")],
         ] {
-            let answer = served.ask("GET", path, headers).await;
+            let answer = served.request("GET", path, headers).await;
             assert_eq!((answer.status, answer.problem().code.as_str()), (401, "unauthorized"), "{headers:?}");
             assert!(answer.head.contains("www-authenticate: bearer"));
         }
@@ -58,20 +58,20 @@ async fn as_long_as_the_key_is_unknown_nobody_gets_in() {
     let served = served().await;
     served.node.forgot_key.store(true, Ordering::SeqCst);
     for headers in [&[][..], &[("X-API-Key", "")], &[("X-API-Key", KEY)]] {
-        let answer = served.ask("GET", "/admin/status", headers).await;
+        let answer = served.request("GET", "/admin/status", headers).await;
         assert_eq!((answer.status, answer.problem().code.as_str()), (503, "key_unknown"));
     }
-    assert_eq!(served.ask("GET", "/admin/health", &[]).await.status, 200);
+    assert_eq!(served.request("GET", "/admin/health", &[]).await.status, 200);
 }
 
 #[tokio::test]
 async fn an_unknown_path_is_told_the_nearest_route() {
     let served = served().await;
-    let answer = served.ask("GET", "/admin/stauts", &[]).await;
+    let answer = served.request("GET", "/admin/stauts", &[]).await;
     assert_eq!(answer.status, 404);
     let hint = answer.problem().hint;
     assert!(hint.starts_with("did you mean /admin/status? the routes are /admin/health, "), "{hint}");
-    let answer = served.ask("GET", "/favicon.ico", &[]).await;
+    let answer = served.request("GET", "/favicon.ico", &[]).await;
     assert!(answer.problem().hint.starts_with("the routes are "));
 }
 
@@ -79,7 +79,7 @@ async fn an_unknown_path_is_told_the_nearest_route() {
 async fn a_wrong_method_is_told_the_right_one() {
     let served = served().await;
     for path in ["/admin/health", "/admin/status", "/admin/v1/operations/7"] {
-        let answer = served.ask("POST", path, &[("X-API-Key", KEY), ("content-length", "0")]).await;
+        let answer = served.request("POST", path, &[("X-API-Key", KEY), ("content-length", "0")]).await;
         assert_eq!((answer.status, answer.problem().code.as_str()), (405, "method_not_allowed"), "{path}");
         assert!(answer.head.contains("allow: get, head\r\n"), "{}", answer.head);
     }
@@ -89,7 +89,7 @@ async fn a_wrong_method_is_told_the_right_one() {
         assert_eq!((answer.status, answer.problem().hint.as_str()), (405, "use POST"), "{path}");
         assert!(answer.head.contains("allow: post\r\n"), "{}", answer.head);
     }
-    let answer = served.ask("HEAD", "/admin/health", &[]).await;
+    let answer = served.request("HEAD", "/admin/health", &[]).await;
     assert_eq!((answer.status, answer.body.as_str()), (200, ""));
 }
 
@@ -99,13 +99,13 @@ async fn an_endless_head_is_refused() {
     let request = format!("GET /admin/health HTTP/1.1\r\nhost: x\r\nx: {}\r\n\r\n", "a".repeat(100_000));
     assert!([0, 431].contains(&served.raw(request.as_bytes()).await.status));
     assert_eq!(served.raw(b"\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03 TLS \r\n\r\n").await.status, 400);
-    assert_eq!(served.ask("GET", "/admin/health", &[]).await.status, 200);
+    assert_eq!(served.request("GET", "/admin/health", &[]).await.status, 200);
 }
 
 #[tokio::test]
 async fn a_body_that_nobody_asked_for_is_not_waited_for() {
     let served = served().await;
-    let answer = served.ask("GET", "/admin/health", &[("content-length", "99999999999")]).await;
+    let answer = served.request("GET", "/admin/health", &[("content-length", "99999999999")]).await;
     assert_eq!(answer.status, 200);
 }
 
@@ -118,7 +118,7 @@ async fn who_sends_nothing_is_cut_off_and_lets_others_in() {
         TcpStream::connect(served.address).await.unwrap(),
     ];
     // Both places are taken.
-    let answer = timeout(PATIENCE, served.ask("GET", "/admin/health", &[])).await.unwrap();
+    let answer = timeout(PATIENCE, served.request("GET", "/admin/health", &[])).await.unwrap();
     assert_eq!(answer.status, 200);
     for stream in &mut silent {
         timeout(PATIENCE, stream.read_to_end(&mut Vec::new())).await.unwrap().unwrap();
@@ -158,7 +158,7 @@ async fn who_has_shown_a_valid_key_makes_room_for_nobody() {
     operator.write_all(request.as_bytes()).await.unwrap();
     until(|| !served.node.asked.lock().unwrap().is_empty()).await;
     for _ in 0..8 {
-        assert_eq!(served.ask("GET", "/admin/health", &[]).await.status, 200);
+        assert_eq!(served.request("GET", "/admin/health", &[]).await.status, 200);
     }
     let still_waits = operator.into_std().unwrap().read(&mut [0]).unwrap_err();
     assert_eq!(still_waits.kind(), std::io::ErrorKind::WouldBlock);
@@ -167,7 +167,7 @@ async fn who_has_shown_a_valid_key_makes_room_for_nobody() {
 #[tokio::test]
 async fn after_the_stop_nobody_listens() {
     let served = served().await;
-    assert_eq!(served.ask("GET", "/admin/health", &[]).await.status, 200);
+    assert_eq!(served.request("GET", "/admin/health", &[]).await.status, 200);
     served.stop.cancel();
     let gone = async {
         while TcpStream::connect(served.address).await.is_ok() {
@@ -179,7 +179,7 @@ async fn after_the_stop_nobody_listens() {
 
 #[tokio::test]
 async fn metrics_are_open_and_in_openmetrics_text() {
-    let answer = served().await.ask("GET", "/metrics", &[]).await;
+    let answer = served().await.request("GET", "/metrics", &[]).await;
     assert_eq!(answer.status, 200);
     assert!(answer.head.contains("content-type: application/openmetrics-text; version=1.0.0"));
     let first = "# HELP chronik_cluster_nodes Registered nodes\n# TYPE chronik_cluster_nodes gauge\n\

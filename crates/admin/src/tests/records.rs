@@ -13,19 +13,19 @@ impl RecordStore for FakeNode {
         topic.starts_with("__")
     }
 
-    fn record_offsets(&self, _: String, request: RecordOffsetsRequest) -> Answer<RecordOffsets> {
+    fn record_offsets(&self, _: String, request: RecordOffsetsRequest) -> ResponseFuture<RecordOffsets> {
         self.changes(request, true, RecordOffsets::default())
     }
 
-    fn read_records(&self, _: String, request: ReadRecordsRequest) -> Answer<RecordPage> {
+    fn read_records(&self, _: String, request: ReadRecordsRequest) -> ResponseFuture<RecordPage> {
         self.changes(request, true, RecordPage::default())
     }
 
-    fn new_producer(&self, _: String, request: ProducerRequest) -> Answer<ProducerInfo> {
+    fn new_producer(&self, _: String, request: ProducerRequest) -> ResponseFuture<ProducerInfo> {
         self.changes(request, true, ProducerInfo::default())
     }
 
-    fn write_records(&self, _: String, request: WriteRecordsRequest) -> Answer<WrittenRecords> {
+    fn write_records(&self, _: String, request: WriteRecordsRequest) -> ResponseFuture<WrittenRecords> {
         self.changes(request, true, WrittenRecords::default())
     }
 

@@ -12,7 +12,7 @@ impl SettingsStore for FakeNode {
         LiveSettings::default()
     }
 
-    fn alter_settings(&self, request: AlterSettingsRequest) -> Answer<AlteredSettingsWithEffect> {
+    fn alter_settings(&self, request: AlterSettingsRequest) -> ResponseFuture<AlteredSettingsWithEffect> {
         let changed = |(name, new)| ChangedValue { name, old: Some("1".into()), new };
         let changes = request.settings.clone().into_iter().map(changed).collect();
         let altered = AlteredSettings { changes, ..AlteredSettings::default() };

@@ -7,30 +7,35 @@ use chronik_admin_types::v1::{
 use futures::future::ready;
 
 use super::FakeNode;
-use crate::{Answer, Steering};
+use crate::{ResponseFuture, Steering};
 
 impl Steering for FakeNode {
-    fn group_pause(&self, group: String) -> Answer<GroupPause> {
+    fn group_pause(&self, group: String) -> ResponseFuture<GroupPause> {
         Box::pin(ready(Ok(GroupPause { group, ..GroupPause::default() })))
     }
 
-    fn pause_group(&self, group: String, _: PauseGroupRequest, all: bool) -> Answer<GroupPause> {
+    fn pause_group(&self, group: String, _: PauseGroupRequest, all: bool) -> ResponseFuture<GroupPause> {
         Box::pin(ready(Ok(GroupPause { group, all, ..GroupPause::default() })))
     }
 
-    fn skip_records(&self, group: String, _: SkipRequest) -> Answer<OffsetsAnswer> {
+    fn skip_records(&self, group: String, _: SkipRequest) -> ResponseFuture<OffsetsAnswer> {
         Box::pin(ready(Ok(OffsetsAnswer { group, ..OffsetsAnswer::default() })))
     }
 
-    fn discarded_records(&self, group: String, _: DiscardFilter, _: usize) -> Answer<DiscardedRecords> {
+    fn discarded_records(
+        &self,
+        group: String,
+        _: DiscardFilter,
+        _: usize,
+    ) -> ResponseFuture<DiscardedRecords> {
         Box::pin(ready(Ok(DiscardedRecords { group, ..DiscardedRecords::default() })))
     }
 
-    fn redeliver(&self, group: String, _: RedeliverRequest) -> Answer<Redelivery> {
+    fn redeliver(&self, group: String, _: RedeliverRequest) -> ResponseFuture<Redelivery> {
         Box::pin(ready(Ok(Redelivery { group, ..Redelivery::default() })))
     }
 
-    fn reset_live_offsets(&self, group: String, _: ResetOffsetsRequest) -> Answer<OffsetsAnswer> {
+    fn reset_live_offsets(&self, group: String, _: ResetOffsetsRequest) -> ResponseFuture<OffsetsAnswer> {
         Box::pin(ready(Ok(OffsetsAnswer { group, ..OffsetsAnswer::default() })))
     }
 }

@@ -47,7 +47,7 @@ fn patient() -> Limits {
 
 impl Served {
     /// The response that a client with these files receives.
-    async fn ask(&self, scheme: &str, tls: &ClientTls) -> Result<Health, AdminError> {
+    async fn request(&self, scheme: &str, tls: &ClientTls) -> Result<Health, AdminError> {
         let url: AdminUrl = format!("{scheme}://{}", self.address).parse().unwrap();
         AdminClient::with_tls(vec![url], None, tls).unwrap().health().await
     }
@@ -57,8 +57,8 @@ impl Served {
 async fn a_client_that_trusts_the_authority_is_answered_and_no_other() {
     let (ours, strange, folder) = (Authority::default(), Authority::default(), Folder::default());
     let node = served(folder.node(&ours), patient()).await;
-    assert_eq!(node.ask("https", &client(&folder, &ours)).await.unwrap().node_id, 7);
-    let error = node.ask("https", &client(&folder, &strange)).await.unwrap_err();
+    assert_eq!(node.request("https", &client(&folder, &ours)).await.unwrap().node_id, 7);
+    let error = node.request("https", &client(&folder, &strange)).await.unwrap_err();
     assert_eq!(error.exit_code(), 3);
     assert!(error.to_string().contains("invalid peer certificate"), "{error}");
 }
@@ -67,7 +67,7 @@ async fn a_client_that_trusts_the_authority_is_answered_and_no_other() {
 async fn plain_http_is_not_spoken() {
     let (ours, folder) = (Authority::default(), Folder::default());
     let node = served(folder.node(&ours), patient()).await;
-    assert_eq!(node.ask("http", &ClientTls::default()).await.unwrap_err().exit_code(), 3);
+    assert_eq!(node.request("http", &ClientTls::default()).await.unwrap_err().exit_code(), 3);
 }
 
 #[tokio::test]
@@ -81,9 +81,9 @@ async fn clients_without_a_certificate_of_the_authority_are_refused_where_one_is
         let (cert_file, key_file) = (folder.write("me.pem", &cert), folder.write("me.key", &key));
         ClientTls { cert_file: Some(cert_file), key_file: Some(key_file), ..client(&folder, &nodes) }
     };
-    assert_eq!(node.ask("https", &with_certificate_of(&people)).await.unwrap().node_id, 7);
-    assert_eq!(node.ask("https", &with_certificate_of(&strange)).await.unwrap_err().exit_code(), 3);
-    assert_eq!(node.ask("https", &client(&folder, &nodes)).await.unwrap_err().exit_code(), 3);
+    assert_eq!(node.request("https", &with_certificate_of(&people)).await.unwrap().node_id, 7);
+    assert_eq!(node.request("https", &with_certificate_of(&strange)).await.unwrap_err().exit_code(), 3);
+    assert_eq!(node.request("https", &client(&folder, &nodes)).await.unwrap_err().exit_code(), 3);
 }
 
 #[tokio::test]

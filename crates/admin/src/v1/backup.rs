@@ -18,21 +18,21 @@ use crate::body::{RequestBody, read};
 use crate::caller::Principal;
 use crate::dry_run::{self, Proposal};
 use crate::route::{Backend, Route};
-use crate::{Answer, Requester};
+use crate::{Requester, ResponseFuture};
 
 /// The operations on the archive.
 pub trait BackupAdmin {
     /// The clusters in the object store. Problems: `no_archive` (409), `archive_unavailable` (503), as in the next two.
-    fn archived_clusters(&self) -> Answer<ArchivedClusters>;
+    fn archived_clusters(&self) -> ResponseFuture<ArchivedClusters>;
     /// Reads back what the archive has of a partition, from an offset on.
-    fn verify_backup(&self, topic: String, partition: i32, from: i64) -> Answer<VerifiedLog>;
+    fn verify_backup(&self, topic: String, partition: i32, from: i64) -> ResponseFuture<VerifiedLog>;
     /// Restores topics from the archive. Problems: `unknown_cluster`, `unknown_topic` (404), `no_archive`, `feature_level_too_low`
     /// (409), `archive_unavailable` (503).
     ///
     /// Users and ACLs are restored only for an admin.
-    fn restore(&self, request: RestoreRequest, by: Requester) -> Answer<RestoreReport>;
+    fn restore(&self, request: RestoreRequest, by: Requester) -> ResponseFuture<RestoreReport>;
     /// Promotes a standby. Problem: `not_a_standby` (409).
-    fn promote(&self, request: PromoteRequest) -> Answer<Promoted>;
+    fn promote(&self, request: PromoteRequest) -> ResponseFuture<Promoted>;
 }
 
 impl RequestBody for RestoreRequest {

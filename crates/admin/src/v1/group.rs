@@ -9,7 +9,7 @@ use chronik_admin_types::v1::{
     ResetOffsetsRequest,
 };
 
-use crate::Answer;
+use crate::ResponseFuture;
 use crate::api_error::ApiError;
 use crate::audit::{Audit, MAX_VALUES};
 use crate::body::{RequestBody, read};
@@ -19,17 +19,17 @@ use crate::route::{Backend, NAME, Route};
 /// The operations on consumer groups and share groups.
 pub trait GroupAdmin {
     /// The consumer groups of all coordinators.
-    fn list_groups(&self) -> Answer<GroupListing>;
+    fn list_groups(&self) -> ResponseFuture<GroupListing>;
     /// Describes one group. Problems: `coordinator_unavailable` (503).
-    fn describe_group(&self, group: String) -> Answer<GroupDescription>;
+    fn describe_group(&self, group: String) -> ResponseFuture<GroupDescription>;
     /// Sets committed offsets of a group without members. Problems: `group_not_empty`, `nothing_committed` (409),
     /// `leaderless`, `coordinator_unavailable` (503).
-    fn reset_offsets(&self, group: String, request: ResetOffsetsRequest) -> Answer<OffsetsAnswer>;
+    fn reset_offsets(&self, group: String, request: ResetOffsetsRequest) -> ResponseFuture<OffsetsAnswer>;
     /// Gives a group without members the offsets of another. Problems: as for a reset, and `feature_level_too_low` (409).
-    fn copy_offsets(&self, group: String, request: CopyOffsetsRequest) -> Answer<OffsetsAnswer>;
+    fn copy_offsets(&self, group: String, request: CopyOffsetsRequest) -> ResponseFuture<OffsetsAnswer>;
     /// Deletes a group without members, and its offsets. Problems: `group_not_empty` (409), `coordinator_unavailable`
     /// (503).
-    fn delete_group(&self, group: String, request: DeleteGroupRequest) -> Answer<GroupAnswer>;
+    fn delete_group(&self, group: String, request: DeleteGroupRequest) -> ResponseFuture<GroupAnswer>;
 }
 
 impl RequestBody for CopyOffsetsRequest {

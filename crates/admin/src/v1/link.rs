@@ -17,7 +17,7 @@ use chronik_admin_types::v1::{
 use serde::Deserialize;
 use serde_json::{Map, Value};
 
-use crate::Answer;
+use crate::ResponseFuture;
 use crate::api_error::ApiError;
 use crate::audit::Audit;
 use crate::auth::allow;
@@ -31,15 +31,15 @@ const MAX_NAMED: usize = 20;
 /// Manages cluster links. Problems of every request that names a link: `unknown_link` (404).
 pub trait Linking: Send + Sync + 'static {
     /// Lists the links.
-    fn links(&self) -> Answer<Links>;
+    fn links(&self) -> ResponseFuture<Links>;
     /// Describes a link.
-    fn link(&self, name: String) -> Answer<LinkDetail>;
+    fn link(&self, name: String) -> ResponseFuture<LinkDetail>;
     /// The principal mapping of a link; empty if there is no such link.
     fn link_principals(&self, name: &str) -> BTreeMap<String, String>;
     /// Creates a link. Problems: `link_exists`, `feature_level_too_low` (409), `source_unavailable` (422).
-    fn create_link_with(&self, request: CreateLinkRequest, extras: LinkExtras) -> Answer<LinkAnswer>;
+    fn create_link_with(&self, request: CreateLinkRequest, extras: LinkExtras) -> ResponseFuture<LinkAnswer>;
     /// Creates a link without extras.
-    fn create_link(&self, request: CreateLinkRequest) -> Answer<LinkAnswer> {
+    fn create_link(&self, request: CreateLinkRequest) -> ResponseFuture<LinkAnswer> {
         self.create_link_with(request, LinkExtras::default())
     }
     /// Changes a link. Problem: `source_unavailable` (422).
@@ -48,32 +48,41 @@ pub trait Linking: Send + Sync + 'static {
         name: String,
         request: AlterLinkRequest,
         extras: LinkExtras,
-    ) -> Answer<LinkAnswer>;
+    ) -> ResponseFuture<LinkAnswer>;
     /// Changes a link without extras.
-    fn alter_link(&self, name: String, request: AlterLinkRequest) -> Answer<LinkAnswer> {
+    fn alter_link(&self, name: String, request: AlterLinkRequest) -> ResponseFuture<LinkAnswer> {
         self.alter_link_with(name, request, LinkExtras::default())
     }
     /// Pauses or resumes a link.
-    fn pause_link(&self, name: String, request: ChangeLinkRequest, pauses: bool) -> Answer<LinkAnswer>;
+    fn pause_link(
+        &self,
+        name: String,
+        request: ChangeLinkRequest,
+        pauses: bool,
+    ) -> ResponseFuture<LinkAnswer>;
     /// Deletes promoted topics, so that the link copies them again. Problems: `not_promoted`, `not_at_source`,
     /// `link_paused`, `feature_level_too_low` (409), `source_unavailable` (422), `leaderless` (503).
-    fn reattach(&self, name: String, request: ReattachRequest) -> Answer<Reattachment>;
+    fn reattach(&self, name: String, request: ReattachRequest) -> ResponseFuture<Reattachment>;
     /// Deletes a link, and keeps its topics.
-    fn delete_link(&self, name: String, request: ChangeLinkRequest) -> Answer<LinkAnswer>;
+    fn delete_link(&self, name: String, request: ChangeLinkRequest) -> ResponseFuture<LinkAnswer>;
     /// Promotes linked topics, or reports the blockers. Problems: `unknown_topic` (404), `not_linked` (409).
-    fn promote_linked(&self, request: PromoteLinkedRequest) -> Answer<LinkPromotion>;
+    fn promote_linked(&self, request: PromoteLinkedRequest) -> ResponseFuture<LinkPromotion>;
     /// Like [`Self::promote_linked`], but returns the progress if the checks take long. An empty `run` begins them.
     fn continue_promotion(
         &self,
         request: PromoteLinkedRequest,
         run: String,
-    ) -> Answer<LinkPromotionWithProgress>;
+    ) -> ResponseFuture<LinkPromotionWithProgress>;
     /// Compares what is not records with the source. Problems: `unknown_topic` (404), `not_linked` (409).
-    fn compare_link(&self, name: String, request: CompareLinkRequest) -> Answer<LinkComparison>;
+    fn compare_link(&self, name: String, request: CompareLinkRequest) -> ResponseFuture<LinkComparison>;
     /// Compares a partition with its source for a few seconds. Problems: `not_linked` (409), `verification_failed` (503).
-    fn verify_link(&self, topic: String, request: VerifyLinkRequest) -> Answer<LinkVerification>;
+    fn verify_link(&self, topic: String, request: VerifyLinkRequest) -> ResponseFuture<LinkVerification>;
     /// Like [`Self::verify_link`], but records that were not compared are the problem `verification_incomplete` (409).
-    fn verify_link_completely(&self, topic: String, request: VerifyLinkRequest) -> Answer<LinkVerification>;
+    fn verify_link_completely(
+        &self,
+        topic: String,
+        request: VerifyLinkRequest,
+    ) -> ResponseFuture<LinkVerification>;
 }
 
 impl RequestBody for CreateLinkRequest {

@@ -9,7 +9,7 @@ use chronik_admin_types::v1::{
 };
 
 use super::number;
-use crate::Answer;
+use crate::ResponseFuture;
 use crate::api_error::ApiError;
 use crate::audit::Audit;
 use crate::body::{RequestBody, read};
@@ -18,9 +18,9 @@ use crate::route::{Backend, Route};
 /// The operations on a node.
 pub trait NodeAdmin {
     /// Moves the leaderships of a node away and keeps them away (`drained`), or allows them to return.
-    fn drain(&self, node: i32, drained: bool, request: DrainRequest) -> Answer<DrainAnswer>;
+    fn drain(&self, node: i32, drained: bool, request: DrainRequest) -> ResponseFuture<DrainAnswer>;
     /// The state of a node's replacement. Problems: `node_running` (409) if it has a successor.
-    fn node_replacement(&self, node: i32, successor: Option<i32>) -> Answer<NodeReplacement>;
+    fn node_replacement(&self, node: i32, successor: Option<i32>) -> ResponseFuture<NodeReplacement>;
 }
 
 impl RequestBody for DrainRequest {

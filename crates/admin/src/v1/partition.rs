@@ -12,7 +12,7 @@ use chronik_admin_types::v1::{
 };
 
 use super::number;
-use crate::Answer;
+use crate::ResponseFuture;
 use crate::api_error::ApiError;
 use crate::audit::Audit;
 use crate::body::{RequestBody, read};
@@ -27,7 +27,7 @@ pub trait PartitionAdmin {
         topic: String,
         partition: i32,
         request: TransferLeaderRequest,
-    ) -> Answer<TransferLeaderAnswer>;
+    ) -> ResponseFuture<TransferLeaderAnswer>;
     /// Starts to move a partition to other replicas, or plans the move. Problems: `epoch_mismatch` (412) if the
     /// partition's leader epoch is not `expected_epoch`, `operation_running` (409), `invalid_replica_assignment`
     /// (422).
@@ -37,10 +37,10 @@ pub trait PartitionAdmin {
         partition: i32,
         expected_epoch: Option<i32>,
         request: MoveReplicasRequest,
-    ) -> Answer<OperationView>;
+    ) -> ResponseFuture<OperationView>;
     /// Recovers partitions that have permanently lost a majority of their replicas, each from a surviving
     /// log. Problems: `unknown_node` (404), `node_alive`, `too_few_nodes`, `feature_level_too_low` (409).
-    fn recover(&self, request: RecoveryRequest) -> Answer<RecoveryAnswer>;
+    fn recover(&self, request: RecoveryRequest) -> ResponseFuture<RecoveryAnswer>;
 }
 
 impl RequestBody for TransferLeaderRequest {

@@ -10,7 +10,7 @@ use chronik_admin_types::v1::{
 };
 
 use super::group::offsets;
-use crate::Answer;
+use crate::ResponseFuture;
 use crate::api_error::ApiError;
 use crate::audit::{Audit, MAX_VALUES};
 use crate::body::{RequestBody, read};
@@ -21,24 +21,33 @@ use crate::route::{Backend, NAME, Route};
 /// `coordinator_unavailable` (503).
 pub trait Steering: Send + Sync + 'static {
     /// Returns what is paused of a group.
-    fn group_pause(&self, group: String) -> Answer<GroupPause>;
+    fn group_pause(&self, group: String) -> ResponseFuture<GroupPause>;
     /// Pauses or resumes a group. Problem: `group_paused` (409).
-    fn pause_group(&self, group: String, request: PauseGroupRequest, pauses: bool) -> Answer<GroupPause>;
+    fn pause_group(
+        &self,
+        group: String,
+        request: PauseGroupRequest,
+        pauses: bool,
+    ) -> ResponseFuture<GroupPause>;
     /// Moves the group past a record. Problems: `not_stuck`, `nothing_to_skip`, `nothing_committed`, `offset_moved`,
     /// `unsteerable_client` (409), `unstable_offsets` (503).
-    fn skip_records(&self, group: String, request: SkipRequest) -> Answer<OffsetsAnswer>;
+    fn skip_records(&self, group: String, request: SkipRequest) -> ResponseFuture<OffsetsAnswer>;
     /// Sets offsets of a group that may have members. Problems: as for a reset, `offset_moved`, `unsteerable_client` (409),
     /// `unstable_offsets` (503).
-    fn reset_live_offsets(&self, group: String, request: ResetOffsetsRequest) -> Answer<OffsetsAnswer>;
+    fn reset_live_offsets(
+        &self,
+        group: String,
+        request: ResetOffsetsRequest,
+    ) -> ResponseFuture<OffsetsAnswer>;
     /// Returns up to `limit` ranges of the records that a share group has discarded. Problem: `not_a_share_group` (409).
     fn discarded_records(
         &self,
         group: String,
         filter: DiscardFilter,
         limit: usize,
-    ) -> Answer<DiscardedRecords>;
+    ) -> ResponseFuture<DiscardedRecords>;
     /// Delivers discarded records to their share group again. Problem: `not_a_share_group` (409).
-    fn redeliver(&self, group: String, request: RedeliverRequest) -> Answer<Redelivery>;
+    fn redeliver(&self, group: String, request: RedeliverRequest) -> ResponseFuture<Redelivery>;
 }
 
 impl RequestBody for PauseGroupRequest {

@@ -11,7 +11,7 @@ use chronik_admin_types::v1::{
     UNDELETE_TOPIC, UndeleteTopicRequest,
 };
 
-use crate::Answer;
+use crate::ResponseFuture;
 use crate::api_error::ApiError;
 use crate::audit::{Audit, MAX_VALUES};
 use crate::body::{RequestBody, read};
@@ -20,25 +20,25 @@ use crate::route::{Backend, Route};
 /// The operations on topics.
 pub trait TopicAdmin {
     /// Creates a topic. Problems: `topic_exists` (409), `invalid_…` (422), `limit_reached`, `feature_level_too_low` (409).
-    fn create_topic(&self, request: CreateTopicRequest) -> Answer<TopicAnswer>;
+    fn create_topic(&self, request: CreateTopicRequest) -> ResponseFuture<TopicAnswer>;
     /// Adds partitions to a topic and changes its settings; if one of the two is rejected, neither happens.
     /// Problems: `invalid_…` (422), `internal_topic` (409) for another number of partitions.
-    fn alter_topic(&self, topic: String, request: AlterTopicRequest) -> Answer<TopicAnswer>;
+    fn alter_topic(&self, topic: String, request: AlterTopicRequest) -> ResponseFuture<TopicAnswer>;
     /// Deletes a topic. Problems: `internal_topic` (409).
-    fn delete_topic(&self, topic: String, request: DeleteTopicRequest) -> Answer<TopicAnswer>;
+    fn delete_topic(&self, topic: String, request: DeleteTopicRequest) -> ResponseFuture<TopicAnswer>;
     /// Deletes the oldest records of a topic. Problems: `invalid_request`, `offset_out_of_range` (422), `internal_topic`,
     /// `policy_violation`, `restoring` (409), `leaderless` (503).
-    fn trim_topic(&self, topic: String, request: TrimTopicRequest) -> Answer<TrimTopicAnswer>;
+    fn trim_topic(&self, topic: String, request: TrimTopicRequest) -> ResponseFuture<TrimTopicAnswer>;
     /// Starts to erase deleted topics. Problems: `topic_exists`, `feature_level_too_low` (409), `archive_unavailable` (503).
-    fn erase_topic(&self, topic: String, request: EraseTopicRequest) -> Answer<TopicErasures>;
+    fn erase_topic(&self, topic: String, request: EraseTopicRequest) -> ResponseFuture<TopicErasures>;
     /// The progress of [`Self::erase_topic`].
-    fn topic_erasures(&self, topic: String) -> Answer<TopicErasures>;
+    fn topic_erasures(&self, topic: String) -> ResponseFuture<TopicErasures>;
     /// The deleted topics that can be brought back.
-    fn deleted_topics(&self) -> Answer<DeletedTopics>;
+    fn deleted_topics(&self) -> ResponseFuture<DeletedTopics>;
     /// Brings a deleted topic back. Problems: `topic_exists` (409) if another one has the name.
-    fn undelete_topic(&self, topic: String, request: UndeleteTopicRequest) -> Answer<TopicAnswer>;
+    fn undelete_topic(&self, topic: String, request: UndeleteTopicRequest) -> ResponseFuture<TopicAnswer>;
     /// The clients that wrote to or read from a topic on any node in the last minutes.
-    fn topic_clients(&self, topic: String) -> Answer<TopicClients>;
+    fn topic_clients(&self, topic: String) -> ResponseFuture<TopicClients>;
 }
 
 impl RequestBody for CreateTopicRequest {

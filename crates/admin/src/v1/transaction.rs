@@ -7,7 +7,7 @@ use chronik_admin_types::v1::{
     ABORT_TRANSACTION, AbortTransactionRequest, AbortedTransaction, LIST_TRANSACTIONS, UnfinishedTransactions,
 };
 
-use crate::Answer;
+use crate::ResponseFuture;
 use crate::api_error::ApiError;
 use crate::audit::Audit;
 use crate::body::{RequestBody, read};
@@ -16,10 +16,10 @@ use crate::route::{Backend, Route};
 /// The operations on transactions.
 pub trait TransactionAdmin {
     /// The transactions that have not ended, of all coordinators that answer.
-    fn list_transactions(&self) -> Answer<UnfinishedTransactions>;
+    fn list_transactions(&self) -> ResponseFuture<UnfinishedTransactions>;
     /// Aborts the open transaction of a transactional id; safe to repeat only if the request has a serial. Problems:
     /// `unknown_transaction` (404), `transaction_decided` (409), `coordinator_unavailable` (503), `timed_out` (504).
-    fn abort_transaction(&self, request: AbortTransactionRequest) -> Answer<AbortedTransaction>;
+    fn abort_transaction(&self, request: AbortTransactionRequest) -> ResponseFuture<AbortedTransaction>;
 }
 
 impl RequestBody for AbortTransactionRequest {

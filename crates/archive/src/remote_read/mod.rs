@@ -48,7 +48,7 @@ pub struct CachedSegment {
 
 /// The state of a partition that decides which objects are read.
 #[derive(Debug, Clone, Copy, Default)]
-pub struct Seen {
+pub struct ReadScope {
     /// When it was recovered with losses: the store may have other records at these offsets since.
     pub recovered_ms: Option<i64>,
     /// The first offset that is kept, including records that can be undeleted.
@@ -66,7 +66,7 @@ struct Log {
     sizes: Vec<u64>,
     coverage: Coverage,
     /// The partition before the listing.
-    seen: Seen,
+    seen: ReadScope,
 }
 
 impl Log {
@@ -144,7 +144,7 @@ impl SegmentFetcher {
         store: &Store,
         cluster: &str,
         key: PartitionKey,
-        seen: Seen,
+        seen: ReadScope,
         offset: i64,
     ) -> Result<CachedSegment, StoreError> {
         let list = |known| self.list(store, cluster, key, seen, known);
@@ -175,7 +175,7 @@ impl SegmentFetcher {
         store: &Store,
         cluster: &str,
         key: PartitionKey,
-        seen: Seen,
+        seen: ReadScope,
         offset: i64,
     ) -> Option<i64> {
         /// The position of that field in a batch header.
@@ -221,7 +221,7 @@ impl SegmentFetcher {
         store: &Store,
         cluster: &str,
         key: PartitionKey,
-        seen: Seen,
+        seen: ReadScope,
         outdated: Option<(Arc<Log>, bool)>,
     ) -> Result<Arc<Log>, StoreError> {
         let listed = {
@@ -261,7 +261,7 @@ async fn list(
     store: Store,
     cluster: String,
     (topic, partition): PartitionKey,
-    seen: Seen,
+    seen: ReadScope,
     known: Option<Arc<Log>>,
 ) -> Result<Arc<Log>, StoreError> {
     // The parts of compacted copies are listed again, because their names come after those of all originals.

@@ -28,57 +28,57 @@ use super::problem::problem;
 use crate::Node;
 use crate::erasure::request as erasure;
 use chronik_admin::{
-    AdminBackend, Answer, BackupAdmin, FirstKey, GroupAdmin, MetricsSnapshot, Neighbours, NodeAdmin, Observe,
-    PartitionAdmin, TopicAdmin, TransactionAdmin, UndoAdmin,
+    AdminBackend, BackupAdmin, FirstKey, GroupAdmin, MetricsSnapshot, Neighbours, NodeAdmin, Observe,
+    PartitionAdmin, ResponseFuture, TopicAdmin, TransactionAdmin, UndoAdmin,
 };
 use chronik_cluster::calls::{Call, Message, Method};
 use chronik_history::{ExactChange, Page, Recalled, Wanted};
 use chronik_status::ClusterSnapshot;
 
 impl TopicAdmin for Node {
-    fn create_topic(&self, request: CreateTopicRequest) -> Answer<TopicAnswer> {
+    fn create_topic(&self, request: CreateTopicRequest) -> ResponseFuture<TopicAnswer> {
         let topics = self.topic_changes.clone();
         Box::pin(async move { topics.create_topic(request).await.map_err(problem) })
     }
 
-    fn alter_topic(&self, topic: String, request: AlterTopicRequest) -> Answer<TopicAnswer> {
+    fn alter_topic(&self, topic: String, request: AlterTopicRequest) -> ResponseFuture<TopicAnswer> {
         let topics = self.topic_changes.clone();
         Box::pin(async move { topics.alter_topic(topic, request).await.map_err(problem) })
     }
 
-    fn delete_topic(&self, topic: String, request: DeleteTopicRequest) -> Answer<TopicAnswer> {
+    fn delete_topic(&self, topic: String, request: DeleteTopicRequest) -> ResponseFuture<TopicAnswer> {
         let topics = self.topic_changes.clone();
         Box::pin(async move { topics.delete_topic(topic, request).await.map_err(problem) })
     }
 
-    fn trim_topic(&self, topic: String, request: TrimTopicRequest) -> Answer<TrimTopicAnswer> {
+    fn trim_topic(&self, topic: String, request: TrimTopicRequest) -> ResponseFuture<TrimTopicAnswer> {
         let topics = self.topic_changes.clone();
         Box::pin(async move { topics.trim_topic(topic, request).await.map_err(problem) })
     }
 
-    fn erase_topic(&self, topic: String, request: EraseTopicRequest) -> Answer<TopicErasures> {
+    fn erase_topic(&self, topic: String, request: EraseTopicRequest) -> ResponseFuture<TopicErasures> {
         let (context, archive) = (self.context.clone(), self.archive.clone());
         Box::pin(
             async move { erasure::erase(&context, &archive, &topic, request.dry_run).await.map_err(problem) },
         )
     }
 
-    fn topic_erasures(&self, topic: String) -> Answer<TopicErasures> {
+    fn topic_erasures(&self, topic: String) -> ResponseFuture<TopicErasures> {
         let context = self.context.clone();
         Box::pin(async move { erasure::progress(&context, &topic).await.map_err(problem) })
     }
 
-    fn deleted_topics(&self) -> Answer<DeletedTopics> {
+    fn deleted_topics(&self) -> ResponseFuture<DeletedTopics> {
         let topics = self.topic_changes.clone();
         Box::pin(async move { Ok(topics.deleted_topics()) })
     }
 
-    fn undelete_topic(&self, topic: String, request: UndeleteTopicRequest) -> Answer<TopicAnswer> {
+    fn undelete_topic(&self, topic: String, request: UndeleteTopicRequest) -> ResponseFuture<TopicAnswer> {
         let topics = self.topic_changes.clone();
         Box::pin(async move { topics.undelete_topic(topic, request).await.map_err(problem) })
     }
 
-    fn topic_clients(&self, topic: String) -> Answer<TopicClients> {
+    fn topic_clients(&self, topic: String) -> ResponseFuture<TopicClients> {
         let topics = self.topic_changes.clone();
         Box::pin(async move { topics.topic_clients(topic).await.map_err(problem) })
     }
@@ -90,7 +90,7 @@ impl PartitionAdmin for Node {
         topic: String,
         partition: i32,
         request: TransferLeaderRequest,
-    ) -> Answer<TransferLeaderAnswer> {
+    ) -> ResponseFuture<TransferLeaderAnswer> {
         let placement = self.placement.clone();
         Box::pin(async move { placement.transfer_leader(topic, partition, request).await.map_err(problem) })
     }
@@ -101,101 +101,105 @@ impl PartitionAdmin for Node {
         partition: i32,
         expected_epoch: Option<i32>,
         request: MoveReplicasRequest,
-    ) -> Answer<OperationView> {
+    ) -> ResponseFuture<OperationView> {
         let placement = self.placement.clone();
         Box::pin(async move {
             placement.move_replicas(&topic, partition, expected_epoch, request).await.map_err(problem)
         })
     }
 
-    fn recover(&self, request: RecoveryRequest) -> Answer<RecoveryAnswer> {
+    fn recover(&self, request: RecoveryRequest) -> ResponseFuture<RecoveryAnswer> {
         let placement = self.placement.clone();
         Box::pin(async move { placement.recover(request).await.map_err(problem) })
     }
 }
 
 impl BackupAdmin for Node {
-    fn archived_clusters(&self) -> Answer<ArchivedClusters> {
+    fn archived_clusters(&self) -> ResponseFuture<ArchivedClusters> {
         let archive = self.archive.clone();
         Box::pin(async move { archive.clusters().await.map_err(problem) })
     }
 
-    fn verify_backup(&self, topic: String, partition: i32, from: i64) -> Answer<VerifiedLog> {
+    fn verify_backup(&self, topic: String, partition: i32, from: i64) -> ResponseFuture<VerifiedLog> {
         let archive = self.archive.clone();
         Box::pin(async move { archive.verify_step(topic, partition, from).await.map_err(problem) })
     }
 
-    fn restore(&self, request: RestoreRequest, by: chronik_admin::Requester) -> Answer<RestoreReport> {
+    fn restore(
+        &self,
+        request: RestoreRequest,
+        by: chronik_admin::Requester,
+    ) -> ResponseFuture<RestoreReport> {
         let archive = self.archive.clone();
         Box::pin(async move { archive.restore(request, by).await.map_err(problem) })
     }
 
-    fn promote(&self, request: PromoteRequest) -> Answer<Promoted> {
+    fn promote(&self, request: PromoteRequest) -> ResponseFuture<Promoted> {
         let archive = self.archive.clone();
         Box::pin(async move { archive.promote(request).await.map_err(problem) })
     }
 }
 
 impl NodeAdmin for Node {
-    fn drain(&self, node: i32, drained: bool, request: DrainRequest) -> Answer<DrainAnswer> {
+    fn drain(&self, node: i32, drained: bool, request: DrainRequest) -> ResponseFuture<DrainAnswer> {
         let placement = self.placement.clone();
         Box::pin(async move { placement.drain(node, drained, request.dry_run).await.map_err(problem) })
     }
 
-    fn node_replacement(&self, node: i32, successor: Option<i32>) -> Answer<NodeReplacement> {
+    fn node_replacement(&self, node: i32, successor: Option<i32>) -> ResponseFuture<NodeReplacement> {
         let placement = self.placement.clone();
         Box::pin(async move { placement.replacement(node, successor).await.map_err(problem) })
     }
 }
 
 impl GroupAdmin for Node {
-    fn list_groups(&self) -> Answer<GroupListing> {
+    fn list_groups(&self) -> ResponseFuture<GroupListing> {
         let groups = self.consumer_groups.clone();
         Box::pin(async move { Ok(groups.list_groups().await) })
     }
 
-    fn describe_group(&self, group: String) -> Answer<GroupDescription> {
+    fn describe_group(&self, group: String) -> ResponseFuture<GroupDescription> {
         let groups = self.consumer_groups.clone();
         Box::pin(async move { groups.describe_group(&group).await.map_err(problem) })
     }
 
-    fn reset_offsets(&self, group: String, request: ResetOffsetsRequest) -> Answer<OffsetsAnswer> {
+    fn reset_offsets(&self, group: String, request: ResetOffsetsRequest) -> ResponseFuture<OffsetsAnswer> {
         let groups = self.consumer_groups.clone();
         Box::pin(async move { groups.reset_offsets(group, request).await.map_err(problem) })
     }
 
-    fn copy_offsets(&self, group: String, request: CopyOffsetsRequest) -> Answer<OffsetsAnswer> {
+    fn copy_offsets(&self, group: String, request: CopyOffsetsRequest) -> ResponseFuture<OffsetsAnswer> {
         let groups = self.consumer_groups.clone();
         Box::pin(async move { groups.copy_offsets(group, request).await.map_err(problem) })
     }
 
-    fn delete_group(&self, group: String, request: DeleteGroupRequest) -> Answer<GroupAnswer> {
+    fn delete_group(&self, group: String, request: DeleteGroupRequest) -> ResponseFuture<GroupAnswer> {
         let groups = self.consumer_groups.clone();
         Box::pin(async move { groups.delete_group(group, request.dry_run).await.map_err(problem) })
     }
 }
 
 impl UndoAdmin for Node {
-    fn undo(&self, object: String, change: Arc<ExactChange>, dry_run: bool) -> Answer<UndoReport> {
+    fn undo(&self, object: String, change: Arc<ExactChange>, dry_run: bool) -> ResponseFuture<UndoReport> {
         let undo = self.undo.clone();
         Box::pin(async move { undo.undo(&object, &change, dry_run).await.map_err(problem) })
     }
 }
 
 impl TransactionAdmin for Node {
-    fn list_transactions(&self) -> Answer<UnfinishedTransactions> {
+    fn list_transactions(&self) -> ResponseFuture<UnfinishedTransactions> {
         let transactions = self.transactions.clone();
         Box::pin(async move { Ok(transactions.list_transactions().await) })
     }
 
-    fn abort_transaction(&self, request: AbortTransactionRequest) -> Answer<AbortedTransaction> {
+    fn abort_transaction(&self, request: AbortTransactionRequest) -> ResponseFuture<AbortedTransaction> {
         let transactions = self.transactions.clone();
         Box::pin(async move { transactions.abort_transaction(request).await.map_err(problem) })
     }
 }
 
 impl Observe for Node {
-    fn cluster_snapshot(&self) -> Answer<Arc<ClusterSnapshot>> {
+    fn cluster_snapshot(&self) -> ResponseFuture<Arc<ClusterSnapshot>> {
         let status = self.status.clone();
         Box::pin(async move { status.snapshot_for_operator().await.map_err(problem) })
     }
@@ -257,32 +261,32 @@ impl AdminBackend for Node {
         Box::pin(async move { status.metrics().await })
     }
 
-    fn add_node(&self, request: AddNodeRequest) -> Answer<AddNodeAnswer> {
+    fn add_node(&self, request: AddNodeRequest) -> ResponseFuture<AddNodeAnswer> {
         let placement = self.placement.clone();
         Box::pin(async move { placement.add_node(request).await.map_err(problem) })
     }
 
-    fn remove_node(&self, request: RemoveNodeRequest) -> Answer<OperationView> {
+    fn remove_node(&self, request: RemoveNodeRequest) -> ResponseFuture<OperationView> {
         let placement = self.placement.clone();
         Box::pin(async move { placement.remove_node(request).await.map_err(problem) })
     }
 
-    fn rebalance(&self, request: RebalanceRequest) -> Answer<OperationView> {
+    fn rebalance(&self, request: RebalanceRequest) -> ResponseFuture<OperationView> {
         let placement = self.placement.clone();
         Box::pin(async move { placement.rebalance(request).await.map_err(problem) })
     }
 
-    fn operations(&self) -> Answer<Operations> {
+    fn operations(&self) -> ResponseFuture<Operations> {
         let placement = self.placement.clone();
         Box::pin(async move { Ok(placement.operations().await) })
     }
 
-    fn operation(&self, id: u64) -> Answer<OperationView> {
+    fn operation(&self, id: u64) -> ResponseFuture<OperationView> {
         let placement = self.placement.clone();
         Box::pin(async move { placement.operation(id).await.map_err(problem) })
     }
 
-    fn cancel_operation(&self, id: u64) -> Answer<OperationView> {
+    fn cancel_operation(&self, id: u64) -> ResponseFuture<OperationView> {
         let placement = self.placement.clone();
         Box::pin(async move { placement.cancel_operation(id).await.map_err(problem) })
     }
@@ -291,7 +295,7 @@ impl AdminBackend for Node {
         self.context.live_config.get().view()
     }
 
-    fn traffic(&self, filter: TrafficFilter) -> Answer<RackTraffic> {
+    fn traffic(&self, filter: TrafficFilter) -> ResponseFuture<RackTraffic> {
         let status = self.status.clone();
         Box::pin(async move { status.traffic(filter).await.map_err(problem) })
     }
@@ -304,7 +308,7 @@ impl AdminBackend for Node {
         self.last_lines.all()
     }
 
-    fn storage(&self) -> Answer<StorageReport> {
+    fn storage(&self) -> ResponseFuture<StorageReport> {
         let status = self.status.clone();
         Box::pin(async move { Ok(status.storage().await) })
     }

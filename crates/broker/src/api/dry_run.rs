@@ -3,7 +3,7 @@
 //! Must never: propose anything.
 
 use chronik_acl::Binding;
-use chronik_admin::{Answer, DryRun, Proposal};
+use chronik_admin::{DryRun, Proposal, ResponseFuture};
 use chronik_metadata::{Command, HidingKey};
 use chronik_sasl::UserChange;
 
@@ -16,7 +16,7 @@ use crate::access::acls::check_new;
 use crate::errors::ServiceError;
 
 impl DryRun for Node {
-    fn validate(&self, proposal: Proposal) -> Answer<()> {
+    fn validate(&self, proposal: Proposal) -> ResponseFuture<()> {
         let node = self.clone();
         Box::pin(async move { validate(&node, proposal).await.map_err(problem) })
     }

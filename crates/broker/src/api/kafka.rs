@@ -423,7 +423,7 @@ impl Backend for Node {
 
 /// The coordinator answers most requests of consumer groups directly.
 impl<R: GroupRequest<StateTopic>> GroupApi<R> for Node {
-    fn ask_coordinator(
+    fn call_coordinator(
         &self,
         client: Client,
         request: R,
@@ -432,14 +432,14 @@ impl<R: GroupRequest<StateTopic>> GroupApi<R> for Node {
         async move {
             let Client { id, host, api_version, .. } = client;
             let client = chronik_coordinator::Client { id: &id, host: &host, api_version };
-            request.answered_by(&groups.coordinator, client).await
+            request.handled_by(&groups.coordinator, client).await
         }
     }
 }
 
 /// A subscription by regular expression matches only the topics that the member may describe.
 impl GroupApi<ConsumerGroupHeartbeatRequest> for Node {
-    fn ask_coordinator(
+    fn call_coordinator(
         &self,
         client: Client,
         request: ConsumerGroupHeartbeatRequest,
@@ -461,7 +461,7 @@ impl GroupApi<ConsumerGroupHeartbeatRequest> for Node {
 
 /// Deleting groups is recorded in the audit log.
 impl GroupApi<DeleteGroupsRequest> for Node {
-    fn ask_coordinator(
+    fn call_coordinator(
         &self,
         client: Client,
         request: DeleteGroupsRequest,
@@ -473,7 +473,7 @@ impl GroupApi<DeleteGroupsRequest> for Node {
 
 /// Deleting offsets is recorded in the audit log.
 impl GroupApi<OffsetDeleteRequest> for Node {
-    fn ask_coordinator(
+    fn call_coordinator(
         &self,
         client: Client,
         request: OffsetDeleteRequest,

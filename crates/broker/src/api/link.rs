@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use chronik_admin::{Answer, Linking};
+use chronik_admin::{Linking, ResponseFuture};
 use chronik_common::admin::v1::{
     AlterLinkRequest, ChangeLinkRequest, CompareLinkRequest, CreateLinkRequest, LinkAnswer, LinkComparison,
     LinkDetail, LinkExtras, LinkPromotion, LinkPromotionWithProgress, LinkVerification, Links,
@@ -13,12 +13,12 @@ use super::problem::problem;
 use crate::Node;
 
 impl Linking for Node {
-    fn links(&self) -> Answer<Links> {
+    fn links(&self) -> ResponseFuture<Links> {
         let links = self.links.clone();
         Box::pin(async move { Ok(links.list().await) })
     }
 
-    fn link(&self, name: String) -> Answer<LinkDetail> {
+    fn link(&self, name: String) -> ResponseFuture<LinkDetail> {
         let links = self.links.clone();
         Box::pin(async move { links.describe(&name).await.map_err(problem) })
     }
@@ -28,7 +28,7 @@ impl Linking for Node {
         image.link_named(name).map(|link| link.options.principals.clone()).unwrap_or_default()
     }
 
-    fn create_link_with(&self, request: CreateLinkRequest, extras: LinkExtras) -> Answer<LinkAnswer> {
+    fn create_link_with(&self, request: CreateLinkRequest, extras: LinkExtras) -> ResponseFuture<LinkAnswer> {
         let links = self.links.clone();
         Box::pin(async move { links.create(request, extras).await.map_err(problem) })
     }
@@ -38,27 +38,32 @@ impl Linking for Node {
         name: String,
         request: AlterLinkRequest,
         extras: LinkExtras,
-    ) -> Answer<LinkAnswer> {
+    ) -> ResponseFuture<LinkAnswer> {
         let links = self.links.clone();
         Box::pin(async move { links.alter(&name, request, extras).await.map_err(problem) })
     }
 
-    fn pause_link(&self, name: String, request: ChangeLinkRequest, pauses: bool) -> Answer<LinkAnswer> {
+    fn pause_link(
+        &self,
+        name: String,
+        request: ChangeLinkRequest,
+        pauses: bool,
+    ) -> ResponseFuture<LinkAnswer> {
         let links = self.links.clone();
         Box::pin(async move { links.pause(&name, pauses, request.dry_run).await.map_err(problem) })
     }
 
-    fn reattach(&self, name: String, request: ReattachRequest) -> Answer<Reattachment> {
+    fn reattach(&self, name: String, request: ReattachRequest) -> ResponseFuture<Reattachment> {
         let (links, topics) = (self.links.clone(), self.topic_changes.clone());
         Box::pin(async move { links.reattach(&topics, &name, request).await.map_err(problem) })
     }
 
-    fn delete_link(&self, name: String, request: ChangeLinkRequest) -> Answer<LinkAnswer> {
+    fn delete_link(&self, name: String, request: ChangeLinkRequest) -> ResponseFuture<LinkAnswer> {
         let links = self.links.clone();
         Box::pin(async move { links.delete(&name, request.dry_run).await.map_err(problem) })
     }
 
-    fn promote_linked(&self, request: PromoteLinkedRequest) -> Answer<LinkPromotion> {
+    fn promote_linked(&self, request: PromoteLinkedRequest) -> ResponseFuture<LinkPromotion> {
         let links = self.links.clone();
         Box::pin(async move { links.promote(request).await.map_err(problem) })
     }
@@ -67,22 +72,26 @@ impl Linking for Node {
         &self,
         request: PromoteLinkedRequest,
         run: String,
-    ) -> Answer<LinkPromotionWithProgress> {
+    ) -> ResponseFuture<LinkPromotionWithProgress> {
         let links = self.links.clone();
         Box::pin(async move { links.continue_promotion(request, run).await.map_err(problem) })
     }
 
-    fn compare_link(&self, name: String, request: CompareLinkRequest) -> Answer<LinkComparison> {
+    fn compare_link(&self, name: String, request: CompareLinkRequest) -> ResponseFuture<LinkComparison> {
         let links = self.links.clone();
         Box::pin(async move { links.compare(name, request).await.map_err(problem) })
     }
 
-    fn verify_link_completely(&self, topic: String, request: VerifyLinkRequest) -> Answer<LinkVerification> {
+    fn verify_link_completely(
+        &self,
+        topic: String,
+        request: VerifyLinkRequest,
+    ) -> ResponseFuture<LinkVerification> {
         let links = self.links.clone();
         Box::pin(async move { links.verify_completely(&topic, request).await.map_err(problem) })
     }
 
-    fn verify_link(&self, topic: String, request: VerifyLinkRequest) -> Answer<LinkVerification> {
+    fn verify_link(&self, topic: String, request: VerifyLinkRequest) -> ResponseFuture<LinkVerification> {
         let links = self.links.clone();
         Box::pin(async move { links.verify(&topic, request).await.map_err(problem) })
     }

@@ -49,7 +49,7 @@ pub(crate) fn serve(node: &Node, handlers: &Handlers) {
     handlers.serve(&node.status, StatusService::report_health_history);
     handlers.serve(&node.archive, Archive::fence_for_peer);
     handlers.serve(&node.status, StatusService::report_traffic);
-    handlers.serve(&node.links, Links::answer_peer);
+    handlers.serve(&node.links, Links::handle_peer);
     handlers.serve(&node.history, History::read_for_peer);
     handlers.serve(&node.maintenance, Maintenance::verify_replica);
     handlers.serve(&node.maintenance, Maintenance::report_cleaned);
@@ -59,5 +59,5 @@ pub(crate) fn serve(node: &Node, handlers: &Handlers) {
 
 /// Lets the admin API answer requests that other nodes pass on.
 pub(crate) fn serve_admin(api: &Api, handlers: &Handlers) {
-    handlers.serve(api, |api, AdminRequest { head, body }| api.answer_peer(head, body));
+    handlers.serve(api, |api, AdminRequest { head, body }| api.handle_peer(head, body));
 }

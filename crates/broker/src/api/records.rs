@@ -7,7 +7,7 @@ use chronik_common::admin::v1::{
 
 use super::problem::problem;
 use crate::Node;
-use chronik_admin::{Answer, RecordClient, RecordStore};
+use chronik_admin::{RecordClient, RecordStore, ResponseFuture};
 use chronik_kafka::backend::Identity;
 use tokio::time::Instant;
 
@@ -23,22 +23,22 @@ impl RecordStore for Node {
         }
     }
 
-    fn record_offsets(&self, topic: String, request: RecordOffsetsRequest) -> Answer<RecordOffsets> {
+    fn record_offsets(&self, topic: String, request: RecordOffsetsRequest) -> ResponseFuture<RecordOffsets> {
         let records = self.record_access.clone();
         Box::pin(async move { records.offsets(&topic, request).await.map_err(problem) })
     }
 
-    fn read_records(&self, topic: String, request: ReadRecordsRequest) -> Answer<RecordPage> {
+    fn read_records(&self, topic: String, request: ReadRecordsRequest) -> ResponseFuture<RecordPage> {
         let records = self.record_access.clone();
         Box::pin(async move { records.read(&topic, request).await.map_err(problem) })
     }
 
-    fn new_producer(&self, topic: String, request: ProducerRequest) -> Answer<ProducerInfo> {
+    fn new_producer(&self, topic: String, request: ProducerRequest) -> ResponseFuture<ProducerInfo> {
         let records = self.record_access.clone();
         Box::pin(async move { records.new_producer(&topic, request).await.map_err(problem) })
     }
 
-    fn write_records(&self, topic: String, request: WriteRecordsRequest) -> Answer<WrittenRecords> {
+    fn write_records(&self, topic: String, request: WriteRecordsRequest) -> ResponseFuture<WrittenRecords> {
         let records = self.record_access.clone();
         Box::pin(async move { records.write(&topic, request).await.map_err(problem) })
     }

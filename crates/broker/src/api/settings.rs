@@ -1,6 +1,6 @@
 //! Node settings, as the admin API changes them.
 
-use chronik_admin::{Answer, SettingsStore};
+use chronik_admin::{ResponseFuture, SettingsStore};
 use chronik_common::admin::v1::{AlterSettingsRequest, AlteredSettingsWithEffect, LiveSettings};
 
 use super::problem::problem;
@@ -11,7 +11,7 @@ impl SettingsStore for Node {
         node_settings::list(&self.context)
     }
 
-    fn alter_settings(&self, request: AlterSettingsRequest) -> Answer<AlteredSettingsWithEffect> {
+    fn alter_settings(&self, request: AlterSettingsRequest) -> ResponseFuture<AlteredSettingsWithEffect> {
         let (context, topics) = (self.context.clone(), self.topic_changes.clone());
         Box::pin(async move {
             let altered = node_settings::alter(&context, request).await.map_err(problem)?;

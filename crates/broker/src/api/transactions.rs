@@ -117,7 +117,7 @@ impl TransactionApi for Node {
 
 /// The group's partition of `__consumer_offsets` is registered like any other that a transaction writes to.
 impl GroupApi<TxnOffsetCommitRequest> for Node {
-    fn ask_coordinator(
+    fn call_coordinator(
         &self,
         client: Client,
         request: TxnOffsetCommitRequest,

@@ -12,7 +12,7 @@ use uuid::Uuid;
 
 use crate::context::Context;
 use chronik_archive::lazy_store::LazyStore;
-use chronik_archive::remote_read::{CachedSegment, Seen, SegmentFetcher};
+use chronik_archive::remote_read::{CachedSegment, ReadScope, SegmentFetcher};
 use chronik_archive::{PartitionKey, StoreError};
 use chronik_partition::RemoteLogReader;
 
@@ -74,7 +74,7 @@ impl RemoteReader {
     }
 
     /// The cluster id, and the state of the partition that decides which objects are read.
-    fn locate(&self, key: PartitionKey) -> Result<(String, Seen), StoreError> {
+    fn locate(&self, key: PartitionKey) -> Result<(String, ReadScope), StoreError> {
         let stopping = || StoreError::Refused("the node is stopping".to_owned());
         let context = self.context.upgrade().ok_or_else(stopping)?;
         let image = context.metadata.image();
@@ -84,7 +84,7 @@ impl RemoteReader {
         let live =
             partition.and_then(|partition| context.partitions.get(partition.group)).ok_or_else(stopping)?;
         let (first_kept, local_start) = (live.first_kept(), live.local_log_start_offset());
-        let seen = Seen { recovered_ms, first_kept, local_start, is_cleaned: live.cleaning().is_some() };
+        let seen = ReadScope { recovered_ms, first_kept, local_start, is_cleaned: live.cleaning().is_some() };
         Ok((cluster.to_owned(), seen))
     }
 }

@@ -165,7 +165,7 @@ impl ConsumerGroups {
 
     async fn fetch_here(&self, group: &str, request: OffsetFetchRequest) -> Result<Offsets, ResponseError> {
         let client = Client { id: "", host: "", api_version: OFFSET_FETCH_VERSION };
-        let response = request.with_group_id(group_id(group)).answered_by(&self.coordinator, client).await;
+        let response = request.with_group_id(group_id(group)).handled_by(&self.coordinator, client).await;
         result(response.error_code)?;
         let mut offsets = Offsets::new();
         for topic in response.topics {

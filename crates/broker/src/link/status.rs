@@ -59,7 +59,7 @@ pub(super) struct Gathered {
 }
 
 impl Links {
-    pub(crate) async fn answer_peer(self: Arc<Self>, call: LinkCall) -> Result<LinkReply, String> {
+    pub(crate) async fn handle_peer(self: Arc<Self>, call: LinkCall) -> Result<LinkReply, String> {
         Ok(match call {
             LinkCall::Report(link) => self.report(link),
             LinkCall::Verify(group, run) => LinkReply::Verified(self.verify_here(group, run).await),
@@ -98,7 +98,7 @@ impl Links {
     /// Asks all nodes that are alive.
     pub(super) async fn gather(&self, link: Uuid) -> Gathered {
         let nodes: Vec<BrokerId> = self.context.metadata.image().brokers().keys().copied().collect();
-        let ask = |node: BrokerId| async move {
+        let query = |node: BrokerId| async move {
             if node == self.context.id() {
                 Some(self.report(link))
             } else if self.context.liveness.is_alive(node) {
@@ -108,7 +108,7 @@ impl Links {
             }
         };
         let mut gathered = Gathered::default();
-        for (node, reply) in nodes.iter().copied().zip(join_all(nodes.iter().copied().map(ask)).await) {
+        for (node, reply) in nodes.iter().copied().zip(join_all(nodes.iter().copied().map(query)).await) {
             let Some(LinkReply::Report(reports, round)) = reply else {
                 gathered.missing_nodes.push(node);
                 continue;

@@ -123,10 +123,10 @@ impl Maintenance {
 
     /// Asks for all cleanings that are due in partitions that this node leads.
     pub(crate) async fn request_compactions(&self) {
-        let ask = async |(partition, compaction): (Arc<LivePartition>, Compaction)| {
+        let request = async |(partition, compaction): (Arc<LivePartition>, Compaction)| {
             self.ask_for_cleaning(&partition, &compaction).await;
         };
-        stream::iter(self.compacted()).for_each_concurrent(AT_ONCE, ask).await;
+        stream::iter(self.compacted()).for_each_concurrent(AT_ONCE, request).await;
     }
 
     /// Cleans what this node's replicas were asked to clean, one after the other.

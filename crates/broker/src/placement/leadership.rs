@@ -128,6 +128,6 @@ fn preference(partition: &Partition, to: BrokerId) -> Option<Command> {
     let place = replicas.iter().position(|replica| *replica == to)?;
     replicas[..=place].rotate_right(1);
     let is_so = place == 0 && partition.pinned;
-    let request = MoveRequest { asked: true, ..MoveRequest::planned(partition, replicas) };
+    let request = MoveRequest { by_operator: true, ..MoveRequest::planned(partition, replicas) };
     (!is_so && partition.moving.is_none()).then(|| Command::MoveReplicas { moves: vec![request] })
 }

@@ -40,7 +40,7 @@ impl Placement {
             to: replicas,
             renew: Vec::new(),
             bytes: size.saturating_mul(added),
-            why: Why::Asked,
+            why: Why::Requested,
         };
         // Once the operation has started, its move is in the metadata and not in the plan.
         let moves = if dry_run && planned.from != planned.to { vec![planned] } else { Vec::new() };

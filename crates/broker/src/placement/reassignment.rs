@@ -213,7 +213,7 @@ fn reassigning(
 ) -> Result<Command, Failure> {
     let group = partition.group;
     let Some(replicas) = replicas else {
-        return Ok(Command::CancelMoves { groups: vec![group], asked: true });
+        return Ok(Command::CancelMoves { groups: vec![group], by_operator: true });
     };
     let now = partition.target().len();
     if !any_factor && replicas.len() != now {
@@ -221,6 +221,6 @@ fn reassigning(
         return Err(Failure::new(ResponseError::InvalidReplicationFactor, what));
     }
     let from = (!any_factor).then(|| partition.target().to_vec());
-    let request = MoveRequest { from, ..MoveRequest::asked(group, replicas.to_vec()) };
+    let request = MoveRequest { from, ..MoveRequest::by_operator(group, replicas.to_vec()) };
     Ok(Command::MoveReplicas { moves: vec![request] })
 }

@@ -30,7 +30,7 @@ use chronik_cluster::view::replica;
 use chronik_cluster::{MetadataLog, ProposalError, now_ms};
 use chronik_metadata::{BrokerId, Command, MetadataError, MetadataImage, Replica, listed};
 use chronik_raft::liveness::Liveness;
-use chronik_raft::transport::hello::{self, Answer, HelloError, InitialVoter};
+use chronik_raft::transport::hello::{self, HelloError, InitialVoter, PeerStatus};
 use chronik_raft::transport::{Dialer, Peers};
 use chronik_raft::{Groups, METADATA_GROUP, RaftNodeId, Runtimes};
 use chronik_wal::disk::LocalDisk;
@@ -199,7 +199,7 @@ impl Copy<'_> {
         let (own, configured) = ((self.last.term, self.last.index), configured_peers(self.config));
         // The commit index is stored lazily, so the image may lack a node that has just registered.
         for (id, peer) in configured.iter().filter(|(id, _)| lost.contains(id) && !image.registered(**id)) {
-            let answer = hello::ask(self.peers.dialer(), &peer.raft, me)
+            let answer = hello::query(self.peers.dialer(), &peer.raft, me)
                 .await
                 .ok()
                 .filter(|answer| answer.node_id == *id);
@@ -212,19 +212,19 @@ impl Copy<'_> {
         }
         for broker in image.brokers().values().filter(|broker| broker.id != me.id) {
             let (id, mut address) = (broker.id, broker.endpoints.raft.to_string());
-            let is_it = |answer: &Result<Answer, _>| {
+            let is_it = |answer: &Result<PeerStatus, _>| {
                 answer.as_ref().is_ok_and(|answer| answer.directory_id == broker.directory_id)
             };
-            let mut answer = hello::ask(self.peers.dialer(), &address, me).await;
+            let mut answer = hello::query(self.peers.dialer(), &address, me).await;
             // Without a quorum, a node that has moved cannot have registered its address.
             if let Some(moved) = configured.get(&id).filter(|peer| peer.raft != address && !is_it(&answer)) {
-                let there = hello::ask(self.peers.dialer(), &moved.raft, me).await;
+                let there = hello::query(self.peers.dialer(), &moved.raft, me).await;
                 if is_it(&there) {
                     (address, answer) = (moved.raft.clone(), there);
                 }
             }
             // With TLS, a node may be alive and accept connections, but fail to answer because its certificate has expired.
-            if let Err(HelloError::NoAnswer(what)) = &answer
+            if let Err(HelloError::NoResponse(what)) = &answer
                 && self.config.node_tls.is_some()
                 && lost.contains(&id)
             {

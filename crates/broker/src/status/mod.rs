@@ -46,8 +46,8 @@ use chronik_common::blocking;
 use chronik_metadata::{BrokerId, compaction};
 use chronik_raft::{Group, GroupId, METADATA_GROUP};
 use chronik_status::{
-    ClusterSnapshot, FollowerReport, Known, Ledger, NodeReport, NodeReportRequest, NodeReports,
-    RaftGroupReport, Rates, Seen,
+    ClusterSnapshot, FollowerReport, GroupObservation, Ledger, MergedReport, NodeReport, NodeReportRequest,
+    NodeReports, RaftGroupReport, Rates,
 };
 
 /// Reports are used again while they are younger than this.
@@ -225,7 +225,7 @@ impl StatusService {
             limits: self.context.config.health,
             alive: self.context.liveness.alive().into_iter().collect(),
             conditions: self.context.liveness.conditions(),
-            wrong_answers: self.context.caller.wrong_answers(),
+            wrong_responses: self.context.caller.wrong_responses(),
             leaderships: self.context.liveness.leaderships(),
             electing: HashSet::new(),
             missing: image.brokers().keys().copied().filter(|b| !asked.reports.contains_key(b)).collect(),
@@ -244,7 +244,10 @@ impl StatusService {
         let image = self.context.metadata.image();
         let me = self.context.id();
         let known = |node: BrokerId| before.get(&node).cloned();
-        let request = |known: Option<&Known>| NodeReportRequest { without_groups, ..Known::request(known) };
+        let request = |known: Option<&MergedReport>| NodeReportRequest {
+            without_groups,
+            ..MergedReport::request(known)
+        };
         let others =
             image.brokers().keys().copied().filter(|b| *b != me && self.context.liveness.is_reachable(*b));
         let asked = others.map(|node| async move {
@@ -258,10 +261,10 @@ impl StatusService {
         let read = move || {
             let others = answers.into_iter().flatten().filter_map(|(node, known, report, here_ms)| {
                 let report = NodeReport::decode(report).ok()?;
-                Some((node, Known::after(known.as_deref(), report, here_ms)?))
+                Some((node, MergedReport::after(known.as_deref(), report, here_ms)?))
             });
             let here_ms = report.now_ms;
-            let own = Known::after(own.as_deref(), report, here_ms).map(|known| (me, known));
+            let own = MergedReport::after(own.as_deref(), report, here_ms).map(|known| (me, known));
             others.chain(own).map(|(node, known)| (node, Arc::new(known))).collect()
         };
         let (reports, reading) = blocking::compute(read).await.unwrap_or_default();
@@ -397,7 +400,7 @@ impl StatusService {
     }
 
     /// The state of a group that this node leads in `term`.
-    fn look_at(&self, group: &Group, term: u64) -> Option<Seen> {
+    fn look_at(&self, group: &Group, term: u64) -> Option<GroupObservation> {
         let replication = group.replication()?;
         let log = group.log();
         let state = log.state();
@@ -440,6 +443,6 @@ impl StatusService {
             difference: scrub_state.difference(),
             uncompacted_bytes: self.uncompacted_bytes(group.id()),
         };
-        Some(Seen { report, is_at_rest })
+        Some(GroupObservation { report, is_at_rest })
     }
 }

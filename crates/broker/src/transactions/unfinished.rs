@@ -110,7 +110,7 @@ impl Transactions {
         let leaders =
             topic.partitions.iter().filter_map(|partition| self.context.leadership(partition.group));
         let nodes: BTreeSet<BrokerId> = leaders.map(|known| known.leader).collect();
-        let ask = async |node| {
+        let query = async |node| {
             if node == self.context.id() {
                 timeout(max_wait, self.list(inquiry)).await.ok()
             } else {
@@ -118,7 +118,7 @@ impl Transactions {
             }
         };
         let lists: Lists =
-            join_all(nodes.into_iter().map(ask)).await.into_iter().flatten().flatten().collect();
+            join_all(nodes.into_iter().map(query)).await.into_iter().flatten().flatten().collect();
         let silent = (0..topic.partitions.len() as u32).filter(|index| !lists.contains_key(index)).collect();
         InquiryResult { transactions: lists.into_values().flatten().collect(), silent }
     }

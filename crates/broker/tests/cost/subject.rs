@@ -106,10 +106,10 @@ impl Subject {
             topic.with_num_partitions(if number == 0 { PARTITIONS } else { 1 }).with_replication_factor(1)
         };
         let topics = CreateTopicsRequest::default().with_topics((0..TOPICS).map(topic).collect());
-        self.topic_ids = self.ask(&topics, 7).await.topics.iter().map(|topic| topic.topic_id).collect();
+        self.topic_ids = self.request(&topics, 7).await.topics.iter().map(|topic| topic.topic_id).collect();
         assert!(!self.topic_ids.contains(&Uuid::nil()));
         for key_type in [0, 1] {
-            self.ask(&FindCoordinatorRequest::default().with_key(text("key")).with_key_type(key_type), 1)
+            self.request(&FindCoordinatorRequest::default().with_key(text("key")).with_key_type(key_type), 1)
                 .await;
         }
         for number in 1..GROUPS {
@@ -135,7 +135,7 @@ impl Subject {
         let topic = OffsetCommitRequestTopic::default().with_name(text("topic").into());
         let request = OffsetCommitRequest::default().with_group_id(text(group).into());
         let response =
-            self.ask(&request.with_topics(vec![topic.with_partitions(partitions.collect())]), 2).await;
+            self.request(&request.with_topics(vec![topic.with_partitions(partitions.collect())]), 2).await;
         assert_eq!(response.topics[0].partitions[0].error_code, 0);
     }
 
@@ -149,7 +149,7 @@ impl Subject {
             .with_subscribed_topic_names(Some(vec![text("topic").into()]))
             .with_subscribed_topic_regex(Some(text("")))
             .with_topic_partitions(Some(Vec::new()));
-        let response = self.ask(&request, 1).await;
+        let response = self.request(&request, 1).await;
         assert_eq!(response.error_code, 0, "{response:?}");
         response.member_epoch
     }
@@ -159,7 +159,7 @@ impl Subject {
         let request = InitProducerIdRequest::default().with_transactional_id(Some(text("tx").into()));
         let request = request.with_transaction_timeout_ms(600_000);
         for _ in 0..100 {
-            let response = self.ask(&request, 0).await;
+            let response = self.request(&request, 0).await;
             if response.error_code == 0 {
                 return (response.producer_id.0, response.producer_epoch);
             }
@@ -168,7 +168,7 @@ impl Subject {
         panic!("the transaction coordinator gives out no producer id");
     }
 
-    async fn ask<R: Request>(&self, request: &R, version: i16) -> R::Response {
+    async fn request<R: Request>(&self, request: &R, version: i16) -> R::Response {
         let mut frame = BytesMut::zeroed(4);
         for field in [R::KEY, version, 0, 1, -1] {
             frame.put_i16(field);

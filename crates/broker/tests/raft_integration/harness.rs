@@ -286,7 +286,7 @@ pub(crate) async fn answer(receiver: Receiver<Result<AppendedAt, AppendError>>) 
 /// Makes a leader start openraft, and returns its term once a follower has responded.
 pub(crate) async fn wake(group: Arc<Group>) -> Option<u64> {
     let follower = group.voters().into_iter().find(|voter| *voter != group.me())?;
-    group.is_answered_by(follower).await.then(|| group.leads())?
+    group.is_acknowledged_by(follower).await.then(|| group.leads())?
 }
 
 pub(crate) fn replica(broker: i32) -> RaftNodeId {

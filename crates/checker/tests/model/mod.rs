@@ -46,7 +46,7 @@ enum Request {
 
 #[derive(Debug, Clone, Copy)]
 enum Fate {
-    Answered,
+    Completed,
     AnswerLost,
     RequestLost,
     Refused,
@@ -63,7 +63,7 @@ pub fn steps(range: Range<usize>) -> impl Strategy<Value = Vec<Step>> {
         8 => prop::sample::select(vec![Commit, Committed, Create, Delete, Describe, Set, Get]),
     ];
     let fate = prop_oneof![
-        8 => Just(Fate::Answered),
+        8 => Just(Fate::Completed),
         1 => Just(Fate::AnswerLost),
         1 => Just(Fate::RequestLost),
         1 => Just(Fate::Refused),
@@ -104,8 +104,8 @@ pub fn run(steps: &[Step]) -> Vec<Operation> {
         let accepted = happens && cluster.serve(step.client, &mut action);
         let outcome = match step.fate {
             Fate::AnswerLost | Fate::RequestLost => Outcome::Unknown,
-            Fate::Answered if accepted => Outcome::Done,
-            Fate::Answered | Fate::Refused => Outcome::Refused,
+            Fate::Completed if accepted => Outcome::Done,
+            Fate::Completed | Fate::Refused => Outcome::Refused,
         };
         let ended = (outcome != Outcome::Unknown).then_some(arrived + step.under_way.1);
         history.push(Operation { client: name(step.client), began, ended, outcome, action });

@@ -63,7 +63,7 @@ impl FakeRegistry {
             kind: OperationKind::RemoveNode { node, force: true },
             now_ms: 0,
             partitions: 0,
-            asked: true,
+            by_operator: true,
         });
     }
 }

@@ -187,8 +187,8 @@ impl Caller {
 
     /// Returns the nodes whose address is served by something that rejects this node's streams, with its
     /// message.
-    pub fn wrong_answers(&self) -> BTreeMap<i32, String> {
-        self.peers.wrong_answers()
+    pub fn wrong_responses(&self) -> BTreeMap<i32, String> {
+        self.peers.wrong_responses()
     }
 
     /// Sends the request, and returns a future of the reply. The request is sent before this method returns, so that

@@ -163,7 +163,7 @@ mod tests {
         let mut image = cluster();
         to(&mut image, 1..=2, &[1, 3]);
         to(&mut image, 3..=3, &[1, 4]);
-        let asked = MoveRequest::asked(4, vec![1, 3]);
+        let asked = MoveRequest::by_operator(4, vec![1, 3]);
         image.apply(Command::MoveReplicas { moves: vec![asked] }).unwrap();
 
         let (mut down_brokers, start) = (DownBrokers::default(), Instant::now());
@@ -177,7 +177,7 @@ mod tests {
         let groups = down_brokers.moves_to_cancel(&image, start + 2 * STALL_TIMEOUT);
         assert_eq!(groups, [1, 2], "an operator wants group 4 there");
 
-        image.apply(Command::CancelMoves { groups, asked: false }).unwrap();
+        image.apply(Command::CancelMoves { groups, by_operator: false }).unwrap();
         assert!(down_brokers.moves_to_cancel(&image, start + 2 * STALL_TIMEOUT).is_empty());
         assert_eq!(move_slots(&image, 3), (64, 61), "on their way back they advance");
     }

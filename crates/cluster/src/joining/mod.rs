@@ -160,11 +160,11 @@ impl JoiningNode {
         loop {
             let mut members = Asked::new();
             let decision = async {
-                let ask = async |address: String| {
-                    let answer = hello::ask(&dialer, &address, me).await;
+                let query = async |address: String| {
+                    let answer = hello::query(&dialer, &address, me).await;
                     (address, answer)
                 };
-                let responses = join_all(discovery.addresses().await?.into_iter().map(ask)).await;
+                let responses = join_all(discovery.addresses().await?.into_iter().map(query)).await;
                 let with_cluster = responses.iter().filter_map(|(address, answer)| {
                     let answer = answer.as_ref().ok().filter(|answer| answer.cluster.is_some())?;
                     Some((answer.node_id, address.clone()))
@@ -211,7 +211,7 @@ impl JoiningNode {
         let mut wait_reasons = WaitReasons::default();
         loop {
             let answers = asked.iter().map(|(id, address)| async {
-                (*id, hello::ask(&self.dialer, address, self.as_initial_voter()).await)
+                (*id, hello::query(&self.dialer, address, self.as_initial_voter()).await)
             });
             match decide(&join_all(answers).await.into_iter().collect()) {
                 Ok(decision) => return Ok(decision),

@@ -62,7 +62,8 @@ impl Step {
 
     fn cancel(task: &Task, groups: Vec<u64>, cause: &str) -> Option<Self> {
         let record = Some(wording::cancelled(task, groups.len(), cause));
-        let commands = (!groups.is_empty()).then(|| vec![Command::CancelMoves { groups, asked: false }])?;
+        let commands =
+            (!groups.is_empty()).then(|| vec![Command::CancelMoves { groups, by_operator: false }])?;
         Some(Self { node: task.node, commands, record, balances_leaders: false })
     }
 }

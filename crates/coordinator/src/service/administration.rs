@@ -24,7 +24,7 @@ const CLASSIC: &str = "classic";
 
 impl<S: OffsetStore> GroupRequest<S> for DescribeGroupsRequest {
     /// The groups' `authorized_operations` are left unset. As in Kafka, only classic groups are found.
-    async fn answered_by(self, coordinator: &Coordinator<S>, client: Client<'_>) -> DescribeGroupsResponse {
+    async fn handled_by(self, coordinator: &Coordinator<S>, client: Client<'_>) -> DescribeGroupsResponse {
         let confirmed = coordinator.confirm_partitions(coordinator.partitions_of(&self.groups)).await;
         let mut groups = Vec::with_capacity(self.groups.len());
         for id in self.groups {
@@ -45,7 +45,7 @@ impl<S: OffsetStore> GroupRequest<S> for DescribeGroupsRequest {
 
 impl<S: OffsetStore> GroupRequest<S> for ListGroupsRequest {
     /// The groups of every partition that this node leads.
-    async fn answered_by(self, coordinator: &Coordinator<S>, _: Client<'_>) -> ListGroupsResponse {
+    async fn handled_by(self, coordinator: &Coordinator<S>, _: Client<'_>) -> ListGroupsResponse {
         let types: Vec<_> =
             [CLASSIC, CONSUMER, SHARE].into_iter().filter(|name| passes(&self.types_filter, name)).collect();
         if types.is_empty() {

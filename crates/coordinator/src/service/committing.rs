@@ -34,7 +34,7 @@ const FETCHES_GROUPS: i16 = 8;
 impl<S: OffsetStore> GroupRequest<S> for OffsetCommitRequest {
     /// Responds when the offsets are stored. Clients name the topic, which resolves to the topic that has
     /// that name now. Partitions that do not exist fail with `UNKNOWN_TOPIC_OR_PARTITION`.
-    async fn answered_by(self, coordinator: &Coordinator<S>, client: Client<'_>) -> OffsetCommitResponse {
+    async fn handled_by(self, coordinator: &Coordinator<S>, client: Client<'_>) -> OffsetCommitResponse {
         let (answers, offsets) = coordinator.check_offsets(&self.topics);
         let result = if are_all_unknown(&answers) {
             Ok(FencedOffsets::new())
@@ -47,7 +47,7 @@ impl<S: OffsetStore> GroupRequest<S> for OffsetCommitRequest {
 
 impl<S: OffsetStore> GroupRequest<S> for OffsetFetchRequest {
     /// If `topics` is null, the client requests every offset that the group has.
-    async fn answered_by(self, coordinator: &Coordinator<S>, client: Client<'_>) -> OffsetFetchResponse {
+    async fn handled_by(self, coordinator: &Coordinator<S>, client: Client<'_>) -> OffsetFetchResponse {
         // The offsets of a deleted topic would make a consumer skip records of a new one with the same name.
         let has_current_topics = coordinator.store.confirm_topics().await;
         let current = has_current_topics.then_some(()).ok_or(ResponseError::CoordinatorNotAvailable);

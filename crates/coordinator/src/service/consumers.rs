@@ -213,7 +213,7 @@ fn validated(client: Client<'_>, request: &ConsumerGroupHeartbeatRequest) -> Res
 impl<S: OffsetStore> GroupRequest<S> for ConsumerGroupDescribeRequest {
     /// The groups' `authorized_operations` are left unset. For a classic group the error is `GROUP_ID_NOT_FOUND`, upon
     /// which clients use `DescribeGroups`.
-    async fn answered_by(self, coordinator: &Coordinator<S>, _: Client<'_>) -> ConsumerGroupDescribeResponse {
+    async fn handled_by(self, coordinator: &Coordinator<S>, _: Client<'_>) -> ConsumerGroupDescribeResponse {
         let confirmed = coordinator.confirm_partitions(coordinator.partitions_of(&self.group_ids)).await;
         let mut groups = Vec::with_capacity(self.group_ids.len());
         for id in self.group_ids {

@@ -21,7 +21,7 @@ const MAX_NAME: usize = 249;
 
 impl<S: OffsetStore> GroupRequest<S> for JoinGroupRequest {
     /// Responds when the rebalance that the request belongs to has gathered its members.
-    async fn answered_by(self, coordinator: &Coordinator<S>, client: Client<'_>) -> JoinGroupResponse {
+    async fn handled_by(self, coordinator: &Coordinator<S>, client: Client<'_>) -> JoinGroupResponse {
         let reply = match coordinator.check_join(&self) {
             Err(error) => Err(error),
             Ok(partition) => {
@@ -43,7 +43,7 @@ impl<S: OffsetStore> GroupRequest<S> for JoinGroupRequest {
 
 impl<S: OffsetStore> GroupRequest<S> for SyncGroupRequest {
     /// Responds when the leader's assignment is stored.
-    async fn answered_by(self, coordinator: &Coordinator<S>, client: Client<'_>) -> SyncGroupResponse {
+    async fn handled_by(self, coordinator: &Coordinator<S>, client: Client<'_>) -> SyncGroupResponse {
         match coordinator.sync(client.api_version, &self).await {
             Ok(synced) => SyncGroupResponse::default()
                 .with_protocol_type(synced.protocol_type)
@@ -55,7 +55,7 @@ impl<S: OffsetStore> GroupRequest<S> for SyncGroupRequest {
 }
 
 impl<S: OffsetStore> GroupRequest<S> for HeartbeatRequest {
-    async fn answered_by(self, coordinator: &Coordinator<S>, _: Client<'_>) -> HeartbeatResponse {
+    async fn handled_by(self, coordinator: &Coordinator<S>, _: Client<'_>) -> HeartbeatResponse {
         let Self { group_id, generation_id, member_id, group_instance_id, .. } = self;
         let result = if group_id.is_empty() {
             Err(ResponseError::InvalidGroupId)
@@ -74,7 +74,7 @@ impl<S: OffsetStore> GroupRequest<S> for HeartbeatRequest {
 
 impl<S: OffsetStore> GroupRequest<S> for LeaveGroupRequest {
     /// One member leaves up to version 2, several from version 3 on.
-    async fn answered_by(self, coordinator: &Coordinator<S>, client: Client<'_>) -> LeaveGroupResponse {
+    async fn handled_by(self, coordinator: &Coordinator<S>, client: Client<'_>) -> LeaveGroupResponse {
         let leaving = leaving_members(client.api_version, &self);
         let result = if self.group_id.is_empty() {
             Err(ResponseError::InvalidGroupId)

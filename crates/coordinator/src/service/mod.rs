@@ -98,7 +98,7 @@ pub struct Client<'a> {
 /// them by accident without recording who requested the deletion.
 pub trait GroupRequest<S>: Request + Send + 'static {
     /// Waits for the coordinator's response.
-    fn answered_by(
+    fn handled_by(
         self,
         coordinator: &Coordinator<S>,
         client: Client<'_>,

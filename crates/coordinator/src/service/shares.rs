@@ -17,7 +17,7 @@ use crate::share::{ASSIGNOR, ShareGroup, ShareHeartbeat, ShareMember};
 use crate::{Catalog, OffsetStore};
 
 impl<S: OffsetStore> GroupRequest<S> for ShareGroupHeartbeatRequest {
-    async fn answered_by(
+    async fn handled_by(
         self,
         coordinator: &Coordinator<S>,
         client: Client<'_>,
@@ -89,7 +89,7 @@ fn validated(client: Client<'_>, request: &ShareGroupHeartbeatRequest) -> Result
 
 impl<S: OffsetStore> GroupRequest<S> for ShareGroupDescribeRequest {
     /// The groups' `authorized_operations` are left unset.
-    async fn answered_by(self, coordinator: &Coordinator<S>, _: Client<'_>) -> ShareGroupDescribeResponse {
+    async fn handled_by(self, coordinator: &Coordinator<S>, _: Client<'_>) -> ShareGroupDescribeResponse {
         let confirmed = coordinator.confirm_partitions(coordinator.partitions_of(&self.group_ids)).await;
         let mut groups = Vec::with_capacity(self.group_ids.len());
         for id in self.group_ids {

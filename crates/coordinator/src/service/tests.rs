@@ -211,7 +211,7 @@ impl StateLog for Node {
 
 impl Coordinator<Node> {
     async fn answer<R: GroupRequest<Node>>(&self, api_version: i16, request: R) -> R::Response {
-        request.answered_by(self, Client { id: "client", host: "/10.0.0.1", api_version }).await
+        request.handled_by(self, Client { id: "client", host: "/10.0.0.1", api_version }).await
     }
 }
 

@@ -159,10 +159,12 @@ pub(crate) fn contexts() -> ArgValueCandidates {
     })
 }
 
-fn live(ask: impl AsyncFnOnce(&AdminClient) -> Result<Vec<String>, AdminError>) -> Vec<CompletionCandidate> {
+fn live(
+    query: impl AsyncFnOnce(&AdminClient) -> Result<Vec<String>, AdminError>,
+) -> Vec<CompletionCandidate> {
     let names = client().and_then(|client| {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().ok()?;
-        let answer = runtime.block_on(async { tokio::time::timeout(TIMEOUT, ask(&client)).await });
+        let answer = runtime.block_on(async { tokio::time::timeout(TIMEOUT, query(&client)).await });
         answer.ok()?.ok()
     });
     candidates(names.unwrap_or_default())

@@ -39,7 +39,7 @@ pub(super) fn heartbeat<B: Backend>(
     } else if topics.any(|topic| !rights.may_topic(Operation::Describe, topic)) {
         ResponseError::TopicAuthorizationFailed
     } else {
-        return before_encoding(session, envelope, session.node.ask_coordinator(client, asked));
+        return before_encoding(session, envelope, session.node.call_coordinator(client, asked));
     };
     now(Response::encode(envelope, &ConsumerGroupHeartbeatResponse::default().with_error_code(denial.code())))
 }
@@ -57,7 +57,7 @@ pub(super) fn describe<B: Backend>(
     let (groups, rejected) =
         rights.divide(Operation::Describe, ResourceType::Group, groups, |group| group.as_str());
     asked.group_ids = groups;
-    let described = session.node.ask_coordinator(client, asked);
+    let described = session.node.call_coordinator(client, asked);
     let failed = |group, error: ResponseError| {
         DescribedGroup::default().with_group_id(group).with_error_code(error.code())
     };

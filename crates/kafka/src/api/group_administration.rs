@@ -37,7 +37,7 @@ pub(super) fn describe<B: Backend>(
     let (groups, rejected) =
         rights.divide(Operation::Describe, ResourceType::Group, groups, |group| group.as_str());
     asked.groups = groups;
-    let described = session.node.ask_coordinator(client, asked);
+    let described = session.node.call_coordinator(client, asked);
     later(
         envelope,
         described.map(move |mut response| {
@@ -59,7 +59,7 @@ pub(super) fn list<B: Backend>(
     envelope: Envelope,
     asked: ListGroupsRequest,
 ) -> Pending {
-    let listed = session.node.ask_coordinator(client, asked);
+    let listed = session.node.call_coordinator(client, asked);
     later(
         envelope,
         listed.map(move |mut response| {
@@ -85,7 +85,7 @@ pub(super) fn delete<B: Backend>(
     let (groups, rejected) =
         rights.divide(Operation::Delete, ResourceType::Group, groups, |group| group.as_str());
     asked.groups_names = groups;
-    let deleted = session.node.ask_coordinator(client, asked);
+    let deleted = session.node.call_coordinator(client, asked);
     let reject = |group| DeletableGroupResult::default().with_group_id(group).with_error_code(DENIED);
     later(
         envelope,

@@ -68,7 +68,7 @@ pub(super) fn commit<B: Backend>(
         rights.divide(Operation::Read, ResourceType::Topic, asked.topics, |topic| &topic.name);
     asked.topics = topics;
     let rejected: Vec<_> = rejected.into_iter().map(|topic| not_committed(topic, TOPIC_DENIED)).collect();
-    let committed = session.node.ask_coordinator(client, asked);
+    let committed = session.node.call_coordinator(client, asked);
     later_confirmed(
         &session.node,
         envelope,
@@ -111,7 +111,7 @@ pub(super) fn delete<B: Backend>(
     asked.topics = topics;
     let others = rejected.into_iter().map(|topic| not_deleted(topic, TOPIC_DENIED));
     let others: Vec<_> = others.chain(unknown.into_iter().map(|topic| not_deleted(topic, UNKNOWN))).collect();
-    let deleted = session.node.ask_coordinator(client, asked);
+    let deleted = session.node.call_coordinator(client, asked);
     later_confirmed(
         &session.node,
         envelope,
@@ -194,7 +194,7 @@ fn fetch_group<B: Backend>(
         rejected = others.into_iter().map(|topic| not_fetched(topic, TOPIC_DENIED)).collect();
         topics
     });
-    let fetched = session.node.ask_coordinator(client, asked);
+    let fetched = session.node.call_coordinator(client, asked);
     later(
         envelope,
         fetched.map(move |mut response| {
@@ -248,7 +248,7 @@ fn fetch_groups<B: Backend>(
     }
     asked.groups = allowed;
     let node = Arc::clone(&session.node);
-    let fetched = session.node.ask_coordinator(client, asked);
+    let fetched = session.node.call_coordinator(client, asked);
     later(
         envelope,
         fetched.map(move |response| {

@@ -46,28 +46,28 @@ pub(super) fn start<B: Backend>(
             if !may_join(&asked.group_id) {
                 return Ok(reject(envelope, &rejected_join(version)));
             }
-            before_encoding(session, envelope, node.ask_coordinator(client, asked))
+            before_encoding(session, envelope, node.call_coordinator(client, asked))
         }
         ApiKey::SyncGroup => {
             let asked: SyncGroupRequest = request.decode()?;
             if !may_join(&asked.group_id) {
                 return Ok(reject(envelope, &rejected_sync(version, &asked)));
             }
-            before_encoding(session, envelope, node.ask_coordinator(client, asked))
+            before_encoding(session, envelope, node.call_coordinator(client, asked))
         }
         ApiKey::Heartbeat => {
             let asked: HeartbeatRequest = request.decode()?;
             if !may_join(&asked.group_id) {
                 return Ok(reject(envelope, &HeartbeatResponse::default().with_error_code(DENIED)));
             }
-            later(envelope, node.ask_coordinator(client, asked))
+            later(envelope, node.call_coordinator(client, asked))
         }
         ApiKey::LeaveGroup => {
             let asked: LeaveGroupRequest = request.decode()?;
             if !may_join(&asked.group_id) {
                 return Ok(reject(envelope, &LeaveGroupResponse::default().with_error_code(DENIED)));
             }
-            later(envelope, node.ask_coordinator(client, asked))
+            later(envelope, node.call_coordinator(client, asked))
         }
         ApiKey::ConsumerGroupHeartbeat => {
             consumer_groups::heartbeat(session, &rights, client, envelope, request.decode()?)

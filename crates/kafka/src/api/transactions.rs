@@ -205,7 +205,7 @@ fn commit_offsets<B: Backend>(
         response.topics.extend(unknown);
         response
     };
-    later_confirmed(node, envelope, node.ask_coordinator(client, asked).map(respond))
+    later_confirmed(node, envelope, node.call_coordinator(client, asked).map(respond))
 }
 
 fn not_committed(topic: TxnOffsetCommitRequestTopic, error: ResponseError) -> TxnOffsetCommitResponseTopic {

@@ -20,7 +20,7 @@ pub struct Client {
 /// A consumer-group API that the group coordinator serves.
 pub trait GroupApi<R: Request> {
     /// Passes the decoded request to the group coordinator, and resolves with the coordinator's response.
-    fn ask_coordinator(
+    fn call_coordinator(
         &self,
         client: Client,
         request: R,

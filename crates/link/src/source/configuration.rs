@@ -44,7 +44,7 @@ impl Source {
         let request = |version| {
             (version, DescribeConfigsRequest::default().with_resources(topics.iter().map(resource).collect()))
         };
-        let results = match self.ask_any(request).await {
+        let results = match self.call_any(request).await {
             Err(error) if error.is_refusal => Vec::new(),
             response => response?.results,
         };
@@ -69,7 +69,7 @@ impl Source {
             .with_host_filter(None)
             .with_operation(ANY)
             .with_permission_type(ANY);
-        let response = self.ask_any(|version| (version, all.clone())).await?;
+        let response = self.call_any(|version| (version, all.clone())).await?;
         if response.error_code != ResponseError::SecurityDisabled.code() {
             SourceError::check(response.error_code)?;
         }
@@ -99,7 +99,7 @@ impl Source {
 
     /// Returns all quotas, and those that have no equivalent here.
     pub async fn quotas(&self) -> Result<(Quotas, Vec<NotCopied>), SourceError> {
-        let response = self.ask_any(|version| (version, DescribeClientQuotasRequest::default())).await?;
+        let response = self.call_any(|version| (version, DescribeClientQuotasRequest::default())).await?;
         SourceError::check(response.error_code)?;
         let (mut quotas, mut invalid) = (Quotas::default(), Vec::new());
         for entry in response.entries.unwrap_or_default() {
@@ -125,7 +125,7 @@ impl Source {
         // Null means all users too, but Kafka sends no response if it denies that form.
         let all =
             |version| (version, DescribeUserScramCredentialsRequest::default().with_users(Some(Vec::new())));
-        let response = self.ask_any(all).await?;
+        let response = self.call_any(all).await?;
         SourceError::check(response.error_code)?;
         Ok(response.results.iter().map(|result| result.user.to_string()).collect())
     }

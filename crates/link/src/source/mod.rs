@@ -41,7 +41,7 @@ use crate::credentials::NodeCredentials;
 use crate::shown;
 
 const CALLER: Caller =
-    Caller { client_id: "chronik-link", patience: Duration::from_secs(10), longest_answer: 100 << 20 };
+    Caller { client_id: "chronik-link", patience: Duration::from_secs(10), max_response_bytes: 100 << 20 };
 /// The most idle connections to one broker.
 const MAX_IDLE: usize = 16;
 /// The longest pause that a quota of the source causes.
@@ -176,7 +176,10 @@ impl Source {
     }
 
     /// Like [`Source::ask`], for the first broker that responds.
-    async fn ask_any<R: Request>(&self, build: impl Fn(i16) -> (i16, R)) -> Result<R::Response, SourceError> {
+    async fn call_any<R: Request>(
+        &self,
+        build: impl Fn(i16) -> (i16, R),
+    ) -> Result<R::Response, SourceError> {
         let (mut addresses, first) = (self.bootstrap.clone(), self.state.lock().first);
         addresses
             .extend(self.state.lock().brokers.values().filter(|it| !self.bootstrap.contains(it)).cloned());

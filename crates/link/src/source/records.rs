@@ -175,7 +175,7 @@ impl Source {
             let request = ListOffsetsRequest::default()
                 .with_replica_id(CONSUMER)
                 .with_topics(names.iter().map(topic).collect());
-            let response = self.ask_any(|version| (version, request.clone())).await?;
+            let response = self.call_any(|version| (version, request.clone())).await?;
             let is_allowed = |code| !SourceError::check(code).is_err_and(|error| error.is_refusal);
             let allowed =
                 response.topics.iter().filter(|it| it.partitions.iter().any(|it| is_allowed(it.error_code)));

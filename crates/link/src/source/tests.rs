@@ -51,7 +51,7 @@ fn source(addresses: &[&str]) -> Source {
 
 async fn timed_request(source: &Source) -> (Result<(), String>, Duration) {
     let began = Instant::now();
-    let response = source.ask_any(|version| (version, ApiVersionsRequest::default())).await;
+    let response = source.call_any(|version| (version, ApiVersionsRequest::default())).await;
     (response.map(drop).map_err(|error| error.message), began.elapsed())
 }
 
@@ -92,7 +92,7 @@ async fn large_response_at(rate: usize) -> Result<usize, Failure> {
     });
     let mut connection =
         Security { dialer: Some(dialer), ..Security::default() }.open("slow", CALLER).await?;
-    connection.ask(0, &ApiVersionsRequest::default()).await.map(|response| response.len())
+    connection.call_raw(0, &ApiVersionsRequest::default()).await.map(|response| response.len())
 }
 
 #[tokio::test(start_paused = true)]

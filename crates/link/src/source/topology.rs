@@ -106,7 +106,7 @@ impl Source {
                 MetadataRequest::default().with_topics(topics).with_allow_auto_topic_creation(version < 4),
             )
         };
-        let response = self.ask_any(request).await?;
+        let response = self.call_any(request).await?;
         // A broker that is cut off from its cluster still responds, so the next request goes to another.
         let mut partitions = response.topics.iter().flat_map(|topic| &topic.partitions);
         if response.controller_id.0 < 0 || partitions.any(|partition| partition.leader_id.0 < 0) {

@@ -115,12 +115,12 @@ impl MetadataImage {
                 self.finish_move(group, &target, &read_replicas)
             }
             Command::SetReadReplicas { changes } => self.set_read_replicas(&changes),
-            Command::CancelMoves { groups, asked } => Ok(self.cancel_moves(&groups, asked)),
+            Command::CancelMoves { groups, by_operator } => Ok(self.cancel_moves(&groups, by_operator)),
             Command::Recover { lost, partitions, metadata_from, now_ms } => {
                 self.recover(&lost, &partitions, metadata_from, now_ms)
             }
-            Command::StartOperation { kind, now_ms, partitions, asked } => {
-                self.start_operation(kind, now_ms, partitions, asked)
+            Command::StartOperation { kind, now_ms, partitions, by_operator } => {
+                self.start_operation(kind, now_ms, partitions, by_operator)
             }
             Command::FinishOperation { id, result, now_ms } => self.finish_operation(id, result, now_ms),
             Command::NoteProgress { id, progress } => self.note_progress(id, progress),

@@ -35,7 +35,7 @@ impl MetadataImage {
             if is_stale && partition.target() != target {
                 return Err(self.stale_move(request.group));
             }
-            changed.extend(assigned(partition, target, request.asked));
+            changed.extend(assigned(partition, target, request.by_operator));
         }
         self.next_incarnation = next_incarnation;
         self.put_partitions(changed);
@@ -89,10 +89,10 @@ impl MetadataImage {
         Ok(Outcome::MoveFinished)
     }
 
-    pub(super) fn cancel_moves(&mut self, groups: &[GroupId], asked: bool) -> Outcome {
+    pub(super) fn cancel_moves(&mut self, groups: &[GroupId], by_operator: bool) -> Outcome {
         let mut groups = self.moving_among(groups.iter().copied().collect());
         let is_pinned = |group: &GroupId| self.partition(*group).is_some_and(|(_, _, p)| p.pinned);
-        groups.retain(|group| asked || !is_pinned(group));
+        groups.retain(|group| by_operator || !is_pinned(group));
         // A partition in recovery has a single replica. Without its move, the other surviving logs would be given up.
         groups.retain(|group| self.partition(*group).is_none_or(|(_, _, p)| !p.is_recovering()));
         let changed: Vec<_> = groups
@@ -101,7 +101,7 @@ impl MetadataImage {
             .filter_map(|(_, _, partition)| {
                 // The partition returns to its earlier brokers, but not to logs that those brokers have given up.
                 let newest = |r: &Replica| partition.replica_on(r.broker).unwrap_or(*r);
-                assigned(partition, partition.replicas.iter().map(newest).collect(), asked)
+                assigned(partition, partition.replicas.iter().map(newest).collect(), by_operator)
             })
             .collect();
         self.put_partitions(changed);
@@ -187,13 +187,13 @@ fn new_replica(broker: BrokerId, next_incarnation: &mut u32) -> Result<Replica, 
 }
 
 /// Returns the partition with `target`, or `None` if nothing changes. A new order of the same replicas needs no move.
-/// If an operator `asked` for the target, the partition is pinned; it stays pinned as long as its brokers are the
+/// If an operator `by_operator` for the target, the partition is pinned; it stays pinned as long as its brokers are the
 /// same.
-fn assigned(partition: &Partition, target: Vec<Replica>, asked: bool) -> Option<Partition> {
+fn assigned(partition: &Partition, target: Vec<Replica>, by_operator: bool) -> Option<Partition> {
     let set = |replicas: &[Replica]| replicas.iter().copied().collect::<BTreeSet<_>>();
     let brokers = |replicas: &[Replica]| replicas.iter().map(|r| r.broker).collect::<BTreeSet<_>>();
     let mut changed = partition.clone();
-    changed.pinned = asked || partition.pinned && brokers(partition.target()) == brokers(&target);
+    changed.pinned = by_operator || partition.pinned && brokers(partition.target()) == brokers(&target);
     if partition.target() == target {
         return (changed.pinned != partition.pinned).then_some(changed);
     }

@@ -47,7 +47,7 @@ impl MetadataImage {
         kind: OperationKind,
         now_ms: i64,
         planned: u64,
-        asked: bool,
+        by_operator: bool,
     ) -> Applied {
         let id = self.next_operation;
         let next_operation = id.checked_add(1).ok_or_else(|| MetadataError::LimitReached {
@@ -78,7 +78,7 @@ impl MetadataImage {
                 planned
             }
             OperationKind::MoveReplicas { group, replicas, .. } => {
-                self.start_move(*group, replicas, asked)?;
+                self.start_move(*group, replicas, by_operator)?;
                 1
             }
         };
@@ -88,7 +88,7 @@ impl MetadataImage {
         match &kind {
             OperationKind::RemoveNode { node, force: true } => self.retire(*node),
             OperationKind::RemoveNode { node, force: false } => self.set_draining(*node, true),
-            OperationKind::Rebalance { topics, .. } if asked => self.unpin(topics.as_deref()),
+            OperationKind::Rebalance { topics, .. } if by_operator => self.unpin(topics.as_deref()),
             OperationKind::Rebalance { .. } | OperationKind::MoveReplicas { .. } => {}
         }
         let operation = Operation {
@@ -143,13 +143,13 @@ impl MetadataImage {
         &mut self,
         group: GroupId,
         replicas: &[BrokerId],
-        asked: bool,
+        by_operator: bool,
     ) -> Result<(), MetadataError> {
         if self.partition(group).is_none() {
             let reason = "the partition has been deleted".into();
             return Err(MetadataError::InvalidRequest { reason });
         }
-        let request = MoveRequest { asked, ..MoveRequest::asked(group, replicas.to_vec()) };
+        let request = MoveRequest { by_operator, ..MoveRequest::by_operator(group, replicas.to_vec()) };
         self.move_replicas(&[request]).map(drop)
     }
 

@@ -83,7 +83,7 @@ impl MetadataImage {
         if !replicas.contains(&copy.broker) {
             return Err(self.bad_move(group, "would drop the replica that it is recovered from"));
         }
-        self.check_move(&MoveRequest::asked(group, replicas.clone()), &partition)?;
+        self.check_move(&MoveRequest::by_operator(group, replicas.clone()), &partition)?;
         let kept: Vec<Option<Replica>> = replicas
             .iter()
             .map(|broker| partition.replica_on(*broker).filter(|r| is_left(r) && *r != copy))

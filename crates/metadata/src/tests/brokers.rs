@@ -192,7 +192,7 @@ fn a_broker_that_is_leaving_a_cancelled_move_is_in_use() {
     let mut image = cluster(4);
     image.apply(explicit("a", 1, &[&[1, 2, 3]])).unwrap();
     image.apply(moves(&[move_to(1, &[1, 2, 4])])).unwrap();
-    image.apply(Command::CancelMoves { groups: vec![1], asked: false }).unwrap();
+    image.apply(Command::CancelMoves { groups: vec![1], by_operator: false }).unwrap();
     image.apply(start(removal(4, false))).unwrap();
     assert_eq!(refusal(&mut image, Command::RemoveBroker { id: 4 }), "broker_in_use");
     let finish = finish(&image, 1);

@@ -151,7 +151,7 @@ fn the_disk_of_a_broker_that_is_removed_meanwhile_is_not_called_erased() {
     image.apply(set_aside(1, 5)).unwrap();
     image.apply(erase(1)).unwrap();
     let kind = crate::OperationKind::RemoveNode { node: 3, force: true };
-    image.apply(Command::StartOperation { kind, now_ms: 0, partitions: 0, asked: true }).unwrap();
+    image.apply(Command::StartOperation { kind, now_ms: 0, partitions: 0, by_operator: true }).unwrap();
     let [.., erasure] = [Some(1), Some(2), None].map(|broker| confirm(&mut image, broker));
     assert!(erasure.is_finished && erasure.unverified.first().unwrap().starts_with("node 3 left"));
 }

@@ -112,11 +112,13 @@ fn setting_steps() -> impl Strategy<Value = Step> {
 
 fn move_steps() -> impl Strategy<Value = Step> {
     let brokers = prop::sample::subsequence(vec![1i32, 2, 3, 4, 5], 1..4).prop_shuffle();
-    let (renew, asked) = (any::<bool>(), any::<bool>());
-    let request = (1u64..8, brokers, renew, asked).prop_map(|(group, replicas, renew, asked)| MoveRequest {
-        renew: if renew { vec![replicas[0]] } else { Vec::new() },
-        asked,
-        ..move_to(group, &replicas)
+    let (renew, by_operator) = (any::<bool>(), any::<bool>());
+    let request = (1u64..8, brokers, renew, by_operator).prop_map(|(group, replicas, renew, by_operator)| {
+        MoveRequest {
+            renew: if renew { vec![replicas[0]] } else { Vec::new() },
+            by_operator,
+            ..move_to(group, &replicas)
+        }
     });
     let requests = || prop::collection::vec(request.clone(), 1..3);
     let cancelled = (prop::collection::vec(1u64..8, 0..3), any::<bool>());
@@ -124,7 +126,7 @@ fn move_steps() -> impl Strategy<Value = Step> {
         3 => requests().prop_map(|m| Step::Propose(moves(&m))),
         2 => requests().prop_map(Step::Plan),
         2 => (1u64..8).prop_map(Step::FinishMove),
-        1 => cancelled.prop_map(|(groups, asked)| Step::Propose(Command::CancelMoves { groups, asked })),
+        1 => cancelled.prop_map(|(groups, by_operator)| Step::Propose(Command::CancelMoves { groups, by_operator })),
     ]
 }
 
@@ -282,7 +284,7 @@ fn check_moves(
         let (target, was) = (partition.target(), before.partition(request.group).map(|(_, _, p)| p.target()));
         let is_as_planned = request.from.is_none() || request.from.as_deref() == was || Some(target) == was;
         prop_assert!(is_as_planned, "planned from {:?}, applied to {:?}", request.from, was);
-        prop_assert!(partition.pinned || !request.asked);
+        prop_assert!(partition.pinned || !request.by_operator);
         prop_assert_eq!(target.iter().map(|r| r.broker).collect::<Vec<_>>(), request.replicas.clone());
         prop_assert!(!target.iter().any(|r| image.is_lost(r)), "{:?} has lost replicas", target);
     }

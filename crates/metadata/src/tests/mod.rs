@@ -81,7 +81,7 @@ fn listen(id: BrokerId, host: &str, port: u16) -> Command {
 }
 
 fn move_to(group: GroupId, replicas: &[BrokerId]) -> MoveRequest {
-    MoveRequest { group, replicas: replicas.to_vec(), renew: Vec::new(), from: None, asked: false }
+    MoveRequest { group, replicas: replicas.to_vec(), renew: Vec::new(), from: None, by_operator: false }
 }
 
 fn moves(moves: &[MoveRequest]) -> Command {
@@ -99,7 +99,7 @@ fn finish(image: &MetadataImage, group: GroupId) -> Command {
 }
 
 fn start(kind: OperationKind) -> Command {
-    Command::StartOperation { kind, now_ms: 1_000, partitions: 0, asked: false }
+    Command::StartOperation { kind, now_ms: 1_000, partitions: 0, by_operator: false }
 }
 
 fn removal(node: BrokerId, force: bool) -> OperationKind {

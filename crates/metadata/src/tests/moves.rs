@@ -27,7 +27,7 @@ fn renewing(brokers: &[BrokerId]) -> Command {
     moves(&[MoveRequest { renew: brokers.to_vec(), ..move_to(1, &[1, 2, 3]) }])
 }
 
-const CANCEL: fn() -> Command = || Command::CancelMoves { groups: vec![1], asked: false };
+const CANCEL: fn() -> Command = || Command::CancelMoves { groups: vec![1], by_operator: false };
 
 #[test]
 fn who_stays_keeps_its_raft_id_and_who_is_added_gets_a_new_one() {
@@ -139,7 +139,7 @@ fn a_cancelled_move_goes_back_to_where_the_partition_was() {
     image.apply(finish).unwrap();
     assert_eq!(members(&image), [(1, 1), (2, 1), (3, 1)]);
     assert_eq!(image.apply(CANCEL()), Ok(Outcome::MovesCancelled { groups: vec![] }));
-    let unknown = Command::CancelMoves { groups: vec![9], asked: false };
+    let unknown = Command::CancelMoves { groups: vec![9], by_operator: false };
     assert_eq!(image.apply(unknown), Ok(Outcome::MovesCancelled { groups: vec![] }));
 }
 
@@ -272,7 +272,7 @@ fn planned(image: &MetadataImage, to: &[BrokerId]) -> Command {
 
 /// As an operator asks for it.
 fn asked(to: &[BrokerId]) -> Command {
-    moves(&[MoveRequest::asked(1, to.to_vec())])
+    moves(&[MoveRequest::by_operator(1, to.to_vec())])
 }
 
 fn is_pinned(image: &MetadataImage) -> bool {
@@ -344,8 +344,8 @@ fn only_a_rebalance_that_is_asked_for_unpins_and_only_what_it_is_about() {
         reason: String::new(),
     };
     let rebalances = [(rebalance(), false, true), (of("b"), true, true), (of("a"), true, false)];
-    for (id, (kind, asked, stays)) in (1..).zip(rebalances) {
-        image.apply(Command::StartOperation { kind, now_ms: 1, partitions: 0, asked }).unwrap();
+    for (id, (kind, by_operator, stays)) in (1..).zip(rebalances) {
+        image.apply(Command::StartOperation { kind, now_ms: 1, partitions: 0, by_operator }).unwrap();
         assert_eq!(is_pinned(&image), stays);
         image.apply(end(id, OperationResult::Done)).unwrap();
     }
@@ -357,7 +357,7 @@ fn an_operation_that_is_given_up_turns_back_what_it_moved_and_nothing_else() {
     image.apply(asked(&[1, 2, 4])).unwrap();
     assert_eq!(image.apply(CANCEL()), Ok(Outcome::MovesCancelled { groups: vec![] }));
     assert_eq!(target(&image), [(1, 1), (2, 1), (4, 2)]);
-    let by_operator = Command::CancelMoves { groups: vec![1], asked: true };
+    let by_operator = Command::CancelMoves { groups: vec![1], by_operator: true };
     assert_eq!(image.apply(by_operator), Ok(Outcome::MovesCancelled { groups: vec![1] }));
     assert_eq!((target(&image), is_pinned(&image)), (vec![(1, 1), (2, 1), (3, 1)], true));
 }

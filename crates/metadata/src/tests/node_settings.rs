@@ -36,7 +36,7 @@ fn a_removed_node_loses_its_values() {
         image.apply(alter(node, Some("debug"))).unwrap();
     }
     let kind = OperationKind::RemoveNode { node: 3, force: true };
-    image.apply(Command::StartOperation { kind, now_ms: 1, partitions: 0, asked: true }).unwrap();
+    image.apply(Command::StartOperation { kind, now_ms: 1, partitions: 0, by_operator: true }).unwrap();
     assert_eq!(image.node_settings().nodes().collect::<Vec<_>>(), [2]);
     assert_eq!(image.node_settings().of(None).len(), 1);
 }

@@ -218,7 +218,8 @@ fn a_rebalance_is_of_topics_and_factors_that_there_can_be() {
         reason: String::new(),
     };
     assert_eq!(refusal(&mut image, start(contradictory)), "invalid_request");
-    let command = Command::StartOperation { kind: to_factor(3), now_ms: 5, partitions: 17, asked: false };
+    let command =
+        Command::StartOperation { kind: to_factor(3), now_ms: 5, partitions: 17, by_operator: false };
     image.apply(command).unwrap();
     assert_eq!(image.running_operation().unwrap().partitions_total, 17);
 }

@@ -65,9 +65,9 @@ fn the_partition_goes_on_with_the_log_that_is_left_under_a_new_raft_id() {
 
     let once = image.clone();
     assert_eq!(image.apply(command), Ok(Outcome::Recovered));
-    for asked in [false, true] {
+    for by_operator in [false, true] {
         let nothing = Ok(Outcome::MovesCancelled { groups: vec![] });
-        assert_eq!(image.apply(Command::CancelMoves { groups: vec![1], asked }), nothing);
+        assert_eq!(image.apply(Command::CancelMoves { groups: vec![1], by_operator }), nothing);
     }
     assert_eq!(image, once, "there is no way back to one replica");
     image.apply(finish(&image, 1)).unwrap();

@@ -116,10 +116,10 @@ fn everything_about_a_changing_cluster_is_in_the_snapshot() {
     image.apply(register_as(2, 2, Standing::Member)).unwrap();
     image.apply(start(removal(3, false))).unwrap();
     image.apply(moves(&[move_to(1, &[1, 2, 4])])).unwrap();
-    image.apply(moves(&[MoveRequest::asked(2, vec![1, 2, 4])])).unwrap();
+    image.apply(moves(&[MoveRequest::by_operator(2, vec![1, 2, 4])])).unwrap();
     let finish = finish(&image, 2);
     image.apply(finish).unwrap();
-    image.apply(Command::CancelMoves { groups: vec![1], asked: false }).unwrap();
+    image.apply(Command::CancelMoves { groups: vec![1], by_operator: false }).unwrap();
     let json = serde_json::to_string(&image).unwrap();
     let restored: MetadataImage = serde_json::from_str(&json).unwrap();
     assert_eq!(restored, image);
@@ -149,7 +149,7 @@ fn the_new_commands_and_refusals_are_readable_json() {
     assert_eq!(json, r#"{"type":"move_replicas","moves":[{"group":7,"replicas":[1,2],"renew":[2]}]}"#);
     assert_eq!(serde_json::from_str::<Command>(&json).unwrap(), moves(&[request]));
     let planned = MoveRequest { from: Some(vec![Replica { broker: 3, incarnation: 1 }]), ..move_to(7, &[1]) };
-    for request in [planned, MoveRequest::asked(7, vec![1])] {
+    for request in [planned, MoveRequest::by_operator(7, vec![1])] {
         let json = serde_json::to_string(&moves(std::slice::from_ref(&request))).unwrap();
         assert_eq!(serde_json::from_str::<Command>(&json).unwrap(), moves(&[request]));
     }

@@ -133,7 +133,7 @@ impl Group {
 
     /// Whether the replica answers this leader's heartbeat within an election timeout. A node may be alive while its
     /// replica of the group is not running.
-    pub async fn is_answered_by(self: &Arc<Self>, replica: RaftNodeId) -> bool {
+    pub async fn is_acknowledged_by(self: &Arc<Self>, replica: RaftNodeId) -> bool {
         let Ok(instance) = self.awake().await else { return false };
         let asked = TypeConfig::now();
         if instance.raft.trigger().heartbeat().await.is_err() {

@@ -69,7 +69,7 @@ pub async fn announce(
         Some(Outcome::Rejected(reason)) => AnnounceOutcome::Rejected(reason),
         Some(Outcome::Duplicate(reason)) => AnnounceOutcome::Duplicate(reason),
         Some(Outcome::Retired(reason)) => AnnounceOutcome::Retired(reason),
-        None => return Err(HelloError::NoAnswer("unknown response type".into())),
+        None => return Err(HelloError::NoResponse("unknown response type".into())),
     };
     Ok((reply.node_id as i32, outcome))
 }

@@ -95,7 +95,7 @@ impl Announced {
 
 /// A peer's response to a hello request.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Answer {
+pub struct PeerStatus {
     /// The peer's broker id.
     pub node_id: i32,
     /// Its data directory.
@@ -144,12 +144,12 @@ pub enum HelloError {
     /// Something accepts the connection but does not respond: a node that is not ready or speaks another
     /// protocol, or not a node at all.
     #[error("{0}")]
-    NoAnswer(String),
+    NoResponse(String),
 }
 
 impl From<Status> for HelloError {
     fn from(status: Status) -> Self {
-        Self::NoAnswer(match status.code() {
+        Self::NoResponse(match status.code() {
             Code::Unimplemented => {
                 "the service at this address is not a Chronik node, or runs an older build: check the address or upgrade the node"
                     .into()
@@ -160,7 +160,7 @@ impl From<Status> for HelloError {
 }
 
 /// Asks the peer at `address` (`host:port` of its `raft` port) about its cluster.
-pub async fn ask(dialer: &Dialer, address: &str, me: InitialVoter) -> Result<Answer, HelloError> {
+pub async fn query(dialer: &Dialer, address: &str, me: InitialVoter) -> Result<PeerStatus, HelloError> {
     let request = wire::HelloRequest {
         node_id: me.id as u32,
         directory_id: me.directory_id.to_string(),
@@ -172,7 +172,7 @@ pub async fn ask(dialer: &Dialer, address: &str, me: InitialVoter) -> Result<Ans
     let reply = reply.await?;
     let node_id = reply.node_id as i32;
     let speaks = spoken(reply.oldest_protocol, reply.protocol);
-    agree(me.id, PROTOCOLS, node_id, speaks).map_err(HelloError::NoAnswer)?;
+    agree(me.id, PROTOCOLS, node_id, speaks).map_err(HelloError::NoResponse)?;
     let directory_id = parse_directory(&reply.directory_id)?;
     let founders = read_founders(&reply.founders)?;
     let levels = VersionRange { oldest: reply.oldest_level, newest: reply.newest_level };
@@ -184,7 +184,7 @@ pub async fn ask(dialer: &Dialer, address: &str, me: InitialVoter) -> Result<Ans
     };
     let cluster = Some(cluster).filter(|c| !c.id.is_empty());
     let metadata = (reply.metadata_term, reply.metadata_index);
-    Ok(Answer { node_id, directory_id, levels, cluster, metadata, raft: reply.raft })
+    Ok(PeerStatus { node_id, directory_id, levels, cluster, metadata, raft: reply.raft })
 }
 
 /// Asks the peer at `address` (`host:port` of its `raft` port) to register a node with its cluster. `registration` is
@@ -210,7 +210,7 @@ pub async fn join(
         Some(Outcome::Joined(joined)) => Ok(Verdict::Joined(joined.try_into()?)),
         Some(Outcome::Refused(reason)) => Ok(Verdict::Refused(reason)),
         Some(Outcome::Later(reason)) => Ok(Verdict::Later(reason)),
-        None => Err(HelloError::NoAnswer("unknown response type".into())),
+        None => Err(HelloError::NoResponse("unknown response type".into())),
     }
 }
 
@@ -219,7 +219,7 @@ pub(super) async fn within<T>(
     question: impl Future<Output = Result<T, HelloError>>,
 ) -> Result<T, HelloError> {
     let answer = tokio::time::timeout(timeout, question).await;
-    answer.unwrap_or_else(|_| Err(HelloError::NoAnswer(format!("no answer within {timeout:?}"))))
+    answer.unwrap_or_else(|_| Err(HelloError::NoResponse(format!("no answer within {timeout:?}"))))
 }
 
 pub(super) async fn client(
@@ -227,7 +227,7 @@ pub(super) async fn client(
     address: &str,
 ) -> Result<PeerClient<tonic::transport::Channel>, HelloError> {
     let error = |ConnectError { what, kind }| match kind {
-        ErrorKind::WrongAnswer => HelloError::NoAnswer(what),
+        ErrorKind::WrongAnswer => HelloError::NoResponse(what),
         _ => HelloError::NoConnection(format!("{what} at {address}")),
     };
     Ok(PeerClient::new(dialer.connect(address).await.map_err(error)?))
@@ -235,7 +235,7 @@ pub(super) async fn client(
 
 fn parse_directory(text: &str) -> Result<Uuid, HelloError> {
     text.parse()
-        .map_err(|e| HelloError::NoAnswer(format!("\"{text}\" is not the id of a data directory: {e}")))
+        .map_err(|e| HelloError::NoResponse(format!("\"{text}\" is not the id of a data directory: {e}")))
 }
 
 fn read_founders(founders: &[wire::InitialVoter]) -> Result<Vec<InitialVoter>, HelloError> {

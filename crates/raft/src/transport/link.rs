@@ -396,7 +396,7 @@ impl Runner {
                 None => Err(LinkError::Refused(self.target.peer, "unknown response type".into())),
             };
             match pending.measured_since {
-                Some(since) if result.is_ok() => self.meter.answered(since.elapsed()),
+                Some(since) if result.is_ok() => self.meter.record_response(since.elapsed()),
                 Some(_) => self.meter.failed(),
                 None => {}
             }

@@ -16,7 +16,7 @@ pub struct RpcMeter {
 
 impl RpcMeter {
     /// Records that a call was answered, and after what time.
-    pub(super) fn answered(&self, after: Duration) {
+    pub(super) fn record_response(&self, after: Duration) {
         self.latency.record(after);
     }
 

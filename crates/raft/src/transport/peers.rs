@@ -174,7 +174,7 @@ impl Peers {
     }
 
     /// The peers at whose address something answers but does not take this node's streams, and what it says.
-    pub fn wrong_answers(&self) -> BTreeMap<i32, String> {
+    pub fn wrong_responses(&self) -> BTreeMap<i32, String> {
         let peers = self.inner.peers.read();
         let of = |peer: &Peer| peer.control.wrong_answer().or_else(|| peer.bulk.wrong_answer());
         peers.iter().filter_map(|(id, peer)| Some((*id, of(peer)?))).collect()

@@ -14,7 +14,7 @@ use kafka_protocol::messages::{
 use kafka_protocol::protocol::StrBytes;
 use rand::RngExt;
 
-use super::offsets::{ask_coordinator, commit_request, text};
+use super::offsets::{call_coordinator, commit_request, text};
 use super::operator::PARTITIONS;
 use super::session::{Session, name_of};
 
@@ -69,7 +69,7 @@ async fn join(session: &mut Session, standing: &mut Standing, topic: &Name) -> O
         .with_member_id(standing.id.clone())
         .with_protocol_type(text("consumer"))
         .with_protocols(vec![protocol]);
-    let joined = ask_coordinator(session, GROUP, JOIN, request).await?;
+    let joined = call_coordinator(session, GROUP, JOIN, request).await?;
     match ResponseError::try_from_code(joined.error_code) {
         None => standing.id = joined.member_id.clone(),
         Some(ResponseError::MemberIdRequired) => {
@@ -89,7 +89,7 @@ async fn join(session: &mut Session, standing: &mut Standing, topic: &Name) -> O
         .with_assignments(assign(&joined));
     let began = session.now();
     let synced =
-        ask_coordinator(session, GROUP, SYNC, request).await.filter(|synced| synced.error_code == 0)?;
+        call_coordinator(session, GROUP, SYNC, request).await.filter(|synced| synced.error_code == 0)?;
     standing.owned = synced.assignment.iter().map(|partition| i32::from(*partition)).collect();
     let partitions = standing.owned.iter().map(|partition| (topic.clone(), *partition as u32)).collect();
     let (group, generation) = (GROUP.into(), standing.generation as u64);
@@ -115,14 +115,14 @@ async fn heartbeat(session: &mut Session, standing: &Standing) -> bool {
         .with_group_id(GroupId(text(GROUP)))
         .with_generation_id(standing.generation)
         .with_member_id(standing.id.clone());
-    ask_coordinator(session, GROUP, HEARTBEAT, request).await.is_some_and(|answer| answer.error_code == 0)
+    call_coordinator(session, GROUP, HEARTBEAT, request).await.is_some_and(|answer| answer.error_code == 0)
 }
 
 async fn leave(session: &mut Session, standing: &mut Standing) {
     let request = LeaveGroupRequest::default()
         .with_group_id(GroupId(text(GROUP)))
         .with_member_id(std::mem::take(&mut standing.id));
-    ask_coordinator(session, GROUP, LEAVE, request).await;
+    call_coordinator(session, GROUP, LEAVE, request).await;
 }
 
 async fn commit(session: &mut Session, standing: &Standing, topic: &Name, offset: i64) {
@@ -137,7 +137,7 @@ async fn commit(session: &mut Session, standing: &Standing, topic: &Name, offset
         partition: partition as u32,
         offset: offset as u64,
     });
-    let answer = ask_coordinator(session, GROUP, COMMIT, request).await;
+    let answer = call_coordinator(session, GROUP, COMMIT, request).await;
     let is_done = answer.is_some_and(|answer| answer.topics[0].partitions[0].error_code == 0);
     session.end(begun, if is_done { Outcome::Done } else { Outcome::Unknown }, |_| {});
 }

@@ -52,7 +52,7 @@ pub async fn coordinator_of(session: &mut Session, kind: Coordinated, key: &str)
 }
 
 /// Sends a request to the coordinator of a group. `None`: there was no response.
-pub async fn ask_coordinator<R>(
+pub async fn call_coordinator<R>(
     session: &mut Session,
     group: &str,
     version: i16,
@@ -65,7 +65,7 @@ where
     let node = coordinator(session, group).await?;
     let (_, endpoint, _) = session.connect(Some(node))?;
     let client = client(session, version);
-    session.ask(&endpoint, async move |node| node.ask_coordinator(client, request).await).await
+    session.ask(&endpoint, async move |node| node.call_coordinator(client, request).await).await
 }
 
 /// The client of a coordinator.
@@ -116,7 +116,7 @@ async fn commit(
     let (group, partition, offset) = (GROUP.into(), partition as u32, offset as u64);
     let begun = session.begin(Action::CommitOffset { group, generation: None, topic: id, partition, offset });
     let client = client(session, 8);
-    let answer = session.ask(&endpoint, async move |node| node.ask_coordinator(client, request).await).await;
+    let answer = session.ask(&endpoint, async move |node| node.call_coordinator(client, request).await).await;
     let code = answer.as_ref().map(|answer| answer.topics[0].partitions[0].error_code);
     let outcome = match code.map(ResponseError::try_from_code) {
         Some(None) => Outcome::Done,
@@ -134,7 +134,7 @@ async fn fetch(session: &mut Session, coordinator: MachineId, topic: &str, id: N
     let Some((node, endpoint, _)) = session.connect(Some(coordinator)) else { return };
     let request = fetch_request(GROUP, topic, partition);
     let (began, client) = (session.now(), client(session, 7));
-    let answer = session.ask(&endpoint, async move |node| node.ask_coordinator(client, request).await).await;
+    let answer = session.ask(&endpoint, async move |node| node.call_coordinator(client, request).await).await;
     let Some(answer) = answer else { return session.disconnect(node) };
     let Some(found) = answer.topics.first().and_then(|topic| topic.partitions.first()) else { return };
     if answer.error_code == 0 && found.error_code == 0 {

@@ -156,7 +156,7 @@ impl Run {
         let mut history = std::mem::take(&mut *self.clients.history.lock());
         history.extend(replicas.readings(self.cluster.now));
         let report = chronik_checker::check(&history);
-        findings.extend((!report.is_clean()).then(|| report.tell(&history).to_string()));
+        findings.extend((!report.is_clean()).then(|| report.display(&history).to_string()));
         findings.extend(replicas.differing_tables().into_iter().chain(replicas.findings));
         Ok(findings)
     }

@@ -387,7 +387,7 @@ fn about_nodes(findings: &mut Findings, snapshot: &ClusterSnapshot, nodes: &[Nod
     findings.add(
         "wrong_answer",
         Severity::Info,
-        snapshot.wrong_answers.iter().map(|(node, what)| format!("node {node}: {what}")).collect(),
+        snapshot.wrong_responses.iter().map(|(node, what)| format!("node {node}: {what}")).collect(),
         |n| format!("{n} whose address is in use by a process that is not part of the cluster"),
         "node list",
     );

@@ -5,7 +5,7 @@ use chronik_admin_types::v1::{Follower, RaftView};
 use super::partitions::name_of;
 use crate::messages::{FollowerReport, RaftGroupReport};
 use crate::snapshot::LedGroup;
-use crate::{ClusterSnapshot, Known};
+use crate::{ClusterSnapshot, MergedReport};
 use chronik_raft::METADATA_GROUP;
 
 /// The name of the metadata group.
@@ -63,7 +63,7 @@ pub(super) fn raft_view(name: String, LedGroup { by, group: report }: LedGroup<'
     }
 }
 
-fn follower(report: &FollowerReport, group: &RaftGroupReport, by: &Known) -> Follower {
+fn follower(report: &FollowerReport, group: &RaftGroupReport, by: &MergedReport) -> Follower {
     let next = report.matched.map_or(group.first, |m| m + 1);
     Follower {
         node_id: report.node,

@@ -410,7 +410,7 @@ mod tests {
 
     #[test]
     fn a_move_needs_the_nodes_that_it_names_and_a_rebalance_may_need_any() {
-        let operation = |kind| Command::StartOperation { kind, now_ms: 1, partitions: 1, asked: true };
+        let operation = |kind| Command::StartOperation { kind, now_ms: 1, partitions: 1, by_operator: true };
         let rebalance = OperationKind::Rebalance {
             topics: None,
             replication_factor: None,

@@ -63,7 +63,7 @@ fn automatic_actions_are_announced_without_changing_the_verdict() {
 #[test]
 fn a_wrong_peer_at_the_address_of_a_node_is_reported_and_the_cluster_stays_healthy() {
     let mut snapshot = cluster_snapshot();
-    snapshot.wrong_answers.insert(4, "permission denied".into());
+    snapshot.wrong_responses.insert(4, "permission denied".into());
     let report = report(&snapshot);
     assert_eq!(report.verdict, Verdict::Healthy);
     assert_eq!(report.findings[0].objects, ["node 4: permission denied"]);

@@ -131,7 +131,7 @@ impl State {
                 self.choice.faults = !self.choice.faults;
                 self.refresh();
             }
-            Cmd::Ask(wish) => return self.ask(wish),
+            Cmd::Ask(wish) => return self.request(wish),
             Cmd::Steer(steer) => self.steer(steer),
             Cmd::Strike if self.frozen() => self.notice = HELD.into(),
             Cmd::Strike if self.scene() == Scene::Demo => return self.strike(),
@@ -204,7 +204,7 @@ impl State {
         }
     }
 
-    fn ask(&mut self, wish: Wish) -> Vec<Action> {
+    fn request(&mut self, wish: Wish) -> Vec<Action> {
         if self.replay.is_some() {
             self.notice = "! a recording cannot be changed".into();
         } else if self.frozen() {

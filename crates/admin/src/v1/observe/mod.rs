@@ -21,13 +21,13 @@ use futures::future::BoxFuture;
 pub(crate) use self::dashboard::Dashboards;
 pub(super) use self::events::may_see;
 pub(crate) use self::stream::Endless;
-use crate::Answer;
+use crate::ResponseFuture;
 use crate::route::Route;
 
 /// What the routes that show the cluster need of the node.
 pub trait Observe {
     /// The whole cluster, as it was at most a second ago. Concurrent callers share one look at the cluster.
-    fn cluster_snapshot(&self) -> Answer<Arc<ClusterSnapshot>>;
+    fn cluster_snapshot(&self) -> ResponseFuture<Arc<ClusterSnapshot>>;
     /// Remembers the findings of a report, and returns the report with the times since when they have existed, as far
     /// as the node knows.
     fn remember(&self, report: HealthReport, snapshot: &ClusterSnapshot) -> HealthReport;

@@ -28,13 +28,13 @@ use crate::body::{RequestBody, read};
 use crate::caller::Principal;
 use crate::forward::{self, Call, is_forwarded};
 use crate::route::{Backend, Route};
-use crate::{AdminBackend, Answer};
+use crate::{AdminBackend, ResponseFuture};
 
 /// The operations on audited changes.
 pub trait UndoAdmin {
     /// Restores the values that a change of `object` replaced. Problems: `changed_since`, `already_undone` (409), and those
     /// of the equivalent change.
-    fn undo(&self, object: String, change: Arc<ExactChange>, dry_run: bool) -> Answer<UndoReport>;
+    fn undo(&self, object: String, change: Arc<ExactChange>, dry_run: bool) -> ResponseFuture<UndoReport>;
 }
 
 impl RequestBody for UndoRequest {

@@ -8,7 +8,7 @@ use chronik_common::admin::v1::{AclEntry, AclFilter, Acls as KnownAcls};
 use crate::Node;
 use crate::access::acls::check_new;
 use crate::api::problem::problem;
-use chronik_admin::{AclStore, Answer};
+use chronik_admin::{AclStore, ResponseFuture};
 use chronik_cluster::ProposalError;
 use chronik_kafka::MAX_CHANGES;
 
@@ -27,7 +27,7 @@ impl AclStore for Node {
         }
     }
 
-    fn create_acls(&self, acls: Vec<AclEntry>) -> Answer<()> {
+    fn create_acls(&self, acls: Vec<AclEntry>) -> ResponseFuture<()> {
         let (access, bindings) =
             (self.access.clone(), acls.into_iter().map(Binding::from).collect::<Vec<_>>());
         Box::pin(async move {
@@ -37,7 +37,7 @@ impl AclStore for Node {
         })
     }
 
-    fn select_acls(&self, filters: Vec<AclFilter>) -> Answer<Vec<AclEntry>> {
+    fn select_acls(&self, filters: Vec<AclFilter>) -> ResponseFuture<Vec<AclEntry>> {
         let (access, filters) =
             (self.access.clone(), filters.into_iter().map(Filter::from).collect::<Vec<_>>());
         Box::pin(async move {
@@ -47,7 +47,7 @@ impl AclStore for Node {
         })
     }
 
-    fn delete_acls(&self, acls: Vec<AclEntry>) -> Answer<()> {
+    fn delete_acls(&self, acls: Vec<AclEntry>) -> ResponseFuture<()> {
         let (access, bindings) = (self.access.clone(), acls.into_iter().map(Binding::from).collect());
         Box::pin(async move { access.delete_known(bindings).await.map_err(problem) })
     }

@@ -4,7 +4,7 @@ use chronik_common::admin::v1::KeyView;
 
 use crate::Node;
 use crate::api::problem::problem;
-use chronik_admin::{Answer, KeyStore, StoredKey};
+use chronik_admin::{KeyStore, ResponseFuture, StoredKey};
 use chronik_metadata::{AccessKey, AdminKey, Command, FIRST_KEY, MetadataImage};
 
 impl KeyStore for Node {
@@ -18,14 +18,14 @@ impl KeyStore for Node {
         self.context.metadata.image().keys().values().map(view).collect()
     }
 
-    fn create_key(&self, key: StoredKey) -> Answer<()> {
+    fn create_key(&self, key: StoredKey) -> ResponseFuture<()> {
         let key = access_key(key);
         let (access, id) = (self.access.clone(), key.id.clone());
         let valid = move |image: &MetadataImage| image.keys().contains_key(&id);
         Box::pin(async move { access.change_keys(Command::CreateKey { key }, valid).await.map_err(problem) })
     }
 
-    fn revoke_key(&self, id: String) -> Answer<()> {
+    fn revoke_key(&self, id: String) -> ResponseFuture<()> {
         let (access, gone) = (self.access.clone(), id.clone());
         let revoked = move |image: &MetadataImage| match gone.as_str() {
             FIRST_KEY => image.admin_key().is_some_and(AdminKey::is_revoked),

@@ -8,7 +8,7 @@ use chronik_quota::{Entity, Limits, QuotaChange};
 use crate::Node;
 use crate::api::problem::problem;
 use crate::errors::{ServiceError, invalid};
-use chronik_admin::{Answer, QuotaStore};
+use chronik_admin::{QuotaStore, ResponseFuture};
 
 impl QuotaStore for Node {
     fn known_quotas(&self) -> Vec<QuotaView> {
@@ -16,7 +16,11 @@ impl QuotaStore for Node {
         image.quotas().iter().map(|(entity, limits)| view(entity, limits)).collect()
     }
 
-    fn alter_quota(&self, entity: QuotaEntity, limits: BTreeMap<String, Option<f64>>) -> Answer<QuotaView> {
+    fn alter_quota(
+        &self,
+        entity: QuotaEntity,
+        limits: BTreeMap<String, Option<f64>>,
+    ) -> ResponseFuture<QuotaView> {
         let access = self.access.clone();
         Box::pin(async move {
             let (entity, changes) = quota_changes(entity, &limits).map_err(problem)?;

@@ -10,7 +10,7 @@ use crate::Node;
 use crate::access::users::TIMEOUT;
 use crate::api::problem::problem;
 use crate::errors::{ServiceError, failure, invalid};
-use chronik_admin::{Answer, UserStore, key_with_secret};
+use chronik_admin::{ResponseFuture, UserStore, key_with_secret};
 use chronik_kafka::backend::{Failure, Identity, Users};
 use chronik_metadata::HidingKey;
 use chronik_sasl::oauthbearer::Holder;
@@ -81,7 +81,12 @@ impl UserStore for Node {
         image.users().iter().map(view).collect()
     }
 
-    fn set_password(&self, name: String, password: String, keep_old: Duration) -> Answer<Option<i64>> {
+    fn set_password(
+        &self,
+        name: String,
+        password: String,
+        keep_old: Duration,
+    ) -> ResponseFuture<Option<i64>> {
         let access = self.access.clone();
         Box::pin(async move {
             let mut known = None;
@@ -104,7 +109,7 @@ impl UserStore for Node {
         })
     }
 
-    fn delete_user(&self, name: String) -> Answer<()> {
+    fn delete_user(&self, name: String) -> ResponseFuture<()> {
         let remove = |mechanism| UserChange::Remove { user: name.clone(), mechanism };
         let (access, changes) = (self.access.clone(), ScramMechanism::ALL.map(remove).to_vec());
         Box::pin(async move { access.change_users(changes).await.map_err(problem) })

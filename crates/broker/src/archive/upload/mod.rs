@@ -144,7 +144,7 @@ impl Archive {
         let ids: HashSet<GroupId> = led.iter().map(|(_, partition)| partition.id()).collect();
         self.uploads.lock().retain(|group, _| ids.contains(group));
         let incomplete = self.remote_reader.take_incomplete();
-        let ask = async |(term, partition): (u64, Arc<LivePartition>)| {
+        let query = async |(term, partition): (u64, Arc<LivePartition>)| {
             let is_current = |progress: &UploadProgress| {
                 let needs_listing =
                     progress.needs_listing || incomplete.contains(&(partition.topic(), partition.index()));
@@ -169,7 +169,7 @@ impl Archive {
             Ok::<_, StoreError>(progress.map(|progress| LedPartition { partition, progress }))
         };
         let found: Vec<_> =
-            futures::stream::iter(led).map(ask).buffer_unordered(LISTED_AT_ONCE).collect().await;
+            futures::stream::iter(led).map(query).buffer_unordered(LISTED_AT_ONCE).collect().await;
         let (mut led, mut result) = (Vec::new(), Ok(()));
         for one in found {
             match one {

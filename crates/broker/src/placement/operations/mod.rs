@@ -151,8 +151,12 @@ impl Placement {
         if let Some(supersede) = image.supersede_for(kind, now_ms()) {
             after.apply(supersede)?;
         }
-        let command =
-            Command::StartOperation { kind: kind.clone(), now_ms: now_ms(), partitions: 0, asked: true };
+        let command = Command::StartOperation {
+            kind: kind.clone(),
+            now_ms: now_ms(),
+            partitions: 0,
+            by_operator: true,
+        };
         let mut outcome = after.apply(command.clone());
         if dry_run && matches!(outcome, Err(MetadataError::OperationRunning { .. })) {
             after = image.without_running_operation();
@@ -188,7 +192,7 @@ impl Placement {
                 self.context.metadata.propose(supersede, TIMEOUT).await?;
             }
             let partitions = plan.moves.len() as u64;
-            let command = Command::StartOperation { kind, now_ms: now_ms(), partitions, asked: true };
+            let command = Command::StartOperation { kind, now_ms: now_ms(), partitions, by_operator: true };
             let outcome = self.context.metadata.propose(command, TIMEOUT).await?;
             if let Outcome::OperationStarted(operation) = outcome {
                 let known = |image: &MetadataImage| image.operation(operation.id).is_some();
@@ -278,7 +282,7 @@ impl Placement {
     /// Cancels the moves of an operation that has just ended. The caller has waited until this node knows of the end, and so of
     /// all moves.
     async fn turn_back(&self, kind: &OperationKind) -> Result<(), ServiceError> {
-        let (groups, asked): (Vec<_>, _) = match kind {
+        let (groups, by_operator): (Vec<_>, _) = match kind {
             // The replicas on the removed node are lost: there is no way back.
             OperationKind::RemoveNode { force: true, .. } => return Ok(()),
             OperationKind::MoveReplicas { group, .. } => (vec![*group], true),
@@ -288,7 +292,7 @@ impl Placement {
         if groups.is_empty() {
             return Ok(());
         }
-        let command = Command::CancelMoves { groups, asked };
+        let command = Command::CancelMoves { groups, by_operator };
         self.context.metadata.propose(command, TIMEOUT).await?;
         Ok(())
     }

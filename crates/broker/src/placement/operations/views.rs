@@ -289,7 +289,7 @@ fn in_the_way(image: &MetadataImage, planned: &Operation) -> Option<BlockedOn> {
         return None;
     }
     let command =
-        Command::StartOperation { kind: planned.kind.clone(), now_ms: 0, partitions: 0, asked: true };
+        Command::StartOperation { kind: planned.kind.clone(), now_ms: 0, partitions: 0, by_operator: true };
     match image.clone().apply(command) {
         Err(MetadataError::OperationRunning { operation, what }) => {
             let reason = format!("{what} is running, and only one operation can run at a time");
@@ -363,8 +363,9 @@ mod tests {
         image
             .apply(Command::CreateTopic { name: "orders".into(), id, assignment, config, unavailable })
             .unwrap();
-        let started =
-            image.apply(Command::StartOperation { kind, now_ms: 1, partitions: 0, asked: true }).unwrap();
+        let started = image
+            .apply(Command::StartOperation { kind, now_ms: 1, partitions: 0, by_operator: true })
+            .unwrap();
         let Outcome::OperationStarted(operation) = started else { panic!("it does not run") };
         (image, operation)
     }

@@ -166,7 +166,7 @@ impl AdminClient {
         let mut unreachable = Vec::new();
         let mut refused = None;
         for (index, url) in self.in_order() {
-            match self.ask(url, path, reqwest::Client::get).await {
+            match self.request(url, path, reqwest::Client::get).await {
                 Reply::Answer(answer) => return Ok(self.answered(index, answer)),
                 Reply::NotSent(attempt) | Reply::Lost(attempt) => unreachable.push(attempt),
                 Reply::Problem { url, problem } if problem.status >= 500 => {
@@ -218,7 +218,7 @@ impl AdminClient {
         let mut refused = None;
         let mut lost: Option<Attempt> = None;
         for (index, url) in self.in_order() {
-            let error = match self.ask(url, path, request).await {
+            let error = match self.request(url, path, request).await {
                 Reply::Answer(answer) => return Ok(self.answered(index, answer)),
                 Reply::NotSent(attempt) => {
                     unreachable.push(attempt);
@@ -242,7 +242,7 @@ impl AdminClient {
         Err(after(lost, refused.or(unreachable)))
     }
 
-    async fn ask<T: DeserializeOwned>(
+    async fn request<T: DeserializeOwned>(
         &self,
         url: &AdminUrl,
         path: &str,

@@ -91,7 +91,7 @@ impl AdminClient {
         let request = |http: &reqwest::Client, url| http.post(url).timeout(timeout).json(body);
         let (mut unreachable, mut refused, mut outdated) = (Vec::new(), None, None);
         for (index, url) in self.in_order() {
-            let uncertain = match self.ask(url, &path, request).await {
+            let uncertain = match self.request(url, &path, request).await {
                 Reply::Answer(answer) => return Ok(self.answered(index, answer)),
                 Reply::NotSent(attempt) => {
                     unreachable.push(attempt);

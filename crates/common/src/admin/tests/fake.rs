@@ -70,7 +70,7 @@ impl FakeNode {
         Self { address, requests }
     }
 
-    pub(super) async fn answering(status: u16, body: impl Into<String>) -> Self {
+    pub(super) async fn responding(status: u16, body: impl Into<String>) -> Self {
         Self::with(vec![Reply::Answer(status, body.into())]).await
     }
 

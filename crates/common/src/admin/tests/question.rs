@@ -22,7 +22,7 @@ fn client(urls: &[String]) -> AdminClient {
 async fn an_unhealthy_nodes_health_is_an_answer() {
     let reasons = vec![Reason { code: "no_metadata_leader".into(), message: "x".into() }];
     let health = Health { healthy: false, node_id: 2, reasons };
-    let node = FakeNode::answering(503, serde_json::to_string(&health).unwrap()).await;
+    let node = FakeNode::responding(503, serde_json::to_string(&health).unwrap()).await;
     assert_eq!(client(&[node.url()]).health().await.unwrap(), health);
 }
 

@@ -83,7 +83,7 @@ async fn nobody_there_exits_with_3_and_names_everyone_tried() {
 
 #[tokio::test]
 async fn something_else_on_the_port_is_told_as_such() {
-    let node = FakeNode::answering(200, "<html>").await;
+    let node = FakeNode::responding(200, "<html>").await;
     let error = status(&[node.url()]).await.unwrap_err();
     assert_eq!(error.exit_code(), 1);
     assert!(error.to_string().contains("invalid response"), "{error}");

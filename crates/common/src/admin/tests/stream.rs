@@ -33,8 +33,8 @@ async fn until<T>(stream: &mut Subscription<T>, items: usize) -> Vec<StreamEvent
 
 #[tokio::test]
 async fn a_stream_that_breaks_off_goes_on_at_the_next_node_after_the_last_event() {
-    let first = FakeNode::answering(200, sent("a-1") + &sent("a-2")).await;
-    let second = FakeNode::answering(200, sent("a-3")).await;
+    let first = FakeNode::responding(200, sent("a-1") + &sent("a-2")).await;
+    let second = FakeNode::responding(200, sent("a-3")).await;
     let mut stream = client(&[first.url(), second.url()]).events(Some("a-0".into()));
     let told = until(&mut stream, 3).await;
     assert_eq!(told[0], StreamEvent::Connected { url: first.url() });
@@ -87,7 +87,7 @@ async fn events_of_a_later_version_are_skipped_and_nonsense_is_an_error() {
         ": alive\n\nevent: news\ndata: x\n\nevent: delta\ndata: {}\n\nevent: delta\ndata: no json\n\n",
         serde_json::to_string(&delta).unwrap()
     );
-    let node = FakeNode::answering(200, body).await;
+    let node = FakeNode::responding(200, body).await;
     let mut stream = client(&[node.url()]).watch();
     let told = until(&mut stream, 1).await;
     assert_eq!(told.last(), Some(&StreamEvent::Item(WatchItem::Delta(Box::new(delta)))));

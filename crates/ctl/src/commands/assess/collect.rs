@@ -27,7 +27,7 @@ const CALLER: Caller = Caller {
     client_id: "chronikctl assess",
     patience: Duration::from_secs(15),
     // The metadata of a hundred thousand partitions takes a quarter of this.
-    longest_answer: 64 << 20,
+    max_response_bytes: 64 << 20,
 };
 
 /// How many topics are described in one request.
@@ -47,7 +47,7 @@ const TRANSACTION_LOG: &str = "__transaction_state";
 pub async fn collect(address: &str, security: &Security) -> Result<Facts, Failure> {
     let mut first = Broker::greet(address, security, CALLER).await?;
     let everything = MetadataRequest::default().with_topics(None).with_allow_auto_topic_creation(false);
-    let metadata = first.ask(&everything).await.map_err(|failure| match failure {
+    let metadata = first.request(&everything).await.map_err(|failure| match failure {
         // A broker that requires authentication serves `ApiVersions` to any client, and disconnects at the next
         // request.
         Failure::Closed => Failure::Login,
@@ -113,7 +113,7 @@ fn topic(topic: &MetadataResponseTopic) -> Topic {
 async fn settings(broker: &mut Broker, facts: &mut Facts) -> Result<(), Failure> {
     for topics in facts.topics.chunks_mut(BATCH) {
         let resources = topics.iter().map(|topic| resource(TOPIC, &topic.name)).collect();
-        let answer = broker.ask(&DescribeConfigsRequest::default().with_resources(resources)).await?;
+        let answer = broker.request(&DescribeConfigsRequest::default().with_resources(resources)).await?;
         let reported = answer.results.into_iter().filter(|result| result.error_code == 0);
         let mut reported: BTreeMap<_, _> =
             reported.map(|result| (result.resource_name.to_string(), result)).collect();
@@ -149,7 +149,7 @@ async fn acls(broker: &mut Broker) -> Result<usize, Failure> {
         .with_host_filter(None)
         .with_operation(ANY)
         .with_permission_type(ANY);
-    let answer = broker.ask(&all).await?;
+    let answer = broker.request(&all).await?;
     if answer.error_code == ResponseError::SecurityDisabled.code() {
         return Ok(0);
     }
@@ -158,7 +158,7 @@ async fn acls(broker: &mut Broker) -> Result<usize, Failure> {
 }
 
 async fn quotas(broker: &mut Broker) -> Result<usize, Failure> {
-    let answer = broker.ask(&DescribeClientQuotasRequest::default()).await?;
+    let answer = broker.request(&DescribeClientQuotasRequest::default()).await?;
     checked(answer.error_code)?;
     Ok(answer.entries.map_or(0, |entries| entries.len()))
 }
@@ -200,7 +200,7 @@ fn gather<T>(all: &mut Fact<T>, reported: Result<T, Failure>, add: impl FnOnce(&
 }
 
 async fn sizes(broker: &mut Broker, topics: &[Topic]) -> Result<u64, Failure> {
-    let answer = broker.ask(&DescribeLogDirsRequest::default().with_topics(None)).await?;
+    let answer = broker.request(&DescribeLogDirsRequest::default().with_topics(None)).await?;
     checked(answer.error_code)?;
     let mut sum = 0;
     for directory in &answer.results {
@@ -216,7 +216,7 @@ async fn sizes(broker: &mut Broker, topics: &[Topic]) -> Result<u64, Failure> {
 }
 
 async fn groups(broker: &mut Broker) -> Result<Vec<Group>, Failure> {
-    let answer = broker.ask(&ListGroupsRequest::default()).await?;
+    let answer = broker.request(&ListGroupsRequest::default()).await?;
     checked(answer.error_code)?;
     Ok(answer.groups.iter().map(group).collect())
 }
@@ -233,14 +233,14 @@ fn group(reported: &ListedGroup) -> Group {
 }
 
 async fn transactional_ids(broker: &mut Broker) -> Result<Vec<String>, Failure> {
-    let answer = broker.ask(&ListTransactionsRequest::default()).await?;
+    let answer = broker.request(&ListTransactionsRequest::default()).await?;
     checked(answer.error_code)?;
     Ok(answer.transaction_states.iter().map(|state| state.transactional_id.to_string()).collect())
 }
 
 async fn protocols(broker: &mut Broker, id: i32) -> Result<Vec<String>, Failure> {
     let resources = vec![resource(BROKER, &id.to_string())];
-    let answer = broker.ask(&DescribeConfigsRequest::default().with_resources(resources)).await?;
+    let answer = broker.request(&DescribeConfigsRequest::default().with_resources(resources)).await?;
     let reported =
         answer.results.first().ok_or_else(|| Failure::Refused("the broker returned no settings".into()))?;
     checked(reported.error_code)?;

@@ -25,7 +25,7 @@ const FETCH_BYTES: i32 = 8 << 20;
 const CALLER: Caller = Caller {
     client_id: "chronikctl demo",
     patience: Duration::from_secs(5),
-    longest_answer: 2 * FETCH_BYTES as usize,
+    max_response_bytes: 2 * FETCH_BYTES as usize,
 };
 
 /// Why a request was not answered as it should have been.

@@ -32,7 +32,7 @@ pub(super) fn heartbeat<B: Backend>(
                 rejection(ResourceType::Topic)
             }
             Ok(()) => {
-                return before_encoding(session, envelope, session.node.ask_coordinator(client, request));
+                return before_encoding(session, envelope, session.node.call_coordinator(client, request));
             }
         });
     now(Response::encode(
@@ -56,7 +56,7 @@ pub(super) fn describe<B: Backend>(
             Err(failure) => rejected.push(undescribed(group, failure)),
         }
     }
-    let described = session.node.ask_coordinator(client, request).map(move |mut response| {
+    let described = session.node.call_coordinator(client, request).map(move |mut response| {
         for group in response.groups.iter_mut().filter(|group| group.error_code == 0) {
             let mut topics = group.members.iter().flat_map(|member| &member.assignment.topic_partitions);
             if topics.any(|topic| !rights.may_topic(Operation::Describe, &topic.topic_name)) {

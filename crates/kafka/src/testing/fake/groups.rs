@@ -46,7 +46,7 @@ trait Answered: Request<Response: Send + 'static> {
 }
 
 impl<R: Answered> GroupApi<R> for Node {
-    fn ask_coordinator(
+    fn call_coordinator(
         &self,
         client: Client,
         request: R,

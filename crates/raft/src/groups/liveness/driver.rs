@@ -180,7 +180,7 @@ impl Liveness {
             hears: heard.iter().map(|peer| *peer as u32).collect(),
             // Never 0, which stands for an older build.
             sent_at: self.inner.began.elapsed().as_millis() as u64 + 1,
-            answers: contacts.answer_to(peer),
+            acked_sent_at: contacts.answer_to(peer),
             hearsay: unheard.into_iter().map(|of| claims.hearsay(of)).collect(),
             room: room_to_wire(self.room(self.inner.me)).into(),
             condition: self.inner.progress.report_of(self.inner.me),

@@ -367,11 +367,11 @@ impl PeerEvents for Liveness {
 
     fn gossip(&self, peer: i32, gossip: Gossip) {
         let new_room = self.inner.disk_pressure.note(peer, gossip.room());
-        let Gossip { leaderships, hears, sent_at, answers, hearsay, room: _, condition } = gossip;
+        let Gossip { leaderships, hears, sent_at, acked_sent_at, hearsay, room: _, condition } = gossip;
         self.inner.progress.note_report(peer, condition);
         let hears: Vec<i32> = hears.into_iter().map(|broker| broker as i32).collect();
         let now = Instant::now();
-        let answers = match (sent_at, answers) {
+        let acked_sent_at = match (sent_at, acked_sent_at) {
             // An older build does not say which gossip has reached it.
             (0, _) => Some(now),
             (_, 0) => None,
@@ -385,7 +385,7 @@ impl PeerEvents for Liveness {
                 contacts.resend_all_claims(peer, now);
             }
             let hears_others = contacts.hears(peer) != Some(&*hears);
-            (contacts.heard(peer, PeerContacts { hears, answers, sent_at }, now), hears_others)
+            (contacts.heard(peer, PeerContacts { hears, acked_sent_at, sent_at }, now), hears_others)
         };
         let is_news = first_of_session || !leaderships.is_empty();
         if is_news {

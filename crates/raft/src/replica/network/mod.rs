@@ -112,7 +112,7 @@ impl Network {
         self.of.peers.link(broker, class).ok_or_else(|| unreachable_peer(&LinkError::Down(broker)))
     }
 
-    async fn ask(&self, class: Class, body: Body, option: &RPCOption) -> Result<Body, RpcError> {
+    async fn request(&self, class: Class, body: Body, option: &RPCOption) -> Result<Body, RpcError> {
         let answer = self.link(class)?.request(self.of.group, self.target.raw(), body, None);
         match tokio::time::timeout(option.hard_ttl(), answer).await {
             Ok(Ok(Ok(body))) => Ok(body),
@@ -133,7 +133,7 @@ impl Network {
             leadership_transfer: rpc.leadership_transfer,
             pre_vote,
         });
-        match self.ask(Class::Control, body, option).await? {
+        match self.request(Class::Control, body, option).await? {
             Body::VoteReply(r) => {
                 let vote = vote_from_wire(r.vote).map_err(|e| malformed(&e))?;
                 Ok(VoteResponse::new(vote, id_from_wire(r.last), r.granted))
@@ -176,7 +176,7 @@ impl RaftNetworkV2<TypeConfig> for Network {
         rpc: AppendEntriesRequest<TypeConfig>,
         option: RPCOption,
     ) -> Result<AppendEntriesResponse<TypeConfig>, RpcError> {
-        append_reply(self.ask(self.appends, Body::Append(append_to_wire(rpc)), &option).await?)
+        append_reply(self.request(self.appends, Body::Append(append_to_wire(rpc)), &option).await?)
     }
 
     fn stream_append<'s, S>(
@@ -236,7 +236,7 @@ impl RaftNetworkV2<TypeConfig> for Network {
         let message = wire::Snapshot { vote: Some(vote_to_wire(&vote)), ..message };
         self.of.admit(self.target, message.encoded_len()).await;
         self.of.count_sent(&self.link(self.appends)?, self.target, message.encoded_len());
-        let answer = self.ask(self.appends, Body::Snapshot(message), &option);
+        let answer = self.request(self.appends, Body::Snapshot(message), &option);
         let answer = tokio::select! {
             answer = answer => answer.map_err(StreamingError::from)?,
             closed = cancel => return Err(StreamingError::Closed(closed)),
@@ -261,7 +261,7 @@ impl RaftNetworkV2<TypeConfig> for Network {
             to: *req.to_node_id(),
             last: req.last_log_id().map(id_to_wire),
         });
-        match self.ask(Class::Control, body, &option).await? {
+        match self.request(Class::Control, body, &option).await? {
             // A rejection means that the transfer does not happen; see `Group::hand_over` for what follows.
             Body::TransferLeaderReply(_) => Ok(Ok(())),
             _ => Err(unexpected()),

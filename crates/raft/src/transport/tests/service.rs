@@ -133,14 +133,14 @@ async fn a_directory_that_is_retired_while_it_talks_is_cut_off_at_its_next_sign_
 async fn a_fresh_node_introduces_itself_to_its_peers_and_a_member_to_everybody() {
     let fresh = serve_alone(service(false)).await;
     let asker = |id| InitialVoter { id, directory_id: Uuid::nil() };
-    let answer = hello::ask(&Dialer::default(), &fresh, asker(PEER)).await.unwrap();
+    let answer = hello::query(&Dialer::default(), &fresh, asker(PEER)).await.unwrap();
     assert_eq!((answer.node_id, answer.directory_id, answer.cluster), (ME, MY_DIRECTORY, None));
     assert_eq!(answer.levels, VersionRange { oldest: 1, newest: 3 });
-    let refused = hello::ask(&Dialer::default(), &fresh, asker(3)).await.unwrap_err();
-    assert!(matches!(&refused, HelloError::NoAnswer(e) if e.contains("does not name node 3")), "{refused}");
+    let refused = hello::query(&Dialer::default(), &fresh, asker(3)).await.unwrap_err();
+    assert!(matches!(&refused, HelloError::NoResponse(e) if e.contains("does not name node 3")), "{refused}");
 
     let member = serve_alone(service(true)).await;
-    let cluster = hello::ask(&Dialer::default(), &member, asker(3)).await.unwrap().cluster.unwrap();
+    let cluster = hello::query(&Dialer::default(), &member, asker(3)).await.unwrap().cluster.unwrap();
     assert_eq!((cluster.formed, cluster.founding_level), (true, 2));
     assert_eq!(cluster.founders, [InitialVoter { id: ME, directory_id: MY_DIRECTORY }]);
 }
@@ -149,11 +149,11 @@ async fn a_fresh_node_introduces_itself_to_its_peers_and_a_member_to_everybody()
 async fn builds_of_different_protocols_do_not_say_hello() {
     let (old, _streams) = Puppet::listen(Manner::Old).await;
     let me = InitialVoter { id: ME, directory_id: MY_DIRECTORY };
-    let refused = hello::ask(&Dialer::default(), &old, me).await.unwrap_err();
-    assert!(matches!(&refused, HelloError::NoAnswer(e) if e.ends_with("upgrade node 2")), "{refused}");
+    let refused = hello::query(&Dialer::default(), &old, me).await.unwrap_err();
+    assert!(matches!(&refused, HelloError::NoResponse(e) if e.ends_with("upgrade node 2")), "{refused}");
     assert!(matches!(
         hello::join(&Dialer::default(), &old, Bytes::new(), CLUSTER, Bytes::new()).await,
-        Err(HelloError::NoAnswer(_))
+        Err(HelloError::NoResponse(_))
     ));
 
     let asks = HelloRequest { node_id: 2, ..HelloRequest::default() };
@@ -185,6 +185,6 @@ async fn a_peer_that_accepts_and_says_nothing_is_not_waited_for_forever() {
     let silent = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = silent.local_addr().unwrap().to_string();
     let me = InitialVoter { id: ME, directory_id: MY_DIRECTORY };
-    let refused = soon("an end", hello::ask(&Dialer::default(), &address, me)).await.unwrap_err();
-    assert!(matches!(&refused, HelloError::NoAnswer(e) if e.contains("no answer within")), "{refused}");
+    let refused = soon("an end", hello::query(&Dialer::default(), &address, me)).await.unwrap_err();
+    assert!(matches!(&refused, HelloError::NoResponse(e) if e.contains("no answer within")), "{refused}");
 }

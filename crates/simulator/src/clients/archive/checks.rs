@@ -83,7 +83,7 @@ impl Workload {
         standby: &mut Session,
     ) -> Result<(), String> {
         self.cluster = until!("the cluster is in the store", {
-            let all = primary.ask_any(async |node| node.archived_clusters().await).await?.ok()?.clusters;
+            let all = primary.call_any(async |node| node.archived_clusters().await).await?.ok()?.clusters;
             all.into_iter()
                 .find(|cluster| cluster.own && cluster.first_ms.is_some())
                 .map(|cluster| cluster.cluster)
@@ -93,7 +93,7 @@ impl Workload {
         until!("the standby follows", {
             let request = request.clone();
             let told = standby
-                .ask_any(async move |node| node.restore(request, chronik_admin::Requester::default()).await)
+                .call_any(async move |node| node.restore(request, chronik_admin::Requester::default()).await)
                 .await?;
             told.err().is_none_or(|problem| problem.code == "standby").then_some(())
         });
@@ -128,7 +128,7 @@ impl Workload {
                     standby.tell(format_args!("deletes {name}, as it is told to"));
                     let request = DeleteTopicRequest { for_good: true, ..DeleteTopicRequest::default() };
                     standby
-                        .ask_any(async move |node| node.delete_topic(name.to_owned(), request).await)
+                        .call_any(async move |node| node.delete_topic(name.to_owned(), request).await)
                         .await;
                     sleep(4 * STEADILY).await;
                 }
@@ -154,12 +154,12 @@ impl Workload {
         // The lost cluster has deleted what only earlier checkpoints need, and deletes no more.
         self.checkpoints.retain(|one| one.cluster != self.cluster || date_ms() - one.at_ms < KEPT_MS);
         until!("the standby is promoted", {
-            let told = session.ask_any(async |node| node.promote(PromoteRequest::default()).await).await?;
+            let told = session.call_any(async |node| node.promote(PromoteRequest::default()).await).await?;
             told.err().is_none_or(|problem| problem.code == "not_a_standby").then_some(())
         });
         until!("the promoted cluster takes records", {
             let snapshot = session
-                .ask_any(async |node| chronik_admin::Observe::cluster_snapshot(&node).await)
+                .call_any(async |node| chronik_admin::Observe::cluster_snapshot(&node).await)
                 .await?
                 .ok()?;
             snapshot.image.restores().next().is_none().then_some(())
@@ -291,7 +291,7 @@ impl Workload {
         let (mut from, mut missing) = (Some(0), 0);
         while let Some(offset) = from {
             let verify = async move |node: Node| node.verify_backup(name.to_owned(), 0, offset).await;
-            let told = until!(format!("{name} is verified"), session.ask_any(verify).await?.ok());
+            let told = until!(format!("{name} is verified"), session.call_any(verify).await?.ok());
             (from, missing) = (told.next_offset, missing + told.missing);
         }
         let after = restore(session, plan).await?;
@@ -355,7 +355,7 @@ pub(super) async fn restore(session: &mut Session, request: RestoreRequest) -> R
     let told = until!(format!("{request:?} is answered"), {
         let request = request.clone();
         let told = session
-            .ask_any(async move |node| node.restore(request, chronik_admin::Requester::default()).await)
+            .call_any(async move |node| node.restore(request, chronik_admin::Requester::default()).await)
             .await?;
         Some(told).filter(|told| !told.as_ref().is_err_and(|problem| problem.status >= 500))
     });

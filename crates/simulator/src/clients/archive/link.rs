@@ -50,13 +50,13 @@ impl Clusters<'_> {
 
     /// Describes the link. If it does not reach the source, whose addresses may all have changed, it gets the current ones.
     async fn describe(&mut self) -> Option<LinkDetail> {
-        let detail = self.target.ask_any(async |node: Node| node.link(LINK.into()).await).await?.ok()?;
+        let detail = self.target.call_any(async |node: Node| node.link(LINK.into()).await).await?.ok()?;
         let connection = self.connection();
         if !detail.errors.is_empty()
             && connection.bootstrap.iter().any(|it| !detail.link.bootstrap.contains(it))
         {
             let request = AlterLinkRequest { connection: Some(connection), ..AlterLinkRequest::default() };
-            self.target.ask_any(async move |node: Node| node.alter_link(LINK.into(), request).await).await;
+            self.target.call_any(async move |node: Node| node.alter_link(LINK.into(), request).await).await;
         }
         Some(detail)
     }
@@ -67,7 +67,7 @@ impl Clusters<'_> {
             let (topics, to) = (Some(vec![TABLE.to_owned()]), ResetTo::Latest);
             let request = ResetOffsetsRequest { topics, partitions: None, to, dry_run: false, reason: None };
             let reset =
-                self.source.ask_any(move |node: Node| node.reset_offsets(GROUP.into(), request)).await?;
+                self.source.call_any(move |node: Node| node.reset_offsets(GROUP.into(), request)).await?;
             Some(reset.ok()?.changes.first()?.to)
         });
         Ok(committed)
@@ -75,7 +75,7 @@ impl Clusters<'_> {
 
     async fn pause(&mut self, pauses: bool) -> Result<(), String> {
         let pause = move |node: Node| node.pause_link(LINK.into(), ChangeLinkRequest::default(), pauses);
-        until!(format!("the link is paused: {pauses}"), self.target.ask_any(pause).await?.ok());
+        until!(format!("the link is paused: {pauses}"), self.target.call_any(pause).await?.ok());
         self.target.tell(format_args!("has paused the link: {pauses}"));
         Ok(())
     }
@@ -85,7 +85,7 @@ impl Clusters<'_> {
         loop {
             let request = VerifyLinkRequest { partition: 0, run };
             let so_far =
-                self.target.ask_any(move |node: Node| node.verify_link(name.into(), request)).await?.ok()?;
+                self.target.call_any(move |node: Node| node.verify_link(name.into(), request)).await?.ok()?;
             if so_far.done {
                 return Some(so_far);
             }
@@ -98,7 +98,7 @@ impl Clusters<'_> {
         self.target.tell(format_args!("deletes {name}: {why}"));
         let request = DeleteTopicRequest { for_good: true, ..DeleteTopicRequest::default() };
         let deleted =
-            self.target.ask_any(move |node: Node| node.delete_topic(name.to_owned(), request)).await;
+            self.target.call_any(move |node: Node| node.delete_topic(name.to_owned(), request)).await;
         // Nodes that have not heard of the deletion would report the same problem again.
         sleep(Duration::from_secs(10)).await;
         deleted?.ok().map(drop)
@@ -121,7 +121,7 @@ impl Workload {
         until!("the link is created", {
             let request =
                 CreateLinkRequest { name: LINK.into(), connection: both.connection(), ..Default::default() };
-            let created = both.target.ask_any(move |node: Node| node.create_link(request)).await?;
+            let created = both.target.call_any(move |node: Node| node.create_link(request)).await?;
             created.err().is_none_or(|problem| problem.code == "link_exists").then_some(())
         });
         loop {
@@ -243,7 +243,7 @@ impl Workload {
         until!(format!("the copies are promoted: {seen:?}"), {
             let request = PromoteLinkedRequest { link: Some(LINK.into()), ..PromoteLinkedRequest::default() };
             let promotion =
-                both.target.ask_any(move |node: Node| node.promote_linked(request)).await?.ok()?;
+                both.target.call_any(move |node: Node| node.promote_linked(request)).await?.ok()?;
             seen = Some(promotion.clone());
             let is_promoting = both.describe().await?.link.promoted_topics > 0;
             if !is_promoting && let Err(wrong) = self.check_copies(both, has_true_clocks).await {
@@ -253,7 +253,7 @@ impl Workload {
         })?;
         both.target.tell(format_args!("is promoted"));
         let copied = until!("the group is described", {
-            let group = both.target.ask_any(|node: Node| node.describe_group(GROUP.into())).await?.ok()?;
+            let group = both.target.call_any(|node: Node| node.describe_group(GROUP.into())).await?.ok()?;
             Some(group.partitions.iter().find(|it| it.topic == TABLE).map(|it| it.committed))
         });
         if copied != Some(committed) {
@@ -278,7 +278,7 @@ impl Workload {
         until!("the link is deleted", {
             let deleted = both
                 .target
-                .ask_any(|node: Node| node.delete_link(LINK.into(), ChangeLinkRequest::default()))
+                .call_any(|node: Node| node.delete_link(LINK.into(), ChangeLinkRequest::default()))
                 .await?;
             deleted.err().is_none_or(|problem| problem.status == 404).then_some(())
         });

@@ -32,7 +32,7 @@ impl Workload {
             let config = [("remote.storage.enable", "true"), ("local.retention.ms", "1")];
             let config = config.map(|(key, value)| (key.to_owned(), Some(value.to_owned()))).into();
             let request = AlterTopicRequest { config, ..AlterTopicRequest::default() };
-            let altered = target.ask_any(move |node: Node| node.alter_topic(name.to_owned(), request)).await;
+            let altered = target.call_any(move |node: Node| node.alter_topic(name.to_owned(), request)).await;
             let is_tiered = altered.is_some_and(|altered| altered.is_ok());
             target.tell(format_args!("tiers {name}: {is_tiered}"));
             self.tiered_copies += u64::from(is_tiered);

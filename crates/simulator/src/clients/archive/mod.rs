@@ -208,7 +208,7 @@ impl Workload {
     async fn add_producer(&mut self, session: &mut Session) -> Result<(), String> {
         let identity = until!(
             "a producer gets an id",
-            session.ask_any(async |node| node.init_producer_id().await).await?.ok()
+            session.call_any(async |node| node.init_producer_id().await).await?.ok()
         );
         // Each earlier producer is of another cluster, which would soon have given out this id too.
         if self.producers.iter().any(|producer| producer.identity.id.abs_diff(identity.id) < 1_000_000) {
@@ -265,7 +265,7 @@ impl Workload {
         let identity = until!("a transactional producer begins", {
             let init =
                 async |node: Node| node.init_transactions(TRANSACTIONAL_ID.to_owned(), None, 600_000).await;
-            if known.is_some() { known } else { session.ask_coordinator(init).await?.ok() }
+            if known.is_some() { known } else { session.call_coordinator(init).await?.ok() }
         });
         // Each transaction has an epoch of its own.
         let mut sequences: BTreeMap<Uuid, i32> = BTreeMap::new();
@@ -288,7 +288,9 @@ impl Workload {
         let ended = until!("a transaction ends", {
             let transaction = transaction.clone();
             session
-                .ask_coordinator(async move |node| node.end_transaction(transaction, identity, commits).await)
+                .call_coordinator(async move |node| {
+                    node.end_transaction(transaction, identity, commits).await
+                })
                 .await
         });
         session.tell(format_args!("ends {written:?} with commit={commits}: {ended:?}"));
@@ -329,7 +331,7 @@ impl Workload {
             self.topics.entry(name).and_modify(|topic| topic.undeleted_below = offsets.end);
             let request = UndeleteTopicRequest { records: true, ..UndeleteTopicRequest::default() };
             let undeleted =
-                session.ask_any(async move |node| node.undelete_topic(name.to_owned(), request).await).await;
+                session.call_any(async move |node| node.undelete_topic(name.to_owned(), request).await).await;
             session.tell(format_args!("undeletes them: {:?}", undeleted.map(|told| told.is_ok())));
         }
     }
@@ -349,7 +351,7 @@ impl Workload {
                     node.undelete_topic(id.to_string(), UndeleteTopicRequest::default()).await
                 };
                 session
-                    .ask_any(undelete)
+                    .call_any(undelete)
                     .await?
                     .err()
                     .is_none_or(|problem| problem.status < 500)

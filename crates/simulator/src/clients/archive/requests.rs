@@ -50,7 +50,7 @@ pub(super) use until;
 
 impl Session {
     /// Asks any node.
-    pub async fn ask_any<T: Send + 'static, F: Future<Output = T> + Send + 'static>(
+    pub async fn call_any<T: Send + 'static, F: Future<Output = T> + Send + 'static>(
         &mut self,
         question: impl FnOnce(Node) -> F + Send + 'static,
     ) -> Option<T> {
@@ -71,7 +71,7 @@ impl Session {
     }
 
     /// Asks the coordinator of the transactions. `None`: the request must be sent again.
-    pub(super) async fn ask_coordinator<
+    pub(super) async fn call_coordinator<
         T: Send + 'static,
         F: Future<Output = Result<T, ResponseError>> + Send + 'static,
     >(
@@ -166,7 +166,7 @@ impl Session {
 
     /// What `chronikctl backup status` shows, unless health reports missing leaders, nodes or objects.
     pub(super) async fn backup(&mut self) -> Option<BackupStatus> {
-        let snapshot = self.ask_any(async |node| node.cluster_snapshot().await).await?.ok()?;
+        let snapshot = self.call_any(async |node| node.cluster_snapshot().await).await?.ok()?;
         let health = views::health(&snapshot, &views::nodes(&snapshot), &views::partitions(&snapshot), None);
         let is_unsure = |code: &str| {
             [
@@ -192,7 +192,7 @@ impl Session {
         let request = AlterTopicRequest { config, ..AlterTopicRequest::default() };
         until!(format!("{name} gets {settings:?}"), {
             let request = request.clone();
-            self.ask_any(async move |node| node.alter_topic(name.to_owned(), request).await).await?.ok()
+            self.call_any(async move |node| node.alter_topic(name.to_owned(), request).await).await?.ok()
         });
         Ok(())
     }
@@ -203,7 +203,7 @@ impl Session {
         until!(format!("{name} is deleted"), {
             let request = request.clone();
             let deleted =
-                self.ask_any(async move |node| node.delete_topic(name.to_owned(), request).await).await?;
+                self.call_any(async move |node| node.delete_topic(name.to_owned(), request).await).await?;
             deleted.err().is_none_or(|problem| problem.status == 404).then_some(())?;
             self.agreed_id(name).await?.is_none().then_some(())
         });

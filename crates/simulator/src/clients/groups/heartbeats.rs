@@ -12,7 +12,7 @@ use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 use uuid::Uuid;
 
 use super::{BACKOFF, Library, Member, TOPIC};
-use crate::clients::offsets::{ask_coordinator, text};
+use crate::clients::offsets::{call_coordinator, text};
 use crate::clients::session::{PATIENCE, Session};
 
 /// The default of `max.poll.interval.ms`. It is longer than a group may take to settle.
@@ -53,7 +53,7 @@ pub(super) async fn run(mut session: Session, member: &Member, topic_id: Uuid) {
 
 pub(super) async fn leave(session: &mut Session, member: &Member) {
     loop {
-        let response = ask_coordinator(session, member.group.id, 1, request(member, -1)).await;
+        let response = call_coordinator(session, member.group.id, 1, request(member, -1)).await;
         if response.is_some_and(|it| {
             ResponseError::try_from_code(it.error_code).is_none_or(|error| !error.is_retriable())
         }) {
@@ -102,7 +102,7 @@ async fn send(
         session.tell(format_args!("reports {owned:?} in epoch {}", request.member_epoch));
         let deadline = Instant::now() + timeout;
         let response =
-            timeout_at(deadline, ask_coordinator(session, member.group.id, 1, request.clone())).await;
+            timeout_at(deadline, call_coordinator(session, member.group.id, 1, request.clone())).await;
         if member.group.phase().has_changes && session.random.random_ratio(1, 5) {
             session.tell(format_args!("loses the response"));
             if member.library == Library::Librdkafka {

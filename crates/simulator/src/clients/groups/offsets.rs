@@ -10,7 +10,7 @@ use kafka_protocol::messages::{GroupId, OffsetFetchRequest, TopicName};
 use kafka_protocol::protocol::StrBytes;
 
 use super::{Group, Member, TOPIC};
-use crate::clients::offsets::{ask_coordinator, commit_request, coordinator_of, text};
+use crate::clients::offsets::{call_coordinator, commit_request, coordinator_of, text};
 use crate::clients::session::Session;
 use crate::clients::transactions::producer::offset_request;
 
@@ -33,7 +33,7 @@ pub(super) async fn fetch(
         .with_member_epoch(epoch.unwrap_or(-1))
         .with_topics(Some(vec![topic]));
     let request = OffsetFetchRequest::default().with_groups(vec![one]).with_require_stable(true);
-    let Some(response) = ask_coordinator(session, group.id, 9, request).await else { return Vec::new() };
+    let Some(response) = call_coordinator(session, group.id, 9, request).await else { return Vec::new() };
     let stable =
         response.groups[0].topics.iter().flat_map(|topic| &topic.partitions).filter(|it| it.error_code == 0);
     let offsets: Vec<_> = stable.map(|it| (it.partition_index, it.committed_offset.max(0))).collect();
@@ -95,7 +95,7 @@ async fn commit_directly(
         .with_member_id(member.id.clone())
         .with_generation_id_or_member_epoch(epoch);
     request.topics[0].partitions = batch.iter().map(one).collect();
-    let response = ask_coordinator(session, member.group.id, 9, request).await?;
+    let response = call_coordinator(session, member.group.id, 9, request).await?;
     Some(response.topics[0].partitions.iter().map(|partition| partition.error_code).collect())
 }
 
@@ -126,7 +126,7 @@ async fn commit_in_transaction(
         .with_member_id(member.id.clone())
         .with_generation_id(epoch);
     request.topics[0].partitions = batch.iter().map(one).collect();
-    let response = ask_coordinator(session, member.group.id, 5, request).await?;
+    let response = call_coordinator(session, member.group.id, 5, request).await?;
     let codes: Vec<_> = response.topics[0].partitions.iter().map(|partition| partition.error_code).collect();
     if codes.iter().all(|code| *code == 0) {
         *producer = Some(

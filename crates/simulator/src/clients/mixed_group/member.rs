@@ -17,7 +17,7 @@ use kafka_protocol::protocol::StrBytes;
 use rand::RngExt;
 use uuid::Uuid;
 
-use super::super::offsets::{ask_coordinator, commit_request, fetch_request, text};
+use super::super::offsets::{call_coordinator, commit_request, fetch_request, text};
 use super::super::operator::PARTITIONS;
 use super::super::session::Session;
 use super::{GROUP, SharedNotes, TOPIC, Tenure};
@@ -180,7 +180,7 @@ impl Member {
             request.topic_partitions = Some(if self.assigned.is_empty() { Vec::new() } else { vec![owned] });
         }
         let response =
-            checked(ask_coordinator(&mut self.session, GROUP, 1, request).await, |r| r.error_code)?;
+            checked(call_coordinator(&mut self.session, GROUP, 1, request).await, |r| r.error_code)?;
         (self.epoch, self.must_resend) = (response.member_epoch, false);
         if let Some(assignment) = response.assignment {
             let partitions: Vec<i32> =
@@ -203,7 +203,7 @@ impl Member {
             .with_member_id(self.id.clone())
             .with_protocol_type(text("consumer"))
             .with_protocols(vec![protocol]);
-        let joined = ask_coordinator(&mut self.session, GROUP, 5, request).await;
+        let joined = call_coordinator(&mut self.session, GROUP, 5, request).await;
         if let Some(joined) =
             joined.as_ref().filter(|r| r.error_code == ResponseError::MemberIdRequired.code())
         {
@@ -223,7 +223,7 @@ impl Member {
             .with_generation_id(self.epoch)
             .with_member_id(self.id.clone())
             .with_assignments(shares.collect());
-        let synced = checked(ask_coordinator(&mut self.session, GROUP, 3, request).await, |r| r.error_code)?;
+        let synced = checked(call_coordinator(&mut self.session, GROUP, 3, request).await, |r| r.error_code)?;
         let partitions = assigned_partitions(&synced.assignment).unwrap_or_default();
         self.assign(&partitions.into_iter().map(|(_, partition)| partition).collect::<Vec<_>>());
         self.must_resend = false;
@@ -235,13 +235,13 @@ impl Member {
             .with_group_id(GroupId(text(GROUP)))
             .with_generation_id(self.epoch)
             .with_member_id(self.id.clone());
-        checked(ask_coordinator(&mut self.session, GROUP, 3, request).await, |r| r.error_code).map(drop)
+        checked(call_coordinator(&mut self.session, GROUP, 3, request).await, |r| r.error_code).map(drop)
     }
 
     async fn leave(&mut self) {
         let (group, id) = (GroupId(text(GROUP)), self.id.clone());
         if self.is_classic {
-            ask_coordinator(
+            call_coordinator(
                 &mut self.session,
                 GROUP,
                 2,
@@ -253,7 +253,7 @@ impl Member {
                 .with_group_id(group)
                 .with_member_id(id)
                 .with_member_epoch(-1);
-            ask_coordinator(&mut self.session, GROUP, 1, request).await;
+            call_coordinator(&mut self.session, GROUP, 1, request).await;
         }
     }
 
@@ -263,7 +263,7 @@ impl Member {
             let (from, index) = (self.session.now(), *partition as usize);
             let acknowledged = self.notes.lock().acknowledged[index];
             let response =
-                ask_coordinator(&mut self.session, GROUP, 7, fetch_request(GROUP, TOPIC, *partition)).await;
+                call_coordinator(&mut self.session, GROUP, 7, fetch_request(GROUP, TOPIC, *partition)).await;
             let Ok(response) = checked(response, |r| r.error_code) else { continue };
             let fetched = response.topics[0].partitions[0].committed_offset.max(0);
             let (mut notes, member) = (self.notes.lock(), self.session.name.clone());
@@ -287,7 +287,7 @@ impl Member {
                 .with_generation_id_or_member_epoch(self.epoch)
                 .with_member_id(self.id.clone());
             let (sent, index) = (self.session.now(), *partition as usize);
-            let response = ask_coordinator(&mut self.session, GROUP, 9, request).await;
+            let response = call_coordinator(&mut self.session, GROUP, 9, request).await;
             let mut notes = self.notes.lock();
             // A commit that an operator's offset may have followed proves nothing.
             let may_be_replaced = held.resets != notes.resets[index] || notes.resets[index] % 2 == 1;

@@ -198,9 +198,9 @@ async fn commit(mut client: Client) {
         let request = move |node: Node, _, _| async move {
             let request = commit_request(name, name, 1, offset).with_generation_id_or_member_epoch(-1);
             result_of(
-                node.ask_coordinator(sender.clone(), request).await.topics[0].partitions[0].error_code,
+                node.call_coordinator(sender.clone(), request).await.topics[0].partitions[0].error_code,
             )?;
-            result_of(node.ask_coordinator(sender, fetch_request(name, name, 1)).await.error_code)
+            result_of(node.call_coordinator(sender, fetch_request(name, name, 1)).await.error_code)
         };
         client.retry(Role::GroupCoordinator, request).await;
         client.complete_and_rest().await;
@@ -225,7 +225,7 @@ async fn transact(mut client: Client) {
         client.append(partition, batch, Some(transaction.clone())).await;
         let (sender, request) = (offsets::client(&client.session, 5), offset_request(name, name, me, offset));
         let commit = move |node: Node, _, _| async move {
-            result_of(node.ask_coordinator(sender, request).await.topics[0].partitions[0].error_code)
+            result_of(node.call_coordinator(sender, request).await.topics[0].partitions[0].error_code)
         };
         client.retry(Role::GroupCoordinator, commit).await;
         let end = move |node: Node, _, _| async move { node.end_transaction(transaction, me, true).await };

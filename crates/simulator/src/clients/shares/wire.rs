@@ -14,7 +14,7 @@ use super::super::session::Session;
 use crate::machine::Endpoint;
 
 const CALLER: Caller =
-    Caller { client_id: "share-consumer", patience: Duration::from_hours(1), longest_answer: 100 << 20 };
+    Caller { client_id: "share-consumer", patience: Duration::from_hours(1), max_response_bytes: 100 << 20 };
 
 pub struct Wire {
     connection: Connection,
@@ -37,7 +37,7 @@ impl Wire {
 
     /// `None`: the connection or the node has ended.
     pub async fn call<R: Request>(&mut self, version: i16, request: &R) -> Option<R::Response> {
-        let mut body = self.connection.ask(version, request).await.ok()?;
+        let mut body = self.connection.call_raw(version, request).await.ok()?;
         let response = R::Response::decode(&mut body, version).expect("a node's response is valid");
         (!self.endpoint.has_failed()).then_some(response)
     }

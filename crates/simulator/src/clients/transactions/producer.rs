@@ -206,7 +206,7 @@ impl Producer {
         let request = offset_request(&self.transaction.id, TOPIC, self.me, offset);
         let client = client(&self.session, if self.transaction.is_version_2 { 5 } else { 3 });
         let commit = move |node: Node, _| async move {
-            let code = node.ask_coordinator(client, request).await.topics[0].partitions[0].error_code;
+            let code = node.call_coordinator(client, request).await.topics[0].partitions[0].error_code;
             ResponseError::try_from_code(code).map_or(Ok(()), Err)
         };
         self.ask(Step::Offsets, GROUP, commit).await

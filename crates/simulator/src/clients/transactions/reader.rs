@@ -115,7 +115,7 @@ async fn offset_of(session: &mut Session, group: &str, stable: bool) -> Option<i
     let (_, endpoint, _) = session.connect(node)?;
     let (client, request) = (client(session, 7), fetch_request(group, TOPIC, 0).with_require_stable(stable));
     let answer =
-        session.ask(&endpoint, async move |node| node.ask_coordinator(client, request).await).await?;
+        session.ask(&endpoint, async move |node| node.call_coordinator(client, request).await).await?;
     let found = answer.topics.first()?.partitions.first()?;
     (found.error_code == 0).then_some(found.committed_offset)
 }

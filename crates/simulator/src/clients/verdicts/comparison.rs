@@ -10,7 +10,7 @@ use chronik_log::batches;
 use tokio::time::Instant;
 
 use super::super::consumer::read_request;
-use super::super::offsets::{ask_coordinator, fetch_request};
+use super::super::offsets::{call_coordinator, fetch_request};
 use super::Operator;
 use crate::kafka_model::TopicPartition;
 
@@ -67,7 +67,7 @@ impl Operator {
     async fn read_log(&mut self, (name, index): &TopicPartition) -> Option<Log> {
         let (name, partition) = (name.clone(), *index as i32);
         let current = async move |node: Node| node.confirm_metadata().await.then(|| node.topic(&name));
-        let Some(topic) = self.session.ask_any(current).await??.filter(|it| *index < it.partitions.len())
+        let Some(topic) = self.session.call_any(current).await??.filter(|it| *index < it.partitions.len())
         else {
             return Some(Log::default());
         };
@@ -95,7 +95,7 @@ impl Operator {
 
     async fn read_offset(&mut self, group: &str, (topic, index): &TopicPartition) -> Option<i64> {
         let response =
-            ask_coordinator(&mut self.session, group, 7, fetch_request(group, topic, *index as i32)).await?;
+            call_coordinator(&mut self.session, group, 7, fetch_request(group, topic, *index as i32)).await?;
         let found = response.topics.first()?.partitions.first()?;
         (response.error_code == 0 && found.error_code == 0).then_some(found.committed_offset)
     }

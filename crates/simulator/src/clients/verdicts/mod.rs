@@ -117,7 +117,7 @@ impl Operator {
                 without_acls: true,
                 ..Default::default()
             };
-            let created = self.session.ask_any(move |node: Node| node.create_link(request)).await;
+            let created = self.session.call_any(move |node: Node| node.create_link(request)).await;
             self.retry("the link copies a topic", created).await?;
             if self.describe().await.is_some_and(|detail| !detail.topics.is_empty()) {
                 return Ok(());
@@ -136,7 +136,7 @@ impl Operator {
             let name = self.kafka.lock().next_topic();
             self.session.tell(format_args!("creates {name} on both sides"));
             let request = CreateTopicRequest { topic: name.clone(), ..CreateTopicRequest::default() };
-            self.session.ask_any(move |node: Node| TopicAdmin::create_topic(&node, request)).await;
+            self.session.call_any(move |node: Node| TopicAdmin::create_topic(&node, request)).await;
             self.kafka.lock().create(&name, 1);
         } else {
             self.session.tell(format_args!("sees that the source {}", self.kafka.lock().fail()));
@@ -150,7 +150,7 @@ impl Operator {
 
     async fn describe(&mut self) -> Option<LinkDetail> {
         let link = self.link.clone();
-        self.session.ask_any(move |node: Node| node.link(link)).await?.ok()
+        self.session.call_any(move |node: Node| node.link(link)).await?.ok()
     }
 
     /// Deletes the topics that the link has stopped, and those that keep it from creating one.
@@ -171,7 +171,7 @@ impl Operator {
     async fn delete_topic(&mut self, name: String) {
         self.session.tell(format_args!("deletes {name}"));
         let request = DeleteTopicRequest { for_good: true, ..DeleteTopicRequest::default() };
-        self.session.ask_any(move |node: Node| TopicAdmin::delete_topic(&node, name, request)).await;
+        self.session.call_any(move |node: Node| TopicAdmin::delete_topic(&node, name, request)).await;
     }
 
     async fn clean_up(&mut self) -> Result<(), String> {
@@ -179,7 +179,7 @@ impl Operator {
             let link = self.link.clone();
             match self
                 .session
-                .ask_any(move |node: Node| node.delete_link(link, ChangeLinkRequest::default()))
+                .call_any(move |node: Node| node.delete_link(link, ChangeLinkRequest::default()))
                 .await
             {
                 Some(Ok(_)) => break,
@@ -202,7 +202,7 @@ impl Operator {
                 let mut run = None;
                 loop {
                     let (name, request) = (topic.topic.clone(), VerifyLinkRequest { partition, run });
-                    match self.session.ask_any(move |node: Node| node.verify_link(name, request)).await? {
+                    match self.session.call_any(move |node: Node| node.verify_link(name, request)).await? {
                         Ok(so_far) if so_far.done => break partitions.push(so_far),
                         Ok(so_far) => run = Some(so_far.run),
                         Err(problem) => break errors.push(problem.detail),
@@ -214,7 +214,7 @@ impl Operator {
         loop {
             let (link, request) = (self.link.clone(), CompareLinkRequest { topics: Vec::new(), run });
             let so_far =
-                self.session.ask_any(move |node: Node| node.compare_link(link, request)).await?.ok()?;
+                self.session.call_any(move |node: Node| node.compare_link(link, request)).await?.ok()?;
             let Some(progress) = so_far.progress else {
                 return Some(LinkVerdict::new(partitions, vec![so_far], errors));
             };
@@ -243,7 +243,7 @@ impl Operator {
         loop {
             let request = PromoteLinkedRequest { link: Some(self.link.clone()), ..Default::default() };
             let response =
-                self.session.ask_any(move |node: Node| node.continue_promotion(request, run)).await?.ok()?;
+                self.session.call_any(move |node: Node| node.continue_promotion(request, run)).await?.ok()?;
             let Some(progress) = response.progress else { return Some(response.promotion) };
             run = progress.run;
         }

@@ -42,7 +42,7 @@ pub(crate) struct PeerContacts {
     /// The brokers that the peer hears.
     pub(crate) hears: Vec<i32>,
     /// When this node sent the newest gossip that has reached the peer; `None` if none has in this session.
-    pub(crate) answers: Option<Instant>,
+    pub(crate) acked_sent_at: Option<Instant>,
     /// When the peer sent this gossip, by its own clock. This node's next gossip returns the value as a confirmation.
     pub(crate) sent_at: u64,
 }
@@ -217,14 +217,14 @@ impl Contacts {
 
     /// Takes in a gossip of the peer. Returns whether it is the first of its session.
     pub(crate) fn heard(&mut self, peer: i32, said: PeerContacts, now: Instant) -> bool {
-        let PeerContacts { hears, answers, sent_at } = said;
+        let PeerContacts { hears, acked_sent_at, sent_at } = said;
         let heard = self.of(peer, now);
         let first_of_session = std::mem::take(&mut heard.fresh_session);
         if first_of_session || heard.contact != Contact::Good {
             heard.reachable_since = now;
         }
         // Nothing can have reached the peer before its session began.
-        let answered = if first_of_session { Some(now) } else { answers };
+        let answered = if first_of_session { Some(now) } else { acked_sent_at };
         heard.answered = answered.map_or(heard.answered, |at| at.max(heard.answered));
         heard.at = Some(now);
         heard.contact = Contact::Good;

@@ -13,7 +13,7 @@ fn nobody_heard() -> (Contacts, Instant) {
 
 /// The gossip of a peer that hears `peers`, and that confirms a gossip which this node sent at `now`.
 fn hears(peers: &[i32], now: Instant) -> PeerContacts {
-    PeerContacts { hears: peers.to_vec(), answers: Some(now), sent_at: 1 }
+    PeerContacts { hears: peers.to_vec(), acked_sent_at: Some(now), sent_at: 1 }
 }
 
 fn peer_heard() -> (Contacts, Instant) {
@@ -62,7 +62,7 @@ fn a_peer_whose_stream_broke_is_not_alive_until_it_is_heard_again() {
 fn a_peer_that_is_heard_and_hears_nothing_is_out_of_reach() {
     let (mut contacts, start) = nobody_heard();
     contacts.session_started(PEER, start);
-    let nothing = || PeerContacts { answers: None, ..PeerContacts::default() };
+    let nothing = || PeerContacts { acked_sent_at: None, ..PeerContacts::default() };
     let mut now = start;
     while now < start + ELECTION + 2 * HEARTBEAT {
         contacts.heard(PEER, nothing(), now);

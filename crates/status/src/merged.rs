@@ -7,11 +7,11 @@ use super::messages::{NodeReport, NodeReportRequest, RaftGroupReport};
 use chronik_metadata::{BrokerId, GroupId};
 
 /// The latest reports of the nodes that responded.
-pub type NodeReports = BTreeMap<BrokerId, Arc<Known>>;
+pub type NodeReports = BTreeMap<BrokerId, Arc<MergedReport>>;
 
 /// The combined reports of one node.
 #[derive(Debug, Clone, Default, PartialEq)]
-pub struct Known {
+pub struct MergedReport {
     /// The node's own part of its last report. Its list of groups is empty, because `groups` has them.
     pub node: NodeReport,
     /// The groups that the node leads. A group without changes keeps its `Arc`.
@@ -20,7 +20,7 @@ pub struct Known {
     pub clock_offset_ms: i64,
 }
 
-impl Known {
+impl MergedReport {
     /// Combines `report` with what was known `before`. `here_ms` is this node's clock when the report
     /// arrived. `None` if the report contains changes relative to something other than `before`.
     pub fn after(before: Option<&Self>, mut report: NodeReport, here_ms: i64) -> Option<Self> {
@@ -67,39 +67,39 @@ mod tests {
         NodeReport { life: 5, since, version, groups, gone, now_ms: 1_000, ..NodeReport::default() }
     }
 
-    fn lasts(known: &Known) -> BTreeMap<GroupId, u64> {
+    fn lasts(known: &MergedReport) -> BTreeMap<GroupId, u64> {
         known.groups.iter().map(|(id, report)| (*id, report.last)).collect()
     }
 
     #[test]
     fn changes_are_merged_into_the_previous_report() {
-        assert_eq!(Known::request(None), NodeReportRequest::default());
+        assert_eq!(MergedReport::request(None), NodeReportRequest::default());
         let first = answer(0, 7, vec![group(1, 10), group(2, 20), group(3, 30)], vec![]);
-        let known = Known::after(None, first, 900).unwrap();
+        let known = MergedReport::after(None, first, 900).unwrap();
         assert_eq!((known.clock_offset_ms, known.node.groups.len()), (100, 0));
         assert_eq!(
-            Known::request(Some(&known)),
+            MergedReport::request(Some(&known)),
             NodeReportRequest { life: 5, version: 7, without_groups: false }
         );
         let changes = answer(7, 9, vec![group(2, 21), group(4, 40)], vec![3]);
-        let next = Known::after(Some(&known), changes, 1_000).unwrap();
+        let next = MergedReport::after(Some(&known), changes, 1_000).unwrap();
         assert_eq!(lasts(&next), BTreeMap::from([(1, 10), (2, 21), (4, 40)]));
         assert!(Arc::ptr_eq(&known.groups[&1], &next.groups[&1]), "nothing new was reported of it");
     }
 
     #[test]
     fn a_complete_answer_replaces_what_was_known() {
-        let known = Known::after(None, answer(0, 7, vec![group(1, 10)], vec![]), 0).unwrap();
-        let next = Known::after(Some(&known), answer(0, 2, vec![group(2, 20)], vec![]), 0).unwrap();
+        let known = MergedReport::after(None, answer(0, 7, vec![group(1, 10)], vec![]), 0).unwrap();
+        let next = MergedReport::after(Some(&known), answer(0, 2, vec![group(2, 20)], vec![]), 0).unwrap();
         assert_eq!(lasts(&next), BTreeMap::from([(2, 20)]));
     }
 
     #[test]
     fn changes_of_something_else_are_worth_nothing() {
-        let known = Known::after(None, answer(0, 7, vec![group(1, 10)], vec![]), 0).unwrap();
-        assert_eq!(Known::after(None, answer(7, 8, vec![], vec![]), 0), None);
-        assert_eq!(Known::after(Some(&known), answer(6, 8, vec![], vec![]), 0), None);
+        let known = MergedReport::after(None, answer(0, 7, vec![group(1, 10)], vec![]), 0).unwrap();
+        assert_eq!(MergedReport::after(None, answer(7, 8, vec![], vec![]), 0), None);
+        assert_eq!(MergedReport::after(Some(&known), answer(6, 8, vec![], vec![]), 0), None);
         let other_life = NodeReport { life: 6, ..answer(7, 8, vec![], vec![]) };
-        assert_eq!(Known::after(Some(&known), other_life, 0), None);
+        assert_eq!(MergedReport::after(Some(&known), other_life, 0), None);
     }
 }
