@@ -180,7 +180,7 @@ mod tests {
     }
 
     #[test]
-    fn a_name_that_is_not_known_is_answered_with_those_that_are() {
+    fn an_unknown_name_is_rejected_with_the_valid_names() {
         let error = "ANY".parse::<PatternType>().unwrap_err();
         assert_eq!(
             error.to_string(),
