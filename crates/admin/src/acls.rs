@@ -117,11 +117,11 @@ async fn record_all(
     acls: &[AclEntry],
     change: ResponseFuture<()>,
 ) -> Result<(), ApiError> {
-    let (answer, exact) = exact::collect(change).await;
-    let (answer, mut exact) = (answer.map_err(ApiError::from), BySubject::new(exact));
-    let result = answer.as_ref().err().map_or("ok", ApiError::code);
+    let (response, exact) = exact::collect(change).await;
+    let (response, mut exact) = (response.map_err(ApiError::from), BySubject::new(exact));
+    let result = response.as_ref().err().map_or("ok", ApiError::code);
     for (audit, entry) in audits.into_iter().zip(acls) {
         audit.end_exact(result, exact.take(Subject::Acl { binding: entry.clone().into() }));
     }
-    answer
+    response
 }

@@ -51,6 +51,6 @@ impl Api {
     /// # Errors
     /// The message cannot be read or answered; the text says why.
     pub async fn handle_peer(self, head: Bytes, body: Bytes) -> Result<Bytes, String> {
-        forward::answer(self.router, &head, body).await
+        forward::handle(self.router, &head, body).await
     }
 }

@@ -74,25 +74,25 @@ impl Audit {
     }
 
     /// Waits for the response and notes its result.
-    pub(super) async fn record<T>(self, answer: ResponseFuture<T>) -> Result<T, ApiError> {
-        self.note(answer, |_, _| {}).await
+    pub(super) async fn record<T>(self, response: ResponseFuture<T>) -> Result<T, ApiError> {
+        self.note(response, |_, _| {}).await
     }
 
     /// Like [`Self::record`], for a change that starts an operation; notes the operation's id.
     pub(super) async fn record_operation(
         self,
-        answer: ResponseFuture<OperationView>,
+        response: ResponseFuture<OperationView>,
     ) -> Result<OperationView, ApiError> {
-        self.note(answer, |note, operation| note.starts(operation.operation_id)).await
+        self.note(response, |note, operation| note.starts(operation.operation_id)).await
     }
 
     /// Like [`Self::record`], for a change of values that are not in the metadata; notes these values.
     pub(super) async fn record_values<T>(
         self,
-        answer: ResponseFuture<T>,
+        response: ResponseFuture<T>,
         values: impl FnOnce(&T) -> Vec<ChangedValue>,
     ) -> Result<T, ApiError> {
-        self.note(answer, |note, answer| note.changes(values(answer))).await
+        self.note(response, |note, response| note.changes(values(response))).await
     }
 
     /// Names the values that this change sets. Other values may change at the same time for another reason.
@@ -103,19 +103,19 @@ impl Audit {
 
     async fn note<T>(
         mut self,
-        answer: ResponseFuture<T>,
-        tell: impl FnOnce(&mut Note, &T),
+        response: ResponseFuture<T>,
+        annotate: impl FnOnce(&mut Note, &T),
     ) -> Result<T, ApiError> {
-        let ((answer, mut exact), hazards) = destructive::collect(exact::collect(answer)).await;
+        let ((response, mut exact), hazards) = destructive::collect(exact::collect(response)).await;
         self.0.add_hazards(hazards);
-        let answer = answer.map_err(ApiError::from);
-        if let Ok(answer) = &answer {
-            tell(&mut self.0, answer);
+        let response = response.map_err(ApiError::from);
+        if let Ok(response) = &response {
+            annotate(&mut self.0, response);
         }
         // A change of several objects cannot be undone by the values of one.
         let exact = exact.pop().filter(|_| exact.is_empty());
-        self.end_exact(answer.as_ref().err().map_or("ok", ApiError::code), exact);
-        answer
+        self.end_exact(response.as_ref().err().map_or("ok", ApiError::code), exact);
+        response
     }
 }
 
@@ -176,7 +176,7 @@ async fn audit(
     let gathered = gather::<AuditLogWithHazards>(&*backend, Call::new(&method, &uri)).await;
     let fits = move |entry: &Entry| matches!(entry, Entry::Change(change) if wanted.matches(change));
     let recalled = backend.recall(chronik_history::Wanted { since_ms, limit, fits: Box::new(fits) }).await;
-    let waiting = gathered.answers.into_iter().flat_map(|(_, log)| log.entries);
+    let waiting = gathered.responses.into_iter().flat_map(|(_, log)| log.entries);
     let recorded = recalled.entries.into_iter().filter_map(with_hazards);
     let mut entries = newest_first(recorded.chain(waiting));
     entries.truncate(limit);

@@ -46,7 +46,7 @@ async fn debug_bundle_of(
     // The other node is asked for its own bundle, a route that every version has.
     let own = Call::new(&Method::GET, &Uri::from_static(DEBUG_BUNDLE));
     match forward::to_node(&*backend.0, &id, own).await? {
-        Some(answer) => Ok(answer),
+        Some(response) => Ok(response),
         None => Ok(debug_bundle(backend, refused).await.into_response()),
     }
 }

@@ -87,9 +87,9 @@ async fn cancel_operation(
 }
 
 /// Returns 202 for an operation that continues after the response, 200 for a dry run.
-fn started(dry_run: bool, answer: Result<OperationView, ApiError>) -> Result<Response, ApiError> {
+fn started(dry_run: bool, response: Result<OperationView, ApiError>) -> Result<Response, ApiError> {
     let status = if dry_run { StatusCode::OK } else { StatusCode::ACCEPTED };
-    Ok((status, Json(answer?)).into_response())
+    Ok((status, Json(response?)).into_response())
 }
 
 async fn operations(State(backend): Backend) -> Result<Json<Operations>, ApiError> {

@@ -25,6 +25,6 @@ async fn node_config(
     method: Method,
     uri: Uri,
 ) -> Result<Response, ApiError> {
-    let answer = forward::to_node(&*backend, &id, Call::new(&method, &uri)).await?;
-    Ok(answer.unwrap_or_else(|| Json(backend.config()).into_response()))
+    let response = forward::to_node(&*backend, &id, Call::new(&method, &uri)).await?;
+    Ok(response.unwrap_or_else(|| Json(backend.config()).into_response()))
 }

@@ -179,7 +179,7 @@ async fn list_connections(
     let mut connections: Vec<_> =
         backend.connections().iter().filter_map(|stats| filter.select(me, stats)).collect();
     let mut total = connections.len() as u64;
-    for (_, of_node) in gathered.answers {
+    for (_, of_node) in gathered.responses {
         total = total.saturating_add(of_node.total);
         connections.extend(of_node.connections);
     }

@@ -47,7 +47,7 @@ const PATIENCE: Duration = Duration::from_secs(10);
 /// Longest wait for each node when all are asked, because one slow node delays the responses of all others.
 const GATHERING: Duration = Duration::from_secs(2);
 /// Largest answer of another node, in bytes.
-const MAX_ANSWER: usize = 16 * 1024 * 1024;
+const MAX_RESPONSE_BYTES: usize = 16 * 1024 * 1024;
 
 /// What the admin API needs to reach the other nodes.
 pub trait Neighbours: Send + Sync + 'static {
@@ -105,7 +105,7 @@ pub(super) struct Forwarded(pub Principal);
 /// Forwards a request to another node, on behalf of the same caller. Problems: `wrong_node` (503) if the
 /// request has already been forwarded once, `node_unreachable` (503) if the node does not respond.
 pub(super) async fn to(backend: &dyn AdminBackend, node: i32, call: Call) -> Result<Response, ApiError> {
-    let reply = ask(backend, node, call, PATIENCE).await?;
+    let reply = call_node(backend, node, call, PATIENCE).await?;
     let status = StatusCode::from_u16(reply.status).unwrap_or(StatusCode::BAD_GATEWAY);
     let mut response = (status, reply.body).into_response();
     for (name, value) in reply.headers {
@@ -142,7 +142,7 @@ pub(super) async fn to_node(
 /// The responses of several nodes.
 pub(super) struct Gathered<T> {
     /// Sorted by node id.
-    pub answers: Vec<(i32, T)>,
+    pub responses: Vec<(i32, T)>,
     /// Members that are dead, did not respond in time, or answered with a problem.
     pub missing: Vec<i32>,
 }
@@ -150,22 +150,22 @@ pub(super) struct Gathered<T> {
 /// Sends the same request to all other members. A forwarded request is not sent on, because the node that
 /// forwarded it contacts all members itself.
 pub(super) async fn gather<T: DeserializeOwned>(backend: &dyn AdminBackend, call: Call) -> Gathered<T> {
-    let mut gathered = Gathered { answers: Vec::new(), missing: Vec::new() };
+    let mut gathered = Gathered { responses: Vec::new(), missing: Vec::new() };
     if is_forwarded() {
         return gathered;
     }
     let others = backend.members_alive().into_iter().filter(|(node, _)| *node != backend.node_id());
-    let asked = others.map(|(node, alive)| {
+    let calls = others.map(|(node, alive)| {
         let call = call.clone();
         async move {
-            let reply = if alive { ask(backend, node, call, GATHERING).await.ok() } else { None };
+            let reply = if alive { call_node(backend, node, call, GATHERING).await.ok() } else { None };
             let reply = reply.filter(|reply| reply.status == 200);
             (node, reply.and_then(|reply| serde_json::from_str(&reply.body).ok()))
         }
     });
-    for (node, answer) in join_all(asked).await {
-        match answer {
-            Some(answer) => gathered.answers.push((node, answer)),
+    for (node, response) in join_all(calls).await {
+        match response {
+            Some(response) => gathered.responses.push((node, response)),
             None => gathered.missing.push(node),
         }
     }
@@ -177,7 +177,7 @@ pub(super) fn is_forwarded() -> bool {
     caller::current().is_some_and(|caller| caller.forwarded)
 }
 
-async fn ask(
+async fn call_node(
     backend: &dyn AdminBackend,
     node: i32,
     call: Call,
@@ -193,11 +193,11 @@ async fn ask(
     let head = Head { method: call.method, path: call.path_and_query, principal: caller.principal };
     let head =
         serde_json::to_vec(&head).map_err(|error| unavailable("node_unreachable", error.to_string()))?;
-    let answer = match timeout(patience, backend.pass_on(node, head.into(), call.body)).await {
-        Ok(answer) => answer,
+    let response = match timeout(patience, backend.pass_on(node, head.into(), call.body)).await {
+        Ok(response) => response,
         Err(_) => Err(format!("it did not respond within {patience:?}")),
     };
-    answer.and_then(|bytes| serde_json::from_slice(&bytes).map_err(|error| error.to_string())).map_err(
+    response.and_then(|bytes| serde_json::from_slice(&bytes).map_err(|error| error.to_string())).map_err(
         |why| unavailable("node_unreachable", format!("node {node} must handle this request: {why}")),
     )
 }
@@ -208,7 +208,7 @@ fn unavailable(code: &str, detail: String) -> ApiError {
 }
 
 /// Answers a forwarded request with this node's own handlers.
-pub(super) async fn answer(router: Router, head: &[u8], body: Bytes) -> Result<Bytes, String> {
+pub(super) async fn handle(router: Router, head: &[u8], body: Bytes) -> Result<Bytes, String> {
     let head: Head = serde_json::from_slice(head).map_err(|error| error.to_string())?;
     if body.len() > MAX_BODY {
         return Err(format!("the body is larger than {MAX_BODY} bytes"));
@@ -221,8 +221,8 @@ pub(super) async fn answer(router: Router, head: &[u8], body: Bytes) -> Result<B
     request.extensions_mut().insert(Forwarded(head.principal));
     let Ok(response) = TowerToHyperService::new(router).call(request).await;
     let (parts, body) = response.into_parts();
-    let body = to_bytes(body, MAX_ANSWER).await;
-    let body = body.map_err(|_| format!("the response is larger than {MAX_ANSWER} bytes"))?;
+    let body = to_bytes(body, MAX_RESPONSE_BYTES).await;
+    let body = body.map_err(|_| format!("the response is larger than {MAX_RESPONSE_BYTES} bytes"))?;
     let text = |name: HeaderName| {
         let value = parts.headers.get(&name)?.to_str().ok()?.to_owned();
         Some((name.to_string(), value))

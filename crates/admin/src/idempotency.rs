@@ -7,7 +7,7 @@
 //! response with a secret is not kept either: a repeated request gets the substitute that the handler
 //! provided ([`Repeated`]).
 //!
-//! Must never: run two requests under one key at a time, or grow beyond [`MAX_ANSWERS`] answers.
+//! Must never: run two requests under one key at a time, or grow beyond [`MAX_RESPONSES`] answers.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -35,9 +35,9 @@ const MAX_KEY: usize = 200;
 /// How long a response is remembered.
 const REMEMBERED_FOR: Duration = Duration::from_mins(10);
 /// Answers remembered at one time.
-const MAX_ANSWERS: usize = 500;
+const MAX_RESPONSES: usize = 500;
 /// Largest answer that is remembered, in bytes.
-const MAX_ANSWER: usize = 64 * 1024;
+const MAX_RESPONSE_BYTES: usize = 64 * 1024;
 
 /// The API key's id, and the `Idempotency-Key` of the request.
 type Name = (String, String);
@@ -65,17 +65,17 @@ pub(super) struct Repeated(pub Problem);
 
 /// The kept responses. Pure: the caller provides the time.
 #[derive(Default)]
-pub(super) struct Answers(HashMap<Name, Entry>);
+pub(super) struct ResponseCache(HashMap<Name, Entry>);
 
 struct Entry {
     fingerprint: Fingerprint,
     since: Instant,
     /// `None` while the first request runs.
-    answer: Option<KeptResponse>,
+    response: Option<KeptResponse>,
 }
 
 /// The state of an `Idempotency-Key`.
-enum Known {
+enum KeyState {
     /// It was not in use. The request is registered as running.
     New,
     Running,
@@ -84,30 +84,30 @@ enum Known {
     Other,
 }
 
-impl Answers {
-    fn begin(&mut self, name: &Name, fingerprint: Fingerprint, now: Instant) -> Known {
+impl ResponseCache {
+    fn begin(&mut self, name: &Name, fingerprint: Fingerprint, now: Instant) -> KeyState {
         let fresh = |entry: &Entry| {
-            entry.answer.is_none() || now.saturating_duration_since(entry.since) < REMEMBERED_FOR
+            entry.response.is_none() || now.saturating_duration_since(entry.since) < REMEMBERED_FOR
         };
         match self.0.get(name).filter(|entry| fresh(entry)) {
-            Some(entry) if entry.fingerprint != fingerprint => return Known::Other,
-            Some(Entry { answer: Some(answer), .. }) => return Known::Completed(answer.clone()),
-            Some(_) => return Known::Running,
+            Some(entry) if entry.fingerprint != fingerprint => return KeyState::Other,
+            Some(Entry { response: Some(response), .. }) => return KeyState::Completed(response.clone()),
+            Some(_) => return KeyState::Running,
             None => {}
         }
-        if self.0.len() >= MAX_ANSWERS {
+        if self.0.len() >= MAX_RESPONSES {
             self.0.retain(|_, entry| fresh(entry));
             self.forget_oldest();
         }
-        self.0.insert(name.clone(), Entry { fingerprint, since: now, answer: None });
-        Known::New
+        self.0.insert(name.clone(), Entry { fingerprint, since: now, response: None });
+        KeyState::New
     }
 
     /// Forgets the oldest answers. Running requests are kept; the limit on connections bounds their number.
     fn forget_oldest(&mut self) {
-        while self.0.len() >= MAX_ANSWERS {
-            let answered = self.0.iter().filter(|(_, entry)| entry.answer.is_some());
-            let Some(oldest) = answered.min_by_key(|(_, entry)| entry.since).map(|(name, _)| name.clone())
+        while self.0.len() >= MAX_RESPONSES {
+            let completed = self.0.iter().filter(|(_, entry)| entry.response.is_some());
+            let Some(oldest) = completed.min_by_key(|(_, entry)| entry.since).map(|(name, _)| name.clone())
             else {
                 return;
             };
@@ -116,11 +116,11 @@ impl Answers {
     }
 
     /// Ends a running request. `None`: no response is kept, and the request may be repeated.
-    fn end(&mut self, name: &Name, answer: Option<KeptResponse>, now: Instant) {
-        match (answer, self.0.get_mut(name)) {
-            (Some(answer), Some(entry)) => {
+    fn end(&mut self, name: &Name, response: Option<KeptResponse>, now: Instant) {
+        match (response, self.0.get_mut(name)) {
+            (Some(response), Some(entry)) => {
                 entry.since = now;
-                entry.answer = Some(answer);
+                entry.response = Some(response);
             }
             _ => drop(self.0.remove(name)),
         }
@@ -129,30 +129,30 @@ impl Answers {
 
 /// A running request. Dropping it ends the request, even if the caller disconnects first.
 struct Running {
-    answers: Arc<Mutex<Answers>>,
+    responses: Arc<Mutex<ResponseCache>>,
     name: Name,
-    answer: Option<KeptResponse>,
+    response: Option<KeptResponse>,
 }
 
 impl Drop for Running {
     fn drop(&mut self) {
-        self.answers.lock().end(&self.name, self.answer.take(), Instant::now());
+        self.responses.lock().end(&self.name, self.response.take(), Instant::now());
     }
 }
 
 /// Middleware that runs a change only once per key. Requests without a key, and those that only read, pass.
 pub(super) async fn once(
-    State(answers): State<Arc<Mutex<Answers>>>,
+    State(responses): State<Arc<Mutex<ResponseCache>>>,
     request: Request,
     next: Next,
 ) -> Response {
-    let asks = [Method::GET, Method::HEAD].contains(request.method()) || only_reads(request.uri().path());
-    let key = request.headers().get(IDEMPOTENCY_KEY).filter(|_| !asks).cloned();
+    let is_read = [Method::GET, Method::HEAD].contains(request.method()) || only_reads(request.uri().path());
+    let key = request.headers().get(IDEMPOTENCY_KEY).filter(|_| !is_read).cloned();
     match (key, request.extensions().get::<Principal>().cloned()) {
         (Some(key), Some(principal)) => match key.to_str() {
             Ok(key) if (1..=MAX_KEY).contains(&key.len()) => {
                 let name = (principal.key_id, key.to_owned());
-                run(answers, name, request, next).await.unwrap_or_else(IntoResponse::into_response)
+                run(responses, name, request, next).await.unwrap_or_else(IntoResponse::into_response)
             }
             _ => {
                 let detail = format!("an Idempotency-Key is 1 to {MAX_KEY} characters of printable ASCII");
@@ -165,7 +165,7 @@ pub(super) async fn once(
 }
 
 async fn run(
-    answers: Arc<Mutex<Answers>>,
+    responses: Arc<Mutex<ResponseCache>>,
     name: Name,
     request: Request,
     next: Next,
@@ -176,17 +176,17 @@ async fn run(
         ApiError::invalid_request(StatusCode::PAYLOAD_TOO_LARGE, detail, "send a smaller body")
     })?;
     let fingerprint = fingerprint(&parts.method, &parts.uri.to_string(), &body);
-    let known = answers.lock().begin(&name, fingerprint, Instant::now());
+    let known = responses.lock().begin(&name, fingerprint, Instant::now());
     match known {
-        Known::New => {}
-        Known::Completed(answer) => return Ok(answer.into_response()),
-        Known::Running => {
+        KeyState::New => {}
+        KeyState::Completed(kept) => return Ok(kept.into_response()),
+        KeyState::Running => {
             return Err(conflict(
                 "idempotency_key_running",
                 "the first request with this key is still in progress",
             ));
         }
-        Known::Other => {
+        KeyState::Other => {
             let detail = "this Idempotency-Key was already used for a different request";
             let hint = "generate a new key for each request; reuse a key only with the same path and body";
             return Err(
@@ -194,16 +194,16 @@ async fn run(
             );
         }
     }
-    let mut running = Running { answers, name, answer: None };
+    let mut running = Running { responses, name, response: None };
     let mut response = next.run(Request::from_parts(parts, Body::from(body))).await;
     if let Some(Repeated(problem)) = response.extensions_mut().remove() {
-        running.answer = Some(read(ApiError::from(problem).into_response()).await);
+        running.response = Some(read(ApiError::from(problem).into_response()).await);
         return Ok(response);
     }
-    let answer = read(response).await;
-    let ask_again = answer.status.is_server_error() || answer.status == StatusCode::TOO_MANY_REQUESTS;
-    running.answer = (!ask_again && answer.body.len() <= MAX_ANSWER).then(|| answer.clone());
-    Ok(answer.into_response())
+    let kept = read(response).await;
+    let is_retriable = kept.status.is_server_error() || kept.status == StatusCode::TOO_MANY_REQUESTS;
+    running.response = (!is_retriable && kept.body.len() <= MAX_RESPONSE_BYTES).then(|| kept.clone());
+    Ok(kept.into_response())
 }
 
 async fn read(response: Response) -> KeptResponse {
@@ -230,7 +230,7 @@ mod tests {
     }
 
     #[expect(clippy::unnecessary_wraps, reason = "as the store takes it")]
-    fn answer() -> Option<KeptResponse> {
+    fn kept_response() -> Option<KeptResponse> {
         Some(KeptResponse {
             status: StatusCode::OK,
             headers: HeaderMap::new(),
@@ -238,42 +238,43 @@ mod tests {
         })
     }
 
-    fn told(known: &Known) -> &'static str {
+    fn state_name(known: &KeyState) -> &'static str {
         match known {
-            Known::New => "new",
-            Known::Running => "running",
-            Known::Completed(_) => "answered",
-            Known::Other => "other",
+            KeyState::New => "new",
+            KeyState::Running => "running",
+            KeyState::Completed(_) => "answered",
+            KeyState::Other => "other",
         }
     }
 
     #[test]
-    fn an_answer_is_given_again_for_ten_minutes_to_the_same_request_only() {
+    fn a_response_is_repeated_for_ten_minutes_to_the_same_request_only() {
         let start = Instant::now();
-        let mut answers = Answers::default();
-        let begin = |answers: &mut Answers, n: &Name, f, at| told(&answers.begin(n, [f; 32], at));
-        assert_eq!(begin(&mut answers, &name("a"), 1, start), "new");
-        assert_eq!(begin(&mut answers, &name("a"), 1, start + 2 * REMEMBERED_FOR), "running");
-        answers.end(&name("a"), answer(), start);
-        assert_eq!(begin(&mut answers, &name("a"), 1, start), "answered");
-        assert_eq!(begin(&mut answers, &name("a"), 2, start), "other");
-        assert_eq!(begin(&mut answers, &("k2".into(), "a".into()), 2, start), "new");
-        assert_eq!(begin(&mut answers, &name("a"), 2, start + REMEMBERED_FOR), "new");
-        answers.end(&name("a"), None, start);
-        assert_eq!(begin(&mut answers, &name("a"), 3, start), "new");
+        let mut responses = ResponseCache::default();
+        let begin =
+            |responses: &mut ResponseCache, n: &Name, f, at| state_name(&responses.begin(n, [f; 32], at));
+        assert_eq!(begin(&mut responses, &name("a"), 1, start), "new");
+        assert_eq!(begin(&mut responses, &name("a"), 1, start + 2 * REMEMBERED_FOR), "running");
+        responses.end(&name("a"), kept_response(), start);
+        assert_eq!(begin(&mut responses, &name("a"), 1, start), "answered");
+        assert_eq!(begin(&mut responses, &name("a"), 2, start), "other");
+        assert_eq!(begin(&mut responses, &("k2".into(), "a".into()), 2, start), "new");
+        assert_eq!(begin(&mut responses, &name("a"), 2, start + REMEMBERED_FOR), "new");
+        responses.end(&name("a"), None, start);
+        assert_eq!(begin(&mut responses, &name("a"), 3, start), "new");
     }
 
     #[test]
-    fn the_oldest_answers_are_forgotten_first() {
+    fn the_oldest_responses_are_forgotten_first() {
         let start = Instant::now();
-        let mut answers = Answers::default();
-        for n in 0..=MAX_ANSWERS {
+        let mut responses = ResponseCache::default();
+        for n in 0..=MAX_RESPONSES {
             let at = start + Duration::from_millis(n as u64);
-            answers.begin(&name(&n.to_string()), [0; 32], at);
-            answers.end(&name(&n.to_string()), answer(), at);
+            responses.begin(&name(&n.to_string()), [0; 32], at);
+            responses.end(&name(&n.to_string()), kept_response(), at);
         }
-        assert_eq!(answers.0.len(), MAX_ANSWERS);
-        assert_eq!(told(&answers.begin(&name("0"), [0; 32], start)), "new");
-        assert_eq!(told(&answers.begin(&name("2"), [0; 32], start)), "answered");
+        assert_eq!(responses.0.len(), MAX_RESPONSES);
+        assert_eq!(state_name(&responses.begin(&name("0"), [0; 32], start)), "new");
+        assert_eq!(state_name(&responses.begin(&name("2"), [0; 32], start)), "answered");
     }
 }

@@ -196,7 +196,7 @@ async fn revoke_key(
 ) -> Result<Response, ApiError> {
     let (request, dry_run) = dry_run::read::<RevokeKeyRequest>(body).await?;
     let audit = Audit::new("key.revoke", format!("key {id}"), dry_run, request.reason.as_ref());
-    let answer = async move {
+    let response = async move {
         let first = || backend.first_key().valid().map(|_| first_view());
         let key = if id == BOOTSTRAP { first() } else { backend.key(&id).map(|key| key.view) };
         let Some(key) = key else {
@@ -211,7 +211,7 @@ async fn revoke_key(
         }
         Ok(key)
     };
-    Ok(dry_run::respond(dry_run, Json(audit.record(Box::pin(answer)).await?)))
+    Ok(dry_run::respond(dry_run, Json(audit.record(Box::pin(response)).await?)))
 }
 
 /// Returns the reason why a key cannot be revoked, if there is one.

@@ -66,7 +66,7 @@ async fn alter_quota(State(backend): Backend, body: Body) -> Result<Response, Ap
 async fn delete_quota(State(backend): Backend, body: Body) -> Result<Response, ApiError> {
     let (DeleteQuotaRequest { entity, reason }, dry_run) = dry_run::read(body).await?;
     let audit = Audit::new("quota.delete", quota_entity_text(&entity), dry_run, reason.as_ref());
-    let answer = async move {
+    let response = async move {
         // An empty change returns the present quota, in whichever way the entity is written: an address has several
         // forms.
         let quota = backend.alter_quota(entity.clone(), BTreeMap::new()).await?;
@@ -79,7 +79,7 @@ async fn delete_quota(State(backend): Backend, body: Body) -> Result<Response, A
         }
         Ok(quota)
     };
-    Ok(dry_run::respond(dry_run, Json(audit.record(Box::pin(answer)).await?)))
+    Ok(dry_run::respond(dry_run, Json(audit.record(Box::pin(response)).await?)))
 }
 
 fn unknown(entity: &QuotaEntity) -> Problem {

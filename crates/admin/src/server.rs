@@ -78,10 +78,10 @@ pub(super) async fn serve_within(
             }
         }
         let handle = unauthenticated.register(peer.ip());
-        let answered = serve_one(stream, peer.ip(), handle.clone(), tls.clone(), router.clone(), limits);
+        let serving = serve_one(stream, peer.ip(), handle.clone(), tls.clone(), router.clone(), limits);
         connections.spawn(async move {
             tokio::select! {
-                () = answered => {}
+                () = serving => {}
                 () = handle.evicted() => tracing::debug!(%peer, "closed an admin API connection to admit a new one"),
             }
         });
@@ -107,15 +107,15 @@ async fn serve_one(
     router: Router,
     limits: Limits,
 ) {
-    let Some(tls) = tls else { return answer(stream, peer, handle, router, limits).await };
+    let Some(tls) = tls else { return respond(stream, peer, handle, router, limits).await };
     match timeout(limits.head, tls.accept(stream)).await {
-        Ok(Ok(stream)) => answer(stream, peer, handle, router, limits).await,
+        Ok(Ok(stream)) => respond(stream, peer, handle, router, limits).await,
         Ok(Err(error)) => tracing::debug!(%peer, %error, "TLS handshake with an admin API client failed"),
         Err(_) => tracing::debug!(%peer, "TLS handshake with an admin API client timed out"),
     }
 }
 
-async fn answer(
+async fn respond(
     stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
     peer: IpAddr,
     handle: Arc<ConnectionHandle>,

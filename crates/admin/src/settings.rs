@@ -52,7 +52,7 @@ async fn alter_settings(
     // The response has the exact values, so other changes of the same node are left out of the entry.
     let audit = audit.sets(Vec::new());
     audit
-        .record_values(backend.alter_settings(request), |answer| answer.altered.changes.clone())
+        .record_values(backend.alter_settings(request), |response| response.altered.changes.clone())
         .await
         .map(Json)
 }

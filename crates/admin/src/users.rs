@@ -67,7 +67,7 @@ async fn list_users(State(backend): Backend) -> Json<Users> {
 async fn create_user(State(backend): Backend, body: Body) -> Result<Response, ApiError> {
     let (CreateUserRequest { name, password, reason }, dry_run) = dry_run::read(body).await?;
     let audit = Audit::new("user.create", format!("user {name}"), dry_run, reason.as_ref());
-    let answer = async move {
+    let response = async move {
         if is_known(&*backend, &name) {
             let hint = "choose another name, or change the password: chronikctl user password";
             return Err(Problem::new(
@@ -80,7 +80,7 @@ async fn create_user(State(backend): Backend, body: Body) -> Result<Response, Ap
         }
         set_password(&*backend, name, password, Duration::ZERO, dry_run).await
     };
-    let new = audit.record(Box::pin(answer)).await?;
+    let new = audit.record(Box::pin(response)).await?;
     Ok(dry_run::respond(dry_run, (StatusCode::CREATED, Extension(shown_once(&new.name)), Json(new))))
 }
 
@@ -91,21 +91,21 @@ async fn change_password(
 ) -> Result<Response, ApiError> {
     let (SetPasswordRequest { password, keep_old_ms, reason }, dry_run) = dry_run::read(body).await?;
     let audit = Audit::new("user.password", format!("user {name}"), dry_run, reason.as_ref());
-    let answer = async move {
+    let response = async move {
         if !is_known(&*backend, &name) {
             return Err(unknown(&name));
         }
         let keep_old = Duration::from_millis(keep_old_ms.unwrap_or_default());
         set_password(&*backend, name, password, keep_old, dry_run).await
     };
-    let new = audit.record(Box::pin(answer)).await?;
+    let new = audit.record(Box::pin(response)).await?;
     Ok(dry_run::respond(dry_run, (Extension(shown_once(&new.name)), Json(new))))
 }
 
 async fn delete_user(State(backend): Backend, Name(name): Name, body: Body) -> Result<Response, ApiError> {
     let (request, dry_run) = dry_run::read::<DeleteUserRequest>(body).await?;
     let audit = Audit::new("user.delete", format!("user {name}"), dry_run, request.reason.as_ref());
-    let answer = async move {
+    let response = async move {
         let known = backend.known_users().into_iter().find(|user| user.name == name);
         let user = known.ok_or_else(|| unknown(&name))?;
         if !dry_run {
@@ -113,7 +113,7 @@ async fn delete_user(State(backend): Backend, Name(name): Name, body: Body) -> R
         }
         Ok(user)
     };
-    Ok(dry_run::respond(dry_run, Json(audit.record(Box::pin(answer)).await?)))
+    Ok(dry_run::respond(dry_run, Json(audit.record(Box::pin(response)).await?)))
 }
 
 /// The response to a repeated request: a password that was drawn is not kept for that.

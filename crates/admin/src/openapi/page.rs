@@ -25,11 +25,11 @@ pub(super) fn page(document: &Value) -> String {
     )
 }
 
-type Found<'a> = (&'a str, &'a str, &'a Value);
+type OperationEntry<'a> = (&'a str, &'a str, &'a Value);
 
 /// The operations of each tag, in the order of their paths.
-fn by_tag(document: &Value) -> Vec<(&str, Vec<Found<'_>>)> {
-    let mut tags: Vec<(&str, Vec<Found<'_>>)> = Vec::new();
+fn by_tag(document: &Value) -> Vec<(&str, Vec<OperationEntry<'_>>)> {
+    let mut tags: Vec<(&str, Vec<OperationEntry<'_>>)> = Vec::new();
     for (path, methods) in document["paths"].as_object().into_iter().flatten() {
         for (method, operation) in methods.as_object().into_iter().flatten() {
             let tag = operation["tags"][0].as_str().unwrap_or_default();
@@ -57,8 +57,8 @@ fn route(path: &str, method: &str, operation: &Value) -> String {
         .collect();
     let request = &operation["requestBody"]["content"]["application/json"];
     let takes = link("Takes", &request["schema"]["$ref"]);
-    let answers = operation["responses"].as_object().into_iter().flatten();
-    let answers: Vec<String> = answers
+    let responses = operation["responses"].as_object().into_iter().flatten();
+    let responses: Vec<String> = responses
         .map(|(status, it)| {
             let content = it["content"].as_object().and_then(|content| content.iter().next());
             let (media, schema) =
@@ -66,12 +66,12 @@ fn route(path: &str, method: &str, operation: &Value) -> String {
             format!("<li>{status} <small>{media}</small>{}</li>", link("", schema))
         })
         .collect();
-    let (parameters, answers) = (parameters.concat(), answers.concat());
+    let (parameters, responses) = (parameters.concat(), responses.concat());
     let example = escaped(&curl(path, method, operation["x-role"].is_string(), &request["example"]));
     let (method, path, summary) = (method.to_uppercase(), escaped(path), text(&operation["summary"]));
     format!(
         "<details><summary><b>{method}</b> <code>{path}</code> {summary} <small>{role}</small></summary>\
-         <ul>{parameters}</ul>{takes}<p>Answers</p><ul>{answers}</ul><pre>{example}</pre></details>"
+         <ul>{parameters}</ul>{takes}<p>Answers</p><ul>{responses}</ul><pre>{example}</pre></details>"
     )
 }
 

@@ -97,9 +97,9 @@ impl QuotaStore for FakeNode {
             let quota = known.unwrap_or(QuotaView { entity, limits: BTreeMap::new() });
             return Box::pin(std::future::ready(Ok(quota)));
         }
-        let asked = format!("{}: {limits:?}", quota_entity_text(&entity));
+        let call = format!("{}: {limits:?}", quota_entity_text(&entity));
         let left = limits.into_iter().filter_map(|(name, limit)| Some((name, limit?))).collect();
-        self.changes(asked, true, QuotaView { entity, limits: left })
+        self.changes(call, true, QuotaView { entity, limits: left })
     }
 }
 
@@ -160,7 +160,7 @@ impl Served {
         neighbour
     }
 
-    async fn send(&self, method: &str, path: &str, key: &str, body: &str) -> Answered {
+    async fn send(&self, method: &str, path: &str, key: &str, body: &str) -> HttpResponse {
         let length = body.len();
         let head = format!(
             "{method} {path} HTTP/1.1\r\nhost: x\r\nx-api-key: {key}\r\ncontent-length: {length}\r\n\r\n"
@@ -170,9 +170,9 @@ impl Served {
 
     /// A new key of a role, with its secret.
     pub(super) async fn key_for(&self, role: &str) -> NewKey {
-        let answer = self.post("/admin/v1/keys", &format!(r#"{{"name": "n", "role": "{role}"}}"#)).await;
-        assert_eq!(answer.status, 201);
-        answer.json()
+        let response = self.post("/admin/v1/keys", &format!(r#"{{"name": "n", "role": "{role}"}}"#)).await;
+        assert_eq!(response.status, 201);
+        response.json()
     }
 }
 
@@ -192,11 +192,11 @@ async fn a_key_opens_what_its_role_allows_and_nothing_more() {
         .into_iter()
         .zip(statuses)
         {
-            let answer = served.send(method, path, &secret, "").await;
-            assert_eq!(answer.status, status, "{role}: {method} {path}");
+            let response = served.send(method, path, &secret, "").await;
+            assert_eq!(response.status, status, "{role}: {method} {path}");
             if status == 403 {
-                assert_eq!(answer.problem().code, "forbidden");
-                assert!(answer.problem().detail.starts_with("this request requires the role "));
+                assert_eq!(response.problem().code, "forbidden");
+                assert!(response.problem().detail.starts_with("this request requires the role "));
             }
         }
     }
@@ -257,12 +257,12 @@ async fn a_secret_is_shown_once_and_only_its_hash_is_kept() {
 #[tokio::test]
 async fn who_fails_too_often_has_to_wait_and_a_valid_key_never_does() {
     let served = served().await;
-    let mut answer = served.send("GET", "/admin/status", "wrong-key", "").await;
-    while answer.status == 401 {
-        answer = served.send("GET", "/admin/status", "wrong-key", "").await;
+    let mut response = served.send("GET", "/admin/status", "wrong-key", "").await;
+    while response.status == 401 {
+        response = served.send("GET", "/admin/status", "wrong-key", "").await;
     }
-    assert_eq!((answer.status, answer.problem().code.as_str()), (429, "too_many_failures"));
-    assert!(answer.head.contains("retry-after: 1"), "{}", answer.head);
+    assert_eq!((response.status, response.problem().code.as_str()), (429, "too_many_failures"));
+    assert!(response.head.contains("retry-after: 1"), "{}", response.head);
     assert_eq!(served.get("/admin/status").await.status, 200);
 }
 
@@ -298,7 +298,7 @@ async fn who_is_refused_is_counted_and_leaves_a_line_without_the_secret() {
 }
 
 #[tokio::test]
-async fn the_audit_log_tells_who_did_what() {
+async fn the_audit_log_records_who_did_what() {
     let served = served().await;
     let operator = served.key_for("operator").await;
     for body in [r#"{"node_id": 9, "reason": "its disk is full"}"#, r#"{"node_id": 9, "dry_run": true}"#] {
@@ -306,9 +306,9 @@ async fn the_audit_log_tells_who_did_what() {
     }
     served.send("POST", "/admin/rebalance", KEY, "").await;
     let log: AuditLog = served.get("/admin/v1/audit?limit=2").await.json();
-    let told: Vec<_> =
+    let entries: Vec<_> =
         log.entries.iter().map(|e| (e.key_id.as_str(), e.action.as_str(), e.result.as_str())).collect();
-    assert_eq!(told, [("bootstrap", "rebalance", "ok"), (&*operator.key.id, "remove-node", "unknown")]);
+    assert_eq!(entries, [("bootstrap", "rebalance", "ok"), (&*operator.key.id, "remove-node", "unknown")]);
     assert_eq!((log.entries[0].operation_id, log.entries[1].operation_id), (Some(7), None));
     assert_eq!((log.entries[1].dry_run, log.entries[1].reason.as_str()), (false, "its disk is full"));
     assert_eq!(log.missing_nodes, [0; 0], "what node 2 was asked for is in the cluster's memory");
@@ -339,8 +339,8 @@ async fn passed_on(served: &Served, to: i32, forwarded: bool, path: &str, body: 
     let body: serde_json::Value = serde_json::from_str(body).unwrap();
     let call = if body.is_null() { call } else { call.json(&body) };
     let node = served.node.clone();
-    let answer = async move { forward::to(&*node, to, call).await.into_response() };
-    let response = on_behalf(caller, answer).await;
+    let reply = async move { forward::to(&*node, to, call).await.into_response() };
+    let response = on_behalf(caller, reply).await;
     if let Some(node) = response.headers().get("x-chronik-served-by") {
         return (response.status().as_u16(), format!("by {}", node.to_str().unwrap()));
     }
@@ -350,16 +350,16 @@ async fn passed_on(served: &Served, to: i32, forwarded: bool, path: &str, body: 
 }
 
 #[tokio::test]
-async fn a_request_is_answered_by_the_node_that_must_act() {
+async fn a_request_is_handled_by_the_node_that_must_act() {
     let served = served().await;
     let rebalance = "/admin/rebalance";
     let unreachable = passed_on(&served, 2, false, rebalance, "null").await;
     assert_eq!(unreachable, (503, "node_unreachable".into()));
     let neighbour = served.with_neighbour();
-    let answer = passed_on(&served, 2, false, rebalance, r#"{"topics": ["orders"]}"#).await;
-    assert_eq!(answer, (202, "by 2".into()));
-    assert!(neighbour.asked.lock().unwrap()[0].contains(r#"topics: Some(["orders"])"#));
-    assert!(served.node.asked.lock().unwrap().is_empty());
+    let response = passed_on(&served, 2, false, rebalance, r#"{"topics": ["orders"]}"#).await;
+    assert_eq!(response, (202, "by 2".into()));
+    assert!(neighbour.calls.lock().unwrap()[0].contains(r#"topics: Some(["orders"])"#));
+    assert!(served.node.calls.lock().unwrap().is_empty());
     // The peer's own problems come back as they are; the caller's role counts there too.
     assert_eq!(passed_on(&served, 2, false, "/admin/v1/operations/9/cancel", "null").await.0, 404);
     assert_eq!(passed_on(&served, 2, false, "/admin/v1/keys", "null").await.0, 403);
@@ -371,9 +371,9 @@ async fn the_configuration_is_that_of_the_node_in_the_path() {
     let served = served().await;
     let _neighbour = served.with_neighbour();
     for (id, served_by) in [(1, "x-chronik-served-by: 1"), (2, "x-chronik-served-by: 2")] {
-        let answer = served.get(&format!("/admin/v1/nodes/{id}/config")).await;
-        assert_eq!((answer.status, answer.json::<ConfigView>().node_id), (200, id));
-        assert!(answer.head.contains(served_by), "{}", answer.head);
+        let response = served.get(&format!("/admin/v1/nodes/{id}/config")).await;
+        assert_eq!((response.status, response.json::<ConfigView>().node_id), (200, id));
+        assert!(response.head.contains(served_by), "{}", response.head);
     }
     let unknown = served.get("/admin/v1/nodes/9/config").await.problem();
     assert_eq!((unknown.status, unknown.code.as_str()), (404, "unknown_node"));
@@ -385,15 +385,15 @@ async fn a_debug_bundle_holds_what_helps_and_no_secret() {
     let served = served().await;
     let NewKey { key, secret } = served.key_for("admin").await;
     let hash = served.node.key(&key.id).unwrap().hash;
-    let answer = served.send("GET", "/admin/v1/debug/bundle", &secret, "").await;
-    assert_eq!(answer.status, 200);
-    let bundle: DebugBundle = answer.json();
+    let response = served.send("GET", "/admin/v1/debug/bundle", &secret, "").await;
+    assert_eq!(response.status, 200);
+    let bundle: DebugBundle = response.json();
     assert_eq!((bundle.node_id, bundle.audit.len(), bundle.problems.len()), (1, 1, 0));
     assert!(bundle.metrics.contains("chronik_cluster_nodes 3"));
     assert!(bundle.storage.is_some() && bundle.operations.is_some());
     assert_eq!(bundle.log, ["INFO serving"]);
     for secret in [KEY, secret.split_once('.').unwrap().1, &hash] {
-        assert!(!answer.body.contains(secret));
+        assert!(!response.body.contains(secret));
     }
 }
 
@@ -404,8 +404,8 @@ async fn the_debug_bundle_of_another_node_is_had_through_this_one_by_an_admin() 
     assert_eq!((down.status, down.problem().code.as_str()), (503, "node_unreachable"));
     served.with_neighbour();
     for node in [1, 2] {
-        let answer = served.get(&format!("/admin/v1/debug/bundle/{node}")).await;
-        assert_eq!((answer.status, answer.json::<DebugBundle>().node_id), (200, node));
+        let response = served.get(&format!("/admin/v1/debug/bundle/{node}")).await;
+        assert_eq!((response.status, response.json::<DebugBundle>().node_id), (200, node));
     }
     assert_eq!(served.get("/admin/v1/debug/bundle/9").await.problem().code, "unknown_node");
     let NewKey { secret, .. } = served.key_for("operator").await;
@@ -426,13 +426,13 @@ async fn a_write_that_is_repeated_under_its_key_is_done_once() {
     let first = send("a", "{}").await;
     let again = send("a", "{}").await;
     assert_eq!((first.status, &first.body), (202, &again.body));
-    assert_eq!((again.status, served.node.asked.lock().unwrap().len()), (202, 1));
+    assert_eq!((again.status, served.node.calls.lock().unwrap().len()), (202, 1));
     assert!(again.head.contains("content-type: application/json"), "{}", again.head);
     let reused = send("a", r#"{"dry_run": true}"#).await;
     assert_eq!((reused.status, reused.problem().code.as_str()), (422, "idempotency_key_reused"));
     assert_eq!(send("b", "{}").await.status, 202);
     assert_eq!(send(&"k".repeat(201), "{}").await.status, 400);
-    assert_eq!(served.node.asked.lock().unwrap().len(), 2);
+    assert_eq!(served.node.calls.lock().unwrap().len(), 2);
 }
 
 #[tokio::test]
@@ -441,7 +441,7 @@ async fn a_new_secret_is_not_remembered_for_who_repeats_the_request() {
     let body = r#"{"name": "n", "role": "read"}"#;
     let length = body.len().to_string();
     let headers = [("x-api-key", KEY), ("idempotency-key", "a"), ("content-length", &length)];
-    let create = async || served.ask_with("POST", "/admin/v1/keys", &headers, body).await;
+    let create = async || served.request_with("POST", "/admin/v1/keys", &headers, body).await;
     let first = create().await;
     assert_eq!(first.status, 201);
     let NewKey { key, secret } = first.json();
@@ -456,8 +456,8 @@ async fn a_new_secret_is_not_remembered_for_who_repeats_the_request() {
 async fn nothing_from_the_network_passes_for_a_forwarded_request() {
     let served = served().await;
     for header in ["forwarded", "x-forwarded", "x-chronik-served-by", "principal"] {
-        let answer = served.request("GET", "/admin/status", &[(header, "bootstrap")]).await;
-        assert_eq!(answer.status, 401, "{header}");
+        let response = served.request("GET", "/admin/status", &[(header, "bootstrap")]).await;
+        assert_eq!(response.status, 401, "{header}");
     }
 }
 
@@ -478,8 +478,8 @@ async fn a_user_gets_a_password_that_is_drawn_and_shown_once_or_the_one_that_is_
     let unknown = served.send("PUT", "/admin/v1/users/nobody/password", KEY, "").await;
     assert_eq!(unknown.problem().code, "unknown_user");
     assert_eq!(served.send("DELETE", "/admin/v1/users/alice", KEY, "").await.status, 200);
-    let asked = ["bob: 64", "carol: 10", "alice: 64"].map(|who| format!("\"password of {who} characters\""));
-    assert_eq!(served.node.asked.lock().unwrap()[..3], asked);
+    let calls = ["bob: 64", "carol: 10", "alice: 64"].map(|who| format!("\"password of {who} characters\""));
+    assert_eq!(served.node.calls.lock().unwrap()[..3], calls);
     let audit: AuditLog = served.get("/admin/v1/audit").await.json();
     assert!(!served.get("/admin/v1/audit").await.body.contains("wonderland"));
     assert!(
@@ -505,10 +505,13 @@ async fn quotas_are_set_and_deleted_by_operators_and_audited() {
     let unknown = served.send("DELETE", "/admin/v1/quotas", &operator, r#"{"entity": {"user": "x"}}"#).await;
     assert_eq!(unknown.problem().code, "unknown_quota");
     let audit: AuditLog = served.get("/admin/v1/audit").await.json();
-    let told = |action: &str, object: &str| {
+    let expected_entry = |action: &str, object: &str| {
         audit.entries.iter().any(|entry| entry.action == action && entry.object == object)
     };
-    assert!(told("quota.set", "default user") && told("quota.delete", "client-id app"), "{audit:?}");
+    assert!(
+        expected_entry("quota.set", "default user") && expected_entry("quota.delete", "client-id app"),
+        "{audit:?}"
+    );
 }
 
 #[tokio::test]
@@ -526,8 +529,8 @@ async fn what_clients_may_do_is_for_admins_and_each_change_is_in_the_audit_log()
     let body = r#"{"filters": [{"principal": "User:alice"}], "reason": "she has left"}"#;
     let deleted = served.send("DELETE", "/admin/v1/acls", KEY, body).await;
     assert_eq!(deleted.json::<ChangedAcls>().acls, [entry()]);
-    let asked = ["create 1 entries", "select by 1 filters", "delete 1 entries"].map(|it| format!("\"{it}\""));
-    assert_eq!(*served.node.asked.lock().unwrap(), asked);
+    let calls = ["create 1 entries", "select by 1 filters", "delete 1 entries"].map(|it| format!("\"{it}\""));
+    assert_eq!(*served.node.calls.lock().unwrap(), calls);
     let audit: AuditLog = served.get("/admin/v1/audit").await.json();
     let about: Vec<_> = audit.entries.iter().filter(|entry| entry.action.starts_with("acl.")).collect();
     assert_eq!(about.len(), 2);

@@ -41,8 +41,8 @@ impl crate::DryRun for FakeNode {
 
 impl TopicAdmin for FakeNode {
     fn create_topic(&self, request: CreateTopicRequest) -> ResponseFuture<TopicAnswer> {
-        let answer = topic(request.topic.clone());
-        self.changes(request, true, answer)
+        let response = topic(request.topic.clone());
+        self.changes(request, true, response)
     }
 
     fn alter_topic(&self, name: String, request: AlterTopicRequest) -> ResponseFuture<TopicAnswer> {
@@ -75,8 +75,8 @@ impl TopicAdmin for FakeNode {
 
     fn topic_clients(&self, topic: String) -> ResponseFuture<TopicClients> {
         let known = topic != "9";
-        let answer = TopicClients { topic, clients: vec![], missing_nodes: vec![] };
-        self.changes("clients", known, answer)
+        let response = TopicClients { topic, clients: vec![], missing_nodes: vec![] };
+        self.changes("clients", known, response)
     }
 }
 
@@ -88,8 +88,8 @@ impl PartitionAdmin for FakeNode {
         request: TransferLeaderRequest,
     ) -> ResponseFuture<TransferLeaderAnswer> {
         let change = LeadershipMove { topic, partition, from: Some(1), to: request.to.unwrap_or(3) };
-        let answer = TransferLeaderAnswer { change, message: "it leads".into() };
-        self.changes(request, partition != 9, answer)
+        let response = TransferLeaderAnswer { change, message: "it leads".into() };
+        self.changes(request, partition != 9, response)
     }
 
     fn move_replicas(
@@ -99,8 +99,8 @@ impl PartitionAdmin for FakeNode {
         expected_epoch: Option<i32>,
         request: MoveReplicasRequest,
     ) -> ResponseFuture<OperationView> {
-        let asked = (topic, partition, expected_epoch, request);
-        self.changes(asked, partition != 9, operation(OperationKind::MoveReplicas))
+        let call = (topic, partition, expected_epoch, request);
+        self.changes(call, partition != 9, operation(OperationKind::MoveReplicas))
     }
 
     fn recover(&self, request: RecoveryRequest) -> ResponseFuture<RecoveryAnswer> {
@@ -130,9 +130,9 @@ impl BackupAdmin for FakeNode {
 
 impl NodeAdmin for FakeNode {
     fn drain(&self, node: i32, drained: bool, request: DrainRequest) -> ResponseFuture<DrainAnswer> {
-        let answer =
+        let response =
             DrainAnswer { node_id: node, drained, moves: vec![], moves_total: 0, blocked_on: vec![] };
-        self.changes((drained, request), node != 9, answer)
+        self.changes((drained, request), node != 9, response)
     }
 
     fn node_replacement(&self, node: i32, successor: Option<i32>) -> ResponseFuture<NodeReplacement> {
@@ -189,7 +189,7 @@ impl TransactionAdmin for FakeNode {
 }
 
 impl Served {
-    async fn act(&self, method: &str, path: &str, headers: &str, body: &str) -> Answered {
+    async fn act(&self, method: &str, path: &str, headers: &str, body: &str) -> HttpResponse {
         let length = body.len();
         let head = format!(
             "{method} {path} HTTP/1.1\r\nhost: x\r\nx-api-key: {KEY}\r\n{headers}content-length: {length}\r\n\r\n"
@@ -197,13 +197,13 @@ impl Served {
         self.raw((head + body).as_bytes()).await
     }
 
-    fn asked_last(&self) -> String {
-        self.node.asked.lock().unwrap().pop().unwrap_or_default()
+    fn last_call(&self) -> String {
+        self.node.calls.lock().unwrap().pop().unwrap_or_default()
     }
 }
 
 #[tokio::test]
-async fn each_change_is_answered_with_the_status_that_says_what_came_of_it() {
+async fn each_change_returns_the_status_of_its_outcome() {
     let served = served().await;
     let leader = "/admin/v1/partitions/orders/2/leader";
     let replicas = "/admin/v1/partitions/orders/2/replicas";
@@ -229,13 +229,13 @@ async fn each_change_is_answered_with_the_status_that_says_what_came_of_it() {
         ("GET", "/admin/v1/transactions", "", 200),
         ("POST", "/admin/v1/transactions/abort", r#"{"transactional_id": "../ ?\n", "serial": 7}"#, 200),
     ] {
-        let answer = served.act(method, path, "", body).await;
-        assert_eq!(answer.status, status, "{method} {path} {body}: {}", answer.body);
+        let response = served.act(method, path, "", body).await;
+        assert_eq!(response.status, status, "{method} {path} {body}: {}", response.body);
     }
 }
 
 #[tokio::test]
-async fn what_is_not_there_is_told_and_what_is_not_understood_is_not_asked_for() {
+async fn missing_objects_are_reported_and_malformed_requests_are_not_run() {
     let served = served().await;
     for (method, path, body) in [
         ("PATCH", "/admin/v1/topics/9", "{}"),
@@ -252,7 +252,7 @@ async fn what_is_not_there_is_told_and_what_is_not_understood_is_not_asked_for()
         ("POST", "/admin/v1/transactions/abort", r#"{"transactional_id": "9"}"#),
     ] {
         assert_eq!(served.act(method, path, "", body).await.status, 404, "{method} {path}");
-        served.asked_last();
+        served.last_call();
     }
     for (method, path, body, status) in [
         ("POST", "/admin/v1/topics", "", 422),
@@ -266,13 +266,13 @@ async fn what_is_not_there_is_told_and_what_is_not_understood_is_not_asked_for()
         ("POST", "/admin/v1/transactions/abort", "", 422),
         ("POST", "/admin/v1/transactions/abort", r#"{"transactional_id": "a", "dry-run": true}"#, 422),
     ] {
-        let answer = served.act(method, path, "", body).await;
+        let response = served.act(method, path, "", body).await;
         assert_eq!(
-            (answer.status, answer.problem().code.as_str()),
+            (response.status, response.problem().code.as_str()),
             (status, "invalid_request"),
             "{path} {body}"
         );
-        assert_eq!(served.asked_last(), "", "{path} {body}");
+        assert_eq!(served.last_call(), "", "{path} {body}");
     }
 }
 
@@ -284,20 +284,20 @@ async fn a_move_may_be_bound_to_the_leader_epoch_that_it_was_decided_by() {
     for (header, epoch) in [("", "None"), ("if-match: \"5\"\r\n", "Some(5)"), ("if-match: 5\r\n", "Some(5)")]
     {
         assert_eq!(served.act("POST", path, header, body).await.status, 202);
-        let asked = served.asked_last();
-        assert!(asked.starts_with(&format!("(\"orders\", 2, {epoch}, ")), "{asked}");
+        let call = served.last_call();
+        assert!(call.starts_with(&format!("(\"orders\", 2, {epoch}, ")), "{call}");
     }
-    let answer = served.act("POST", path, "if-match: \"five\"\r\n", body).await;
-    assert_eq!((answer.status, served.asked_last().as_str()), (400, ""));
+    let response = served.act("POST", path, "if-match: \"five\"\r\n", body).await;
+    assert_eq!((response.status, served.last_call().as_str()), (400, ""));
 }
 
 #[tokio::test]
 async fn drain_and_undrain_are_two_routes_of_one_change() {
     let served = served().await;
     for (path, drained) in [("/admin/v1/nodes/2/drain", true), ("/admin/v1/nodes/2/undrain", false)] {
-        let answer: DrainAnswer = served.act("POST", path, "", r#"{"dry_run": true}"#).await.json();
-        assert_eq!((answer.node_id, answer.drained), (2, drained));
-        assert!(served.asked_last().contains("dry_run: true"));
+        let response: DrainAnswer = served.act("POST", path, "", r#"{"dry_run": true}"#).await.json();
+        assert_eq!((response.node_id, response.drained), (2, drained));
+        assert!(served.last_call().contains("dry_run: true"));
     }
 }
 
@@ -311,10 +311,10 @@ async fn offsets_are_reset_to_a_place_whose_number_may_be_text() {
         (r#"{"timestamp_ms": "1700000000000"}"#, ResetTo::TimestampMs(1_700_000_000_000)),
     ] {
         let body = format!("{{\"to\": {json}}}");
-        let answer = served.act("POST", "/admin/v1/groups/billing/reset-offsets", "", &body).await;
-        assert_eq!(answer.status, 200, "{body}: {}", answer.body);
-        let asked = served.asked_last();
-        assert!(asked.contains(&format!("{to:?}")), "{asked}");
+        let response = served.act("POST", "/admin/v1/groups/billing/reset-offsets", "", &body).await;
+        assert_eq!(response.status, 200, "{body}: {}", response.body);
+        let call = served.last_call();
+        assert!(call.contains(&format!("{to:?}")), "{call}");
     }
     let groups: serde_json::Value = served.get("/admin/v1/groups").await.json();
     assert_eq!(groups["groups"][0]["lag"], 1_i64 << 60);
@@ -322,11 +322,11 @@ async fn offsets_are_reset_to_a_place_whose_number_may_be_text() {
 }
 
 #[tokio::test]
-async fn nobody_acts_without_the_key_and_other_methods_are_named() {
+async fn actions_need_the_key_and_other_methods_are_named() {
     let served = served().await;
-    let answer = served.request("DELETE", "/admin/v1/topics/orders", &[("X-API-Key", "wrong")]).await;
-    assert_eq!((answer.status, served.asked_last().as_str()), (401, ""));
-    let answer = served.act("PUT", "/admin/v1/topics/orders", "", "").await;
-    assert_eq!((answer.status, answer.problem().code.as_str()), (405, "method_not_allowed"));
-    assert!(answer.head.contains("allow: get, head, patch, delete"), "{}", answer.head);
+    let response = served.request("DELETE", "/admin/v1/topics/orders", &[("X-API-Key", "wrong")]).await;
+    assert_eq!((response.status, served.last_call().as_str()), (401, ""));
+    let response = served.act("PUT", "/admin/v1/topics/orders", "", "").await;
+    assert_eq!((response.status, response.problem().code.as_str()), (405, "method_not_allowed"));
+    assert!(response.head.contains("allow: get, head, patch, delete"), "{}", response.head);
 }

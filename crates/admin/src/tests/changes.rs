@@ -19,28 +19,28 @@ const CHANGES: [(&str, &str); 4] = [
 
 impl Served {
     /// What the node was asked for last.
-    fn asked(&self) -> String {
-        self.node.asked.lock().unwrap().pop().unwrap_or_default()
+    fn last_change(&self) -> String {
+        self.node.calls.lock().unwrap().pop().unwrap_or_default()
     }
 }
 
 #[tokio::test]
 async fn a_node_is_invited_as_the_manual_says() {
     let served = served().await;
-    let answer = served.post("/admin/add-node", ADD).await;
-    assert_eq!(answer.status, 200);
-    let json: serde_json::Value = answer.json();
+    let response = served.post("/admin/add-node", ADD).await;
+    assert_eq!(response.status, 200);
+    let json: serde_json::Value = response.json();
     assert_eq!(
         json,
         serde_json::json!({"node_id": 4, "state": "invited", "message": "it may join", "next": "start it"})
     );
-    let asked = served.asked();
-    assert!(asked.contains("wal_addr: HostPort { host: \"host4\", port: 9291 }"), "{asked}");
-    assert!(asked.contains("admin_addr: None"), "{asked}");
+    let call = served.last_change();
+    assert!(call.contains("wal_addr: HostPort { host: \"host4\", port: 9291 }"), "{call}");
+    assert!(call.contains("admin_addr: None"), "{call}");
 }
 
 #[tokio::test]
-async fn an_operation_is_accepted_and_a_dry_run_is_answered() {
+async fn an_operation_is_accepted_and_a_dry_run_returns_its_plan() {
     let served = served().await;
     for (path, body, status, kind) in [
         ("/admin/remove-node", r#"{"node_id": 4, "force": false}"#, 202, OperationKind::RemoveNode),
@@ -51,22 +51,22 @@ async fn an_operation_is_accepted_and_a_dry_run_is_answered() {
         ("/admin/v1/operations/7/cancel", "", 200, OperationKind::Rebalance),
         ("/admin/v1/operations/7/cancel", r#"{"reason": "too slow"}"#, 200, OperationKind::Rebalance),
     ] {
-        let answer = served.post(path, body).await;
-        assert_eq!(answer.status, status, "{path} {body}");
-        assert_eq!(answer.json::<OperationView>(), operation(kind), "{path} {body}");
+        let response = served.post(path, body).await;
+        assert_eq!(response.status, status, "{path} {body}");
+        assert_eq!(response.json::<OperationView>(), operation(kind), "{path} {body}");
     }
 }
 
 #[tokio::test]
-async fn a_problem_of_the_node_is_told_as_it_is() {
+async fn a_problem_of_the_node_is_returned_unchanged() {
     let served = served().await;
     for (path, body) in [
         ("/admin/add-node", ADD.replace('4', "9")),
         ("/admin/remove-node", r#"{"node_id": 9}"#.into()),
         ("/admin/v1/operations/9/cancel", String::new()),
     ] {
-        let answer = served.post(path, &body).await;
-        assert_eq!((answer.status, answer.problem().detail.as_str()), (404, "there is no 9"), "{path}");
+        let response = served.post(path, &body).await;
+        assert_eq!((response.status, response.problem().detail.as_str()), (404, "there is no 9"), "{path}");
     }
 }
 
@@ -87,12 +87,12 @@ async fn a_body_that_is_not_understood_changes_nothing() {
         ("/admin/rebalance", r#"{"topics": "orders"}"#, 422, "topics: expected a list, got a string"),
         ("/admin/v1/operations/7/cancel", r#"{"force": true}"#, 422, "unknown field `force`"),
     ] {
-        let answer = served.post(path, body).await;
-        let problem = answer.problem();
-        assert_eq!((answer.status, problem.code.as_str()), (status, "invalid_request"), "{path} {body}");
+        let response = served.post(path, body).await;
+        let problem = response.problem();
+        assert_eq!((response.status, problem.code.as_str()), (status, "invalid_request"), "{path} {body}");
         assert!(problem.detail.contains(said), "{body}: {}", problem.detail);
         assert!(problem.hint.starts_with("send JSON such as {"), "{}", problem.hint);
-        assert_eq!(served.asked(), "", "{path} {body}");
+        assert_eq!(served.last_change(), "", "{path} {body}");
     }
     assert_eq!(served.post("/admin/v1/operations/x/cancel", "").await.status, 400);
 }
@@ -102,8 +102,8 @@ async fn a_body_is_read_up_to_its_limit_and_no_further() {
     let served = served().await;
     let padded = |size: usize| r#"{"node_id": 4}"#.to_owned() + &" ".repeat(size - 14);
     assert_eq!(served.post("/admin/remove-node", &padded(MAX_BODY)).await.status, 202);
-    let answer = served.post("/admin/remove-node", &padded(MAX_BODY + 1)).await;
-    assert_eq!((answer.status, answer.problem().code.as_str()), (413, "invalid_request"));
+    let response = served.post("/admin/remove-node", &padded(MAX_BODY + 1)).await;
+    assert_eq!((response.status, response.problem().code.as_str()), (413, "invalid_request"));
 }
 
 #[tokio::test]
@@ -116,21 +116,25 @@ async fn a_body_that_never_arrives_is_cut_off() {
     );
     slow.write_all(head.as_bytes()).await.unwrap();
     assert_eq!(timeout(PATIENCE, slow.read_to_end(&mut Vec::new())).await.unwrap().unwrap(), 0);
-    assert_eq!(served.asked(), "");
+    assert_eq!(served.last_change(), "");
 }
 
 #[tokio::test]
-async fn nobody_changes_anything_without_the_key() {
+async fn every_change_needs_the_key() {
     let served = served().await;
     for (path, body) in CHANGES {
         let length = body.len().to_string();
         let headers = [("X-API-Key", "wrong"), ("content-length", length.as_str())];
-        let answer = served.request("POST", path, &headers).await;
-        assert_eq!((answer.status, served.asked().as_str()), (401, ""), "{path}");
+        let response = served.request("POST", path, &headers).await;
+        assert_eq!((response.status, served.last_change().as_str()), (401, ""), "{path}");
     }
     served.node.forgot_key.store(true, Ordering::SeqCst);
     for (path, body) in CHANGES {
-        assert_eq!((served.post(path, body).await.status, served.asked().as_str()), (503, ""), "{path}");
+        assert_eq!(
+            (served.post(path, body).await.status, served.last_change().as_str()),
+            (503, ""),
+            "{path}"
+        );
     }
 }
 
@@ -169,7 +173,7 @@ impl Log {
 }
 
 #[tokio::test]
-async fn every_change_leaves_a_line_that_tells_what_why_and_with_which_result() {
+async fn every_change_is_logged_with_its_reason_and_result() {
     let log = &*LOG;
     let served = served().await;
     for (path, body, line) in [
@@ -209,7 +213,7 @@ async fn a_change_whose_caller_went_away_leaves_its_line_too() {
         "POST /admin/v1/operations/772/cancel HTTP/1.1\r\nhost: x\r\nx-api-key: {KEY}\r\ncontent-length: 0\r\n\r\n"
     );
     caller.write_all(head.as_bytes()).await.unwrap();
-    until(|| served.asked() == "772").await;
+    until(|| served.last_change() == "772").await;
     drop(caller);
     until(|| !log.lines(r#"object="operation 772" dry_run=false reason="" result="abandoned""#).is_empty())
         .await;

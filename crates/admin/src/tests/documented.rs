@@ -64,7 +64,7 @@ fn documented() -> Vec<Documented> {
 }
 
 impl Served {
-    async fn try_out(&self, method: &str, path: &str, body: &str) -> Answered {
+    async fn try_out(&self, method: &str, path: &str, body: &str) -> HttpResponse {
         let length = body.len();
         let head = format!(
             "{} {path} HTTP/1.1\r\nhost: x\r\nx-api-key: {KEY}\r\ncontent-length: {length}\r\n\r\n",
@@ -84,27 +84,30 @@ async fn a_path_has_the_methods_that_are_documented_and_no_others() {
             if all.iter().any(|d| d.path == path && d.method == method) {
                 continue;
             }
-            let answer = served.try_out(method, path, "").await;
-            assert_eq!(answer.status, 405, "{method} {path} is not documented: {}", answer.body);
+            let response = served.try_out(method, path, "").await;
+            assert_eq!(response.status, 405, "{method} {path} is not documented: {}", response.body);
         }
     }
 }
 
 #[tokio::test]
-async fn every_documented_request_is_understood_and_answered_with_a_documented_status() {
+async fn every_documented_request_is_understood_and_returns_a_documented_status() {
     let served = served().await;
     for operation in documented().iter().filter(|d| !d.is_stream()) {
         let Documented { method, path, about } = operation;
-        let answer = served.try_out(method, path, &operation.example()).await;
-        let told = format!("{method} {path}: {} {}", answer.status, answer.body);
-        if answer.status < 400 {
-            assert!(about["responses"].get(answer.status.to_string()).is_some(), "{told}");
+        let response = served.try_out(method, path, &operation.example()).await;
+        let context = format!("{method} {path}: {} {}", response.status, response.body);
+        if response.status < 400 {
+            assert!(about["responses"].get(response.status.to_string()).is_some(), "{context}");
             continue;
         }
         // The fake node has not everything that the examples are about, but it understands them.
-        let problem = answer.problem();
-        assert_ne!(answer.status, 405, "{told}");
-        assert!(!["invalid_request", "not_found", "unauthorized"].contains(&problem.code.as_str()), "{told}");
+        let problem = response.problem();
+        assert_ne!(response.status, 405, "{context}");
+        assert!(
+            !["invalid_request", "not_found", "unauthorized"].contains(&problem.code.as_str()),
+            "{context}"
+        );
     }
 }
 
@@ -117,9 +120,9 @@ async fn a_question_takes_the_documented_parameters_and_no_others() {
         if documented.is_empty() || operation.path.starts_with("/admin/v1/groups/") {
             continue;
         }
-        let answer = served.try_out("get", &format!("{}?nonsense=1", operation.path), "").await;
-        assert_eq!(answer.status, 400, "{}: {}", operation.path, answer.body);
-        let hint = answer.problem().hint;
+        let response = served.try_out("get", &format!("{}?nonsense=1", operation.path), "").await;
+        assert_eq!(response.status, 400, "{}: {}", operation.path, response.body);
+        let hint = response.problem().hint;
         let known = hint.strip_prefix("the parameters are ").expect(&hint).split(", ").map(str::to_owned);
         assert_eq!(documented, known.collect::<BTreeSet<_>>(), "{}", operation.path);
     }

@@ -43,7 +43,7 @@ struct FakeNode {
     has_stale_metadata: AtomicBool,
     /// Whether changes get no response, ever.
     hangs: AtomicBool,
-    asked: Mutex<Vec<String>>,
+    calls: Mutex<Vec<String>>,
     access: access::FakeAccess,
     observer: observe::FakeObserver,
 }
@@ -53,17 +53,17 @@ impl FakeNode {
     /// know.
     fn changes<T: Send + 'static>(
         &self,
-        asked: impl std::fmt::Debug,
+        call: impl std::fmt::Debug,
         known: bool,
-        answer: T,
+        response: T,
     ) -> ResponseFuture<T> {
-        self.asked.lock().unwrap().push(format!("{asked:?}"));
+        self.calls.lock().unwrap().push(format!("{call:?}"));
         if self.hangs.load(Ordering::SeqCst) {
             return Box::pin(std::future::pending());
         }
         let unknown = Problem::new(404, "unknown", "Not Found", "there is no 9", "ask for another");
-        let answer = if known { Ok(answer) } else { Err(unknown) };
-        Box::pin(std::future::ready(answer))
+        let response = if known { Ok(response) } else { Err(unknown) };
+        Box::pin(std::future::ready(response))
     }
 }
 
@@ -132,13 +132,13 @@ impl AdminBackend for FakeNode {
 
     fn add_node(&self, request: AddNodeRequest) -> ResponseFuture<AddNodeAnswer> {
         let node_id = request.node_id;
-        let answer = AddNodeAnswer {
+        let response = AddNodeAnswer {
             node_id,
             state: Membership::Invited,
             message: "it may join".into(),
             next: "start it".into(),
         };
-        self.changes(request, node_id != 9, answer)
+        self.changes(request, node_id != 9, response)
     }
 
     fn remove_node(&self, request: RemoveNodeRequest) -> ResponseFuture<OperationView> {
@@ -214,13 +214,13 @@ async fn served_within(limits: Limits) -> Served {
     Served { node, address, stop: stop.clone(), _stop_at_the_end: stop.drop_guard() }
 }
 
-struct Answered {
+struct HttpResponse {
     status: u16,
     head: String,
     body: String,
 }
 
-impl Answered {
+impl HttpResponse {
     fn json<T: DeserializeOwned>(&self) -> T {
         serde_json::from_str(&self.body).unwrap()
     }
@@ -234,7 +234,7 @@ impl Answered {
 }
 
 impl Served {
-    async fn raw(&self, request: &[u8]) -> Answered {
+    async fn raw(&self, request: &[u8]) -> HttpResponse {
         let mut stream = TcpStream::connect(self.address).await.unwrap();
         // A server that rejects may close before all is written.
         let _ = stream.write_all(request).await;
@@ -243,24 +243,30 @@ impl Served {
         let text = String::from_utf8(bytes).unwrap();
         let (head, body) = text.split_once("\r\n\r\n").unwrap_or_default();
         let status = head.split(' ').nth(1).and_then(|code| code.parse().ok()).unwrap_or_default();
-        Answered { status, head: head.to_lowercase(), body: body.to_owned() }
+        HttpResponse { status, head: head.to_lowercase(), body: body.to_owned() }
     }
 
-    async fn request(&self, method: &str, path: &str, headers: &[(&str, &str)]) -> Answered {
-        self.ask_with(method, path, headers, "").await
+    async fn request(&self, method: &str, path: &str, headers: &[(&str, &str)]) -> HttpResponse {
+        self.request_with(method, path, headers, "").await
     }
 
-    async fn ask_with(&self, method: &str, path: &str, headers: &[(&str, &str)], body: &str) -> Answered {
+    async fn request_with(
+        &self,
+        method: &str,
+        path: &str,
+        headers: &[(&str, &str)],
+        body: &str,
+    ) -> HttpResponse {
         let headers: Vec<_> = headers.iter().map(|(name, value)| format!("{name}: {value}\r\n")).collect();
         let headers = headers.concat();
         self.raw(format!("{method} {path} HTTP/1.1\r\nhost: x\r\n{headers}\r\n{body}").as_bytes()).await
     }
 
-    async fn get(&self, path: &str) -> Answered {
+    async fn get(&self, path: &str) -> HttpResponse {
         self.request("GET", path, &[("X-API-Key", KEY)]).await
     }
 
-    async fn post(&self, path: &str, body: &str) -> Answered {
+    async fn post(&self, path: &str, body: &str) -> HttpResponse {
         let length = body.len();
         let head = format!(
             "POST {path} HTTP/1.1\r\nhost: x\r\nx-api-key: {KEY}\r\ncontent-length: {length}\r\n\r\n"

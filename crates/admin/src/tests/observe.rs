@@ -75,14 +75,14 @@ impl Observe for FakeNode {
 
 impl Served {
     async fn see<T: DeserializeOwned>(&self, path: &str) -> T {
-        let answer = self.request("GET", path, &[("X-API-Key", KEY)]).await;
-        assert_eq!(answer.status, 200, "{path}: {}", answer.body);
-        answer.json()
+        let response = self.request("GET", path, &[("X-API-Key", KEY)]).await;
+        assert_eq!(response.status, 200, "{path}: {}", response.body);
+        response.json()
     }
 
     async fn refused(&self, path: &str) -> (u16, Problem) {
-        let answer = self.request("GET", path, &[("X-API-Key", KEY)]).await;
-        (answer.status, answer.problem())
+        let response = self.request("GET", path, &[("X-API-Key", KEY)]).await;
+        (response.status, response.problem())
     }
 }
 
@@ -183,7 +183,7 @@ async fn questions_that_are_not_understood_are_refused() {
 }
 
 #[tokio::test]
-async fn without_a_quorum_only_who_asks_for_it_is_told_what_may_be_behind() {
+async fn without_a_quorum_stale_data_is_returned_only_on_request() {
     let served = served().await;
     served.node.observer.snapshot.lock().leader = None;
     for path in ["nodes", "topics", "partitions", "raft", "nodes/1", "topics/orders"] {
@@ -259,7 +259,7 @@ impl Reader {
 }
 
 #[tokio::test]
-async fn events_are_told_as_they_happen_and_resumed_where_they_broke_off() {
+async fn events_are_streamed_as_they_happen_and_resumed_where_they_broke_off() {
     let served = served().await;
     happens(&served, "before");
     let mut reader = Reader::open(&served, "/admin/v1/events", "").await;
@@ -280,7 +280,7 @@ async fn events_are_told_as_they_happen_and_resumed_where_they_broke_off() {
 }
 
 #[tokio::test]
-async fn a_place_that_there_is_not_is_answered_with_resync_and_all_that_is_known() {
+async fn an_unknown_position_gets_resync_and_all_known_events() {
     let served = served().await;
     happens(&served, "known");
     let mut reader = Reader::open(&served, "/admin/v1/events", "Last-Event-ID: another-7\r\n").await;
@@ -289,13 +289,13 @@ async fn a_place_that_there_is_not_is_answered_with_resync_and_all_that_is_known
 }
 
 #[tokio::test]
-async fn why_tells_what_has_happened_to_an_object() {
+async fn why_reports_what_has_happened_to_an_object() {
     let served = served().await;
     happens(&served, "orders-0");
     happens(&served, "orders-1");
-    let told: Timeline = served.see("/admin/v1/why/orders-1?since_ms=0").await;
-    assert_eq!(told.moments.len(), 1);
-    assert_eq!(told.moments[0].message, "orders-1: leader node 1 → node 2");
+    let timeline: Timeline = served.see("/admin/v1/why/orders-1?since_ms=0").await;
+    assert_eq!(timeline.moments.len(), 1);
+    assert_eq!(timeline.moments[0].message, "orders-1: leader node 1 → node 2");
 }
 
 #[tokio::test]

@@ -7,12 +7,12 @@ use super::*;
 #[tokio::test]
 async fn health_is_open_and_says_why_not() {
     let served = served().await;
-    let answer = served.request("GET", "/admin/health", &[]).await;
-    assert_eq!((answer.status, answer.json::<Health>().healthy), (200, true));
+    let response = served.request("GET", "/admin/health", &[]).await;
+    assert_eq!((response.status, response.json::<Health>().healthy), (200, true));
     served.node.unhealthy.store(true, Ordering::SeqCst);
-    let answer = served.request("GET", "/admin/health", &[]).await;
-    assert_eq!(answer.status, 503);
-    assert_eq!(answer.json::<Health>().reasons[0].code, "no_metadata_leader");
+    let response = served.request("GET", "/admin/health", &[]).await;
+    assert_eq!(response.status, 503);
+    assert_eq!(response.json::<Health>().reasons[0].code, "no_metadata_leader");
 }
 
 #[tokio::test]
@@ -23,15 +23,15 @@ async fn both_headers_carry_the_key() {
         ("Authorization", "Bearer correct-horse"),
         ("authorization", "bearer correct-horse"),
     ] {
-        let answer = served.request("GET", "/admin/status", &[header]).await;
-        assert_eq!((answer.status, answer.json::<Status>().leader_id), (200, Some(2)), "{header:?}");
+        let response = served.request("GET", "/admin/status", &[header]).await;
+        assert_eq!((response.status, response.json::<Status>().leader_id), (200, Some(2)), "{header:?}");
     }
-    let answer = served.request("GET", "/admin/cluster/members", &[("X-API-Key", KEY)]).await;
-    assert_eq!(answer.json::<Members>().cluster_id.as_deref(), Some("c"));
+    let response = served.request("GET", "/admin/cluster/members", &[("X-API-Key", KEY)]).await;
+    assert_eq!(response.json::<Members>().cluster_id.as_deref(), Some("c"));
 }
 
 #[tokio::test]
-async fn without_the_right_key_nothing_is_told() {
+async fn without_the_right_key_nothing_is_revealed() {
     for path in ["/admin/status", "/admin/cluster/members", "/admin/v1/operations", "/admin/v1/storage"] {
         // One node per case, because a client that fails too often is rate-limited.
         let served = served().await;
@@ -46,51 +46,59 @@ async fn without_the_right_key_nothing_is_told() {
             &[("Authorization", "é")],
             &[("X-API-Key", "wrong"), ("Authorization", "Bearer correct-horse")],
         ] {
-            let answer = served.request("GET", path, headers).await;
-            assert_eq!((answer.status, answer.problem().code.as_str()), (401, "unauthorized"), "{headers:?}");
-            assert!(answer.head.contains("www-authenticate: bearer"));
+            let response = served.request("GET", path, headers).await;
+            assert_eq!(
+                (response.status, response.problem().code.as_str()),
+                (401, "unauthorized"),
+                "{headers:?}"
+            );
+            assert!(response.head.contains("www-authenticate: bearer"));
         }
     }
 }
 
 #[tokio::test]
-async fn as_long_as_the_key_is_unknown_nobody_gets_in() {
+async fn as_long_as_the_key_is_unknown_no_client_gets_in() {
     let served = served().await;
     served.node.forgot_key.store(true, Ordering::SeqCst);
     for headers in [&[][..], &[("X-API-Key", "")], &[("X-API-Key", KEY)]] {
-        let answer = served.request("GET", "/admin/status", headers).await;
-        assert_eq!((answer.status, answer.problem().code.as_str()), (503, "key_unknown"));
+        let response = served.request("GET", "/admin/status", headers).await;
+        assert_eq!((response.status, response.problem().code.as_str()), (503, "key_unknown"));
     }
     assert_eq!(served.request("GET", "/admin/health", &[]).await.status, 200);
 }
 
 #[tokio::test]
-async fn an_unknown_path_is_told_the_nearest_route() {
+async fn an_unknown_path_gets_the_nearest_route() {
     let served = served().await;
-    let answer = served.request("GET", "/admin/stauts", &[]).await;
-    assert_eq!(answer.status, 404);
-    let hint = answer.problem().hint;
+    let response = served.request("GET", "/admin/stauts", &[]).await;
+    assert_eq!(response.status, 404);
+    let hint = response.problem().hint;
     assert!(hint.starts_with("did you mean /admin/status? the routes are /admin/health, "), "{hint}");
-    let answer = served.request("GET", "/favicon.ico", &[]).await;
-    assert!(answer.problem().hint.starts_with("the routes are "));
+    let response = served.request("GET", "/favicon.ico", &[]).await;
+    assert!(response.problem().hint.starts_with("the routes are "));
 }
 
 #[tokio::test]
-async fn a_wrong_method_is_told_the_right_one() {
+async fn a_wrong_method_gets_the_right_one() {
     let served = served().await;
     for path in ["/admin/health", "/admin/status", "/admin/v1/operations/7"] {
-        let answer = served.request("POST", path, &[("X-API-Key", KEY), ("content-length", "0")]).await;
-        assert_eq!((answer.status, answer.problem().code.as_str()), (405, "method_not_allowed"), "{path}");
-        assert!(answer.head.contains("allow: get, head\r\n"), "{}", answer.head);
+        let response = served.request("POST", path, &[("X-API-Key", KEY), ("content-length", "0")]).await;
+        assert_eq!(
+            (response.status, response.problem().code.as_str()),
+            (405, "method_not_allowed"),
+            "{path}"
+        );
+        assert!(response.head.contains("allow: get, head\r\n"), "{}", response.head);
     }
     for path in ["/admin/add-node", "/admin/remove-node", "/admin/rebalance", "/admin/v1/operations/7/cancel"]
     {
-        let answer = served.get(path).await;
-        assert_eq!((answer.status, answer.problem().hint.as_str()), (405, "use POST"), "{path}");
-        assert!(answer.head.contains("allow: post\r\n"), "{}", answer.head);
+        let response = served.get(path).await;
+        assert_eq!((response.status, response.problem().hint.as_str()), (405, "use POST"), "{path}");
+        assert!(response.head.contains("allow: post\r\n"), "{}", response.head);
     }
-    let answer = served.request("HEAD", "/admin/health", &[]).await;
-    assert_eq!((answer.status, answer.body.as_str()), (200, ""));
+    let response = served.request("HEAD", "/admin/health", &[]).await;
+    assert_eq!((response.status, response.body.as_str()), (200, ""));
 }
 
 #[tokio::test]
@@ -103,10 +111,10 @@ async fn an_endless_head_is_refused() {
 }
 
 #[tokio::test]
-async fn a_body_that_nobody_asked_for_is_not_waited_for() {
+async fn an_unexpected_body_is_not_waited_for() {
     let served = served().await;
-    let answer = served.request("GET", "/admin/health", &[("content-length", "99999999999")]).await;
-    assert_eq!(answer.status, 200);
+    let response = served.request("GET", "/admin/health", &[("content-length", "99999999999")]).await;
+    assert_eq!(response.status, 200);
 }
 
 #[tokio::test]
@@ -118,8 +126,8 @@ async fn who_sends_nothing_is_cut_off_and_lets_others_in() {
         TcpStream::connect(served.address).await.unwrap(),
     ];
     // Both places are taken.
-    let answer = timeout(PATIENCE, served.request("GET", "/admin/health", &[])).await.unwrap();
-    assert_eq!(answer.status, 200);
+    let response = timeout(PATIENCE, served.request("GET", "/admin/health", &[])).await.unwrap();
+    assert_eq!(response.status, 200);
     for stream in &mut silent {
         timeout(PATIENCE, stream.read_to_end(&mut Vec::new())).await.unwrap().unwrap();
     }
@@ -143,20 +151,20 @@ async fn idle_connections_make_room_however_often_somebody_connects() {
         for _ in 0..8 {
             idle.push(TcpStream::connect(served.address).await.unwrap());
         }
-        let answer = timeout(PATIENCE, served.get("/admin/status")).await.unwrap();
-        assert_eq!(answer.status, 200);
+        let response = timeout(PATIENCE, served.get("/admin/status")).await.unwrap();
+        assert_eq!(response.status, 200);
     }
 }
 
 #[tokio::test]
-async fn who_has_shown_a_valid_key_makes_room_for_nobody() {
+async fn a_connection_with_a_valid_key_is_never_evicted() {
     let served = served_within(Limits { connections: 2, head: PATIENCE, connection: PATIENCE }).await;
     served.node.hangs.store(true, Ordering::SeqCst);
     let mut operator = TcpStream::connect(served.address).await.unwrap();
     let request =
         format!("POST /admin/rebalance HTTP/1.1\r\nhost: x\r\nx-api-key: {KEY}\r\ncontent-length: 0\r\n\r\n");
     operator.write_all(request.as_bytes()).await.unwrap();
-    until(|| !served.node.asked.lock().unwrap().is_empty()).await;
+    until(|| !served.node.calls.lock().unwrap().is_empty()).await;
     for _ in 0..8 {
         assert_eq!(served.request("GET", "/admin/health", &[]).await.status, 200);
     }
@@ -165,7 +173,7 @@ async fn who_has_shown_a_valid_key_makes_room_for_nobody() {
 }
 
 #[tokio::test]
-async fn after_the_stop_nobody_listens() {
+async fn after_the_stop_the_port_is_closed() {
     let served = served().await;
     assert_eq!(served.request("GET", "/admin/health", &[]).await.status, 200);
     served.stop.cancel();
@@ -179,12 +187,12 @@ async fn after_the_stop_nobody_listens() {
 
 #[tokio::test]
 async fn metrics_are_open_and_in_openmetrics_text() {
-    let answer = served().await.request("GET", "/metrics", &[]).await;
-    assert_eq!(answer.status, 200);
-    assert!(answer.head.contains("content-type: application/openmetrics-text; version=1.0.0"));
+    let response = served().await.request("GET", "/metrics", &[]).await;
+    assert_eq!(response.status, 200);
+    assert!(response.head.contains("content-type: application/openmetrics-text; version=1.0.0"));
     let first = "# HELP chronik_cluster_nodes Registered nodes\n# TYPE chronik_cluster_nodes gauge\n\
                  chronik_cluster_nodes 3\n";
-    assert!(answer.body.starts_with(first) && answer.body.ends_with("\n# EOF\n"), "{}", answer.body);
+    assert!(response.body.starts_with(first) && response.body.ends_with("\n# EOF\n"), "{}", response.body);
 }
 
 #[tokio::test]
@@ -205,8 +213,8 @@ async fn an_operation_that_is_not_there_is_not_found_and_no_number_is_invalid() 
     let served = served().await;
     assert_eq!(served.get("/admin/v1/operations/9").await.status, 404);
     for id in ["x", "-1", "18446744073709551616", "%20"] {
-        let answer = served.get(&format!("/admin/v1/operations/{id}")).await;
-        assert_eq!((answer.status, answer.problem().code.as_str()), (400, "invalid_request"), "{id}");
-        assert_eq!(answer.problem().hint, "see chronikctl operation list");
+        let response = served.get(&format!("/admin/v1/operations/{id}")).await;
+        assert_eq!((response.status, response.problem().code.as_str()), (400, "invalid_request"), "{id}");
+        assert_eq!(response.problem().hint, "see chronikctl operation list");
     }
 }

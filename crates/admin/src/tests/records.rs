@@ -38,7 +38,7 @@ const WRITE: &str = r#"{"partition": 0, "records": [{"value": "v"}]}"#;
 async fn status(served: &Served, key: &str, path: &str, body: &str) -> u16 {
     let length = body.len().to_string();
     let headers = [("x-api-key", key), ("content-length", &length), ("idempotency-key", path)];
-    served.ask_with("POST", &format!("/admin/v1/topics/{path}"), &headers, body).await.status
+    served.request_with("POST", &format!("/admin/v1/topics/{path}"), &headers, body).await.status
 }
 
 #[test]
@@ -86,6 +86,6 @@ async fn an_idempotency_key_applies_to_writes_and_keeps_no_page() {
         for _ in 0..2 {
             assert_eq!(status(&served, KEY, path, body).await, 200);
         }
-        assert_eq!(served.node.asked.lock().unwrap().drain(..).count(), executions, "{path}");
+        assert_eq!(served.node.calls.lock().unwrap().drain(..).count(), executions, "{path}");
     }
 }

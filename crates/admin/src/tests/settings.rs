@@ -28,7 +28,7 @@ async fn the_audit_entry_of_a_node_setting_has_its_scope_and_values() {
         (r#"{"node_id": 2, "settings": {"a": null}}"#, "config.unset", "node 2", None),
     ] {
         let headers = [("X-API-Key", KEY), ("content-length", &body.len().to_string())];
-        assert_eq!(served.ask_with("PATCH", "/admin/v1/settings", &headers, body).await.status, 200);
+        assert_eq!(served.request_with("PATCH", "/admin/v1/settings", &headers, body).await.status, 200);
         let log: AuditLog = served.get("/admin/v1/audit").await.json();
         let entry = log.entries.iter().find(|entry| entry.action == action).unwrap();
         let values = [ChangedValue { name: "a".into(), old: Some("1".into()), new: new.map(Into::into) }];

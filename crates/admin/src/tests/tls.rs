@@ -54,7 +54,7 @@ impl Served {
 }
 
 #[tokio::test]
-async fn a_client_that_trusts_the_authority_is_answered_and_no_other() {
+async fn only_a_client_that_trusts_the_authority_is_served() {
     let (ours, strange, folder) = (Authority::default(), Authority::default(), Folder::default());
     let node = served(folder.node(&ours), patient()).await;
     assert_eq!(node.request("https", &client(&folder, &ours)).await.unwrap().node_id, 7);

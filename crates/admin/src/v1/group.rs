@@ -100,8 +100,8 @@ async fn copy_offsets(
 }
 
 /// The offsets before and after the change.
-pub(super) fn offsets(answer: &OffsetsAnswer) -> Vec<ChangedValue> {
-    let changed = answer.changes.iter().map(|change| ChangedValue {
+pub(super) fn offsets(response: &OffsetsAnswer) -> Vec<ChangedValue> {
+    let changed = response.changes.iter().map(|change| ChangedValue {
         name: format!("{}-{}", change.topic, change.partition),
         old: change.from.map(|offset| offset.to_string()),
         new: Some(change.to.to_string()),

@@ -297,19 +297,19 @@ async fn promote(
     let (dry_run, audit) =
         (request.dry_run, Audit::new("link.promote", object, request.dry_run, request.reason.as_ref()));
     let finished = |promotion| LinkPromotionWithProgress { promotion, progress: None };
-    let answer = match run {
+    let response = match run {
         Some(run) => backend.continue_promotion(request, run).await,
         None => backend.promote_linked(request).await.map(finished),
     };
-    let answer = answer.map_err(ApiError::from);
-    match &answer {
-        Ok(answer) if answer.progress.is_some() => audit.withdraw(),
-        Ok(answer) => audit.end(if answer.promotion.promoted || dry_run { "ok" } else { "blocked" }),
+    let response = response.map_err(ApiError::from);
+    match &response {
+        Ok(response) if response.progress.is_some() => audit.withdraw(),
+        Ok(response) => audit.end(if response.promotion.promoted || dry_run { "ok" } else { "blocked" }),
         Err(error) => audit.end(error.code()),
     }
-    let mut answer = answer?;
-    answer.promotion.warnings.retain(|warning| key.role == Role::Admin || !is_about_access(warning));
-    Ok(Json(answer))
+    let mut response = response?;
+    response.promotion.warnings.retain(|warning| key.role == Role::Admin || !is_about_access(warning));
+    Ok(Json(response))
 }
 
 async fn compare(

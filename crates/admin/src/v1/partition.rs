@@ -95,9 +95,9 @@ async fn move_replicas(
     let dry_run = request.dry_run;
     let object = format!("partition {topic}-{partition}");
     let audit = Audit::new("replicas.move", object, dry_run, request.reason.as_ref());
-    let answer =
+    let response =
         audit.record_operation(backend.move_replicas(topic, partition, expected_epoch, request)).await?;
-    Ok((if dry_run { StatusCode::OK } else { StatusCode::ACCEPTED }, Json(answer)))
+    Ok((if dry_run { StatusCode::OK } else { StatusCode::ACCEPTED }, Json(response)))
 }
 
 /// Parses the leader epoch in `If-Match`, with or without the quotes of an entity tag.

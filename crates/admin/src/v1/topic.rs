@@ -102,8 +102,8 @@ async fn create(State(backend): Backend, body: Body) -> Result<(StatusCode, Json
     let dry_run = request.dry_run;
     let object = format!("topic {}", request.topic);
     let audit = Audit::new("topic.create", object, dry_run, request.reason.as_ref());
-    let answer = audit.record(backend.create_topic(request)).await?;
-    Ok((if dry_run { StatusCode::OK } else { StatusCode::CREATED }, Json(answer)))
+    let response = audit.record(backend.create_topic(request)).await?;
+    Ok((if dry_run { StatusCode::OK } else { StatusCode::CREATED }, Json(response)))
 }
 
 async fn alter(
@@ -128,7 +128,10 @@ async fn delete(
     let object = format!("topic {topic}");
     let audit = Audit::new("topic.delete", object, request.dry_run, request.reason.as_ref());
     // The number of deleted records is noted too. It is not in the metadata.
-    audit.record_values(backend.delete_topic(topic, request), |answer| answer.changes.clone()).await.map(Json)
+    audit
+        .record_values(backend.delete_topic(topic, request), |response| response.changes.clone())
+        .await
+        .map(Json)
 }
 
 async fn deleted(State(backend): Backend) -> Result<Json<DeletedTopics>, ApiError> {
@@ -163,10 +166,10 @@ async fn trim(
 }
 
 /// The number of deleted records, and the log start offsets that moved.
-fn log_starts(answer: &TrimTopicAnswer) -> Vec<ChangedValue> {
-    let records = ChangedValue { name: "records".into(), old: Some(answer.records.to_string()), new: None };
-    let moved = answer.partitions.iter().filter(|one| one.to > one.from).map(|one| ChangedValue {
-        name: format!("{}-{}", answer.topic, one.partition),
+fn log_starts(response: &TrimTopicAnswer) -> Vec<ChangedValue> {
+    let records = ChangedValue { name: "records".into(), old: Some(response.records.to_string()), new: None };
+    let moved = response.partitions.iter().filter(|one| one.to > one.from).map(|one| ChangedValue {
+        name: format!("{}-{}", response.topic, one.partition),
         old: Some(one.from.to_string()),
         new: Some(format!("{}{}", one.to, if one.error.is_some() { " (failed)" } else { "" })),
     });

@@ -23,7 +23,7 @@ use tokio::time::{Instant, sleep_until};
 
 use super::handlers::running;
 use super::query::Query;
-use super::stream::{Endless, MAX_STREAMS, Sink, answer, message, place};
+use super::stream::{Endless, MAX_STREAMS, Sink, message, open, place};
 use crate::AdminBackend;
 use crate::api_error::ApiError;
 use crate::route::{Backend, Route, STALE};
@@ -73,7 +73,7 @@ struct Look {
 
 /// What a new dashboard starts with: the state that the others see, if there are any, and the channel of the
 /// following looks.
-struct Seen {
+struct SharedState {
     state: Option<Arc<Snapshot>>,
     looks: broadcast::Receiver<Look>,
 }
@@ -95,8 +95,7 @@ async fn watch(
 ) -> Result<Response, ApiError> {
     Query::of(&uri, &["consistency"])?;
     let place = place(&dashboards.places)?;
-    let (response, sink) =
-        answer(&backend.0, place, &endless.map(|Extension(flag)| flag).unwrap_or_default());
+    let (response, sink) = open(&backend.0, place, &endless.map(|Extension(flag)| flag).unwrap_or_default());
     let seen = dashboards.subscribe(&backend.0);
     tokio::spawn(show(seen, past(backend.0.clone()), sink));
     Ok(response)
@@ -105,13 +104,13 @@ async fn watch(
 impl Dashboards {
     /// Adds a dashboard. The first one starts the task that looks at the cluster; the task ends after the last one
     /// has left.
-    fn subscribe(self: &Arc<Self>, backend: &Arc<dyn AdminBackend>) -> Seen {
+    fn subscribe(self: &Arc<Self>, backend: &Arc<dyn AdminBackend>) -> SharedState {
         let mut shown = self.shown.lock();
         let Shown { state, looks } = shown.get_or_insert_with(|| {
             tokio::spawn(keep_looking(self.clone(), backend.clone()));
             Shown { state: None, looks: broadcast::Sender::new(BEHIND) }
         });
-        Seen { state: state.clone(), looks: looks.subscribe() }
+        SharedState { state: state.clone(), looks: looks.subscribe() }
     }
 
     /// Delivers a look to all dashboards.
@@ -178,7 +177,7 @@ async fn dashboard_state(
     let (snapshot, operations) = tokio::join!(backend.cluster_snapshot(), backend.operations());
     let snapshot = snapshot.ok()?;
     let operations = operations.map(|all| all.operations).unwrap_or_default();
-    let asking = snapshot.processor_time;
+    let collection_time = snapshot.processor_time;
     let backend = backend.clone();
     let composed = blocking::compute(move || {
         let (nodes, partitions) = (views::nodes(&snapshot), board.lock().show(&snapshot));
@@ -198,7 +197,7 @@ async fn dashboard_state(
             missing_nodes: missing.into_iter().collect(),
         }
     });
-    composed.await.map(|(state, composing)| (state, asking + composing))
+    composed.await.map(|(state, composing)| (state, collection_time + composing))
 }
 
 /// The last hour, serialised.
@@ -208,7 +207,7 @@ async fn past(backend: Arc<dyn AdminBackend>) -> Bytes {
 
 /// Sends the whole state first, and again after missed looks; otherwise only the changes. The last hour is requested
 /// after the whole state has been sent, and is sent when it is available.
-async fn show(mut seen: Seen, past: impl Future<Output = Bytes>, sink: Sink) {
+async fn show(mut seen: SharedState, past: impl Future<Output = Bytes>, sink: Sink) {
     let mut is_up_to_date = false;
     let mut past = pin!(past.fuse());
     if let Some(state) = seen.state.take() {

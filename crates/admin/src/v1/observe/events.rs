@@ -17,7 +17,7 @@ use serde::de::value::{Error, StrDeserializer};
 
 use super::dashboard::Dashboards;
 use super::query::Query;
-use super::stream::{Endless, Sink, answer, message, place, sign_of_life};
+use super::stream::{Endless, Sink, message, open, place, sign_of_life};
 use crate::AdminBackend;
 use crate::api_error::ApiError;
 use crate::caller;
@@ -111,13 +111,13 @@ async fn why(backend: Backend, Path(object): Path<String>, uri: Uri) -> Result<J
     let is_admin = is_admin();
     let fits = Box::new(move |entry: &Entry| may_see(is_admin, entry) && may_concern(&about, entry));
     let recalled = backend.recall(Wanted { since_ms, limit: MOST_MOMENTS, fits }).await;
-    let mut told = timeline(&object, &recalled.entries);
+    let mut history = timeline(&object, &recalled.entries);
     if !is_admin {
-        for moment in &mut told.moments {
+        for moment in &mut history.moments {
             (moment.by, moment.reason) = (None, None);
         }
     }
-    Ok(Json(told))
+    Ok(Json(history))
 }
 
 /// `GET /admin/v1/events`: the events after `Last-Event-ID`, or new events only without that header. If events are
@@ -134,9 +134,8 @@ async fn events(
     // An id that is not an offset comes from an older version, or from a client that wants all known events.
     let from = last.map(|id| id.parse::<i64>().map_or(-1, |offset| offset.saturating_add(1)));
     let place = place(&dashboards.places)?;
-    let (response, sink) =
-        answer(&backend.0, place, &endless.map(|Extension(flag)| flag).unwrap_or_default());
-    tokio::spawn(tell(backend.0, from, is_admin(), sink));
+    let (response, sink) = open(&backend.0, place, &endless.map(|Extension(flag)| flag).unwrap_or_default());
+    tokio::spawn(stream_events(backend.0, from, is_admin(), sink));
     Ok(response)
 }
 
@@ -163,21 +162,21 @@ impl NewestIds {
     }
 }
 
-async fn tell(backend: Arc<dyn AdminBackend>, mut from: Option<i64>, is_admin: bool, sink: Sink) {
-    let mut told = NewestIds::default();
+async fn stream_events(backend: Arc<dyn AdminBackend>, mut from: Option<i64>, is_admin: bool, sink: Sink) {
+    let mut sent = NewestIds::default();
     loop {
         let page = tokio::select! {
             page = backend.follow(from) => page,
             () = sink.closed() => return,
         };
         from = Some(page.next);
-        if !put(page, is_admin, &mut told, &sink).await {
+        if !put(page, is_admin, &mut sent, &sink).await {
             return;
         }
     }
 }
 
-async fn put(page: Page, is_admin: bool, told: &mut NewestIds, sink: &Sink) -> bool {
+async fn put(page: Page, is_admin: bool, sent: &mut NewestIds, sink: &Sink) -> bool {
     if page.is_gap && !sink.put(message("resync", None, &())).await {
         return false;
     }
@@ -187,7 +186,7 @@ async fn put(page: Page, is_admin: bool, told: &mut NewestIds, sink: &Sink) -> b
     let recorded = page.entries.into_iter().map(|(offset, entry)| (Some(offset), entry));
     let waiting = page.waiting.into_iter().map(|entry| (None, entry));
     for (offset, entry) in recorded.chain(waiting) {
-        if let Some(event) = shown(is_admin, entry).filter(|event| told.is_new(&event.id))
+        if let Some(event) = shown(is_admin, entry).filter(|event| sent.is_new(&event.id))
             && !put_event(&event, offset, sink).await
         {
             return false;

@@ -130,9 +130,9 @@ async fn node(backend: Backend, Path(id): Path<String>, uri: Uri) -> Result<Json
 
 async fn can_stop(backend: Backend, Path(id): Path<String>, uri: Uri) -> Result<Json<CanStop>, ApiError> {
     let snapshot = look(&backend, &Query::of(&uri, &[CONSISTENCY])?).await?;
-    let answer = id.parse().ok().and_then(|node| views::can_stop(&snapshot, node));
+    let response = id.parse().ok().and_then(|node| views::can_stop(&snapshot, node));
     let known = || snapshot.image.brokers().keys().copied().collect::<Vec<_>>();
-    answer.map(Json).ok_or_else(|| unknown_node(&id, &known()))
+    response.map(Json).ok_or_else(|| unknown_node(&id, &known()))
 }
 
 async fn topics(backend: Backend, uri: Uri) -> Result<Json<Topics>, ApiError> {
@@ -194,8 +194,8 @@ async fn partitions(backend: Backend, headers: HeaderMap, uri: Uri) -> Result<Re
 
 /// Adds an `ETag`, and answers 304 if the client has the same response already. Ages that grow although
 /// nothing happens do not count as a difference.
-fn tagged(headers: &HeaderMap, answer: &Partitions) -> Result<Response, ApiError> {
-    let mut ageless = answer.clone();
+fn tagged(headers: &HeaderMap, partitions: &Partitions) -> Result<Response, ApiError> {
+    let mut ageless = partitions.clone();
     ageless.partitions.iter_mut().for_each(views::forget_ages);
     let body = serde_json::to_vec(&ageless).map_err(|e| internal(&e))?;
     let mut hasher = DefaultHasher::new();
@@ -203,7 +203,7 @@ fn tagged(headers: &HeaderMap, answer: &Partitions) -> Result<Response, ApiError
     let tag = format!("\"{:016x}\"", hasher.finish());
     let is_known = headers.get(IF_NONE_MATCH).is_some_and(|known| known.as_bytes() == tag.as_bytes());
     let mut response =
-        if is_known { StatusCode::NOT_MODIFIED.into_response() } else { Json(answer).into_response() };
+        if is_known { StatusCode::NOT_MODIFIED.into_response() } else { Json(partitions).into_response() };
     if let Ok(tag) = HeaderValue::from_str(&tag) {
         response.headers_mut().insert(ETAG, tag);
     }

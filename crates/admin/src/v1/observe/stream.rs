@@ -121,7 +121,7 @@ pub(super) fn place(places: &Arc<Semaphore>) -> Result<OwnedSemaphorePermit, Api
 }
 
 /// Creates a stream for the caller of the running handler. Returns the response and the sending end.
-pub(super) fn answer(
+pub(super) fn open(
     backend: &Arc<dyn AdminBackend>,
     place: OwnedSemaphorePermit,
     endless: &Endless,

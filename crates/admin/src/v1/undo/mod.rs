@@ -93,15 +93,16 @@ async fn undo(
         .sets(Vec::new())
         .with_value(ChangedValue { name: "undoes".into(), old: None, new: Some(id.clone()) });
     let undone = backend.undo(change.object.clone(), exact, request.dry_run);
-    let UndoReport { mut answer, mut outcome, records } = audit.record_values(undone, audited_values).await?;
+    let UndoReport { answer: mut restored, mut outcome, records } =
+        audit.record_values(undone, audited_values).await?;
     if blockers::adds_partitions(&change) {
         outcome = UndoOutcome::Partial;
-        answer.warnings.push("The added partitions stay, because partitions cannot be removed.".into());
+        restored.warnings.push("The added partitions stay, because partitions cannot be removed.".into());
     }
     let Change { entry, .. } = change;
     let (at_ms, action, object, dry_run) = (entry.at_ms, entry.action, entry.object, request.dry_run);
-    let answer = UndoAnswer { audit_id: id, at_ms, action, object, dry_run, ..answer };
-    Ok(Json(UndoReport { answer, outcome, records }).into_response())
+    let restored = UndoAnswer { audit_id: id, at_ms, action, object, dry_run, ..restored };
+    Ok(Json(UndoReport { answer: restored, outcome, records }).into_response())
 }
 
 fn audited_values(report: &UndoReport) -> Vec<ChangedValue> {
