@@ -76,20 +76,21 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_copies_that_differ_are_told_apart() {
-        let told = |copies: &[&[i32]]| {
+    fn the_copies_that_differ_are_distinguished() {
+        let describe = |copies: &[&[i32]]| {
             let copies = copies.iter().map(|ids| ids.to_vec()).collect();
             Difference { from_offset: 0, end_offset: 1, copies, is_decided: false }.in_words()
         };
-        assert_eq!(told(&[&[1, 2], &[3]]), "node 3 differs from nodes 1 and 2");
-        assert_eq!(told(&[&[1, 2, 3], &[4, 5]]), "nodes 4 and 5 differ from nodes 1 and 2 and 3");
-        assert_eq!(told(&[&[1], &[2], &[3]]), "node 1, node 2, node 3 all differ");
+        assert_eq!(describe(&[&[1, 2], &[3]]), "node 3 differs from nodes 1 and 2");
+        assert_eq!(describe(&[&[1, 2, 3], &[4, 5]]), "nodes 4 and 5 differ from nodes 1 and 2 and 3");
+        assert_eq!(describe(&[&[1], &[2], &[3]]), "node 1, node 2, node 3 all differ");
     }
 
     #[test]
-    fn what_was_not_scrubbed_yet_is_told() {
-        let told = |scrubbed, since_ms| Scrubbed { partitions: 1200, scrubbed, since_ms }.in_words(7_200_000);
-        assert_eq!(told(0, None), "0 of 1,200 partitions");
-        assert_eq!(told(1199, Some(0)), "1,199 of 1,200 partitions within the last 2 h");
+    fn unscrubbed_partitions_are_reported() {
+        let describe =
+            |scrubbed, since_ms| Scrubbed { partitions: 1200, scrubbed, since_ms }.in_words(7_200_000);
+        assert_eq!(describe(0, None), "0 of 1,200 partitions");
+        assert_eq!(describe(1199, Some(0)), "1,199 of 1,200 partitions within the last 2 h");
     }
 }
