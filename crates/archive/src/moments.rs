@@ -74,7 +74,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn records_were_there_at_the_first_moment_whose_end_lies_behind_them() {
+    fn records_were_there_at_the_first_moment_whose_end_lies_beyond_them() {
         let mut moments = Moments::default();
         for (ms, end) in [(1000, 10), (2000, 10), (3000, 25), (8000, 30), (4000, 40)] {
             moments.note(ms, end);

@@ -323,17 +323,22 @@ impl ArchivedLog {
     }
 
     /// Reads the records that follow `offset`, from one object. `None`: there are none.
-    pub async fn read(&self, store: &Store, offset: i64) -> Result<Option<Found>, StoreError> {
+    pub async fn read(&self, store: &Store, offset: i64) -> Result<Option<ArchivedRange>, StoreError> {
         let Some((source, offsets)) = self.coverage.from(offset) else { return Ok(None) };
         let (object, run) = self.run(store, *source).await?;
         let records = store.read(&object.name, run.range()).await?;
         let offsets = offsets.start.max(offset)..offsets.end;
-        Ok(Some(Found { name: object.name.clone(), is_intact: run.is_intact(&records), offsets, records }))
+        Ok(Some(ArchivedRange {
+            name: object.name.clone(),
+            is_intact: run.is_intact(&records),
+            offsets,
+            records,
+        }))
     }
 }
 
 /// Records from the archive.
-pub struct Found {
+pub struct ArchivedRange {
     /// The name of the object.
     pub name: String,
     /// Whether they are those that were archived.
@@ -344,7 +349,7 @@ pub struct Found {
     pub records: Bytes,
 }
 
-impl Found {
+impl ArchivedRange {
     /// The batches that have some of these offsets, in their order. Of a corrupt object, those are left out
     /// whose own checksum is wrong, and those that neither follow the one before nor lead to the next: the
     /// checksum does not cover the offset.
