@@ -102,19 +102,19 @@ fn load(wal: &Wal, writers: u64, size: usize, time: Duration) -> Result<Duration
 }
 
 fn write(log: &GroupLog, body: &Bytes, end: Instant) -> Result<()> {
-    let (tell, told) = mpsc::channel();
+    let (sender, receiver) = mpsc::channel();
     let mut under_way = 0;
     while Instant::now() < end {
         let id = LogId { term: 1, leader: 1, index: log.state().next_index() };
         let entry = Entry { id, kind: 0, count: 1, base: 0, body: Body::One(body.clone()) };
-        let tell = tell.clone();
-        log.append(vec![entry], Box::new(move |result| drop(tell.send(result))))?;
+        let sender = sender.clone();
+        log.append(vec![entry], Box::new(move |result| drop(sender.send(result))))?;
         under_way += 1;
         if under_way == UNDER_WAY {
-            told.recv()??;
+            receiver.recv()??;
             under_way -= 1;
         }
     }
-    drop(tell);
-    told.into_iter().try_for_each(|result| Ok(result?))
+    drop(sender);
+    receiver.into_iter().try_for_each(|result| Ok(result?))
 }

@@ -228,9 +228,9 @@ mod tests {
             |entry: &Entry| matches!(entry, Entry::Change(change) if change.action == "topic.delete"),
         );
         let recalled = node.history.recall(Wanted { since_ms: None, limit: 10, fits }).await;
-        let mut told: Vec<_> = recalled.entries.into_iter().filter_map(Entry::into_change).collect();
-        told.sort_by(|a, b| a.object.cmp(&b.object));
-        let [orders, payments] = &told[..] else { panic!("{told:?}") };
+        let mut changes: Vec<_> = recalled.entries.into_iter().filter_map(Entry::into_change).collect();
+        changes.sort_by(|a, b| a.object.cmp(&b.object));
+        let [orders, payments] = &changes[..] else { panic!("{changes:?}") };
         for entry in [orders, payments] {
             let by = (&*entry.principal, &*entry.host, &*entry.key_id, &*entry.action);
             assert_eq!(by, ("User:alice", "10.0.0.1", "", "topic.delete"));

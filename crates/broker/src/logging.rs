@@ -79,7 +79,8 @@ where
     S: Subscriber + for<'s> LookupSpan<'s>,
 {
     let layer = tracing_subscriber::fmt::layer().with_target(false).with_ansi(false).fmt_fields(Visible);
-    let may_be_kept = |told: &Metadata<'_>| told.target() != SECRET && *told.level() <= Level::INFO;
+    let may_be_kept =
+        |metadata: &Metadata<'_>| metadata.target() != SECRET && *metadata.level() <= Level::INFO;
     layer.with_writer(move || last_lines.clone()).with_filter(filter_fn(may_be_kept))
 }
 
@@ -196,7 +197,7 @@ mod tests {
     }
 
     #[test]
-    fn what_tells_a_secret_or_may_tell_one_is_not_kept() {
+    fn lines_that_may_reveal_a_secret_are_not_kept() {
         let last_lines = LastLines::default();
         let log = tracing_subscriber::registry().with(keep(last_lines.clone()));
         tracing::subscriber::with_default(log, || {
@@ -209,9 +210,9 @@ mod tests {
     }
 
     #[derive(Clone, Default)]
-    struct Written(Arc<Mutex<Vec<u8>>>);
+    struct LogBuffer(Arc<Mutex<Vec<u8>>>);
 
-    impl io::Write for Written {
+    impl io::Write for LogBuffer {
         fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
             self.0.lock().unwrap().write(bytes)
         }
@@ -223,7 +224,7 @@ mod tests {
 
     #[test]
     fn an_event_is_one_line_whatever_others_are_called() {
-        let written = Written::default();
+        let written = LogBuffer::default();
         let writer = written.clone();
         let log = tracing_subscriber::fmt().without_time().with_target(false).with_ansi(false);
         let log = log.fmt_fields(Visible).with_writer(move || writer.clone()).finish();

@@ -164,8 +164,8 @@ async fn recover_metadata(args: RecoverArgs) -> ExitCode {
         Err(e) => return fail(e.exit_code(), &e.to_string()),
     };
     match chronik_broker::recover_metadata(&config, &args.lost, args.accept_loss).await {
-        Ok(told) => {
-            print!("{told}");
+        Ok(summary) => {
+            print!("{summary}");
             ExitCode::SUCCESS
         }
         Err(e) => fail(1, &e.to_string()),

@@ -377,7 +377,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_replica_whose_core_has_ended_is_told_and_started_again() {
+    async fn a_replica_whose_core_has_ended_is_reported_and_started_again() {
         let dir = tempfile::tempdir().unwrap();
         let groups = groups(dir.path());
         let (partitions, image) = (Partitions::new(1, groups), image());

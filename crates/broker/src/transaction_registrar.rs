@@ -77,7 +77,7 @@ impl Registrar {
         Self { context, here: OnceLock::new(), gathered: Mutex::default() }
     }
 
-    pub(crate) fn ask_here(&self, coordinator: Weak<dyn LocalCoordinator>) {
+    pub(crate) fn set_local_coordinator(&self, coordinator: Weak<dyn LocalCoordinator>) {
         drop(self.here.set(coordinator));
     }
 
@@ -88,30 +88,31 @@ impl Registrar {
         writer: Writer,
         group: GroupId,
     ) -> impl Future<Output = Result<i64, ResponseError>> + Send + use<> {
-        let (answer, answered) = oneshot::channel();
+        let (responder, response) = oneshot::channel();
         let mut gathered = self.gathered.lock();
         if !gathered.contains_key(&writer) {
             tokio::spawn(self.clone().register_gathered(writer.clone()));
         }
-        gathered.entry(writer).or_default().push((group, answer));
-        async move { answered.await.unwrap_or(Err(ResponseError::CoordinatorNotAvailable)) }
+        gathered.entry(writer).or_default().push((group, responder));
+        async move { response.await.unwrap_or(Err(ResponseError::CoordinatorNotAvailable)) }
     }
 
     async fn register_gathered(self: Arc<Self>, writer: Writer) {
-        let (groups, answers): (_, Vec<_>) =
+        let (groups, responders): (_, Vec<_>) =
             self.gathered.lock().remove(&writer).into_iter().flatten().unzip();
-        let result = answered(self.ask(Register { writer, groups }).await).map_err(|error| match error {
-            // Producers know this one only from their coordinator.
-            ResponseError::ProducerFenced => ResponseError::InvalidProducerEpoch,
-            ResponseError::NotCoordinator => ResponseError::CoordinatorNotAvailable,
-            other => other,
-        });
-        for answer in answers {
-            let _ = answer.send(result);
+        let result =
+            coordinator_result(self.send(Register { writer, groups }).await).map_err(|error| match error {
+                // Producers know this one only from their coordinator.
+                ResponseError::ProducerFenced => ResponseError::InvalidProducerEpoch,
+                ResponseError::NotCoordinator => ResponseError::CoordinatorNotAvailable,
+                other => other,
+            });
+        for responder in responders {
+            let _ = responder.send(result);
         }
     }
 
-    async fn ask(&self, call: Register) -> Option<Result<i64, i16>> {
+    async fn send(&self, call: Register) -> Option<Result<i64, i16>> {
         match coordinator_of(&self.context, &call.writer.id)? {
             node if node == self.context.id() => {
                 self.here.get()?.upgrade()?.register_locally(call).await.ok()
@@ -130,7 +131,7 @@ pub(crate) fn coordinator_of(context: &Context, id: &str) -> Option<BrokerId> {
 }
 
 /// Reads what a coordinator has answered to a call; `None`: it has not.
-pub(crate) fn answered<T>(reply: Option<Result<T, i16>>) -> Result<T, ResponseError> {
+pub(crate) fn coordinator_result<T>(reply: Option<Result<T, i16>>) -> Result<T, ResponseError> {
     let error = |code| ResponseError::try_from_code(code).unwrap_or(ResponseError::UnknownServerError);
     reply.ok_or(ResponseError::CoordinatorNotAvailable)?.map_err(error)
 }

@@ -48,35 +48,35 @@ fn the_reference_matches_the_table() {
 }
 
 #[test]
-fn the_dashboard_asks_only_for_what_there_is() {
+fn the_dashboard_queries_only_existing_metrics() {
     let text = fs::read_to_string(in_repository("deploy/grafana/chronik.json")).unwrap();
     let dashboard: Value = serde_json::from_str(&text).unwrap();
     let targets = collect(&dashboard, "targets");
     assert!(!targets.is_empty());
-    let mut asked = BTreeSet::new();
+    let mut queried = BTreeSet::new();
     for target in targets.iter().flat_map(|t| t.as_array().unwrap()) {
         let legend = target["legendFormat"].as_str().unwrap();
-        asked.extend(check(target["expr"].as_str().unwrap(), &between(legend, "{{", "}}")).unwrap());
+        queried.extend(check(target["expr"].as_str().unwrap(), &between(legend, "{{", "}}")).unwrap());
     }
     for variable in collect(&dashboard, "list").iter().flat_map(|l| l.as_array().unwrap()) {
         if variable["type"] == "query" {
             check(variable["query"].as_str().unwrap(), &[]).unwrap();
         }
     }
-    let unseen: Vec<_> = FAMILIES.iter().filter(|f| !asked.contains(f.name)).map(|f| f.name).collect();
+    let unseen: Vec<_> = FAMILIES.iter().filter(|f| !queried.contains(f.name)).map(|f| f.name).collect();
     assert_eq!(unseen, [""; 0], "measured, and not on the dashboard");
 }
 
 #[test]
-fn the_alerts_ask_only_for_what_there_is() {
+fn the_alerts_query_only_existing_metrics() {
     let text = fs::read_to_string(in_repository("deploy/prometheus/alerts.yml")).unwrap();
     let alerts: Vec<_> = text.split("- alert: ").skip(1).collect();
     assert!(!alerts.is_empty());
     for alert in alerts {
         let expr = alert.lines().find_map(|line| line.trim().strip_prefix("expr: ")).expect(alert);
         assert!(!expr.starts_with(['|', '>']), "an expression is on one line: {alert}");
-        let told: Vec<_> = alert.split("$labels.").skip(1).map(word).collect();
-        check(expr, &told).unwrap_or_else(|e| panic!("{e}\n{alert}"));
+        let used_labels: Vec<_> = alert.split("$labels.").skip(1).map(word).collect();
+        check(expr, &used_labels).unwrap_or_else(|e| panic!("{e}\n{alert}"));
         assert!(["summary: ", "next: ", "severity: "].iter().all(|part| alert.contains(part)), "{alert}");
     }
 }
@@ -89,7 +89,7 @@ fn the_chart_has_a_copy_of_the_alerts() {
 }
 
 #[test]
-fn the_guide_asks_only_for_what_there_is() {
+fn the_guide_queries_only_existing_metrics() {
     let text = fs::read_to_string(in_repository("docs/troubleshooting.md")).unwrap();
     let (_, section) = text.split_once("\n## Metric interpretation\n").unwrap();
     let section = section.split("\n## ").next().unwrap_or_default();
@@ -106,7 +106,7 @@ fn the_guide_asks_only_for_what_there_is() {
 
 #[test]
 fn what_there_is_not_is_found() {
-    let wrong = |expr: &str, told: &[&str]| check(expr, told).unwrap_err();
+    let wrong = |expr: &str, used_labels: &[&str]| check(expr, used_labels).unwrap_err();
     assert!(wrong("rate(chronik_nothing_total[5m])", &[]).contains("chronik_nothing_total"));
     assert!(
         wrong("chronik_raft_commits", &[]).contains("chronik_raft_commits"),
@@ -131,8 +131,8 @@ fn collect<'a>(value: &'a Value, key: &str) -> Vec<&'a Value> {
 }
 
 /// The metrics that a `PromQL` expression uses. An error if the expression uses a metric or a label that does not exist, or if
-/// its result cannot have the labels `told`.
-fn check(expr: &str, told: &[&str]) -> Result<BTreeSet<&'static str>, String> {
+/// its result cannot have the labels `used_labels`.
+fn check(expr: &str, used_labels: &[&str]) -> Result<BTreeSet<&'static str>, String> {
     let mut families = BTreeSet::new();
     let mut known: BTreeSet<&str> = TARGET_LABELS.into();
     for (at, _) in expr.match_indices("chronik_") {
@@ -157,7 +157,7 @@ fn check(expr: &str, told: &[&str]) -> Result<BTreeSet<&'static str>, String> {
             are_all_in(list.split(',').map(str::trim), &known, expr)?;
         }
     }
-    are_all_in(told.iter().copied(), &known, expr)?;
+    are_all_in(used_labels.iter().copied(), &known, expr)?;
     Ok(families)
 }
 

@@ -310,7 +310,7 @@ mod tests {
     }
 
     #[test]
-    fn each_filter_is_answered_by_itself_and_too_many_matches_are_rejected() {
+    fn each_filter_has_its_own_result_and_too_many_matches_are_rejected() {
         let names = |count: usize| (0..count).map(|n| format!("t{n}"));
         let one = Filter { name: Some("t1".to_owned()), ..Filter::default() };
         let none = Filter { name: Some("x".to_owned()), ..Filter::default() };

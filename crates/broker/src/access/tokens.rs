@@ -108,14 +108,14 @@ impl Tokens {
                     PAUSE
                 }
             };
-            let asked_for = async {
+            let on_demand = async {
                 sleep(PAUSE).await;
                 self.unknown.notified().await;
             };
             tokio::select! {
                 () = stop.cancelled() => return,
                 () = sleep(interval) => {}
-                () = asked_for => {}
+                () = on_demand => {}
             }
         }
     }

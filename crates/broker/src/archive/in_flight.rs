@@ -11,12 +11,12 @@ use chronik_archive::shared_task::{SharedTask, begin};
 
 /// How long a client waits for the response. The admin API closes connections that take longer than half a
 /// minute.
-const ANSWERS_WITHIN: Duration = Duration::from_secs(20);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// The request that is being carried out, or was last, and what comes of it.
-pub(super) struct InFlight<Q, A>(Mutex<Option<(Q, Answer<A>)>>);
+pub(super) struct InFlight<Q, A>(Mutex<Option<(Q, SharedResponse<A>)>>);
 
-type Answer<A> = SharedTask<Result<A, ServiceError>>;
+type SharedResponse<A> = SharedTask<Result<A, ServiceError>>;
 
 impl<Q, A> Default for InFlight<Q, A> {
     fn default() -> Self {
@@ -27,7 +27,7 @@ impl<Q, A> Default for InFlight<Q, A> {
 impl<Q: PartialEq, A: Clone + Send + Sync + 'static> InFlight<Q, A> {
     /// Carries out a request by `work`, unless that is being done. If it takes long, the answer is `restore_running`, and the same
     /// request asks again.
-    pub(super) async fn answer<W>(&self, request: Q, work: impl FnOnce() -> W) -> Result<A, ServiceError>
+    pub(super) async fn run<W>(&self, request: Q, work: impl FnOnce() -> W) -> Result<A, ServiceError>
     where
         W: Future<Output = Result<A, ServiceError>> + Send + 'static,
     {
@@ -47,7 +47,7 @@ impl<Q: PartialEq, A: Clone + Send + Sync + 'static> InFlight<Q, A> {
                 }
             }
         };
-        tokio::time::timeout(ANSWERS_WITHIN, running).await.unwrap_or_else(|_| {
+        tokio::time::timeout(RESPONSE_TIMEOUT, running).await.unwrap_or_else(|_| {
             let hint = "repeat the same request: it waits for the result and does not start a second search";
             Err(unavailable("restore_running", "the archive is still being searched", hint))
         })

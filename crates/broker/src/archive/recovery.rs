@@ -15,7 +15,7 @@ use chronik_archive::search::{Copies, Search};
 
 impl Archive {
     /// What partitions can get from the archive whose logs end at these offsets. Nothing if there is none.
-    pub(crate) async fn behind(
+    pub(crate) async fn records_after(
         &self,
         image: &MetadataImage,
         ends: &HashMap<GroupId, i64>,

@@ -40,7 +40,7 @@ impl ConsumerGroups {
         };
         let behind = at.into_iter().filter(is_behind);
         let mut unread = HashMap::new();
-        for reply in self.ask_leaders(behind, |(group, _)| *group, GroupQuery::Unread).await {
+        for reply in self.query_leaders(behind, |(group, _)| *group, GroupQuery::Unread).await {
             if let GroupReply::Unread(reported) = reply {
                 unread.extend(reported.into_iter().map(|one| ((one.group, one.offset), one)));
             }
@@ -49,20 +49,20 @@ impl ConsumerGroups {
     }
 
     /// Sends each leader one request about all the partitions that it leads.
-    pub(super) async fn ask_leaders<T>(
+    pub(super) async fn query_leaders<T>(
         &self,
-        asked: impl IntoIterator<Item = T>,
+        queries: impl IntoIterator<Item = T>,
         group: impl Fn(&T) -> GroupId,
         call: fn(Vec<T>) -> GroupQuery,
     ) -> Vec<GroupReply> {
         let mut led: BTreeMap<BrokerId, Vec<T>> = BTreeMap::new();
-        for one in asked {
+        for one in queries {
             if let Some(leadership) = self.context.leadership(group(&one)) {
                 led.entry(leadership.leader).or_default().push(one);
             }
         }
-        let asked = led.into_iter().map(|(leader, all)| self.ask_about_groups(leader, call(all)));
-        join_all(asked).await.into_iter().flatten().collect()
+        let queries = led.into_iter().map(|(leader, all)| self.query_groups(leader, call(all)));
+        join_all(queries).await.into_iter().flatten().collect()
     }
 
     /// The bounds that offsets are moved into. Those of a deposed leader would move a group back.
@@ -76,7 +76,7 @@ impl ConsumerGroups {
         query: fn(Vec<GroupId>) -> GroupQuery,
     ) -> BoundsByGroup {
         let mut known = BoundsByGroup::new();
-        for reply in self.ask_leaders(groups.iter().copied(), |group| *group, query).await {
+        for reply in self.query_leaders(groups.iter().copied(), |group| *group, query).await {
             if let GroupReply::Bounds(bounds) = reply {
                 let each = bounds.into_iter();
                 known.extend(

@@ -60,7 +60,7 @@ pub(crate) struct Unread {
 
 /// What is written at an offset.
 #[derive(Clone, Copy)]
-enum Written {
+enum OffsetContent {
     Marker,
     /// A record, with the greatest timestamp of its batch.
     Record(Option<i64>),
@@ -70,9 +70,9 @@ enum Written {
 #[derive(Default)]
 pub(crate) struct Lags {
     /// What is written, by partition and offset.
-    written: Mutex<HashMap<(GroupId, i64), Written>>,
+    written: Mutex<HashMap<(GroupId, i64), OffsetContent>>,
     /// Held while the leaders are asked: concurrent callers wait and get the same answers.
-    asking: tokio::sync::Mutex<()>,
+    refreshing: tokio::sync::Mutex<()>,
     last: Mutex<Option<(Instant, TopicLags)>>,
 }
 
@@ -126,16 +126,18 @@ impl ConsumerGroups {
         let mut offset = from;
         while offset < partition.bounds().1 {
             match self.written(partition, offset).await {
-                Some(Written::Marker) if offset - from < MARKERS => offset += 1,
-                Some(Written::Marker) => return (offset, partition.written_ms(offset).await.ok().flatten()),
-                Some(Written::Record(written_ms)) => return (offset, written_ms),
+                Some(OffsetContent::Marker) if offset - from < MARKERS => offset += 1,
+                Some(OffsetContent::Marker) => {
+                    return (offset, partition.written_ms(offset).await.ok().flatten());
+                }
+                Some(OffsetContent::Record(written_ms)) => return (offset, written_ms),
                 None => break,
             }
         }
         (offset, None)
     }
 
-    async fn written(&self, partition: &Arc<LivePartition>, offset: i64) -> Option<Written> {
+    async fn written(&self, partition: &Arc<LivePartition>, offset: i64) -> Option<OffsetContent> {
         let at = (partition.id(), offset);
         let known = self.lags.written.lock().get(&at).copied();
         if known.is_some() {
@@ -143,12 +145,12 @@ impl ConsumerGroups {
         }
         let found = if offset < partition.local_log_start_offset() {
             // Nothing is fetched from the archive for this.
-            Written::Record(partition.written_ms(offset).await.ok()?)
+            OffsetContent::Record(partition.written_ms(offset).await.ok()?)
         } else {
             let batch = partition.read(offset, 1, true).await.ok()?.pieces.concat();
             match batches(&batch).next()?.ok()?.0 {
-                header if header.is_control() => Written::Marker,
-                header => Written::Record((header.max_timestamp >= 0).then_some(header.max_timestamp)),
+                header if header.is_control() => OffsetContent::Marker,
+                header => OffsetContent::Record((header.max_timestamp >= 0).then_some(header.max_timestamp)),
             }
         };
         let mut written = self.lags.written.lock();
@@ -180,8 +182,8 @@ impl ConsumerGroups {
     /// is kept for the next caller.
     pub(crate) async fn topic_lags(self: &Arc<Self>, max_wait: Duration) -> Option<TopicLags> {
         let groups = self.clone();
-        let asking = tokio::spawn(async move { groups.ask_for_lags().await });
-        match timeout(max_wait, asking).await {
+        let refresh = tokio::spawn(async move { groups.refresh_lags().await });
+        match timeout(max_wait, refresh).await {
             Ok(found) => found.ok()?,
             // Nodes ask each other once a minute: the last response stays valid while the next is in flight.
             Err(_) => self.last_lags(3 * USABLE),
@@ -193,8 +195,8 @@ impl ConsumerGroups {
         last.as_ref().filter(|(at, _)| at.elapsed() < age).map(|(_, known)| known.clone())
     }
 
-    async fn ask_for_lags(&self) -> Option<TopicLags> {
-        let _asking = self.lags.asking.lock().await;
+    async fn refresh_lags(&self) -> Option<TopicLags> {
+        let _refreshing = self.lags.refreshing.lock().await;
         if let Some(known) = self.last_lags(FRESH) {
             return Some(known);
         }

@@ -83,7 +83,7 @@ impl ConsumerGroups {
         let deadline = Instant::now() + TIMEOUT;
         while Instant::now() < deadline {
             if let Some(coordinator) = self.coordinator_of(&self.context.metadata.image(), group)
-                && let Some(reply) = self.ask_about_groups(coordinator, query()).await
+                && let Some(reply) = self.query_groups(coordinator, query()).await
                 && !matches!(reply, GroupReply::Refused(code) if is_retriable(code))
             {
                 return Ok(reply);

@@ -280,7 +280,7 @@ impl ConsumerGroups {
         while Instant::now() < deadline {
             if let Some(node) = self.coordinator_of(&self.context.metadata.image(), group)
                 && let Some(GroupReply::Groups(_)) =
-                    self.ask_about_groups(node, GroupQuery::Describe(group.to_owned())).await
+                    self.query_groups(node, GroupQuery::Describe(group.to_owned())).await
             {
                 return Ok(node);
             }
@@ -311,8 +311,7 @@ impl ConsumerGroups {
         use ResponseError::{
             GroupIdNotFound, GroupSubscribedToTopic, NonEmptyGroup, UnknownMemberId, UnstableOffsetCommit,
         };
-        let code = match self.ask_about_groups(coordinator, GroupQuery::Offsets(group.to_owned(), call)).await
-        {
+        let code = match self.query_groups(coordinator, GroupQuery::Offsets(group.to_owned(), call)).await {
             Some(GroupReply::Offsets(reply)) => return Ok(reply),
             Some(GroupReply::Refused(code)) => ResponseError::try_from_code(code),
             _ => None,

@@ -36,15 +36,15 @@ pub(crate) fn destination(
     bounds: Bounds,
     found: Option<i64>,
 ) -> Option<Destination> {
-    let asked = match to {
+    let requested = match to {
         ResetTo::Earliest => bounds.log_start,
         ResetTo::Latest => bounds.high_watermark,
         ResetTo::Offset(offset) => offset,
         ResetTo::ShiftBy(by) => committed?.saturating_add(by),
         ResetTo::TimestampMs(_) => found.unwrap_or(bounds.high_watermark),
     };
-    let offset = bounds.clamp(asked);
-    Some(Destination { offset, out_of_range: Some(asked).filter(|asked| *asked != offset) })
+    let offset = bounds.clamp(requested);
+    Some(Destination { offset, out_of_range: Some(requested).filter(|requested| *requested != offset) })
 }
 
 /// The records between the log start and `until` that are not consumed yet.
@@ -96,7 +96,7 @@ mod tests {
     }
 
     #[test]
-    fn an_offset_goes_where_it_is_asked_to_as_far_as_the_log_reaches() {
+    fn an_offset_moves_to_its_target_as_far_as_the_log_reaches() {
         for (to, offset, out_of_range) in [
             (ResetTo::Earliest, 10, None),
             (ResetTo::Latest, 100, None),

@@ -92,7 +92,7 @@ impl ConsumerGroups {
         group: &str,
         call: GroupQuery,
     ) -> Result<(), ServiceError> {
-        match self.ask_about_groups(coordinator, call).await {
+        match self.query_groups(coordinator, call).await {
             Some(GroupReply::Changed) => Ok(()),
             Some(GroupReply::Refused(code)) => match ResponseError::try_from_code(code) {
                 Some(ResponseError::NonEmptyGroup | ResponseError::UnknownMemberId) => Err(not_empty(group)),
@@ -104,7 +104,7 @@ impl ConsumerGroups {
     }
 
     /// Asks a node, which may be this one. Nothing if it does not answer in time.
-    pub(super) async fn ask_about_groups(&self, node: BrokerId, call: GroupQuery) -> Option<GroupReply> {
+    pub(super) async fn query_groups(&self, node: BrokerId, call: GroupQuery) -> Option<GroupReply> {
         if node == self.context.id() {
             return tokio::time::timeout(WITHIN, self.query_locally(call)).await.ok();
         }
@@ -127,7 +127,7 @@ impl ConsumerGroups {
 
     async fn query_locally(&self, call: GroupQuery) -> GroupReply {
         let coordinator = &self.coordinator;
-        let answered = match call {
+        let response = match call {
             GroupQuery::List => coordinator.report().await.map(GroupReply::Groups),
             GroupQuery::Describe(group) => coordinator
                 .report_one(&group)
@@ -164,7 +164,7 @@ impl ConsumerGroups {
             }
             GroupQuery::Unread(offsets) => Ok(GroupReply::Unread(self.unread_here(&offsets).await)),
         };
-        answered.unwrap_or_else(|error| GroupReply::Refused(error.code()))
+        response.unwrap_or_else(|error| GroupReply::Refused(error.code()))
     }
 }
 

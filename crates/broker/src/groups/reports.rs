@@ -49,12 +49,12 @@ impl ConsumerGroups {
     /// What the coordinators know of their groups, and the nodes that do not answer.
     async fn coordinator_reports(&self) -> (Vec<(BrokerId, GroupReport)>, Vec<BrokerId>) {
         let image = self.context.metadata.image();
-        let asked = image.brokers().keys().copied().map(|node| async move {
+        let calls = image.brokers().keys().copied().map(|node| async move {
             let alive = self.context.liveness.is_alive(node);
-            (node, if alive { self.ask_about_groups(node, GroupQuery::List).await } else { None })
+            (node, if alive { self.query_groups(node, GroupQuery::List).await } else { None })
         });
         let (mut found, mut missing_nodes) = (Vec::new(), Vec::new());
-        for (node, reply) in join_all(asked).await {
+        for (node, reply) in join_all(calls).await {
             match reply {
                 Some(GroupReply::Groups(reports)) => {
                     found.extend(reports.into_iter().map(|report| (node, report)));
@@ -111,7 +111,7 @@ impl ConsumerGroups {
             return Err(self.unknown_group(group).await);
         }
         let coordinator = self.coordinator_of(&image, group).ok_or_else(no_coordinator)?;
-        match self.ask_about_groups(coordinator, GroupQuery::Describe(group.to_owned())).await {
+        match self.query_groups(coordinator, GroupQuery::Describe(group.to_owned())).await {
             Some(GroupReply::Groups(reports)) => match reports.into_iter().next() {
                 Some(report) => Ok((coordinator, report)),
                 None => Err(self.unknown_group(group).await),

@@ -124,7 +124,7 @@ pub(super) fn selection(
 ) -> Result<Vec<Selected>, ServiceError> {
     let committed: BTreeMap<(&str, i32), i64> =
         offsets.iter().map(|(topic, p, offset)| ((topic.as_str(), *p), *offset)).collect();
-    let asked: Vec<(&str, i32)> = match (topics, partitions) {
+    let requested: Vec<(&str, i32)> = match (topics, partitions) {
         (None, None) => {
             committed.keys().copied().filter(|(t, p)| raft_group(image, t, *p).is_some()).collect()
         }
@@ -147,7 +147,7 @@ pub(super) fn selection(
             all
         }
     };
-    let each_once: BTreeSet<(&str, i32)> = asked.into_iter().collect();
+    let each_once: BTreeSet<(&str, i32)> = requested.into_iter().collect();
     let select = |(topic, partition): (&str, i32)| {
         let group = partition_named(image, topic, partition)?.group;
         let committed = committed.get(&(topic, partition)).copied();

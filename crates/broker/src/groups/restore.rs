@@ -16,7 +16,7 @@ impl ConsumerGroups {
         let Some(coordinator) = self.coordinator_of(&self.context.metadata.image(), group) else {
             return false;
         };
-        let response = self.ask_about_groups(coordinator, GroupQuery::Describe(group.to_owned())).await;
+        let response = self.query_groups(coordinator, GroupQuery::Describe(group.to_owned())).await;
         matches!(response, Some(GroupReply::Groups(all)) if all.iter().any(|it| !it.members.is_empty()))
     }
 
@@ -35,7 +35,7 @@ impl ConsumerGroups {
         let deadline = Instant::now() + TIMEOUT;
         while Instant::now() < deadline {
             if let Some(coordinator) = self.coordinator_of(&self.context.metadata.image(), group) {
-                match self.ask_about_groups(coordinator, GroupQuery::Describe(group.to_owned())).await {
+                match self.query_groups(coordinator, GroupQuery::Describe(group.to_owned())).await {
                     Some(GroupReply::Groups(known)) => {
                         let committed = known.iter().flat_map(|report| &report.offsets);
                         let has: HashMap<_, _> =
@@ -57,7 +57,7 @@ impl ConsumerGroups {
                                 .map(|(topic, partition, offset, _)| (topic.clone(), *partition, *offset));
                             GroupQuery::SetOffsets(group.to_owned(), plain.collect())
                         };
-                        match self.ask_about_groups(coordinator, call).await {
+                        match self.query_groups(coordinator, call).await {
                             Some(GroupReply::Changed) => return true,
                             Some(GroupReply::Refused(code)) if !is_retriable(code) => return false,
                             _ => {}

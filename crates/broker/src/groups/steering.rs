@@ -259,8 +259,7 @@ impl ConsumerGroups {
     ) -> Result<(), ServiceError> {
         let deadline = Instant::now() + TIMEOUT;
         loop {
-            match self.ask_about_groups(coordinator, GroupQuery::Steer(group.to_owned(), call.clone())).await
-            {
+            match self.query_groups(coordinator, GroupQuery::Steer(group.to_owned(), call.clone())).await {
                 Some(GroupReply::Steered(Err(SteeringError::OpenTransaction(..))))
                     if Instant::now() < deadline =>
                 {

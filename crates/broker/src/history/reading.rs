@@ -213,7 +213,7 @@ impl History {
             let part = if holder == self.context.id() {
                 self.read_own_history(group, from, wait).await
             } else {
-                self.ask_for_history(holder, group, from, wait).await
+                self.request_history(holder, group, from, wait).await
             };
             if part.is_some() {
                 return part;
@@ -250,7 +250,7 @@ impl History {
         Some(Part { start: slice.log_start_offset, end: slice.high_watermark, is_leaders, stored })
     }
 
-    async fn ask_for_history(
+    async fn request_history(
         &self,
         node: BrokerId,
         group: GroupId,

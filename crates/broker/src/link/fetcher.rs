@@ -28,15 +28,15 @@ const LINGER_PER_PARTITION: Duration = Duration::from_micros(100);
 const AT_ONCE: usize = 256;
 
 /// A partition in a fetch, with the serial of its cursor.
-type Asked = (Arc<Led>, u64);
+type RequestedPartition = (Arc<Led>, u64);
 
 /// Runs until no open cursor is at this broker.
 pub(super) async fn run(copier: Arc<Copier>, broker: i32) {
     let (mut appends, mut not_before) = (Vec::new(), Instant::now());
     loop {
-        let (asked, positions, max_bytes) = copier.positions(broker);
+        let (requested, positions, max_bytes) = copier.positions(broker);
         let appending = copier.append_all(std::mem::take(&mut appends));
-        if asked.is_empty() {
+        if requested.is_empty() {
             return appending.await;
         }
         let fetching = async {
@@ -45,14 +45,14 @@ pub(super) async fn run(copier: Arc<Copier>, broker: i32) {
             (Instant::now(), copier.remote.source.fetch(broker, &positions, options).await)
         };
         let ((sent, response), ()) = tokio::join!(fetching, appending);
-        let results = response.unwrap_or_else(|error| vec![Some(Err(error)); asked.len()]);
+        let results = response.unwrap_or_else(|error| vec![Some(Err(error)); requested.len()]);
         let bytes: usize = results.iter().flatten().flatten().map(|fetched| fetched.records.len()).sum();
         copier.remote.fetched_bytes.fetch_add(bytes as u64, Ordering::Relaxed);
         not_before = copier.remote.throttle.lock().count(bytes, sent);
         if bytes < MIN_BYTES {
-            not_before = not_before.max(sent + LINGER + LINGER_PER_PARTITION * asked.len() as u32);
+            not_before = not_before.max(sent + LINGER + LINGER_PER_PARTITION * requested.len() as u32);
         }
-        for ((led, serial), result) in asked.into_iter().zip(results) {
+        for ((led, serial), result) in requested.into_iter().zip(results) {
             match result {
                 Some(Ok(fetched)) => appends.extend(copier.advance(led, serial, fetched)),
                 Some(Err(error)) => copier.fail(&led, error.message),
@@ -68,7 +68,7 @@ impl Copier {
     }
 
     /// What to fetch from a broker, and the most bytes. Partitions that got records last come last, so that none is starved.
-    fn positions(&self, broker: i32) -> (Vec<Asked>, Vec<(Place, Position)>, usize) {
+    fn positions(&self, broker: i32) -> (Vec<RequestedPartition>, Vec<(Place, Position)>, usize) {
         let state = self.state.lock();
         let open = state.slots.values().filter(|slot| !slot.awaits_upload);
         let open = open.filter_map(|slot| Some((&slot.led, slot.open.as_ref()?)));
@@ -80,8 +80,8 @@ impl Copier {
             let position = Position { max_bytes: position.max_bytes.min(max_bytes), ..position };
             ((led.clone(), open.serial), (open.place.clone(), position))
         });
-        let (asked, positions) = each.unzip();
-        (asked, positions, max_bytes)
+        let (requested, positions) = each.unzip();
+        (requested, positions, max_bytes)
     }
 
     /// Moves a cursor past the fetched batches. Returns what there is to do in the log.

@@ -169,8 +169,8 @@ impl Links {
         }
         let (topics, mut not_copied) = selection::new_topics(&image, &link, &topology);
         not_copied.extend(selection::provider_topics(&image, &link, &topology));
-        let answer = self.change(&link, LinkChange::Create(link.clone()), request.dry_run).await?;
-        Ok(LinkAnswer { topics, not_copied, ..answer })
+        let response = self.change(&link, LinkChange::Create(link.clone()), request.dry_run).await?;
+        Ok(LinkAnswer { topics, not_copied, ..response })
     }
 
     pub(crate) async fn alter(
@@ -201,8 +201,8 @@ impl Links {
             self.probe(&link).await?;
         }
         let options = (link.options != before).then(|| link.options.clone());
-        let answer = self.change(&link, LinkChange::Alter(link.id, new, options), request.dry_run).await?;
-        Ok(LinkAnswer { not_copied: selection::excluded_topics(&image, &link), ..answer })
+        let response = self.change(&link, LinkChange::Alter(link.id, new, options), request.dry_run).await?;
+        Ok(LinkAnswer { not_copied: selection::excluded_topics(&image, &link), ..response })
     }
 
     pub(crate) async fn pause(

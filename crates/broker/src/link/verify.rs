@@ -293,10 +293,10 @@ impl Run {
     async fn read_source(&mut self, offset: i64, is_last_attempt: bool) -> Result<Page, String> {
         sleep_until(self.not_before).await;
         let (sent, max_bytes) = (Instant::now(), self.remote.throttle.lock().limit(PAGE_BYTES));
-        let asked = [(self.place.clone(), Position { offset, last_epoch: -1, max_bytes })];
+        let requested = [(self.place.clone(), Position { offset, last_epoch: -1, max_bytes })];
         let options = FetchOptions { max_bytes, wait: WAIT, read_committed: true };
         let fetched = loop {
-            let response = self.remote.source.fetch(self.place.leader.broker, &asked, options).await;
+            let response = self.remote.source.fetch(self.place.leader.broker, &requested, options).await;
             match response
                 .and_then(|mut all| all.pop().flatten().transpose())
                 .map_err(|error| error.message)?

@@ -72,7 +72,7 @@ impl JsonCall for CleanedLogRequest {
 /// Runs until `stop`. Cleaning may take hours, and what this node leads must not wait for that.
 pub(crate) async fn run(maintenance: Arc<Maintenance>, stop: CancellationToken) {
     let interval = maintenance.context.config.upkeep.retention_check_interval.min(CHECK_INTERVAL);
-    let asking = async {
+    let requesting = async {
         loop {
             tokio::time::sleep(interval).await;
             maintenance.request_compactions().await;
@@ -87,7 +87,7 @@ pub(crate) async fn run(maintenance: Arc<Maintenance>, stop: CancellationToken) 
     };
     tokio::select! {
         () = stop.cancelled() => {}
-        () = asking => {}
+        () = requesting => {}
         () = cleaning => {}
     }
 }
@@ -124,7 +124,7 @@ impl Maintenance {
     /// Asks for all cleanings that are due in partitions that this node leads.
     pub(crate) async fn request_compactions(&self) {
         let request = async |(partition, compaction): (Arc<LivePartition>, Compaction)| {
-            self.ask_for_cleaning(&partition, &compaction).await;
+            self.request_cleaning(&partition, &compaction).await;
         };
         stream::iter(self.compacted()).for_each_concurrent(AT_ONCE, request).await;
     }
@@ -142,7 +142,7 @@ impl Maintenance {
     }
 
     /// If this node leads the partition, asks all replicas to clean what is due.
-    async fn ask_for_cleaning(&self, partition: &LivePartition, compaction: &Compaction) {
+    async fn request_cleaning(&self, partition: &LivePartition, compaction: &Compaction) {
         // A new order would void the chunks of a prefix that is being written.
         if partition.ready_term().is_none() || partition.try_lock_log().is_none() {
             return;
@@ -200,11 +200,11 @@ impl Maintenance {
         if !others.iter().all(|other| self.context.liveness.is_alive(other.broker())) {
             return false;
         }
-        let answers = others.into_iter().map(|other| {
+        let responses = others.into_iter().map(|other| {
             let question = CleanedLogRequest { group: group.id(), replica: replica(other) };
             self.context.caller.call_within(TIMEOUT, other.broker(), question)
         });
-        let mut logs = join_all(answers).await;
+        let mut logs = join_all(responses).await;
         logs.push(self.progress(partition));
         logs.into_iter().all(|log| log.is_some_and(|log| log.below >= below && log.unreadable == 0))
     }

@@ -73,14 +73,14 @@ impl Maintenance {
     /// Whether that node serves the group, has these entries, and knows of no corruption in its log. Reading
     /// a long log takes its time.
     pub(crate) async fn confirms(&self, node: BrokerId, question: &VerifyRequest) -> bool {
-        let answer = self.context.caller.call(node, question.clone());
+        let response = self.context.caller.call(node, question.clone());
         let gone = async {
             while self.context.liveness.is_alive(node) {
                 tokio::time::sleep(CHECK_INTERVAL).await;
             }
         };
         tokio::select! {
-            answer = answer => answer.unwrap_or(false),
+            response = response => response.unwrap_or(false),
             () = gone => false,
         }
     }

@@ -51,11 +51,11 @@ impl Placement {
             let shown = |image: &MetadataImage| image.broker(node).is_none_or(|b| b.drained == drained);
             self.context.metadata.wait_for(Instant::now() + TIMEOUT, shown).await;
         }
-        Ok(answer(node, drained, relief))
+        Ok(drain_response(node, drained, relief))
     }
 }
 
-fn answer(node: BrokerId, drained: bool, relief: DrainPlan) -> DrainAnswer {
+fn drain_response(node: BrokerId, drained: bool, relief: DrainPlan) -> DrainAnswer {
     let DrainPlan { mut moves, mut blocked_on } = relief;
     let moves_total = moves.len() as u64;
     moves.truncate(MOVES_SHOWN);

@@ -78,7 +78,7 @@ impl Placement {
             return Err(unavailable("leaderless", format!("{name} has no leader"), hint));
         };
         let from = leadership.leader;
-        let answer = |message: String| TransferLeaderAnswer {
+        let response = |message: String| TransferLeaderAnswer {
             change: LeadershipMove { topic: topic.clone(), partition, from: Some(from), to },
             message,
         };
@@ -99,11 +99,11 @@ impl Placement {
             }
         }
         if request.dry_run {
-            return Ok(answer(format!("node {to} would lead {name}, nothing was done")));
+            return Ok(response(format!("node {to} would lead {name}, nothing was done")));
         }
         self.prefer(found.group, to).await?;
         if from == to {
-            return Ok(answer(format!("node {to} already leads {name}")));
+            return Ok(response(format!("node {to} already leads {name}")));
         }
         self.make_leader(found.group, to, Instant::now() + TIMEOUT).await.map_err(|e| {
             let why = e.message.unwrap_or_default();
@@ -111,7 +111,7 @@ impl Placement {
             let hint = "see chronikctl partition list for the current leader, and try again";
             unavailable("transfer_failed", detail, hint)
         })?;
-        Ok(answer(format!("node {to} leads {name}")))
+        Ok(response(format!("node {to} leads {name}")))
     }
 
     /// Makes a replica the preferred leader, and pins the partition, so that the leadership stays.

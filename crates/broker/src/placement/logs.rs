@@ -51,14 +51,14 @@ impl Placement {
     pub(crate) async fn logs_on(&self, nodes: &BTreeSet<BrokerId>, groups: &[GroupId]) -> Logs {
         let request = LogsRequest(groups.to_vec());
         let others = nodes.iter().copied().filter(|node| *node != self.context.id());
-        let answers = others.map(|node| {
-            let answer = self.context.caller.call_within(TIMEOUT, node, request.clone());
-            async move { Some((node, answer.await?)) }
+        let responses = others.map(|node| {
+            let response = self.context.caller.call_within(TIMEOUT, node, request.clone());
+            async move { Some((node, response.await?)) }
         });
         let own = nodes.contains(&self.context.id()).then(|| (self.context.id(), self.logs(groups)));
-        let answers = join_all(answers).await.into_iter().flatten().chain(own);
+        let responses = join_all(responses).await.into_iter().flatten().chain(own);
         let by_group = |logs: Vec<Log>| logs.into_iter().map(|log| (log.group, log)).collect();
-        answers.map(|(node, logs)| (node, by_group(logs))).collect()
+        responses.map(|(node, logs)| (node, by_group(logs))).collect()
     }
 
     /// Answers another node's request for logs.

@@ -141,9 +141,9 @@ impl Placement {
         deadline: Instant,
     ) -> Result<(), Failure> {
         loop {
-            let asked = match self.context.leadership(group) {
+            let result = match self.context.leadership(group) {
                 Some(now) if now.leader != transferee && now.isr.contains(&transferee) => {
-                    self.ask_to_hand_over(now.leader, group, transferee).await
+                    self.request_hand_over(now.leader, group, transferee).await
                 }
                 _ => Ok(()),
             };
@@ -153,7 +153,7 @@ impl Placement {
             }
             if Instant::now() >= deadline {
                 let what = format!("broker {transferee} did not take the leadership in time");
-                return asked.and(Err(Failure::new(ResponseError::PreferredLeaderNotAvailable, what)));
+                return result.and(Err(Failure::new(ResponseError::PreferredLeaderNotAvailable, what)));
             }
         }
     }
@@ -176,7 +176,7 @@ impl Placement {
     /// Asks the leader of a group, which may be this node, to hand over to the broker `transferee`. The
     /// request names the transfer target because the leader may not know yet which replica the metadata
     /// prefers.
-    async fn ask_to_hand_over(
+    async fn request_hand_over(
         &self,
         leader: BrokerId,
         group: GroupId,
@@ -186,8 +186,8 @@ impl Placement {
             self.hand_to(group, transferee).await;
             return Ok(());
         }
-        let asked = self.context.caller.call(leader, HandOver { group, transferee: Some(transferee) }).await;
-        asked.map_err(|e| Failure::new(ResponseError::NotLeaderOrFollower, e.to_string()))
+        let result = self.context.caller.call(leader, HandOver { group, transferee: Some(transferee) }).await;
+        result.map_err(|e| Failure::new(ResponseError::NotLeaderOrFollower, e.to_string()))
     }
 
     /// Answers another node's request to hand over a group that this node leads.

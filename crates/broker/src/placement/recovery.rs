@@ -49,8 +49,9 @@ impl Placement {
         let logs = self.logs_on(&nodes, &leaderless).await;
         let (mut found, mut requests) = self.judge(&without, &leaderless, &logs, request.give_up_damaged);
         let ends = requests.iter().map(|request| (request.group, request.end_offset)).collect();
-        let behind = tokio::time::timeout(ARCHIVE_TIMEOUT, self.archive.behind(&image, &ends)).await;
-        let (archived, archive_trouble) = match behind {
+        let in_archive =
+            tokio::time::timeout(ARCHIVE_TIMEOUT, self.archive.records_after(&image, &ends)).await;
+        let (archived, archive_trouble) = match in_archive {
             Ok(Ok(archived)) => (archived, None),
             Ok(Err(e)) => (HashMap::new(), Some(e.to_string())),
             Err(_) => (HashMap::new(), Some("the object store is not responding".to_owned())),

@@ -100,7 +100,7 @@ fn a_move_that_was_decided_by_an_older_epoch_is_rejected() {
 }
 
 #[test]
-fn names_that_are_not_known_are_answered_with_the_nearest_one() {
+fn unknown_names_are_rejected_with_the_nearest_one() {
     let image = cluster(&[&[1]]);
     let error = topic_named(&image, "order").unwrap_err();
     assert_eq!((error.kind, error.code), (ErrorKind::NotFound, "unknown_topic"));

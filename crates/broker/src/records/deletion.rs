@@ -28,11 +28,11 @@ pub(crate) struct ForwardedDeletion {
 }
 
 /// The answer to a forwarded deletion: the log start offset, or an error code with its message.
-type DeletionAnswer = Result<i64, (i16, Option<String>)>;
+type DeletionResponse = Result<i64, (i16, Option<String>)>;
 
 impl JsonCall for ForwardedDeletion {
     const METHOD: Method = Method::DeleteRecords;
-    type Reply = DeletionAnswer;
+    type Reply = DeletionResponse;
 }
 
 impl Records {
@@ -127,16 +127,16 @@ impl Records {
         timeout: Duration,
     ) -> Result<i64, Failure> {
         let deletion = ForwardedDeletion { group, offset, timeout_ms: timeout.as_millis() as u64 };
-        let answer = self.context.caller.call(leader, deletion);
+        let response = self.context.caller.call(leader, deletion);
         let lost = |why: String| Failure::new(ResponseError::NotLeaderOrFollower, why);
-        let waited = tokio::time::timeout(timeout + Duration::from_secs(1), answer).await;
-        let answer = waited
+        let waited = tokio::time::timeout(timeout + Duration::from_secs(1), response).await;
+        let response = waited
             .map_err(|_| {
                 let what = format!("node {leader} did not respond in time");
                 Failure::new(ResponseError::RequestTimedOut, what)
             })?
             .map_err(|e| lost(e.to_string()))?;
-        answer.map_err(|(code, message)| Failure {
+        response.map_err(|(code, message)| Failure {
             error: ResponseError::try_from_code(code).unwrap_or(ResponseError::UnknownServerError),
             message,
             records: Vec::new(),
@@ -146,11 +146,11 @@ impl Records {
     /// Deletes records for a client of another node.
     pub(crate) async fn delete_forwarded(
         self: Arc<Self>,
-        asked: ForwardedDeletion,
-    ) -> Result<DeletionAnswer, String> {
-        let timeout = Duration::from_millis(asked.timeout_ms);
-        let result = if self.context.leads(asked.group) {
-            self.delete_here(asked.group, asked.offset, timeout).await
+        request: ForwardedDeletion,
+    ) -> Result<DeletionResponse, String> {
+        let timeout = Duration::from_millis(request.timeout_ms);
+        let result = if self.context.leads(request.group) {
+            self.delete_here(request.group, request.offset, timeout).await
         } else {
             Err(failure(DeleteError::NotLeader))
         };
@@ -173,14 +173,14 @@ mod tests {
     use crate::test_node::{TEST_TIMEOUT, TestNode};
 
     #[tokio::test]
-    async fn a_deletion_that_another_node_passed_on_is_answered_with_the_log_start_or_the_error() {
+    async fn a_forwarded_deletion_returns_the_log_start_or_the_error() {
         let alone =
             TestNode::start(|config| config.upkeep.retention_check_interval = TEST_TIMEOUT * 360).await;
         let topic = alone.topic("orders", "-1").await;
         alone.append(topic, 1).await;
         let passed_on = async |group, offset| {
-            let asked = ForwardedDeletion { group, offset, timeout_ms: 10_000 };
-            alone.node().records.clone().delete_forwarded(asked).await.unwrap().map_err(|(code, _)| code)
+            let request = ForwardedDeletion { group, offset, timeout_ms: 10_000 };
+            alone.node().records.clone().delete_forwarded(request).await.unwrap().map_err(|(code, _)| code)
         };
         let group = alone.partition(topic).id();
         assert_eq!(passed_on(group, 1).await, Ok(1));

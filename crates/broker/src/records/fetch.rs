@@ -41,11 +41,11 @@ pub(crate) struct ForwardedLookup {
 const NOTHING: FoundOffset = FoundOffset { timestamp: -1, offset: -1, leader_epoch: -1 };
 
 /// The answer to a forwarded look-up: (timestamp, offset, leader epoch), or an error code.
-type LookupAnswer = Result<(i64, i64, i32), i16>;
+type LookupResponse = Result<(i64, i64, i32), i16>;
 
 impl JsonCall for ForwardedLookup {
     const METHOD: Method = Method::ListOffset;
-    type Reply = LookupAnswer;
+    type Reply = LookupResponse;
 }
 
 impl Records {
@@ -213,8 +213,8 @@ impl Records {
             read_committed: query.read_committed,
         };
         let _permit = permit.await;
-        let answer = self.context.caller.call(leader.leader, lookup).await;
-        match answer.map_err(|_| ResponseError::NotLeaderOrFollower)? {
+        let response = self.context.caller.call(leader.leader, lookup).await;
+        match response.map_err(|_| ResponseError::NotLeaderOrFollower)? {
             Ok((timestamp, offset, leader_epoch)) => Ok(FoundOffset { timestamp, offset, leader_epoch }),
             Err(code) => Err(ResponseError::try_from_code(code).unwrap_or(ResponseError::UnknownServerError)),
         }
@@ -284,7 +284,7 @@ impl Records {
     pub(crate) async fn look_up_forwarded(
         self: Arc<Self>,
         lookup: ForwardedLookup,
-    ) -> Result<LookupAnswer, String> {
+    ) -> Result<LookupResponse, String> {
         let found = if self.context.leads(lookup.group) {
             self.list_offset_here(
                 lookup.group,

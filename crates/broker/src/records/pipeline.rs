@@ -61,7 +61,7 @@ impl Pipeline {
     /// sent again with no earlier batch ahead of it. Must be called in the order of the requests.
     pub(crate) fn arrives(&self, group: GroupId, batch: &Sequenced) -> bool {
         let mut lines = self.lines.lock();
-        let Some(gap) = lines.get_mut(&group).and_then(|line| line.gap.take_if(|gap| !is_behind(batch, gap)))
+        let Some(gap) = lines.get_mut(&group).and_then(|line| line.gap.take_if(|gap| !is_after(batch, gap)))
         else {
             return false;
         };
@@ -74,7 +74,7 @@ impl Pipeline {
         let mut lines = self.lines.lock();
         let line = lines.entry(group).or_default();
         line.out_of_order = line.out_of_order.saturating_add(1);
-        if line.gap.is_none_or(|gap| !is_behind(&batch, &gap)) {
+        if line.gap.is_none_or(|gap| !is_after(&batch, &gap)) {
             line.gap = Some(batch);
         }
         line.out_of_order > IN_FLIGHT
@@ -102,6 +102,6 @@ impl Pipeline {
 }
 
 /// Whether `batch` comes after `other` in the sequence of the same producer.
-fn is_behind(batch: &Sequenced, other: &Sequenced) -> bool {
+fn is_after(batch: &Sequenced, other: &Sequenced) -> bool {
     (batch.producer_id, batch.epoch) == (other.producer_id, other.epoch) && batch.first > other.first
 }

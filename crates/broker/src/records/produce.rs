@@ -69,7 +69,7 @@ fn append(
 }
 
 /// Waits until a queued batch is committed.
-async fn answer(queued: Result<Appending, Failure>) -> Result<AppendedAt, Failure> {
+async fn wait_for_commit(queued: Result<Appending, Failure>) -> Result<AppendedAt, Failure> {
     queued?.await.unwrap_or(Err(AppendError::NotLeader)).map_err(append_failure)
 }
 
@@ -228,12 +228,12 @@ impl Records {
         let newcomer = writer.filter(|writer| !partition.is_in_transaction(writer.producer));
         let ready = match prepare_if_cheap(&records, &rules) {
             Some(batch) if newcomer.is_none() && !self.preparing.is_busy(source) => {
-                return Either::Left(answer(append(&partition, batch, insists, None, is_pipelined)));
+                return Either::Left(wait_for_commit(append(&partition, batch, insists, None, is_pipelined)));
             }
             ready => ready,
         };
         let Some(mut turn) = self.preparing.queue(source, records.len()) else {
-            return Either::Left(answer(Err(append_failure(AppendError::Overloaded))));
+            return Either::Left(wait_for_commit(Err(append_failure(AppendError::Overloaded))));
         };
         let registering = newcomer.map(|writer| self.registrar.register(writer, group));
         // A task of its own: the batch has its place in the partition, also if the producer does not wait for an answer.
@@ -249,11 +249,9 @@ impl Records {
                 .ok_or_else(lost)
                 .and_then(|batch| append(&partition, batch, insists, registered, is_pipelined))
         });
-        Either::Right(
-            queued.then(|queued| {
-                answer(queued.unwrap_or_else(|_| Err(append_failure(AppendError::NotLeader))))
-            }),
-        )
+        Either::Right(queued.then(|queued| {
+            wait_for_commit(queued.unwrap_or_else(|_| Err(append_failure(AppendError::NotLeader))))
+        }))
     }
 
     /// Appends records that the brokers write to one of their own topics, here or at its leader.
@@ -376,10 +374,10 @@ impl Records {
         let timeout_ms = timeout.as_millis() as u64;
         *self.forwarded_bytes.lock().entry((group, leader)).or_default() += records.len() as u64;
         let batch = ForwardedBatch { group, acks, timeout_ms, insists, writer, records };
-        let answer = self.context.caller.call(leader, batch);
+        let response = self.context.caller.call(leader, batch);
         async move {
             let lost = |why: String| failed(ResponseError::NotLeaderOrFollower, why);
-            let waited = tokio::time::timeout(timeout + Duration::from_secs(1), answer).await;
+            let waited = tokio::time::timeout(timeout + Duration::from_secs(1), response).await;
             let outcome = waited
                 .map_err(|_| {
                     failed(ResponseError::RequestTimedOut, format!("node {leader} did not respond in time"))

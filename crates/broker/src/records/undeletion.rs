@@ -29,13 +29,13 @@ impl JsonCall for Undeletion {
 
 impl Records {
     /// Undeletes records here if this node leads the partition, else at the leader.
-    pub(crate) async fn undelete_records(&self, asked: Undeletion) -> Undeleted {
-        if self.context.leads(asked.group) {
-            return self.undelete_here(asked).await;
+    pub(crate) async fn undelete_records(&self, request: Undeletion) -> Undeleted {
+        if self.context.leads(request.group) {
+            return self.undelete_here(request).await;
         }
-        let leader = self.context.leadership(asked.group).filter(|known| known.leader != self.context.id());
+        let leader = self.context.leadership(request.group).filter(|known| known.leader != self.context.id());
         let leader = leader.ok_or("a partition has no leader now")?.leader;
-        self.context.caller.call(leader, asked).await.map_err(|e| format!("node {leader}: {e}"))?
+        self.context.caller.call(leader, request).await.map_err(|e| format!("node {leader}: {e}"))?
     }
 
     async fn undelete_here(&self, Undeletion { group, dry_run }: Undeletion) -> Undeleted {
@@ -61,9 +61,12 @@ impl Records {
     }
 
     /// Undeletes records for another node.
-    pub(crate) async fn undelete_forwarded(self: Arc<Self>, asked: Undeletion) -> Result<Undeleted, String> {
-        Ok(if self.context.leads(asked.group) {
-            self.undelete_here(asked).await
+    pub(crate) async fn undelete_forwarded(
+        self: Arc<Self>,
+        request: Undeletion,
+    ) -> Result<Undeleted, String> {
+        Ok(if self.context.leads(request.group) {
+            self.undelete_here(request).await
         } else {
             Err("a partition has just changed its leader: try again".to_owned())
         })

@@ -60,7 +60,7 @@ mod tests {
     const LIMIT: Duration = Duration::from_secs(2);
 
     #[test]
-    fn a_batch_counts_from_the_limit_until_it_is_answered() {
+    fn a_batch_counts_from_the_limit_until_it_completes() {
         let (batches, start) = (WaitingBatches::default(), Instant::now());
         let (first, second) = (batches.add(start), batches.add(start));
         let _later = batches.add(start + LIMIT);
@@ -74,7 +74,7 @@ mod tests {
     }
 
     #[test]
-    fn answered_batches_take_no_memory_while_an_older_one_waits() {
+    fn completed_batches_take_no_memory_while_an_older_one_waits() {
         let (batches, start) = (WaitingBatches::default(), Instant::now());
         let _stuck = batches.add(start);
         for period in 1..1000 {

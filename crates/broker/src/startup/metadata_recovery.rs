@@ -99,12 +99,12 @@ async fn recover(config: &NodeConfig, lost: &[BrokerId], accept_loss: bool) -> R
     let groups = Groups::new(wal.clone(), peers.clone(), liveness.clone(), timing, &runtimes, checkpoints)
         .map_err(StartError::Metadata)?;
     let copy = Copy { config, identity, last, liveness, peers, groups, runtimes };
-    let told = copy.recover(lost, accept_loss).await;
+    let summary = copy.recover(lost, accept_loss).await;
     copy.groups.stop(METADATA_GROUP).await;
     let closed = wal.close();
-    let told = told?;
+    let summary = summary?;
     closed?;
-    Ok(told)
+    Ok(summary)
 }
 
 /// This node's copy of the metadata.
@@ -125,7 +125,7 @@ impl Copy<'_> {
         let voter_sets = self.voter_sets().await;
         let voters: BTreeSet<BrokerId> = voter_sets.iter().flatten().map(|r| r.broker).collect();
         let image = metadata.image();
-        let mut told = format!(
+        let mut summary = format!(
             "Node {me} has the metadata up to entry {} of term {}: {} nodes, {} topics, {} partitions.\n\
              Voters: {}.\n",
             self.last.index,
@@ -136,8 +136,8 @@ impl Copy<'_> {
             listed(&Vec::from_iter(voters))
         );
         if lost.is_empty() {
-            told += "Start them. If the disks of most of them are permanently lost, specify those nodes with --lost.\n";
-            return Ok(told);
+            summary += "Start them. If the disks of most of them are permanently lost, specify those nodes with --lost.\n";
+            return Ok(summary);
         }
         let directories: BTreeSet<Uuid> =
             lost.iter().filter_map(|id| image.broker(*id)).map(|broker| broker.directory_id).collect();
@@ -146,29 +146,29 @@ impl Copy<'_> {
         let mut without = MetadataImage::clone(&image);
         without.apply(order.clone())?;
         let may_go_on = match check(me, &voter_sets, lost, &without) {
-            Ok(()) => self.ask_around(&image, lost).await,
+            Ok(()) => self.check_peers(&image, lost).await,
             refused => refused,
         };
         match may_go_on {
             Err(reason) if accept_loss => return Err(RecoveryError::Refused(reason)),
             Err(reason) => {
-                let _ = writeln!(told, "Cannot recover: {reason}.");
-                return Ok(told);
+                let _ = writeln!(summary, "Cannot recover: {reason}.");
+                return Ok(summary);
             }
             Ok(()) => {}
         }
         if !accept_loss {
-            told += "Nothing was changed. To continue with this copy and without the lost nodes, add --accept-loss.\n";
-            return Ok(told);
+            summary += "Nothing was changed. To continue with this copy and without the lost nodes, add --accept-loss.\n";
+            return Ok(summary);
         }
         self.go_on(order).await?;
         let _ = writeln!(
-            told,
+            summary,
             "The metadata was recovered from this copy. Nodes {} were removed from the cluster: never start them with their old data.\n\
              Start this node. Then check the partitions: chronikctl recover",
             listed(lost)
         );
-        Ok(told)
+        Ok(summary)
     }
 
     /// The voters of the metadata group according to this copy: one set, or two during a change of members. Raft knows them only
@@ -194,17 +194,17 @@ impl Copy<'_> {
 
     /// Asks all other nodes for their state. The lost nodes must not answer. All others must answer, and none may have a newer
     /// copy, because its log would contradict the recovered metadata.
-    async fn ask_around(&self, image: &MetadataImage, lost: &[BrokerId]) -> Result<(), String> {
+    async fn check_peers(&self, image: &MetadataImage, lost: &[BrokerId]) -> Result<(), String> {
         let me = InitialVoter { id: self.identity.node_id, directory_id: self.identity.directory_id };
         let (own, configured) = ((self.last.term, self.last.index), configured_peers(self.config));
         // The commit index is stored lazily, so the image may lack a node that has just registered.
         for (id, peer) in configured.iter().filter(|(id, _)| lost.contains(id) && !image.registered(**id)) {
-            let answer = hello::query(self.peers.dialer(), &peer.raft, me)
+            let response = hello::query(self.peers.dialer(), &peer.raft, me)
                 .await
                 .ok()
-                .filter(|answer| answer.node_id == *id);
-            if answer
-                .and_then(|answer| answer.cluster)
+                .filter(|response| response.node_id == *id);
+            if response
+                .and_then(|response| response.cluster)
                 .is_some_and(|cluster| cluster.id == self.identity.cluster_id)
             {
                 return Err(not_lost(*id, &peer.raft));
@@ -212,33 +212,34 @@ impl Copy<'_> {
         }
         for broker in image.brokers().values().filter(|broker| broker.id != me.id) {
             let (id, mut address) = (broker.id, broker.endpoints.raft.to_string());
-            let is_it = |answer: &Result<PeerStatus, _>| {
-                answer.as_ref().is_ok_and(|answer| answer.directory_id == broker.directory_id)
+            let is_it = |response: &Result<PeerStatus, _>| {
+                response.as_ref().is_ok_and(|response| response.directory_id == broker.directory_id)
             };
-            let mut answer = hello::query(self.peers.dialer(), &address, me).await;
+            let mut response = hello::query(self.peers.dialer(), &address, me).await;
             // Without a quorum, a node that has moved cannot have registered its address.
-            if let Some(moved) = configured.get(&id).filter(|peer| peer.raft != address && !is_it(&answer)) {
+            if let Some(moved) = configured.get(&id).filter(|peer| peer.raft != address && !is_it(&response))
+            {
                 let there = hello::query(self.peers.dialer(), &moved.raft, me).await;
                 if is_it(&there) {
-                    (address, answer) = (moved.raft.clone(), there);
+                    (address, response) = (moved.raft.clone(), there);
                 }
             }
             // With TLS, a node may be alive and accept connections, but fail to answer because its certificate has expired.
-            if let Err(HelloError::NoResponse(what)) = &answer
+            if let Err(HelloError::NoResponse(what)) = &response
                 && self.config.node_tls.is_some()
                 && lost.contains(&id)
             {
                 return Err(format!("something answers at {address}, so node {id} may not be lost: {what}"));
             }
-            let answer = answer.ok().filter(|answer| answer.directory_id == broker.directory_id);
-            match answer {
+            let response = response.ok().filter(|response| response.directory_id == broker.directory_id);
+            match response {
                 Some(_) if lost.contains(&id) => return Err(not_lost(id, &address)),
                 None if !lost.contains(&id) => {
                     return Err(format!(
                         "node {id} does not answer at {address}, and may have a newer copy: start it, or declare it lost as well"
                     ));
                 }
-                Some(answer) if answer.metadata > own => {
+                Some(response) if response.metadata > own => {
                     return Err(format!(
                         "node {id} has a newer copy. If it is serving, start this node. Otherwise start this node, stop node {id}, and run this there"
                     ));

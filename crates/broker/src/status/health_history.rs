@@ -23,9 +23,9 @@ use chronik_status::{ClusterSnapshot, Elections, Hour, Since, views};
 /// The shortest time between two judgements.
 const CHECK_INTERVAL: Duration = Duration::from_secs(2);
 /// How often the other nodes are asked for reports. Only they know of their full disks and wrong clocks.
-const ASK: Duration = Duration::from_mins(1);
+const POLL_INTERVAL: Duration = Duration::from_mins(1);
 /// The same while a node is starting or has not reported.
-const ASK_AGAIN: Duration = Duration::from_secs(5);
+const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 /// Judging takes at most one part in this many of one core's CPU time.
 const SHARE: u32 = 200;
 /// How long to wait for another node's last hour.
@@ -53,28 +53,28 @@ impl JsonCall for HealthHistoryRequest {
 
 /// Judges the cluster until `stop`.
 pub(crate) async fn judge(status: Arc<StatusService>, stop: CancellationToken) {
-    let (mut judged, mut asked, mut pause) = (None, None::<Instant>, CHECK_INTERVAL);
+    let (mut judged, mut polled_at, mut pause) = (None, None::<Instant>, CHECK_INTERVAL);
     while stop.run_until_cancelled(sleep(pause)).await.is_some() {
         let Context { metadata, liveness, .. } = &*status.context;
         let known = (metadata.generation(), liveness.generation(), metadata.leader());
-        let interval = if status.past.since.lock().awaits_reports() { ASK_AGAIN } else { ASK };
-        let asks = asked.is_none_or(|at| at.elapsed() >= interval);
+        let interval = if status.past.since.lock().awaits_reports() { RETRY_INTERVAL } else { POLL_INTERVAL };
+        let polls_peers = polled_at.is_none_or(|at| at.elapsed() >= interval);
         pause = CHECK_INTERVAL;
-        if asks || judged != Some(known) || status.past.elections.lock().is_pending() {
+        if polls_peers || judged != Some(known) || status.past.elections.lock().is_pending() {
             judged = Some(known);
-            asked = if asks { Some(Instant::now()) } else { asked };
-            let Some(took) = stop.run_until_cancelled(status.judge_now(asks)).await else { return };
+            polled_at = if polls_peers { Some(Instant::now()) } else { polled_at };
+            let Some(took) = stop.run_until_cancelled(status.judge_now(polls_peers)).await else { return };
             pause = CHECK_INTERVAL.max(took * SHARE);
         }
     }
 }
 
 impl StatusService {
-    /// Judges the health of the cluster, by new reports if `asks` is set. Returns the CPU time that judging
+    /// Judges the health of the cluster, by new reports if `polls_peers` is set. Returns the CPU time that judging
     /// took.
-    async fn judge_now(self: &Arc<Self>, asks: bool) -> Duration {
-        let (reports, operations) = if asks {
-            let (reports, all) = tokio::join!(self.ask_how_they_are(), self.placement.operations());
+    async fn judge_now(self: &Arc<Self>, polls_peers: bool) -> Duration {
+        let (reports, operations) = if polls_peers {
+            let (reports, all) = tokio::join!(self.poll_nodes(), self.placement.operations());
             (reports, all.operations)
         } else {
             Default::default()
@@ -107,11 +107,11 @@ impl StatusService {
         let image = self.context.metadata.image();
         let others = image.brokers().keys().copied().filter(|id| *id != self.context.id());
         let reachable = others.filter(|id| self.context.liveness.is_reachable(*id));
-        let asked = reachable.map(|node_id| async move {
+        let calls = reachable.map(|node_id| async move {
             let past = self.context.caller.call_within(TIMEOUT, node_id, HealthHistoryRequest).await?;
             Some(NodePast { node_id, ..past })
         });
-        let mut nodes: Vec<NodePast> = join_all(asked).await.into_iter().flatten().collect();
+        let mut nodes: Vec<NodePast> = join_all(calls).await.into_iter().flatten().collect();
         nodes.push(self.own_past());
         nodes.sort_by_key(|node| node.node_id);
         Past { nodes, verdicts: self.past.since.lock().verdicts() }

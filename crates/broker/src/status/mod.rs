@@ -157,28 +157,28 @@ impl StatusService {
     /// its own changes. The reports of the nodes are at most a second old.
     pub(crate) async fn cluster_snapshot(self: &Arc<Self>) -> Arc<ClusterSnapshot> {
         let mut last = self.last_look.last.lock().await;
-        if let Some(asked) = last.as_ref().filter(|asked| asked.at.elapsed() < FRESH) {
-            return Arc::new(self.compose(asked));
+        if let Some(collected) = last.as_ref().filter(|collected| collected.at.elapsed() < FRESH) {
+            return Arc::new(self.compose(collected));
         }
         let before = match &*last {
-            Some(asked) if asked.at.elapsed() < STALE => asked.reports.clone(),
+            Some(collected) if collected.at.elapsed() < STALE => collected.reports.clone(),
             _ => {
                 let (before, _) = self.gather(&NodeReports::new(), false).await;
                 tokio::time::sleep(APART).await;
                 before
             }
         };
-        let (reports, asking) = self.gather(&before, false).await;
+        let (reports, collection_time) = self.gather(&before, false).await;
         let after = reports.clone();
         let (rates, comparing) =
             blocking::compute(move || Rates::between(&before, &after)).await.unwrap_or_default();
-        let asked = CollectedReports {
+        let collected = CollectedReports {
             at: Instant::now(),
             reports,
             rates: Arc::new(rates),
-            processor_time: asking + comparing,
+            processor_time: collection_time + comparing,
         };
-        Arc::new(self.compose(last.insert(asked)))
+        Arc::new(self.compose(last.insert(collected)))
     }
 
     /// Like [`Self::cluster_snapshot`], but fails on a stopping node, to which all others appear to be down.
@@ -209,11 +209,11 @@ impl StatusService {
 
     /// Asks all nodes that are alive for a report without their Raft groups. Coordinators ask for the lags of their consumer
     /// groups to answer, so this costs more if many partitions are read.
-    pub(crate) async fn ask_how_they_are(self: &Arc<Self>) -> NodeReports {
+    pub(crate) async fn poll_nodes(self: &Arc<Self>) -> NodeReports {
         self.gather(&NodeReports::new(), true).await.0
     }
 
-    fn compose(&self, asked: &CollectedReports) -> ClusterSnapshot {
+    fn compose(&self, collected: &CollectedReports) -> ClusterSnapshot {
         let image = self.context.metadata.image();
         let metadata = self.context.groups.get(METADATA_GROUP).map(|g| g.members()).unwrap_or_default();
         let snapshot = ClusterSnapshot {
@@ -228,10 +228,10 @@ impl StatusService {
             wrong_responses: self.context.caller.wrong_responses(),
             leaderships: self.context.liveness.leaderships(),
             electing: HashSet::new(),
-            missing: image.brokers().keys().copied().filter(|b| !asked.reports.contains_key(b)).collect(),
-            reports: asked.reports.clone(),
-            rates: asked.rates.clone(),
-            processor_time: asked.processor_time,
+            missing: image.brokers().keys().copied().filter(|b| !collected.reports.contains_key(b)).collect(),
+            reports: collected.reports.clone(),
+            rates: collected.rates.clone(),
+            processor_time: collected.processor_time,
             image,
         };
         let electing = self.past.elections.lock().observe(&snapshot, self.last_look.started.elapsed());
@@ -250,16 +250,16 @@ impl StatusService {
         };
         let others =
             image.brokers().keys().copied().filter(|b| *b != me && self.context.liveness.is_reachable(*b));
-        let asked = others.map(|node| async move {
+        let calls = others.map(|node| async move {
             let known = known(node);
-            let (report, here_ms) = self.ask(node, request(known.as_deref())).await?;
+            let (report, here_ms) = self.request_report(node, request(known.as_deref())).await?;
             Some((node, known, report, here_ms))
         });
         let own = known(me);
         let local = self.local_report(request(own.as_deref()));
-        let ((report, looking), answers) = tokio::join!(local, join_all(asked));
+        let ((report, looking), responses) = tokio::join!(local, join_all(calls));
         let read = move || {
-            let others = answers.into_iter().flatten().filter_map(|(node, known, report, here_ms)| {
+            let others = responses.into_iter().flatten().filter_map(|(node, known, report, here_ms)| {
                 let report = NodeReport::decode(report).ok()?;
                 Some((node, MergedReport::after(known.as_deref(), report, here_ms)?))
             });
@@ -272,45 +272,45 @@ impl StatusService {
     }
 
     /// Returns the node's encoded report, and what this node's clock showed half way between request and answer.
-    async fn ask(&self, node: BrokerId, request: NodeReportRequest) -> Option<(Bytes, i64)> {
-        let asked = now_ms();
-        let answer = self.context.caller.call_within(TIMEOUT, node, NodeReportCall(request)).await?;
-        Some((answer, i64::midpoint(asked, now_ms())))
+    async fn request_report(&self, node: BrokerId, request: NodeReportRequest) -> Option<(Bytes, i64)> {
+        let sent_ms = now_ms();
+        let response = self.context.caller.call_within(TIMEOUT, node, NodeReportCall(request)).await?;
+        Some((response, i64::midpoint(sent_ms, now_ms())))
     }
 
     /// Answers another node's request for a report.
     pub(crate) async fn report_status(
         self: Arc<Self>,
-        NodeReportCall(asked): NodeReportCall,
+        NodeReportCall(request): NodeReportCall,
     ) -> Result<Bytes, String> {
-        let lags = self.lags_for(&asked).await;
-        let encoded = blocking::compute(move || self.report_now(&asked, lags).encode_to_vec()).await;
+        let lags = self.lags_for(&request).await;
+        let encoded = blocking::compute(move || self.report_now(&request, lags).encode_to_vec()).await;
         encoded.map(|(report, _)| report.into()).ok_or_else(|| "this node is stopping".to_owned())
     }
 
     /// This node's own report, and the CPU time that it took.
-    async fn local_report(self: &Arc<Self>, asked: NodeReportRequest) -> (NodeReport, Duration) {
-        let (status, lags) = (self.clone(), self.lags_for(&asked).await);
-        blocking::compute(move || status.report_now(&asked, lags)).await.unwrap_or_default()
+    async fn local_report(self: &Arc<Self>, request: NodeReportRequest) -> (NodeReport, Duration) {
+        let (status, lags) = (self.clone(), self.lags_for(&request).await);
+        blocking::compute(move || status.report_now(&request, lags)).await.unwrap_or_default()
     }
 
     /// The lags of consumer groups for a report. Reports without Raft groups are asked for all the time, so recent lags are good
     /// enough for them, and the leaders are not asked each time.
-    async fn lags_for(&self, asked: &NodeReportRequest) -> Option<TopicLags> {
-        match self.consumer_groups.last_lags(USABLE).filter(|_| asked.without_groups) {
+    async fn lags_for(&self, request: &NodeReportRequest) -> Option<TopicLags> {
+        match self.consumer_groups.last_lags(USABLE).filter(|_| request.without_groups) {
             Some(known) => Some(known),
             None => self.consumer_groups.topic_lags(LAGS_TIMEOUT).await,
         }
     }
 
-    fn report_now(&self, asked: &NodeReportRequest, lags: Option<TopicLags>) -> NodeReport {
+    fn report_now(&self, request: &NodeReportRequest, lags: Option<TopicLags>) -> NodeReport {
         let wal = self.context.groups.wal().stats();
         let disk = rustix::fs::statvfs(&self.context.config.wal_dir).ok();
         let usage = machine::usage();
         let latencies = self.latencies_of_last_minute();
         let mut of_groups = NodeReport::default();
-        if !asked.without_groups {
-            self.report_groups(asked, &mut of_groups);
+        if !request.without_groups {
+            self.report_groups(request, &mut of_groups);
         }
         NodeReport {
             node: self.context.id(),
@@ -350,11 +350,11 @@ impl StatusService {
         }
     }
 
-    fn report_groups(&self, asked: &NodeReportRequest, answer: &mut NodeReport) {
+    fn report_groups(&self, request: &NodeReportRequest, response: &mut NodeReport) {
         let mut own = self.last_look.own.lock();
         self.look_at_groups(&mut own);
-        answer.log_bytes = own.log_bytes;
-        own.ledger.fill_report(asked, answer);
+        response.log_bytes = own.log_bytes;
+        own.ledger.fill_report(request, response);
     }
 
     /// How long this node had been up then, in milliseconds.

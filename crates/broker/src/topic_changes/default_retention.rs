@@ -27,12 +27,12 @@ impl TopicChanges {
             return None;
         }
         let image = self.context.metadata.image();
-        let asked = image.brokers().keys().map(|node| {
+        let calls = image.brokers().keys().map(|node| {
             let query = TopicQuery::LossesByDefaults(broker, changes.clone());
-            async move { (*node, self.ask_about_topic(*node, query).await) }
+            async move { (*node, self.query_topic(*node, query).await) }
         });
         let (replies, (reports, missing_nodes)) =
-            tokio::join!(join_all(asked), self.consumer_groups.group_reports());
+            tokio::join!(join_all(calls), self.consumer_groups.group_reports());
         let mut effect = Effect { missing_nodes, ..Effect::default() };
         let mut by_topic: BTreeMap<String, BTreeMap<i32, Loss>> = BTreeMap::new();
         for (node, reply) in replies {

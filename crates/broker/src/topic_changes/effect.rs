@@ -151,10 +151,10 @@ impl TopicChanges {
     pub(crate) async fn losses(&self, topic: &Topic, going: Removal) -> Losses {
         let leaders = topic.partitions.iter().filter_map(|p| Some(self.context.leadership(p.group)?.leader));
         let leaders: BTreeSet<BrokerId> = leaders.collect();
-        let asked = leaders
+        let calls = leaders
             .into_iter()
-            .map(|node| self.ask_about_topic(node, TopicQuery::Losses(topic.id, going.clone())));
-        let replies = join_all(asked).await.into_iter().filter_map(|reply| match reply {
+            .map(|node| self.query_topic(node, TopicQuery::Losses(topic.id, going.clone())));
+        let replies = join_all(calls).await.into_iter().filter_map(|reply| match reply {
             Some(TopicReply::Losses(losses)) => Some(losses),
             _ => None,
         });
@@ -174,19 +174,15 @@ impl TopicChanges {
     /// The clients that have used a topic lately, all consumer groups, and the nodes whose answers are missing or incomplete.
     async fn users_of(&self, topic: &Topic) -> (Vec<TopicClient>, Vec<GroupReport>, Vec<BrokerId>) {
         let image = self.context.metadata.image();
-        let asked = image.brokers().keys().map(|node| async move {
+        let calls = image.brokers().keys().map(|node| async move {
             let is_alive = self.context.liveness.is_alive(*node);
             (
                 *node,
-                if is_alive {
-                    self.ask_about_topic(*node, TopicQuery::Clients(topic.id)).await
-                } else {
-                    None
-                },
+                if is_alive { self.query_topic(*node, TopicQuery::Clients(topic.id)).await } else { None },
             )
         });
         let (replies, (reports, silent)) =
-            tokio::join!(join_all(asked), self.consumer_groups.group_reports());
+            tokio::join!(join_all(calls), self.consumer_groups.group_reports());
         let (mut clients, mut missing) = (Vec::new(), BTreeSet::from_iter(silent));
         for (node, reply) in replies {
             let Some(TopicReply::Clients { clients: its, is_incomplete }) = reply else {
@@ -206,7 +202,7 @@ impl TopicChanges {
 
     /// Asks a node, which may be this one. Nothing if it does not answer in time, or does not support the
     /// request.
-    pub(super) async fn ask_about_topic(&self, node: BrokerId, call: TopicQuery) -> Option<TopicReply> {
+    pub(super) async fn query_topic(&self, node: BrokerId, call: TopicQuery) -> Option<TopicReply> {
         if node == self.context.id() {
             return self.query_locally(call).await;
         }

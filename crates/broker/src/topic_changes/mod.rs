@@ -267,7 +267,7 @@ fn records(number: i64) -> String {
 /// How much a topic holds: `606,005 records in 12 partitions`.
 fn extent_text(records: &str, partitions: u64, unknown: usize) -> String {
     let known = count(partitions.saturating_sub(unknown as u64), "partition");
-    format!("{records} in {known}{}", unanswered_text(unknown))
+    format!("{records} in {known}{}", unreported_text(unknown))
 }
 
 /// What follows from new settings: `; the next retention check deletes 600,000 records (1.1 GiB)`.
@@ -276,8 +276,8 @@ fn expired_text(effect: &Effect) -> String {
         0 => "no records".to_owned(),
         number => format!("{} ({})", records(number), bytes(effect.bytes)),
     };
-    let unanswered = unanswered_text(effect.unknown_partitions.len());
-    format!("; the next retention check deletes {known}{unanswered}")
+    let unreported = unreported_text(effect.unknown_partitions.len());
+    format!("; the next retention check deletes {known}{unreported}")
 }
 
 /// The upper bound of what compaction deletes. The exact number would take reading every key.
@@ -291,11 +291,11 @@ fn compactable_text(all: &Effect) -> String {
             count(others.len() as u64, "other")
         ),
     };
-    let unanswered = unanswered_text(all.unknown_partitions.len());
-    format!("; compaction applies to {} ({}){unanswered}{unread}", records(all.records), bytes(all.bytes))
+    let unreported = unreported_text(all.unknown_partitions.len());
+    format!("; compaction applies to {} ({}){unreported}{unread}", records(all.records), bytes(all.bytes))
 }
 
-fn unanswered_text(partitions: usize) -> String {
+fn unreported_text(partitions: usize) -> String {
     match partitions {
         0 => String::new(),
         unknown => format!(", not counting {} that did not respond", count(unknown as u64, "partition")),

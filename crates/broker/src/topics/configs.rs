@@ -110,10 +110,10 @@ impl Topics {
         let own = broker.map_or(ConfigSource::DynamicDefaultBroker, |_| ConfigSource::DynamicBroker);
         let mut changes = change.settings(&self.changeable(broker), own)?;
         // Kafka's reassignment tool removes the throttles whether or not they are set, which must work at every feature level.
-        let (image, asked) = (self.context.metadata.image(), changes.len());
+        let (image, requested) = (self.context.metadata.image(), changes.len());
         let is_set = |name: &String| image.broker_settings().of(broker).contains_key(name);
         changes.retain(|name, value| value.is_some() || is_set(name) || !THROTTLES.contains(&name.as_str()));
-        if changes.is_empty() && asked > 0 {
+        if changes.is_empty() && requested > 0 {
             return Ok(());
         }
         let command = Command::AlterBrokerConfig { broker, changes };

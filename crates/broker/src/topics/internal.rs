@@ -46,12 +46,14 @@ pub(crate) fn check_creation(new: &NewTopic, usual: i32) -> Result<(), MetadataE
         return Err(MetadataError::InternalTopic { reason });
     }
     let assigned = Some(new.assignments.len()).filter(|n| *n > 0).and_then(|n| i32::try_from(n).ok());
-    let asked = new.partitions.or(assigned).unwrap_or(usual);
-    if !is_internal(&new.name) || asked == usual {
+    let requested = new.partitions.or(assigned).unwrap_or(usual);
+    if !is_internal(&new.name) || requested == usual {
         return Ok(());
     }
-    let reason =
-        format!("{} is an internal topic: it has {usual} partitions, as configured, not {asked}", new.name);
+    let reason = format!(
+        "{} is an internal topic: it has {usual} partitions, as configured, not {requested}",
+        new.name
+    );
     Err(MetadataError::InvalidPartitions { reason })
 }
 

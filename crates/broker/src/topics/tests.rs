@@ -11,11 +11,11 @@ async fn a_deleted_topic_comes_back_on_purpose_and_not_by_itself() {
     let alone = TestNode::start(|_| {}).await;
     let node = alone.node();
     let by = Identity { principal: "User:shop".into(), host: "10.0.0.9".into() };
-    let ask = async |topic: &str| node.topics.auto_create_topics(&by, vec![topic.to_owned()]).await;
-    assert_eq!(ask("orders").await, [Ok(())]);
+    let auto_create = async |topic: &str| node.topics.auto_create_topics(&by, vec![topic.to_owned()]).await;
+    assert_eq!(auto_create("orders").await, [Ok(())]);
     node.topics.delete_for_client(TopicRef::Name("orders".into()), TEST_TIMEOUT).await.unwrap();
-    assert_eq!(ask("orders").await, [Err(ResponseError::UnknownTopicOrPartition)]);
-    assert_eq!(ask("payments").await, [Ok(())], "nobody has deleted it");
+    assert_eq!(auto_create("orders").await, [Err(ResponseError::UnknownTopicOrPartition)]);
+    assert_eq!(auto_create("payments").await, [Ok(())], "nobody has deleted it");
     alone.topic("orders", "-1").await;
     assert!(node.context.metadata.image().topic("orders").is_some());
     alone.stop().await;
@@ -26,12 +26,12 @@ async fn a_deleted_topic_comes_back_by_itself_after_ten_minutes() {
     let alone = TestNode::start_in(Host::simulated(MemoryDisk::default(), 1), |_| {}).await;
     let topics = &alone.node().topics;
     let by = Identity { principal: "User:shop".into(), host: "10.0.0.9".into() };
-    let ask = async || topics.auto_create_topics(&by, vec!["orders".to_owned()]).await;
-    assert_eq!(ask().await, [Ok(())]);
+    let auto_create = async || topics.auto_create_topics(&by, vec!["orders".to_owned()]).await;
+    assert_eq!(auto_create().await, [Ok(())]);
     topics.delete_for_client(TopicRef::Name("orders".into()), TEST_TIMEOUT).await.unwrap();
     tokio::time::sleep(Duration::from_mins(9)).await;
-    assert_eq!(ask().await, [Err(ResponseError::UnknownTopicOrPartition)]);
+    assert_eq!(auto_create().await, [Err(ResponseError::UnknownTopicOrPartition)]);
     tokio::time::sleep(Duration::from_mins(1)).await;
-    assert_eq!(ask().await, [Ok(())]);
+    assert_eq!(auto_create().await, [Ok(())]);
     alone.stop().await;
 }

@@ -43,7 +43,7 @@ struct Open {
 }
 
 /// When each transaction that was open at the last look was first seen, by partition and first offset.
-pub(super) type Seen = Mutex<HashMap<(GroupId, i64), Instant>>;
+pub(super) type FirstSeenTimes = Mutex<HashMap<(GroupId, i64), Instant>>;
 
 /// Sees to it that all transactions end, until `stop`.
 pub(crate) async fn watch(service: Arc<Transactions>, stop: CancellationToken) {

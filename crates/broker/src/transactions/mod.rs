@@ -38,7 +38,7 @@ pub(crate) struct Transactions {
     pub(crate) coordinator: TransactionCoordinator<StateTopic, Markers>,
     markers: Arc<Markers>,
     pub(crate) registrar: Arc<Registrar>,
-    seen: abandoned::Seen,
+    seen: abandoned::FirstSeenTimes,
 }
 
 impl Transactions {
@@ -57,9 +57,14 @@ impl Transactions {
             context.config.get(&settings::TRANSACTIONAL_ID_EXPIRATION),
             context.resources.transactions(),
         );
-        let service =
-            Arc::new(Self { context, coordinator, markers, registrar, seen: abandoned::Seen::default() });
-        service.registrar.ask_here(Arc::<Self>::downgrade(&service));
+        let service = Arc::new(Self {
+            context,
+            coordinator,
+            markers,
+            registrar,
+            seen: abandoned::FirstSeenTimes::default(),
+        });
+        service.registrar.set_local_coordinator(Arc::<Self>::downgrade(&service));
         service
     }
 }

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
 
 use super::Transactions;
-use crate::transaction_registrar::{answered, coordinator_of};
+use crate::transaction_registrar::{coordinator_of, coordinator_result};
 use chronik_cluster::calls::{JsonCall, Method};
 use chronik_coordinator::transactions::{PATIENCE, Partitions, Phase, Transaction};
 use chronik_log::{Outcome, ProducerEpoch};
@@ -148,7 +148,9 @@ impl Transactions {
         let (id, serial) = (transaction.id.clone(), transaction.serial);
         match coordinator_of(&self.context, &id).ok_or(ResponseError::CoordinatorNotAvailable)? {
             node if node == self.context.id() => self.coordinator.abort(&id, serial).await,
-            node => answered(self.context.caller.call_within(PATIENCE, node, Abort { id, serial }).await),
+            node => coordinator_result(
+                self.context.caller.call_within(PATIENCE, node, Abort { id, serial }).await,
+            ),
         }
     }
 

@@ -61,8 +61,8 @@ impl Undo {
                 self.revert(object, revision, logs.clone(), dry_run).await
             }
             ExactChange::Offsets(revision) => {
-                let answer = self.consumer_groups.revert_offsets(revision, dry_run).await?;
-                Ok(report::build(answer, Vec::new(), dry_run))
+                let response = self.consumer_groups.revert_offsets(revision, dry_run).await?;
+                Ok(report::build(response, Vec::new(), dry_run))
             }
             ExactChange::TooLarge | ExactChange::Unknown => Err(conflict(
                 "no_earlier_values",

@@ -11,14 +11,14 @@ const MAX_TOPICS: usize = 10;
 
 /// Adds the fate of the records to the restored values. The explanations are warnings, which every version of
 /// `chronikctl` shows.
-pub(super) fn build(mut answer: UndoAnswer, mut records: Vec<UndoneRecords>, dry_run: bool) -> UndoReport {
+pub(super) fn build(mut response: UndoAnswer, mut records: Vec<UndoneRecords>, dry_run: bool) -> UndoReport {
     records.sort_by(|a, b| outcome(b).cmp(&outcome(a)).then_with(|| a.topic.cmp(&b.topic)));
-    answer.warnings.extend(records.iter().take(MAX_TOPICS).flat_map(|topic| explain(topic, dry_run)));
+    response.warnings.extend(records.iter().take(MAX_TOPICS).flat_map(|topic| explain(topic, dry_run)));
     if records.len() > MAX_TOPICS {
         let others = count((records.len() - MAX_TOPICS) as u64, "more topic");
-        answer.warnings.push(format!("The JSON output lists {others}."));
+        response.warnings.push(format!("The JSON output lists {others}."));
     }
-    UndoReport { answer, outcome: records.first().map_or(UndoOutcome::Undone, outcome), records }
+    UndoReport { answer: response, outcome: records.first().map_or(UndoOutcome::Undone, outcome), records }
 }
 
 /// The error for an undo whose values are in force, and that can restore none of the `missing` records.

@@ -189,8 +189,8 @@ impl Subject {
     }
 
     async fn change(&self, method: &str, path: &str, body: &Value) {
-        let (status, answer) = self.http(&Self::http_request(method, path, &body.to_string())).await;
-        assert!(status < 300, "{method} {path}: {answer}");
+        let (status, response) = self.http(&Self::http_request(method, path, &body.to_string())).await;
+        assert!(status < 300, "{method} {path}: {response}");
     }
 
     pub fn http_request(method: &str, path: &str, body: &str) -> String {

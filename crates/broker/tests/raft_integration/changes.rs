@@ -114,7 +114,7 @@ async fn a_leader_whose_heir_is_dead_does_not_stay_mute() {
 }
 
 #[tokio::test]
-async fn a_hand_over_goes_on_though_who_asked_for_it_is_gone() {
+async fn a_hand_over_goes_on_though_its_caller_is_gone() {
     let mut cluster = Cluster::start().await;
     let (leader, target, _) = cluster.roles().await;
     cluster.kill(target).await;
@@ -126,7 +126,7 @@ async fn a_hand_over_goes_on_though_who_asked_for_it_is_gone() {
 }
 
 #[tokio::test]
-async fn a_leader_that_nobody_could_take_over_from_is_replaced_once_the_others_are_back() {
+async fn a_leader_without_a_successor_is_replaced_once_the_others_are_back() {
     let mut cluster = Cluster::start().await;
     let (leader, target, third) = cluster.roles().await;
     cluster.kill(target).await;

@@ -57,10 +57,13 @@ async fn votes_and_entries_are_on_the_disk_before_anybody_hears_of_them() {
     // The new leader's first message has no entries: the replica only records the leader.
     for message in [Body::Vote(candidate), append(vec![]), append(vec![entry])] {
         works.store(false, Relaxed);
-        let mut answer = Box::pin(group.handle(message));
-        assert!(tokio::time::timeout(TIMING.heartbeat, &mut answer).await.is_err(), "it is not on the disk");
+        let mut response = Box::pin(group.handle(message));
+        assert!(
+            tokio::time::timeout(TIMING.heartbeat, &mut response).await.is_err(),
+            "it is not on the disk"
+        );
         works.store(true, Relaxed);
-        match answer.await.unwrap() {
+        match response.await.unwrap() {
             Body::VoteReply(reply) => assert!(reply.granted),
             Body::AppendReply(AppendReply { status, .. }) => assert_eq!(status, Status::Success as i32),
             other => panic!("{other:?}"),

@@ -122,10 +122,10 @@ async fn a_damaged_log_is_kept_however_often_its_replica_is_started() {
         let id = LogId { term: 1, leader: 2, index };
         let entry =
             Entry { id, kind: 1, count: 0, base: 0, body: Bytes::from_static(value.as_bytes()).into() };
-        let (tell, told) = tokio::sync::oneshot::channel();
-        let done = Box::new(|result| drop(tell.send(result)));
+        let (sender, receiver) = tokio::sync::oneshot::channel();
+        let done = Box::new(|result| drop(sender.send(result)));
         groups.wal().group(GROUP).append(vec![entry], done).unwrap();
-        told.await.unwrap().unwrap();
+        receiver.await.unwrap().unwrap();
     }
     // Copy the files as a kill would leave them.
     for file in std::fs::read_dir(dir.path()).unwrap().map(|file| file.unwrap()) {
@@ -146,7 +146,7 @@ async fn a_damaged_log_is_kept_however_often_its_replica_is_started() {
 
 /// The others may have had a later leader meanwhile, which claims nothing now. The old one would tell clients where the log ended in its time.
 #[tokio::test]
-async fn a_leader_that_was_cut_off_goes_on_when_replicas_answer_it_and_not_when_it_hears_their_nodes() {
+async fn a_leader_that_was_cut_off_goes_on_when_replicas_respond_and_not_when_it_hears_their_nodes() {
     let mut cluster = Cluster::start().await;
     let (leader, silent, dead) = cluster.roles().await;
     cluster.node(silent).groups.stop(GROUP).await;

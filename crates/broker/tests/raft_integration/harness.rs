@@ -201,7 +201,7 @@ impl Node {
     }
 
     pub(crate) async fn append(&self, bytes: &Bytes) -> Result<i64, AppendError> {
-        answer(self.queue(bytes, None)).await
+        append_result(self.queue(bytes, None)).await
     }
 
     pub(crate) async fn read_all(&self) -> Vec<u8> {
@@ -278,9 +278,11 @@ pub(crate) async fn try_open_as(
     Ok(partition)
 }
 
-pub(crate) async fn answer(receiver: Receiver<Result<AppendedAt, AppendError>>) -> Result<i64, AppendError> {
-    let answer = tokio::time::timeout(PATIENCE, receiver).await;
-    answer.expect("an answer in time").unwrap().map(|at| at.base_offset)
+pub(crate) async fn append_result(
+    receiver: Receiver<Result<AppendedAt, AppendError>>,
+) -> Result<i64, AppendError> {
+    let response = tokio::time::timeout(PATIENCE, receiver).await;
+    response.expect("an answer in time").unwrap().map(|at| at.base_offset)
 }
 
 /// Makes a leader start openraft, and returns its term once a follower has responded.
@@ -410,17 +412,17 @@ impl Cluster {
     /// Transfers leadership, and returns the new term. A transfer may fail because the old leader wins the leadership back: then
     /// it is requested again.
     pub(crate) async fn transfer(&self, from: &Node, to: &Node) -> u64 {
-        let mut asked_in = None;
+        let mut requested_in = None;
         let deadline = Instant::now() + PATIENCE;
         loop {
             if let Some(term) = to.partition.ready_term() {
                 return term;
             }
             let leads = from.partition.ready_term();
-            if leads.is_some() && leads != asked_in {
+            if leads.is_some() && leads != requested_in {
                 let (group, target) = (from.group().clone(), to.group().me());
                 tokio::spawn(async move { group.hand_over(&[target]).await });
-                asked_in = leads;
+                requested_in = leads;
             }
             assert!(Instant::now() < deadline, "node {} does not lead within {PATIENCE:?}", to.id);
             tokio::time::sleep(Duration::from_millis(2)).await;

@@ -7,7 +7,7 @@ use chronik_raft::transport::wire::envelope::Body;
 use chronik_raft::transport::wire::{Append, Entry, LogId, RaftVote};
 use futures::FutureExt;
 
-use crate::harness::{Cluster, GROUP, Node, answer, batch, replica, until, wake};
+use crate::harness::{Cluster, GROUP, Node, append_result, batch, replica, until, wake};
 
 /// Kinds of entries.
 const BLANK: u32 = 0;
@@ -57,7 +57,7 @@ async fn assert_order_of_batches(wakes: bool) {
             tokio::time::sleep(Duration::from_millis(1)).await;
         }
         for (offset, queued) in (1 + 8 * round..).zip(queued) {
-            assert_eq!(answer(queued).await, Ok(offset));
+            assert_eq!(append_result(queued).await, Ok(offset));
         }
         until("the leader is quiesced", || group.is_quiesced()).await;
     }
@@ -95,9 +95,9 @@ async fn assert_order_of_messages(kind: u32, has_changed: impl Fn(&Node) -> bool
     let first = append(last.index, kind).shared();
     drop(futures::poll!(first.clone()));
     until("it has changed its phase", || has_changed(cluster.node(follower))).await;
-    let answers = tokio::join!(biased; append(last.index + 1, DATA), first);
-    for answer in <[_; 2]>::from(answers) {
-        assert!(matches!(answer, Ok(Body::AppendReply(reply)) if reply.status() == Status::Success));
+    let responses = tokio::join!(biased; append(last.index + 1, DATA), first);
+    for response in <[_; 2]>::from(responses) {
+        assert!(matches!(response, Ok(Body::AppendReply(reply)) if reply.status() == Status::Success));
     }
 }
 

@@ -7,10 +7,10 @@ use chronik_raft::{Command, ProposeError, Reply};
 use chronik_wal::Body;
 use tonic::transport::Endpoint;
 
-use crate::harness::{CLUSTER, Cluster, GROUP, answer, batch, until};
+use crate::harness::{CLUSTER, Cluster, GROUP, append_result, batch, until};
 
 #[tokio::test]
-async fn what_is_answered_comes_to_all_three_with_the_same_bytes() {
+async fn acknowledged_records_reach_all_three_with_the_same_bytes() {
     let cluster = Cluster::start().await;
     let leader = cluster.leader().await;
     for (offset, value) in (0..).zip(["a", "b", "c"]) {
@@ -42,7 +42,7 @@ async fn a_follower_appends_nothing_for_its_clients() {
 }
 
 #[tokio::test]
-async fn without_a_quorum_nothing_is_answered_or_shown_until_it_is_back() {
+async fn without_a_quorum_nothing_is_acknowledged_or_shown_until_it_is_back() {
     let mut cluster = Cluster::start().await;
     let (leader, second, third) = cluster.roles().await;
     cluster.kill(second).await;
@@ -58,7 +58,7 @@ async fn without_a_quorum_nothing_is_answered_or_shown_until_it_is_back() {
     assert!(matches!(node.partition.read(2, 1, true).await, Err(ReadError::OutOfRange { .. })));
 
     cluster.revive(third).await;
-    let first = answer(waiting).await;
+    let first = append_result(waiting).await;
     let leader = cluster.leader().await;
     // Leadership may have moved while there was no quorum: then the outcome of the append is not known here.
     let end = match first {
@@ -90,7 +90,10 @@ async fn an_old_term_is_refused_after_a_transfer_of_leadership() {
             "node {}: {refused:?}",
             node.id
         );
-        assert_eq!(answer(node.queue(&batch("late"), Some(old_term))).await, Err(AppendError::NotLeader));
+        assert_eq!(
+            append_result(node.queue(&batch("late"), Some(old_term))).await,
+            Err(AppendError::NotLeader)
+        );
     }
     assert_eq!(new.group().propose(new_term, command).await.unwrap(), Reply::BaseOffset(1));
     cluster.settle(2).await;
@@ -121,7 +124,7 @@ async fn a_follower_that_was_away_catches_up_from_its_own_log_on() {
 }
 
 #[tokio::test]
-async fn when_the_leader_dies_another_goes_on_with_all_that_was_answered() {
+async fn when_the_leader_dies_another_goes_on_with_all_that_was_acknowledged() {
     let mut cluster = Cluster::start().await;
     let (dead, ..) = cluster.roles().await;
     let old_term = cluster.node(dead).partition.ready_term().unwrap();

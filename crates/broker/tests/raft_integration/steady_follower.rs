@@ -81,7 +81,7 @@ impl Follower {
 }
 
 #[tokio::test(start_paused = true)]
-async fn no_message_about_an_entry_is_answered_before_the_entry_is_on_the_disk() {
+async fn no_message_about_an_entry_gets_a_response_before_the_entry_is_on_the_disk() {
     let follower = Follower::start().await;
     follower.disk_works.store(false, Relaxed);
     let new = append(TERM, (TERM, 2), &[(TERM, 3)], (TERM, 2));
@@ -104,7 +104,7 @@ async fn no_message_about_an_entry_is_answered_before_the_entry_is_on_the_disk()
 }
 
 #[tokio::test(start_paused = true)]
-async fn openraft_answers_for_an_entry_of_the_steady_state_only_when_it_is_on_the_disk() {
+async fn openraft_acknowledges_an_entry_of_the_steady_state_only_when_it_is_on_the_disk() {
     let follower = Follower::start().await;
     follower.disk_works.store(false, Relaxed);
     let messages = [(TERM, 2), (TERM, 7)].map(|prev| append(TERM, prev, &[(TERM, prev.1 + 1)], (TERM, 1)));

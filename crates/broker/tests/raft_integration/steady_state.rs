@@ -11,7 +11,8 @@ use tokio::sync::OwnedSemaphorePermit;
 
 use crate::changes::move_to;
 use crate::harness::{
-    Cluster, GROUP, Node, PATIENCE, TIMING, answer, batch, open_partition, replica, until, wait_for, wake,
+    Cluster, GROUP, Node, PATIENCE, TIMING, append_result, batch, open_partition, replica, until, wait_for,
+    wake,
 };
 
 /// Appends without a pause until the condition holds, and checks that the offsets are consecutive.
@@ -20,7 +21,7 @@ async fn append_until(leader: &Node, what: &str, holds: impl Fn() -> bool) {
     while !holds() {
         assert!(Instant::now() < deadline, "not within {PATIENCE:?}: {what}");
         let base = leader.high_watermark();
-        let queued: Vec<_> = (0..4).map(|_| answer(leader.queue(&batch("a"), None))).collect();
+        let queued: Vec<_> = (0..4).map(|_| append_result(leader.queue(&batch("a"), None))).collect();
         assert_eq!(join_all(queued).await, [0, 1, 2, 3].map(|number| Ok(base + number)));
     }
 }

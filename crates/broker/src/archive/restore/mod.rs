@@ -52,7 +52,7 @@ impl Archive {
         by: Requester,
     ) -> Result<RestoreReport, ServiceError> {
         let archive = self.clone();
-        self.restoring.answer((request.clone(), by.clone()), || archive.carry_out(request, by)).await
+        self.restoring.run((request.clone(), by.clone()), || archive.carry_out(request, by)).await
     }
 
     async fn carry_out(
@@ -107,7 +107,7 @@ impl Archive {
         // A single topic, or an earlier time: an operator who restores old records wants to read them, so
         // they must not expire.
         let keeps_all = topic.is_some() || at_ms.is_some();
-        let mut answer = RestoreAnswer { cluster: cluster.clone(), ..RestoreAnswer::default() };
+        let mut response = RestoreAnswer { cluster: cluster.clone(), ..RestoreAnswer::default() };
         let (mut with_offsets, mut report) = (BTreeSet::new(), RestoreReport::default());
         let shares = self.check_shares(&search, &chosen).await?;
         report.warnings.extend(self.share_warning(&shares));
@@ -140,7 +140,7 @@ impl Archive {
                 with_offsets.extend(set.into_iter().chain(shares.snapshots.groups(from.id)));
                 report.warnings.extend(warnings);
             }
-            answer.topics.push(RestoredTopic {
+            response.topics.push(RestoredTopic {
                 topic: name.clone(),
                 partitions: count,
                 records,
@@ -148,17 +148,17 @@ impl Archive {
                 obstacle,
             });
         }
-        answer.groups = with_offsets.len() as u64;
+        response.groups = with_offsets.len() as u64;
         if topic.is_none() {
-            answer.quotas = settings.quotas.len() as u64;
+            response.quotas = settings.quotas.len() as u64;
             if by.is_admin {
-                (answer.users, answer.acls) = (settings.users.len() as u64, settings.acls.len() as u64);
+                (response.users, response.acls) = (settings.users.len() as u64, settings.acls.len() as u64);
             }
             if !dry_run {
                 self.restore_access(&settings, &cluster, &by).await?;
             }
         }
-        report.restored = answer;
+        report.restored = response;
         Ok(report)
     }
 

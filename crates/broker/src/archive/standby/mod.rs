@@ -44,7 +44,7 @@ impl Archive {
     /// Ends that this cluster follows another one. It then takes records itself.
     pub(crate) async fn promote(self: Arc<Self>, request: PromoteRequest) -> Result<Promoted, ServiceError> {
         let archive = self.clone();
-        self.promoting.answer(request.clone(), || archive.carry_out_promotion(request)).await
+        self.promoting.run(request.clone(), || archive.carry_out_promotion(request)).await
     }
 
     /// Checks that this cluster is a standby and, if the promotion needs the archive, that it can be read.

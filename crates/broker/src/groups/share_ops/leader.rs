@@ -112,7 +112,7 @@ impl ConsumerGroups {
                 })
             });
         let tasks: Vec<_> = tasks.collect();
-        for reply in self.ask_leaders(tasks, |task| task.partition, GroupQuery::Share).await {
+        for reply in self.query_leaders(tasks, |task| task.partition, GroupQuery::Share).await {
             let GroupReply::Share(results) = reply else { continue };
             for (index, result) in results {
                 if let Some(slot) = replies.get_mut(index) {

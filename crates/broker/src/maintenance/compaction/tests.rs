@@ -107,7 +107,7 @@ async fn the_entries_of_replaced_records_are_purged_although_the_first_record_st
 }
 
 #[tokio::test]
-async fn records_count_as_compacted_when_they_are_and_not_when_that_is_asked_for() {
+async fn records_count_as_compacted_when_they_are_and_not_when_that_is_requested() {
     let alone = alone().await;
     // No round of the node cleans this topic: the test does.
     let partition = alone.partition(alone.topic_with("table", &[]).await);

@@ -52,7 +52,7 @@ async fn rounds_come_by_themselves() {
 }
 
 #[tokio::test]
-async fn records_are_deleted_when_a_client_asks_for_it() {
+async fn records_are_deleted_when_a_client_requests_it() {
     let alone = alone(Duration::from_hours(1)).await;
     let (topic, node) = (alone.topic("orders", "-1").await, alone.node());
     for timestamp in [1, 2, 3] {
@@ -74,8 +74,8 @@ async fn the_brokers_own_topics_are_left_alone() {
     assert_eq!(offsets.name, CONSUMER_OFFSETS);
     alone.append(offsets.id, 1_000).await;
     alone.node().maintenance.enforce_retention().await;
-    let asked = alone.node().records.delete_records(offsets.id, 0, -1, TEST_TIMEOUT).await;
-    assert_eq!(code(asked), Err(ResponseError::InvalidTopicException));
+    let deletion = alone.node().records.delete_records(offsets.id, 0, -1, TEST_TIMEOUT).await;
+    assert_eq!(code(deletion), Err(ResponseError::InvalidTopicException));
     assert_eq!(alone.partition(offsets.id).bounds(), (0, 1));
     alone.stop().await;
 }
@@ -120,8 +120,8 @@ async fn the_last_deletion_of_records_can_be_taken_back() {
     let partition = alone.partition(topic);
     let undelete = async |dry_run| {
         let request = UndeleteTopicRequest { records: true, dry_run, ..UndeleteTopicRequest::default() };
-        let answer = node.topic_changes.undelete_topic("orders".to_owned(), request).await;
-        answer.map(|answer| answer.message).map_err(|error| error.code.to_owned())
+        let response = node.topic_changes.undelete_topic("orders".to_owned(), request).await;
+        response.map(|response| response.message).map_err(|error| error.code.to_owned())
     };
     assert_eq!(undelete(false).await.unwrap_err(), "nothing_deleted");
     node.records.delete_records(topic, 0, 2, TEST_TIMEOUT).await.unwrap();

@@ -51,8 +51,8 @@ use chronik_raft::{Group, GroupId};
 use chronik_wal::{EntryHeader, GroupLog, WalError};
 
 pub(crate) use state::ScrubStates;
-use state::{Found, ScrubState};
-use verdict::{Answer, Copies, Verdict, judge};
+use state::{Divergence, ScrubState};
+use verdict::{ChecksumResponse, Copies, Verdict, judge};
 
 /// How many bytes of entries are compared at a time.
 const PIECE: usize = 1 << 20;
@@ -85,7 +85,7 @@ pub(crate) struct ChecksumRequest {
 
 impl JsonCall for ChecksumRequest {
     const METHOD: Method = Method::Scrub;
-    type Reply = Answer;
+    type Reply = ChecksumResponse;
 }
 
 /// Notifies a node of a group's scrub state.
@@ -187,7 +187,7 @@ impl Maintenance {
         }
         let (before, tried_at_ms) = (self.scrub_states.of(group.id()), now_ms());
         let scrubbed_at_ms = if of_all { Some(tried_at_ms) } else { before.scrubbed_at_ms };
-        if let Some(Found { difference, .. }) = &found {
+        if let Some(Divergence { difference, .. }) = &found {
             self.history.record_difference(group.id(), difference);
         }
         self.share(group, ScrubState { tried_at_ms, scrubbed_at_ms, found }).await;
@@ -197,19 +197,21 @@ impl Maintenance {
     async fn compare(&self, group: &Group, entries: Range<u64>) -> Verdict {
         let cleaned_below = self.cleaned_below(group.id());
         let readers = self.read_replicas(group);
-        let answers = group.voters().into_iter().chain(readers.iter().copied().map(raft_id)).map(|member| {
-            let (id, replica) = (group.id(), replica(member));
-            let question = ChecksumRequest { group: id, replica, entries: entries.clone(), cleaned_below };
-            async move {
-                let answer = if member == group.me() {
-                    self.answer(question).await
-                } else {
-                    self.context.caller.call_within(TIMEOUT, member.broker(), question).await
-                };
-                (member.broker(), answer.unwrap_or(Answer::Missing))
-            }
-        });
-        judge(&join_all(answers).await.into_iter().collect(), &brokers_of(&readers))
+        let responses =
+            group.voters().into_iter().chain(readers.iter().copied().map(raft_id)).map(|member| {
+                let (id, replica) = (group.id(), replica(member));
+                let question =
+                    ChecksumRequest { group: id, replica, entries: entries.clone(), cleaned_below };
+                async move {
+                    let response = if member == group.me() {
+                        self.local_checksums(question).await
+                    } else {
+                        self.context.caller.call_within(TIMEOUT, member.broker(), question).await
+                    };
+                    (member.broker(), response.unwrap_or(ChecksumResponse::Missing))
+                }
+            });
+        judge(&join_all(responses).await.into_iter().collect(), &brokers_of(&readers))
     }
 
     /// The group's read replicas, without one on the broker of a voter that is leaving.
@@ -220,7 +222,7 @@ impl Maintenance {
     }
 
     /// Finds the first of these entries that differs. `None` if a replica does not answer any more.
-    async fn first_difference(&self, group: &Group, mut entries: Range<u64>) -> Option<Found> {
+    async fn first_difference(&self, group: &Group, mut entries: Range<u64>) -> Option<Divergence> {
         while entries.end - entries.start > 1 {
             let middle = u64::midpoint(entries.start, entries.end);
             let is_before = matches!(self.compare(group, entries.start..middle).await, Verdict::Differ(_));
@@ -230,7 +232,7 @@ impl Maintenance {
         let EntryHeader { id, base, count, .. } = headers(group.log(), entries).await.ok()?.pop()?;
         let (from_offset, end_offset) = (base as i64, (base + u64::from(count)) as i64);
         let Copies { nodes: copies, is_decided } = copies;
-        Some(Found {
+        Some(Divergence {
             entry: id.index,
             difference: Difference { from_offset, end_offset, copies, is_decided },
         })
@@ -247,7 +249,7 @@ impl Maintenance {
                     Verdict::Same { of_all: false } => continue,
                     Verdict::Differ(Copies { nodes: copies, is_decided }) => {
                         let difference = Difference { copies, is_decided, ..found.difference };
-                        ScrubState { found: Some(Found { difference, ..found }), ..before }
+                        ScrubState { found: Some(Divergence { difference, ..found }), ..before }
                     }
                     Verdict::Same { of_all: true } | Verdict::Purged { .. } => {
                         self.history.record_agreement(id);
@@ -276,7 +278,7 @@ impl Maintenance {
             return;
         };
         let outvoted = state.found.as_ref().filter(|found| found.outvotes(replica.broker));
-        if let Some(Found { entry, .. }) = outvoted
+        if let Some(Divergence { entry, .. }) = outvoted
             && group.log().distrust(*entry)
         {
             let who = group.me();
@@ -287,7 +289,7 @@ impl Maintenance {
     }
 
     /// Reads what this node's replica has of some entries. `None` if the replica that is meant does not run here.
-    async fn answer(&self, question: ChecksumRequest) -> Option<Answer> {
+    async fn local_checksums(&self, question: ChecksumRequest) -> Option<ChecksumResponse> {
         let ChecksumRequest { group, replica, entries, cleaned_below } = question;
         let group = self.context.groups.get(group).filter(|group| group.me() == raft_id(replica))?;
         // The leader did not know yet what it is to clean.
@@ -295,10 +297,10 @@ impl Maintenance {
             return None;
         }
         let log = group.log().clone();
-        let (answer, bytes) =
+        let (response, bytes) =
             blocking::run(move || reading::read(&log, entries, cleaned_below as u64)).await?;
         self.scrub_states.count_read(bytes);
-        Some(answer)
+        Some(response)
     }
 
     /// Offset below which the replicas of a group may have other bytes than each other.
@@ -308,8 +310,11 @@ impl Maintenance {
     }
 
     /// Answers the leader of a group.
-    pub(crate) async fn scrub_for_peer(self: Arc<Self>, question: ChecksumRequest) -> Result<Answer, String> {
-        self.answer(question).await.ok_or_else(|| "the replica does not run on this node".to_owned())
+    pub(crate) async fn scrub_for_peer(
+        self: Arc<Self>,
+        question: ChecksumRequest,
+    ) -> Result<ChecksumResponse, String> {
+        self.local_checksums(question).await.ok_or_else(|| "the replica does not run on this node".to_owned())
     }
 
     /// Takes in what the leader of a group has found out.

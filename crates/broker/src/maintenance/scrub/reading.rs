@@ -12,17 +12,17 @@ use std::ops::Range;
 use twox_hash::XxHash3_64;
 
 use super::PIECE;
-use super::verdict::Answer;
+use super::verdict::ChecksumResponse;
 use chronik_log::Chunk;
 use chronik_wal::{Entry, EntryHeader, GroupLog, LogId, WalError};
 
 /// Reads these entries, and returns what this replica answers about them, and how many bytes of bodies it has read.
 /// Those before the offset `cleaned_below` must be intact, and do not count otherwise.
-pub(super) fn read(log: &GroupLog, entries: Range<u64>, cleaned_below: u64) -> (Answer, u64) {
+pub(super) fn read(log: &GroupLog, entries: Range<u64>, cleaned_below: u64) -> (ChecksumResponse, u64) {
     let (mut sum, mut next, mut bytes) = (XxHash3_64::new(), entries.start, 0);
     while next < entries.end {
         match log.examine(next..entries.end, PIECE) {
-            Ok(piece) if piece.is_empty() => return (Answer::Missing, bytes),
+            Ok(piece) if piece.is_empty() => return (ChecksumResponse::Missing, bytes),
             Ok(piece) => {
                 for entry in &piece {
                     if entry.base >= cleaned_below && !(cleaned_below > 0 && is_chunk(entry)) {
@@ -32,12 +32,12 @@ pub(super) fn read(log: &GroupLog, entries: Range<u64>, cleaned_below: u64) -> (
                 }
                 next += piece.len() as u64;
             }
-            Err(WalError::Purged { first, .. }) => return (Answer::Purged(first), bytes),
-            Err(WalError::Corrupt { .. }) => return (Answer::Damaged, bytes),
-            Err(_) => return (Answer::Missing, bytes),
+            Err(WalError::Purged { first, .. }) => return (ChecksumResponse::Purged(first), bytes),
+            Err(WalError::Corrupt { .. }) => return (ChecksumResponse::Damaged, bytes),
+            Err(_) => return (ChecksumResponse::Missing, bytes),
         }
     }
-    (Answer::Sum(sum.finish()), bytes)
+    (ChecksumResponse::Sum(sum.finish()), bytes)
 }
 
 /// Whether the entry has a part of a compacted prefix, which each replica cleans in its own time.
@@ -82,7 +82,7 @@ mod tests {
         (wal, log)
     }
 
-    fn answers(change: impl Fn(&mut Entry)) -> [Answer; 2] {
+    fn responses(change: impl Fn(&mut Entry)) -> [ChecksumResponse; 2] {
         let dir = tempfile::tempdir().unwrap();
         let (_wal, log) = log(dir.path(), change);
         [0..9, 5..9].map(|entries| read(&log, entries, 0).0)
@@ -90,21 +90,21 @@ mod tests {
 
     #[test]
     fn replicas_with_the_same_entries_have_the_same_checksum() {
-        let [all, some] = answers(|_| {});
-        assert!(matches!((all, some), (Answer::Sum(a), Answer::Sum(b)) if a != b));
+        let [all, some] = responses(|_| {});
+        assert!(matches!((all, some), (ChecksumResponse::Sum(a), ChecksumResponse::Sum(b)) if a != b));
         let elsewhere = |entry: &mut Entry| {
             entry.id.leader = 0;
             let bytes = entry.body.to_bytes();
             entry.body = vec![bytes.slice(..5), bytes.slice(5..)].into();
         };
-        assert_eq!(answers(elsewhere), [all, some], "who led and how the bytes came does not matter");
+        assert_eq!(responses(elsewhere), [all, some], "who led and how the bytes came does not matter");
     }
 
     #[test]
     fn an_entry_that_is_intact_and_another_one_changes_the_checksum() {
-        let sound = answers(|_| {});
+        let sound = responses(|_| {});
         let of_entry_3 = |change: fn(&mut Entry)| {
-            answers(move |entry| {
+            responses(move |entry| {
                 if entry.id.index == 3 {
                     change(entry);
                 }
@@ -125,12 +125,12 @@ mod tests {
     fn missing_entries_are_reported() {
         let dir = tempfile::tempdir().unwrap();
         let (_wal, log) = log(dir.path(), |_| {});
-        assert_eq!(read(&log, 5..10, 0).0, Answer::Missing);
+        assert_eq!(read(&log, 5..10, 0).0, ChecksumResponse::Missing);
         let (done, purged) = mpsc::channel();
         let upto = LogId { term: 3, leader: 1, index: 4 };
         log.purge(upto, 10, Box::new(move |result| drop(done.send(result)))).unwrap();
         purged.recv().unwrap().unwrap();
-        assert_eq!(read(&log, 0..9, 0).0, Answer::Purged(5));
-        assert_eq!(read(&log, 9..9, 0), (Answer::Sum(XxHash3_64::new().finish()), 0));
+        assert_eq!(read(&log, 0..9, 0).0, ChecksumResponse::Purged(5));
+        assert_eq!(read(&log, 9..9, 0), (ChecksumResponse::Sum(XxHash3_64::new().finish()), 0));
     }
 }

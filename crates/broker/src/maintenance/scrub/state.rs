@@ -31,18 +31,18 @@ pub(crate) struct ScrubState {
     pub(super) tried_at_ms: i64,
     /// When all replicas were last read through and were the same.
     pub(super) scrubbed_at_ms: Option<i64>,
-    pub(super) found: Option<Found>,
+    pub(super) found: Option<Divergence>,
 }
 
 /// A difference between the replicas of a group.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Found {
+pub(crate) struct Divergence {
     /// The index of the first entry that differs.
     pub(super) entry: u64,
     pub(super) difference: Difference,
 }
 
-impl Found {
+impl Divergence {
     /// Whether a majority disagrees with this node's copy.
     pub(super) fn outvotes(&self, node: BrokerId) -> bool {
         let Difference { copies, is_decided, .. } = &self.difference;
@@ -117,7 +117,7 @@ impl ScrubStates {
     }
 
     /// Returns those of `groups` whose replicas are known to differ.
-    pub(crate) fn differing(&self, groups: Vec<GroupId>) -> Vec<(GroupId, Found)> {
+    pub(crate) fn differing(&self, groups: Vec<GroupId>) -> Vec<(GroupId, Divergence)> {
         let by_group = self.inner.kept.all();
         groups.into_iter().filter_map(|group| Some((group, by_group.get(&group)?.found.clone()?))).collect()
     }
@@ -152,7 +152,7 @@ mod tests {
     fn differing(tried_at_ms: i64) -> ScrubState {
         let difference =
             Difference { from_offset: 5, end_offset: 6, copies: vec![vec![1], vec![2]], is_decided: false };
-        ScrubState { found: Some(Found { entry: 3, difference }), ..scrubbed(tried_at_ms, 1) }
+        ScrubState { found: Some(Divergence { entry: 3, difference }), ..scrubbed(tried_at_ms, 1) }
     }
 
     #[test]

@@ -12,7 +12,7 @@ use chronik_metadata::BrokerId;
 
 /// What a replica answers about a range of entries.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum Answer {
+pub(crate) enum ChecksumResponse {
     /// The checksum of the entries.
     Sum(u64),
     /// The log begins with this entry. Earlier ones are purged.
@@ -43,15 +43,15 @@ pub(super) struct Copies {
     pub(super) is_decided: bool,
 }
 
-pub(super) fn judge(answers: &BTreeMap<BrokerId, Answer>, read_replicas: &[BrokerId]) -> Verdict {
+pub(super) fn judge(responses: &BTreeMap<BrokerId, ChecksumResponse>, read_replicas: &[BrokerId]) -> Verdict {
     let votes = |nodes: &[BrokerId]| nodes.iter().filter(|node| !read_replicas.contains(node)).count();
     let mut copies: BTreeMap<u64, Vec<BrokerId>> = BTreeMap::new();
     let mut purged = None;
-    for (node, answer) in answers {
-        match answer {
-            Answer::Sum(sum) => copies.entry(*sum).or_default().push(*node),
-            Answer::Purged(first) => purged = purged.max(Some(*first)),
-            Answer::Damaged | Answer::Missing => {}
+    for (node, response) in responses {
+        match response {
+            ChecksumResponse::Sum(sum) => copies.entry(*sum).or_default().push(*node),
+            ChecksumResponse::Purged(first) => purged = purged.max(Some(*first)),
+            ChecksumResponse::Damaged | ChecksumResponse::Missing => {}
         }
     }
     if let Some(first) = purged {
@@ -61,21 +61,21 @@ pub(super) fn judge(answers: &BTreeMap<BrokerId, Answer>, read_replicas: &[Broke
     nodes.sort_by_key(|nodes| (Reverse(votes(nodes)), nodes.first().copied()));
     match &*nodes {
         [most, _, ..] => {
-            let is_decided = 2 * votes(most) + read_replicas.len() > answers.len();
+            let is_decided = 2 * votes(most) + read_replicas.len() > responses.len();
             Verdict::Differ(Copies { nodes, is_decided })
         }
-        same => Verdict::Same { of_all: same.concat().len() == answers.len() },
+        same => Verdict::Same { of_all: same.concat().len() == responses.len() },
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::Answer::{Damaged, Missing, Purged, Sum};
+    use super::ChecksumResponse::{Damaged, Missing, Purged, Sum};
     use super::*;
 
     /// Judges the answers of nodes 1, 2, 3 …
-    fn judged(answers: &[Answer]) -> Verdict {
-        judge(&(1..).zip(answers.iter().copied()).collect(), &[])
+    fn judged(responses: &[ChecksumResponse]) -> Verdict {
+        judge(&(1..).zip(responses.iter().copied()).collect(), &[])
     }
 
     fn differ(nodes: &[&[BrokerId]], is_decided: bool) -> Verdict {

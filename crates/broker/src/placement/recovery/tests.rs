@@ -50,8 +50,8 @@ fn chosen_without(image: &MetadataImage, logs: &[Log], gives_up_damaged: bool) -
 }
 
 fn assert_rejected(image: &MetadataImage, logs: &[Log], reason: &str) {
-    let answer = chosen(image, logs);
-    assert!(answer.as_ref().is_err_and(|e| e.contains(reason)), "{answer:?}");
+    let response = chosen(image, logs);
+    assert!(response.as_ref().is_err_and(|e| e.contains(reason)), "{response:?}");
 }
 
 #[test]

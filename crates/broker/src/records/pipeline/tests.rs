@@ -33,7 +33,7 @@ fn a_client_that_stays_out_of_sequence_gets_the_error() {
 }
 
 #[test]
-fn whatever_else_is_answered_explains_the_next_gap() {
+fn any_other_response_explains_the_next_gap() {
     let pipeline = Pipeline::default();
     reported(&pipeline, 7);
     pipeline.moves_on(P);

@@ -12,8 +12,8 @@ use chronik_status::views;
 /// The serial of what is aborted, or the code of the error.
 async fn abort(alone: &TestNode, serial: Option<i64>, dry_run: bool) -> Result<i64, String> {
     let request = AbortTransactionRequest { transactional_id: "tx".into(), serial, dry_run, reason: None };
-    let answer = alone.node().transactions.abort_transaction(request).await;
-    answer.map(|aborted| aborted.transaction.serial).map_err(|error| error.code.to_owned())
+    let response = alone.node().transactions.abort_transaction(request).await;
+    response.map(|aborted| aborted.transaction.serial).map_err(|error| error.code.to_owned())
 }
 
 /// The partitions that health names for their long transactions.
