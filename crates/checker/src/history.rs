@@ -254,7 +254,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_known_may_be_left_out_and_what_nobody_asked_for_is_ignored() {
+    fn unknown_values_may_be_left_out_and_extra_fields_are_ignored() {
         let line =
             r#"{"client":"c","began":1,"did":"fetch","topic":"t","partition":3,"position":9,"node":2}"#;
         let read: Operation = serde_json::from_str(line).unwrap();

@@ -40,7 +40,7 @@ struct Cli {
 }
 
 fn main() -> ExitCode {
-    let (told, clean) = match judge(&Cli::parse()) {
+    let (text, clean) = match judge(&Cli::parse()) {
         Ok(judged) => judged,
         Err(problem) => {
             eprintln!("error: {problem}");
@@ -53,7 +53,7 @@ fn main() -> ExitCode {
         ("Promises were broken.", ExitCode::FAILURE)
     };
     // The exit code is still returned if the output is closed early.
-    let _ = writeln!(io::stdout(), "{told}{verdict}");
+    let _ = writeln!(io::stdout(), "{text}{verdict}");
     code
 }
 

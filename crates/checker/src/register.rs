@@ -34,7 +34,7 @@ pub(crate) enum Contradiction<V> {
 }
 
 /// A contradiction, with the operations that show it.
-pub(crate) type Found<V> = (Contradiction<V>, Vec<usize>);
+pub(crate) type Counterexample<V> = (Contradiction<V>, Vec<usize>);
 
 /// The accesses that show for how long a value was held.
 struct Held<V> {
@@ -47,7 +47,7 @@ struct Held<V> {
 
 /// Judges all accesses to one register. `initial`: its value before the run, if that is known. If not, the value counts with which the
 /// least is wrong.
-pub(crate) fn judge<V: Copy + Ord>(accesses: Vec<Access<V>>, initial: Option<V>) -> Vec<Found<V>> {
+pub(crate) fn judge<V: Copy + Ord>(accesses: Vec<Access<V>>, initial: Option<V>) -> Vec<Counterexample<V>> {
     if initial.is_some() {
         return contradictions(accesses, initial);
     }
@@ -76,7 +76,7 @@ fn possible_initials<V: Copy + Ord>(accesses: &[Access<V>]) -> Vec<V> {
     reads.iter().map(|read| read.value).take(POSSIBLE_INITIALS).collect()
 }
 
-fn contradictions<V: Copy + Ord>(mut accesses: Vec<Access<V>>, initial: Option<V>) -> Vec<Found<V>> {
+fn contradictions<V: Copy + Ord>(mut accesses: Vec<Access<V>>, initial: Option<V>) -> Vec<Counterexample<V>> {
     // The moment 0 is before the run.
     for access in &mut accesses {
         access.began += 1;
@@ -113,7 +113,7 @@ fn unwritten<V>(cluster: &[Access<V>]) -> impl Iterator<Item = &Access<V>> {
     cluster.iter().filter(move |read| !read.is_write && written.is_none_or(|began| read.ended < began))
 }
 
-fn too_early<V: Copy>(cluster: &[Access<V>]) -> Option<Found<V>> {
+fn too_early<V: Copy>(cluster: &[Access<V>]) -> Option<Counterexample<V>> {
     unwritten(cluster)
         .next()
         .map(|read| (Contradiction::Unwritten(read.value), read.by.into_iter().collect()))
@@ -139,7 +139,7 @@ fn outdated<V: Copy>(
     cluster: &[Access<V>],
     writes: &Marks,
     accesses: &[Access<V>],
-) -> Option<Found<V>> {
+) -> Option<Counterexample<V>> {
     let newest = writes.before(read.began).filter(|_| !read.is_write)?;
     let mut written = cluster.iter().filter(|access| access.is_write && access.began <= read.ended);
     let replacing = accesses[newest.by];
@@ -150,7 +150,7 @@ fn outdated<V: Copy>(
 }
 
 /// Finds the values that were held while another was.
-fn overlaps<V: Copy + Ord>(mut held: Vec<Held<V>>, others: &[Held<V>]) -> Vec<Found<V>> {
+fn overlaps<V: Copy + Ord>(mut held: Vec<Held<V>>, others: &[Held<V>]) -> Vec<Counterexample<V>> {
     held.sort_by_key(|zone| zone.since.ended);
     let mut found = Vec::new();
     let mut longest: Option<&Held<V>> = None;
@@ -176,7 +176,7 @@ fn overlaps<V: Copy + Ord>(mut held: Vec<Held<V>>, others: &[Held<V>]) -> Vec<Fo
     found
 }
 
-fn back<V: Copy>(earlier: &Held<V>, later: &Held<V>) -> Found<V> {
+fn back<V: Copy>(earlier: &Held<V>, later: &Held<V>) -> Counterexample<V> {
     let shown = [earlier.since, later.since, later.until, earlier.until];
     (
         Contradiction::Outdated(earlier.value, later.value),
@@ -196,8 +196,8 @@ mod tests {
 
     fn accesses() -> impl Strategy<Value = Vec<Access<u8>>> {
         let access = (any::<bool>(), 0u8..4, 0u64..12, 0u64..6, 0..4);
-        let access = access.prop_map(|(is_write, value, began, lasted, answered)| {
-            let ended = if is_write && answered == 0 { u64::MAX } else { began + lasted };
+        let access = access.prop_map(|(is_write, value, began, lasted, completed)| {
+            let ended = if is_write && completed == 0 { u64::MAX } else { began + lasted };
             Access { value, is_write, began, ended, by: Some(0) }
         });
         vec(access, 1..8)
@@ -234,7 +234,7 @@ mod tests {
         }
 
         #[test]
-        fn it_accuses_nobody_wrongly(accesses in accesses()) {
+        fn it_reports_no_false_contradiction(accesses in accesses()) {
             let found = judge(accesses.clone(), Some(INITIAL));
             prop_assert!(found.is_empty() || !is_linearizable(INITIAL, &accesses), "{found:?}");
         }

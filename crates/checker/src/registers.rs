@@ -3,7 +3,7 @@
 use std::fmt;
 
 use crate::history::{Action, Operation, Outcome};
-use crate::register::{self, Access, Contradiction, Found};
+use crate::register::{self, Access, Contradiction, Counterexample};
 use crate::{Kind, Report, by_subject};
 
 /// Judges all of them.
@@ -26,7 +26,7 @@ fn committed_offsets(history: &[Operation], report: &mut Report) {
             _ => None,
         });
         let what = format!("The committed offset of group {group} for {topic}-{partition}");
-        tell(Kind::CommittedOffset, &what, register::judge(accesses, Some(None)), report);
+        add_violations(Kind::CommittedOffset, &what, register::judge(accesses, Some(None)), report);
     }
 }
 
@@ -45,7 +45,12 @@ fn topics(history: &[Operation], report: &mut Report) {
             _ => None,
         });
         accesses.extend(unnamed_creations(history, &operations, &accesses));
-        tell(Kind::Topic, &format!("The id of topic {topic}"), register::judge(accesses, None), report);
+        add_violations(
+            Kind::Topic,
+            &format!("The id of topic {topic}"),
+            register::judge(accesses, None),
+            report,
+        );
     }
 }
 
@@ -91,7 +96,7 @@ fn settings(history: &[Operation], report: &mut Report) {
             _ => None,
         });
         let what = format!("Setting {name} of {resource}");
-        tell(Kind::Setting, &what, register::judge(accesses, None), report);
+        add_violations(Kind::Setting, &what, register::judge(accesses, None), report);
     }
 }
 
@@ -113,7 +118,12 @@ fn accesses<'a, V>(
     operations.iter().filter_map(access).collect()
 }
 
-fn tell<V: fmt::Display>(kind: Kind, what: &str, found: Vec<Found<Option<V>>>, report: &mut Report) {
+fn add_violations<V: fmt::Display>(
+    kind: Kind,
+    what: &str,
+    found: Vec<Counterexample<Option<V>>>,
+    report: &mut Report,
+) {
     let shown = |value: Option<V>| value.map_or("none".to_owned(), |value| value.to_string());
     for (contradiction, operations) in found {
         report.add(kind, operations, || match contradiction {

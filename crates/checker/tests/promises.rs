@@ -36,7 +36,7 @@ fn records_that_were_deleted_on_purpose_are_not_lost() {
 }
 
 #[test]
-fn a_record_whose_offset_nobody_was_told_is_lost_if_one_before_it_is_there() {
+fn a_record_without_a_reported_offset_is_lost_if_one_before_it_is_there() {
     let (old, kept, new) = (send(0..1, &[1], None), send(2..3, &[2], None), send(4..5, &[3], None));
     let deletion = delete_before(6..7, 5);
     assert_eq!(broken([old.clone(), kept.clone(), new.clone(), deletion.clone(), last(5, &[2, 3])]), KEPT);
@@ -90,13 +90,13 @@ fn refused_records_do_not_appear() {
 }
 
 #[test]
-fn nothing_appears_that_nobody_sent() {
+fn nothing_appears_that_was_not_sent() {
     assert_eq!(broken([send(0..1, &[1], Some(0)), fetch(2..3, 0, &[(0, 1)])]), KEPT);
     assert_eq!(broken([send(0..1, &[1], Some(0)), fetch(2..3, 0, &[(0, 1), (1, 9)])]), [NeverSent]);
 }
 
 #[test]
-fn records_are_at_the_offset_that_their_producer_was_told() {
+fn records_are_at_their_acknowledged_offset() {
     let sent = send(0..1, &[1, 2], Some(4));
     assert_eq!(broken([sent.clone(), fetch(2..3, 4, &[(4, 1), (5, 2)])]), KEPT);
     assert_eq!(broken([sent, fetch(2..3, 4, &[(4, 1), (6, 2)])]), [Misplaced, Skipped]);
@@ -122,7 +122,7 @@ fn the_records_of_an_idempotent_producer_stay_in_order() {
 }
 
 #[test]
-fn what_is_sent_after_an_acknowledgement_comes_behind_it() {
+fn what_is_sent_after_an_acknowledgement_comes_after_it_in_the_log() {
     let first = send(0..5, &[1], None);
     assert_eq!(broken([first.clone(), send(4..9, &[2], None), last(0, &[2, 1])]), KEPT);
     assert_eq!(broken([first.clone(), send(6..9, &[2], None), last(0, &[2, 1])]), [OutOfTime]);
@@ -233,11 +233,11 @@ fn a_topic_is_there_from_its_creation_to_its_deletion() {
 }
 
 #[test]
-fn a_topic_may_be_older_than_the_run_or_its_creation_unanswered() {
+fn a_topic_may_be_older_than_the_run_or_its_creation_unconfirmed() {
     assert_eq!(broken([describe(0..1, Some("x")), describe(2..3, Some("x"))]), KEPT);
     assert_eq!(broken([describe(0..1, Some("x")), describe(2..3, Some("y"))]), [Topic]);
-    let unanswered = unknown(create(0..1, None));
-    assert_eq!(broken([unanswered, describe(2..3, None), describe(4..5, Some("x"))]), KEPT);
+    let unconfirmed = unknown(create(0..1, None));
+    assert_eq!(broken([unconfirmed, describe(2..3, None), describe(4..5, Some("x"))]), KEPT);
 }
 
 #[test]
@@ -250,7 +250,7 @@ fn a_setting_is_what_was_set_last() {
 }
 
 #[test]
-fn what_shows_a_violation_is_told_with_it() {
+fn a_violation_is_reported_with_its_evidence() {
     let history = [
         send(0..1_000_000, &[1], Some(0)),
         send_once("q", 2_000_000..2_500_000, &[2], Some(1)),

@@ -44,7 +44,7 @@ fn ends(log: &Log, report: &mut Report) {
 }
 
 fn starts(log: &Log, report: &mut Report) {
-    let asked: Marks = log
+    let requested: Marks = log
         .operations
         .iter()
         .filter(|&&by| log.history[by].outcome != Outcome::Refused)
@@ -76,7 +76,7 @@ fn starts(log: &Log, report: &mut Report) {
             _ => continue,
         };
         let settled = operation.settled();
-        let request = asked.at(settled);
+        let request = requested.at(settled);
         if log.retention.is_none_or(|since| since > settled) && start > request.map_or(0, |mark| mark.level) {
             report.add(Kind::DeletedUnasked, request.map(|mark| mark.by).into_iter().chain([by]), || {
                 format!("{log} starts at {start}, but no client requested that deletion.")

@@ -11,7 +11,7 @@ pub(super) struct Place {
     pub offset: u64,
     pub value: u64,
     /// The operation that acknowledged this offset to the producer.
-    pub told: Option<usize>,
+    pub acknowledged: Option<usize>,
     /// The operation that read it, during the run or after it.
     pub read: Option<usize>,
     /// Whether it is there after the run.
@@ -21,7 +21,7 @@ pub(super) struct Place {
 impl Place {
     /// The operations that show it.
     pub fn witnesses(&self) -> impl Iterator<Item = usize> {
-        self.told.into_iter().chain(self.read)
+        self.acknowledged.into_iter().chain(self.read)
     }
 }
 
@@ -31,16 +31,17 @@ pub(super) fn of(log: &Log) -> Vec<Place> {
     for (by, operation) in log.done() {
         match &operation.action {
             Action::Produce { values, offset: Some(base), .. } => {
-                let told = Place { offset: 0, value: 0, told: Some(by), read: None, last: false };
+                let acknowledged =
+                    Place { offset: 0, value: 0, acknowledged: Some(by), read: None, last: false };
                 seen.extend(iter::zip(*base.., values).map(|(offset, &value)| Place {
                     offset,
                     value,
-                    ..told
+                    ..acknowledged
                 }));
             }
             Action::Fetch { records, .. } | Action::ReadLog { records, .. } => {
                 let last = matches!(operation.action, Action::ReadLog { .. });
-                let read = Place { offset: 0, value: 0, told: None, read: Some(by), last };
+                let read = Place { offset: 0, value: 0, acknowledged: None, read: Some(by), last };
                 seen.extend(records.iter().map(|&(offset, value)| Place { offset, value, ..read }));
             }
             _ => (),
@@ -51,7 +52,7 @@ pub(super) fn of(log: &Log) -> Vec<Place> {
     seen.dedup_by(|more, place| {
         let same = (more.offset, more.value) == (place.offset, place.value);
         if same {
-            place.told = place.told.or(more.told);
+            place.acknowledged = place.acknowledged.or(more.acknowledged);
             place.read = place.read.or(more.read);
             place.last |= more.last;
         }

@@ -121,10 +121,10 @@ fn too_many(log: &Log, record: &Record, allowed: usize, report: &mut Report) {
         _ if allowed == 0 => report.add(Kind::RefusedButThere, operations, || {
             format!("{log} has record {value} at {}, though it was rejected.", offsets())
         }),
-        (Some(told), Some(read)) if places.len() == 2 => report.add(Kind::Misplaced, operations, || {
+        (Some(acked), Some(read)) if places.len() == 2 => report.add(Kind::Misplaced, operations, || {
             format!(
                 "Record {value} of {log} was acknowledged at {}, and it is at {}.",
-                told.offset, read.offset
+                acked.offset, read.offset
             )
         }),
         _ => report.add(Kind::Duplicated, operations, || {

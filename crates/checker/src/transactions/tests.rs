@@ -103,7 +103,7 @@ fn a_reader_gets_a_stretch_of_the_final_log() {
 }
 
 #[test]
-fn nobody_reads_what_comes_of_it() {
+fn the_output_may_have_no_reader() {
     let after = |value, transaction| Transaction { reads: vec![value], ..transaction };
     let p = |id, value| wrote("p", id, &[value], Committed);
     let q = || wrote("q", 1, &[2], Committed);

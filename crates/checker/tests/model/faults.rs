@@ -15,13 +15,13 @@ pub const FAULTS: [(Kind, Fault); 12] = [
     (Kind::Duplicated, writes_a_record_again),
     (Kind::NeverSent, |history, _| append(history, 0, u64::MAX)),
     (Kind::RefusedButThere, writes_what_it_refused),
-    (Kind::Misplaced, tells_a_wrong_offset),
+    (Kind::Misplaced, reports_a_wrong_offset),
     (Kind::Skipped, leaves_out_a_record),
     (Kind::ImpossibleFetch, returns_records_out_of_order),
     (Kind::ReplicasDiffer, damages_a_replica),
-    (Kind::CommittedOffset, |history, pick| answers_what_is_outdated(history, pick, committed)),
-    (Kind::Topic, |history, pick| answers_what_is_outdated(history, pick, created)),
-    (Kind::Setting, |history, pick| answers_what_is_outdated(history, pick, set)),
+    (Kind::CommittedOffset, |history, pick| returns_an_outdated_value(history, pick, committed)),
+    (Kind::Topic, |history, pick| returns_an_outdated_value(history, pick, created)),
+    (Kind::Setting, |history, pick| returns_an_outdated_value(history, pick, set)),
     (Kind::TwoOwners, assigns_partitions_twice),
 ];
 
@@ -44,7 +44,7 @@ fn writes_what_it_refused(history: &mut Vec<Operation>, pick: usize) -> Option<(
     append(history, partition, value)
 }
 
-fn tells_a_wrong_offset(history: &mut Vec<Operation>, pick: usize) -> Option<()> {
+fn reports_a_wrong_offset(history: &mut Vec<Operation>, pick: usize) -> Option<()> {
     let (partition, value) = sent_once(history, Outcome::Done, pick)?;
     last_log(history, partition)?.0.iter().find(|record| record.1 == value)?;
     history.iter_mut().find_map(|operation| match &mut operation.action {
@@ -95,7 +95,7 @@ fn assigns_partitions_twice(history: &mut Vec<Operation>, pick: usize) -> Option
 }
 
 /// In the end, what was written once is read although something else was written after it. `read` makes a read of a write.
-fn answers_what_is_outdated(
+fn returns_an_outdated_value(
     history: &mut Vec<Operation>,
     pick: usize,
     read: fn(Action) -> Option<Action>,
@@ -105,13 +105,13 @@ fn answers_what_is_outdated(
         .filter(|operation| operation.outcome != Outcome::Refused)
         .filter_map(|operation| Some((operation, read(operation.action.clone())?)))
         .collect();
-    let outdated = writes.iter().filter(|(old, answer)| {
+    let outdated = writes.iter().filter(|(old, response)| {
         let replaced = |new: &Operation| new.outcome == Outcome::Done && old.settled() < new.began;
         writes.iter().any(|(new, _)| replaced(new))
-            && writes.iter().filter(|write| write.1 == *answer).count() == 1
+            && writes.iter().filter(|write| write.1 == *response).count() == 1
     });
-    let answer = chosen(outdated, pick)?.1.clone();
-    history.push(at_the_end(answer));
+    let response = chosen(outdated, pick)?.1.clone();
+    history.push(at_the_end(response));
     Some(())
 }
 

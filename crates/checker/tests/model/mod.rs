@@ -47,7 +47,7 @@ enum Request {
 #[derive(Debug, Clone, Copy)]
 enum Fate {
     Completed,
-    AnswerLost,
+    ResponseLost,
     RequestLost,
     Refused,
 }
@@ -64,7 +64,7 @@ pub fn steps(range: Range<usize>) -> impl Strategy<Value = Vec<Step>> {
     ];
     let fate = prop_oneof![
         8 => Just(Fate::Completed),
-        1 => Just(Fate::AnswerLost),
+        1 => Just(Fate::ResponseLost),
         1 => Just(Fate::RequestLost),
         1 => Just(Fate::Refused),
     ];
@@ -103,7 +103,7 @@ pub fn run(steps: &[Step]) -> Vec<Operation> {
         let happens = !matches!(step.fate, Fate::RequestLost | Fate::Refused);
         let accepted = happens && cluster.serve(step.client, &mut action);
         let outcome = match step.fate {
-            Fate::AnswerLost | Fate::RequestLost => Outcome::Unknown,
+            Fate::ResponseLost | Fate::RequestLost => Outcome::Unknown,
             Fate::Completed if accepted => Outcome::Done,
             Fate::Completed | Fate::Refused => Outcome::Refused,
         };
