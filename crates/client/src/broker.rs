@@ -39,19 +39,19 @@ impl Broker {
         let request = ApiVersionsRequest::default()
             .with_client_software_name(StrBytes::from_static_str(software))
             .with_client_software_version(StrBytes::from_static_str(env!("CARGO_PKG_VERSION")));
-        let answer = connection.call_raw(3, &request).await?;
-        let unsupported =
-            answer.get(..2).map(|mut code| code.get_i16()) == Some(ResponseError::UnsupportedVersion.code());
-        let answer = if unsupported {
+        let response = connection.call_raw(3, &request).await?;
+        let unsupported = response.get(..2).map(|mut code| code.get_i16())
+            == Some(ResponseError::UnsupportedVersion.code());
+        let response = if unsupported {
             connection.call(0, &ApiVersionsRequest::default()).await?
         } else {
-            decode::<ApiVersionsRequest>(3, answer)?
+            decode::<ApiVersionsRequest>(3, response)?
         };
-        checked(answer.error_code)?;
+        checked(response.error_code)?;
         let offer = |api: &kafka_protocol::messages::api_versions_response::ApiVersion| {
             (api.api_key, VersionRange { min: api.min_version, max: api.max_version })
         };
-        Ok(Self { connection, offers: answer.api_keys.iter().map(offer).collect(), renewal })
+        Ok(Self { connection, offers: response.api_keys.iter().map(offer).collect(), renewal })
     }
 
     /// Returns the oldest version of an API that the broker offers.

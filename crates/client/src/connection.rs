@@ -154,12 +154,12 @@ impl Connection {
     pub async fn call_raw<R: Request>(&mut self, version: i16, request: &R) -> Result<Bytes, Failure> {
         self.correlation = self.correlation.wrapping_add(1);
         let frame = self.encode(version, request).map_err(invalid_response)?;
-        let mut answer = self.exchange(&frame).await?;
-        let header = ResponseHeader::decode(&mut answer, R::Response::header_version(version));
+        let mut response = self.exchange(&frame).await?;
+        let header = ResponseHeader::decode(&mut response, R::Response::header_version(version));
         if header.map_err(invalid_response)?.correlation_id != self.correlation {
             return Err(invalid_response("wrong correlation id"));
         }
-        Ok(answer)
+        Ok(response)
     }
 
     async fn exchange(&mut self, frame: &[u8]) -> Result<Bytes, Failure> {
@@ -184,18 +184,18 @@ impl Connection {
         if length > self.caller.max_response_bytes {
             return Err(invalid_response(format_args!("implausible size of {length} bytes")));
         }
-        let mut answer = BytesMut::with_capacity(length).limit(length);
-        while answer.has_remaining_mut() {
-            let rest = answer.remaining_mut().saturating_sub(PART_BYTES);
+        let mut response = BytesMut::with_capacity(length).limit(length);
+        while response.has_remaining_mut() {
+            let rest = response.remaining_mut().saturating_sub(PART_BYTES);
             let part = async {
-                while answer.remaining_mut() > rest {
-                    check_open(stream.read_buf(&mut answer).await?)?;
+                while response.remaining_mut() > rest {
+                    check_open(stream.read_buf(&mut response).await?)?;
                 }
                 Ok(())
             };
             within(patience, part).await?;
         }
-        Ok(answer.into_inner().freeze())
+        Ok(response.into_inner().freeze())
     }
 
     /// Encodes a request as a frame: its length, its header and its body.

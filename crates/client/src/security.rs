@@ -259,11 +259,11 @@ impl Login {
     async fn handshake(&self, connection: &mut Connection) -> Result<(), Failure> {
         let name = self.name;
         let request = SaslHandshakeRequest::default().with_mechanism(StrBytes::from_static_str(name));
-        let answer = connection.call(1, &request).await?;
-        match ResponseError::try_from_code(answer.error_code) {
+        let response = connection.call(1, &request).await?;
+        match ResponseError::try_from_code(response.error_code) {
             None => {}
             Some(ResponseError::UnsupportedSaslMechanism) => {
-                let offered: Vec<_> = answer.mechanisms.iter().map(StrBytes::as_str).collect();
+                let offered: Vec<_> = response.mechanisms.iter().map(StrBytes::as_str).collect();
                 return Err(Failure::AuthenticationFailed(format!(
                     "{name} is not enabled; the broker offers {}",
                     offered.join(", ")
@@ -310,10 +310,10 @@ async fn authenticate(
     text: String,
 ) -> Result<SaslAuthenticateResponse, Failure> {
     let request = SaslAuthenticateRequest::default().with_auth_bytes(text.into());
-    let answer = connection.call(version, &request).await?;
-    if answer.error_code != 0 {
-        let why = answer.error_message.map_or_else(String::new, |message| message.to_string());
+    let response = connection.call(version, &request).await?;
+    if response.error_code != 0 {
+        let why = response.error_message.map_or_else(String::new, |message| message.to_string());
         return Err(Failure::AuthenticationFailed(why));
     }
-    Ok(answer)
+    Ok(response)
 }
