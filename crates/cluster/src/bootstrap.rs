@@ -68,9 +68,9 @@ pub enum BootstrapError {
 pub fn decide_among_peers(
     me: InitialVoter,
     levels: VersionRange,
-    answers: &HelloResponses,
+    responses: &HelloResponses,
 ) -> Result<Decision, Undecided> {
-    if let Some(cluster) = one_cluster(answers)? {
+    if let Some(cluster) = one_cluster(responses)? {
         return match cluster {
             cluster if cluster.founders.contains(&me) => Ok(Decision::AlreadyInitialVoter(cluster)),
             cluster if cluster.formed || !cluster.founders.is_empty() => Ok(Decision::Join(cluster)),
@@ -80,13 +80,13 @@ pub fn decide_among_peers(
             ))),
         };
     }
-    let missing = missing(answers);
+    let missing = missing(responses);
     if !missing.is_empty() {
         return Err(Undecided::Wait(format!(
             "a first start needs every peer to answer once ({missing}): start the missing nodes, or correct [[peers]]"
         )));
     }
-    let others = answers.values().flatten();
+    let others = responses.values().flatten();
     let mut founders: Vec<InitialVoter> =
         others.map(|a| InitialVoter { id: a.node_id, directory_id: a.directory_id }).chain([me]).collect();
     founders.sort_unstable_by_key(|f| f.id);
@@ -95,7 +95,7 @@ pub fn decide_among_peers(
             "node {}, the peer with the lowest id, has not bootstrapped the cluster yet",
             lowest.id
         ))),
-        _ => Ok(Decision::Bootstrap(founders, common_level(levels, answers)?)),
+        _ => Ok(Decision::Bootstrap(founders, common_level(levels, responses)?)),
     }
 }
 
@@ -113,24 +113,24 @@ pub fn decide_by_discovery(
     responses: &DiscoveredResponses,
 ) -> Result<Decision, String> {
     let mut directories = BTreeMap::from([(me.id, me.directory_id)]);
-    let (mut answers, mut clusters) = (HelloResponses::new(), BTreeSet::new());
-    for (address, answer) in
-        responses.iter().filter_map(|(address, answer)| Some((address, answer.as_ref().ok()?)))
+    let (mut by_id, mut clusters) = (HelloResponses::new(), BTreeSet::new());
+    for (address, response) in
+        responses.iter().filter_map(|(address, response)| Some((address, response.as_ref().ok()?)))
     {
-        let id = answer.node_id;
-        if *directories.entry(id).or_insert(answer.directory_id) != answer.directory_id {
+        let id = response.node_id;
+        if *directories.entry(id).or_insert(response.directory_id) != response.directory_id {
             return Err(format!(
                 "two nodes have the id {id}, one of them at {address}: give each its own node_id"
             ));
         }
-        clusters.extend(answer.cluster.as_ref().map(|cluster| &cluster.id));
+        clusters.extend(response.cluster.as_ref().map(|cluster| &cluster.id));
         if id != me.id {
-            answers.insert(id, Ok(answer.clone()));
+            by_id.insert(id, Ok(response.clone()));
         }
     }
     if clusters.is_empty() {
         // A node that does not respond may have a cluster.
-        if let Some((address, Err(e))) = responses.iter().find(|(_, answer)| answer.is_err()) {
+        if let Some((address, Err(e))) = responses.iter().find(|(_, response)| response.is_err()) {
             return Err(format!("no node has a cluster yet, and the one at {address} does not respond: {e}"));
         }
         if me.id > initial_voters {
@@ -139,23 +139,24 @@ pub fn decide_by_discovery(
                 me.id
             ));
         }
-        let has_record = |id: &i32| responses.values().flatten().any(|answer| answer.node_id == *id);
+        let has_record = |id: &i32| responses.values().flatten().any(|response| response.node_id == *id);
         if let Some(id) = (1..=initial_voters).find(|id| !has_record(id)) {
             return Err(format!(
                 "a first start needs the nodes 1 to {initial_voters}, and DNS has no record of node {id}"
             ));
         }
-        answers.retain(|id, _| *id <= initial_voters);
+        by_id.retain(|id, _| *id <= initial_voters);
     }
-    decide_among_peers(me, levels, &answers).map_err(|undecided| match undecided {
+    decide_among_peers(me, levels, &by_id).map_err(|undecided| match undecided {
         Undecided::Wait(reason) => reason,
         Undecided::BootstrapError(e) => e.to_string(),
     })
 }
 
 /// Returns the newest feature level that this node and all peers that answered have in common.
-fn common_level(ours: VersionRange, answers: &HelloResponses) -> Result<Level, Undecided> {
-    let common = answers.values().flatten().try_fold(ours, |common, answer| common.common(answer.levels));
+fn common_level(ours: VersionRange, responses: &HelloResponses) -> Result<Level, Undecided> {
+    let common =
+        responses.values().flatten().try_fold(ours, |common, response| common.common(response.levels));
     common.map(|common| common.newest).ok_or_else(|| {
         Undecided::Wait(
             "the peers support no common feature level: start all of them with the same version".into(),
@@ -164,12 +165,12 @@ fn common_level(ours: VersionRange, answers: &HelloResponses) -> Result<Level, U
 }
 
 /// Returns the cluster that a node with seeds joins: the one that a seed belongs to.
-pub fn decide_by_seeds(answers: &HelloResponses) -> Result<Cluster, Undecided> {
-    match one_cluster(answers)? {
+pub fn decide_by_seeds(responses: &HelloResponses) -> Result<Cluster, Undecided> {
+    match one_cluster(responses)? {
         Some(cluster) if cluster.formed => Ok(cluster),
         Some(cluster) => Err(Undecided::Wait(format!("cluster {} has not formed yet", cluster.id))),
         None => {
-            let missing = missing(answers);
+            let missing = missing(responses);
             let missing = if missing.is_empty() { "none of them has a cluster yet" } else { &missing };
             Err(Undecided::Wait(format!(
                 "no seed node belongs to a cluster ({missing}): the first node of a cluster is started with seed_nodes = []"
@@ -179,11 +180,11 @@ pub fn decide_by_seeds(answers: &HelloResponses) -> Result<Cluster, Undecided> {
 }
 
 /// Returns the cluster that the peers belong to. It counts as formed if one of them says so.
-fn one_cluster(answers: &HelloResponses) -> Result<Option<Cluster>, BootstrapError> {
+fn one_cluster(responses: &HelloResponses) -> Result<Option<Cluster>, BootstrapError> {
     let mut found: Option<Cluster> = None;
-    for (peer, answer) in answers {
-        let cluster = match answer {
-            Ok(answer) if answer.node_id == *peer => answer.cluster.clone(),
+    for (peer, response) in responses {
+        let cluster = match response {
+            Ok(response) if response.node_id == *peer => response.cluster.clone(),
             _ => None,
         };
         found = match (found, cluster) {
@@ -203,13 +204,13 @@ fn one_cluster(answers: &HelloResponses) -> Result<Option<Cluster>, BootstrapErr
 }
 
 /// Describes which peers have not answered, and why.
-fn missing(answers: &HelloResponses) -> String {
-    let reason = |(peer, answer): (&i32, &Result<PeerStatus, HelloError>)| match answer {
-        Ok(answer) if answer.node_id == *peer => None,
-        Ok(answer) => Some(format!("node {} answers at the address of node {peer}", answer.node_id)),
+fn missing(responses: &HelloResponses) -> String {
+    let reason = |(peer, response): (&i32, &Result<PeerStatus, HelloError>)| match response {
+        Ok(response) if response.node_id == *peer => None,
+        Ok(response) => Some(format!("node {} answers at the address of node {peer}", response.node_id)),
         Err(e) => Some(format!("node {peer}: {e}")),
     };
-    answers.iter().filter_map(reason).collect::<Vec<_>>().join("; ")
+    responses.iter().filter_map(reason).collect::<Vec<_>>().join("; ")
 }
 
 #[cfg(test)]
@@ -233,7 +234,7 @@ mod tests {
         Cluster { id: id.into(), founders: [1, 2, 3].map(node).into(), formed, founding_level: 1 }
     }
 
-    fn answer(
+    fn response(
         id: i32,
         levels: VersionRange,
         cluster: Option<Cluster>,
@@ -243,11 +244,11 @@ mod tests {
     }
 
     fn fresh(id: i32) -> (i32, Result<PeerStatus, HelloError>) {
-        answer(id, LEVELS, None)
+        response(id, LEVELS, None)
     }
 
     fn member(id: i32, cluster: Cluster) -> (i32, Result<PeerStatus, HelloError>) {
-        answer(id, LEVELS, Some(cluster))
+        response(id, LEVELS, Some(cluster))
     }
 
     fn silent(id: i32) -> (i32, Result<PeerStatus, HelloError>) {
@@ -256,9 +257,9 @@ mod tests {
 
     fn decide<const N: usize>(
         me: InitialVoter,
-        answers: [(i32, Result<PeerStatus, HelloError>); N],
+        responses: [(i32, Result<PeerStatus, HelloError>); N],
     ) -> Result<Decision, Undecided> {
-        decide_among_peers(me, LEVELS, &answers.into())
+        decide_among_peers(me, LEVELS, &responses.into())
     }
 
     fn waits_for<T: std::fmt::Debug>(decision: Result<T, Undecided>, what: &str) {
@@ -266,7 +267,7 @@ mod tests {
     }
 
     #[test]
-    fn the_lowest_of_the_fresh_peers_bootstraps_when_all_have_answered() {
+    fn the_lowest_of_the_fresh_peers_bootstraps_when_all_have_responded() {
         let founders = [1, 2, 3].map(node).to_vec();
         assert_eq!(decide(node(1), [fresh(2), fresh(3)]), Ok(Decision::Bootstrap(founders, LEVELS.newest)));
         waits_for(decide(node(2), [fresh(1), fresh(3)]), "node 1, the peer with the lowest id");
@@ -280,7 +281,7 @@ mod tests {
 
     #[test]
     fn a_cluster_is_bootstrapped_at_the_newest_level_that_all_know() {
-        let knows = |id, oldest, newest| answer(id, VersionRange { oldest, newest }, None);
+        let knows = |id, oldest, newest| response(id, VersionRange { oldest, newest }, None);
         let level = |others: [_; 2]| {
             let ours = VersionRange { oldest: 2, newest: 5 };
             decide_among_peers(node(1), ours, &others.into()).map(|decision| match decision {
@@ -293,7 +294,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_answers_at_anothers_address_does_not_count() {
+    fn a_node_that_responds_at_anothers_address_does_not_count() {
         let mistaken = (3, fresh(4).1);
         waits_for(decide(node(1), [fresh(2), mistaken]), "node 4 answers at the address of node 3");
     }
@@ -301,8 +302,8 @@ mod tests {
     #[test]
     fn an_initial_voter_takes_the_cluster_from_any_peer_that_has_it() {
         let founded = cluster("c", false);
-        for answers in [[member(1, founded.clone()), silent(3)], [fresh(1), member(3, founded.clone())]] {
-            assert_eq!(decide(node(2), answers), Ok(Decision::AlreadyInitialVoter(founded.clone())));
+        for responses in [[member(1, founded.clone()), silent(3)], [fresh(1), member(3, founded.clone())]] {
+            assert_eq!(decide(node(2), responses), Ok(Decision::AlreadyInitialVoter(founded.clone())));
         }
     }
 
@@ -324,15 +325,15 @@ mod tests {
     #[test]
     fn a_node_that_was_not_there_at_the_bootstrap_joins() {
         for known in [cluster("c", false), cluster("c", true)] {
-            let answers = [member(1, known.clone()), member(2, known.clone()), silent(3)];
-            assert_eq!(decide(node(4), answers), Ok(Decision::Join(known)));
+            let responses = [member(1, known.clone()), member(2, known.clone()), silent(3)];
+            assert_eq!(decide(node(4), responses), Ok(Decision::Join(known)));
         }
     }
 
     #[test]
     fn one_peer_that_has_seen_it_formed_is_enough() {
-        let answers = [member(1, cluster("c", false)), member(2, cluster("c", true))];
-        assert_eq!(decide(node(4), answers), Ok(Decision::Join(cluster("c", true))));
+        let responses = [member(1, cluster("c", false)), member(2, cluster("c", true))];
+        assert_eq!(decide(node(4), responses), Ok(Decision::Join(cluster("c", true))));
     }
 
     #[test]
@@ -344,20 +345,20 @@ mod tests {
 
     #[test]
     fn peers_of_different_clusters_are_a_mistake() {
-        let answers = HelloResponses::from([member(1, cluster("a", true)), member(2, cluster("b", true))]);
+        let responses = HelloResponses::from([member(1, cluster("a", true)), member(2, cluster("b", true))]);
         let mixed = BootstrapError::MixedClusters { first: "a".into(), second: "b".into() };
-        assert_eq!(decide_among_peers(node(3), LEVELS, &answers), Err(mixed.clone().into()));
-        assert_eq!(decide_by_seeds(&answers), Err(mixed.into()));
+        assert_eq!(decide_among_peers(node(3), LEVELS, &responses), Err(mixed.clone().into()));
+        assert_eq!(decide_by_seeds(&responses), Err(mixed.into()));
     }
 
     #[test]
-    fn what_answers_in_place_of_one_peer_keeps_nobody_from_the_cluster_of_the_others() {
+    fn a_wrong_service_at_one_peers_address_does_not_prevent_joining_the_others() {
         let denied = || (1, Err(HelloError::NoResponse("permission denied".into())));
         waits_for(decide(node(3), [denied(), fresh(2)]), "node 1: permission denied");
         let formed = cluster("c", true);
-        let answers = [denied(), member(2, formed.clone())];
-        assert_eq!(decide(node(4), answers.clone()), Ok(Decision::Join(formed.clone())));
-        assert_eq!(decide_by_seeds(&answers.into()), Ok(formed));
+        let responses = [denied(), member(2, formed.clone())];
+        assert_eq!(decide(node(4), responses.clone()), Ok(Decision::Join(formed.clone())));
+        assert_eq!(decide_by_seeds(&responses.into()), Ok(formed));
     }
 
     fn discover(
@@ -365,7 +366,7 @@ mod tests {
         found: &[(i32, Result<PeerStatus, HelloError>)],
     ) -> Result<Decision, Undecided> {
         let responses =
-            found.iter().enumerate().map(|(at, (_, answer))| (format!("address-{at}"), answer.clone()));
+            found.iter().enumerate().map(|(at, (_, response))| (format!("address-{at}"), response.clone()));
         decide_by_discovery(me, LEVELS, 3, &responses.collect()).map_err(Undecided::Wait)
     }
 
@@ -382,7 +383,7 @@ mod tests {
     #[test]
     fn a_later_node_with_a_cluster_or_without_a_response_prevents_a_second_bootstrap() {
         let empty = |id| {
-            (id, fresh(id).1.map(|answer| PeerStatus { directory_id: wiped(id).directory_id, ..answer }))
+            (id, fresh(id).1.map(|response| PeerStatus { directory_id: wiped(id).directory_id, ..response }))
         };
         let with = |other| discover(wiped(1), &[empty(1), empty(2), empty(3), other]);
         assert_eq!(with(member(4, cluster("c", true))), Ok(Decision::Join(cluster("c", true))));
@@ -401,7 +402,7 @@ mod tests {
 
     #[test]
     fn a_node_with_seeds_joins_a_formed_cluster_and_never_bootstraps_one() {
-        let decide = |answers: Vec<_>| decide_by_seeds(&answers.into_iter().collect());
+        let decide = |responses: Vec<_>| decide_by_seeds(&responses.into_iter().collect());
         let formed = cluster("c", true);
         assert_eq!(decide(vec![silent(1), member(2, formed.clone())]), Ok(formed));
         waits_for(decide(vec![member(1, cluster("c", false))]), "has not formed");

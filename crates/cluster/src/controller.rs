@@ -33,7 +33,7 @@ use std::time::Duration;
 use auto_repair::AutoRepair;
 use balance_schedule::BalanceSchedule;
 use feature_level::FeatureLevelUpgrade;
-use joined_brokers::{JoinedBrokers, Seen};
+use joined_brokers::{BrokerObservation, JoinedBrokers};
 use move_slots::{DownBrokers, MoveSlots};
 pub(crate) use move_slots::{is_repair, newcomers};
 use tokio::time::Instant;
@@ -372,12 +372,12 @@ impl Controller {
     }
 
     fn note_joined_brokers(&mut self, image: &MetadataImage) {
-        let seen = |b: &Broker| Seen {
+        let seen = |b: &Broker| BrokerObservation {
             id: b.id,
             incarnation: b.incarnation,
             is_empty: image.load(b.id).replicas == 0,
         };
-        let brokers: Vec<Seen> = image.brokers().values().map(seen).collect();
+        let brokers: Vec<BrokerObservation> = image.brokers().values().map(seen).collect();
         self.joined_brokers.note(&brokers, image.running_operation().is_some());
         self.joined_brokers.note_progress(newest_automatic_rebalance(image), Instant::now());
     }

@@ -41,10 +41,10 @@ impl InvitedNode<'_> {
     fn judge(
         &self,
         address: &HostPort,
-        answer: Result<PeerStatus, HelloError>,
+        response: Result<PeerStatus, HelloError>,
     ) -> Result<Option<String>, String> {
         let Self { id, cluster: ours, .. } = self;
-        match answer {
+        match response {
             Ok(PeerStatus { node_id, .. }) if node_id != *id => {
                 Err(format!("node {node_id} answers at {address}, not node {id}"))
             }
@@ -68,7 +68,7 @@ mod tests {
     use chronik_util::VersionRange;
 
     #[test]
-    fn another_node_at_the_address_is_a_mistake_and_anything_else_is_told() {
+    fn another_node_at_the_address_is_a_mistake_and_anything_else_is_reported() {
         let address = HostPort::new("host4", 5001);
         let endpoints = Endpoints {
             kafka: address.clone(),
@@ -98,8 +98,9 @@ mod tests {
         assert_eq!(node(2, Some("c")), Err("node 2 answers at host4:5001, not node 4".into()));
         assert!(node(4, Some("other")).unwrap_err().contains("belongs to cluster other"));
 
-        let nobody = invited_node.judge(&address, Err(HelloError::NoConnection("Connection refused".into())));
-        assert_eq!(nobody, Ok(None));
+        let unreachable =
+            invited_node.judge(&address, Err(HelloError::NoConnection("Connection refused".into())));
+        assert_eq!(unreachable, Ok(None));
         let stranger = invited_node
             .judge(&address, Err(HelloError::NoResponse("access denied".into())))
             .unwrap()

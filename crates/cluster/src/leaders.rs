@@ -151,7 +151,7 @@ impl Leaders {
         &self,
         image: &MetadataImage,
         brokers: &BTreeMap<BrokerId, Duration>,
-    ) -> Vec<Seen> {
+    ) -> Vec<MisplacedLeader> {
         let may_go_back = |partition: &&Partition| {
             partition.moving.is_none()
                 && partition.replicas.first().is_some_and(|first| brokers.contains_key(&first.broker))
@@ -163,7 +163,7 @@ impl Leaders {
     async fn restore(
         &self,
         image: &MetadataImage,
-        non_preferred_leaders: &[Seen],
+        non_preferred_leaders: &[MisplacedLeader],
         up_for: &BTreeMap<BrokerId, Duration>,
         settled: Duration,
     ) {
@@ -194,11 +194,11 @@ impl Leaders {
     }
 
     /// The partition, if this node leads it.
-    fn seen(&self, partition: &Partition) -> Option<Seen> {
+    fn seen(&self, partition: &Partition) -> Option<MisplacedLeader> {
         let group = self.groups.get(partition.group).filter(|group| group.leads().is_some())?;
         let chronik_raft::liveness::Leadership { leader, isr, .. } = self.liveness.leadership(group.id())?;
         let (replicas, is_quiesced) = (brokers_of(&partition.replicas), group.is_quiesced());
-        Some(Seen { group: group.id(), leader, replicas, isr, is_quiesced })
+        Some(MisplacedLeader { group: group.id(), leader, replicas, isr, is_quiesced })
     }
 
     /// How long the other brokers that may lead have been up and fit, if that is at least `settled`.
@@ -263,7 +263,7 @@ pub fn transfer_targets(group: &Group, image: &MetadataImage, liveness: &Livenes
 }
 
 /// A partition that is not led by its preferred leader.
-struct Seen {
+struct MisplacedLeader {
     group: GroupId,
     leader: BrokerId,
     replicas: Vec<BrokerId>,

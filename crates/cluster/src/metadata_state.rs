@@ -212,7 +212,7 @@ mod tests {
         let body = Body::One(Bytes::copy_from_slice(command.as_bytes()));
         let entry = Entry { count: 0, base: 0, body };
         match state.apply(&Applied { index: 7, term, payload: Payload::Data(&entry) })? {
-            Reply::Bytes(answer) => Some(serde_json::from_slice(&answer).unwrap()),
+            Reply::Bytes(response) => Some(serde_json::from_slice(&response).unwrap()),
             _ => panic!("no answer"),
         }
     }
@@ -267,7 +267,7 @@ mod tests {
     }
 
     #[test]
-    fn a_topic_that_went_is_known_by_name_whether_a_command_told_or_a_snapshot() {
+    fn a_deleted_topic_is_known_by_name_from_a_command_or_a_snapshot() {
         let at = |port| HostPort::new("host", port);
         let register = Command::RegisterBroker {
             id: 1,
@@ -286,19 +286,19 @@ mod tests {
             config: BTreeMap::new(),
             unavailable: BTreeSet::new(),
         };
-        let (told, behind) = (state(LEVELS.newest), state(LEVELS.newest));
+        let (current, behind) = (state(LEVELS.newest), state(LEVELS.newest));
         for command in [register, create] {
             let command = String::from_utf8(encode(&command).to_vec()).unwrap();
-            for state in [&told, &behind] {
+            for state in [&current, &behind] {
                 assert!(matches!(apply(state, 1, &command), Some(Ok(_))));
             }
         }
-        assert!(!told.was_deleted_lately("orders"));
+        assert!(!current.was_deleted_lately("orders"));
         let delete = String::from_utf8(encode(&Command::DeleteTopic { id }).to_vec()).unwrap();
-        assert!(matches!(apply(&told, 1, &delete), Some(Ok(_))));
+        assert!(matches!(apply(&current, 1, &delete), Some(Ok(_))));
         assert!(!behind.was_deleted_lately("orders"));
-        behind.restore(&told.encode()).unwrap();
-        for state in [&told, &behind] {
+        behind.restore(&current.encode()).unwrap();
+        for state in [&current, &behind] {
             assert!(state.was_deleted_lately("orders") && !state.was_deleted_lately("payments"));
         }
     }

@@ -93,12 +93,12 @@ pub async fn collect(
     liveness: &Liveness,
 ) -> Reports {
     let others = image.brokers().keys().copied().filter(|n| *n != caller.me());
-    let (asked, down): (Vec<_>, Vec<_>) = others.partition(|n| liveness.is_reachable(*n));
-    let calls = asked.iter().map(|node| caller.call_within(TIMEOUT, *node, ReportRequest));
+    let (reachable, down): (Vec<_>, Vec<_>) = others.partition(|n| liveness.is_reachable(*n));
+    let calls = reachable.iter().map(|node| caller.call_within(TIMEOUT, *node, ReportRequest));
     let mut reports = Reports { down, ..Reports::default() };
     reports.add(local(groups, image, loads).await);
-    for (node, answer) in asked.iter().zip(join_all(calls).await) {
-        match answer {
+    for (node, response) in reachable.iter().zip(join_all(calls).await) {
+        match response {
             Some(report) => reports.add(report),
             None => reports.silent.push(*node),
         }
@@ -123,7 +123,7 @@ impl Reports {
 
     /// Describes which loads are unknown, and what follows from that. Empty if all are known.
     pub fn describe_unknown_loads(&self) -> Vec<String> {
-        let told = |nodes: &[BrokerId], one: &str, several: &str| match nodes {
+        let describe = |nodes: &[BrokerId], one: &str, several: &str| match nodes {
             [] => None,
             [node] => Some(format!("node {node} {one}")),
             nodes => {
@@ -131,12 +131,12 @@ impl Reports {
                 Some(format!("nodes {} {several}", ids.join(", ")))
             }
         };
-        let silent = told(
+        let silent = describe(
             &self.silent,
             "did not report its load: leaders are balanced by count only",
             "did not report their load: leaders are balanced by count only",
         );
-        let down = told(
+        let down = describe(
             &self.down,
             "is down: the load that it measured as leader is not counted",
             "are down: the load that they measured as leaders is not counted",

@@ -95,21 +95,21 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_node_goes_on_until_it_is_told_by_somebody_whom_the_others_do_not_contradict() {
+    async fn a_node_goes_on_until_it_is_notified_by_a_peer_that_the_others_do_not_contradict() {
         let says = |peer, reason: &str| Some((peer, reason.to_owned()));
         let said = watch::Sender::new(says(2, "said before anybody listened"));
         let accepted = Cell::new(true);
-        let told = first_credible(said.subscribe(), |peer| peer != 4 && !accepted.get());
-        tokio::pin!(told);
-        assert_eq!((&mut told).now_or_never(), None);
+        let notice = first_credible(said.subscribe(), |peer| peer != 4 && !accepted.get());
+        tokio::pin!(notice);
+        assert_eq!((&mut notice).now_or_never(), None);
 
         said.send_replace(says(2, "removed"));
-        assert_eq!((&mut told).now_or_never(), None, "the others take it for a member");
+        assert_eq!((&mut notice).now_or_never(), None, "the others take it for a member");
         accepted.set(false);
-        assert_eq!((&mut told).now_or_never(), None, "it is not said any more");
+        assert_eq!((&mut notice).now_or_never(), None, "it is not said any more");
         said.send_replace(says(4, "removed"));
-        assert_eq!((&mut told).now_or_never(), None, "node 4 cannot know");
+        assert_eq!((&mut notice).now_or_never(), None, "node 4 cannot know");
         said.send_replace(says(2, "removed"));
-        assert_eq!((&mut told).now_or_never(), Some("removed".to_owned()));
+        assert_eq!((&mut notice).now_or_never(), Some("removed".to_owned()));
     }
 }

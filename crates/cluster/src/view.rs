@@ -80,10 +80,10 @@ pub fn requests(image: &MetadataImage, moves: Vec<Move>) -> Vec<MoveRequest> {
 /// Describes how the load that nodes lead changes by the moves. Empty if it does not change.
 pub fn describe_load_change(view: &chronik_planner::View, moves: &[Move]) -> String {
     let led = chronik_planner::led(view, moves).into_iter().filter(|(_, led)| led.now != led.then);
-    let told = led.map(|(id, led)| {
+    let descriptions = led.map(|(id, led)| {
         format!("node {id} leads {}/s now, {}/s afterwards", bytes(led.now), bytes(led.then))
     });
-    told.collect::<Vec<_>>().join("; ")
+    descriptions.collect::<Vec<_>>().join("; ")
 }
 
 /// Returns the view of the whole cluster that a plan is made from.
@@ -210,7 +210,7 @@ mod tests {
         requests(image, plan(image, well, goal, Some(&spread()), &Reports::default()).moves)
     }
 
-    fn ask(image: &mut MetadataImage, group: u64, replicas: &[BrokerId]) {
+    fn request_move(image: &mut MetadataImage, group: u64, replicas: &[BrokerId]) {
         let moves = vec![MoveRequest::by_operator(group, replicas.to_vec())];
         image.apply(Command::MoveReplicas { moves }).unwrap();
     }
@@ -219,27 +219,27 @@ mod tests {
     fn what_was_planned_before_an_operator_moved_the_partition_is_rejected() {
         let mut image = grown();
         let moves = rebalance(&image);
-        ask(&mut image, moves[0].group, &[1, 2, 3]);
+        request_move(&mut image, moves[0].group, &[1, 2, 3]);
         let refused = image.apply(Command::MoveReplicas { moves });
         assert!(matches!(refused, Err(MetadataError::StaleMove { .. })), "{refused:?}");
     }
 
     #[test]
-    fn a_rebalance_leaves_alone_where_an_operator_put_a_partition_unless_it_is_asked_for() {
+    fn a_rebalance_moves_a_pinned_partition_only_on_request() {
         let mut image = grown();
-        let unasked = rebalance(&image);
-        ask(&mut image, unasked[0].group, &[1]);
+        let automatic = rebalance(&image);
+        request_move(&mut image, automatic[0].group, &[1]);
         let others = rebalance(&image);
-        assert!(!others.is_empty() && others.iter().all(|m| m.group != unasked[0].group), "{others:?}");
+        assert!(!others.is_empty() && others.iter().all(|m| m.group != automatic[0].group), "{others:?}");
         let command = Command::StartOperation { kind: spread(), now_ms: 0, partitions: 0, by_operator: true };
         image.apply(command).unwrap();
-        assert_eq!(rebalance(&image), unasked);
+        assert_eq!(rebalance(&image), automatic);
     }
 
     #[test]
     fn a_node_that_leaves_takes_no_account_of_who_put_a_partition_there() {
         let mut image = grown();
-        ask(&mut image, 1, &[1]);
+        request_move(&mut image, 1, &[1]);
         let drained = plan(&image, well, Goal::RemoveNode(1), None, &Reports::default());
         assert_eq!(drained.moves.len(), 2);
     }

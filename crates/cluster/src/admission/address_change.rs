@@ -71,10 +71,10 @@ impl JoinAdmission {
     /// to the same process, for instance when a name replaces an IP address.
     async fn is_running_at(&self, address: &PeerAddress, announcement: &Announcement) -> bool {
         let me = InitialVoter { id: self.me, directory_id: self.announced.get().directory_id };
-        hello::query(&self.dialer, &address.raft, me).await.is_ok_and(|answer| {
-            answer.node_id == announcement.node_id
-                && answer.cluster.is_some_and(|cluster| cluster.id == announcement.cluster_id)
-                && answer.raft != announcement.address.raft
+        hello::query(&self.dialer, &address.raft, me).await.is_ok_and(|response| {
+            response.node_id == announcement.node_id
+                && response.cluster.is_some_and(|cluster| cluster.id == announcement.cluster_id)
+                && response.raft != announcement.address.raft
         })
     }
 }

@@ -80,12 +80,12 @@ impl Registry for Arc<FakeRegistry> {
 
     fn propose(&self, command: Command) -> BoxFuture<Result<Outcome, ProposalError>> {
         self.proposed.send_modify(|n| *n += 1);
-        let answer = if self.has_leader.load(Ordering::Relaxed) {
+        let response = if self.has_leader.load(Ordering::Relaxed) {
             self.image.lock().apply(command).map_err(Into::into)
         } else {
             Err(ProposalError::NoLeader(REGISTRATION_TIMEOUT))
         };
-        Box::pin(std::future::ready(answer))
+        Box::pin(std::future::ready(response))
     }
 }
 
@@ -123,12 +123,12 @@ impl PeerNetwork for NoNetwork {
 }
 
 /// Node 1 of a cluster of three.
-struct Asked {
+struct Fixture {
     registry: Arc<FakeRegistry>,
     admission: JoinAdmission,
 }
 
-impl Asked {
+impl Fixture {
     fn new() -> Self {
         Self::with(JoinSecret::default())
     }
@@ -151,14 +151,14 @@ impl Asked {
         Self { registry, admission }
     }
 
-    async fn answers(&self, command: &Command) -> Verdict {
+    async fn verdict(&self, command: &Command) -> Verdict {
         self.admission
             .join(serde_json::to_vec(command).unwrap().into(), CLUSTER.into(), Credentials::default())
             .await
     }
 
-    async fn answers_member(&self, id: BrokerId, directory_id: Uuid) -> Verdict {
-        self.answers(&registration(id, directory_id, chronik_metadata::Standing::Member)).await
+    async fn member_verdict(&self, id: BrokerId, directory_id: Uuid) -> Verdict {
+        self.verdict(&registration(id, directory_id, chronik_metadata::Standing::Member)).await
     }
 
     async fn receives(&self, announcement: &Announcement, credentials: &Credentials) -> AnnounceOutcome {
@@ -192,9 +192,9 @@ fn joined(verdict: Verdict) -> Joined {
 
 #[tokio::test]
 async fn an_invited_node_learns_its_incarnation_and_where_the_others_are() {
-    let asked = Asked::new();
-    asked.registry.invite(4);
-    let joined = joined(asked.answers_member(4, OTHER_DIRECTORY).await);
+    let fixture = Fixture::new();
+    fixture.registry.invite(4);
+    let joined = joined(fixture.member_verdict(4, OTHER_DIRECTORY).await);
     assert_eq!((joined.cluster_id.as_str(), joined.incarnation), (CLUSTER, 2));
     assert_eq!(joined.founders, [1, 2, 3].map(founder));
     assert_eq!(joined.members.keys().copied().collect::<Vec<_>>(), [1, 2, 3]);
@@ -202,64 +202,64 @@ async fn an_invited_node_learns_its_incarnation_and_where_the_others_are() {
 }
 
 #[tokio::test]
-async fn a_node_that_lost_the_answer_gets_it_again() {
-    let asked = Asked::new();
-    asked.registry.invite(4);
-    let first = joined(asked.answers_member(4, OTHER_DIRECTORY).await);
-    assert_eq!(joined(asked.answers_member(4, OTHER_DIRECTORY).await), first);
+async fn a_node_that_lost_the_response_gets_it_again() {
+    let fixture = Fixture::new();
+    fixture.registry.invite(4);
+    let first = joined(fixture.member_verdict(4, OTHER_DIRECTORY).await);
+    assert_eq!(joined(fixture.member_verdict(4, OTHER_DIRECTORY).await), first);
 }
 
 #[tokio::test]
-async fn a_node_that_is_not_invited_is_told_the_command_that_invites_it_and_leaves_nothing_in_the_log() {
-    let asked = Asked::new();
-    let verdict = asked.answers_member(4, OTHER_DIRECTORY).await;
+async fn an_uninvited_node_gets_the_command_that_invites_it_and_leaves_nothing_in_the_log() {
+    let fixture = Fixture::new();
+    let verdict = fixture.member_verdict(4, OTHER_DIRECTORY).await;
     let command = "`chronikctl add-node 4 --kafka host4:1 --wal host4:2 --raft host4:3` on any node";
     is_put_off(&verdict, &format!("node 4 is not a member of cluster c: run {command}"));
-    assert_eq!(asked.proposals(), 0);
+    assert_eq!(fixture.proposals(), 0);
 }
 
 #[tokio::test]
 async fn a_node_with_seeds_needs_no_invitation() {
-    let asked = Asked::new();
+    let fixture = Fixture::new();
     let command = registration(4, OTHER_DIRECTORY, chronik_metadata::Standing::SelfInvited);
-    assert_eq!(joined(asked.answers(&command).await).incarnation, 2);
+    assert_eq!(joined(fixture.verdict(&command).await).incarnation, 2);
 }
 
 #[tokio::test]
 async fn a_wiped_node_comes_back_under_a_new_incarnation_once_the_old_one_is_dead() {
-    let asked = Asked::new();
-    asked.registry.alive.lock().insert(2);
-    is_refused(&asked.answers_member(2, OTHER_DIRECTORY).await, "with another data directory");
-    is_refused(&asked.answers_member(1, OTHER_DIRECTORY).await, "node 1 is running");
-    assert_eq!(asked.proposals(), 0);
+    let fixture = Fixture::new();
+    fixture.registry.alive.lock().insert(2);
+    is_refused(&fixture.member_verdict(2, OTHER_DIRECTORY).await, "with another data directory");
+    is_refused(&fixture.member_verdict(1, OTHER_DIRECTORY).await, "node 1 is running");
+    assert_eq!(fixture.proposals(), 0);
 
-    asked.registry.alive.lock().remove(&2);
-    assert_eq!(joined(asked.answers_member(2, OTHER_DIRECTORY).await).incarnation, 2);
+    fixture.registry.alive.lock().remove(&2);
+    assert_eq!(joined(fixture.member_verdict(2, OTHER_DIRECTORY).await).incarnation, 2);
 }
 
 #[tokio::test]
 async fn a_directory_that_was_replaced_or_removed_may_neither_join_nor_talk() {
-    let asked = Asked::new();
-    let stands = |id| asked.admission.standing(id, &founder(id).directory_id.to_string());
+    let fixture = Fixture::new();
+    let stands = |id| fixture.admission.standing(id, &founder(id).directory_id.to_string());
     assert_eq!([stands(2), stands(3), stands(9)], [Standing::Good, Standing::Good, Standing::Good]);
 
-    joined(asked.answers_member(2, OTHER_DIRECTORY).await);
-    asked.registry.remove(3);
+    joined(fixture.member_verdict(2, OTHER_DIRECTORY).await);
+    fixture.registry.remove(3);
     let says = |id, what: &str| matches!(stands(id), Standing::Retired(reason) if reason.contains(what));
     assert!(says(2, "node 2 was replaced: it runs with another data directory now"));
     assert!(says(
         3,
         "node 3 was removed from the cluster; to join again start it with an empty data directory"
     ));
-    assert_eq!(asked.admission.standing(2, &OTHER_DIRECTORY.to_string()), Standing::Good);
-    is_refused(&asked.answers_member(3, founder(3).directory_id).await, "was removed");
+    assert_eq!(fixture.admission.standing(2, &OTHER_DIRECTORY.to_string()), Standing::Good);
+    is_refused(&fixture.member_verdict(3, founder(3).directory_id).await, "was removed");
 }
 
 #[tokio::test]
 async fn a_member_is_known_by_the_certificate_of_its_host_and_a_newcomer_may_have_any() {
-    let (asked, authority) = (Asked::new(), Authority::default());
+    let (fixture, authority) = (Fixture::new(), Authority::default());
     let (second, third) = (authority.certificate(&["host2", "10.0.0.2"]), authority.certificate(&["host3"]));
-    let recognises = |id, shown| asked.admission.recognise(id, shown);
+    let recognises = |id, shown| fixture.admission.recognise(id, shown);
     assert_eq!(
         [recognises(2, &second), recognises(3, &third), recognises(4, &second)],
         [Ok(()), Ok(()), Ok(())]
@@ -270,7 +270,7 @@ async fn a_member_is_known_by_the_certificate_of_its_host_and_a_newcomer_may_hav
     let joins = async |id, shown: &Certificate| {
         let command = registration(id, OTHER_DIRECTORY, chronik_metadata::Standing::Member);
         let command = serde_json::to_vec(&command).unwrap();
-        asked
+        fixture
             .admission
             .join(
                 command.into(),
@@ -281,56 +281,56 @@ async fn a_member_is_known_by_the_certificate_of_its_host_and_a_newcomer_may_hav
     };
     is_refused(&joins(3, &second).await, mismatch);
     joined(joins(3, &third).await);
-    asked.registry.invite(4);
+    fixture.registry.invite(4);
     joined(joins(4, &second).await);
 }
 
 #[tokio::test]
 async fn what_the_log_refuses_is_rejected() {
-    let asked = Asked::new();
-    asked.registry.invite(4);
+    let fixture = Fixture::new();
+    fixture.registry.invite(4);
     let mut command = registration(4, OTHER_DIRECTORY, chronik_metadata::Standing::Member);
     let Command::RegisterBroker { endpoints: ours, .. } = &mut command else { unreachable!() };
     *ours = endpoints(2);
-    is_refused(&asked.answers(&command).await, "host2");
+    is_refused(&fixture.verdict(&command).await, "host2");
 }
 
 #[tokio::test]
-async fn without_a_metadata_leader_a_node_is_asked_to_come_again() {
-    let asked = Asked::new();
-    asked.registry.invite(4);
-    asked.registry.has_leader.store(false, Ordering::Relaxed);
-    is_put_off(&asked.answers_member(4, OTHER_DIRECTORY).await, "no metadata leader");
-    asked.registry.has_leader.store(true, Ordering::Relaxed);
-    joined(asked.answers_member(4, OTHER_DIRECTORY).await);
+async fn without_a_metadata_leader_a_node_must_retry() {
+    let fixture = Fixture::new();
+    fixture.registry.invite(4);
+    fixture.registry.has_leader.store(false, Ordering::Relaxed);
+    is_put_off(&fixture.member_verdict(4, OTHER_DIRECTORY).await, "no metadata leader");
+    fixture.registry.has_leader.store(true, Ordering::Relaxed);
+    joined(fixture.member_verdict(4, OTHER_DIRECTORY).await);
 }
 
 #[tokio::test]
-async fn a_node_that_is_still_starting_puts_everybody_off_and_turns_nobody_away() {
-    let asked = Asked::new();
+async fn a_starting_node_defers_every_request_and_rejects_none() {
+    let fixture = Fixture::new();
     let starting =
-        JoinAdmission::new(1, asked.admission.announced.clone(), JoinSecret::default(), Dialer::default());
+        JoinAdmission::new(1, fixture.admission.announced.clone(), JoinSecret::default(), Dialer::default());
     is_put_off(&starting.join(Bytes::new(), String::new(), Credentials::default()).await, "still starting");
     assert_eq!(starting.standing(2, &OTHER_DIRECTORY.to_string()), Standing::Good);
 }
 
 #[tokio::test]
 async fn what_is_not_a_registration_for_this_cluster_is_rejected() {
-    let asked = Asked::new();
+    let fixture = Fixture::new();
     let member =
         serde_json::to_vec(&registration(4, OTHER_DIRECTORY, chronik_metadata::Standing::Member)).unwrap();
     is_refused(
-        &asked.admission.join(member.into(), "other".into(), Credentials::default()).await,
+        &fixture.admission.join(member.into(), "other".into(), Credentials::default()).await,
         "it expects cluster other",
     );
     is_refused(
-        &asked.admission.join(Bytes::from_static(b"{"), CLUSTER.into(), Credentials::default()).await,
+        &fixture.admission.join(Bytes::from_static(b"{"), CLUSTER.into(), Credentials::default()).await,
         "cannot be read",
     );
-    is_refused(&asked.answers(&Command::CancelInvitation { id: 4 }).await, "not a registration");
+    is_refused(&fixture.verdict(&Command::CancelInvitation { id: 4 }).await, "not a registration");
     let founds = registration(4, OTHER_DIRECTORY, chronik_metadata::Standing::InitialVoter);
-    is_refused(&asked.answers(&founds).await, "an initial voter cannot send a join request");
-    assert_eq!(asked.proposals(), 0);
+    is_refused(&fixture.verdict(&founds).await, "an initial voter cannot send a join request");
+    assert_eq!(fixture.proposals(), 0);
 }
 
 const SECRET: &str = "the secret of the cluster";
@@ -347,54 +347,57 @@ fn proof(secret: &str, request: Request<'_>) -> Credentials {
 
 #[tokio::test]
 async fn streams_are_accepted_only_from_the_address_that_was_accepted_last() {
-    let (asked, old, new) = (Asked::new(), moved_to("host2"), moved_to("new"));
-    let accepts = |from: &Announcement| asked.admission.check_address(2, &from.address.to_string()).is_ok();
+    let (fixture, old, new) = (Fixture::new(), moved_to("host2"), moved_to("new"));
+    let accepts = |from: &Announcement| fixture.admission.check_address(2, &from.address.to_string()).is_ok();
     assert!(accepts(&old) && !accepts(&new));
     let known = ["host1:3", "new:3", "host3:3"].map(String::from).into();
-    assert_eq!(asked.receives(&new, &Credentials::default()).await, AnnounceOutcome::Accepted(known));
+    assert_eq!(fixture.receives(&new, &Credentials::default()).await, AnnounceOutcome::Accepted(known));
     assert!(accepts(&new) && !accepts(&old));
 
-    asked.registry.remove(2);
-    assert_eq!(asked.address_of_2(), None);
-    assert!(matches!(asked.receives(&new, &Credentials::default()).await, AnnounceOutcome::Retired(_)));
+    fixture.registry.remove(2);
+    assert_eq!(fixture.address_of_2(), None);
+    assert!(matches!(fixture.receives(&new, &Credentials::default()).await, AnnounceOutcome::Retired(_)));
 }
 
 #[tokio::test]
 async fn a_new_address_needs_a_proof_for_that_address_and_an_unchanged_one_needs_none() {
-    let (asked, new) = (Asked::with(JoinSecret::new(SECRET)), moved_to("new"));
+    let (fixture, new) = (Fixture::with(JoinSecret::new(SECRET)), moved_to("new"));
     for wrong in [
         Credentials::default(),
         proof("another secret", Request::Announce(&new)),
         proof(SECRET, Request::Announce(&moved_to("other"))),
     ] {
-        assert!(matches!(asked.receives(&new, &wrong).await, AnnounceOutcome::Rejected(_)));
-        assert!(matches!(asked.receives(&moved_to("host2"), &wrong).await, AnnounceOutcome::Accepted(_)));
+        assert!(matches!(fixture.receives(&new, &wrong).await, AnnounceOutcome::Rejected(_)));
+        assert!(matches!(fixture.receives(&moved_to("host2"), &wrong).await, AnnounceOutcome::Accepted(_)));
     }
-    assert_eq!(asked.address_of_2().unwrap(), "host2:3");
-    asked.receives(&new, &proof(SECRET, Request::Announce(&new))).await;
-    assert_eq!(asked.address_of_2().unwrap(), "new:3");
+    assert_eq!(fixture.address_of_2().unwrap(), "host2:3");
+    fixture.receives(&new, &proof(SECRET, Request::Announce(&new))).await;
+    assert_eq!(fixture.address_of_2().unwrap(), "new:3");
 }
 
 #[tokio::test]
 async fn with_a_secret_a_join_needs_its_proof() {
-    let asked = Asked::with(JoinSecret::new(SECRET));
+    let fixture = Fixture::with(JoinSecret::new(SECRET));
     let command = registration(4, OTHER_DIRECTORY, chronik_metadata::Standing::SelfInvited);
     let registration = Bytes::from(serde_json::to_vec(&command).unwrap());
     let request = Request::Join { registration: &registration };
-    let join = |credentials| asked.admission.join(registration.clone(), CLUSTER.into(), credentials);
+    let join = |credentials| fixture.admission.join(registration.clone(), CLUSTER.into(), credentials);
     is_refused(&join(Credentials::default()).await, "the join secret is missing or wrong");
     is_refused(&join(proof("another secret", request)).await, "the join secret is missing or wrong");
-    assert_eq!(asked.proposals(), 0);
+    assert_eq!(fixture.proposals(), 0);
     joined(join(proof(SECRET, request)).await);
 }
 
 #[tokio::test]
 async fn a_node_cannot_move_another_one_with_its_own_certificate() {
-    let (asked, authority, new) = (Asked::new(), Authority::default(), moved_to("new"));
+    let (fixture, authority, new) = (Fixture::new(), Authority::default(), moved_to("new"));
     let showing =
         |hosts| Credentials { certificate: Some(authority.certificate(hosts)), proof: Bytes::new() };
-    assert!(matches!(asked.receives(&new, &showing(&["new"])).await, AnnounceOutcome::Rejected(_)));
-    assert!(asked.admission.recognise(2, &authority.certificate(&["new"])).is_err());
-    assert!(matches!(asked.receives(&new, &showing(&["host2", "new"])).await, AnnounceOutcome::Accepted(_)));
-    assert!(asked.admission.recognise(2, &authority.certificate(&["new"])).is_ok());
+    assert!(matches!(fixture.receives(&new, &showing(&["new"])).await, AnnounceOutcome::Rejected(_)));
+    assert!(fixture.admission.recognise(2, &authority.certificate(&["new"])).is_err());
+    assert!(matches!(
+        fixture.receives(&new, &showing(&["host2", "new"])).await,
+        AnnounceOutcome::Accepted(_)
+    ));
+    assert!(fixture.admission.recognise(2, &authority.certificate(&["new"])).is_ok());
 }

@@ -23,9 +23,9 @@ pub struct Handlers {
 }
 
 impl Handlers {
-    /// Registers the service for calls of this type. The synchronous part of `answer` runs in the order in
+    /// Registers the service for calls of this type. The synchronous part of `handle` runs in the order in
     /// which calls arrive.
-    pub fn serve<S, C, A>(&self, service: &S, answer: fn(S, C) -> A)
+    pub fn serve<S, C, A>(&self, service: &S, handle: fn(S, C) -> A)
     where
         S: Clone + Send + Sync + 'static,
         C: Call,
@@ -34,7 +34,7 @@ impl Handlers {
         let service = service.clone();
         let handler = move |message| match C::decode(message) {
             Ok(call) => {
-                let reply = answer(service.clone(), call);
+                let reply = handle(service.clone(), call);
                 async move { C::encode_reply(reply.await?) }.boxed()
             }
             Err(error) => std::future::ready(Err(format!("a malformed call: {error}"))).boxed(),
@@ -77,7 +77,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_service_answers_from_the_moment_that_it_has_started() {
+    async fn a_service_responds_from_the_moment_that_it_has_started() {
         let handlers = Handlers::default();
         let call = |method: u32, header: &'static str| {
             handlers.call(1, method, Bytes::from_static(header.as_bytes()), Vec::new())

@@ -61,9 +61,9 @@ impl Controller {
 
 /// Describes which node gets which leadership.
 fn new_leaders(image: &MetadataImage, moves: &[Move]) -> String {
-    let told = moves.iter().filter_map(|m| {
+    let descriptions = moves.iter().filter_map(|m| {
         let (topic, index, _) = image.partition(m.group)?;
         Some(format!("node {} gets {}-{index}", m.to.first()?, topic.name))
     });
-    told.collect::<Vec<_>>().join(", ")
+    descriptions.collect::<Vec<_>>().join(", ")
 }

@@ -17,13 +17,13 @@ const REMEMBERED_FOR: Duration = Duration::from_mins(10);
 
 /// A registered broker, as the controller sees it on one tick.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Seen {
+pub(super) struct BrokerObservation {
     pub(super) id: BrokerId,
     pub(super) incarnation: u32,
     pub(super) is_empty: bool,
 }
 
-impl Seen {
+impl BrokerObservation {
     fn key(&self) -> (BrokerId, u32) {
         (self.id, self.incarnation)
     }
@@ -47,11 +47,14 @@ pub(super) struct JoinedBrokers {
 impl JoinedBrokers {
     /// Notes the registered brokers. To be called at every check. While an operation runs, the replicas on a
     /// broker do not show that it has its share, since their moves may still be cancelled.
-    pub(super) fn note(&mut self, brokers: &[Seen], operation_runs: bool) {
-        let is_new = |broker: &&Seen| self.known.as_ref().is_some_and(|known| !known.contains(&broker.id));
-        self.arrived.extend(brokers.iter().filter(is_new).map(Seen::key));
+    pub(super) fn note(&mut self, brokers: &[BrokerObservation], operation_runs: bool) {
+        let is_new = |broker: &&BrokerObservation| {
+            self.known.as_ref().is_some_and(|known| !known.contains(&broker.id))
+        };
+        self.arrived.extend(brokers.iter().filter(is_new).map(BrokerObservation::key));
         self.known = Some(brokers.iter().map(|broker| broker.id).collect());
-        let mut busy = brokers.iter().filter(|broker| !broker.is_empty).map(Seen::key).peekable();
+        let mut busy =
+            brokers.iter().filter(|broker| !broker.is_empty).map(BrokerObservation::key).peekable();
         if busy.peek().is_none() {
             // There is nothing to share, and the topics to come are placed on all brokers.
             self.arrived.clear();
@@ -96,16 +99,16 @@ mod tests {
 
     const INCARNATION: u32 = 2;
 
-    fn busy(id: BrokerId) -> Seen {
-        Seen { id, incarnation: INCARNATION, is_empty: false }
+    fn busy(id: BrokerId) -> BrokerObservation {
+        BrokerObservation { id, incarnation: INCARNATION, is_empty: false }
     }
 
-    fn empty(id: BrokerId) -> Seen {
-        Seen { is_empty: true, ..busy(id) }
+    fn empty(id: BrokerId) -> BrokerObservation {
+        BrokerObservation { is_empty: true, ..busy(id) }
     }
 
     /// Takes a look, and returns the brokers that wait.
-    fn look(joined_brokers: &mut JoinedBrokers, brokers: &[Seen]) -> Vec<BrokerId> {
+    fn look(joined_brokers: &mut JoinedBrokers, brokers: &[BrokerObservation]) -> Vec<BrokerId> {
         joined_brokers.note(brokers, false);
         brokers
             .iter()
@@ -114,7 +117,7 @@ mod tests {
             .collect()
     }
 
-    fn after(brokers: &[Seen]) -> JoinedBrokers {
+    fn after(brokers: &[BrokerObservation]) -> JoinedBrokers {
         let mut joined_brokers = JoinedBrokers::default();
         joined_brokers.note(brokers, false);
         joined_brokers
@@ -175,7 +178,10 @@ mod tests {
         let mut joined_brokers = after(&[busy(1)]);
         joined_brokers.note(&[busy(1), busy(2)], false);
         assert_eq!(
-            look(&mut joined_brokers, &[busy(1), Seen { incarnation: INCARNATION + 1, ..busy(2) }]),
+            look(
+                &mut joined_brokers,
+                &[busy(1), BrokerObservation { incarnation: INCARNATION + 1, ..busy(2) }]
+            ),
             [0; 0]
         );
     }

@@ -163,8 +163,8 @@ mod tests {
         let mut image = cluster();
         to(&mut image, 1..=2, &[1, 3]);
         to(&mut image, 3..=3, &[1, 4]);
-        let asked = MoveRequest::by_operator(4, vec![1, 3]);
-        image.apply(Command::MoveReplicas { moves: vec![asked] }).unwrap();
+        let requested = MoveRequest::by_operator(4, vec![1, 3]);
+        image.apply(Command::MoveReplicas { moves: vec![requested] }).unwrap();
 
         let (mut down_brokers, start) = (DownBrokers::default(), Instant::now());
         let (all, without_3) = (BTreeSet::from([1, 2, 3, 4]), BTreeSet::from([1, 2, 4]));

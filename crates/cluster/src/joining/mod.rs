@@ -117,8 +117,8 @@ pub async fn enter(
             newcomer.enter_among_peers(others.map(|p| (p.id, address(p))).collect()).await?
         }
         (Formation::Seeds(seeds), None) if !seeds.is_empty() => {
-            let asked = seeds.iter().map(|s| (s.id, s.address.to_string())).collect();
-            newcomer.enter_by_seeds(&asked).await?
+            let addresses = seeds.iter().map(|s| (s.id, s.address.to_string())).collect();
+            newcomer.enter_by_seeds(&addresses).await?
         }
         (Formation::Standalone | Formation::Seeds(_), None) => {
             newcomer.bootstrap(vec![newcomer.as_initial_voter()], newcomer.levels.newest, BTreeMap::new())
@@ -130,7 +130,7 @@ pub async fn enter(
 }
 
 /// The `host:port` of the `raft` port of each node that is asked.
-type Asked = BTreeMap<i32, String>;
+type PeerAddresses = BTreeMap<i32, String>;
 
 impl JoiningNode {
     fn as_initial_voter(&self) -> InitialVoter {
@@ -138,13 +138,14 @@ impl JoiningNode {
     }
 
     async fn enter_among_peers(&self, members: BTreeMap<i32, PeerAddress>) -> Result<Entry, JoinError> {
-        let asked: Asked = members.iter().map(|(id, address)| (*id, address.raft.clone())).collect();
+        let addresses: PeerAddresses =
+            members.iter().map(|(id, address)| (*id, address.raft.clone())).collect();
         let decide =
-            |answers: &HelloResponses| decide_among_peers(self.as_initial_voter(), self.levels, answers);
-        match self.ask_until_decided(&asked, decide).await? {
+            |responses: &HelloResponses| decide_among_peers(self.as_initial_voter(), self.levels, responses);
+        match self.poll_until_decided(&addresses, decide).await? {
             Decision::Bootstrap(founders, level) => Ok(self.bootstrap(founders, level, members)),
             Decision::AlreadyInitialVoter(cluster) => Ok(self.initial_voter_entry(cluster, members)),
-            Decision::Join(cluster) => self.join(&asked, &cluster, self.standing()).await,
+            Decision::Join(cluster) => self.join(&addresses, &cluster, self.standing()).await,
         }
     }
 
@@ -158,16 +159,16 @@ impl JoiningNode {
         let (me, dialer) = (self.as_initial_voter(), discovery.dialer(&self.dialer));
         let mut wait_reasons = WaitReasons::default();
         loop {
-            let mut members = Asked::new();
+            let mut members = PeerAddresses::new();
             let decision = async {
                 let query = async |address: String| {
-                    let answer = hello::query(&dialer, &address, me).await;
-                    (address, answer)
+                    let response = hello::query(&dialer, &address, me).await;
+                    (address, response)
                 };
                 let responses = join_all(discovery.addresses().await?.into_iter().map(query)).await;
-                let with_cluster = responses.iter().filter_map(|(address, answer)| {
-                    let answer = answer.as_ref().ok().filter(|answer| answer.cluster.is_some())?;
-                    Some((answer.node_id, address.clone()))
+                let with_cluster = responses.iter().filter_map(|(address, response)| {
+                    let response = response.as_ref().ok().filter(|response| response.cluster.is_some())?;
+                    Some((response.node_id, address.clone()))
                 });
                 members.extend(with_cluster);
                 decide_by_discovery(
@@ -197,23 +198,23 @@ impl JoiningNode {
         }
     }
 
-    async fn enter_by_seeds(&self, asked: &Asked) -> Result<Entry, JoinError> {
-        let cluster = self.ask_until_decided(asked, decide_by_seeds).await?;
-        self.join(asked, &cluster, Standing::SelfInvited).await
+    async fn enter_by_seeds(&self, addresses: &PeerAddresses) -> Result<Entry, JoinError> {
+        let cluster = self.poll_until_decided(addresses, decide_by_seeds).await?;
+        self.join(addresses, &cluster, Standing::SelfInvited).await
     }
 
     /// Polls all nodes until their responses allow a decision.
-    async fn ask_until_decided<T>(
+    async fn poll_until_decided<T>(
         &self,
-        asked: &Asked,
+        addresses: &PeerAddresses,
         decide: impl Fn(&HelloResponses) -> Result<T, Undecided>,
     ) -> Result<T, BootstrapError> {
         let mut wait_reasons = WaitReasons::default();
         loop {
-            let answers = asked.iter().map(|(id, address)| async {
+            let responses = addresses.iter().map(|(id, address)| async {
                 (*id, hello::query(&self.dialer, address, self.as_initial_voter()).await)
             });
-            match decide(&join_all(answers).await.into_iter().collect()) {
+            match decide(&join_all(responses).await.into_iter().collect()) {
                 Ok(decision) => return Ok(decision),
                 Err(Undecided::Wait(reason)) => wait_reasons.log_once(self.id, &reason),
                 Err(Undecided::BootstrapError(e)) => return Err(e),
@@ -241,11 +242,16 @@ impl JoiningNode {
     }
 
     /// Repeats the join request until a node gives a final response.
-    async fn join(&self, asked: &Asked, cluster: &Cluster, standing: Standing) -> Result<Entry, JoinError> {
+    async fn join(
+        &self,
+        addresses: &PeerAddresses,
+        cluster: &Cluster,
+        standing: Standing,
+    ) -> Result<Entry, JoinError> {
         let mut wait_reasons = WaitReasons::default();
         loop {
             if let Some(entry) =
-                self.try_join(&self.dialer, asked, cluster, standing, &mut wait_reasons).await?
+                self.try_join(&self.dialer, addresses, cluster, standing, &mut wait_reasons).await?
             {
                 return Ok(entry);
             }
@@ -257,14 +263,14 @@ impl JoiningNode {
     async fn try_join(
         &self,
         dialer: &Dialer,
-        asked: &Asked,
+        addresses: &PeerAddresses,
         cluster: &Cluster,
         standing: Standing,
         wait_reasons: &mut WaitReasons,
     ) -> Result<Option<Entry>, JoinError> {
         let registration = encode(&self.registration(standing));
         let proof = self.secret.prove(Request::Join { registration: &registration });
-        for (peer, address) in asked {
+        for (peer, address) in addresses {
             match hello::join(dialer, address, registration.clone(), &cluster.id, proof.clone()).await {
                 Ok(Verdict::Joined(joined)) => return Ok(Some(self.joined(joined))),
                 Ok(Verdict::Refused(reason)) => {

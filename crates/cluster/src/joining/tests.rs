@@ -169,7 +169,7 @@ impl Node {
 }
 
 /// Waits until a node has checked the metadata once more.
-async fn asked(registry: &FakeRegistry) {
+async fn next_check(registry: &FakeRegistry) {
     let mut looked = registry.looked.subscribe();
     looked.borrow_and_update();
     tokio::time::timeout(TIMEOUT, looked.changed()).await.expect("a look at the metadata").unwrap();
@@ -208,7 +208,7 @@ async fn a_cluster_is_bootstrapped_at_the_newest_level_that_all_initial_voters_k
 }
 
 #[tokio::test]
-async fn a_node_that_does_not_know_the_clusters_level_is_told_what_to_do() {
+async fn a_node_that_does_not_know_the_clusters_level_gets_a_remedy() {
     let mut machines = Machines::new([1, 2, 3, 4]);
     let (registry, _nodes) = machines.formed_cluster();
     registry.apply(Command::RaiseLevel { level: LEVELS.newest });
@@ -230,7 +230,7 @@ async fn a_lone_node_bootstraps_its_own_cluster() {
 }
 
 #[tokio::test]
-async fn the_others_take_the_cluster_from_an_initial_voter_that_died_before_it_could_answer() {
+async fn the_others_take_the_cluster_from_an_initial_voter_that_died_before_it_could_respond() {
     let machines = Machines::new([1, 2, 3]);
     machines.store_founder(1, &[1, 2, 3], false);
     let peers = machines.peers([1, 2, 3]);
@@ -260,7 +260,7 @@ async fn a_fourth_node_waits_for_its_invitation_and_joins() {
     let machines = Machines::new([1, 2, 3, 4]);
     let (registry, _nodes) = machines.formed_cluster();
     let mut fourth = machines.start(4, &machines.peers([1, 2, 3, 4]));
-    asked(&registry).await;
+    next_check(&registry).await;
     assert!(fourth.waits());
 
     registry.invite(4);
