@@ -46,16 +46,16 @@ mod tests {
     use super::*;
 
     /// Downloads a document from a server that gives this answer.
-    async fn answered(status: &str, body: &str) -> Result<Vec<u8>, String> {
+    async fn download_with(status: &str, body: &str) -> Result<Vec<u8>, String> {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let url = format!("http://{}/keys", listener.local_addr().unwrap()).parse().unwrap();
-        let answer = format!("HTTP/1.1 {status}\r\nConnection: close\r\n\r\n{body}");
+        let response = format!("HTTP/1.1 {status}\r\nConnection: close\r\n\r\n{body}");
         let serving = std::thread::spawn(move || {
             let (mut stream, _) = listener.accept().unwrap();
             let mut request = [0; 1024];
             assert!(stream.read(&mut request).unwrap() > 0);
             // The client may hang up before it has read everything.
-            let _ = stream.write_all(answer.as_bytes());
+            let _ = stream.write_all(response.as_bytes());
         });
         let downloaded = download(&url, Duration::from_secs(10), 10).await;
         serving.join().unwrap();
@@ -64,10 +64,10 @@ mod tests {
 
     #[tokio::test]
     async fn a_small_document_is_had_and_anything_else_is_not() {
-        assert_eq!(answered("200 OK", "0123456789").await, Ok(b"0123456789".to_vec()));
-        assert_eq!(answered("200 OK", "0123456789+").await, Err("it is larger than 10 bytes".into()));
-        assert_eq!(answered("404 Not Found", "").await, Err("HTTP status 404 Not Found".into()));
-        let elsewhere = answered("302 Found\r\nLocation: http://127.0.0.1:1/", "").await;
+        assert_eq!(download_with("200 OK", "0123456789").await, Ok(b"0123456789".to_vec()));
+        assert_eq!(download_with("200 OK", "0123456789+").await, Err("it is larger than 10 bytes".into()));
+        assert_eq!(download_with("404 Not Found", "").await, Err("HTTP status 404 Not Found".into()));
+        let elsewhere = download_with("302 Found\r\nLocation: http://127.0.0.1:1/", "").await;
         assert_eq!(elsewhere, Err("Connection refused (os error 111)".into()), "it is asked there");
     }
 }

@@ -109,8 +109,8 @@ fn describe_unreachable(attempts: &[Attempt]) -> String {
 }
 
 fn list(attempts: &[Attempt]) -> String {
-    let told: Vec<_> = attempts.iter().map(|a| format!("{} ({})", a.url, a.cause)).collect();
-    told.join(", ")
+    let causes: Vec<_> = attempts.iter().map(|a| format!("{} ({})", a.url, a.cause)).collect();
+    causes.join(", ")
 }
 
 fn retried(error: Option<&AdminError>) -> String {

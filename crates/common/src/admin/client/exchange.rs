@@ -16,12 +16,12 @@ pub const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long a node may take to accept the connection.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 /// The largest response that is read, in bytes.
-const LARGEST_ANSWER: usize = 256 << 20;
+const MAX_RESPONSE_BYTES: usize = 256 << 20;
 
 /// The outcome of one request.
 pub(super) enum Reply<T> {
     /// The response.
-    Answer(T),
+    Received(T),
     /// The node never saw the request.
     NotSent(Attempt),
     /// The node may have seen the request; its response did not arrive.
@@ -110,8 +110,8 @@ pub(super) async fn open(url: String, request: RequestBuilder) -> Result<reqwest
 async fn read(mut response: reqwest::Response) -> Result<Vec<u8>, String> {
     let mut body = Vec::new();
     while let Some(chunk) = response.chunk().await.map_err(|error| innermost(&error))? {
-        if body.len() + chunk.len() > LARGEST_ANSWER {
-            return Err(format!("the response is larger than {LARGEST_ANSWER} bytes"));
+        if body.len() + chunk.len() > MAX_RESPONSE_BYTES {
+            return Err(format!("the response is larger than {MAX_RESPONSE_BYTES} bytes"));
         }
         body.extend_from_slice(&chunk);
     }
@@ -123,7 +123,7 @@ fn understand<T: DeserializeOwned>(url: String, status: StatusCode, body: &[u8])
     // An unhealthy node says so with 503 and a body of the expected type.
     if status.is_success() || (status == StatusCode::SERVICE_UNAVAILABLE && parsed.is_ok()) {
         return match parsed {
-            Ok(answer) => Reply::Answer(answer),
+            Ok(response) => Reply::Received(response),
             Err(error) => Reply::Strange(AdminError::BadAnswer { url, reason: error.to_string() }),
         };
     }

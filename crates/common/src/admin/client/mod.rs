@@ -167,7 +167,7 @@ impl AdminClient {
         let mut refused = None;
         for (index, url) in self.in_order() {
             match self.request(url, path, reqwest::Client::get).await {
-                Reply::Answer(answer) => return Ok(self.answered(index, answer)),
+                Reply::Received(response) => return Ok(self.note_response(index, response)),
                 Reply::NotSent(attempt) | Reply::Lost(attempt) => unreachable.push(attempt),
                 Reply::Problem { url, problem } if problem.status >= 500 => {
                     refused = refused.or(Some(AdminError::Refused { url, problem }));
@@ -219,7 +219,7 @@ impl AdminClient {
         let mut lost: Option<Attempt> = None;
         for (index, url) in self.in_order() {
             let error = match self.request(url, path, request).await {
-                Reply::Answer(answer) => return Ok(self.answered(index, answer)),
+                Reply::Received(response) => return Ok(self.note_response(index, response)),
                 Reply::NotSent(attempt) => {
                     unreachable.push(attempt);
                     continue;
@@ -274,9 +274,9 @@ impl AdminClient {
         self.urls.iter().enumerate().cycle().skip(first).take(self.urls.len())
     }
 
-    fn answered<T>(&self, index: usize, answer: T) -> T {
+    fn note_response<T>(&self, index: usize, response: T) -> T {
         self.first.store(index, Ordering::Relaxed);
-        answer
+        response
     }
 }
 

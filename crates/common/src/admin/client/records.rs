@@ -92,7 +92,7 @@ impl AdminClient {
         let (mut unreachable, mut refused, mut outdated) = (Vec::new(), None, None);
         for (index, url) in self.in_order() {
             let uncertain = match self.request(url, &path, request).await {
-                Reply::Answer(answer) => return Ok(self.answered(index, answer)),
+                Reply::Received(response) => return Ok(self.note_response(index, response)),
                 Reply::NotSent(attempt) => {
                     unreachable.push(attempt);
                     continue;

@@ -145,8 +145,8 @@ impl<T: Understand> Stream<T> {
             Ok(response) => response,
             Err(error) => return Ok((false, error)),
         };
-        self.client.answered(index, ());
-        self.tell(StreamEvent::Connected { url: name.clone() }).await?;
+        self.client.note_response(index, ());
+        self.emit(StreamEvent::Connected { url: name.clone() }).await?;
         let mut decoder = Decoder::new(LARGEST_EVENT);
         let mut served = false;
         loop {
@@ -163,7 +163,7 @@ impl<T: Understand> Stream<T> {
             for frame in frames {
                 match T::understand(&frame) {
                     Ok(Some(item)) => {
-                        self.tell(StreamEvent::Item(item)).await?;
+                        self.emit(StreamEvent::Item(item)).await?;
                         served = true;
                     }
                     // An event that only later versions know.
@@ -191,8 +191,8 @@ impl<T: Understand> Stream<T> {
             .unwrap_or_else(|_| Err(unreachable("the request timed out".into())))
     }
 
-    async fn tell(&self, told: StreamEvent<T>) -> Result<(), Unread> {
-        self.sender.send(told).await.map_err(|_| Unread)
+    async fn emit(&self, event: StreamEvent<T>) -> Result<(), Unread> {
+        self.sender.send(event).await.map_err(|_| Unread)
     }
 }
 

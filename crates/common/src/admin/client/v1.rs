@@ -163,15 +163,15 @@ impl AdminClient {
 
     /// Like [`Self::restore`]. Older nodes return no warnings.
     pub async fn restore_with_warnings(&self, request: &RestoreRequest) -> Result<RestoreReport, AdminError> {
-        self.until_answered("admin/v1/restore", request).await
+        self.until_complete("admin/v1/restore", request).await
     }
 
     /// Promotes a standby. Retries while a node is scanning the archive.
     pub async fn promote(&self, request: &PromoteRequest) -> Result<Promoted, AdminError> {
-        self.until_answered("admin/v1/promote", request).await
+        self.until_complete("admin/v1/promote", request).await
     }
 
-    async fn until_answered<Q: Serialize + Sync, A: DeserializeOwned>(
+    async fn until_complete<Q: Serialize + Sync, A: DeserializeOwned>(
         &self,
         path: &str,
         request: &Q,
@@ -180,7 +180,7 @@ impl AdminClient {
         loop {
             match self.change_within(PATIENCE, Method::POST, path, request).await {
                 Err(AdminError::Refused { problem, .. }) if problem.code == "restore_running" => {}
-                answer => return answer,
+                response => return response,
             }
         }
     }
@@ -369,11 +369,11 @@ impl AdminClient {
         match self.question(&with_query(path, query)).await {
             Err(AdminError::Refused { problem, .. }) if problem.code == "no_leader" => {
                 let stale = [query, &[("consistency", "stale".to_owned())]].concat();
-                let answer = self.question(&with_query(path, &stale)).await?;
+                let response = self.question(&with_query(path, &stale)).await?;
                 self.stale.store(true, Ordering::Relaxed);
-                Ok(answer)
+                Ok(response)
             }
-            answer => answer,
+            response => response,
         }
     }
 }

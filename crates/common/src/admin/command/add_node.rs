@@ -54,12 +54,12 @@ impl AddNodeArgs {
     }
 
     pub(super) async fn run(self, session: &Session<'_>) -> Result<Report, CommandError> {
-        let answer = self.common.client(session.environment)?.add_node(&self.request()).await?;
+        let response = self.common.client(session.environment)?.add_node(&self.request()).await?;
         let text = present(
             self.common.output,
             "NodeAdded",
-            &answer,
-            |_| render_added(&answer),
+            &response,
+            |_| render_added(&response),
             || vec![self.node_id.to_string()],
         )?;
         Ok(Report { text, exit_code: 0 })

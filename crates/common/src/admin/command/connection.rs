@@ -72,7 +72,7 @@ impl CommonArgs {
     /// # Errors
     /// If a flag, a variable or the configuration cannot be used, or if there is no API key.
     pub fn client(&self, environment: &Environment) -> Result<AdminClient, CommandError> {
-        let (urls, config) = self.nodes_to_ask(environment)?;
+        let (urls, config) = self.target_nodes(environment)?;
         let key = self.find_key(environment, config)?;
         AdminClient::with_tls(urls, Some(key), &self.tls(environment)).map_err(CommandError::Usage)
     }
@@ -106,7 +106,7 @@ impl CommonArgs {
     /// Returns the nodes to ask: those of `--admin`, else of `--config`, else of `CHRONIK_ADMIN_URL`, else of the file
     /// of the environment or of this machine's service, else this machine. Nodes from a configuration with
     /// `[admin_tls]` are asked over TLS.
-    fn nodes_to_ask(
+    fn target_nodes(
         &self,
         environment: &Environment,
     ) -> Result<(Vec<AdminUrl>, Option<NodeConfig>), CommandError> {
@@ -192,7 +192,7 @@ mod tests {
     fn the_flag_takes_a_list_as_the_variable_does() {
         let common =
             CommonArgs { admin: vec!["a:1, https://b:2".into(), "c:3".into()], ..CommonArgs::default() };
-        let (urls, _) = common.nodes_to_ask(&Environment::default()).unwrap();
+        let (urls, _) = common.target_nodes(&Environment::default()).unwrap();
         let urls: Vec<_> = urls.iter().map(ToString::to_string).collect();
         assert_eq!(urls, ["http://a:1", "https://b:2", "http://c:3"]);
     }

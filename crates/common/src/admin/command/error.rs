@@ -57,7 +57,7 @@ impl CommandError {
 
     /// Returns the text for standard error: a line for people or, with `-o json` and `-o yaml`, an envelope of kind
     /// `Problem`.
-    pub(super) fn told(&self, program: &str, output: Output) -> String {
+    pub(super) fn render(&self, program: &str, output: Output) -> String {
         let text = format!("{program}: {self}");
         // What nodes and other servers report may quote any name, and is always one line.
         let is_foreign = matches!(self, Self::Admin(_) | Self::Foreign { .. } | Self::NotConfirmed(_));

@@ -158,8 +158,8 @@ impl ClusterCommand {
     pub async fn run(self, program: &str, environment: &Environment) -> ExitCode {
         let terminal = Terminal::of_process();
         let output = self.common().output;
-        let answer = self.answer(&Session { program, environment, console: &terminal }).await;
-        deliver(program, answer, output, &terminal)
+        let result = self.answer(&Session { program, environment, console: &terminal }).await;
+        deliver(program, result, output, &terminal)
     }
 }
 
@@ -167,17 +167,17 @@ impl ClusterCommand {
 /// goes to standard error, in the format that was asked for.
 pub fn deliver(
     program: &str,
-    answer: Result<Report, CommandError>,
+    result: Result<Report, CommandError>,
     output: Output,
     terminal: &Terminal,
 ) -> ExitCode {
     terminal.clear();
     let name = program.split(' ').next().unwrap_or(program);
-    match answer {
+    match result {
         Ok(report) => print(name, &report),
         Err(error) => {
             // If standard error is closed, there is nowhere left to report the error.
-            let _ = io::stderr().write_all(error.told(name, output).as_bytes());
+            let _ = io::stderr().write_all(error.render(name, output).as_bytes());
             ExitCode::from(error.exit_code())
         }
     }

@@ -14,14 +14,14 @@ use crate::screen::{visible, visible_lines, width};
 pub fn present<T: Serialize>(
     output: Output,
     kind: &str,
-    answer: &T,
+    response: &T,
     table: impl FnOnce(Option<u16>) -> String,
     names: impl FnOnce() -> Vec<String>,
 ) -> Result<String, CommandError> {
     match output {
         Output::Table => Ok(visible_lines(&table(width())).into_owned()),
         Output::Wide => Ok(visible_lines(&table(None)).into_owned()),
-        Output::Json | Output::Yaml => structured(output, kind, answer),
+        Output::Json | Output::Yaml => structured(output, kind, response),
         Output::Name => Ok(names().iter().map(|name| visible(name).into_owned() + "\n").collect()),
     }
 }

@@ -42,7 +42,7 @@ pub(super) async fn wait(
             None => std::future::pending().await,
         }
     });
-    let mut narrator = Narrator { console, told: None, blockers: BTreeSet::new() };
+    let mut narrator = Narrator { console, last_step: None, blockers: BTreeSet::new() };
     loop {
         if view.state.is_finished() {
             return Ok(Waited::Finished(view));
@@ -52,7 +52,7 @@ pub(super) async fn wait(
                 "the node started an operation but returned no operation id".into(),
             ));
         };
-        narrator.tell(&view);
+        narrator.report(&view);
         tokio::select! {
             next = look_again(client, id, console) => view = next?,
             () = &mut time_is_up => return Ok(Waited::TimedOut(view)),
@@ -69,17 +69,17 @@ async fn look_again(
     console: &dyn Console,
 ) -> Result<OperationView, AdminError> {
     let started = Instant::now();
-    let mut told = false;
+    let mut has_warned = false;
     loop {
         sleep(POLL).await;
         match client.operation(id).await {
             Err(error) if error.is_passing() && started.elapsed() < PATIENCE => {
-                if !told {
+                if !has_warned {
                     console.note(&format!("Operation {id}: no response, retrying: {error}"));
-                    told = true;
+                    has_warned = true;
                 }
             }
-            answer => return answer,
+            response => return response,
         }
     }
 }
@@ -87,12 +87,12 @@ async fn look_again(
 /// Reports what has changed since the last report.
 struct Narrator<'c> {
     console: &'c dyn Console,
-    told: Option<(OperationState, u8, u64)>,
+    last_step: Option<(OperationState, u8, u64)>,
     blockers: BTreeSet<String>,
 }
 
 impl Narrator<'_> {
-    fn tell(&mut self, view: &OperationView) {
+    fn report(&mut self, view: &OperationView) {
         let blockers: BTreeSet<_> =
             view.blocked_on.iter().map(|b| format!("  waiting for {}: {}", b.object, b.reason)).collect();
         for blocker in blockers.difference(&self.blockers) {
@@ -101,9 +101,9 @@ impl Narrator<'_> {
         self.blockers = blockers;
         // In a log, a new number of bytes or a new estimate is no reason for another line.
         let step = (view.state, view.percent, view.partitions_done);
-        if self.console.rewrites() || self.told != Some(step) {
+        if self.console.rewrites() || self.last_step != Some(step) {
             self.console.progress(&progress_line(view));
         }
-        self.told = Some(step);
+        self.last_step = Some(step);
     }
 }

@@ -9,11 +9,11 @@ use crate::admin::{AddNodeAnswer, OperationKind, OperationView, Operations};
 use crate::screen::{line, paragraph};
 
 /// Renders the response to `add-node`.
-pub fn render_added(answer: &AddNodeAnswer) -> String {
+pub fn render_added(response: &AddNodeAnswer) -> String {
     let mut out = String::new();
-    line(&mut out, format_args!("{}", answer.message));
-    if !answer.next.is_empty() {
-        line(&mut out, format_args!("Next: {}", answer.next));
+    line(&mut out, format_args!("{}", response.message));
+    if !response.next.is_empty() {
+        line(&mut out, format_args!("Next: {}", response.next));
     }
     out
 }

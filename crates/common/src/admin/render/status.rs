@@ -82,10 +82,10 @@ fn under_replicated(status: &Status) -> Vec<String> {
         lack.sort_unstable();
         by_lack.entry((Reverse(lack.len()), lack)).or_default().push(partition);
     }
-    let told = |((_, lack), partitions): (&(_, Vec<i32>), &Vec<_>)| {
+    let describe = |((_, lack), partitions): (&(_, Vec<i32>), &Vec<_>)| {
         format!("{} under-replicated: {} out of sync", subject(partitions), nodes(lack))
     };
-    by_lack.iter().map(told).collect()
+    by_lack.iter().map(describe).collect()
 }
 
 /// `orders-3 is`, `621 partitions are`.

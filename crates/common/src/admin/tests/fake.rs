@@ -18,7 +18,7 @@ use crate::admin::command::Console;
 #[derive(Clone)]
 pub(super) enum Reply {
     /// It answers with a status and a body.
-    Answer(u16, String),
+    Respond(u16, String),
     /// It sends the client elsewhere.
     Redirect(String),
     /// It reads the request, and dies.
@@ -27,12 +27,12 @@ pub(super) enum Reply {
 
 impl Reply {
     pub(super) fn ok(body: &impl Serialize) -> Self {
-        Self::Answer(200, serde_json::to_string(body).unwrap())
+        Self::Respond(200, serde_json::to_string(body).unwrap())
     }
 
     pub(super) fn problem(status: u16, code: &str) -> Self {
         let problem = Problem::new(status, code, "Title", "the detail", "the hint");
-        Self::Answer(status, serde_json::to_string(&problem).unwrap())
+        Self::Respond(status, serde_json::to_string(&problem).unwrap())
     }
 }
 
@@ -56,7 +56,7 @@ impl FakeNode {
                 let request = read_request(&mut stream).await;
                 seen.lock().unwrap().push(request);
                 let (status, location, body) = match &reply {
-                    Some(Reply::Answer(status, body)) => (*status, String::new(), body.as_str()),
+                    Some(Reply::Respond(status, body)) => (*status, String::new(), body.as_str()),
                     Some(Reply::Redirect(url)) => (307, format!("location: {url}\r\n"), ""),
                     Some(Reply::HangUp) | None => continue,
                 };
@@ -71,7 +71,7 @@ impl FakeNode {
     }
 
     pub(super) async fn responding(status: u16, body: impl Into<String>) -> Self {
-        Self::with(vec![Reply::Answer(status, body.into())]).await
+        Self::with(vec![Reply::Respond(status, body.into())]).await
     }
 
     pub(super) async fn serving(body: &impl Serialize) -> Self {
@@ -91,7 +91,7 @@ impl FakeNode {
     }
 
     /// How often it was asked.
-    pub(super) fn asked(&self) -> usize {
+    pub(super) fn request_count(&self) -> usize {
         self.requests.lock().unwrap().len()
     }
 
@@ -125,7 +125,7 @@ async fn read_request(stream: &mut TcpStream) -> String {
 }
 
 /// An address where nobody listens.
-pub(super) async fn nobody() -> String {
+pub(super) async fn closed_address() -> String {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     format!("http://{}", listener.local_addr().unwrap())
 }
@@ -140,7 +140,7 @@ pub(super) struct FakeConsole {
     /// Whether the person interrupts once there is progress.
     impatient: bool,
     progress: Notify,
-    told: Mutex<Vec<String>>,
+    output: Mutex<Vec<String>>,
 }
 
 impl FakeConsole {
@@ -150,8 +150,8 @@ impl FakeConsole {
     }
 
     /// A person who types this when asked.
-    pub(super) fn typing(answer: &str) -> Self {
-        Self { types: Some(answer.into()), rewrites: true, ..Self::default() }
+    pub(super) fn typing(input: &str) -> Self {
+        Self { types: Some(input.into()), rewrites: true, ..Self::default() }
     }
 
     /// A person who presses Ctrl-C when there is progress.
@@ -160,12 +160,12 @@ impl FakeConsole {
     }
 
     /// All lines.
-    pub(super) fn told(&self) -> String {
-        self.told.lock().unwrap().join("\n")
+    pub(super) fn output(&self) -> String {
+        self.output.lock().unwrap().join("\n")
     }
 
-    fn tell(&self, line: &str) {
-        self.told.lock().unwrap().push(line.into());
+    fn push_line(&self, line: &str) {
+        self.output.lock().unwrap().push(line.into());
     }
 }
 
@@ -179,16 +179,16 @@ impl Console for FakeConsole {
     }
 
     fn progress(&self, line: &str) {
-        self.tell(line);
+        self.push_line(line);
         self.progress.notify_one();
     }
 
     fn note(&self, line: &str) {
-        self.tell(line);
+        self.push_line(line);
     }
 
     fn ask(&self, question: &str) -> io::Result<String> {
-        self.tell(question);
+        self.push_line(question);
         Ok(format!("{}\n", self.types.as_deref().unwrap_or_default()))
     }
 

@@ -9,7 +9,7 @@ mod stream;
 
 use clap::Parser;
 
-use self::fake::{FakeConsole, FakeNode, Reply, nobody};
+use self::fake::{FakeConsole, FakeNode, Reply, closed_address};
 use super::command::{ClusterCommand, CommandError, Report, Session};
 use super::*;
 use crate::VersionRange;

@@ -19,7 +19,7 @@ fn client(urls: &[String]) -> AdminClient {
 }
 
 #[tokio::test]
-async fn an_unhealthy_nodes_health_is_an_answer() {
+async fn an_unhealthy_nodes_health_is_a_valid_response() {
     let reasons = vec![Reason { code: "no_metadata_leader".into(), message: "x".into() }];
     let health = Health { healthy: false, node_id: 2, reasons };
     let node = FakeNode::responding(503, serde_json::to_string(&health).unwrap()).await;
@@ -27,22 +27,22 @@ async fn an_unhealthy_nodes_health_is_an_answer() {
 }
 
 #[tokio::test]
-async fn who_answered_last_is_asked_first() {
+async fn the_node_that_responded_last_is_tried_first() {
     let (down, up) = (FakeNode::refusing(503, "starting").await, FakeNode::serving(&healthy()).await);
-    let client = client(&[nobody().await, down.url(), up.url()]);
+    let client = client(&[closed_address().await, down.url(), up.url()]);
     client.status().await.unwrap();
     client.status().await.unwrap();
-    assert_eq!((down.asked(), up.asked()), (1, 2));
+    assert_eq!((down.request_count(), up.request_count()), (1, 2));
 }
 
 #[tokio::test]
-async fn after_the_last_node_the_first_is_asked() {
+async fn after_the_last_node_the_first_is_tried() {
     let first = FakeNode::with(vec![Reply::problem(503, "starting"), Reply::ok(&healthy())]).await;
     let second = FakeNode::with(vec![Reply::ok(&healthy()), Reply::HangUp]).await;
     let client = client(&[first.url(), second.url()]);
     client.status().await.unwrap();
     client.status().await.unwrap();
-    assert_eq!((first.asked(), second.asked()), (2, 2));
+    assert_eq!((first.request_count(), second.request_count()), (2, 2));
 }
 
 /// The key would be sent along, to wherever the answer points.
@@ -51,7 +51,7 @@ async fn a_redirect_is_not_followed() {
     let elsewhere = FakeNode::serving(&healthy()).await;
     let node = FakeNode::with(vec![Reply::Redirect(format!("{}/admin/status", elsewhere.url()))]).await;
     client(&[node.url()]).status().await.unwrap_err();
-    assert_eq!((node.asked(), elsewhere.asked()), (1, 0));
+    assert_eq!((node.request_count(), elsewhere.request_count()), (1, 0));
 }
 
 #[tokio::test]

@@ -27,12 +27,12 @@ Partition Assignments:
 }
 
 #[test]
-fn a_cluster_that_is_being_upgraded_tells_who_knows_what() {
+fn a_cluster_that_is_being_upgraded_shows_the_levels_of_each_node() {
     let mut status = healthy();
     status.feature_level = 1;
     status.nodes[2].feature_levels = Some(VersionRange::only(1));
-    let told = "(elected by Raft)\nFeature Level: 1 (Node 1 supports 1 to 2, Node 2 supports 1 to 2, Node 3 supports 1)\n\nNode Details:";
-    assert!(render_status(&status, &[]).contains(told), "{}", render_status(&status, &[]));
+    let expected = "(elected by Raft)\nFeature Level: 1 (Node 1 supports 1 to 2, Node 2 supports 1 to 2, Node 3 supports 1)\n\nNode Details:";
+    assert!(render_status(&status, &[]).contains(expected), "{}", render_status(&status, &[]));
     assert_eq!(problems(&status), [""; 0]);
 }
 
@@ -89,7 +89,7 @@ Problems:
 }
 
 #[test]
-fn what_many_partitions_have_in_common_is_told_once() {
+fn what_many_partitions_have_in_common_is_reported_once() {
     let mut status = healthy();
     status.partitions = (0..1000).map(|n| partition(n, Some(1), &[1, 2, 3], &[1, 2])).collect();
     status.partitions.extend([1000, 1001].map(|n| partition(n, Some(1), &[1, 2, 3], &[1])));
@@ -117,7 +117,7 @@ fn json_keeps_its_released_shape_and_large_integers_whole() {
 }
 
 #[test]
-fn nodes_that_come_and_go_are_told_and_are_no_problem() {
+fn nodes_that_come_and_go_are_reported_and_are_no_problem() {
     let mut status = healthy();
     status.nodes[2].state = NodeState::Draining;
     let mut invited = node(4, "host4.example.com");

@@ -12,12 +12,12 @@ async fn status_with(arguments: &str, environment: &Environment) -> Result<Repor
 }
 
 #[tokio::test]
-async fn the_next_node_is_asked_when_one_is_gone_or_not_ready() {
+async fn the_next_node_is_tried_when_one_is_gone_or_not_ready() {
     let starting = FakeNode::refusing(503, "starting").await;
     let good = FakeNode::serving(&healthy()).await;
-    let report = status(&[nobody().await, starting.url(), good.url()]).await.unwrap();
+    let report = status(&[closed_address().await, starting.url(), good.url()]).await.unwrap();
     assert_eq!(report, Report { text: render_status(&healthy(), &[]), exit_code: 0 });
-    assert_eq!((starting.asked(), good.asked()), (1, 1));
+    assert_eq!((starting.request_count(), good.request_count()), (1, 1));
     assert!(good.last_request().contains("x-api-key: correct-horse\r\n"));
 }
 
@@ -30,7 +30,7 @@ async fn an_unhealthy_cluster_is_shown_and_exits_with_10() {
 }
 
 #[tokio::test]
-async fn replicas_that_are_behind_are_told_with_how_much_they_lack() {
+async fn replicas_that_are_behind_are_reported_with_how_much_they_lack() {
     let behind = serde_json::json!({ "total": 2, "partitions": [{
         "topic": "my-topic", "partition": 1, "state": "under_replicated", "leader": 2, "replicas": [2, 3, 1], "isr": [2, 1],
         "min_isr": 2, "max_lag_ms": 12_345,
@@ -69,12 +69,12 @@ async fn a_wrong_key_is_not_tried_on_the_other_nodes() {
         error.to_string(),
         format!("{} does not accept the admin API key: the detail; the hint", strict.url())
     );
-    assert_eq!(other.asked(), 0);
+    assert_eq!(other.request_count(), 0);
 }
 
 #[tokio::test]
-async fn nobody_there_exits_with_3_and_names_everyone_tried() {
-    let (one, two) = (nobody().await, nobody().await);
+async fn an_unreachable_cluster_exits_with_3_and_names_every_node_tried() {
+    let (one, two) = (closed_address().await, closed_address().await);
     let error = status(&[one.clone(), two.clone()]).await.unwrap_err();
     assert_eq!(error.exit_code(), 3);
     assert!(error.to_string().contains(&one) && error.to_string().contains(&two), "{error}");
@@ -82,7 +82,7 @@ async fn nobody_there_exits_with_3_and_names_everyone_tried() {
 }
 
 #[tokio::test]
-async fn something_else_on_the_port_is_told_as_such() {
+async fn something_else_on_the_port_is_reported_as_such() {
     let node = FakeNode::responding(200, "<html>").await;
     let error = status(&[node.url()]).await.unwrap_err();
     assert_eq!(error.exit_code(), 1);
@@ -90,7 +90,7 @@ async fn something_else_on_the_port_is_told_as_such() {
 }
 
 #[tokio::test]
-async fn without_a_key_nobody_is_asked() {
+async fn without_a_key_no_request_is_sent() {
     let node = FakeNode::serving(&healthy()).await;
     let error = status_with(&format!("--admin {}", node.url()), &Environment::default()).await.unwrap_err();
     assert_eq!(error.exit_code(), 4);
@@ -98,7 +98,7 @@ async fn without_a_key_nobody_is_asked() {
         error.to_string(),
         "there is no admin API key; set CHRONIK_ADMIN_API_KEY or pass --api-key-file"
     );
-    assert_eq!(node.asked(), 0);
+    assert_eq!(node.request_count(), 0);
 }
 
 #[tokio::test]
@@ -156,7 +156,7 @@ async fn usage_mistakes_exit_with_2() {
 #[tokio::test]
 async fn the_variable_may_name_several_nodes() {
     let node = FakeNode::serving(&healthy()).await;
-    let urls = format!("{}, {}", nobody().await, node.url());
+    let urls = format!("{}, {}", closed_address().await, node.url());
     let variables = [("CHRONIK_ADMIN_URL", urls.as_str()), ("CHRONIK_ADMIN_API_KEY", "correct-horse")];
     let console = FakeConsole::log();
     let report = run_with("status", &variables.into_iter().collect(), &console).await.unwrap();

@@ -24,11 +24,11 @@ fn sent(id: &str) -> String {
 
 /// Collects what the stream reports until it has delivered so many items.
 async fn until<T>(stream: &mut Subscription<T>, items: usize) -> Vec<StreamEvent<T>> {
-    let mut told = Vec::new();
-    while told.iter().filter(|told| matches!(told, StreamEvent::Item(_))).count() < items {
-        told.push(stream.next().await.unwrap());
+    let mut events = Vec::new();
+    while events.iter().filter(|event| matches!(event, StreamEvent::Item(_))).count() < items {
+        events.push(stream.next().await.unwrap());
     }
-    told
+    events
 }
 
 #[tokio::test]
@@ -36,21 +36,21 @@ async fn a_stream_that_breaks_off_goes_on_at_the_next_node_after_the_last_event(
     let first = FakeNode::responding(200, sent("a-1") + &sent("a-2")).await;
     let second = FakeNode::responding(200, sent("a-3")).await;
     let mut stream = client(&[first.url(), second.url()]).events(Some("a-0".into()));
-    let told = until(&mut stream, 3).await;
-    assert_eq!(told[0], StreamEvent::Connected { url: first.url() });
-    assert_eq!(told[1], StreamEvent::Item(EventItem::Event(event("a-1"))));
-    assert_eq!(told[2], StreamEvent::Item(EventItem::Event(event("a-2"))));
+    let events = until(&mut stream, 3).await;
+    assert_eq!(events[0], StreamEvent::Connected { url: first.url() });
+    assert_eq!(events[1], StreamEvent::Item(EventItem::Event(event("a-1"))));
+    assert_eq!(events[2], StreamEvent::Item(EventItem::Event(event("a-2"))));
     assert!(
-        matches!(&told[3], StreamEvent::Lost { retry_in, error } if retry_in.is_zero() && error.is_passing())
+        matches!(&events[3], StreamEvent::Lost { retry_in, error } if retry_in.is_zero() && error.is_passing())
     );
-    assert_eq!(told[4], StreamEvent::Connected { url: second.url() });
-    assert_eq!(told[5], StreamEvent::Item(EventItem::Event(event("a-3"))));
+    assert_eq!(events[4], StreamEvent::Connected { url: second.url() });
+    assert_eq!(events[5], StreamEvent::Item(EventItem::Event(event("a-3"))));
     assert!(first.last_request().contains("last-event-id: a-0"), "{}", first.last_request());
     assert!(second.last_request().contains("last-event-id: a-2"), "{}", second.last_request());
 }
 
 #[tokio::test]
-async fn a_node_that_refuses_the_key_is_told_as_such() {
+async fn a_node_that_refuses_the_key_is_reported_as_such() {
     let node = FakeNode::refusing(401, "unauthorized").await;
     let mut stream = client(&[node.url()]).watch();
     let Some(StreamEvent::Lost { error, retry_in }) = stream.next().await else { panic!("nothing was lost") };
@@ -89,8 +89,8 @@ async fn events_of_a_later_version_are_skipped_and_nonsense_is_an_error() {
     );
     let node = FakeNode::responding(200, body).await;
     let mut stream = client(&[node.url()]).watch();
-    let told = until(&mut stream, 1).await;
-    assert_eq!(told.last(), Some(&StreamEvent::Item(WatchItem::Delta(Box::new(delta)))));
+    let events = until(&mut stream, 1).await;
+    assert_eq!(events.last(), Some(&StreamEvent::Item(WatchItem::Delta(Box::new(delta)))));
     let Some(StreamEvent::Lost { error: AdminError::BadAnswer { .. }, .. }) = stream.next().await else {
         panic!("nonsense was understood")
     };
