@@ -107,18 +107,18 @@ mod tests {
             configured("enabled = false\nsuper_users = [\"User:admin\"]").map(|acl| acl.enabled),
             Ok(false)
         );
-        let told = "enabled = true\nsuper_users = [\"User:admin\", \"User:CN=ops,O=us\"]\n\
+        let text = "enabled = true\nsuper_users = [\"User:admin\", \"User:CN=ops,O=us\"]\n\
                     allow_everyone_if_no_acl_found = true";
         let expected = AclConfig {
             enabled: true,
             super_users: vec!["User:admin".into(), "User:CN=ops,O=us".into()],
             allow_everyone_if_no_acl_found: true,
         };
-        assert_eq!(configured(told), Ok(expected));
+        assert_eq!(configured(text), Ok(expected));
     }
 
     #[test]
-    fn what_would_protect_nothing_or_name_nobody_is_refused_with_a_remedy() {
+    fn what_would_protect_nothing_or_name_no_principal_is_refused_with_a_remedy() {
         let user =
             |name: &str| configured(&format!("enabled = true\nsuper_users = [\"{name}\"]")).unwrap_err();
         let cases = [
@@ -142,8 +142,8 @@ mod tests {
                  list each super user, or set acl.enabled = false",
             ),
         ];
-        for (told, expected) in cases {
-            assert_eq!(told, expected);
+        for (text, expected) in cases {
+            assert_eq!(text, expected);
         }
     }
 }

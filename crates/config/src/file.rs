@@ -136,9 +136,9 @@ fn peer(mut section: Section<'_>) -> Result<Located<Peer>, ConfigError> {
     let id: Located<i32> = section.required("id", id)?;
     let mut address = |key| {
         let setting = section.address(key)?;
-        let told = || format!("peer {} has no {key} address", id.value);
+        let message = || format!("peer {} has no {key} address", id.value);
         setting.map(|address| address.value).ok_or_else(|| {
-            ConfigError::new(Kind::Missing, &id.origin, told(), format!("add {key} = \"host:port\""))
+            ConfigError::new(Kind::Missing, &id.origin, message(), format!("add {key} = \"host:port\""))
         })
     };
     let peer = Peer { id: id.value, kafka: address("kafka")?, wal: address("wal")?, raft: address("raft")? };

@@ -165,7 +165,8 @@ pub(super) fn listeners(
 ) -> Result<(Protection, Vec<KafkaListener>), ConfigError> {
     let (mut names, mut default, mut further) = (BTreeSet::new(), Protection::default(), Vec::new());
     for settings in &layer.listeners {
-        let ListenerSettings { name, bind, advertise: told, tls, certificates, sasl } = settings.clone();
+        let ListenerSettings { name, bind, advertise: configured, tls, certificates, sasl } =
+            settings.clone();
         if !names.insert(name.value.clone()) {
             let problem = format!("two listeners are named {}", name.value);
             return Err(ConfigError::new(
@@ -194,17 +195,19 @@ pub(super) fn listeners(
             let remedy = "add bind = \"0.0.0.0:PORT\"";
             return Err(ConfigError::new(Kind::Missing, &name.origin, problem, remedy));
         };
-        if let Some(Located { value, origin }) = told.as_ref().filter(|told| is_everywhere(&told.value.host))
+        if let Some(Located { value, origin }) =
+            configured.as_ref().filter(|configured| is_everywhere(&configured.value.host))
         {
             let problem = format!("{value} is a bind address, not an address that clients can connect to");
             let remedy = "advertise a host name or an IP address";
             return Err(ConfigError::new(Kind::Contradiction, origin, problem, remedy));
         }
-        let told = told.map_or_else(|| advertised.with_port(bind.value.port), |told| told.value);
+        let configured =
+            configured.map_or_else(|| advertised.with_port(bind.value.port), |configured| configured.value);
         further.push(KafkaListener {
             name: name.value,
             bind: bind.value,
-            advertise: told,
+            advertise: configured,
             tls,
             principal_mapping,
             sasl,
@@ -240,7 +243,7 @@ mod tests {
     }
 
     /// The ports for Kafka clients, as they are shown.
-    fn told(text: &str) -> Vec<String> {
+    fn listeners_of(text: &str) -> Vec<String> {
         configured(text).unwrap().iter().map(ToString::to_string).collect()
     }
 
@@ -252,7 +255,8 @@ mod tests {
 
     #[test]
     fn certificates_of_clients_are_required_unless_the_file_says_that_they_are_requested() {
-        let end = |keys: &str| told(&with_tls(keys)).remove(0).split_once("TLS").unwrap().1.to_owned();
+        let end =
+            |keys: &str| listeners_of(&with_tls(keys)).remove(0).split_once("TLS").unwrap().1.to_owned();
         assert_eq!(end("client_ca_file = \"ca.pem\""), ", client certificates required");
         let requested = "client_ca_file = \"ca.pem\", client_auth = \"requested\"";
         assert_eq!(end(requested), ", client certificates requested");
@@ -263,7 +267,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_wrong_with_certificates_of_clients_is_told() {
+    fn what_is_wrong_with_certificates_of_clients_is_reported() {
         for (keys, expected) in [
             (
                 "client_auth = \"requested\"",
@@ -286,8 +290,8 @@ mod tests {
     }
 
     #[test]
-    fn a_node_has_one_listener_unless_it_is_told_otherwise() {
-        assert_eq!(told(""), ["default on 127.0.0.1:9092 as localhost:9092"]);
+    fn a_node_has_one_listener_by_default() {
+        assert_eq!(listeners_of(""), ["default on 127.0.0.1:9092 as localhost:9092"]);
     }
 
     #[test]
@@ -305,7 +309,7 @@ mod tests {
             advertise = "kafka1.example.com:30094"
         "#;
         assert_eq!(
-            told(text),
+            listeners_of(text),
             [
                 "default on 127.0.0.1:9092 as inside1:9092",
                 "secure on 0.0.0.0:9093 as inside1:9093 with TLS",
@@ -323,6 +327,6 @@ mod tests {
             advertise = "a:9093"
             tls = { cert_file = "n.pem", key_file = "n.key" }
         "#;
-        assert_eq!(told(text), ["default on 0.0.0.0:9093 as a:9093 with TLS"]);
+        assert_eq!(listeners_of(text), ["default on 0.0.0.0:9093 as a:9093 with TLS"]);
     }
 }

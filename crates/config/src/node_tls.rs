@@ -155,19 +155,19 @@ mod tests {
     }
 
     #[test]
-    fn nodes_speak_tls_if_they_are_told_of_files_and_then_demand_it() {
-        let told = |text: &str| settle(text).unwrap().node_tls;
-        assert_eq!(told(""), None);
-        assert_eq!(told(TABLE), Some(files(true)));
-        assert_eq!(told(&format!("{TABLE}required = false\n")), Some(files(false)));
+    fn nodes_speak_tls_if_files_are_configured_and_then_demand_it() {
+        let node_tls = |text: &str| settle(text).unwrap().node_tls;
+        assert_eq!(node_tls(""), None);
+        assert_eq!(node_tls(TABLE), Some(files(true)));
+        assert_eq!(node_tls(&format!("{TABLE}required = false\n")), Some(files(false)));
     }
 
     #[test]
     fn the_older_keys_mean_the_same() {
-        let told = |text: &str| settle(text).unwrap().node_tls;
-        assert_eq!(told(NETWORK), Some(files(true)));
-        assert_eq!(told(&format!("{NETWORK}verify_peer = true\n")), Some(files(true)));
-        assert_eq!(told("[cluster.network]\ntls_enabled = false\nverify_peer = false\n"), None);
+        let node_tls = |text: &str| settle(text).unwrap().node_tls;
+        assert_eq!(node_tls(NETWORK), Some(files(true)));
+        assert_eq!(node_tls(&format!("{NETWORK}verify_peer = true\n")), Some(files(true)));
+        assert_eq!(node_tls("[cluster.network]\ntls_enabled = false\nverify_peer = false\n"), None);
         let view = settle(NETWORK).unwrap().view();
         let shown = view.entries.iter().find(|entry| entry.name == "node_tls.ca_file").unwrap();
         assert_eq!((shown.value.as_deref(), &*shown.origin), (Some("ca.pem"), "file node.toml, line 5"));

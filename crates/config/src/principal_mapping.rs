@@ -42,7 +42,7 @@ pub enum PrincipalMappingError {
 
 /// A rule as it is written.
 #[derive(Debug, PartialEq, Eq)]
-enum Written<'t> {
+enum RuleText<'t> {
     Default,
     Rule { pattern: &'t str, replacement: &'t str, letters: Letters },
 }
@@ -117,34 +117,34 @@ impl PartialEq for PrincipalMapping {
 impl Eq for PrincipalMapping {}
 
 /// Reads rules that are separated by commas. Nothing between two commas is no rule, and no error.
-fn read(text: &str) -> Result<Vec<Written<'_>>, PrincipalMappingError> {
+fn read(text: &str) -> Result<Vec<RuleText<'_>>, PrincipalMappingError> {
     let between = |c: char| c == ',' || c.is_ascii_whitespace();
     let (mut rules, mut rest) = (Vec::new(), text.trim_start_matches(between));
     while !rest.is_empty() {
-        let (rule, behind) = first(rest).ok_or_else(|| PrincipalMappingError::NoRule(rest.to_owned()))?;
-        let behind = behind.trim_ascii_start();
-        if !behind.is_empty() && !behind.starts_with(',') {
+        let (rule, after) = first(rest).ok_or_else(|| PrincipalMappingError::NoRule(rest.to_owned()))?;
+        let after = after.trim_ascii_start();
+        if !after.is_empty() && !after.starts_with(',') {
             return Err(PrincipalMappingError::NoRule(rest.to_owned()));
         }
         rules.push(rule);
-        rest = behind.trim_start_matches(between);
+        rest = after.trim_start_matches(between);
     }
     Ok(rules)
 }
 
 /// Returns the rule at the beginning of a text, and the text after it.
-fn first(text: &str) -> Option<(Written<'_>, &str)> {
-    if let Some(behind) = text.strip_prefix("DEFAULT") {
-        return Some((Written::Default, behind));
+fn first(text: &str) -> Option<(RuleText<'_>, &str)> {
+    if let Some(after) = text.strip_prefix("DEFAULT") {
+        return Some((RuleText::Default, after));
     }
     let (pattern, rest) = up_to_slash(text.strip_prefix("RULE:")?)?;
     let (replacement, rest) = up_to_slash(rest)?;
-    let (letters, behind) = match rest.as_bytes().first() {
+    let (letters, after) = match rest.as_bytes().first() {
         Some(b'L') => (Letters::Small, rest.get(1..)?),
         Some(b'U') => (Letters::Capital, rest.get(1..)?),
         _ => (Letters::AsTheyAre, rest),
     };
-    Some((Written::Rule { pattern, replacement, letters }, behind))
+    Some((RuleText::Rule { pattern, replacement, letters }, after))
 }
 
 /// Splits a text at the first slash that is not escaped by a backslash.
@@ -160,8 +160,8 @@ fn up_to_slash(text: &str) -> Option<(&str, &str)> {
 }
 
 impl Rule {
-    fn new(written: Written<'_>) -> Result<Self, PrincipalMappingError> {
-        let Written::Rule { pattern, replacement, letters } = written else { return Ok(Self::Default) };
+    fn new(written: RuleText<'_>) -> Result<Self, PrincipalMappingError> {
+        let RuleText::Rule { pattern, replacement, letters } = written else { return Ok(Self::Default) };
         let regex = |text: &str| {
             Regex::new(text).map_err(|cause| PrincipalMappingError::Pattern {
                 pattern: pattern.to_owned(),
@@ -200,16 +200,16 @@ fn pieces(text: &str, pattern: &Regex) -> Option<Vec<Piece>> {
                 continue;
             }
             '$' if rest.as_str().starts_with('{') => {
-                let (name, behind) = rest.as_str().strip_prefix('{')?.split_once('}')?;
-                rest = behind.chars();
+                let (name, after) = rest.as_str().strip_prefix('{')?.split_once('}')?;
+                rest = after.chars();
                 pattern.capture_names().position(|known| known == Some(name))?
             }
             '$' if rest.as_str().starts_with(|c: char| c.is_ascii_digit()) => {
-                let Some((group, behind)) = numbered(rest.as_str(), groups) else {
+                let Some((group, after)) = numbered(rest.as_str(), groups) else {
                     literal.push(c);
                     continue;
                 };
-                rest = behind.chars();
+                rest = after.chars();
                 group
             }
             '$' => return None,
@@ -321,10 +321,10 @@ mod tests {
     }
 
     #[test]
-    fn rules_are_told_apart_as_kafka_does_it() {
+    fn rules_are_separated_as_in_kafka() {
         use Letters::{AsTheyAre, Capital, Small};
-        use Written::Default;
-        let rule = |pattern, replacement, letters| Written::Rule { pattern, replacement, letters };
+        use RuleText::Default;
+        let rule = |pattern, replacement, letters| RuleText::Rule { pattern, replacement, letters };
         for (text, rules) in [
             ("", vec![]),
             (",   , , ,      , , ,   ", vec![]),

@@ -191,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn every_value_is_told_with_who_set_it() {
+    fn every_value_is_reported_with_its_origin() {
         let flags = Flags { node_id: Some(3), bind: Some("10.0.0.3".into()), ..Flags::default() };
         let view = view(&[("CHRONIK_DATA_DIR", "/data"), ("CHRONIK_REPLICA_MOVE_RATE", "0")], &flags);
         assert_eq!(view.node_id, 3);

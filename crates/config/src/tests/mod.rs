@@ -92,7 +92,7 @@ fn what_only_nodes_of_this_machine_can_reach_is_open_to_no_other_machine() {
         let kafka = if host.starts_with('[') { "[::]:9092" } else { "0.0.0.0:9092" };
         [kafka.into(), format!("{host}:9291"), format!("{host}:5001"), format!("{host}:10002")]
     };
-    for (told, host) in [
+    for (text, host) in [
         ("localhost", "127.0.0.1"),
         ("Node2.localhost", "127.0.0.1"),
         ("127.0.0.1", "127.0.0.1"),
@@ -101,7 +101,7 @@ fn what_only_nodes_of_this_machine_can_reach_is_open_to_no_other_machine() {
         ("10.0.0.2", "0.0.0.0"),
         ("localhost.example.com", "0.0.0.0"),
     ] {
-        assert_eq!(bound(told, id), on(host), "told {told}");
+        assert_eq!(bound(text, id), on(host), "told {text}");
     }
     let elsewhere = "node_id = 2\n[advertise]\nwal = \"host2:9291\"\nraft = \"host2:5001\"";
     assert_eq!(bound("localhost", elsewhere), on("0.0.0.0"), "others are told another address");
@@ -195,7 +195,7 @@ fn the_range_of_session_timeouts_must_not_be_empty() {
 }
 
 #[test]
-fn a_node_keeps_records_for_a_week_and_balances_by_itself_unless_told_otherwise() {
+fn a_node_keeps_records_for_a_week_and_balances_by_itself_by_default() {
     let usual = Upkeep {
         log_retention_ms: Some(604_800_000),
         log_retention_bytes: None,
@@ -210,7 +210,7 @@ fn a_node_keeps_records_for_a_week_and_balances_by_itself_unless_told_otherwise(
         undelete_within: Some(Duration::from_hours(24)),
     };
     assert_eq!(from_file("").upkeep, usual);
-    let told = "log_retention_ms = -1\nlog_retention_bytes = 1000\nretention_check_interval_ms = 500\n\
+    let text = "log_retention_ms = -1\nlog_retention_bytes = 1000\nretention_check_interval_ms = 500\n\
                 replica_move_rate = 0\nauto_rebalance = false\nauto_leader_rebalance = false\n\
                 leader_rebalance_after_ms = 0\nleader_load_check_interval_ms = 0\nfeature_level_after_ms = 0\n\
                 scrub_interval_ms = 0\nundelete_within_ms = 0\n";
@@ -227,8 +227,8 @@ fn a_node_keeps_records_for_a_week_and_balances_by_itself_unless_told_otherwise(
         scrub_interval: None,
         undelete_within: None,
     };
-    assert_eq!(from_file(told).upkeep, otherwise);
-    let in_table = from_file(&format!("[cluster]\n{told}"));
+    assert_eq!(from_file(text).upkeep, otherwise);
+    let in_table = from_file(&format!("[cluster]\n{text}"));
     assert_eq!(in_table.upkeep, otherwise, "the [cluster] table takes them as well");
     assert_eq!(in_table.formation, Formation::Standalone, "and they name no nodes");
 
@@ -533,12 +533,12 @@ fn every_mistake_in_the_environment_names_the_variable() {
         ("OBJECT_STORE_BACKEND", "floppy"),
         ("OBJECT_STORE_BACKEND", "s3"),
     ];
-    let told = |(name, value)| {
+    let error_of = |(name, value)| {
         let error = settle("", &[(name, value)], &Flags::default()).unwrap_err();
         assert_eq!(error.exit_code(), 2);
         format!("{name}={value}\n=> {error}\n")
     };
-    insta::assert_snapshot!(cases.map(told).join("\n"));
+    insta::assert_snapshot!(cases.map(error_of).join("\n"));
 }
 
 #[test]
