@@ -206,9 +206,9 @@ impl Group {
         instance_id: Option<&StrBytes>,
         generation: i32,
     ) -> Result<(), ResponseError> {
-        let names_nobody = generation < 0 && member_id.is_empty() && instance_id.is_none();
+        let names_no_member = generation < 0 && member_id.is_empty() && instance_id.is_none();
         match self.validate_commit(member_id, instance_id, generation) {
-            Err(ResponseError::UnknownMemberId) if names_nobody => Ok(()),
+            Err(ResponseError::UnknownMemberId) if names_no_member => Ok(()),
             Err(ResponseError::RebalanceInProgress) => Ok(()),
             other => other,
         }

@@ -62,8 +62,8 @@ impl<S: OffsetStore> GroupRequest<S> for ListGroupsRequest {
                 return ListGroupsResponse::default()
                     .with_error_code(ResponseError::CoordinatorLoadInProgress.code());
             }
-            let listed = coordinator.call_shard(partition, |shard, answer| {
-                let _ = answer.send(Ok(shard.groups().map(listed).collect::<Vec<_>>()));
+            let listed = coordinator.call_shard(partition, |shard, responder| {
+                let _ = responder.send(Ok(shard.groups().map(listed).collect::<Vec<_>>()));
             });
             match listed.await {
                 Ok(listed) => groups.extend(listed),
@@ -108,7 +108,7 @@ impl<S: OffsetStore> Coordinator<S> {
         // Keeps members out until the group is deleted.
         let _operation =
             if is_share_group { Some(self.run_state_operation(&id, begin).await?) } else { None };
-        self.call_shard(partition, move |shard, answer| shard.delete_group(&id, answer)).await
+        self.call_shard(partition, move |shard, responder| shard.delete_group(&id, responder)).await
     }
 }
 

@@ -35,13 +35,13 @@ impl<S: OffsetStore> GroupRequest<S> for OffsetCommitRequest {
     /// Responds when the offsets are stored. Clients name the topic, which resolves to the topic that has
     /// that name now. Partitions that do not exist fail with `UNKNOWN_TOPIC_OR_PARTITION`.
     async fn handled_by(self, coordinator: &Coordinator<S>, client: Client<'_>) -> OffsetCommitResponse {
-        let (answers, offsets) = coordinator.check_offsets(&self.topics);
-        let result = if are_all_unknown(&answers) {
+        let (results, offsets) = coordinator.check_offsets(&self.topics);
+        let result = if are_all_unknown(&results) {
             Ok(FencedOffsets::new())
         } else {
             coordinator.commit_offsets(client.api_version, &self, offsets).await
         };
-        commit_response(answers, result)
+        commit_response(results, result)
     }
 }
 
@@ -57,7 +57,7 @@ impl<S: OffsetStore> GroupRequest<S> for OffsetFetchRequest {
         }
         let selection =
             self.topics.map(|topics| distinct(topics.into_iter().map(|t| (t.name, t.partition_indexes))));
-        let (asked, topics) = (selection.clone(), coordinator.topics());
+        let (requested, topics) = (selection.clone(), coordinator.topics());
         let (stored, is_stored) = oneshot::channel();
         let fetch = move |shard: &mut Shard, group: &StrBytes| {
             current?;
@@ -73,7 +73,7 @@ impl<S: OffsetStore> GroupRequest<S> for OffsetFetchRequest {
                 let none = |(topic, partitions): (StrBytes, Vec<i32>)| {
                     (topic, partitions.into_iter().map(|p| (p, Err(error))).collect())
                 };
-                let topics = asked.unwrap_or_default().into_iter().map(none).collect();
+                let topics = requested.unwrap_or_default().into_iter().map(none).collect();
                 OffsetFetchResponse::default().with_topics(fetched_topics(topics))
             }
             Err(error) => OffsetFetchResponse::default().with_error_code(error.code()),
@@ -88,7 +88,7 @@ impl<S: OffsetStore> Coordinator<S> {
         &self,
         topics: &[OffsetCommitRequestTopic],
     ) -> (CommitResults, Vec<(TopicPartition, CommittedOffset)>) {
-        let mut answers = Vec::with_capacity(topics.len());
+        let mut results = Vec::with_capacity(topics.len());
         let mut offsets = BTreeMap::new();
         for topic in topics {
             let name = detached(&topic.name);
@@ -119,9 +119,9 @@ impl<S: OffsetStore> Coordinator<S> {
                 };
                 partitions.push((index, rejection));
             }
-            answers.push((topic.name.clone(), partitions));
+            results.push((topic.name.clone(), partitions));
         }
-        (answers, offsets.into_iter().collect())
+        (results, offsets.into_iter().collect())
     }
 
     async fn commit_offsets(
@@ -142,8 +142,8 @@ impl<S: OffsetStore> Coordinator<S> {
             is_limited: true,
         };
         let (sender, fenced) = oneshot::channel();
-        self.call_shard(partition, move |shard, answer| {
-            drop(sender.send(shard.commit(&group, commit, answer)));
+        self.call_shard(partition, move |shard, responder| {
+            drop(sender.send(shard.commit(&group, commit, responder)));
         })
         .await?;
         fenced.await.map_err(|_| ResponseError::NotCoordinator)
@@ -182,7 +182,8 @@ impl<S: OffsetStore> Coordinator<S> {
             is_limited: false,
         };
         let partition = self.partition_of(&group)?;
-        self.call_shard(partition, move |shard, answer| drop(shard.commit(&group, commit, answer))).await
+        self.call_shard(partition, move |shard, responder| drop(shard.commit(&group, commit, responder)))
+            .await
     }
 
     async fn fetch_groups(
@@ -210,10 +211,10 @@ impl<S: OffsetStore> Coordinator<S> {
             };
             let result =
                 once_stored(self.read_group(&confirmed, &group.group_id, fetch).await, is_stored).await;
-            let answer = OffsetFetchResponseGroup::default().with_group_id(group.group_id);
+            let response = OffsetFetchResponseGroup::default().with_group_id(group.group_id);
             groups.push(match result {
-                Ok(topics) => answer.with_topics(topics.into_iter().map(fetched_topic_of_group).collect()),
-                Err(error) => answer.with_error_code(error.code()),
+                Ok(topics) => response.with_topics(topics.into_iter().map(fetched_topic_of_group).collect()),
+                Err(error) => response.with_error_code(error.code()),
             });
         }
         OffsetFetchResponse::default().with_groups(groups)
@@ -244,18 +245,18 @@ impl<S: OffsetStore> Coordinator<S> {
         if let Err(error) = is_stored.await.unwrap_or(Err(ResponseError::NotCoordinator)) {
             return OffsetDeleteResponse::default().with_error_code(error.code());
         }
-        let answers = topics.into_iter().map(|(topic, partitions)| {
+        let results = topics.into_iter().map(|(topic, partitions)| {
             let rejection = subscribed.contains(&topic).then_some(ResponseError::GroupSubscribedToTopic);
-            let answer = |p| {
+            let response = |p| {
                 OffsetDeleteResponsePartition::default()
                     .with_partition_index(p)
                     .with_error_code(code(rejection.map_or(Ok(()), Err)))
             };
             OffsetDeleteResponseTopic::default()
-                .with_partitions(partitions.into_iter().map(answer).collect())
+                .with_partitions(partitions.into_iter().map(response).collect())
                 .with_name(TopicName(topic))
         });
-        OffsetDeleteResponse::default().with_topics(answers.collect())
+        OffsetDeleteResponse::default().with_topics(results.collect())
     }
 }
 
@@ -282,19 +283,19 @@ fn distinct(topics: impl Iterator<Item = (TopicName, Vec<i32>)>) -> Vec<(StrByte
 pub(super) type CommitResults = Vec<(TopicName, Vec<(i32, Option<ResponseError>)>)>;
 
 /// Whether none of the partitions exists, so that the group need not be consulted.
-pub(super) fn are_all_unknown(answers: &CommitResults) -> bool {
-    let mut all = answers.iter().flat_map(|(_, partitions)| partitions);
+pub(super) fn are_all_unknown(results: &CommitResults) -> bool {
+    let mut all = results.iter().flat_map(|(_, partitions)| partitions);
     all.all(|(_, rejection)| *rejection == Some(ResponseError::UnknownTopicOrPartition))
 }
 
 /// Builds the response. An error of the group is the error of every partition that exists.
 pub(super) fn commit_response(
-    answers: CommitResults,
+    results: CommitResults,
     result: Result<FencedOffsets, ResponseError>,
 ) -> OffsetCommitResponse {
     let (failure, fenced) = (result.as_ref().err().copied(), result.unwrap_or_default());
-    let topics = answers.into_iter().map(|(name, partitions)| {
-        let answer = |(index, rejection): (i32, Option<ResponseError>)| {
+    let topics = results.into_iter().map(|(name, partitions)| {
+        let response = |(index, rejection): (i32, Option<ResponseError>)| {
             let outcome = match rejection {
                 Some(ResponseError::UnknownTopicOrPartition) => rejection,
                 _ => failure.or(rejection).or_else(|| fenced.get(&(name.0.clone(), index)).copied()),
@@ -304,7 +305,7 @@ pub(super) fn commit_response(
                 .with_error_code(code(outcome.map_or(Ok(()), Err)))
         };
         OffsetCommitResponseTopic::default()
-            .with_partitions(partitions.into_iter().map(answer).collect())
+            .with_partitions(partitions.into_iter().map(response).collect())
             .with_name(name)
     });
     OffsetCommitResponse::default().with_topics(topics.collect())

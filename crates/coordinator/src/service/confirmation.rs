@@ -33,8 +33,8 @@ impl<S: OffsetStore> Coordinator<S> {
                 // The shard of a leader that has just been elected responds once that leader is ready.
                 self.shard(partition)
                     .ok()?
-                    .call(|_, answer| {
-                        let _ = answer.send(Ok(()));
+                    .call(|_, responder| {
+                        let _ = responder.send(Ok(()));
                     })
                     .await
                     .ok()?;

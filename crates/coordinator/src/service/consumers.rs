@@ -73,7 +73,8 @@ impl<S: OffsetStore> Coordinator<S> {
         drop(request);
         loop {
             let group = group.clone();
-            let call = move |shard: &mut Shard, answer| shard.consumer_heartbeat(&group, heartbeat, answer);
+            let call =
+                move |shard: &mut Shard, responder| shard.consumer_heartbeat(&group, heartbeat, responder);
             let is_rejection = |outcome: &_| matches!(outcome, HeartbeatOutcome::Reply(Err(rejection)) if is_final(rejection.error));
             match self.call_and_confirm(partition, is_rejection, call).await? {
                 HeartbeatOutcome::Reply(reply) => return Ok((member_id, reply?)),

@@ -34,7 +34,9 @@ impl<S: OffsetStore> Coordinator<S> {
         };
         let offsets = offsets.into_iter().map(copy).collect::<Result<_, ResponseError>>()?;
         let partition = self.partition_of(&group)?;
-        self.call_shard(partition, move |shard, answer| shard.copy_offsets(&group, offsets, &topics, answer))
-            .await
+        self.call_shard(partition, move |shard, responder| {
+            shard.copy_offsets(&group, offsets, &topics, responder);
+        })
+        .await
     }
 }

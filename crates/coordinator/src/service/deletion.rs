@@ -17,11 +17,11 @@ impl<S: OffsetStore> Coordinator<S> {
         let mut affected = Vec::new();
         for partition in self.led_partitions() {
             let (is_kept, store) = (self.is_kept(), self.store.clone());
-            let has_orphans = self.call_shard(partition, move |shard, answer| {
+            let has_orphans = self.call_shard(partition, move |shard, responder| {
                 let pauses = shard.orphaned_pauses(&|topic| store.keeps_topic(topic));
                 let shares = shard.orphaned_share_topics(&|topic| store.keeps_topic(topic));
-                let _ =
-                    answer.send(Ok(shard.has_orphans(&is_kept) || !pauses.is_empty() || !shares.is_empty()));
+                let _ = responder
+                    .send(Ok(shard.has_orphans(&is_kept) || !pauses.is_empty() || !shares.is_empty()));
             });
             // A partition that is being loaded looks for such offsets itself.
             if has_orphans.await == Ok(true) {
@@ -34,11 +34,11 @@ impl<S: OffsetStore> Coordinator<S> {
         self.store.know_all_topics().await.map_err(coordinator_error)?;
         for partition in affected {
             let (is_kept, store) = (self.is_kept(), self.store.clone());
-            let forgotten = self.call_shard(partition, move |shard, answer| {
+            let forgotten = self.call_shard(partition, move |shard, responder| {
                 shard.forget_orphans(&is_kept);
                 shard.forget_orphaned_pauses(&|topic| store.keeps_topic(topic));
                 shard.forget_orphaned_share_topics(&|topic| store.keeps_topic(topic));
-                let _ = answer.send(Ok(()));
+                let _ = responder.send(Ok(()));
             });
             // If another node leads the partition by now, it looks for such offsets when it loads the partition.
             let _ = forgotten.await;

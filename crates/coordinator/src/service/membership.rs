@@ -31,7 +31,7 @@ impl<S: OffsetStore> GroupRequest<S> for JoinGroupRequest {
                     .call_and_confirm(
                         partition,
                         |_| true,
-                        move |shard, answer| shard.join(&group, join, answer),
+                        move |shard, responder| shard.join(&group, join, responder),
                     )
                     .await
             }
@@ -164,7 +164,7 @@ impl<S: OffsetStore> Coordinator<S> {
         self.call_and_confirm(
             partition,
             |_| true,
-            move |shard, answer| drop(answer.send(shard.leave(&group, &leaving))),
+            move |shard, responder| drop(responder.send(shard.leave(&group, &leaving))),
         )
         .await
     }
@@ -192,8 +192,12 @@ impl<S: OffsetStore> Coordinator<S> {
                 .map(|a| (detached(&a.member_id), detached_bytes(&a.assignment)))
                 .collect(),
         };
-        self.call_and_confirm(partition, |_| true, move |shard, answer| shard.sync(&group, sync, answer))
-            .await
+        self.call_and_confirm(
+            partition,
+            |_| true,
+            move |shard, responder| shard.sync(&group, sync, responder),
+        )
+        .await
     }
 }
 

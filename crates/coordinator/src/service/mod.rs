@@ -49,11 +49,11 @@ impl Handle {
         self,
         operation: impl FnOnce(&mut Shard, Responder<T>) + Send + 'static,
     ) -> Result<T, ResponseError> {
-        let (answer, answered) = oneshot::channel();
+        let (responder, response) = oneshot::channel();
         let operation: Operation = Box::new(move |shard| match shard {
-            Ok(shard) => operation(shard, answer),
+            Ok(shard) => operation(shard, responder),
             Err(error) => {
-                let _ = answer.send(Err(error));
+                let _ = responder.send(Err(error));
             }
         });
         // A task that ended in this very moment drops the operation or its response.
@@ -61,7 +61,7 @@ impl Handle {
         self.operations.send(operation).await.map_err(|_| gone)?;
         // The task must end when the coordinator closes its channel.
         drop(self);
-        answered.await.unwrap_or(Err(gone))
+        response.await.unwrap_or(Err(gone))
     }
 }
 
@@ -190,8 +190,8 @@ impl<S: OffsetStore> Coordinator<S> {
     ) -> Result<T, ResponseError> {
         let partition = self.partition_of(group_id)?;
         let group_id = detached(group_id);
-        self.call_shard(partition, move |shard, answer| {
-            let _ = answer.send(operation(shard, &group_id));
+        self.call_shard(partition, move |shard, responder| {
+            let _ = responder.send(operation(shard, &group_id));
         })
         .await
     }

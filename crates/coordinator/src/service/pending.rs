@@ -28,7 +28,7 @@ impl<S: OffsetStore> Coordinator<S> {
         register: impl FnOnce(u32, ProducerEpoch) -> F,
     ) -> TxnOffsetCommitResponse {
         let topics: Vec<_> = request.topics.iter().map(as_ordinary).collect();
-        let (answers, offsets) = self.check_offsets(&topics);
+        let (results, offsets) = self.check_offsets(&topics);
         let commit = Commit {
             member_id: detached(&request.member_id),
             instance_id: detached_option(request.group_instance_id.as_ref()),
@@ -46,13 +46,13 @@ impl<S: OffsetStore> Coordinator<S> {
             self.store.elected_term(partition).ok_or(ResponseError::NotCoordinator)?;
             let producer = ProducerEpoch { id: request.producer_id.0, epoch: request.producer_epoch };
             let registered = register(partition, producer).await?;
-            self.call_shard(partition, move |shard, answer| {
-                shard.commit_pending(&group, commit, producer, registered, answer);
+            self.call_shard(partition, move |shard, responder| {
+                shard.commit_pending(&group, commit, producer, registered, responder);
             })
             .await
         };
-        let result = if are_all_unknown(&answers) { Ok(()) } else { store.await };
-        let topics = commit_response(answers, result.map(|()| FencedOffsets::new())).topics;
+        let result = if are_all_unknown(&results) { Ok(()) } else { store.await };
+        let topics = commit_response(results, result.map(|()| FencedOffsets::new())).topics;
         TxnOffsetCommitResponse::default().with_topics(topics.into_iter().map(as_transactional).collect())
     }
 
@@ -61,26 +61,26 @@ impl<S: OffsetStore> Coordinator<S> {
     /// # Errors
     /// Why that cannot be done here and now. The marker may be appended all the same.
     pub async fn append_marker(&self, partition: u32, marker: NewMarker) -> Result<(), ResponseError> {
-        self.call_shard(partition, move |shard, answer| shard.append_marker(marker, answer)).await
+        self.call_shard(partition, move |shard, responder| shard.append_marker(marker, responder)).await
     }
 }
 
 fn as_ordinary(topic: &TxnOffsetCommitRequestTopic) -> OffsetCommitRequestTopic {
-    let partitions = topic.partitions.iter().map(|asked| {
+    let partitions = topic.partitions.iter().map(|requested| {
         OffsetCommitRequestPartition::default()
-            .with_partition_index(asked.partition_index)
-            .with_committed_offset(asked.committed_offset)
-            .with_committed_leader_epoch(asked.committed_leader_epoch)
-            .with_committed_metadata(asked.committed_metadata.clone())
+            .with_partition_index(requested.partition_index)
+            .with_committed_offset(requested.committed_offset)
+            .with_committed_leader_epoch(requested.committed_leader_epoch)
+            .with_committed_metadata(requested.committed_metadata.clone())
     });
     OffsetCommitRequestTopic::default().with_name(topic.name.clone()).with_partitions(partitions.collect())
 }
 
 fn as_transactional(topic: OffsetCommitResponseTopic) -> TxnOffsetCommitResponseTopic {
-    let partitions = topic.partitions.iter().map(|answer| {
+    let partitions = topic.partitions.iter().map(|response| {
         TxnOffsetCommitResponsePartition::default()
-            .with_partition_index(answer.partition_index)
-            .with_error_code(answer.error_code)
+            .with_partition_index(response.partition_index)
+            .with_error_code(response.error_code)
     });
     TxnOffsetCommitResponseTopic::default().with_partitions(partitions.collect()).with_name(topic.name)
 }

@@ -82,9 +82,9 @@ impl<S: OffsetStore> Coordinator<S> {
         let mut groups = Vec::new();
         for partition in self.led_partitions() {
             let store = self.store.clone();
-            let of_shard = self.call_shard(partition, move |shard, answer| {
+            let of_shard = self.call_shard(partition, move |shard, responder| {
                 let groups = shard.groups().map(|entry| reported(entry, &*store));
-                let _ = answer.send(Ok(groups.collect::<Vec<_>>()));
+                let _ = responder.send(Ok(groups.collect::<Vec<_>>()));
             });
             match of_shard.await {
                 Ok(of_shard) => groups.extend(of_shard),

@@ -210,7 +210,7 @@ impl StateLog for Node {
 }
 
 impl Coordinator<Node> {
-    async fn answer<R: GroupRequest<Node>>(&self, api_version: i16, request: R) -> R::Response {
+    async fn call<R: GroupRequest<Node>>(&self, api_version: i16, request: R) -> R::Response {
         request.handled_by(self, Client { id: "client", host: "/10.0.0.1", api_version }).await
     }
 }
@@ -256,7 +256,7 @@ fn join(member_id: &StrBytes) -> JoinGroupRequest {
 }
 
 async fn join_as(c: &Coordinator<Node>, version: i16, member_id: &StrBytes) -> JoinGroupResponse {
-    let response = c.answer(version, join(member_id)).await;
+    let response = c.call(version, join(member_id)).await;
     encodes(&response, version);
     response
 }
@@ -284,7 +284,7 @@ fn heartbeat(joined: &JoinGroupResponse) -> HeartbeatRequest {
 async fn one_member(c: &Coordinator<Node>) -> (JoinGroupResponse, SyncGroupResponse) {
     let joined = join_as(c, 0, &StrBytes::new()).await;
     assert_eq!(joined.error_code, 0);
-    let synced = c.answer(0, sync(&joined, "p0")).await;
+    let synced = c.call(0, sync(&joined, "p0")).await;
     encodes(&synced, 0);
     (joined, synced)
 }
@@ -304,7 +304,7 @@ fn commit(generation: i32, member_id: &StrBytes, partition: i32, offset: i64) ->
 
 /// Commits as a simple consumer does; returns the partition's error code.
 async fn commit_simple(c: &Coordinator<Node>, version: i16, partition: i32, offset: i64) -> i16 {
-    let response = c.answer(version, commit(-1, &StrBytes::new(), partition, offset)).await;
+    let response = c.call(version, commit(-1, &StrBytes::new(), partition, offset)).await;
     encodes(&response, version);
     response.topics[0].partitions[0].error_code
 }
@@ -312,7 +312,7 @@ async fn commit_simple(c: &Coordinator<Node>, version: i16, partition: i32, offs
 /// Returns every (partition, offset) of topic "t", by a request for all topics of the group.
 async fn committed(c: &Coordinator<Node>) -> Vec<(i32, i64)> {
     let request = OffsetFetchRequest::default().with_group_id(group("g")).with_topics(None);
-    let response = c.answer(5, request).await;
+    let response = c.call(5, request).await;
     assert_eq!(response.error_code, 0);
     response
         .topics
@@ -365,18 +365,18 @@ async fn without_the_topic_there_is_no_coordinator() {
     let request = OffsetFetchRequest::default().with_group_id(group("g")).with_topics(Some(vec![
         OffsetFetchRequestTopic::default().with_name(topic("t")).with_partition_indexes(vec![0]),
     ]));
-    let v1 = c.answer(1, request.clone()).await;
+    let v1 = c.call(1, request.clone()).await;
     encodes(&v1, 1);
     assert_eq!(v1.topics[0].partitions[0].error_code, unavailable);
-    assert_eq!(c.answer(2, request).await.error_code, unavailable);
+    assert_eq!(c.call(2, request).await.error_code, unavailable);
 }
 
 #[tokio::test]
 async fn a_group_that_holds_nothing_is_forgotten() {
     let (node, c) = single_node();
     let request = join(&StrBytes::new()).with_protocols(vec![]);
-    assert_eq!(c.answer(3, request).await.error_code, ResponseError::InconsistentGroupProtocol.code());
-    assert_eq!(c.answer(5, ListGroupsRequest::default()).await.groups.len(), 0);
+    assert_eq!(c.call(3, request).await.error_code, ResponseError::InconsistentGroupProtocol.code());
+    assert_eq!(c.call(5, ListGroupsRequest::default()).await.groups.len(), 0);
     assert!(node.log.records.lock().is_empty());
 }
 

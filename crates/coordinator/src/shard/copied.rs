@@ -51,11 +51,11 @@ impl Shard {
         group: &StrBytes,
         mut offsets: Vec<(TopicPartition, CommittedOffset)>,
         topics: Topics<'_>,
-        answer: Responder<()>,
+        responder: Responder<()>,
     ) {
         let (checked, now_ms) = (self.check_not_begun(group, topics), self.now().unix_ms);
         if checked.is_err() || offsets.is_empty() {
-            let _ = answer.send(checked);
+            let _ = responder.send(checked);
             return;
         }
         if let Some(entry) = self.groups.get(group) {
@@ -71,7 +71,7 @@ impl Shard {
             retention_ms: -1,
             is_limited: true,
         };
-        self.commit(group, commit, answer);
+        self.commit(group, commit, responder);
     }
 
     fn check_not_begun(&self, group: &StrBytes, topics: Topics<'_>) -> Result<(), ResponseError> {

@@ -71,16 +71,16 @@ impl Shard {
                 continue;
             }
             let expired = expired(&entry.group, consumer, &entry.offsets, now_ms, retention_ms);
-            let nobody = oneshot::channel().0;
+            let no_receiver = oneshot::channel().0;
             if expired.len() == entry.offsets.len() && entry.group.has_no_members() && !entry.has_members() {
                 if entry.group.begin_delete().is_ok() {
                     tracing::info!(group = %id, offsets = expired.len(), "deleting an unused group");
-                    self.store_deletion(&id, expired, nobody);
+                    self.store_deletion(&id, expired, no_receiver);
                 }
             } else if !expired.is_empty() {
                 tracing::info!(group = %id, offsets = expired.len(), "deleting expired offsets");
                 let changes = expired.into_iter().map(|partition| (partition, None)).collect();
-                self.change_offsets(&id, changes, nobody);
+                self.change_offsets(&id, changes, no_receiver);
             }
         }
     }

@@ -177,16 +177,16 @@ impl Shard {
     }
 
     /// Handles `JoinGroup`. Only a newcomer creates a group.
-    pub fn join(&mut self, group: &StrBytes, join: Join, answer: Responder<JoinReply>) {
+    pub fn join(&mut self, group: &StrBytes, join: Join, responder: Responder<JoinReply>) {
         if self.share_group(group).is_some() {
-            let _ = answer.send(Err(ResponseError::InconsistentGroupProtocol));
+            let _ = responder.send(Err(ResponseError::InconsistentGroupProtocol));
             return;
         }
         if self.joins_consumer_group(group, &join) {
-            return self.join_consumer_group(group, join, answer);
+            return self.join_consumer_group(group, join, responder);
         }
         if !join.member_id.is_empty() && !self.groups.contains_key(group) {
-            let _ = answer.send(Err(ResponseError::UnknownMemberId));
+            let _ = responder.send(Err(ResponseError::UnknownMemberId));
             return;
         }
         let more = match self.groups.get(group) {
@@ -194,37 +194,37 @@ impl Shard {
             None => group.len() + join.bytes(),
         };
         if self.is_congested() {
-            let _ = answer.send(Err(ResponseError::CoordinatorNotAvailable));
+            let _ = responder.send(Err(ResponseError::CoordinatorNotAvailable));
             return;
         }
         if !self.memory.members.admits(more) {
             // Other groups have exhausted the memory budget: the client retries.
             tracing::debug!(%group, bytes = more, "member metadata rejected: the group memory limit is reached");
-            let _ = answer.send(Err(ResponseError::CoordinatorNotAvailable));
+            let _ = responder.send(Err(ResponseError::CoordinatorNotAvailable));
             return;
         }
         let now = self.now();
-        self.joins.insert(join.ticket, answer);
+        self.joins.insert(join.ticket, responder);
         let effects = self.entry(group).group.join(join, now);
         self.carry_out(group, effects);
         self.store_changes(group);
     }
 
     /// Handles `SyncGroup`.
-    pub fn sync(&mut self, group: &StrBytes, sync: Sync, answer: Responder<Synced>) {
+    pub fn sync(&mut self, group: &StrBytes, sync: Sync, responder: Responder<Synced>) {
         let (now, is_congested) = (self.now(), self.is_congested());
         let Some(entry) = self.groups.get_mut(group) else {
-            let _ = answer.send(Err(ResponseError::UnknownMemberId));
+            let _ = responder.send(Err(ResponseError::UnknownMemberId));
             return;
         };
         if entry.consumer.is_some() {
-            return self.sync_consumer_group(group, &sync, answer);
+            return self.sync_consumer_group(group, &sync, responder);
         }
         if is_congested && entry.group.members().is_leader(&sync.member_id) {
-            let _ = answer.send(Err(ResponseError::CoordinatorNotAvailable));
+            let _ = responder.send(Err(ResponseError::CoordinatorNotAvailable));
             return;
         }
-        self.syncs.insert(sync.ticket, answer);
+        self.syncs.insert(sync.ticket, responder);
         let effects = entry.group.sync(sync, now);
         self.carry_out(group, effects);
     }
@@ -267,13 +267,13 @@ impl Shard {
 
     fn carry_out(&mut self, group: &StrBytes, effects: Effects) {
         for (ticket, reply) in effects.joins {
-            if let Some(answer) = self.joins.remove(&ticket) {
-                let _ = answer.send(Ok(reply));
+            if let Some(responder) = self.joins.remove(&ticket) {
+                let _ = responder.send(Ok(reply));
             }
         }
         for (ticket, reply) in effects.syncs {
-            if let Some(answer) = self.syncs.remove(&ticket) {
-                let _ = answer.send(reply);
+            if let Some(responder) = self.syncs.remove(&ticket) {
+                let _ = responder.send(reply);
             }
         }
         for append in effects.appends {
@@ -476,11 +476,11 @@ impl Shard {
     /// Returns `NOT_COORDINATOR` to all waiting clients, because this node no longer leads the partition.
     fn abandon(&mut self) {
         let lost = ResponseError::NotCoordinator;
-        for (_, answer) in self.joins.drain() {
-            let _ = answer.send(Err(lost));
+        for (_, responder) in self.joins.drain() {
+            let _ = responder.send(Err(lost));
         }
-        for (_, answer) in self.syncs.drain() {
-            let _ = answer.send(Err(lost));
+        for (_, responder) in self.syncs.drain() {
+            let _ = responder.send(Err(lost));
         }
         for mut then in self.queue.take_in_flight().into_iter().chain(self.queue.take_waiting()) {
             then.reject(lost);

@@ -47,14 +47,14 @@ pub type FetchedTopic = (StrBytes, Vec<(i32, Result<Option<CommittedOffset>, Res
 
 impl Shard {
     /// Handles `OffsetCommit`. Returns the fenced offsets at once, and responds once the others are stored.
-    pub fn commit(&mut self, group: &StrBytes, commit: Commit, answer: Responder<()>) -> FencedOffsets {
+    pub fn commit(&mut self, group: &StrBytes, commit: Commit, responder: Responder<()>) -> FencedOffsets {
         let fenced = match self.prepare_commit(group, commit, false) {
             Err(error) => {
-                let _ = answer.send(Err(error));
+                let _ = responder.send(Err(error));
                 FencedOffsets::new()
             }
             Ok((changes, fenced)) => {
-                self.change_offsets(group, changes, answer);
+                self.change_offsets(group, changes, responder);
                 fenced
             }
         };
@@ -166,18 +166,19 @@ impl Shard {
         &mut self,
         group: &StrBytes,
         changes: Vec<OffsetChange>,
-        answer: Responder<()>,
+        responder: Responder<()>,
     ) {
         if changes.is_empty() {
-            let _ = answer.send(Ok(()));
+            let _ = responder.send(Ok(()));
             return;
         }
         match records_of(group, &changes, self.offset_format) {
             Ok(records) => {
-                self.queue.push(records, OnStored::Offsets { group: group.clone(), changes, reply: answer });
+                self.queue
+                    .push(records, OnStored::Offsets { group: group.clone(), changes, reply: responder });
             }
             Err(error) => {
-                let _ = answer.send(Err(error));
+                let _ = responder.send(Err(error));
             }
         }
     }
@@ -246,9 +247,9 @@ impl Shard {
     }
 
     /// Handles `DeleteGroups` for one group: the group and its offsets are gone once the tombstones are stored.
-    pub fn delete_group(&mut self, group: &StrBytes, answer: Responder<()>) {
+    pub fn delete_group(&mut self, group: &StrBytes, responder: Responder<()>) {
         let Some(entry) = self.groups.get_mut(group) else {
-            let _ = answer.send(Err(ResponseError::GroupIdNotFound));
+            let _ = responder.send(Err(ResponseError::GroupIdNotFound));
             return;
         };
         let begun = if entry.has_members() {
@@ -260,13 +261,13 @@ impl Shard {
             entry.group.begin_delete()
         };
         if let Err(error) = begun {
-            let _ = answer.send(Err(error));
+            let _ = responder.send(Err(error));
             return;
         }
         let mut partitions: BTreeSet<TopicPartition> = entry.offsets.partitions().collect();
         partitions.extend(self.queue.partitions_of(group));
         partitions.extend(self.unstable(group));
-        self.store_deletion(group, partitions, answer);
+        self.store_deletion(group, partitions, responder);
     }
 
     /// Stores the tombstones of a group whose deletion has begun, and of its offsets for these partitions.
@@ -274,7 +275,7 @@ impl Shard {
         &mut self,
         group: &StrBytes,
         partitions: impl IntoIterator<Item = TopicPartition>,
-        answer: Responder<()>,
+        responder: Responder<()>,
     ) {
         let keys = partitions
             .into_iter()
@@ -282,14 +283,14 @@ impl Shard {
             .chain([Key::Group { group: group.clone() }]);
         match keys.map(|key| Ok((key.encode()?, None))).collect::<Result<Vec<_>, RecordError>>() {
             Ok(records) => {
-                self.queue.push(records, OnStored::DeleteGroup { group: group.clone(), reply: answer });
+                self.queue.push(records, OnStored::DeleteGroup { group: group.clone(), reply: responder });
             }
             Err(error) => {
                 tracing::error!(%group, %error, "the group cannot be deleted");
                 if let Some(entry) = self.groups.get_mut(group) {
                     entry.group.abort_delete();
                 }
-                let _ = answer.send(Err(ResponseError::UnknownServerError));
+                let _ = responder.send(Err(ResponseError::UnknownServerError));
             }
         }
     }

@@ -85,11 +85,14 @@ impl<C: Cluster> Shard<C> {
     }
 
     /// Polls the ledger after each change, until the closure returns a result.
-    pub async fn until<T>(&self, mut ask: impl FnMut(&mut Ledger) -> Option<T>) -> Result<T, ResponseError> {
+    pub async fn until<T>(
+        &self,
+        mut access: impl FnMut(&mut Ledger) -> Option<T>,
+    ) -> Result<T, ResponseError> {
         loop {
             let progressed = self.progressed.notified();
-            match self.with(&mut ask) {
-                Ok(Some(answer)) => return Ok(answer),
+            match self.with(&mut access) {
+                Ok(Some(value)) => return Ok(value),
                 Ok(None) | Err(ResponseError::CoordinatorLoadInProgress) => {}
                 Err(error) => return Err(error),
             }
@@ -97,8 +100,8 @@ impl<C: Cluster> Shard<C> {
         }
     }
 
-    fn with<T>(&self, ask: impl FnOnce(&mut Ledger) -> T) -> Result<T, ResponseError> {
-        self.ledger.lock().as_mut().map(ask).map_err(|error| *error)
+    fn with<T>(&self, access: impl FnOnce(&mut Ledger) -> T) -> Result<T, ResponseError> {
+        self.ledger.lock().as_mut().map(access).map_err(|error| *error)
     }
 
     /// Waits until a change is stored.
@@ -125,11 +128,11 @@ impl<C: Cluster> Shard<C> {
                 Err(Rejection::Error(error)) => {
                     Some(Some((Err(error), ledger.note_change(LEADERSHIP_PROBE_ID, now_ms()))))
                 }
-                Ok(answer) => Some(Some((Ok(answer), ledger.note_change(id, now_ms())))),
+                Ok(value) => Some(Some((Ok(value), ledger.note_change(id, now_ms())))),
             };
-            if let Some((answer, ticket)) = self.until(attempt).await? {
+            if let Some((value, ticket)) = self.until(attempt).await? {
                 self.stored(ticket).await?;
-                return answer;
+                return value;
             }
             unused = Some(self.cluster.unused_producer_id().await?);
         }

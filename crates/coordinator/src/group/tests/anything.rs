@@ -36,7 +36,7 @@ proptest! {
     fn whatever_happens_the_group_stays_sound(steps in proptest::collection::vec(step(), 1..80)) {
         let mut script = Script::new(3_000, 5);
         let mut known_ids = std::collections::BTreeSet::new();
-        let mut answered = std::collections::BTreeSet::new();
+        let mut completed = std::collections::BTreeSet::new();
         for step in steps {
             let impossible = match step.as_str() {
                 "stored" | "failed" => script.appends.is_empty(),
@@ -53,19 +53,19 @@ proptest! {
             script.execute(&step);
             if step == "failover" {
                 // Clients that waited at the old node get their responses from its shard.
-                answered.extend(1..=script.tickets);
+                completed.extend(1..=script.tickets);
             } else {
                 prop_assert!(script.group.generation() >= before, "generations only grow: {step}");
             }
             for line in script.transcript.lines().filter_map(|l| l.strip_prefix("-> #")) {
                 let ticket: u64 = line.split(' ').next().unwrap().parse().unwrap();
-                prop_assert!(answered.insert(ticket), "#{ticket} is answered twice");
+                prop_assert!(completed.insert(ticket), "#{ticket} is answered twice");
             }
             let members = script.group.members();
             let parked = members.iter().flat_map(|m| [m.awaiting_join, m.awaiting_sync]).flatten();
             let parked: std::collections::BTreeSet<u64> = parked.map(|t| t.0).collect();
             let open: std::collections::BTreeSet<u64> =
-                (1..=script.tickets).filter(|t| !answered.contains(t)).collect();
+                (1..=script.tickets).filter(|t| !completed.contains(t)).collect();
             prop_assert_eq!(parked, open, "every request waits or is answered, after {}", step);
             prop_assert_eq!(members.is_empty(), members.leader().is_none());
             prop_assert_eq!(members.bytes(), members.iter().map(Member::bytes).sum::<usize>());

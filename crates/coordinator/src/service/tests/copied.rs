@@ -14,7 +14,7 @@ async fn a_copied_offset_has_no_leader_epoch_and_a_late_copy_does_not_undo_the_l
     {
         assert_eq!(copy(&c, offset, is_last).await, Ok(()));
         let request = OffsetFetchRequest::default().with_group_id(group("g")).with_topics(None);
-        let response = c.answer(5, request).await;
+        let response = c.call(5, request).await;
         let found = &response.topics[0].partitions[0];
         assert_eq!((found.committed_offset, found.committed_leader_epoch), (expected, -1));
     }
@@ -29,7 +29,7 @@ async fn a_group_with_a_member_gets_no_copy() {
 }
 
 #[tokio::test]
-async fn the_next_coordinator_tells_copies_from_a_groups_own_offsets() {
+async fn the_next_coordinator_distinguishes_copies_from_a_groups_own_offsets() {
     let log = Arc::default();
     let nodes = [1, 0, 0].map(|term| Node::leading(&log, term));
     let [first, second, third] = nodes.each_ref().map(coordinator);

@@ -35,7 +35,7 @@ async fn offsets_go_with_their_topic() {
     c.forget_deleted_topics().await.unwrap();
     until(|| last_record(&node) == (offset_of(0), false)).await;
     let is_gone = async {
-        while !c.answer(5, ListGroupsRequest::default()).await.groups.is_empty() {
+        while !c.call(5, ListGroupsRequest::default()).await.groups.is_empty() {
             tokio::task::yield_now().await;
         }
     };
@@ -64,10 +64,10 @@ async fn a_later_topic_of_the_name_begins_without_offsets_before_the_old_ones_ar
     assert_eq!(commit_simple(&c, 8, 1, 100).await, 0);
     node.replace_topic(2);
     assert_eq!(committed(&c).await, []);
-    let asked = OffsetFetchRequestTopic::default().with_name(topic("t")).with_partition_indexes(vec![0]);
-    let request = OffsetFetchRequest::default().with_group_id(group("g")).with_topics(Some(vec![asked]));
-    let answer = c.answer(5, request).await;
-    assert_eq!(answer.topics[0].partitions[0].committed_offset, -1);
+    let requested = OffsetFetchRequestTopic::default().with_name(topic("t")).with_partition_indexes(vec![0]);
+    let request = OffsetFetchRequest::default().with_group_id(group("g")).with_topics(Some(vec![requested]));
+    let response = c.call(5, request).await;
+    assert_eq!(response.topics[0].partitions[0].committed_offset, -1);
     assert_eq!(c.report_one("g").await.unwrap().unwrap().offsets, []);
 
     assert_eq!(commit_simple(&c, 8, 0, 7).await, 0);
@@ -103,7 +103,7 @@ async fn a_node_that_is_behind_forgets_nothing_that_is_newer_than_what_it_knows(
     new.is_cut_off.store(true, Ordering::SeqCst);
     new.set_term(2);
     let request = OffsetFetchRequest::default().with_group_id(group("g")).with_topics(None);
-    let rejected = b.answer(5, request).await;
+    let rejected = b.call(5, request).await;
     assert_eq!(rejected.error_code, ResponseError::CoordinatorNotAvailable.code(), "the client asks again");
     new.is_cut_off.store(false, Ordering::SeqCst);
     assert_eq!(committed(&b).await, [(0, 42)]);
@@ -148,22 +148,22 @@ async fn groups_are_listed_described_and_deleted() {
     let (node, c) = single_node();
     let (joined, _) = one_member(&c).await;
     let other = commit(-1, &StrBytes::new(), 0, 1).with_group_id(group("simple"));
-    c.answer(8, other).await;
+    c.call(8, other).await;
 
     for version in 0..=5 {
-        let listed = c.answer(5, ListGroupsRequest::default()).await;
+        let listed = c.call(5, ListGroupsRequest::default()).await;
         encodes(&listed, version);
         assert_eq!(listed.groups.len(), 2);
     }
-    let stable = c.answer(5, ListGroupsRequest::default().with_states_filter(vec![text("stable")])).await;
+    let stable = c.call(5, ListGroupsRequest::default().with_states_filter(vec![text("stable")])).await;
     assert_eq!((stable.groups.len(), stable.groups[0].group_id.as_str()), (1, "g"));
-    let none = c.answer(5, ListGroupsRequest::default().with_types_filter(vec![text("consumer")])).await;
+    let none = c.call(5, ListGroupsRequest::default().with_types_filter(vec![text("consumer")])).await;
     assert_eq!(none.groups.len(), 0);
 
     for version in 0..=6 {
         let request =
             DescribeGroupsRequest::default().with_groups(vec![group("g"), group("simple"), group("no")]);
-        let described = c.answer(version, request).await;
+        let described = c.call(version, request).await;
         encodes(&described, version);
         let states: Vec<_> = described.groups.iter().map(|g| g.group_state.as_str()).collect();
         assert_eq!(states, ["Stable", "Empty", "Dead"]);
@@ -179,7 +179,7 @@ async fn groups_are_listed_described_and_deleted() {
     let codes: Vec<_> = deleted.results.iter().map(|r| r.error_code).collect();
     assert_eq!(codes, [ResponseError::NonEmptyGroup.code(), 0, ResponseError::GroupIdNotFound.code()]);
     let after = coordinator(&Node::leading(&node.log, 2));
-    assert_eq!(after.answer(5, ListGroupsRequest::default()).await.groups.len(), 1, "a tombstone is stored");
+    assert_eq!(after.call(5, ListGroupsRequest::default()).await.groups.len(), 1, "a tombstone is stored");
 }
 
 #[tokio::test]
@@ -209,7 +209,7 @@ async fn deleting_a_group_deletes_the_offsets_that_are_still_being_stored() {
 }
 
 #[tokio::test]
-async fn a_deletion_that_was_not_answered_in_time_never_deletes_what_came_after_it() {
+async fn a_deletion_that_timed_out_never_deletes_what_came_after_it() {
     let node = Node::leading(&Arc::default(), 1);
     let config =
         CoordinatorConfig { append_timeout: Duration::from_millis(20), ..CoordinatorConfig::default() };

@@ -27,10 +27,10 @@ async fn it_reports_neither_offsets_nor_groups() {
     for name in ["g", "unknown"] {
         let (id, ids) = (|| group(name), || vec![group(name)]);
         let codes = [
-            c.answer(7, OffsetFetchRequest::default().with_group_id(id())).await.error_code,
-            c.answer(8, fetch_groups([name.to_owned()])).await.groups[0].error_code,
-            c.answer(5, DescribeGroupsRequest::default().with_groups(ids())).await.groups[0].error_code,
-            c.answer(0, ConsumerGroupDescribeRequest::default().with_group_ids(ids())).await.groups[0]
+            c.call(7, OffsetFetchRequest::default().with_group_id(id())).await.error_code,
+            c.call(8, fetch_groups([name.to_owned()])).await.groups[0].error_code,
+            c.call(5, DescribeGroupsRequest::default().with_groups(ids())).await.groups[0].error_code,
+            c.call(0, ConsumerGroupDescribeRequest::default().with_group_ids(ids())).await.groups[0]
                 .error_code,
             c.offset_delete(OffsetDeleteRequest::default().with_group_id(id())).await.error_code,
             code(c.delete_group_named(name.to_owned()).await),
@@ -38,7 +38,7 @@ async fn it_reports_neither_offsets_nor_groups() {
         ];
         assert_eq!(codes, [NOT_COORDINATOR; 7], "{name}");
     }
-    let listed = c.answer(5, ListGroupsRequest::default()).await;
+    let listed = c.call(5, ListGroupsRequest::default()).await;
     assert_eq!(listed.error_code, ResponseError::CoordinatorLoadInProgress.code());
 }
 
@@ -52,12 +52,12 @@ async fn it_neither_rejects_members_nor_returns_assignments() {
         ConsumerGroupHeartbeatRequest::default().with_group_id(group("other")).with_member_id(text("m"));
     let client = Client { id: "client", host: "/10.0.0.1", api_version: 1 };
     let codes = [
-        c.answer(4, heartbeat(&newer)).await.error_code,
-        c.answer(4, heartbeat(&joined).with_generation_id(2)).await.error_code,
-        c.answer(8, commit(2, &joined.member_id, 0, 1)).await.topics[0].partitions[0].error_code,
+        c.call(4, heartbeat(&newer)).await.error_code,
+        c.call(4, heartbeat(&joined).with_generation_id(2)).await.error_code,
+        c.call(8, commit(2, &joined.member_id, 0, 1)).await.topics[0].partitions[0].error_code,
         join_as(&c, 5, &newer.member_id).await.error_code,
-        c.answer(3, sync(&joined, "")).await.error_code,
-        c.answer(2, leave).await.error_code,
+        c.call(3, sync(&joined, "")).await.error_code,
+        c.call(2, leave).await.error_code,
         c.consumer_heartbeat(client, consumer.with_member_epoch(3), Arc::new(|_| true)).await.error_code,
     ];
     assert_eq!(codes, [NOT_COORDINATOR; 7]);
@@ -68,10 +68,10 @@ async fn heartbeats_and_commits_are_not_confirmed_and_reads_once_per_partition()
     let (node, c) = single_node();
     let (joined, _) = one_member(&c).await;
     node.confirmations.store(0, Ordering::SeqCst);
-    assert_eq!(c.answer(4, heartbeat(&joined)).await.error_code, 0);
-    assert_eq!(c.answer(8, commit(1, &joined.member_id, 0, 1)).await.topics[0].partitions[0].error_code, 0);
+    assert_eq!(c.call(4, heartbeat(&joined)).await.error_code, 0);
+    assert_eq!(c.call(8, commit(1, &joined.member_id, 0, 1)).await.topics[0].partitions[0].error_code, 0);
     assert_eq!(node.confirmations.load(Ordering::SeqCst), 0);
-    let fetched = c.answer(8, fetch_groups((0..100).map(|n| n.to_string()))).await;
+    let fetched = c.call(8, fetch_groups((0..100).map(|n| n.to_string()))).await;
     assert!(fetched.groups.iter().all(|group| group.error_code == 0));
     assert_eq!(node.confirmations.load(Ordering::SeqCst), u64::from(PARTITIONS));
 }
@@ -102,8 +102,8 @@ async fn a_leader_with_stale_metadata_reports_no_offsets() {
     assert_eq!(commit_simple(&c, 8, 0, 42).await, 0);
     node.is_cut_off.store(true, Ordering::SeqCst);
     let codes = [
-        c.answer(7, OffsetFetchRequest::default().with_group_id(group("g"))).await.error_code,
-        c.answer(8, fetch_groups(["g".to_owned()])).await.groups[0].error_code,
+        c.call(7, OffsetFetchRequest::default().with_group_id(group("g"))).await.error_code,
+        c.call(8, fetch_groups(["g".to_owned()])).await.groups[0].error_code,
     ];
     assert_eq!(codes, [ResponseError::CoordinatorNotAvailable.code(); 2]);
 }

@@ -20,13 +20,13 @@ async fn an_unused_group_expires_with_its_offsets() {
     until(|| node.log.records.lock().last().is_some_and(|(_, (_, value))| value.is_none())).await;
     until_gone(&c).await;
     let after = coordinator(&Node::leading(&node.log, 2));
-    assert_eq!(after.answer(5, ListGroupsRequest::default()).await.groups.len(), 0);
+    assert_eq!(after.call(5, ListGroupsRequest::default()).await.groups.len(), 0);
     assert_eq!(committed(&after).await, []);
 }
 
 async fn until_gone(c: &Coordinator<Node>) {
     let gone = async {
-        while !c.answer(5, ListGroupsRequest::default()).await.groups.is_empty() {
+        while !c.call(5, ListGroupsRequest::default()).await.groups.is_empty() {
             tokio::task::yield_now().await;
         }
     };
@@ -38,13 +38,13 @@ async fn what_is_in_use_stays() {
     let node = Node::leading(&Arc::default(), 1);
     let c = forgetful(&node, Duration::ZERO);
     let (joined, _) = one_member(&c).await;
-    c.answer(8, commit(1, &joined.member_id, 0, 42)).await;
+    c.call(8, commit(1, &joined.member_id, 0, 42)).await;
     let mut other = commit(1, &joined.member_id, 0, 7);
     other.topics[0].name = topic("u");
-    c.answer(8, other).await;
+    c.call(8, other).await;
     // No member is subscribed to the other topic: once that offset is gone, the one that is in use was looked
     // at too.
     until(|| node.log.records.lock().last().is_some_and(|(_, (_, value))| value.is_none())).await;
     assert_eq!(committed(&c).await, [(0, 42)]);
-    assert_eq!(c.answer(4, heartbeat(&joined)).await.error_code, 0);
+    assert_eq!(c.call(4, heartbeat(&joined)).await.error_code, 0);
 }

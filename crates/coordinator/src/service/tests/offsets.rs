@@ -19,7 +19,7 @@ async fn a_simple_consumer_commits_without_a_group_and_null_topics_fetch_everyth
     ]));
     for version in 8..=9 {
         let request = OffsetFetchRequest::default().with_groups(vec![all.clone(), some.clone()]);
-        let response = c.answer(version, request).await;
+        let response = c.call(version, request).await;
         encodes(&response, version);
         assert_eq!(response.groups[0].topics[0].partitions.len(), 8);
         assert_eq!(response.groups[1].topics[0].partitions[0].committed_offset, -1);
@@ -32,7 +32,7 @@ async fn a_commit_by_id_is_not_stored_for_another_topic_of_that_name() {
     assert_eq!(commit_simple(&c, 9, 0, 5).await, 0);
     let mut request = commit(-1, &StrBytes::new(), 0, 6);
     request.topics[0].topic_id = uuid::Uuid::max();
-    let response = c.answer(10, request).await;
+    let response = c.call(10, request).await;
     assert_eq!(response.topics[0].partitions[0].error_code, ResponseError::UnknownTopicOrPartition.code());
     assert_eq!(committed(&c).await, [(0, 5)]);
 }
@@ -47,7 +47,7 @@ async fn what_cannot_be_committed_is_rejected_partition_by_partition() {
         .with_committed_metadata(Some(text(&"x".repeat(4097))));
     let unknown = request.topics[0].partitions[0].clone().with_partition_index(TOPIC_PARTITIONS);
     request.topics[0].partitions.extend([long, unknown]);
-    let response = c.answer(8, request).await;
+    let response = c.call(8, request).await;
     let codes: Vec<_> = response.topics[0].partitions.iter().map(|p| p.error_code).collect();
     let expected =
         [0, ResponseError::OffsetMetadataTooLarge.code(), ResponseError::UnknownTopicOrPartition.code()];
@@ -63,21 +63,21 @@ async fn what_cannot_be_committed_is_rejected_partition_by_partition() {
 async fn commits_of_members_are_fenced_by_generation() {
     let (_, c) = single_node();
     let commit_at = async |version: i16, generation: i32, member: &StrBytes| {
-        let response = c.answer(version, commit(generation, member, 0, 1)).await;
+        let response = c.call(version, commit(generation, member, 0, 1)).await;
         response.topics[0].partitions[0].error_code
     };
-    let nobody = text("nobody");
-    assert_eq!(commit_at(8, 3, &nobody).await, ResponseError::IllegalGeneration.code());
-    assert_eq!(commit_at(9, 3, &nobody).await, ResponseError::GroupIdNotFound.code());
+    let unknown = text("nobody");
+    assert_eq!(commit_at(8, 3, &unknown).await, ResponseError::IllegalGeneration.code());
+    assert_eq!(commit_at(9, 3, &unknown).await, ResponseError::GroupIdNotFound.code());
     let (joined, _) = one_member(&c).await;
-    assert_eq!(commit_at(8, 1, &nobody).await, ResponseError::UnknownMemberId.code());
+    assert_eq!(commit_at(8, 1, &unknown).await, ResponseError::UnknownMemberId.code());
     assert_eq!(commit_at(8, 0, &joined.member_id).await, ResponseError::IllegalGeneration.code());
     assert_eq!(commit_at(8, -1, &StrBytes::new()).await, ResponseError::UnknownMemberId.code());
     assert_eq!(commit_at(8, 1, &joined.member_id).await, 0);
 }
 
 #[tokio::test]
-async fn a_commit_is_answered_and_seen_only_when_it_is_stored() {
+async fn a_commit_is_acknowledged_and_visible_only_when_it_is_stored() {
     let (node, c) = single_node();
     assert_eq!(commit_simple(&c, 8, 0, 1).await, 0);
     node.appends.forget_permits(usize::MAX);
@@ -138,7 +138,7 @@ async fn offsets_of_subscribed_topics_stay_and_others_can_be_deleted() {
     for name in ["t", "u"] {
         let mut request = commit(1, &joined.member_id, 0, 5);
         request.topics[0].name = topic(name);
-        c.answer(8, request).await;
+        c.call(8, request).await;
     }
     let delete = |name: &str| {
         OffsetDeleteRequestTopic::default()
@@ -202,7 +202,7 @@ const TOO_LARGE: i16 = ResponseError::InvalidCommitOffsetSize.code();
 
 async fn commit_for(c: &Coordinator<Node>, id: &str, partition: i32) -> i16 {
     let request = commit(-1, &StrBytes::new(), partition, 1).with_group_id(group(id));
-    c.answer(8, request).await.topics[0].partitions[0].error_code
+    c.call(8, request).await.topics[0].partitions[0].error_code
 }
 
 #[tokio::test]
@@ -223,12 +223,12 @@ async fn new_offsets_are_rejected_when_their_memory_is_full_and_existing_ones_go
     assert!(accepted > 20 && c.offsets_rejected_ago().is_some(), "{accepted}");
     assert_eq!(commit_for(&c, "g0", 0).await, 0, "an existing offset moves");
     let (joined, _) = one_member(&c).await;
-    let of_member = c.answer(8, commit(joined.generation_id, &joined.member_id, 0, 1)).await;
+    let of_member = c.call(8, commit(joined.generation_id, &joined.member_id, 0, 1)).await;
     assert_eq!(of_member.topics[0].partitions[0].error_code, 0, "a group with members has the reserve");
     assert_eq!(c.set_offsets("restored".into(), vec![("t".into(), 0, 5, String::new())]).await, Ok(()));
 
     let next = Coordinator::new(Node::leading(&log, 2), config);
-    next.answer(0, kafka_protocol::messages::ListGroupsRequest::default()).await;
+    next.call(0, kafka_protocol::messages::ListGroupsRequest::default()).await;
     assert_eq!(commit_for(&next, "new", 0).await, TOO_LARGE, "what was loaded counts");
     for number in 0..5 {
         next.delete_group_named(format!("g{number}")).await.unwrap();
@@ -242,13 +242,13 @@ async fn a_partition_that_is_named_twice_is_stored_and_fetched_once() {
     let mut request = commit(-1, &StrBytes::new(), 0, 1);
     let again = request.topics[0].partitions[0].clone().with_committed_offset(2);
     request.topics[0].partitions.push(again);
-    assert_eq!(c.answer(8, request).await.topics[0].partitions.len(), 2);
+    assert_eq!(c.call(8, request).await.topics[0].partitions.len(), 2);
     assert_eq!((committed(&c).await, node.log.records.lock().len()), (vec![(0, 2)], 1));
 
-    let asked = kafka_protocol::messages::offset_fetch_request::OffsetFetchRequestTopic::default();
-    let topics = vec![asked.with_name(topic("t")).with_partition_indexes(vec![0, 0, 1])];
+    let requested = kafka_protocol::messages::offset_fetch_request::OffsetFetchRequestTopic::default();
+    let topics = vec![requested.with_name(topic("t")).with_partition_indexes(vec![0, 0, 1])];
     let fetched =
-        c.answer(7, OffsetFetchRequest::default().with_group_id(group("g")).with_topics(Some(topics))).await;
+        c.call(7, OffsetFetchRequest::default().with_group_id(group("g")).with_topics(Some(topics))).await;
     assert_eq!(fetched.topics[0].partitions.len(), 2);
 }
 

@@ -58,7 +58,7 @@ fn start(log: &Arc<Log>, leaders: &Arc<Leaders>) -> Arc<Coordinator<Node>> {
 
 async fn beat(c: &Coordinator<Node>, epoch: i32) -> ShareGroupHeartbeatResponse {
     let request = ShareGroupHeartbeatRequest::default().with_group_id(group("g")).with_member_id(text("m"));
-    c.answer(1, request.with_member_epoch(epoch).with_subscribed_topic_names(Some(vec![topic("t")]))).await
+    c.call(1, request.with_member_epoch(epoch).with_subscribed_topic_names(Some(vec![topic("t")]))).await
 }
 
 /// Rejoins until the member has this many partitions.
@@ -128,7 +128,7 @@ async fn a_deposed_coordinator_changes_no_partition() {
 #[tokio::test]
 async fn an_id_belongs_to_one_kind_of_group() {
     let (c, not_found) = (start(&Arc::default(), &Arc::default()), ResponseError::GroupIdNotFound.code());
-    let commit = async || c.answer(9, commit(-1, &text(""), 0, 1)).await.topics[0].partitions[0].error_code;
+    let commit = async || c.call(9, commit(-1, &text(""), 0, 1)).await.topics[0].partitions[0].error_code;
     assert_eq!((commit().await, beat(&c, 0).await.error_code), (0, not_found));
     c.delete_group_named("g".into()).await.unwrap();
     assert_eq!((beat(&c, 0).await.error_code, commit().await), (0, not_found));

@@ -32,7 +32,7 @@ async fn a_commit_is_acknowledged_only_for_the_partitions_that_are_stored() {
     c.set_live_offsets("g".into(), vec![offset]).await.unwrap();
     let mut request = commit(epoch, &text("x"), 0, 90);
     request.topics.extend(commit(epoch, &text("x"), 1, 70).topics);
-    let response = c.answer(9, request).await;
+    let response = c.call(9, request).await;
     let codes: Vec<_> = response.topics.iter().map(|topic| topic.partitions[0].error_code).collect();
     assert_eq!(codes, [ResponseError::UnknownMemberId.code(), 0]);
     assert_eq!(committed(&c).await, [(0, 10), (1, 70)]);

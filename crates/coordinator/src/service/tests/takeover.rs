@@ -8,18 +8,18 @@ async fn another_node_takes_over_groups_and_offsets() {
     let (old, new) = (Node::leading(&log, 1), Node::leading(&log, 0));
     let (a, b) = (coordinator(&old), coordinator(&new));
     let (joined, _) = one_member(&a).await;
-    assert_eq!(a.answer(8, commit(1, &joined.member_id, 0, 42)).await.topics.len(), 1);
+    assert_eq!(a.call(8, commit(1, &joined.member_id, 0, 42)).await.topics.len(), 1);
     let not_coordinator = ResponseError::NotCoordinator.code();
-    assert_eq!(b.answer(4, heartbeat(&joined)).await.error_code, not_coordinator);
+    assert_eq!(b.call(4, heartbeat(&joined)).await.error_code, not_coordinator);
 
     old.set_term(0);
     new.set_term(2);
-    assert_eq!(a.answer(4, heartbeat(&joined)).await.error_code, not_coordinator);
+    assert_eq!(a.call(4, heartbeat(&joined)).await.error_code, not_coordinator);
     assert_eq!(commit_simple(&a, 8, 0, 1).await, not_coordinator);
-    assert_eq!(b.answer(4, heartbeat(&joined)).await.error_code, 0);
+    assert_eq!(b.call(4, heartbeat(&joined)).await.error_code, 0);
     assert_eq!(committed(&b).await, [(0, 42)]);
-    assert_eq!(&b.answer(3, sync(&joined, "")).await.assignment[..], b"p0");
-    let described = b.answer(5, DescribeGroupsRequest::default().with_groups(vec![group("g")])).await;
+    assert_eq!(&b.call(3, sync(&joined, "")).await.assignment[..], b"p0");
+    let described = b.call(5, DescribeGroupsRequest::default().with_groups(vec![group("g")])).await;
     assert_eq!(described.groups[0].group_state.as_str(), "Stable");
     assert_eq!(described.groups[0].members[0].client_host.as_str(), "/10.0.0.1");
 }
@@ -47,7 +47,7 @@ async fn waiting_requests_fail_when_leadership_is_lost() {
         tokio::spawn(async move { join_as(&c, 3, &StrBytes::new()).await })
     };
     let described = || DescribeGroupsRequest::default().with_groups(vec![group("g")]);
-    while c.answer(5, described()).await.groups[0].members.len() < 2 {
+    while c.call(5, described()).await.groups[0].members.len() < 2 {
         tokio::task::yield_now().await;
     }
     node.set_term(0);
@@ -69,7 +69,7 @@ async fn waiting_requests_fail_even_if_the_coordinator_is_not_notified() {
     let joined = join_as(&c, 3, &StrBytes::new()).await;
     let syncing = {
         let (c, request) = (c.clone(), sync(&joined, "p0"));
-        started(async move { c.answer(3, request).await }).await
+        started(async move { c.call(3, request).await }).await
     };
     node.set_term(7);
     // The member's session of 10 s would also reveal it; the leadership check does so earlier.
@@ -87,7 +87,7 @@ async fn while_a_partition_loads_requests_get_a_retriable_error() {
     assert_eq!(commit_simple(&c, 8, 0, 1).await, loading);
     assert_eq!(join_as(&c, 3, &StrBytes::new()).await.error_code, loading);
     let request = HeartbeatRequest::default().with_group_id(group("g")).with_member_id(text("m"));
-    assert_eq!(c.answer(4, request).await.error_code, 0, "the member may be there");
+    assert_eq!(c.call(4, request).await.error_code, 0, "the member may be there");
     node.replays.add_permits(10);
     let loaded = async {
         while commit_simple(&c, 8, 0, 1).await == loading {
@@ -109,13 +109,13 @@ async fn a_new_coordinator_reads_little_however_much_was_committed() {
     let (joined, _) = one_member(&c).await;
     for offset in 0..500 {
         let request = commit(1, &joined.member_id, 0, offset);
-        assert_eq!(c.answer(8, request).await.topics[0].partitions[0].error_code, 0);
+        assert_eq!(c.call(8, request).await.topics[0].partitions[0].error_code, 0);
     }
     let partition = c.partition_for("g").unwrap();
     until(|| node.log.starts.lock().get(&partition).is_some_and(|start| *start > 450)).await;
     let after = coordinator(&Node::leading(&node.log, 2));
     assert_eq!(committed(&after).await, [(0, 499)]);
-    assert_eq!(after.answer(4, heartbeat(&joined)).await.error_code, 0, "the group is there, too");
+    assert_eq!(after.call(4, heartbeat(&joined)).await.error_code, 0, "the group is there, too");
 }
 
 /// Consumers commit through whichever node leads while leadership moves back and forth.

@@ -37,7 +37,7 @@ impl Shard {
         &mut self,
         group: &StrBytes,
         heartbeat: Heartbeat,
-        answer: Responder<HeartbeatOutcome>,
+        responder: Responder<HeartbeatOutcome>,
     ) {
         let (epoch, has_fields) = (heartbeat.epoch, heartbeat.has_optional_fields());
         let entry = self.groups.get(group);
@@ -58,10 +58,10 @@ impl Shard {
                 if has_fields || epoch < 0 || reply.epoch != epoch || reply.assignment.is_some() =>
             {
                 let bytes = reply.assignment.as_deref().map_or(0, size_of_val);
-                self.respond_when_stored(group, bytes, answer, outcome);
+                self.respond_when_stored(group, bytes, responder, outcome);
             }
             _ => {
-                let _ = answer.send(Ok(outcome));
+                let _ = responder.send(Ok(outcome));
                 self.store_changes(group);
             }
         }
@@ -150,24 +150,34 @@ impl Shard {
         entry.consumer.is_some()
     }
 
-    pub(super) fn join_consumer_group(&mut self, group: &StrBytes, join: Join, answer: Responder<JoinReply>) {
+    pub(super) fn join_consumer_group(
+        &mut self,
+        group: &StrBytes,
+        join: Join,
+        responder: Responder<JoinReply>,
+    ) {
         if self.is_congested() {
-            let _ = answer.send(Err(ResponseError::CoordinatorNotAvailable));
+            let _ = responder.send(Err(ResponseError::CoordinatorNotAvailable));
             return;
         }
         match self.with_consumer(group, |consumer, env, admits| consumer.classic_join(join, env, admits)) {
-            Some(Ok(joined)) => self.respond_when_stored(group, 0, answer, Ok(joined)),
-            rejected => drop(answer.send(rejected.ok_or(ResponseError::UnknownMemberId))),
+            Some(Ok(joined)) => self.respond_when_stored(group, 0, responder, Ok(joined)),
+            rejected => drop(responder.send(rejected.ok_or(ResponseError::UnknownMemberId))),
         }
     }
 
-    pub(super) fn sync_consumer_group(&mut self, group: &StrBytes, sync: &Sync, answer: Responder<Synced>) {
+    pub(super) fn sync_consumer_group(
+        &mut self,
+        group: &StrBytes,
+        sync: &Sync,
+        responder: Responder<Synced>,
+    ) {
         match self.with_consumer(group, |consumer, env, _| consumer.classic_sync(sync, env)) {
             Some(Ok(synced)) => {
-                self.respond_when_stored(group, synced.assignment.len(), answer, synced);
+                self.respond_when_stored(group, synced.assignment.len(), responder, synced);
             }
             rejected => {
-                let _ = answer.send(rejected.unwrap_or(Err(ResponseError::UnknownMemberId)));
+                let _ = responder.send(rejected.unwrap_or(Err(ResponseError::UnknownMemberId)));
                 self.reschedule(group);
             }
         }
@@ -190,11 +200,11 @@ impl Shard {
         &mut self,
         group: &StrBytes,
         bytes: usize,
-        answer: Responder<T>,
+        responder: Responder<T>,
         response: T,
     ) {
         let waiter: Option<Waiter> =
-            Some(Box::new(move |stored| drop(answer.send(stored.map(|()| response)))));
+            Some(Box::new(move |stored| drop(responder.send(stored.map(|()| response)))));
         self.queue.push_waiting(bytes, OnStored::Consumer { group: group.clone(), waiter });
         self.reschedule(group);
     }

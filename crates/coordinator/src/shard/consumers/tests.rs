@@ -355,7 +355,7 @@ impl Run {
         let (group, ticket, client) = (text("g"), Ticket(self.counter), &mut self.clients[index]);
         match (&client.next, client.kind) {
             (Next::Heartbeat, Kind::Consumer) => {
-                let (all, (answer, response)) = (client.sends_all_fields, oneshot::channel());
+                let (all, (responder, response)) = (client.sends_all_fields, oneshot::channel());
                 let heartbeat = Heartbeat {
                     member_id: client.id.clone(),
                     epoch: client.epoch,
@@ -365,7 +365,7 @@ impl Run {
                     ..Heartbeat::default()
                 };
                 client.next = Next::AwaitHeartbeat(response);
-                self.shard.consumer_heartbeat(&group, heartbeat, answer);
+                self.shard.consumer_heartbeat(&group, heartbeat, responder);
             }
             (Next::Heartbeat, _) => return self.shard.heartbeat(&group, &client.id, None, client.epoch),
             (Next::Sync(joined), _) => {
@@ -387,9 +387,9 @@ impl Run {
                     protocol_name: None,
                     assignments: members.iter().enumerate().map(share).collect(),
                 };
-                let (answer, response) = oneshot::channel();
+                let (responder, response) = oneshot::channel();
                 client.next = Next::AwaitSync(response);
-                self.shard.sync(&group, sync, answer);
+                self.shard.sync(&group, sync, responder);
             }
             _ => {
                 if client.kind == Kind::Eager {
@@ -412,9 +412,9 @@ impl Run {
                     requires_known_id: true,
                     can_skip_assignment: true,
                 };
-                let (answer, response) = oneshot::channel();
+                let (responder, response) = oneshot::channel();
                 client.next = Next::AwaitJoin(response);
-                self.shard.join(&group, join, answer);
+                self.shard.join(&group, join, responder);
             }
         }
         Ok(())

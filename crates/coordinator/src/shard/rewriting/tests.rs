@@ -141,10 +141,10 @@ impl Logged {
     }
 
     fn act(&mut self, action: &Action) {
-        let nobody = oneshot::channel().0;
+        let no_receiver = oneshot::channel().0;
         match *action {
             Action::Commit { group, partition, offset } => {
-                self.shard.commit(&name(group), commit(partition, offset), nobody);
+                self.shard.commit(&name(group), commit(partition, offset), no_receiver);
             }
             Action::Pend { producer: id, group, offset } => {
                 self.shard.commit_pending(
@@ -152,7 +152,7 @@ impl Logged {
                     commit(0, offset),
                     ProducerEpoch { id, epoch: 0 },
                     1,
-                    nobody,
+                    no_receiver,
                 );
             }
             Action::End { producer: id, commits } => {
@@ -163,10 +163,10 @@ impl Logged {
                     coordinator_epoch: 0,
                     serial: 1,
                 };
-                self.shard.append_marker(NewMarker::Decided { marker, epoch: 0 }, nobody);
+                self.shard.append_marker(NewMarker::Decided { marker, epoch: 0 }, no_receiver);
             }
             Action::ComeOrGo { group } => self.come_or_go(&name(group)),
-            Action::Delete { group } => self.shard.delete_group(&name(group), nobody),
+            Action::Delete { group } => self.shard.delete_group(&name(group), no_receiver),
             Action::Store => drop(self.store()),
             Action::Fail => {
                 if self.shard.next_batch().is_some() {

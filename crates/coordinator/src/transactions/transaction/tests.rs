@@ -72,7 +72,7 @@ fn a_producer_whose_epochs_are_used_up_gets_another_id() {
 
 proptest! {
     #[test]
-    fn whatever_is_asked_no_decision_is_lost_and_all_can_be_stored(
+    fn whatever_is_requested_no_decision_is_lost_and_all_can_be_stored(
         requests in proptest::collection::vec((0..6, 0..2_i16, any::<bool>(), any::<bool>()), 1..50),
     ) {
         let mut id = open();
