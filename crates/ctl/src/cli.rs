@@ -185,7 +185,7 @@ pub fn command() -> clap::Command {
 }
 
 /// Answers a shell that asks for candidates through the variable `COMPLETE`, and then ends the process.
-pub fn complete_if_asked() {
+pub fn complete_if_requested() {
     CompleteEnv::with_factory(|| completion::with_all_candidates(command())).complete();
 }
 
@@ -193,7 +193,7 @@ pub fn complete_if_asked() {
 /// code tells the kind of failure. `commit` is the one that the program was built from.
 pub fn run(arguments: Vec<OsString>, environment: Environment, commit: &str) -> ExitCode {
     match tokio::runtime::Builder::new_current_thread().enable_all().build() {
-        Ok(runtime) => runtime.block_on(answer(arguments, environment, commit)),
+        Ok(runtime) => runtime.block_on(parse_and_run(arguments, environment, commit)),
         Err(error) => {
             eprintln!("{CHRONIKCTL}: cannot start the async runtime: {error}");
             ExitCode::from(1)
@@ -201,7 +201,7 @@ pub fn run(arguments: Vec<OsString>, environment: Environment, commit: &str) -> 
     }
 }
 
-async fn answer(arguments: Vec<OsString>, environment: Environment, commit: &str) -> ExitCode {
+async fn parse_and_run(arguments: Vec<OsString>, environment: Environment, commit: &str) -> ExitCode {
     let matches = command().get_matches_from(topic::as_kafka_sets(arguments));
     let (output, nodes_are_named) = common_flags(&matches);
     let terminal = Terminal::of_process();
@@ -212,14 +212,14 @@ async fn answer(arguments: Vec<OsString>, environment: Environment, commit: &str
     if !has_structured_errors {
         report_conversions();
     }
-    let answer = match Cli::from_arg_matches(&matches) {
-        Ok(cli) => cli.answer(nodes_are_named, environment, &terminal, commit).await,
+    let result = match Cli::from_arg_matches(&matches) {
+        Ok(cli) => cli.execute(nodes_are_named, environment, &terminal, commit).await,
         Err(error) => error.exit(),
     };
-    if has_structured_errors && answer.is_ok() {
+    if has_structured_errors && result.is_ok() {
         report_conversions();
     }
-    deliver(CHRONIKCTL, answer, output, &terminal)
+    deliver(CHRONIKCTL, result, output, &terminal)
 }
 
 fn innermost(matches: &ArgMatches) -> &ArgMatches {
@@ -237,7 +237,7 @@ fn common_flags(matches: &ArgMatches) -> (Output, bool) {
 }
 
 impl Cli {
-    async fn answer(
+    async fn execute(
         self,
         nodes_are_named: bool,
         environment: Environment,
@@ -261,7 +261,7 @@ impl Cli {
         };
         let program = contexts::program(in_use.as_ref());
         let session = Session { program: &program, environment: &environment, console: terminal };
-        self.command.answer(&Call { session: &session, in_use: in_use.as_ref() }, commit).await
+        self.command.execute(&Call { session: &session, in_use: in_use.as_ref() }, commit).await
     }
 
     fn context_in_use(
@@ -281,7 +281,7 @@ impl Cli {
 }
 
 impl Command {
-    async fn answer(self, call: &Call<'_>, commit: &str) -> Result<Report, CommandError> {
+    async fn execute(self, call: &Call<'_>, commit: &str) -> Result<Report, CommandError> {
         match self {
             Self::Cluster(command) => command.run(call).await,
             Self::Health(args) => args.run(call).await,

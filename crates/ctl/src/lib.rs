@@ -10,5 +10,5 @@ mod support;
 #[cfg(test)]
 mod tests;
 
-pub use cli::{Cli, Command, command, complete_if_asked, run};
+pub use cli::{Cli, Command, command, complete_if_requested, run};
 pub use support::help::GLOBAL_FLAGS;

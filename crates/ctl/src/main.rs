@@ -3,11 +3,11 @@
 use std::process::ExitCode;
 
 use chronik_common::config::Environment;
-use chronik_ctl::{complete_if_asked, run};
+use chronik_ctl::{complete_if_requested, run};
 
 fn main() -> ExitCode {
     let environment = Environment::of_process();
     // If a shell is completing a line, this prints the candidates and ends the process.
-    complete_if_asked();
+    complete_if_requested();
     run(std::env::args_os().collect(), environment, "unknown")
 }

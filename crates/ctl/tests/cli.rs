@@ -24,7 +24,7 @@ fn text(bytes: &[u8]) -> &str {
 }
 
 #[test]
-fn help_tells_everything_that_is_needed() {
+fn help_shows_everything_that_is_needed() {
     let output = chronikctl(&["--help"], &[]);
     assert_eq!(output.status.code(), Some(0));
     insta::assert_snapshot!("help", text(&output.stdout));
@@ -157,7 +157,7 @@ fn a_missing_key_exits_with_4() {
 }
 
 #[test]
-fn nobody_there_exits_with_3() {
+fn an_unreachable_cluster_exits_with_3() {
     let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());
     drop(listener);
@@ -173,7 +173,7 @@ fn nobody_there_exits_with_3() {
 }
 
 #[test]
-fn errors_have_the_form_that_was_asked_for() {
+fn errors_have_the_requested_format() {
     for (format, name) in [("json", "error_json"), ("yaml", "error_yaml")] {
         let output = chronikctl(&["node", "list", "-o", format], &[]);
         assert_eq!(output.status.code(), Some(4));
@@ -183,7 +183,7 @@ fn errors_have_the_form_that_was_asked_for() {
 }
 
 #[test]
-fn nobody_is_there_to_confirm_exits_with_2_before_anything_is_sent() {
+fn a_confirmation_without_a_terminal_exits_with_2_before_anything_is_sent() {
     let key = [("CHRONIK_ADMIN_API_KEY", "correct-horse"), ("CHRONIK_ADMIN_URL", "http://127.0.0.1:1")];
     for arguments in [
         &["topic", "delete", "orders"][..],
@@ -261,7 +261,7 @@ fn assess_tries_each_broker_of_a_list() {
 
 /// Scripts have no terminal, so nobody is asked, and only the key is missing.
 #[test]
-fn force_needs_no_confirmation_where_nobody_is() {
+fn force_needs_no_confirmation_without_a_terminal() {
     let output = chronikctl(&["remove-node", "4", "--force"], &[]);
     assert_eq!(output.status.code(), Some(4));
     assert!(!text(&output.stderr).contains("Type its id"), "{}", text(&output.stderr));

@@ -18,24 +18,24 @@ struct FakeNode {
 }
 
 impl FakeNode {
-    fn responding(answers: &[(u16, &str)]) -> Self {
+    fn responding(responses: &[(u16, &str)]) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let url = format!("http://{}", listener.local_addr().unwrap());
         let requests = Arc::new(Mutex::new(Vec::new()));
         let seen = requests.clone();
-        let answers: Vec<_> = answers.iter().map(|&(status, body)| (status, body.to_owned())).collect();
+        let responses: Vec<_> = responses.iter().map(|&(status, body)| (status, body.to_owned())).collect();
         std::thread::spawn(move || {
             for stream in listener.incoming() {
                 let (stream, mut seen) = (stream.unwrap(), seen.lock().unwrap());
-                let (status, body) = answers.get(seen.len()).or(answers.last()).unwrap();
-                seen.push(answer(&stream, *status, body));
+                let (status, body) = responses.get(seen.len()).or(responses.last()).unwrap();
+                seen.push(respond(&stream, *status, body));
             }
         });
         Self { url, requests }
     }
 
     /// Runs `chronikctl` against this node.
-    fn ask(&self, arguments: &[&str]) -> Output {
+    fn run_ctl(&self, arguments: &[&str]) -> Output {
         Command::new(env!("CARGO_BIN_EXE_chronikctl"))
             .args(arguments)
             .env_clear()
@@ -52,7 +52,7 @@ impl FakeNode {
 }
 
 /// Reads a request and answers it: its first line and its body.
-fn answer(mut stream: &TcpStream, status: u16, body: &str) -> String {
+fn respond(mut stream: &TcpStream, status: u16, body: &str) -> String {
     let mut reader = BufReader::new(stream);
     let mut head = String::new();
     while !head.ends_with("\r\n\r\n") {
@@ -65,10 +65,10 @@ fn answer(mut stream: &TcpStream, status: u16, body: &str) -> String {
     let mut sent = vec![0; length.map_or(0, |length| length.parse().unwrap())];
     reader.read_exact(&mut sent).unwrap();
     let length = body.len();
-    let head_of_answer =
+    let response_head =
         format!("HTTP/1.1 {status} X\r\ncontent-length: {length}\r\nconnection: close\r\n\r\n");
     // The client may have given up waiting.
-    drop(stream.write_all((head_of_answer + body).as_bytes()));
+    drop(stream.write_all((response_head + body).as_bytes()));
     let line = head.lines().next().unwrap().trim_end_matches(" HTTP/1.1");
     format!("{line} {}", String::from_utf8(sent).unwrap()).trim_end().to_owned()
 }
@@ -161,15 +161,15 @@ user password alice --dry-run
 
 /// The node refuses everything, so each command ends with its first request and exit code 1.
 #[test]
-fn every_command_asks_what_it_says() {
+fn every_command_sends_its_request() {
     let refusal = problem(409, "no_way");
     let mut table = String::new();
     for command in COMMANDS.lines() {
         let node = FakeNode::responding(&[(409, &refusal)]);
-        let output = node.ask(&command.split(' ').collect::<Vec<_>>());
-        let told = std::str::from_utf8(&output.stderr).unwrap();
-        assert_eq!(output.status.code(), Some(1), "{command}: {told}");
-        assert!(told.contains("the detail; the hint"), "{command}: {told}");
+        let output = node.run_ctl(&command.split(' ').collect::<Vec<_>>());
+        let printed = std::str::from_utf8(&output.stderr).unwrap();
+        assert_eq!(output.status.code(), Some(1), "{command}: {printed}");
+        assert!(printed.contains("the detail; the hint"), "{command}: {printed}");
         writeln!(table, "{command}\n  {}", node.requests().join("\n  ")).unwrap();
     }
     insta::assert_snapshot!("requests", table);
@@ -178,7 +178,7 @@ fn every_command_asks_what_it_says() {
 /// Runs a command against a node that rejects it, and returns the requests and standard error.
 fn rejected(command: &str) -> (Vec<String>, String) {
     let node = FakeNode::responding(&[(409, &problem(409, "no_way"))]);
-    let output = node.ask(&command.split(' ').collect::<Vec<_>>());
+    let output = node.run_ctl(&command.split(' ').collect::<Vec<_>>());
     let stderr = String::from_utf8(output.stderr).unwrap();
     assert_eq!(output.status.code(), Some(1), "{command}: {stderr}");
     (node.requests(), stderr)
@@ -223,13 +223,13 @@ fn a_conversion_does_not_spoil_an_error_in_json() {
 fn a_warning_does_not_spoil_an_error_in_json() {
     let plan = r#"{"topic":"t","partitions":1,"message":"7 go","effect":{"records":7,"bytes":9,"groups":[],"clients":[]}}"#;
     let alter = ["topic", "alter", "t", "--set", "retention.ms=1", "-o", "json"];
-    let made = FakeNode::responding(&[(200, plan)]).ask(&alter);
+    let made = FakeNode::responding(&[(200, plan)]).run_ctl(&alter);
     let warning = String::from_utf8(made.stderr).unwrap();
     assert!(
         made.status.success() && warning.starts_with("warning: ") && warning.contains("7 go"),
         "{warning}"
     );
-    let failed = FakeNode::responding(&[(200, plan), (409, &problem(409, "no_way"))]).ask(&alter);
+    let failed = FakeNode::responding(&[(200, plan), (409, &problem(409, "no_way"))]).run_ctl(&alter);
     serde_json::from_slice::<serde_json::Value>(&failed.stderr).unwrap();
 }
 
@@ -287,9 +287,9 @@ fn names_that_a_shell_would_not_take_for_a_word_are_not_offered() {
                 .env("_CLAP_COMPLETE_INDEX", "3")
                 .output()
                 .unwrap();
-            let told = String::from_utf8(output.stdout).unwrap();
+            let printed = String::from_utf8(output.stdout).unwrap();
             // Behind the names of groups come the flags of the command.
-            told.lines().take_while(|line| !line.starts_with("--")).map(str::to_owned).collect::<Vec<_>>()
+            printed.lines().take_while(|line| !line.starts_with("--")).map(str::to_owned).collect::<Vec<_>>()
         };
         // A shell is not kept waiting: on a busy machine the node may have been too slow.
         let names = (0..100).map(|_| offered()).find(|names| !names.is_empty());
@@ -299,20 +299,20 @@ fn names_that_a_shell_would_not_take_for_a_word_are_not_offered() {
 
 /// An operator's key can register a node with any address.
 #[test]
-fn the_key_is_shown_to_nobody_that_an_answer_names() {
+fn the_key_is_not_sent_to_an_address_that_a_response_names() {
     let elsewhere = FakeNode::responding(&[(200, r#"{"node_id":2}"#)]);
     let address = elsewhere.url.trim_start_matches("http://");
     let nodes = serde_json::json!({ "nodes": [{
         "node_id": 2, "state": "active", "alive": true, "kafka": "h:1", "wal": "h:2", "raft": "h:3",
         "admin": address, "version": "", "leaders": 0, "replicas": 0, "preferred": 0, "out_of_sync": 0,
     }] });
-    let asked = FakeNode::responding(&[(200, &nodes.to_string()), (404, ""), (200, r#"{"node_id":2}"#)]);
+    let contacted = FakeNode::responding(&[(200, &nodes.to_string()), (404, ""), (200, r#"{"node_id":2}"#)]);
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("b.tar.gz");
-    let output = asked.ask(&["debug", "bundle", "--file", file.to_str().unwrap()]);
+    let output = contacted.run_ctl(&["debug", "bundle", "--file", file.to_str().unwrap()]);
     assert_eq!(output.status.code(), Some(0), "{}", String::from_utf8_lossy(&output.stderr));
     assert_eq!(
-        asked.requests(),
+        contacted.requests(),
         ["GET /admin/v1/nodes", "GET /admin/v1/health", "GET /admin/v1/debug/bundle/2"]
     );
     assert_eq!(elsewhere.requests(), [""; 0]);
@@ -328,7 +328,7 @@ fn without_reason(request: &str) -> String {
 
 /// The command that the dashboard prints under "same as" sends the same request.
 #[tokio::test]
-async fn the_dashboard_asks_for_what_its_command_asks_for() {
+async fn the_dashboard_sends_the_same_request_as_its_command() {
     let refusal = problem(409, "no_way");
     for act in [
         Act::TransferLeader { topic: "a-b".into(), partition: 3, to: 2 },
@@ -345,19 +345,23 @@ async fn the_dashboard_asks_for_what_its_command_asks_for() {
         if matches!(act, Act::RemoveNode(_)) {
             arguments.push("--yes");
         }
-        command.ask(&arguments);
+        command.run_ctl(&arguments);
         let key = "correct-horse".parse().unwrap();
         let client = AdminClient::new(vec![dashboard.url.parse().unwrap()], Some(key)).unwrap();
         let refused = Acts::perform(&client, act.clone()).await.unwrap_err();
         assert!(refused.contains("the detail"), "{line}: {refused}");
-        let asked = |node: &FakeNode| without_reason(node.requests().first().unwrap());
-        assert_eq!(asked(&dashboard), asked(&command), "{line}");
+        let first_request = |node: &FakeNode| without_reason(node.requests().first().unwrap());
+        assert_eq!(first_request(&dashboard), first_request(&command), "{line}");
 
         // The plan of a cancellation is only what it would stop.
         if !matches!(act, Act::CancelOperation(_)) {
             Acts::plan(&client, act).await.unwrap_err();
             let dry_run = without_reason(&dashboard.requests()[1]);
-            assert_eq!(dry_run, asked(&dashboard).replace("\"dry_run\":false", "\"dry_run\":true"), "{line}");
+            assert_eq!(
+                dry_run,
+                first_request(&dashboard).replace("\"dry_run\":false", "\"dry_run\":true"),
+                "{line}"
+            );
             assert!(dry_run.contains("\"dry_run\":true"), "{line}: {dry_run}");
         }
     }
@@ -374,53 +378,53 @@ fn a_drain_is_over_when_the_node_leads_nothing() {
         .to_string()
     };
     let (some, none) = (leading(35), leading(0));
-    let ask = |arguments: &[&str], answers: &[(u16, &str)]| {
-        let node = FakeNode::responding(answers);
-        let output = node.ask(&[&["node", "drain", "2"], arguments].concat());
+    let run = |arguments: &[&str], responses: &[(u16, &str)]| {
+        let node = FakeNode::responding(responses);
+        let output = node.run_ctl(&[&["node", "drain", "2"], arguments].concat());
         (output.status.code(), String::from_utf8(output.stdout).unwrap(), node.requests().len())
     };
     let over = "Node 2 leads nothing now: 35 leaderships moved off it.\n".to_owned();
-    assert_eq!(ask(&[], &[(200, drained), (200, &some), (200, &none)]), (Some(0), over, 3));
+    assert_eq!(run(&[], &[(200, drained), (200, &some), (200, &none)]), (Some(0), over, 3));
     let moving = "35 leaderships are moving off node 2.\n".to_owned();
-    assert_eq!(ask(&["--no-wait"], &[(200, drained)]), (Some(0), moving.clone(), 1));
-    let (code, told, _) = ask(&["--timeout", "0"], &[(200, drained), (200, &some)]);
-    assert_eq!((code, told), (Some(11), moving));
+    assert_eq!(run(&["--no-wait"], &[(200, drained)]), (Some(0), moving.clone(), 1));
+    let (code, printed, _) = run(&["--timeout", "0"], &[(200, drained), (200, &some)]);
+    assert_eq!((code, printed), (Some(11), moving));
 }
 
 #[test]
-fn an_abort_names_its_transaction_by_serial_even_if_nobody_is_asked() {
+fn an_abort_names_its_transaction_by_serial_even_without_a_prompt() {
     let mut plan = chronik_common::admin::v1::AbortedTransaction::default();
     plan.transaction.serial = 7;
     let node = FakeNode::responding(&[(200, &serde_json::to_string(&plan).unwrap())]);
-    assert_eq!(node.ask(&["transaction", "abort", "t", "--yes"]).status.code(), Some(0));
-    let asked = r#"POST /admin/v1/transactions/abort {"transactional_id":"t","serial":7,"dry_run":false}"#;
-    assert_eq!(node.requests()[1..], [asked]);
+    assert_eq!(node.run_ctl(&["transaction", "abort", "t", "--yes"]).status.code(), Some(0));
+    let expected = r#"POST /admin/v1/transactions/abort {"transactional_id":"t","serial":7,"dry_run":false}"#;
+    assert_eq!(node.requests()[1..], [expected]);
 }
 
 #[test]
 fn a_key_that_is_not_accepted_exits_with_4() {
     for status in [401, 403] {
         let node = FakeNode::responding(&[(status, &problem(status, "unauthorized"))]);
-        assert_eq!(node.ask(&["node", "list"]).status.code(), Some(4), "{status}");
-        assert_eq!(node.ask(&["node", "drain", "2"]).status.code(), Some(4), "{status}");
+        assert_eq!(node.run_ctl(&["node", "list"]).status.code(), Some(4), "{status}");
+        assert_eq!(node.run_ctl(&["node", "drain", "2"]).status.code(), Some(4), "{status}");
     }
 }
 
 #[test]
 fn without_a_quorum_a_question_is_put_again_for_what_one_node_knows() {
-    for (command, answer, path) in [
+    for (command, response, path) in [
         ("node list", r#"{"nodes":[]}"#, "nodes"),
         ("topic list", r#"{"topics":[]}"#, "topics"),
         ("group list", r#"{"groups":[]}"#, "groups"),
         ("key list", r#"{"keys":[]}"#, "keys"),
     ] {
-        let node = FakeNode::responding(&[(503, &problem(503, "no_leader")), (200, answer)]);
-        let output = node.ask(&command.split(' ').collect::<Vec<_>>());
-        let told = std::str::from_utf8(&output.stderr).unwrap();
-        assert_eq!(output.status.code(), Some(0), "{command}: {told}");
-        assert!(told.contains("may be stale"), "{command}: {told}");
-        let asked = [format!("GET /admin/v1/{path}"), format!("GET /admin/v1/{path}?consistency=stale")];
-        assert_eq!(node.requests(), asked);
+        let node = FakeNode::responding(&[(503, &problem(503, "no_leader")), (200, response)]);
+        let output = node.run_ctl(&command.split(' ').collect::<Vec<_>>());
+        let printed = std::str::from_utf8(&output.stderr).unwrap();
+        assert_eq!(output.status.code(), Some(0), "{command}: {printed}");
+        assert!(printed.contains("may be stale"), "{command}: {printed}");
+        let expected = [format!("GET /admin/v1/{path}"), format!("GET /admin/v1/{path}?consistency=stale")];
+        assert_eq!(node.requests(), expected);
     }
 }
 
@@ -443,7 +447,7 @@ fn without_a_quorum_no_change_is_made() {
     ];
     for change in changes {
         let node = FakeNode::responding(&[(503, &problem(503, "no_leader"))]);
-        let output = node.ask(&change.split(' ').collect::<Vec<_>>());
+        let output = node.run_ctl(&change.split(' ').collect::<Vec<_>>());
         assert_eq!(output.status.code(), Some(1), "{change}");
         assert!(output.stdout.is_empty(), "{change} claims: {}", String::from_utf8_lossy(&output.stdout));
         assert_eq!(node.requests().len(), 1, "{change}");
@@ -455,6 +459,6 @@ fn an_unhealthy_cluster_exits_with_10() {
     for (verdict, code) in [("healthy", 0), ("degraded", 10), ("critical", 10)] {
         let health = format!(r#"{{"verdict":"{verdict}","node_id":1,"findings":[]}}"#);
         let node = FakeNode::responding(&[(200, &health)]);
-        assert_eq!(node.ask(&["health"]).status.code(), Some(code), "{verdict}");
+        assert_eq!(node.run_ctl(&["health"]).status.code(), Some(code), "{verdict}");
     }
 }

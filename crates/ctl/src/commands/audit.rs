@@ -5,7 +5,7 @@ use chronik_common::admin::units::grouped;
 use chronik_common::admin::v1::{AuditEntry, AuditEntryWithHazards, AuditLogWithHazards};
 use clap::Args;
 
-use crate::support::call::{Call, answer, help_end};
+use crate::support::call::{Call, help_end, render_response};
 use crate::support::table::{Column, known, missing, number, prose, render, text};
 use crate::support::time;
 
@@ -46,7 +46,7 @@ impl AuditArgs {
             }
             _ => table(&log, width),
         };
-        answer(&self.common, "AuditLog", &log, table, names)
+        render_response(&self.common, "AuditLog", &log, table, names)
     }
 }
 
@@ -109,7 +109,7 @@ mod tests {
     use crate::support::table::at_each_width;
 
     #[test]
-    fn an_entry_tells_who_did_what_and_why() {
+    fn an_entry_shows_who_did_what_and_why() {
         let log: AuditLogWithHazards = serde_json::from_value(serde_json::json!({
             "entries": [
                 { "at_ms": 1_000, "node_id": 1, "key_id": "k7", "action": "topic.delete", "object": "topic orders",

@@ -9,7 +9,7 @@ use chronik_common::screen::{hanging, line};
 use clap::{Args, Subcommand};
 use serde::Serialize;
 
-use crate::support::call::{Call, answer, help_end};
+use crate::support::call::{Call, help_end, render_response};
 use crate::support::table::{Column, known, number, render, text};
 use crate::support::{completion, time};
 
@@ -62,13 +62,13 @@ async fn status(call: &Call<'_>, common: &CommonArgs) -> Result<Report, CommandE
         let behind = status.nodes.iter().filter(|node| node.behind_ms != Some(0));
         behind.map(|node| node.node_id.to_string()).collect()
     };
-    answer(common, "BackupStatus", &status, |width| render_status(&status, width), behind)
+    render_response(common, "BackupStatus", &status, |width| render_status(&status, width), behind)
 }
 
 async fn list(call: &Call<'_>, common: &CommonArgs) -> Result<Report, CommandError> {
     let found = call.client(common)?.archived_clusters().await?;
     let names = || found.clusters.iter().map(|cluster| cluster.cluster.clone()).collect();
-    answer(common, "ArchivedClusters", &found, |width| render_clusters(&found, width), names)
+    render_response(common, "ArchivedClusters", &found, |width| render_clusters(&found, width), names)
 }
 
 const CLUSTERS: [Column; 5] =
@@ -128,8 +128,13 @@ impl VerifyArgs {
         let is_bad = |topic: &&VerifiedTopic| topic.found.missing > 0 || !topic.found.damaged.is_empty();
         let bad = || all.iter().filter(is_bad).map(|topic| topic.topic.clone()).collect::<Vec<_>>();
         let body = VerifiedTopics { topics: &all };
-        let report =
-            answer(&self.common, "VerifiedTopics", &body, |width| render_verified(&all, width), bad)?;
+        let report = render_response(
+            &self.common,
+            "VerifiedTopics",
+            &body,
+            |width| render_verified(&all, width),
+            bad,
+        )?;
         Ok(Report { exit_code: if bad().is_empty() && !is_empty(&all) { 0 } else { BLOCKED }, ..report })
     }
 }
@@ -182,9 +187,9 @@ fn render_status(status: &BackupStatus, width: Option<u16>) -> String {
         } else {
             format!("{} partitions are", grouped(partitions))
         };
-        let told =
+        let text =
             format!("{which} being restored: {} of {} records done.", number(restored), number(records));
-        hanging(&mut out, "", &told, width);
+        hanging(&mut out, "", &text, width);
     }
     if let Some(Following { cluster, behind_ms, trouble }) = &status.following {
         let until = match behind_ms {
@@ -225,12 +230,12 @@ fn render_archive(status: &BackupStatus, width: Option<u16>) -> String {
             hanging(&mut out, &format!("Node {}: ", node.node_id), trouble, width);
         }
     }
-    let told = match status.behind_ms {
+    let text = match status.behind_ms {
         None => "Not every node is archiving the partitions it leads.".to_owned(),
         Some(ms) if ms < 1000 => "All records are in the archive.".to_owned(),
         Some(ms) => format!("Backup lag: {}.", behind(ms)),
     };
-    line(&mut out, format_args!("{told}"));
+    line(&mut out, format_args!("{text}"));
     out
 }
 

@@ -9,7 +9,7 @@ use clap::{Args, Subcommand, ValueEnum};
 use serde::Serialize;
 
 use crate::commands::traffic::Excerpt;
-use crate::support::call::{Call, answer, help_end};
+use crate::support::call::{Call, help_end, render_response};
 use crate::support::table::{Column, known, missing, number, prose, quantity, render, shortened, text, word};
 use crate::support::{client_metrics, completion};
 
@@ -118,7 +118,7 @@ impl ClientCommand {
             Excerpt::default()
         };
         let names = || list.connections.iter().map(|it| it.connection.address.clone()).collect();
-        answer(
+        render_response(
             &args.common,
             "ClientConnections",
             &list,

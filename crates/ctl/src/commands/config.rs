@@ -9,7 +9,7 @@ use serde::Serialize;
 
 use crate::commands::node::settings;
 use crate::commands::topic::{alter, setting};
-use crate::support::call::{Call, answer, help_end};
+use crate::support::call::{Call, help_end, render_response};
 use crate::support::completion;
 use crate::support::confirm::ChangeArgs;
 use crate::support::contexts::{Context, File};
@@ -147,7 +147,7 @@ impl ViewArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let Some(id) = self.node_id else {
             let own = Own { entries: self.own(call) };
-            return answer(
+            return render_response(
                 &self.common,
                 "ClientConfig",
                 &own,
@@ -159,7 +159,7 @@ impl ViewArgs {
         let config: ConfigView = client.node_config(id).await?;
         call.warn_if_stale(&client);
         let table = |width| self.table(&config.entries, width);
-        answer(&self.common, "NodeConfig", &config, table, || names(&config.entries))
+        render_response(&self.common, "NodeConfig", &config, table, || names(&config.entries))
     }
 
     fn table(&self, entries: &[ConfigEntry], width: Option<u16>) -> String {
@@ -267,7 +267,7 @@ mod tests {
     use crate::support::table::at_each_width;
 
     #[test]
-    fn origins_are_shown_when_asked_for_and_secrets_never() {
+    fn origins_are_shown_on_request_and_secrets_never() {
         let entry = |name: &str, value: Option<&str>, origin: &str, secret| ConfigEntry {
             name: name.into(),
             value: value.map(Into::into),

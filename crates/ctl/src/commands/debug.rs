@@ -12,7 +12,7 @@ use flate2::Compression;
 use flate2::write::GzEncoder;
 use serde::Serialize;
 
-use crate::support::call::{Call, answer, help_end};
+use crate::support::call::{Call, help_end, render_response};
 use crate::support::time;
 
 /// The subcommands of `debug`.
@@ -90,7 +90,10 @@ impl BundleArgs {
         let packed = Packed { file, nodes: packed, missing };
         let exit_code = u8::from(packed.nodes.is_empty());
         let names = || vec![packed.file.display().to_string()];
-        Ok(Report { exit_code, ..answer(&self.common, "DebugBundle", &packed, |_| render(&packed), names)? })
+        Ok(Report {
+            exit_code,
+            ..render_response(&self.common, "DebugBundle", &packed, |_| render(&packed), names)?
+        })
     }
 }
 
@@ -144,7 +147,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_missing_is_told() {
+    fn what_is_missing_is_reported() {
         let missing = vec![Missing { node_id: 3, reason: "no node answers".into() }];
         let packed = Packed { file: "b.tar.gz".into(), nodes: vec![1, 2], missing };
         insta::assert_snapshot!("bundle", render(&packed));

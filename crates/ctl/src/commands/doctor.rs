@@ -17,7 +17,7 @@ use tokio::net::TcpStream;
 use tokio::time::timeout;
 
 use crate::commands::traffic::{NAME_RACKS, describe, total};
-use crate::support::call::{Call, answer, help_end};
+use crate::support::call::{Call, help_end, render_response};
 use crate::support::table::ids;
 
 /// The exit code when something fails.
@@ -90,7 +90,8 @@ impl DoctorArgs {
         let worst = checks.iter().map(|check| check.outcome).max().unwrap_or(Outcome::Ok);
         let checks = Checks { worst, checks };
         let names = || checks.checks.iter().map(|check| check.check.to_owned()).collect();
-        let report = answer(&self.common, "Doctor", &checks, |width| render(&checks.checks, width), names)?;
+        let report =
+            render_response(&self.common, "Doctor", &checks, |width| render(&checks.checks, width), names)?;
         Ok(Report { exit_code: if worst == Outcome::Fail { FAILED } else { 0 }, ..report })
     }
 
@@ -202,8 +203,8 @@ fn judged(nodes: &[NodeView], report: &HealthReport, now_ms: i64) -> Vec<Check> 
 }
 
 fn clocks(nodes: &[NodeView], report: &HealthReport) -> Check {
-    let told = nodes.iter().filter_map(|n| Some((n.node_id, n.clock_offset_ms?)));
-    let found = match told.max_by_key(|(_, offset)| offset.unsigned_abs()) {
+    let reported = nodes.iter().filter_map(|n| Some((n.node_id, n.clock_offset_ms?)));
+    let found = match reported.max_by_key(|(_, offset)| offset.unsigned_abs()) {
         Some((node, offset)) => {
             format!("furthest from node {}'s: node {node}, {offset:+} ms", report.node_id)
         }
@@ -214,11 +215,11 @@ fn clocks(nodes: &[NodeView], report: &HealthReport) -> Check {
 }
 
 fn disks(nodes: &[NodeView], report: &HealthReport) -> Check {
-    let told = nodes.iter().filter_map(|n| {
+    let reported = nodes.iter().filter_map(|n| {
         let (free, total) = n.disk_free_bytes.zip(n.disk_total_bytes)?;
         Some((u128::from(free) * 100 / u128::from(total.max(1)), n.node_id, free, total))
     });
-    let found = match told.min() {
+    let found = match reported.min() {
         Some((percent, node, free, total)) => {
             format!("least free: node {node}, {} of {} ({percent} %)", bytes(free), bytes(total))
         }
@@ -229,8 +230,8 @@ fn disks(nodes: &[NodeView], report: &HealthReport) -> Check {
 }
 
 fn certificates(nodes: &[NodeView], report: &HealthReport, now_ms: i64) -> Check {
-    let told = nodes.iter().filter_map(|n| Some((n.certificate_expires_ms?, n.node_id)));
-    let found = match told.min() {
+    let reported = nodes.iter().filter_map(|n| Some((n.certificate_expires_ms?, n.node_id)));
+    let found = match reported.min() {
         Some((at, node)) if at < now_ms => format!("the certificate of node {node} has expired"),
         Some((at, node)) => format!("first to expire: node {node}'s, in {} days", (at - now_ms) / DAY_MS),
         None => "none: no port uses TLS".into(),

@@ -8,7 +8,7 @@ use chronik_common::admin::{AdminClient, EventItem, StreamEvent};
 use chronik_common::screen::visible;
 use clap::Args;
 
-use crate::support::call::{Call, answer, help_end};
+use crate::support::call::{Call, help_end, render_response};
 use crate::support::table::{Column, prose, render, text, word};
 use crate::support::time;
 
@@ -70,7 +70,7 @@ impl EventsArgs {
             [] => call.next("No matching events. To see who changed what", "audit", &self.common),
             _ => table(&events, width),
         };
-        answer(&self.common, "Events", &events, table, names)
+        render_response(&self.common, "Events", &events, table, names)
     }
 
     /// Whether the event matches the filters of the command line.
@@ -94,11 +94,11 @@ impl EventsArgs {
         let mut stream = client.events(Some(last));
         let mut lost = false;
         loop {
-            let told = tokio::select! {
-                told = stream.next() => told,
+            let item = tokio::select! {
+                item = stream.next() => item,
                 () = &mut interrupted => return Ok(Report { text: String::new(), exit_code: INTERRUPTED }),
             };
-            match told {
+            match item {
                 Some(StreamEvent::Item(EventItem::Event(event)))
                     if self.wants(&event) && shown.is_new(&event) =>
                 {
@@ -197,7 +197,7 @@ mod tests {
     }
 
     #[test]
-    fn the_table_tells_when_what_and_where() {
+    fn the_table_shows_when_what_and_where() {
         let events = Events { events: vec![event(1), event(2)], position: None };
         insta::assert_snapshot!("events", at_each_width(|width| table(&events, width)));
         insta::assert_snapshot!("event_line", line(&event(1), Output::Table).unwrap());
@@ -205,13 +205,13 @@ mod tests {
     }
 
     #[test]
-    fn an_event_that_is_told_twice_is_shown_once() {
+    fn an_event_that_arrives_twice_is_shown_once() {
         let mut shown = Shown::default();
         assert_eq!([1, 2, 1].map(|number| shown.is_new(&event(number))), [true, true, false]);
     }
 
     #[test]
-    fn what_was_not_asked_for_is_left_out() {
+    fn what_was_not_requested_is_left_out() {
         #[derive(Debug, clap::Parser)]
         struct Line {
             #[command(flatten)]

@@ -9,7 +9,7 @@ use chronik_common::screen::{hanging, line};
 use chronik_util::input::seconds;
 use clap::Args;
 
-use crate::support::call::{Call, answer, help_end};
+use crate::support::call::{Call, help_end, render_response};
 use crate::support::table::word;
 use crate::support::waiting::{INTERRUPTED, TIMED_OUT, deadline_in, ended_with, until};
 
@@ -50,7 +50,7 @@ impl HealthArgs {
 
     fn report(&self, health: &HealthReport, call: &Call<'_>) -> Result<Report, CommandError> {
         let next = |words: &str| call.session.command(words, &self.common);
-        let report = answer(
+        let report = render_response(
             &self.common,
             "Health",
             health,
@@ -67,7 +67,7 @@ impl HealthArgs {
         let deadline = self.timeout.map(deadline_in);
         let mut interrupted = console.interrupted();
         let mut stream = client.watch();
-        let mut told = None;
+        let mut last_reported = None;
         let mut lost = false;
         loop {
             let item = tokio::select! {
@@ -90,12 +90,14 @@ impl HealthArgs {
                 None => return Err(CommandError::Usage("there is no node to connect to".into())),
             };
             lost = false;
-            let Some(health) = health.filter(|health| told.as_ref() != Some(health)) else { continue };
+            let Some(health) = health.filter(|health| last_reported.as_ref() != Some(health)) else {
+                continue;
+            };
             if self.wait && exit_code(&health) == 0 {
                 return self.report(&health, call);
             }
             console.note(self.line(&health, call)?.trim_end());
-            told = Some(health);
+            last_reported = Some(health);
         }
     }
 
@@ -143,11 +145,11 @@ fn folded(objects: &[String]) -> Vec<String> {
         (Some((topic, number)), Some(next)) => next == (topic, number + 1),
         _ => false,
     };
-    let told = |run: &[String]| match run {
+    let describe = |run: &[String]| match run {
         [first, _, .., last] => vec![format!("{first} to {last}")],
         few => few.to_vec(),
     };
-    objects.chunk_by(follows).flat_map(told).collect()
+    objects.chunk_by(follows).flat_map(describe).collect()
 }
 
 fn topic_partition(object: &str) -> Option<(&str, u64)> {

@@ -11,7 +11,7 @@ use chronik_common::admin::v1::{
 use clap::{Args, Subcommand, ValueEnum};
 use serde::Serialize;
 
-use crate::support::call::{Call, answer, help_end};
+use crate::support::call::{Call, help_end, render_response};
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::preview::validate;
 use crate::support::table::{Column, known, render, text, word};
@@ -142,7 +142,7 @@ impl ListArgs {
             [] => call.next("There are no keys. To create one", "key create NAME --role read", &self.common),
             _ => table(&keys, width),
         };
-        answer(&self.common, "Keys", &keys, table, names)
+        render_response(&self.common, "Keys", &keys, table, names)
     }
 }
 
@@ -158,7 +158,7 @@ impl CreateArgs {
             return validate(&client, &self.common, &effect, Proposal::CreateKey(&request)).await;
         }
         let key = client.create_key_with_rights(&request).await?;
-        answer(&self.common, "NewKey", &key, |_| created(&key), || vec![key.new.secret.clone()])
+        render_response(&self.common, "NewKey", &key, |_| created(&key), || vec![key.new.secret.clone()])
     }
 }
 
@@ -180,7 +180,7 @@ impl RevokeArgs {
         client.revoke_key(&self.id, &request).await?;
         let revoked = Revoked { id: self.id };
         let text = format!("Key {} is revoked.\n", revoked.id);
-        answer(&self.common, "KeyRevoked", &revoked, |_| text, || vec![revoked.id.clone()])
+        render_response(&self.common, "KeyRevoked", &revoked, |_| text, || vec![revoked.id.clone()])
     }
 }
 

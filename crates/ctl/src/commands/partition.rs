@@ -10,7 +10,7 @@ use chronik_common::admin::v1::{
 use clap::{Args, Subcommand, ValueEnum};
 
 use crate::commands::raft;
-use crate::support::call::{Call, answer, help_end};
+use crate::support::call::{Call, help_end, render_response};
 use crate::support::confirm::{self, ChangeArgs, Risk};
 use crate::support::input::topic_partition;
 use crate::support::table::{Column, facts, ids, known, missing, more, number, render, text, whole};
@@ -246,7 +246,7 @@ impl ListArgs {
                 )
         };
         let names = || found.partitions.iter().map(|p| format!("{}-{}", p.topic, p.partition)).collect();
-        answer(&self.common, "Partitions", &found, table, names)
+        render_response(&self.common, "Partitions", &found, table, names)
     }
 }
 
@@ -266,7 +266,7 @@ impl DescribeArgs {
         let view = client.partition(topic, *number).await?;
         call.warn_if_stale(&client);
         let names = || vec![format!("{topic}-{number}")];
-        answer(&self.common, "Partition", &view, |width| describe(&view, width), names)
+        render_response(&self.common, "Partition", &view, |width| describe(&view, width), names)
     }
 }
 
@@ -279,7 +279,7 @@ impl TransferArgs {
         let request = TransferLeaderRequest { to: self.to, dry_run, reason: self.change.intent.reason };
         let moved = client.transfer_leader(&topic, number, &request).await?;
         let names = || vec![format!("{topic}-{number}")];
-        answer(&self.common, "LeaderTransfer", &moved, |_| render_transfer(&moved, dry_run), names)
+        render_response(&self.common, "LeaderTransfer", &moved, |_| render_transfer(&moved, dry_run), names)
     }
 }
 

@@ -7,7 +7,7 @@ use chronik_common::admin::v1::{PromoteRequest, Promoted};
 use chronik_common::screen::hanging;
 use clap::Args;
 
-use crate::support::call::{Call, answer, help_end};
+use crate::support::call::{Call, help_end, render_response};
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::preview::validate;
 
@@ -40,7 +40,7 @@ impl PromoteArgs {
         }
         let promoted = client.promote(&request).await?;
         let shown = |width| render_promoted(&promoted, width);
-        answer(&self.common, "Promoted", &promoted, shown, || vec![promoted.cluster.clone()])
+        render_response(&self.common, "Promoted", &promoted, shown, || vec![promoted.cluster.clone()])
     }
 }
 
@@ -50,10 +50,10 @@ fn render_promoted(
 ) -> String {
     let mut out = String::new();
     let groups = count(*groups, "consumer group");
-    let told = format!(
+    let text = format!(
         "This cluster no longer follows {cluster} and accepts writes. It has the offsets of {groups} from that cluster."
     );
-    hanging(&mut out, "", &told, width);
+    hanging(&mut out, "", &text, width);
     if *waiting > 0 {
         let waiting = format!(
             "{} are still receiving their last records: see chronikctl backup status.",

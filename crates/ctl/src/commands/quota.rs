@@ -10,7 +10,7 @@ use chronik_common::admin::v1::{
 };
 use clap::{Args, Subcommand};
 
-use crate::support::call::{Call, answer, help_end};
+use crate::support::call::{Call, help_end, render_response};
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::input::quota_limit;
 use crate::support::preview::validate;
@@ -135,7 +135,7 @@ impl ListArgs {
             [] => call.next(UNLIMITED, "quota set --user NAME producer_byte_rate=10485760", &self.common),
             _ => table(&quotas, width),
         };
-        answer(&self.common, "Quotas", &quotas, table, names)
+        render_response(&self.common, "Quotas", &quotas, table, names)
     }
 }
 
@@ -211,7 +211,7 @@ fn quota_report(common: &CommonArgs, quota: &QuotaView, no_longer: &str) -> Resu
         limits if limits.is_empty() => format!("There are no limits for {name}.\n"),
         limits => format!("On each node, {name} is {no_longer}limited to {}.\n", listed(limits)),
     };
-    answer(common, "QuotaView", quota, |_| sentence, || vec![name.clone()])
+    render_response(common, "QuotaView", quota, |_| sentence, || vec![name.clone()])
 }
 
 fn listed(limits: &BTreeMap<String, f64>) -> String {
@@ -247,7 +247,7 @@ mod tests {
     use crate::support::table::at_each_width;
 
     #[test]
-    fn the_list_tells_for_whom_and_how_much() {
+    fn the_list_shows_for_whom_and_how_much() {
         let quotas = r#"{"quotas": [
             {"entity": {"user": "orders-service"}, "limits": {"producer_byte_rate": 10485760, "controller_mutation_rate": 0.5}},
             {"entity": {"user": "orders-service", "client-id": null}, "limits": {"consumer_byte_rate": 1048576}},

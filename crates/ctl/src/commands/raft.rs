@@ -7,7 +7,7 @@ use chronik_common::admin::units::{bytes, duration, entries};
 use chronik_common::admin::v1::{Follower, RaftGroups, RaftView};
 use clap::{Args, Subcommand};
 
-use crate::support::call::{Call, answer, help_end};
+use crate::support::call::{Call, help_end, render_response};
 use crate::support::completion;
 use crate::support::table::{Column, facts, known, missing, more, number, render, text};
 
@@ -71,7 +71,7 @@ impl ListArgs {
             [] if groups.missing_nodes.is_empty() => call.next(NOT_LED, "partition list", &self.common),
             _ => list(&groups, width),
         };
-        answer(&self.common, "RaftGroups", &groups, table, names)
+        render_response(&self.common, "RaftGroups", &groups, table, names)
     }
 }
 
@@ -80,7 +80,7 @@ impl DescribeArgs {
         let client = call.client(&self.common)?;
         let group = client.raft_group(&self.name).await?;
         call.warn_if_stale(&client);
-        answer(
+        render_response(
             &self.common,
             "RaftGroup",
             &group,
@@ -157,13 +157,13 @@ fn ago(ms: u64) -> String {
 /// Renders a table with one line for each follower.
 pub(crate) fn followers(group: &RaftView, width: Option<u16>) -> String {
     let row = |f: &Follower| {
-        let told = Some(f).filter(|f| f.is_known());
+        let reported = Some(f).filter(|f| f.is_known());
         vec![
             f.node_id.to_string(),
             if f.votes { "yes" } else { "no" }.to_owned(),
             known(f.match_index, |index| index.to_string()),
-            known(told, |f| entries(f.trails_by)),
-            known(told, |f| bytes(f.trails_by_bytes)),
+            known(reported, |f| entries(f.trails_by)),
+            known(reported, |f| bytes(f.trails_by_bytes)),
             known(f.acked_ms, ago),
         ]
     };

@@ -7,7 +7,7 @@ use chronik_common::admin::v1::{PartitionRecovery, RecoveryAnswer, RecoveryReque
 use chronik_common::screen::{line, paragraph};
 use clap::Args;
 
-use crate::support::call::{Call, answer, help_end};
+use crate::support::call::{Call, help_end, render_response};
 use crate::support::completion;
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::table::{Column, ids, known, number, render, text};
@@ -62,8 +62,8 @@ impl RecoverArgs {
         }
         let names = || found.partitions.iter().map(name).collect();
         let next = |purpose: &str, words: &str| call.next(purpose, words, &self.common);
-        let table = |width| render_answer(&found, &self.lost, goes_on, next, width);
-        let report = answer(&self.common, "Recovery", &found, table, names)?;
+        let table = |width| render_recovery(&found, &self.lost, goes_on, next, width);
+        let report = render_response(&self.common, "Recovery", &found, table, names)?;
         let is_blocked = found.partitions.iter().any(|p| p.obstacle.is_some());
         Ok(Report { exit_code: if is_blocked { BLOCKED } else { 0 }, ..report })
     }
@@ -95,7 +95,7 @@ const TABLE: [Column; 8] = [
 ];
 
 /// Renders what is left, or what was done. `next` renders a command below its purpose.
-fn render_answer(
+fn render_recovery(
     found: &RecoveryAnswer,
     lost: &[i32],
     done: bool,
@@ -214,12 +214,12 @@ mod tests {
     fn what_is_left_is_shown_with_what_to_do() {
         insta::assert_snapshot!(
             "recover_shown",
-            at_each_width(|width| render_answer(&found(), &[2, 3], false, next, width))
+            at_each_width(|width| render_recovery(&found(), &[2, 3], false, next, width))
         );
-        insta::assert_snapshot!("recover_done", render_answer(&found(), &[], true, next, None));
+        insta::assert_snapshot!("recover_done", render_recovery(&found(), &[], true, next, None));
         insta::assert_snapshot!(
             "recover_nothing",
-            render_answer(&RecoveryAnswer::default(), &[], false, next, None)
+            render_recovery(&RecoveryAnswer::default(), &[], false, next, None)
         );
     }
 

@@ -7,7 +7,7 @@ use chronik_common::screen::{hanging, line};
 use clap::Args;
 
 use crate::commands::backup::BLOCKED;
-use crate::support::call::{Call, answer, help_end};
+use crate::support::call::{Call, help_end, render_response};
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::table::{Column, number, prose, render, text};
 use crate::support::{completion, time};
@@ -84,7 +84,7 @@ impl RestoreArgs {
             let topics = restored.topics.iter().filter(|topic| topic.obstacle.is_none());
             topics.map(|topic| topic.topic.clone()).collect()
         };
-        let report = answer(&self.common, "Restored", &response, shown, names)?;
+        let report = render_response(&self.common, "Restored", &response, shown, names)?;
         let is_blocked = restored.topics.iter().any(|topic| topic.obstacle.is_some());
         Ok(Report { exit_code: if is_blocked { BLOCKED } else { 0 }, ..report })
     }
@@ -127,11 +127,11 @@ fn render_restored(restored: &RestoreAnswer, request: &RestoreRequest, width: Op
         (*acls, "", "access control entry", "access control entries"),
         (*quotas, "", "client with quotas", "clients with quotas"),
     ];
-    let told = with.iter().filter(|(number, ..)| *number > 0).map(|(number, of, one, many)| {
+    let text = with.iter().filter(|(number, ..)| *number > 0).map(|(number, of, one, many)| {
         format!("{of} {} {}", grouped(*number), if *number == 1 { one } else { many }).trim_start().to_owned()
     });
-    let told = told.collect::<Vec<_>>().join(", ");
-    let with = if told.is_empty() { told } else { format!(", with {told}") };
+    let text = text.collect::<Vec<_>>().join(", ");
+    let with = if text.is_empty() { text } else { format!(", with {text}") };
     let what = if dry_run { "would come" } else { "come" };
     hanging(&mut out, "", &format!("They {what} from cluster {cluster}{with}."), width);
     if request.topic.is_none() && users + acls == 0 {

@@ -9,7 +9,7 @@ use chronik_common::admin::v1::{RackTraffic, TrafficFlow, TrafficSaving};
 use chronik_common::screen::{hanging, line};
 use clap::Args;
 
-use crate::support::call::{Call, answer, help_end};
+use crate::support::call::{Call, help_end, render_response};
 use crate::support::completion;
 use crate::support::table::{Column, known, missing, number, prose, render, shortened, text};
 
@@ -55,7 +55,7 @@ impl TrafficArgs {
         ];
         let query: Vec<_> = query.into_iter().filter_map(|(name, value)| Some((name, value?))).collect();
         let traffic = call.client(&self.common)?.traffic(&query).await?;
-        answer(
+        render_response(
             &self.common,
             "RackTraffic",
             &traffic,

@@ -11,7 +11,7 @@ use chronik_common::now_ms;
 use chronik_common::screen::{broken, visible, width};
 use clap::{Args, Subcommand};
 
-use crate::support::call::{Call, answer, help_end};
+use crate::support::call::{Call, help_end, render_response};
 use crate::support::completion;
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::table::{Column, known, number, prose, render, text, word};
@@ -95,7 +95,7 @@ impl ListArgs {
                 .collect()
         };
         let table = |width| list(&found, self.topic.as_deref(), now_ms(), width);
-        answer(&self.common, "Transactions", &found, table, names)
+        render_response(&self.common, "Transactions", &found, table, names)
     }
 }
 
@@ -131,7 +131,7 @@ impl AbortArgs {
                 format!("The transaction of {} is aborted.\n", chronik_common::screen::visible(&id))
             }
         };
-        answer(&self.common, "TransactionAborted", &aborted, table, || vec![self.id.clone()])
+        render_response(&self.common, "TransactionAborted", &aborted, table, || vec![self.id.clone()])
     }
 }
 
@@ -225,7 +225,7 @@ mod tests {
     }
 
     #[test]
-    fn that_none_is_open_is_said_only_if_all_coordinators_have_answered() {
+    fn that_none_is_open_is_reported_only_if_all_coordinators_have_responded() {
         let mut found = UnfinishedTransactions::default();
         assert_eq!(list(&found, Some("orders"), 0, None), "No transaction is open in topic orders.\n");
         found.missing_partitions.push(3);

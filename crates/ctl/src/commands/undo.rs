@@ -6,7 +6,7 @@ use chronik_common::admin::v1::{Effect, UndoAnswer, UndoOutcome, UndoReport, Und
 use chronik_common::screen::{hanging, width};
 use clap::Args;
 
-use crate::support::call::{Call, answer, help_end};
+use crate::support::call::{Call, help_end, render_response};
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::preview::{self, Preview, Warning};
 use crate::support::table::{Column, facts, known, prose, render, text};
@@ -52,8 +52,9 @@ impl UndoArgs {
         request.dry_run = self.change.dry_run;
         let undone = client.undo_with_report(&self.id, &request).await?;
         let table = |width| describe(&undone.answer, width) + verdict(&undone);
-        let report =
-            answer(&self.common, "ChangeUndone", &undone, table, || vec![undone.answer.object.clone()])?;
+        let report = render_response(&self.common, "ChangeUndone", &undone, table, || {
+            vec![undone.answer.object.clone()]
+        })?;
         warning.print(call);
         Ok(with_hint(report, call, &client, &self.common))
     }
@@ -72,11 +73,11 @@ fn verdict(report: &UndoReport) -> &'static str {
 
 const TABLE: [Column; 3] = [text("VALUE", 0), prose("FROM", 0), prose("TO", 0)];
 
-fn describe(answer: &UndoAnswer, width: Option<u16>) -> String {
-    let change = format!("{} at {} UTC", answer.action, time::moment(answer.at_ms));
-    let mut out = facts(&[("Change", change), ("Object", answer.object.clone())]);
+fn describe(response: &UndoAnswer, width: Option<u16>) -> String {
+    let change = format!("{} at {} UTC", response.action, time::moment(response.at_ms));
+    let mut out = facts(&[("Change", change), ("Object", response.object.clone())]);
     let cell = |value: &Option<String>| known(value.clone(), |value| value);
-    let rows: Vec<_> = answer
+    let rows: Vec<_> = response
         .changes
         .iter()
         .map(|value| vec![value.name.clone(), cell(&value.old), cell(&value.new)])
@@ -85,15 +86,15 @@ fn describe(answer: &UndoAnswer, width: Option<u16>) -> String {
         out.push('\n');
         out += &render(&TABLE, &rows, width);
     }
-    if answer.dry_run && effect::starts_compaction(&answer.changes) {
+    if response.dry_run && effect::starts_compaction(&response.changes) {
         out += effect::COMPACTION;
     }
-    for warning in answer.warnings.iter().cloned().chain(answer.effect.as_ref().and_then(deletion)) {
+    for warning in response.warnings.iter().cloned().chain(response.effect.as_ref().and_then(deletion)) {
         out.push('\n');
         hanging(&mut out, "", &warning, width);
     }
-    let topic = answer.object.strip_prefix("topic ");
-    out + &answer.effect.as_ref().map(|effect| effect::details(topic, effect, width)).unwrap_or_default()
+    let topic = response.object.strip_prefix("topic ");
+    out + &response.effect.as_ref().map(|effect| effect::details(topic, effect, width)).unwrap_or_default()
 }
 
 /// Says how many records retention deletes; `None` if it deletes none.

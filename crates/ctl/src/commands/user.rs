@@ -11,7 +11,7 @@ use chronik_common::admin::v1::{
 use clap::{Args, Subcommand};
 use serde::Serialize;
 
-use crate::support::call::{Call, answer, help_end};
+use crate::support::call::{Call, help_end, render_response};
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::input::password_file;
 use crate::support::preview::validate;
@@ -129,7 +129,7 @@ impl ListArgs {
             [] => call.next("There are no users. To create one", "user create NAME", &self.common),
             _ => table(&users, width),
         };
-        answer(&self.common, "Users", &users, table, names)
+        render_response(&self.common, "Users", &users, table, names)
     }
 }
 
@@ -176,7 +176,7 @@ impl GivenArgs {
 }
 
 fn shown(common: &CommonArgs, new: &NewPassword, done: &str) -> Result<Report, CommandError> {
-    answer(
+    render_response(
         common,
         "NewPassword",
         new,
@@ -207,7 +207,7 @@ impl DeleteArgs {
             "User {} is deleted. Open connections stay.\n",
             chronik_common::screen::visible(&deleted.name)
         );
-        answer(&self.common, "UserDeleted", &deleted, |_| text, || vec![deleted.name.clone()])
+        render_response(&self.common, "UserDeleted", &deleted, |_| text, || vec![deleted.name.clone()])
     }
 }
 

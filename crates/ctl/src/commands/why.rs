@@ -11,7 +11,7 @@ use chronik_common::{CommandLine, now_ms};
 use clap::Args;
 use serde::Serialize;
 
-use crate::support::call::{Call, answer, help_end};
+use crate::support::call::{Call, help_end, render_response};
 use crate::support::share_group::{next_steps, total};
 use crate::support::table::{Column, missing, prose, render, text};
 use crate::support::{client_metrics, completion, time};
@@ -90,7 +90,7 @@ impl WhyArgs {
                 group.as_ref().and_then(|it| Some(next_steps(it, it.share.as_ref()?, call, &self.common)));
             state.unwrap_or_default() + &history + &next.unwrap_or_default()
         };
-        answer(&self.common, "Timeline", &explanation, table, names)
+        render_response(&self.common, "Timeline", &explanation, table, names)
     }
 }
 

@@ -61,7 +61,7 @@ impl Call<'_> {
 }
 
 /// Renders a response in the output format that was asked for. `table` gets the width that it may take.
-pub fn answer<T: Serialize>(
+pub fn render_response<T: Serialize>(
     common: &CommonArgs,
     kind: &str,
     body: &T,

@@ -164,8 +164,8 @@ fn live(
 ) -> Vec<CompletionCandidate> {
     let names = client().and_then(|client| {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().ok()?;
-        let answer = runtime.block_on(async { tokio::time::timeout(TIMEOUT, query(&client)).await });
-        answer.ok()?.ok()
+        let response = runtime.block_on(async { tokio::time::timeout(TIMEOUT, query(&client)).await });
+        response.ok()?.ok()
     });
     candidates(names.unwrap_or_default())
 }

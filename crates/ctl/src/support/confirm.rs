@@ -81,10 +81,10 @@ pub fn pass(
             None => format!("not a terminal: pass --yes to {effect}, or --dry-run to see the plan"),
         }));
     }
-    ask(console, effect, risk, guarded)
+    prompt(console, effect, risk, guarded)
 }
 
-fn ask(
+fn prompt(
     console: &dyn Console,
     effect: &str,
     risk: Risk<'_>,

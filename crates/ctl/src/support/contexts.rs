@@ -282,7 +282,7 @@ mod tests {
         assert!(error.to_string().contains("readonly"), "{error}");
     }
     #[test]
-    fn commands_that_are_told_are_for_the_cluster_that_was_asked() {
+    fn suggested_commands_are_for_the_cluster_that_was_queried() {
         let in_use =
             |named_by_flag| InUse { name: "prod".into(), context: Context::default(), named_by_flag };
         assert_eq!(program(Some(&in_use(true))), "chronikctl --context prod");

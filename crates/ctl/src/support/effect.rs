@@ -14,13 +14,13 @@ pub(crate) const COMPACTION: &str =
     "\nCompaction permanently deletes all but the latest record of each key.\n";
 
 /// Renders the response to a change of a topic, with everything that a dry run reports.
-pub(crate) fn render_effect(answer: &TopicAnswer, width: Option<u16>) -> String {
-    let mut out = format!("{}\n", chronik_common::screen::visible(&answer.message));
-    if let Some(effect) = &answer.effect {
-        if starts_compaction(&answer.changes) {
+pub(crate) fn render_effect(response: &TopicAnswer, width: Option<u16>) -> String {
+    let mut out = format!("{}\n", chronik_common::screen::visible(&response.message));
+    if let Some(effect) = &response.effect {
+        if starts_compaction(&response.changes) {
             out += COMPACTION;
         }
-        out += &details(Some(&answer.topic), effect, width);
+        out += &details(Some(&response.topic), effect, width);
     }
     out
 }
@@ -35,9 +35,9 @@ pub(crate) fn details(topic: Option<&str>, effect: &Effect, width: Option<u16>) 
 }
 
 /// Whether a change deletes records, or may delete some.
-pub(crate) fn deletes(answer: &TopicAnswer) -> bool {
-    answer.effect.as_ref().is_some_and(|effect| {
-        effect.records > 0 || !effect.unknown_partitions.is_empty() || starts_compaction(&answer.changes)
+pub(crate) fn deletes(response: &TopicAnswer) -> bool {
+    response.effect.as_ref().is_some_and(|effect| {
+        effect.records > 0 || !effect.unknown_partitions.is_empty() || starts_compaction(&response.changes)
     })
 }
 
@@ -88,10 +88,13 @@ fn no_clients(topic: &str) -> String {
 }
 
 /// Renders the response to `topic clients`.
-pub(crate) fn clients(told: &TopicClients, width: Option<u16>) -> String {
-    let shown =
-        if told.clients.is_empty() { no_clients(&told.topic) } else { client_table(&told.clients, width) };
-    shown + &missing(&told.missing_nodes, "clients that they serve may be missing", width)
+pub(crate) fn clients(response: &TopicClients, width: Option<u16>) -> String {
+    let shown = if response.clients.is_empty() {
+        no_clients(&response.topic)
+    } else {
+        client_table(&response.clients, width)
+    };
+    shown + &missing(&response.missing_nodes, "clients that they serve may be missing", width)
 }
 
 const CLIENTS: [Column; 6] = [
@@ -144,7 +147,7 @@ mod tests {
         }
     }
 
-    fn answer(effect: Effect) -> TopicAnswer {
+    fn response_with(effect: Effect) -> TopicAnswer {
         TopicAnswer {
             topic: "orders".into(),
             partitions: 12,
@@ -155,7 +158,7 @@ mod tests {
     }
 
     #[test]
-    fn a_dry_run_tells_who_loses_records_and_who_uses_the_topic() {
+    fn a_dry_run_shows_who_loses_records_and_who_uses_the_topic() {
         let loss = |group: &str, records| GroupLoss { group: group.into(), records };
         let effect = Effect {
             records: 606_005,
@@ -167,37 +170,37 @@ mod tests {
             missing_nodes: vec![3],
             ..Effect::default()
         };
-        let answer = answer(effect);
-        insta::assert_snapshot!("effect", at_each_width(|width| render_effect(&answer, width)));
+        let response = response_with(effect);
+        insta::assert_snapshot!("effect", at_each_width(|width| render_effect(&response, width)));
     }
 
     #[test]
-    fn a_topic_that_nobody_misses_says_so_and_a_crowd_is_cut() {
+    fn an_unused_topic_is_reported_as_such_and_a_long_list_is_cut() {
         let quiet = Effect { records: 606_005, ..Effect::default() };
-        insta::assert_snapshot!("effect_quiet", render_effect(&answer(quiet), Some(80)));
+        insta::assert_snapshot!("effect_quiet", render_effect(&response_with(quiet), Some(80)));
         let clients = (0..13).map(|number| client(&format!("app-{number}"), &[], Some(1), None)).collect();
         insta::assert_snapshot!(
             "effect_crowd",
-            render_effect(&answer(Effect { clients, ..Effect::default() }), Some(80))
+            render_effect(&response_with(Effect { clients, ..Effect::default() }), Some(80))
         );
     }
 
     #[test]
     fn the_clients_of_a_topic_are_a_table() {
         let all = vec![client("", &[], Some(70_000), Some(0)), client("app", &["a", "b"], None, Some(1))];
-        let told = TopicClients { topic: "orders".into(), clients: all, missing_nodes: vec![] };
-        insta::assert_snapshot!("topic_clients", at_each_width(|width| clients(&told, width)));
+        let response = TopicClients { topic: "orders".into(), clients: all, missing_nodes: vec![] };
+        insta::assert_snapshot!("topic_clients", at_each_width(|width| clients(&response, width)));
         let no_clients = TopicClients { topic: "orders".into(), clients: vec![], missing_nodes: vec![2] };
-        insta::assert_snapshot!("topic_clients_nobody", clients(&no_clients, None));
+        insta::assert_snapshot!("topic_clients_none", clients(&no_clients, None));
     }
 
     #[test]
-    fn what_nobody_answers_for_may_be_deleted_too() {
+    fn partitions_without_a_report_may_be_deleted_too() {
         let unknown = Effect { unknown_partitions: vec![1], ..Effect::default() };
         for (effect, expected) in
             [(Effect::default(), false), (Effect { records: 1, ..Effect::default() }, true), (unknown, true)]
         {
-            assert_eq!(deletes(&answer(effect)), expected);
+            assert_eq!(deletes(&response_with(effect)), expected);
         }
     }
 }

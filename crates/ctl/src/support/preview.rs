@@ -9,7 +9,7 @@ use chronik_common::admin::{AdminClient, AdminError, Proposal};
 use chronik_common::screen::{hanging, width};
 use serde::Serialize;
 
-use super::call::{Call, answer};
+use super::call::{Call, render_response};
 use super::confirm::{ChangeArgs, Risk};
 
 /// The end of the output of a dry run.
@@ -125,5 +125,11 @@ pub(crate) async fn validate(
     client.dry_run(proposal).await?;
     let mut text = String::new();
     hanging(&mut text, "", &format!("This would {what}."), width());
-    answer(common, "DryRun", &Validated { change: what, dry_run: true }, |_| text + DRY_RUN, Vec::new)
+    render_response(
+        common,
+        "DryRun",
+        &Validated { change: what, dry_run: true },
+        |_| text + DRY_RUN,
+        Vec::new,
+    )
 }

@@ -293,7 +293,7 @@ mod tests {
     #[test]
     fn what_is_missing_is_named() {
         let refused = |line: &str| typed(line).to_create().unwrap_err().to_string();
-        let told = [
+        let text = [
             "--topic t --operation read",
             "--principal a --operation read",
             "--principal a --topic t",
@@ -302,7 +302,7 @@ mod tests {
             "--principal a --producer --topic t --group g",
         ]
         .map(refused);
-        insta::assert_snapshot!("acl_refused", told.join("\n"));
+        insta::assert_snapshot!("acl_refused", text.join("\n"));
     }
 
     #[test]

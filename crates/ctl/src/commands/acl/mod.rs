@@ -14,7 +14,7 @@ use clap::{Args, Subcommand, ValueEnum};
 use entries::{EntryArgs, ResourceArgs, principal};
 use serde::Serialize;
 
-use crate::support::call::{Call, answer, help_end};
+use crate::support::call::{Call, help_end, render_response};
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::table::{Column, prose, render, text, word};
 use crate::support::undo;
@@ -142,7 +142,7 @@ impl ListArgs {
             [] => listed(&acls, width) + &call.next(NO_ENTRIES, CREATE, &self.common),
             _ => listed(&acls, width),
         };
-        answer(&self.common, "Acls", &acls, table, || names(&acls.acls))
+        render_response(&self.common, "Acls", &acls, table, || names(&acls.acls))
     }
 }
 
@@ -202,13 +202,13 @@ fn names(acls: &[AclEntry]) -> Vec<String> {
 }
 
 fn changed(common: &CommonArgs, kind: &str, acls: &ChangedAcls, done: &str) -> Result<Report, CommandError> {
-    let told = |width| {
+    let describe = |width| {
         if acls.acls.is_empty() {
             return "No matching entries.\n".to_owned();
         }
         format!("{done}:\n{}", table(&acls.acls, width))
     };
-    answer(common, kind, acls, told, || names(&acls.acls))
+    render_response(common, kind, acls, describe, || names(&acls.acls))
 }
 
 fn listed(acls: &Acls, width: Option<u16>) -> String {

@@ -54,13 +54,13 @@ impl Sender<'_> {
             self.client
                 .with_hazards(async move |client| Sender { client, reason }.change_topic(step, true).await)
         };
-        let mut answers = stream::iter(changes)
-            .map(|change| send(change).map(|answer| (change, answer)))
+        let mut responses = stream::iter(changes)
+            .map(|change| send(change).map(|response| (change, response)))
             .buffered(IN_FLIGHT);
-        while let Some((change, answer)) = answers.next().await {
-            match answer {
-                Ok((answer, hazards)) => {
-                    change.dry_run = answer.filter(|answer| answer.effect.is_some());
+        while let Some((change, response)) = responses.next().await {
+            match response {
+                Ok((response, hazards)) => {
+                    change.dry_run = response.filter(|response| response.effect.is_some());
                     change.destructive = hazards;
                 }
                 Err(AdminError::Refused { problem, .. }) if problem.status < 500 => {
@@ -106,7 +106,7 @@ impl Sender<'_> {
     /// Returns `None` if the step is not about a topic.
     async fn change_topic(&self, step: Step, dry_run: bool) -> Result<Option<TopicAnswer>, AdminError> {
         let (client, reason) = (self.client, self.reason.clone());
-        let answer = match step {
+        let response = match step {
             Step::CreateTopic(name, topic) => {
                 let request = CreateTopicRequest {
                     topic: name,
@@ -126,7 +126,7 @@ impl Sender<'_> {
             }
             _ => return Ok(None),
         };
-        Ok(Some(answer))
+        Ok(Some(response))
     }
 }
 

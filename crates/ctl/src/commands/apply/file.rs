@@ -85,7 +85,7 @@ impl File {
     }
 
     fn topics(&mut self, list: &Field<'_>) -> Result<BTreeMap<String, Topic>, FileError> {
-        let (mut topics, mut seen) = (BTreeMap::new(), Seen::default());
+        let (mut topics, mut seen) = (BTreeMap::new(), Declarations::default());
         for entry in list.items()? {
             let fields = entry.fields(&["name", "partitions", "replication_factor", "config"])?;
             let named = entry.required(&fields, "name")?;
@@ -112,7 +112,7 @@ impl File {
 }
 
 fn config(map: &Field<'_>) -> Result<BTreeMap<String, String>, FileError> {
-    let (mut config, mut seen) = (BTreeMap::new(), Seen::default());
+    let (mut config, mut seen) = (BTreeMap::new(), Declarations::default());
     let mut pending: Vec<_> =
         map.entries()?.into_iter().map(|(name, field)| (name.to_owned(), field)).collect();
     while let Some((name, field)) = pending.pop() {
@@ -145,7 +145,7 @@ fn config(map: &Field<'_>) -> Result<BTreeMap<String, String>, FileError> {
 }
 
 fn users(list: &Field<'_>) -> Result<BTreeSet<String>, FileError> {
-    let mut seen = Seen::default();
+    let mut seen = Declarations::default();
     for entry in list.items()? {
         let name = entry.text()?;
         if !chronik_sasl::is_user_name(name) {
@@ -159,7 +159,7 @@ fn users(list: &Field<'_>) -> Result<BTreeSet<String>, FileError> {
 fn acls(list: &Field<'_>) -> Result<BTreeSet<Binding>, FileError> {
     const KEYS: [&str; 7] =
         ["principal", "host", "permission", "operations", "resource_type", "name", "pattern_type"];
-    let mut seen = Seen::default();
+    let mut seen = Declarations::default();
     for entry in list.items()? {
         let fields = entry.fields(&KEYS)?;
         let principal = entry.required(&fields, "principal")?;
@@ -205,7 +205,7 @@ fn quotas(list: &Field<'_>) -> Result<BTreeMap<QuotaEntity, Limits>, FileError> 
     let names = Key::ALL.map(Key::name);
     let keys: Vec<_> =
         ENTITY_KEYS.iter().flat_map(|(_, named, default)| [*named, *default]).chain(names).collect();
-    let (mut quotas, mut seen) = (BTreeMap::new(), Seen::default());
+    let (mut quotas, mut seen) = (BTreeMap::new(), Declarations::default());
     for entry in list.items()? {
         let fields = entry.fields(&keys)?;
         let mut parts = Vec::new();
@@ -239,15 +239,15 @@ fn quotas(list: &Field<'_>) -> Result<BTreeMap<QuotaEntity, Limits>, FileError> 
 }
 
 /// The line on which each object was declared.
-struct Seen<T>(BTreeMap<T, usize>);
+struct Declarations<T>(BTreeMap<T, usize>);
 
-impl<T> Default for Seen<T> {
+impl<T> Default for Declarations<T> {
     fn default() -> Self {
         Self(BTreeMap::new())
     }
 }
 
-impl<T: Ord> Seen<T> {
+impl<T: Ord> Declarations<T> {
     fn once(&mut self, object: T, field: &Field<'_>, what: impl Display) -> Result<(), FileError> {
         match self.0.insert(object, field.node.line) {
             Some(first) => Err(field.error(format!("{what} is also on line {first}; remove one"))),

@@ -32,7 +32,7 @@ use self::passwords::Passwords;
 use self::plan::{Plan, Status, Step};
 use self::state::{KIND, Section, Topic};
 use self::syntax::Format;
-use crate::support::call::{Call, answer, help_end};
+use crate::support::call::{Call, help_end, render_response};
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::preview::{Warning, later_losses};
 
@@ -125,7 +125,7 @@ impl ExportArgs {
         state.cluster_id = cluster_id;
         call.warn_if_stale(&client);
         let document = export::document(&state);
-        answer(
+        render_response(
             &self.common,
             KIND,
             &document,
@@ -203,7 +203,7 @@ impl ApplyArgs {
         let names = || {
             plan.changes.iter().filter(|change| change.status == Status::Done).map(render::title).collect()
         };
-        let report = answer(&common, kind, &plan, |width| render::result(&plan, width), names)
+        let report = render_response(&common, kind, &plan, |width| render::result(&plan, width), names)
             .inspect_err(|_| passwords.print_withheld())?;
         if !change.intent.yes && !console.is_attended() {
             let done =
@@ -265,6 +265,6 @@ fn usage(message: &str) -> CommandError {
 
 fn show(common: &CommonArgs, kind: &str, plan: &Plan, exit_code: u8) -> Result<Report, CommandError> {
     let names = || plan.changes.iter().map(render::title).collect();
-    let report = answer(common, kind, plan, |width| render::plan(plan, width), names)?;
+    let report = render_response(common, kind, plan, |width| render::plan(plan, width), names)?;
     Ok(Report { exit_code, ..report })
 }

@@ -17,10 +17,10 @@ pub(super) fn plan(plan: &Plan, width: Option<u16>) -> String {
     let mut out = String::new();
     for change in &plan.changes {
         describe(&mut out, change);
-        if let Some(answer) = &change.dry_run
+        if let Some(response) = &change.dry_run
             && (change.action == Action::Delete || change.deletes_records())
         {
-            for text in render_effect(answer, width.map(|width| width.saturating_sub(4))).lines() {
+            for text in render_effect(response, width.map(|width| width.saturating_sub(4))).lines() {
                 if !text.is_empty() {
                     line(&mut out, format_args!("    {text}"));
                 }

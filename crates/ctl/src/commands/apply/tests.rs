@@ -275,19 +275,19 @@ fn prune_spares_omitted_sections_and_internal_topics() {
 
 #[test]
 fn removals_are_confirmed_like_their_single_commands() {
-    let asked = |wanted| {
+    let confirmation_of = |wanted| {
         let confirmation = plan(wanted, SHOP, true).confirmation();
         (confirmation.is_destructive, confirmation.phrase)
     };
-    assert_eq!(asked("users: [alice, bob]"), (false, None));
-    assert_eq!(asked("users: []"), (true, None));
-    assert_eq!(asked("acls: []"), (true, None));
+    assert_eq!(confirmation_of("users: [alice, bob]"), (false, None));
+    assert_eq!(confirmation_of("users: []"), (true, None));
+    assert_eq!(confirmation_of("acls: []"), (true, None));
     assert_eq!(
-        asked("quotas: [{user: alice, client_defaults: true, request_percentage: 12.5}]"),
+        confirmation_of("quotas: [{user: alice, client_defaults: true, request_percentage: 12.5}]"),
         (true, None)
     );
-    assert_eq!(asked("topics: [{name: orders}]"), (true, Some("payments.v1".into())));
-    assert_eq!(asked("topics: []"), (true, Some("delete 2 topics".into())));
+    assert_eq!(confirmation_of("topics: [{name: orders}]"), (true, Some("payments.v1".into())));
+    assert_eq!(confirmation_of("topics: []"), (true, Some("delete 2 topics".into())));
 }
 
 #[test]

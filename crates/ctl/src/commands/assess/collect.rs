@@ -73,7 +73,7 @@ pub async fn collect(address: &str, security: &Security) -> Result<Facts, Failur
     };
     facts.topics.sort_by(|a, b| a.name.cmp(&b.name));
     settings(&mut first, &mut facts).await?;
-    let asked = metadata.brokers.iter().map(|broker| {
+    let queries = metadata.brokers.iter().map(|broker| {
         let port = u16::try_from(broker.port).unwrap_or_default();
         let address = HostPort::new(broker.host.as_str(), port).to_string();
         let topics = &facts.topics;
@@ -82,8 +82,8 @@ pub async fn collect(address: &str, security: &Security) -> Result<Facts, Failur
             reported.map_err(|error| format!("broker {} at {address}: {error}", broker.node_id.0))
         }
     });
-    let asked: Vec<_> = stream::iter(asked).buffered(BROKERS_AT_ONCE).collect().await;
-    for reported in asked {
+    let queries: Vec<_> = stream::iter(queries).buffered(BROKERS_AT_ONCE).collect().await;
+    for reported in queries {
         match reported {
             Ok(share) => share.add_to(&mut facts),
             Err(why) => facts.silent.push(why),
@@ -113,8 +113,8 @@ fn topic(topic: &MetadataResponseTopic) -> Topic {
 async fn settings(broker: &mut Broker, facts: &mut Facts) -> Result<(), Failure> {
     for topics in facts.topics.chunks_mut(BATCH) {
         let resources = topics.iter().map(|topic| resource(TOPIC, &topic.name)).collect();
-        let answer = broker.request(&DescribeConfigsRequest::default().with_resources(resources)).await?;
-        let reported = answer.results.into_iter().filter(|result| result.error_code == 0);
+        let response = broker.request(&DescribeConfigsRequest::default().with_resources(resources)).await?;
+        let reported = response.results.into_iter().filter(|result| result.error_code == 0);
         let mut reported: BTreeMap<_, _> =
             reported.map(|result| (result.resource_name.to_string(), result)).collect();
         for topic in topics {
@@ -149,18 +149,18 @@ async fn acls(broker: &mut Broker) -> Result<usize, Failure> {
         .with_host_filter(None)
         .with_operation(ANY)
         .with_permission_type(ANY);
-    let answer = broker.request(&all).await?;
-    if answer.error_code == ResponseError::SecurityDisabled.code() {
+    let response = broker.request(&all).await?;
+    if response.error_code == ResponseError::SecurityDisabled.code() {
         return Ok(0);
     }
-    checked(answer.error_code)?;
-    Ok(answer.resources.iter().map(|resource| resource.acls.len()).sum())
+    checked(response.error_code)?;
+    Ok(response.resources.iter().map(|resource| resource.acls.len()).sum())
 }
 
 async fn quotas(broker: &mut Broker) -> Result<usize, Failure> {
-    let answer = broker.request(&DescribeClientQuotasRequest::default()).await?;
-    checked(answer.error_code)?;
-    Ok(answer.entries.map_or(0, |entries| entries.len()))
+    let response = broker.request(&DescribeClientQuotasRequest::default()).await?;
+    checked(response.error_code)?;
+    Ok(response.entries.map_or(0, |entries| entries.len()))
 }
 
 /// What only one broker knows: each broker coordinates some of the groups and transactions, and has its own disk.
@@ -200,10 +200,10 @@ fn gather<T>(all: &mut Fact<T>, reported: Result<T, Failure>, add: impl FnOnce(&
 }
 
 async fn sizes(broker: &mut Broker, topics: &[Topic]) -> Result<u64, Failure> {
-    let answer = broker.request(&DescribeLogDirsRequest::default().with_topics(None)).await?;
-    checked(answer.error_code)?;
+    let response = broker.request(&DescribeLogDirsRequest::default().with_topics(None)).await?;
+    checked(response.error_code)?;
     let mut sum = 0;
-    for directory in &answer.results {
+    for directory in &response.results {
         checked(directory.error_code)?;
         let counted = |name: &str| topics.binary_search_by(|topic| topic.name.as_str().cmp(name)).is_ok();
         let logs = directory.topics.iter().filter(|topic| counted(topic.name.as_str()));
@@ -216,9 +216,9 @@ async fn sizes(broker: &mut Broker, topics: &[Topic]) -> Result<u64, Failure> {
 }
 
 async fn groups(broker: &mut Broker) -> Result<Vec<Group>, Failure> {
-    let answer = broker.request(&ListGroupsRequest::default()).await?;
-    checked(answer.error_code)?;
-    Ok(answer.groups.iter().map(group).collect())
+    let response = broker.request(&ListGroupsRequest::default()).await?;
+    checked(response.error_code)?;
+    Ok(response.groups.iter().map(group).collect())
 }
 
 /// A Kafka that does not report the type of a group has only classic groups.
@@ -233,16 +233,16 @@ fn group(reported: &ListedGroup) -> Group {
 }
 
 async fn transactional_ids(broker: &mut Broker) -> Result<Vec<String>, Failure> {
-    let answer = broker.request(&ListTransactionsRequest::default()).await?;
-    checked(answer.error_code)?;
-    Ok(answer.transaction_states.iter().map(|state| state.transactional_id.to_string()).collect())
+    let response = broker.request(&ListTransactionsRequest::default()).await?;
+    checked(response.error_code)?;
+    Ok(response.transaction_states.iter().map(|state| state.transactional_id.to_string()).collect())
 }
 
 async fn protocols(broker: &mut Broker, id: i32) -> Result<Vec<String>, Failure> {
     let resources = vec![resource(BROKER, &id.to_string())];
-    let answer = broker.request(&DescribeConfigsRequest::default().with_resources(resources)).await?;
+    let response = broker.request(&DescribeConfigsRequest::default().with_resources(resources)).await?;
     let reported =
-        answer.results.first().ok_or_else(|| Failure::Refused("the broker returned no settings".into()))?;
+        response.results.first().ok_or_else(|| Failure::Refused("the broker returned no settings".into()))?;
     checked(reported.error_code)?;
     Ok(listeners::protocols(&set(reported, |_| true)))
 }

@@ -155,9 +155,9 @@ fn unseen(facts: &Facts) -> Vec<Unseen> {
     let mut unseen = Vec::from_iter(clients(facts).map(|why| Unseen { what: "client versions", why }));
     let silent = facts.silent.iter().cloned();
     unseen.extend(silent.map(|why| Unseen { what: "groups, transactions and sizes of a broker", why }));
-    let untold = facts.topics.iter().filter(|topic| topic.settings.is_none()).count();
-    if untold > 0 {
-        unseen.push(Unseen { what: "topic settings", why: format!("not reported for {untold}") });
+    let undescribed = facts.topics.iter().filter(|topic| topic.settings.is_none()).count();
+    if undescribed > 0 {
+        unseen.push(Unseen { what: "topic settings", why: format!("not reported for {undescribed}") });
     }
     let mut add = |what, why: Option<&String>| unseen.extend(why.cloned().map(|why| Unseen { what, why }));
     add("sizes", facts.bytes.as_ref().err());

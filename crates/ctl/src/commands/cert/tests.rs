@@ -54,21 +54,21 @@ fn on_hosts(names: &[&str]) -> Vec<Node> {
 fn a_configuration_says_by_which_names_each_node_is_reached() {
     let place = tempfile::tempdir().unwrap();
     let known = nodes::of(&loaded(place.path(), NODE1));
-    let told: Vec<_> =
+    let text: Vec<_> =
         known.iter().map(|n| (&*n.name, n.for_nodes.join(" "), n.for_clients.join(" "))).collect();
     let expected = [
         ("10.0.0.2", "10.0.0.2 n2", "kafka2.example.com 10.0.0.2"),
         ("n1", "n1", "kafka1.example.com n1 outside.example.com"),
     ];
-    assert_eq!(told, expected.map(|(name, nodes, clients)| (name, nodes.to_owned(), clients.to_owned())));
+    assert_eq!(text, expected.map(|(name, nodes, clients)| (name, nodes.to_owned(), clients.to_owned())));
 }
 
 #[test]
 fn what_is_printed_names_the_files_to_keep_and_those_to_copy() {
     let nodes = on_hosts(&["host1.example.com", "host2.example.com"]);
     let (_place, folder, made) = made(&nodes, &["grafana"]);
-    let told = render_files(&folder, &made, 365) + &configuration(&folder, &nodes).unwrap();
-    insta::assert_snapshot!("cert_created", told.replace(&folder.0.display().to_string(), "tls"));
+    let text = render_files(&folder, &made, 365) + &configuration(&folder, &nodes).unwrap();
+    insta::assert_snapshot!("cert_created", text.replace(&folder.0.display().to_string(), "tls"));
 }
 
 /// Each node checks the other's certificate, so this connects two nodes as they do.
@@ -105,7 +105,7 @@ fn clients_find_a_certificate_at_both_ports() {
 }
 
 #[test]
-fn nobody_else_reads_a_key_and_none_is_written_over() {
+fn only_the_owner_reads_a_key_and_none_is_overwritten() {
     let (_place, folder, _) = made(&on_hosts(&["n1"]), &["alice"]);
     let keys = ["ca.key", "nodes-ca.key", "alice.key", "n1/server.key", "n1/node.key"];
     let read = || keys.map(|key| std::fs::read_to_string(folder.0.join(key)).unwrap());

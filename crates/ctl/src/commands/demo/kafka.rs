@@ -51,8 +51,8 @@ impl Connection {
             .with_num_partitions(partitions)
             .with_replication_factor(3);
         let request = CreateTopicsRequest::default().with_topics(vec![topic]).with_timeout_ms(TIMEOUT_MS);
-        let answer = self.0.call(5, &request).await?;
-        let code = answer.topics.first().map_or(0, |topic| topic.error_code);
+        let response = self.0.call(5, &request).await?;
+        let code = response.topics.first().map_or(0, |topic| topic.error_code);
         if code == ResponseError::TopicAlreadyExists.code() { Ok(()) } else { Ok(checked(code)?) }
     }
 
@@ -62,12 +62,12 @@ impl Connection {
         let wanted = MetadataRequestTopic::default().with_name(Some(topic()));
         let request =
             MetadataRequest::default().with_topics(Some(vec![wanted])).with_allow_auto_topic_creation(false);
-        let answer = self.0.call(9, &request).await?;
+        let response = self.0.call(9, &request).await?;
         let address = |id: BrokerId| {
-            let broker = answer.brokers.iter().find(|broker| broker.node_id == id)?;
+            let broker = response.brokers.iter().find(|broker| broker.node_id == id)?;
             Some(format!("{}:{}", broker.host.as_str(), broker.port))
         };
-        let partitions = answer.topics.iter().flat_map(|topic| &topic.partitions);
+        let partitions = response.topics.iter().flat_map(|topic| &topic.partitions);
         Ok(partitions.filter_map(|p| Some((p.partition_index, address(p.leader_id)?))).collect())
     }
 
@@ -77,9 +77,9 @@ impl Connection {
             .with_transactional_id(None)
             .with_producer_id(ProducerId(-1))
             .with_producer_epoch(-1);
-        let answer = self.0.call(4, &request).await?;
-        checked(answer.error_code)?;
-        Ok(answer.producer_id.0)
+        let response = self.0.call(4, &request).await?;
+        checked(response.error_code)?;
+        Ok(response.producer_id.0)
     }
 
     /// Writes a batch, and waits until it is acknowledged with acks=all.
@@ -88,8 +88,8 @@ impl Connection {
         let data = TopicProduceData::default().with_name(topic()).with_partition_data(vec![data]);
         let request =
             ProduceRequest::default().with_acks(-1).with_timeout_ms(TIMEOUT_MS).with_topic_data(vec![data]);
-        let answer = self.0.call(9, &request).await?;
-        let partition = answer.responses.first().and_then(|topic| topic.partition_responses.first());
+        let response = self.0.call(9, &request).await?;
+        let partition = response.responses.first().and_then(|topic| topic.partition_responses.first());
         Ok(checked(partition.ok_or("the response contains no partition")?.error_code)?)
     }
 
@@ -105,9 +105,9 @@ impl Connection {
             .with_min_bytes(0)
             .with_max_bytes(FETCH_BYTES)
             .with_topics(vec![wanted]);
-        let answer = self.0.call(11, &request).await?;
-        checked(answer.error_code)?;
-        let data = answer.responses.into_iter().flat_map(|topic| topic.partitions).next();
+        let response = self.0.call(11, &request).await?;
+        checked(response.error_code)?;
+        let data = response.responses.into_iter().flat_map(|topic| topic.partitions).next();
         let data = data.ok_or("the response contains no partition")?;
         checked(data.error_code)?;
         Ok((data.records.unwrap_or_default(), data.high_watermark))

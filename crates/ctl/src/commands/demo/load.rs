@@ -138,13 +138,13 @@ impl Writer {
             clock.tick().await;
             let Ok(batch) = encode(self.producer, acknowledged..acknowledged + BATCH) else { break };
             let sent = Instant::now();
-            let told_to_stop = async {
+            let stop_signal = async {
                 let _ = stopped.wait_for(|stop| *stop).await;
                 sleep(LIMIT).await;
             };
             tokio::select! {
                 () = self.write(batch) => {}
-                () = told_to_stop => break,
+                () = stop_signal => break,
             }
             acknowledged += BATCH;
             open(&ledger).acknowledge(self.partition as usize, BATCH, sent, Instant::now());
@@ -262,7 +262,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_batch_holds_its_numbers_and_half_a_one_behind_it_is_left_for_later() {
+    fn a_batch_holds_its_numbers_and_half_a_one_after_it_is_left_for_later() {
         let batch = encode(7, 100..150).unwrap();
         let cut = [&batch[..], &batch[..70]].concat();
         let numbers = decode(cut.into()).unwrap();

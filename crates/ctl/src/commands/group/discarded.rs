@@ -8,7 +8,7 @@ use chronik_common::screen::hanging;
 use clap::{Args, value_parser};
 
 use super::selection::SelectionArgs;
-use crate::support::call::{Call, answer, help_end};
+use crate::support::call::{Call, help_end, render_response};
 use crate::support::records::discarded::print_discarded;
 use crate::support::records::notify;
 use crate::support::records::print::PrintArgs;
@@ -62,7 +62,13 @@ impl DiscardedArgs {
                 format!("{}-{}:{}", r.topic, r.partition, offset_range(r.first_offset, r.last_offset))
             };
             let names = || discarded.ranges.iter().map(name).collect();
-            answer(&self.common, "DiscardedRecords", &discarded, |width| table(&discarded, width), names)?
+            render_response(
+                &self.common,
+                "DiscardedRecords",
+                &discarded,
+                |width| table(&discarded, width),
+                names,
+            )?
         };
         if !discarded.unavailable.is_empty() {
             report.exit_code = INCOMPLETE;

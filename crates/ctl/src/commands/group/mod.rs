@@ -27,7 +27,7 @@ use self::pause::PauseArgs;
 use self::redeliver::RedeliverArgs;
 use self::reset::ResetArgs;
 use self::skip::SkipArgs;
-use crate::support::call::{Call, answer, help_end};
+use crate::support::call::{Call, help_end, render_response};
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::table::{Column, facts, known, missing, number, prose, quantity, render, text};
 use crate::support::{completion, share_group, undo};
@@ -128,7 +128,7 @@ impl ListArgs {
             ),
             _ => list(&listing, now_ms(), width),
         };
-        answer(&self.common, "Groups", &listing, table, names)
+        render_response(&self.common, "Groups", &listing, table, names)
     }
 }
 
@@ -144,7 +144,7 @@ impl DescribeArgs {
         };
         let next = group.share.as_ref().map(|it| share_group::next_steps(&group, it, call, &self.common));
         let table = |width| describe(&group, now_ms(), width) + &paused + &next.unwrap_or_default();
-        answer(&self.common, "Group", &group, table, || vec![self.group.clone()])
+        render_response(&self.common, "Group", &group, table, || vec![self.group.clone()])
     }
 }
 
@@ -171,8 +171,13 @@ impl DeleteArgs {
         let verb = if dry_run { "could be" } else { "is" };
         let text = format!("Group {} {verb} deleted.\n", chronik_common::screen::visible(&self.group));
         let deleted = Deleted { group: self.group, dry_run };
-        let report =
-            answer(&self.common, "GroupDeleted", &deleted, |_| text, || vec![deleted.group.clone()])?;
+        let report = render_response(
+            &self.common,
+            "GroupDeleted",
+            &deleted,
+            |_| text,
+            || vec![deleted.group.clone()],
+        )?;
         Ok(undo::with_hint(report, call, &client, &self.common))
     }
 }
@@ -345,7 +350,7 @@ mod tests {
     }
 
     #[test]
-    fn lists_tell_lag_and_what_is_missing() {
+    fn lists_show_lag_and_what_is_missing() {
         let all = Groups { groups: vec![detail().detail.summary], missing_nodes: vec![3] };
         let mut groups = GroupListing { all, share_groups: Vec::new() };
         insta::assert_snapshot!("group_list", at_each_width(|width| list(&groups, NOW, width)));

@@ -5,7 +5,7 @@ use chronik_common::admin::units::count;
 use chronik_common::admin::v1::{OffsetChange, OffsetsAnswer};
 use chronik_common::screen::{line, paragraph};
 
-use crate::support::call::answer;
+use crate::support::call::render_response;
 use crate::support::table::{known, number, quantity, render, text};
 
 /// Renders the result of resetting or copying offsets.
@@ -17,7 +17,7 @@ pub(crate) fn offsets_report(
 ) -> Result<Report, CommandError> {
     let names = || set.changes.iter().map(|c| format!("{}-{}", c.topic, c.partition)).collect();
     let note = if dry_run { "\nNothing was changed: this was a dry run.\n" } else { "" };
-    answer(common, kind, set, |width| new_offsets(set, dry_run, width) + note, names)
+    render_response(common, kind, set, |width| new_offsets(set, dry_run, width) + note, names)
 }
 
 /// Renders the new offsets of a group, and says whether they create it.
@@ -59,12 +59,12 @@ fn out_of_range(changes: &[OffsetChange]) -> String {
     let mut out = String::new();
     for change in changes {
         let OffsetChange { topic, partition, to, .. } = change;
-        let Some(asked) = change.out_of_range else { continue };
-        let reaches = if asked > *to { "ends" } else { "starts" };
-        let tell = if out.is_empty() { paragraph } else { line };
-        tell(
+        let Some(requested) = change.out_of_range else { continue };
+        let reaches = if requested > *to { "ends" } else { "starts" };
+        let append = if out.is_empty() { paragraph } else { line };
+        append(
             &mut out,
-            format_args!("{topic}-{partition} {reaches} at offset {to}: there is no offset {asked}."),
+            format_args!("{topic}-{partition} {reaches} at offset {to}: there is no offset {requested}."),
         );
     }
     out
@@ -76,7 +76,7 @@ mod tests {
     use crate::support::table::at_each_width;
 
     #[test]
-    fn a_reset_tells_what_changes() {
+    fn a_reset_shows_what_changes() {
         let change = |partition, from, to, skipped| {
             let topic = "orders".into();
             OffsetChange { topic, partition, from, to, skipped, out_of_range: None }

@@ -7,7 +7,7 @@ use chronik_common::admin::v1::{GroupPause, PauseGroupRequest};
 use chronik_common::screen::line;
 use clap::Args;
 
-use crate::support::call::{Call, answer, help_end};
+use crate::support::call::{Call, help_end, render_response};
 use crate::support::completion;
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::table::listed;
@@ -74,7 +74,7 @@ impl PauseArgs {
             }
             out
         };
-        answer(&self.common, "GroupPause", &now, text, || now.partitions.clone())
+        render_response(&self.common, "GroupPause", &now, text, || now.partitions.clone())
     }
 }
 

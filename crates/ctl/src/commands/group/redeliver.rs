@@ -7,7 +7,7 @@ use chronik_common::screen::{hanging, width};
 use clap::Args;
 
 use super::selection::SelectionArgs;
-use crate::support::call::{Call, answer, help_end};
+use crate::support::call::{Call, help_end, render_response};
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::records::scan::INCOMPLETE;
 use crate::support::table::{listed, prose, quantity, render, text};
@@ -51,7 +51,7 @@ impl RedeliverArgs {
         let note = if request.dry_run { "Nothing was changed: this was a dry run.\n" } else { "" };
         let text = |width| table(&redelivery, request.dry_run, width) + note;
         let names = || redelivery.partitions.iter().filter(|p| p.records > 0).map(name).collect();
-        let mut report = answer(&self.common, "Redelivery", &redelivery, text, names)?;
+        let mut report = render_response(&self.common, "Redelivery", &redelivery, text, names)?;
         if !redelivery.unconfirmed.is_empty() || redelivery.partitions.iter().any(|p| p.deferred > 0) {
             report.exit_code = INCOMPLETE;
         }

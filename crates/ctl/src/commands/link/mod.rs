@@ -16,7 +16,7 @@ use chronik_common::admin::v1::ChangeLinkRequest;
 use clap::{Args, Subcommand};
 
 use self::render::report;
-use crate::support::call::{Call, answer, help_end};
+use crate::support::call::{Call, help_end, render_response};
 use crate::support::completion;
 use crate::support::confirm::{ChangeArgs, Risk};
 
@@ -92,12 +92,18 @@ impl LinkCommand {
             Self::List(common) => {
                 let links = call.client(&common)?.links().await?;
                 let names = || links.links.iter().map(|link| link.name.clone()).collect();
-                answer(&common, "Links", &links, |width| render::list(&links, width), names)
+                render_response(&common, "Links", &links, |width| render::list(&links, width), names)
             }
             Self::Describe(DescribeArgs { name, common }) => {
                 let link = call.client(&common)?.describe_link(&name).await?;
                 let names = || link.detail.topics.iter().map(|topic| topic.topic.clone()).collect();
-                answer(&common, "LinkDetail", &link, |width| render::description(&link, width), names)
+                render_response(
+                    &common,
+                    "LinkDetail",
+                    &link,
+                    |width| render::description(&link, width),
+                    names,
+                )
             }
         }
     }

@@ -11,7 +11,7 @@ use chronik_util::input;
 use clap::Args;
 
 use super::progress::ProgressLine;
-use crate::support::call::{Call, answer, help_end};
+use crate::support::call::{Call, help_end, render_response};
 use crate::support::completion;
 use crate::support::confirm::{ChangeArgs, Risk};
 
@@ -105,7 +105,7 @@ fn report(
     request: &PromoteLinkedRequest,
 ) -> Result<Report, CommandError> {
     let text = |width| render(promotion, request, width);
-    let report = answer(common, "LinkPromotion", promotion, text, || promotion.topics.clone())?;
+    let report = render_response(common, "LinkPromotion", promotion, text, || promotion.topics.clone())?;
     Ok(Report { exit_code: if is_ready(promotion, request) { 0 } else { NOT_READY }, ..report })
 }
 

@@ -6,7 +6,7 @@ use chronik_common::admin::v1::{ReattachRequest, Reattachment, TopicAnswer};
 use chronik_common::screen::{hanging, width};
 use clap::Args;
 
-use crate::support::call::{Call, answer, help_end};
+use crate::support::call::{Call, help_end, render_response};
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::{completion, effect};
 
@@ -52,7 +52,7 @@ impl ReattachArgs {
         call.pass(&self.change, &what, Risk::Final(&self.name))?;
         request.dry_run = self.change.dry_run;
         let done = client.reattach(&self.name, &request).await?;
-        answer(&self.common, "Reattachment", &done, |width| render(&done, width), || names(&done))
+        render_response(&self.common, "Reattachment", &done, |width| render(&done, width), || names(&done))
     }
 }
 

@@ -5,7 +5,7 @@ use chronik_common::admin::units::{bytes, count, duration, grouped};
 use chronik_common::admin::v1::{LinkAnswer, LinkDescription, LinkDetail, LinkView, Links, NotCopied};
 use chronik_common::screen::{hanging, line};
 
-use crate::support::call::answer;
+use crate::support::call::render_response;
 use crate::support::table::{facts, known, missing, number, prose, quantity, render, text, word};
 
 /// The most problems, and the most things that are not copied, on a page. JSON has all.
@@ -155,7 +155,7 @@ pub(super) fn report(
     rest: &str,
 ) -> Result<Report, CommandError> {
     let text = |width| changed(link, done, rest, width);
-    answer(common, "LinkAnswer", link, text, || link.topics.clone())
+    render_response(common, "LinkAnswer", link, text, || link.topics.clone())
 }
 
 #[cfg(test)]

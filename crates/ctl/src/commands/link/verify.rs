@@ -18,7 +18,7 @@ use futures::{StreamExt, stream};
 
 use super::progress::ProgressLine;
 use super::render::section;
-use crate::support::call::{Call, answer, help_end};
+use crate::support::call::{Call, help_end, render_response};
 use crate::support::completion;
 use crate::support::table::{number, render, text};
 
@@ -104,8 +104,13 @@ impl VerifyArgs {
         };
         let differing =
             || verdict.partitions.iter().filter(|it| it.differing_records > 0).map(name).collect();
-        let report =
-            answer(&self.common, "LinkVerification", &verdict, |width| page(&verdict, width), differing)?;
+        let report = render_response(
+            &self.common,
+            "LinkVerification",
+            &verdict,
+            |width| page(&verdict, width),
+            differing,
+        )?;
         Ok(Report { exit_code, ..report })
     }
 

@@ -13,7 +13,7 @@ use clap::Args;
 use tokio::time::sleep;
 
 use crate::commands::health::render_findings;
-use crate::support::call::{Call, answer, help_end};
+use crate::support::call::{Call, help_end, render_response};
 use crate::support::completion;
 use crate::support::table::ids;
 use crate::support::waiting::{INTERRUPTED, TIMED_OUT, deadline_in, ended_with, until};
@@ -65,8 +65,13 @@ impl CanStopArgs {
 
     fn report(&self, found: &CanStop, call: &Call<'_>) -> Result<Report, CommandError> {
         let affected = || found.reasons.iter().flat_map(|reason| reason.objects.iter().cloned()).collect();
-        let report =
-            answer(&self.common, "CanStop", found, |width| self.render(found, call, width), affected)?;
+        let report = render_response(
+            &self.common,
+            "CanStop",
+            found,
+            |width| self.render(found, call, width),
+            affected,
+        )?;
         Ok(Report { exit_code: if found.can_stop { 0 } else { BLOCKED }, ..report })
     }
 
@@ -77,7 +82,7 @@ impl CanStopArgs {
     /// Waits until the node may be stopped, and reports what it is waiting for whenever that changes. Retries
     /// while no node responds, because the node that is being restarted may be the one that was asked.
     async fn wait_for_it(&self, client: &AdminClient, call: &Call<'_>) -> Result<CanStop, CommandError> {
-        let mut told = Vec::new();
+        let mut last_reported = Vec::new();
         loop {
             let (waits_for, text) = match client.can_stop(self.node_id).await {
                 Ok(found) if found.can_stop || found.is_for_good => return Ok(found),
@@ -88,9 +93,9 @@ impl CanStopArgs {
                 Err(error) if error.is_passing() => (vec![String::new()], format!("No update: {error}")),
                 Err(error) => return Err(error.into()),
             };
-            if told != waits_for {
+            if last_reported != waits_for {
                 call.session.console.note(text.trim_end());
-                told = waits_for;
+                last_reported = waits_for;
             }
             sleep(POLL).await;
         }
@@ -132,18 +137,21 @@ mod tests {
         serde_json::from_value(found).unwrap()
     }
 
-    fn told(found: &CanStop, width: Option<u16>) -> String {
+    fn describe(found: &CanStop, width: Option<u16>) -> String {
         render(found, |words| format!("chronikctl {words}"), width)
     }
 
     #[test]
     fn yes_says_what_must_not_happen_meanwhile_and_what_comes_next() {
-        let answers = [
+        let responses = [
             serde_json::json!({ "must_stay_up": [1, 3], "next": "node drain 2" }),
             serde_json::json!({}),
             serde_json::json!({ "alive": false, "must_stay_up": [1, 3] }),
         ];
-        insta::assert_snapshot!("can_stop_yes", answers.map(|rest| told(&found(rest), Some(80))).join("\n"));
+        insta::assert_snapshot!(
+            "can_stop_yes",
+            responses.map(|rest| describe(&found(rest), Some(80))).join("\n")
+        );
     }
 
     #[test]
@@ -160,6 +168,6 @@ mod tests {
             }
         ]);
         let no = found(serde_json::json!({ "can_stop": false, "reasons": reasons }));
-        insta::assert_snapshot!("can_stop_no", at_each_width(|width| told(&no, width)));
+        insta::assert_snapshot!("can_stop_no", at_each_width(|width| describe(&no, width)));
     }
 }

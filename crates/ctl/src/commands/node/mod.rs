@@ -25,7 +25,7 @@ use self::replace::ReplaceArgs;
 use self::scale_down::ScaleDownArgs;
 use crate::commands::cluster::{ClusterCommand, WithDryRun};
 use crate::commands::traffic::Excerpt;
-use crate::support::call::{Call, answer, help_end};
+use crate::support::call::{Call, help_end, render_response};
 use crate::support::completion;
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::table::{Column, facts, known, number, quantity, render, text, whole, word};
@@ -159,7 +159,7 @@ impl ListArgs {
         let nodes = client.nodes().await?;
         call.warn_if_stale(&client);
         let names = || nodes.nodes.iter().map(|node| node.node_id.to_string()).collect();
-        answer(&self.common, "Nodes", &nodes, |width| list(&nodes.nodes, width), names)
+        render_response(&self.common, "Nodes", &nodes, |width| list(&nodes.nodes, width), names)
     }
 }
 
@@ -171,7 +171,7 @@ impl DescribeArgs {
         let body = Body { node: &node };
         let traffic = Excerpt::fetch(&client, &self.common, vec![("node", node.node_id.to_string())]).await;
         let table = |width| describe(&node) + &traffic.render(width);
-        answer(&self.common, "Node", &body, table, || vec![node.node_id.to_string()])
+        render_response(&self.common, "Node", &body, table, || vec![node.node_id.to_string()])
     }
 }
 
@@ -254,12 +254,12 @@ enum Stage {
 
 fn show_drain(
     common: &CommonArgs,
-    told: &DrainAnswer,
+    response: &DrainAnswer,
     stage: Stage,
     exit_code: u8,
 ) -> Result<Report, CommandError> {
-    let names = || vec![told.node_id.to_string()];
-    let report = answer(common, "NodeDrain", told, |_| render_drain(told, stage), names)?;
+    let names = || vec![response.node_id.to_string()];
+    let report = render_response(common, "NodeDrain", response, |_| render_drain(response, stage), names)?;
     Ok(Report { exit_code, ..report })
 }
 
@@ -370,8 +370,8 @@ fn milliseconds(us: u64) -> String {
     format!("{}.{} ms", us / 1000, us % 1000 / 100)
 }
 
-fn render_drain(answer: &DrainAnswer, stage: Stage) -> String {
-    let DrainAnswer { node_id, drained, moves, moves_total, blocked_on } = answer;
+fn render_drain(response: &DrainAnswer, stage: Stage) -> String {
+    let DrainAnswer { node_id, drained, moves, moves_total, blocked_on } = response;
     let way = if *drained { "off" } else { "back to" };
     let leaderships = count(*moves_total, "leadership");
     let mut out = match (stage, moves_total) {
@@ -453,8 +453,8 @@ mod tests {
     }
 
     #[test]
-    fn a_drain_tells_what_moves_and_what_stays() {
-        let answer = DrainAnswer {
+    fn a_drain_shows_what_moves_and_what_stays() {
+        let response = DrainAnswer {
             node_id: 2,
             drained: true,
             moves: vec![LeadershipMove { topic: "orders".into(), partition: 3, from: Some(2), to: 1 }],
@@ -464,9 +464,9 @@ mod tests {
                 reason: "no other replica is in sync".into(),
             }],
         };
-        insta::assert_snapshot!("node_drain", render_drain(&answer, Stage::Moving));
-        insta::assert_snapshot!("node_drain_plan", render_drain(&answer, Stage::Planned));
-        let over = DrainAnswer { blocked_on: vec![], ..answer };
+        insta::assert_snapshot!("node_drain", render_drain(&response, Stage::Moving));
+        insta::assert_snapshot!("node_drain_plan", render_drain(&response, Stage::Planned));
+        let over = DrainAnswer { blocked_on: vec![], ..response };
         insta::assert_snapshot!("node_drain_over", render_drain(&over, Stage::Over));
     }
 }

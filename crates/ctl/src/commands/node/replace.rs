@@ -13,7 +13,7 @@ use chronik_common::screen::{hanging, width};
 use chronik_util::input::seconds;
 use clap::Args;
 
-use crate::support::call::{Call, answer, help_end};
+use crate::support::call::{Call, help_end, render_response};
 use crate::support::completion;
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::waiting::{follow, retried};
@@ -169,8 +169,9 @@ impl ReplaceArgs {
 
     fn report(&self, replacement: &NodeReplacement, stopped: Option<u8>) -> Result<Report, CommandError> {
         let text = |width| self.describe(replacement, self.change.dry_run, width);
-        let report =
-            answer(&self.common, "NodeReplacement", replacement, text, || vec![self.node_id.to_string()])?;
+        let report = render_response(&self.common, "NodeReplacement", replacement, text, || {
+            vec![self.node_id.to_string()]
+        })?;
         let exit_code = if replacement.without_majority_total > 0 { BLOCKED } else { stopped.unwrap_or(0) };
         Ok(Report { exit_code, ..report })
     }

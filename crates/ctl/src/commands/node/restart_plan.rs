@@ -10,7 +10,7 @@ use chronik_common::screen::line;
 use clap::Args;
 use serde::Serialize;
 
-use crate::support::call::{Call, answer, help_end};
+use crate::support::call::{Call, help_end, render_response};
 
 /// The arguments of `restart-plan`.
 #[derive(Debug, Clone, Args)]
@@ -47,7 +47,7 @@ impl RestartPlanArgs {
         call.warn_if_stale(&client);
         let plan = Plan { steps: steps(&nodes, call.session.program) };
         let names = || plan.steps.iter().map(|step| step.node_id.to_string()).collect();
-        answer(&self.common, "RestartPlan", &plan, |_| render(&plan), names)
+        render_response(&self.common, "RestartPlan", &plan, |_| render(&plan), names)
     }
 }
 

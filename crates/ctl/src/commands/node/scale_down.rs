@@ -9,7 +9,7 @@ use clap::Args;
 use serde::Serialize;
 use tokio::time::{Instant, sleep};
 
-use crate::support::call::{Call, answer, help_end};
+use crate::support::call::{Call, help_end, render_response};
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::waiting::{INTERRUPTED, TIMED_OUT, retried};
 
@@ -56,7 +56,13 @@ impl ScaleDownArgs {
             let text = format!(
                 "The cluster's nodes are unknown: {error}\nThe deployment has {deployed} nodes, so none was removed.\n"
             );
-            return answer(&self.common, "ScaledDown", &ScaledDown { removed: vec![] }, |_| text, Vec::new);
+            return render_response(
+                &self.common,
+                "ScaledDown",
+                &ScaledDown { removed: vec![] },
+                |_| text,
+                Vec::new,
+            );
         }
         let client = call.client(&self.common)?;
         let started = Instant::now();
@@ -82,7 +88,7 @@ impl ScaleDownArgs {
             [] => format!("The cluster has no node above node {}.\n", self.highest),
             _ => format!("Removed nodes: {}.\n", names.join(", ")),
         };
-        answer(&self.common, "ScaledDown", &ScaledDown { removed }, |_| text, || names)
+        render_response(&self.common, "ScaledDown", &ScaledDown { removed }, |_| text, || names)
     }
 
     async fn check_reachable(&self, call: &Call<'_>) -> Result<(), CommandError> {

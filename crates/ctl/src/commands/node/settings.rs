@@ -12,7 +12,7 @@ use chronik_common::screen::{hanging, width};
 use chronik_metadata::{built_in, default_names, defaulted_by};
 use clap_complete::engine::{ArgValueCandidates, CompletionCandidate};
 
-use crate::support::call::{Call, answer};
+use crate::support::call::{Call, render_response};
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::preview::{self, Preview, Warning};
 use crate::support::table::{Column, prose, render, text};
@@ -32,7 +32,7 @@ pub(crate) fn candidates(suffix: &'static str) -> ArgValueCandidates {
 pub(crate) async fn list(call: &Call<'_>, common: &CommonArgs) -> Result<Report, CommandError> {
     let live = call.client(common)?.live_settings().await?;
     let names = || live.settings.iter().map(|setting| setting.name.clone()).collect();
-    answer(common, "LiveSettings", &live, |width| render_list(&live, width), names)
+    render_response(common, "LiveSettings", &live, |width| render_list(&live, width), names)
 }
 
 pub(crate) async fn alter(
@@ -71,7 +71,8 @@ pub(crate) async fn alter(
     let done = client.alter_settings_with_effect(&request).await?;
     warning.print(call);
     let names = || done.altered.changes.iter().map(|value| value.name.clone()).collect();
-    let report = answer(common, "AlteredSettings", &done, |width| render_change(&done, width), names)?;
+    let report =
+        render_response(common, "AlteredSettings", &done, |width| render_change(&done, width), names)?;
     Ok(undo::with_hint(report, call, &client, common))
 }
 

@@ -28,7 +28,7 @@ use self::trim::TrimArgs;
 use self::undelete::UndeleteArgs;
 use crate::commands::partition;
 use crate::commands::traffic::Excerpt;
-use crate::support::call::{Call, answer, help_end};
+use crate::support::call::{Call, help_end, render_response};
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::input::topic_setting;
 use crate::support::preview::{self, Preview, Warning};
@@ -262,7 +262,7 @@ impl ListArgs {
             [] => call.next("There are no topics. To create one", "topic create NAME", &self.common),
             _ => list(&topics, width),
         };
-        answer(&self.common, "Topics", &topics, table, names)
+        render_response(&self.common, "Topics", &topics, table, names)
     }
 }
 
@@ -273,17 +273,23 @@ impl DescribeArgs {
         call.warn_if_stale(&client);
         let traffic = Excerpt::fetch(&client, &self.common, vec![("topic", self.topic.clone())]).await;
         let table = |width| describe(&topic, width) + &traffic.render(width);
-        answer(&self.common, "Topic", &topic, table, || vec![self.topic.clone()])
+        render_response(&self.common, "Topic", &topic, table, || vec![self.topic.clone()])
     }
 }
 
 impl ClientsArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let client = call.client(&self.common)?;
-        let told = client.topic_clients(&self.topic).await?;
+        let response = client.topic_clients(&self.topic).await?;
         call.warn_if_stale(&client);
-        let names = || told.clients.iter().map(|client| client.client_id.clone()).collect();
-        answer(&self.common, "TopicClients", &told, |width| effect::clients(&told, width), names)
+        let names = || response.clients.iter().map(|client| client.client_id.clone()).collect();
+        render_response(
+            &self.common,
+            "TopicClients",
+            &response,
+            |width| effect::clients(&response, width),
+            names,
+        )
     }
 }
 
@@ -357,7 +363,7 @@ impl DeleteArgs {
 }
 
 fn done(common: &CommonArgs, kind: &str, changed: &TopicAnswer) -> Result<Report, CommandError> {
-    answer(
+    render_response(
         common,
         kind,
         changed,

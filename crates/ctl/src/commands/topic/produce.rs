@@ -19,13 +19,13 @@ use chronik_util::input;
 use clap::{Args, value_parser};
 use serde::Serialize;
 
-use crate::support::call::{Call, answer, help_end};
+use crate::support::call::{Call, help_end, render_response};
 use crate::support::completion;
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::records::expiry::Retention;
 use crate::support::records::lines::{Lines, Next};
 use crate::support::records::parse::{LineArgs, LineFormat, Parser};
-use crate::support::records::writer::{Chunk, Incomplete, Writer, Written};
+use crate::support::records::writer::{Chunk, Incomplete, PartitionSummary, Writer};
 use crate::support::records::{INTERRUPTED, cause, notify, partitioner};
 use crate::support::table::{Column, known, number, render};
 
@@ -87,7 +87,7 @@ struct Produced {
     /// How many of them are older than the retention of the topic; absent if none is.
     #[serde(skip_serializing_if = "Option::is_none")]
     expired_records: Option<u64>,
-    partitions: Vec<Written>,
+    partitions: Vec<PartitionSummary>,
     /// Present if the command stopped before the end of its input.
     #[serde(skip_serializing_if = "Option::is_none")]
     failure: Option<Failure>,
@@ -210,8 +210,13 @@ impl ProduceArgs {
         }
         let names =
             || produced.partitions.iter().map(|one| format!("{}-{}", self.topic, one.partition)).collect();
-        let report =
-            answer(&self.common, "RecordsProduced", &produced, |width| describe(&produced, width), names)?;
+        let report = render_response(
+            &self.common,
+            "RecordsProduced",
+            &produced,
+            |width| describe(&produced, width),
+            names,
+        )?;
         Ok(Report { exit_code: produced.failure.map_or(0, |failure| failure.exit_code), ..report })
     }
 }
@@ -409,9 +414,9 @@ fn describe(produced: &Produced, width: Option<u16>) -> String {
     if let Some(expired) = produced.expired_records {
         text = format!("{text}Already expired: {}.\n", count(expired, "record"));
     }
-    let row = |written: &Written| {
+    let row = |written: &PartitionSummary| {
         let offset = |offset| known(offset, |offset: i64| offset.to_string());
-        let Written { partition, records, first_offset, last_offset } = *written;
+        let PartitionSummary { partition, records, first_offset, last_offset } = *written;
         vec![partition.to_string(), grouped(records), offset(first_offset), offset(last_offset)]
     };
     if produced.records > 0 {

@@ -6,7 +6,7 @@ use chronik_common::screen::{hanging, width};
 use chronik_util::input::seconds;
 use clap::Args;
 
-use crate::support::call::{Call, answer, help_end};
+use crate::support::call::{Call, help_end, render_response};
 use crate::support::completion;
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::waiting::{follow, retried};
@@ -61,8 +61,13 @@ impl PurgeArgs {
         let is_verified =
             erasures.warning.is_none() && erasures.topics.iter().all(|topic| topic.unverified.is_empty());
         let names = || erasures.topics.iter().map(|topic| topic.topic.clone()).collect();
-        let report =
-            answer(&self.common, "TopicErasures", &erasures, |width| describe(&erasures, width), names)?;
+        let report = render_response(
+            &self.common,
+            "TopicErasures",
+            &erasures,
+            |width| describe(&erasures, width),
+            names,
+        )?;
         Ok(Report { exit_code: stopped.unwrap_or(if is_verified { 0 } else { UNVERIFIED }), ..report })
     }
 }

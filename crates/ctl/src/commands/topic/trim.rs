@@ -7,7 +7,7 @@ use chronik_common::admin::v1::{TrimTopicAnswer, TrimTopicRequest};
 use chronik_common::screen::{line, paragraph, width};
 use clap::Args;
 
-use crate::support::call::{Call, answer, help_end};
+use crate::support::call::{Call, help_end, render_response};
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::table::{Column, number, quantity, render, text};
 use crate::support::{completion, effect, time};
@@ -75,7 +75,7 @@ impl TrimArgs {
             let done = trimmed.partitions.iter().filter(|one| one.to > one.from && one.error.is_none());
             done.map(|one| format!("{}-{}", self.topic, one.partition)).collect()
         };
-        let report = answer(&self.common, "TopicTrimmed", &trimmed, table, names)?;
+        let report = render_response(&self.common, "TopicTrimmed", &trimmed, table, names)?;
         Ok(Report { exit_code: trimmed.partitions.iter().any(|one| one.error.is_some()).into(), ..report })
     }
 }
@@ -83,8 +83,8 @@ impl TrimArgs {
 const TABLE: [Column; 4] =
     [text("PARTITION", 0), number("LOG START", 0), number("NEW LOG START", 0), quantity("RECORDS", 0)];
 
-fn describe(answer: &TrimTopicAnswer, width: Option<u16>) -> String {
-    let TrimTopicAnswer { topic, dry_run, records, partitions, can_undelete, effect } = answer;
+fn describe(response: &TrimTopicAnswer, width: Option<u16>) -> String {
+    let TrimTopicAnswer { topic, dry_run, records, partitions, can_undelete, effect } = response;
     let trimmed = partitions.iter().filter(|one| one.to > one.from && one.error.is_none());
     let rows: Vec<_> = trimmed
         .map(|one| {
@@ -125,7 +125,7 @@ mod tests {
 
     #[test]
     fn a_partial_trim_names_the_partitions_that_failed() {
-        let answer = serde_json::from_value(serde_json::json!({
+        let response = serde_json::from_value(serde_json::json!({
             "topic": "orders", "dry_run": false, "records": 1200, "can_undelete": false,
             "partitions": [
                 { "partition": 0, "from": 0, "to": 1200 },
@@ -134,6 +134,6 @@ mod tests {
             ]
         }))
         .unwrap();
-        insta::assert_snapshot!("topic_trim_partial", describe(&answer, Some(80)));
+        insta::assert_snapshot!("topic_trim_partial", describe(&response, Some(80)));
     }
 }

@@ -4,7 +4,7 @@ use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::v1::{DeletedTopics, UndeleteTopicRequest};
 use clap::Args;
 
-use crate::support::call::{Call, answer, help_end};
+use crate::support::call::{Call, help_end, render_response};
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::table::{Column, quantity, render, text};
 use crate::support::{completion, effect, time};
@@ -51,8 +51,8 @@ impl UndeleteArgs {
             reason: self.change.intent.reason,
         };
         let back = client.undelete_topic(&self.topic, &request).await?;
-        let told = |width| effect::render_effect(&back, width);
-        answer(&self.common, "TopicUndeleted", &back, told, || vec![back.topic.clone()])
+        let describe = |width| effect::render_effect(&back, width);
+        render_response(&self.common, "TopicUndeleted", &back, describe, || vec![back.topic.clone()])
     }
 }
 
@@ -66,7 +66,7 @@ pub(crate) async fn list(call: &Call<'_>, common: &CommonArgs) -> Result<Report,
         [] => "There are no topics that can be undeleted.\n".to_owned(),
         _ => table(&deleted, width),
     };
-    answer(common, "DeletedTopics", &deleted, shown, names)
+    render_response(common, "DeletedTopics", &deleted, shown, names)
 }
 
 const TABLE: [Column; 5] =

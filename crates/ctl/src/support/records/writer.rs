@@ -23,7 +23,7 @@ pub(crate) type Chunk = BTreeMap<i32, (Vec<u64>, Vec<NewRecord>)>;
 
 /// What was written to one partition.
 #[derive(Debug, Clone, Copy, Default, Serialize)]
-pub(crate) struct Written {
+pub(crate) struct PartitionSummary {
     pub partition: i32,
     pub records: u64,
     /// The offsets of the first and the last record; absent in a dry run. Other producers' records may lie between.
@@ -55,7 +55,7 @@ pub(crate) struct Writer<'a> {
     pub timeout: Duration,
     /// Once set, no batch is sent or retried.
     pub stop: &'a Cell<bool>,
-    pub written: BTreeMap<i32, Written>,
+    pub written: BTreeMap<i32, PartitionSummary>,
 }
 
 impl Writer<'_> {
@@ -69,8 +69,10 @@ impl Writer<'_> {
         for (partition, lines, outcome) in outcomes {
             let error = match outcome {
                 Outcome::Written(batch) => {
-                    let written =
-                        self.written.entry(partition).or_insert(Written { partition, ..Written::default() });
+                    let written = self
+                        .written
+                        .entry(partition)
+                        .or_insert(PartitionSummary { partition, ..PartitionSummary::default() });
                     written.records += lines.len() as u64;
                     if self.producer.producer_id.is_some() {
                         written.first_offset.get_or_insert(batch.offset);
