@@ -90,12 +90,12 @@ pub struct Recorder {
     ids: Arc<Ids>,
     look: Look,
     path: Option<PathBuf>,
-    kept: Mutex<Kept>,
+    kept: Mutex<RecorderState>,
     news: Notify,
 }
 
 #[derive(Default)]
-struct Kept {
+struct RecorderState {
     /// Oldest first.
     waiting: VecDeque<Entry>,
     /// The file, open for appending, and its size in bytes.
@@ -118,7 +118,7 @@ impl Recorder {
         let path = data_dir.map(|dir| dir.join("unrecorded.jsonl"));
         let waiting = path.as_deref().map(read_back).unwrap_or_default();
         let (ids, look) = (Arc::new(Ids::new(node_id, life)), Box::new(look));
-        let kept = Mutex::new(Kept { waiting, ..Kept::default() });
+        let kept = Mutex::new(RecorderState { waiting, ..RecorderState::default() });
         Self { node_id, ids, look, path, kept, news: Notify::new() }
     }
 
@@ -229,7 +229,7 @@ impl Recorder {
     }
 }
 
-impl Kept {
+impl RecorderState {
     fn empty_file(&mut self, path: &Path) -> io::Result<()> {
         match &mut self.file {
             Some((file, size)) => {

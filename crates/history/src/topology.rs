@@ -225,10 +225,10 @@ mod tests {
 
     #[test]
     fn what_was_before_is_what_the_sight_before_left() {
-        let (all, few, nobody) = (led(1, 5, &[1, 2, 3]), led(2, 6, &[2, 4]), TopologySnapshot::default());
+        let (all, few, leaderless) = (led(1, 5, &[1, 2, 3]), led(2, 6, &[2, 4]), TopologySnapshot::default());
         let (mut leader, mut in_sync, mut lost) = (vec![1], vec![1, 2, 3], Lost::new());
         for (before, after) in
-            [(&all, &few), (&few, &nobody), (&nobody, &all), (&all, &nobody), (&nobody, &few)]
+            [(&all, &few), (&few, &leaderless), (&leaderless, &all), (&all, &leaderless), (&leaderless, &few)]
         {
             leadership(before, after, 7, &mut lost, &mut |(kind, _, was, to)| {
                 let is_led = matches!(kind, EventKind::LeaderChanged | EventKind::LeaderLost);
@@ -257,13 +257,13 @@ mod tests {
 
     #[test]
     fn a_leader_is_lost_once_and_found_again_but_a_first_one_is_no_news() {
-        let (calm, nobody) = (led(1, 5, &[1, 2, 3]), TopologySnapshot::default());
+        let (calm, leaderless) = (led(1, 5, &[1, 2, 3]), TopologySnapshot::default());
         let mut lost = Lost::new();
-        assert_eq!(seen(&nobody, &calm, &mut lost), []);
-        assert_eq!(seen(&calm, &nobody, &mut lost), [(EventKind::LeaderLost, vec![1])]);
-        assert_eq!(seen(&nobody, &nobody, &mut lost), []);
+        assert_eq!(seen(&leaderless, &calm, &mut lost), []);
+        assert_eq!(seen(&calm, &leaderless, &mut lost), [(EventKind::LeaderLost, vec![1])]);
+        assert_eq!(seen(&leaderless, &leaderless, &mut lost), []);
         let found = [(EventKind::LeaderChanged, vec![1]), (EventKind::IsrShrank, vec![1, 3])];
-        assert_eq!(seen(&nobody, &led(2, 6, &[2]), &mut lost), found);
+        assert_eq!(seen(&leaderless, &led(2, 6, &[2]), &mut lost), found);
     }
 
     #[test]
